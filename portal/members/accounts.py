@@ -1,4 +1,4 @@
-"""Accounts as an administrator deals with them: disabled, enabled, signed out. Use cases."""
+"""Account administration: disable, enable, sign out, and reset second factors."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from portal.members.seats.service import seats_of
 
 @dataclass(frozen=True)
 class AccountView:
-    """A person with the seats and how many browsers are signed in."""
+    """A person, their seats and the number of their active sessions."""
 
     person: identity.PersonView
     seats: tuple[SeatView, ...]
@@ -32,25 +32,28 @@ def _require(act: Actor, person_id: str, *, to_look: bool = False) -> None:
 
 
 def get_account(session: Session, act: Actor, *, person_id: str) -> AccountView:
-    """A person's account, for an administrator. Raises `NotFound`."""
+    """Return a person's account for an administrator. Raises `NotFound`."""
     _require(act, person_id, to_look=True)
     person = identity.people(session, [person_id]).get(person_id)
     if person is None:
         raise NotFound
     sessions = identity.count_sessions(session, act, person_id=person_id)
-    second = identity.has_second_factor(session, person_id)
-    return AccountView(person, seats_of(session, person_id), sessions, second)
+    has_second_factor = identity.has_second_factor(session, person_id)
+    return AccountView(person, seats_of(session, person_id), sessions, has_second_factor)
 
 
 def end_sessions(session: Session, act: Actor, *, person_id: str) -> int:
-    """Sign a person out everywhere; how many browsers."""
+    """Revoke all of a person's sessions and return their count."""
     _require(act, person_id)
     get_account(session, act, person_id=person_id)
     return identity.revoke_all_of(session, act, person_id=person_id)
 
 
 def disable_person(session: Session, act: Actor, *, person_id: str) -> None:
-    """Shut a person's account: sessions end, seats rest. Not one's own, not the last administrator's."""
+    """Disable an account, which revokes its sessions and suspends its seats.
+
+    Raises `Forbidden` for the actor's own account and `Conflict` for the last administrator's.
+    """
     _require(act, person_id)
     if person_id == act.person_id:
         raise Forbidden(msg("Nobody disables their own account. Ask another administrator."))
@@ -61,17 +64,17 @@ def disable_person(session: Session, act: Actor, *, person_id: str) -> None:
 
 
 def enable_person(session: Session, act: Actor, *, person_id: str) -> None:
-    """Open a person's account again; the seats are as they were."""
+    """Re-enable an account. Its seats are unchanged."""
     _require(act, person_id)
     get_account(session, act, person_id=person_id)
     identity.enable(session, act, person_id=person_id)
 
 
 def forget_factors(session: Session, act: Actor, *, person_id: str) -> None:
-    """Take away the second factors of somebody who has lost them all, so that new ones can be set up.
+    """Remove the second factors of a person who has lost them all, so that they can enrol new ones.
 
-    The administrator has made sure who asks, as when the person was invited (OWASP ASVS 5.0, 6.4.4). Not
-    for one's own account. What was verified of the person's authority stays.
+    The administrator must first confirm the requester's identity, as for an invitation (OWASP ASVS 5.0,
+    6.4.4). Not allowed for the actor's own account. Verified signing authority is unaffected.
     """
     _require(act, person_id)
     if person_id == act.person_id:
@@ -81,13 +84,13 @@ def forget_factors(session: Session, act: Actor, *, person_id: str) -> None:
 
 
 def _administrators(session: Session, *, but: str) -> bool:
-    """Whether the association has an administrator who can sign in, other than *but*.
+    """Return whether the association has an enabled administrator other than *but*.
 
-    The seats are locked, so that two administrators who disable each other at once do not both succeed.
+    Locks the seats, so that two administrators cannot disable each other concurrently.
     """
     query = sa.select(Seat).where(Seat.member_id.is_(None), Seat.ended_at.is_(None)).with_for_update()
     seats = [seat for seat in session.scalars(query) if Role.administrator.value in seat.roles]
     people = identity.people(session, {seat.person_id for seat in seats})
     if not seats:
-        return True  # the command line, before there is any
+        return True  # Command-line use, before the first administrator exists.
     return any(not person.disabled for person in people.values() if person.id != but)

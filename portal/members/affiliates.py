@@ -1,4 +1,4 @@
-"""Sister companies: members that belong to one group. It is said, and gives nobody a seat or a right."""
+"""Affiliates (sister companies): members of one corporate group. Affiliation grants no seats or rights."""
 
 from __future__ import annotations
 
@@ -20,9 +20,9 @@ from portal.members.seats import service as seats
 
 
 def sisters(session: Session, act: Actor, *, member_id: str) -> tuple[MemberView, ...]:
-    """The other members of its group, by reading: for staff, and for the people of the member itself.
+    """Return the other members of a member's group, ordered by reading.
 
-    Raises `NotFound` for somebody else's.
+    Available to staff and to the member's own users. Raises `NotFound` for anyone else.
     """
     registry.get_member(session, act, member_id=member_id)
     group = _group(session, member_id)
@@ -34,47 +34,50 @@ def sisters(session: Session, act: Actor, *, member_id: str) -> tuple[MemberView
 
 
 def sister_people(session: Session, act: Actor, *, member_id: str) -> tuple[SeatView, ...]:
-    """A seat of each person who acts for a sister company and not for this one, for staff to invite.
+    """Return one seat per person who acts for an affiliate but not this member, for staff to invite.
 
-    A member's manager is shown none: they are another company's people.
+    Returns nothing to a member's manager, because these are another company's people.
     """
     if not act.is_staff:
         return ()
     require_permission(act, Permission.seat_read)
-    here = {one.person_id for one in seats.live_seats(session, member_id)}
-    found: dict[str, SeatView] = {}
-    for sister in sisters(session, act, member_id=member_id):
-        for one in seats.live_seats(session, sister.id):
-            if one.person_id not in here:
-                found.setdefault(one.person_id, one)
-    return tuple(found.values())
+    seated = {seat.person_id for seat in seats.live_seats(session, member_id)}
+    candidates: dict[str, SeatView] = {}
+    for affiliate in sisters(session, act, member_id=member_id):
+        for seat in seats.live_seats(session, affiliate.id):
+            if seat.person_id not in seated:
+                candidates.setdefault(seat.person_id, seat)
+    return tuple(candidates.values())
 
 
 def add_sister(session: Session, act: Actor, *, member_id: str, sister_id: str) -> None:
-    """Say that two members belong to one group. Two groups that meet become one.
+    """Record that two members belong to one group. If both already have groups, merge the groups.
 
-    Raises `Conflict` for a member that has left or the member itself, `NotFound` for an unknown one.
+    Raises `Conflict` if the two are the same or one has left the association, and `NotFound` for an unknown
+    member.
     """
     require_permission(act, Permission.member_edit)
     if member_id == sister_id:
         raise Conflict(msg("Choose another company: no company is its own sister."))
-    for one in sorted({member_id, sister_id}):
-        refuse_left(db.lock(session, Member, one))
-    own, other = _group(session, member_id), _group(session, sister_id)
-    if own is not None and own == other:
+    for company_id in sorted({member_id, sister_id}):
+        refuse_left(db.lock(session, Member, company_id))
+    member_group, affiliate_group = _group(session, member_id), _group(session, sister_id)
+    if member_group is not None and member_group == affiliate_group:
         raise Conflict(msg("These two are sister companies already."))
-    group = own or other or new_id()
-    if own and other:
-        session.execute(sa.update(Sister).where(Sister.group_id == other).values(group_id=own))
-    for one, present in ((member_id, own), (sister_id, other)):
-        if present is None:
-            session.add(Sister(member_id=one, group_id=group))
+    group = member_group or affiliate_group or new_id()
+    if member_group and affiliate_group:
+        session.execute(
+            sa.update(Sister).where(Sister.group_id == affiliate_group).values(group_id=member_group)
+        )
+    for company_id, current_group in ((member_id, member_group), (sister_id, affiliate_group)):
+        if current_group is None:
+            session.add(Sister(member_id=company_id, group_id=group))
     session.flush()
     log.append(session, act, "members:sister:added", member_id, {"sister": sister_id})
 
 
 def remove_sister(session: Session, act: Actor, *, member_id: str) -> None:
-    """Take a member out of its group. Raises `NotFound` where it is in none."""
+    """Remove a member from its group. Raises `NotFound` if it has none."""
     require_permission(act, Permission.member_edit)
     db.lock(session, Member, member_id)
     group = _group(session, member_id)
@@ -85,7 +88,7 @@ def remove_sister(session: Session, act: Actor, *, member_id: str) -> None:
 
 
 def take_over(session: Session, twin_id: str, kept_id: str) -> None:
-    """When two entries become one: the group of the one that goes, unless the other has one itself."""
+    """Pass a merged duplicate's group to the surviving member, unless that member has its own."""
     group = _group(session, twin_id)
     if group is None:
         return
@@ -100,8 +103,8 @@ def _group(session: Session, member_id: str) -> str | None:
 
 
 def _leave(session: Session, member_id: str, group: str) -> None:
-    """A group of one is none."""
+    """Remove a member from its group, and dissolve the group if only one member remains."""
     session.execute(sa.delete(Sister).where(Sister.member_id == member_id))
-    left = session.scalars(sa.select(Sister.member_id).where(Sister.group_id == group)).all()
-    if len(left) == 1:
+    remaining = session.scalars(sa.select(Sister.member_id).where(Sister.group_id == group)).all()
+    if len(remaining) == 1:
         session.execute(sa.delete(Sister).where(Sister.group_id == group))

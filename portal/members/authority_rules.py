@@ -1,4 +1,4 @@
-"""On what a person may commit a member: kinds of basis, roles in effect, files that may back it. Pure."""
+"""Rules for signing authority: kinds of basis, effective roles, and validation of evidence files."""
 
 from __future__ import annotations
 
@@ -14,21 +14,21 @@ from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Role
 
 BINDING: Final = frozenset({Role.signatory, Role.officer})
-"""Roles whose holder's name stands under what it decides."""
+"""Roles whose holders sign in their own name, and therefore need verified authority."""
 MAX_WORDS: Final = 500
 MAX_REASON: Final = 2_000
-"""Characters of a basis in words; of a reason, a question or an answer."""
+"""Maximum lengths in characters: of a basis description, and of a reason, question or answer."""
 MAX_BYTES: Final = 10 << 20
 MAX_FILES: Final = 10
-"""Bytes of one file of evidence; files of one claim."""
+"""Maximum size of an evidence file in bytes, and maximum number of files per claim."""
 MAX_PIXELS: Final = 100_000_000
-"""Of a picture: more is a decompression bomb, or no scan of a document."""
+"""Maximum pixels per image. Anything larger is a decompression bomb or not a scanned document."""
 WARN_BEFORE: Final = timedelta(days=30)
-"""How long before an authority ends its people are told."""
+"""How long before an authority expires the warning is sent."""
 
 
 class AuthorityKind(StrEnum):
-    """What an authority rests on."""
+    """The kind of basis for an authority."""
 
     representative = "representative"
     power_of_attorney = "power_of_attorney"
@@ -47,12 +47,12 @@ KIND_WORDS: Final[Mapping[AuthorityKind, LazyMessage]] = {
 DOCUMENTED: Final = frozenset(
     {AuthorityKind.representative, AuthorityKind.power_of_attorney, AuthorityKind.internal_rule}
 )
-"""Kinds that a dated document shows; they need its date and the document itself."""
+"""Kinds that require a supporting document and its date."""
 
 
 @dataclass(frozen=True)
 class Basis:
-    """What somebody's authority is claimed to rest on; ``valid_until`` (UTC) is the last moment it holds."""
+    """The claimed basis of an authority. ``valid_until`` (UTC) is the last instant at which it is valid."""
 
     kind: AuthorityKind
     words: str
@@ -62,9 +62,9 @@ class Basis:
 
 @dataclass(frozen=True)
 class Standing:
-    """A verified authority: what was checked, by whom and when, for which name.
+    """A verified authority: its basis, who verified it and when, and the name it was verified for.
 
-    ``verified_by`` is the verifier's name; empty where the installation itself vouched.
+    ``verified_by`` is the verifier's name, or empty if the system vouched for it.
     """
 
     id: str
@@ -74,20 +74,20 @@ class Standing:
     verified_by: str
 
     def holds(self, name: str, at: datetime) -> bool:
-        """Whether somebody of this *name* may act on it at this time.
+        """Return whether the authority is valid for a person called *name* at *at*.
 
-        People may rename themselves; were any name good, anybody could sign under somebody else's.
+        The name must match because users can rename themselves, and could otherwise sign as someone else.
         """
         return same_name(name, self.verified_name) and not is_past(self.basis.valid_until, at)
 
 
 def is_past(valid_until: datetime | None, at: datetime) -> bool:
-    """Whether an authority that holds until then holds no more."""
+    """Return whether *valid_until* has passed. None never expires."""
     return valid_until is not None and at > valid_until
 
 
 def days_left(valid_until: datetime | None, at: datetime) -> int | None:
-    """Whole days until it ends, at least 0; None where it has no end or has ended."""
+    """Return the whole days until expiry, or None if the authority has no end date or has expired."""
     if valid_until is None or is_past(valid_until, at):
         return None
     return (valid_until - at).days
@@ -96,13 +96,13 @@ def days_left(valid_until: datetime | None, at: datetime) -> int | None:
 def effective(
     granted: Collection[Role], standing: Standing | None, *, name: str, at: datetime
 ) -> frozenset[Role]:
-    """The roles in effect: who binds does so only as the association has verified it, and while it holds."""
+    """Return the roles in effect. Binding roles require a verified authority that is currently valid."""
     binds = standing is not None and standing.holds(name, at)
     return frozenset(role for role in granted if binds or role not in BINDING)
 
 
 def same_name(one: str, other: str) -> bool:
-    """Whether two spellings are one name: width, case and spaces do not count."""
+    """Return whether two names are equal, ignoring character width, case and whitespace."""
     return _key(one) == _key(other)
 
 
@@ -111,12 +111,12 @@ def _key(name: str) -> str:
 
 
 def kinds_for(*, staff: bool) -> tuple[AuthorityKind, ...]:
-    """What may be claimed as the basis of somebody of the association (*staff*), or of a member."""
-    return (AuthorityKind.office,) if staff else tuple(one for one in AuthorityKind if one in DOCUMENTED)
+    """Return the kinds of basis that can be claimed for staff (*staff*) or for a member's users."""
+    return (AuthorityKind.office,) if staff else tuple(kind for kind in AuthorityKind if kind in DOCUMENTED)
 
 
 def basis_problems(basis: Basis, *, staff: bool, files: int, at: datetime) -> list[FieldError]:
-    """What is wrong with a claimed basis; *files* is how many pieces of evidence come with it."""
+    """Validate a claimed basis and return the errors. *files* is the number of evidence files."""
     problems = []
     if basis.kind not in kinds_for(staff=staff):
         problems.append(FieldError("kind", msg("Choose what the authority rests on.")))
@@ -137,20 +137,20 @@ def basis_problems(basis: Basis, *, staff: bool, files: int, at: datetime) -> li
     return problems
 
 
-# --- files ------------------------------------------------------------------------------------------
+# --- Evidence files ---
 
 SUFFIXES: Final[Mapping[str, str]] = {
     "application/pdf": ".pdf",
     "image/png": ".png",
     "image/jpeg": ".jpg",
 }
-"""The kinds of files that may back an authority, with the ending each is downloaded under."""
+"""Accepted media types for evidence, and the file extension used for each download."""
 
 
 def media_type(data: bytes) -> str | None:
-    """What the bytes are, whatever the file is called: PDF, PNG or JPEG, whole; else None.
+    """Detect a complete PDF, PNG or JPEG from its content and return its media type.
 
-    A file that only begins as one of them, or a picture of more than `MAX_PIXELS`, is none.
+    Return None for anything else, including a truncated file or an image of more than `MAX_PIXELS`.
     """
     if data.startswith((b"%PDF-1.", b"%PDF-2.")):
         return "application/pdf" if b"%%EOF" in data[-2048:] else None
@@ -162,30 +162,30 @@ def media_type(data: bytes) -> str | None:
 
 
 def _whole_png(data: bytes) -> bool:
-    """PNG §5: the first chunk is IHDR with width and height, the last is IEND."""
+    """Check that the first chunk is IHDR with an acceptable size and the last is IEND (PNG §5)."""
     if data[8:16] != b"\0\0\0\rIHDR" or not data.endswith(b"\0\0\0\0IEND\xaeB`\x82"):
         return False
     return _few_pixels(int.from_bytes(data[16:20]), int.from_bytes(data[20:24]))
 
 
 def _whole_jpeg(data: bytes) -> bool:
-    """ITU-T T.81 annex B: segments, of which one is a frame with height and width; then the end marker."""
+    """Check for a frame header with an acceptable size and for the end marker (ITU-T T.81 annex B)."""
     if not data.rstrip(b"\0").endswith(b"\xff\xd9"):
         return False
     return any(_few_pixels(width, height) for width, height in _frames(data))
 
 
 def _frames(data: bytes) -> Iterator[tuple[int, int]]:
-    """Width and height in the first frame header, if one comes before the scan."""
-    place = 2
-    while place + 9 <= len(data) and data[place] == 0xFF:
-        marker, length = data[place + 1], int.from_bytes(data[place + 2 : place + 4])
+    """Yield the width and height from the first frame header, if one precedes the scan."""
+    offset = 2
+    while offset + 9 <= len(data) and data[offset] == 0xFF:
+        marker, length = data[offset + 1], int.from_bytes(data[offset + 2 : offset + 4])
         if 0xC0 <= marker <= 0xCF and marker not in {0xC4, 0xC8, 0xCC}:
-            yield int.from_bytes(data[place + 7 : place + 9]), int.from_bytes(data[place + 5 : place + 7])
+            yield int.from_bytes(data[offset + 7 : offset + 9]), int.from_bytes(data[offset + 5 : offset + 7])
             return
         if marker == 0xDA or length < 2:
             return
-        place += 2 + length
+        offset += 2 + length
 
 
 def _few_pixels(width: int, height: int) -> bool:
@@ -193,7 +193,7 @@ def _few_pixels(width: int, height: int) -> bool:
 
 
 def file_problem(name: str, data: bytes) -> LazyMessage | None:
-    """What is wrong with a file of evidence, or None."""
+    """Return an error message for an invalid evidence file, or None."""
     if not data:
         return msg("%(name)s is empty.", name=name)
     if len(data) > MAX_BYTES:
@@ -204,12 +204,14 @@ def file_problem(name: str, data: bytes) -> LazyMessage | None:
 
 
 def kept_name(name: str, kind: str) -> str:
-    """The name a file is downloaded under: its own, cleaned, with the ending of its *kind*."""
+    """Return a sanitized download filename with the extension of the media type *kind*."""
     stem = name.replace("\\", "/").rpartition("/")[2]
     stem = "".join(c for c in stem if c.isprintable() and unicodedata.category(c) != "Cf")
     stem = stem[:120].strip(". ")
     suffix = SUFFIXES[kind]
-    known = (suffix, ".jpeg") if suffix == ".jpg" else (suffix,)
+    extensions = (suffix, ".jpeg") if suffix == ".jpg" else (suffix,)
     return (
-        stem if stem.casefold().endswith(known) and len(stem) > len(suffix) else f"{stem or 'file'}{suffix}"
+        stem
+        if stem.casefold().endswith(extensions) and len(stem) > len(suffix)
+        else f"{stem or 'file'}{suffix}"
     )

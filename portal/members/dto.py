@@ -1,4 +1,4 @@
-"""What other rooms get to see of the registry: frozen values, never rows."""
+"""Immutable views of members, seats, authority claims and invitations, for use by other packages."""
 
 from __future__ import annotations
 
@@ -27,14 +27,14 @@ ROLE_WORDS: Final[Mapping[Role, tuple[LazyMessage, LazyMessage]]] = {
         msg("runs this installation and gives the association’s roles"),
     ),
 }
-"""Each role's name, and what it allows in a few words, for people."""
+"""The display name and short description of each role."""
 
 _LANGUAGE_OF_COUNTRY: Final = {"JP": "ja", "CN": "zh", "TW": "zh", "HK": "zh", "KR": "ko"}
 
 
 @dataclass(frozen=True)
 class MemberView:
-    """A member as it stands in the registry."""
+    """A member's entry in the registry."""
 
     id: str
     kind: str
@@ -51,7 +51,7 @@ class MemberView:
 
     @property
     def digest(self) -> str:
-        """Over everything that can be edited: a form that shows it notices a change meanwhile."""
+        """A digest of all editable fields, which forms use to detect concurrent edits."""
         return digest_of(
             [
                 self.kind,
@@ -70,7 +70,7 @@ class MemberView:
 
 @dataclass(frozen=True)
 class RollMember:
-    """A member as it is frozen in a round's roll. ``language`` is that of its name's original script."""
+    """A member as frozen in a round's roll. ``language`` is that of its name in the original script."""
 
     member_id: str
     names: Mapping[str, str]
@@ -96,22 +96,22 @@ class AssociationView:
 
     @property
     def calendar(self) -> str:
-        """How Japanese dates are counted for whoever did not choose: ``western`` or ``era``."""
+        """The default calendar for Japanese dates: ``western`` or ``era``."""
         return str(self.settings.get("calendar") or "western")
 
     @property
     def pictures(self) -> dict[str, Any]:
-        """What letters are printed with where it is there: ``logo``; ``stamp``, the picture of its seal."""
+        """The images configured for letters: ``logo``, and ``stamp`` (the association's seal impression)."""
         return {part: self.settings[part] for part in ("logo", "stamp") if self.settings.get(part)}
 
     @property
     def second_factor_for_all(self) -> bool:
-        """Whether everybody signs in with two factors, and not only whoever has one of `STRONG_ROLES`."""
+        """Whether all users need a second factor, not only holders of `STRONG_ROLES`."""
         return bool(self.settings.get("second_factor_for_all"))
 
     @property
     def digest(self) -> str:
-        """Over everything; see `MemberView.digest`."""
+        """A digest of all fields. See `MemberView.digest`."""
         address = {key: list(lines) for key, lines in self.address.items()}
         return digest_of(
             [
@@ -128,7 +128,7 @@ class AssociationView:
 
 @dataclass(frozen=True)
 class Recipient:
-    """Somebody at a company, as far as a letter to them needs; ``id`` is the seat's."""
+    """The details needed to email a member's user. ``id`` is the seat ID."""
 
     id: str
     email: str
@@ -139,11 +139,12 @@ class Recipient:
 
 @dataclass(frozen=True)
 class SeatView:
-    """A person's place at a member (or at the association: ``member_id`` and ``member_names`` None).
+    """A person's seat at a member, or at the association if ``member_id`` and ``member_names`` are None.
 
-    ``roles`` are those in effect at the time of the act; ``granted`` also holds a binding role (see
-    `authority_rules.effective`) that rests on no verified authority. ``standing`` is the authority that is
-    verified, whether it holds or not; ``claim_id`` and ``claimed`` tell of one that waits to be verified.
+    ``roles`` are those in effect at the time of the request. ``granted`` also includes binding roles that
+    lack a valid authority (see `authority_rules.get_effective_roles`). ``standing`` is the verified
+    authority, even if it is no longer valid. ``claim_id`` and ``claimed`` describe a claim that awaits
+    verification.
     """
 
     id: str
@@ -165,38 +166,38 @@ class SeatView:
 
     @property
     def unverified(self) -> bool:
-        """Whether a role that binds has no effect: not verified, for another name, or past its end."""
+        """Whether a binding role is inactive: unverified, verified for another name, or expired."""
         return self.granted != self.roles
 
     @property
     def authority(self) -> str:
-        """On what basis the person may commit, in words: the verified one, else the claimed one."""
+        """The description of the authority's basis: the verified one if any, otherwise the claimed one."""
         basis = self.standing.basis if self.standing else self.claimed
         return basis.words if basis else ""
 
     @property
     def verified_name(self) -> str | None:
-        """The name that was verified; whoever holds a binding role in effect bears it."""
+        """The name for which the authority was verified. A binding role is in effect only under this name."""
         return self.standing.verified_name if self.standing else None
 
     @property
     def renamed(self) -> bool:
-        """Whether the person bears another name than the verified one."""
+        """Whether the person's current name differs from the verified one."""
         return self.standing is not None and not same_name(self.person_name, self.standing.verified_name)
 
     def expired(self, at: datetime) -> bool:
-        """Whether the verified authority has ended by itself."""
+        """Return whether the verified authority has expired."""
         return self.standing is not None and is_past(self.standing.basis.valid_until, at)
 
     def days_left(self, at: datetime) -> int | None:
-        """Whole days until the verified authority ends, once it is time to say so; else None."""
+        """Return the whole days until the verified authority expires, or None outside the warning period."""
         left = days_left(self.standing.basis.valid_until, at) if self.standing else None
         return left if left is not None and left <= WARN_BEFORE.days else None
 
 
 @dataclass(frozen=True)
 class EvidenceView:
-    """A file that backs a claim. ``size`` in bytes; ``sha256`` is its digest."""
+    """A file that supports a claim. ``size`` is in bytes."""
 
     id: str
     name: str
@@ -208,7 +209,7 @@ class EvidenceView:
 
 @dataclass(frozen=True)
 class ClaimView:
-    """A claim of authority with its evidence and its history. Names are the present ones."""
+    """An authority claim with its evidence and history. People appear under their current names."""
 
     id: str
     seat: SeatView
@@ -232,7 +233,7 @@ class ClaimView:
 
     @property
     def digest(self) -> str:
-        """Over all that is judged: a form that shows it notices another basis, name, file or answer."""
+        """A digest of everything the verifier reviews, to detect a changed basis, name, file or answer."""
         basis = self.basis
         return digest_of(
             [
@@ -245,19 +246,19 @@ class ClaimView:
                 basis.words,
                 basis.document_date.isoformat() if basis.document_date else None,
                 basis.valid_until.isoformat() if basis.valid_until else None,
-                [[one.id, one.sha256] for one in self.evidence],
+                [[document.id, document.sha256] for document in self.evidence],
                 self.answer,
             ]
         )
 
     def expired(self, at: datetime) -> bool:
-        """Whether it was verified and has ended by itself."""
+        """Return whether the claim was verified and has since expired."""
         return self.state == "verified" and is_past(self.basis.valid_until, at)
 
 
 @dataclass(frozen=True)
 class InvitationView:
-    """An invitation as staff, the member's managers and the invited person may see it; never its token."""
+    """An invitation as shown to staff, the member's managers and the invitee. It never holds the token."""
 
     id: str
     member_id: str | None
@@ -286,23 +287,23 @@ class InvitationView:
     follows_id: str | None = None
 
     def expired(self, at: datetime) -> bool:
-        """Whether it can be accepted no more because of its age."""
+        """Return whether the invitation is still pending but has expired."""
         return self.state == "pending" and at >= self.expires_at
 
     @property
     def undelivered(self) -> bool:
-        """Whether it waits for an answer that cannot come, because its last message did not arrive."""
+        """Whether the invitation is pending and its last email bounced or failed."""
         return self.state == "pending" and self.message_state in {"bounced", "failed"}
 
     @property
     def waits_for_us(self) -> bool:
-        """Whether whoever invited has something to do: mend the address, look at the answer."""
+        """Whether the inviter needs to correct the address, or review a refusal or referral."""
         return self.undelivered or (self.state in {"redirected", "declined"} and self.settled_at is None)
 
 
 @dataclass(frozen=True)
 class Accepted:
-    """What an accepted invitation gave: the person, the seat, and the session if one was begun."""
+    """The result of accepting an invitation: the person, the seat, and the new session if there is one."""
 
     person_id: str
     seat_id: str
@@ -311,7 +312,7 @@ class Accepted:
 
 
 def original_language(names: Mapping[str, str], country: str) -> str:
-    """The language of the name in its original script: that of the country if there is such a name."""
+    """Return the language of the name in its original script, preferring the country's language."""
     language = _LANGUAGE_OF_COUNTRY.get(country, "en")
     if names.get(language):
         return language

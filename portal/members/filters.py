@@ -1,4 +1,4 @@
-"""The registry as a list: its columns and filters, and the members as an address asks for them. Pure."""
+"""Columns, filters and sorting for the member list."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ SIGNATORY_WORDS: Final[Mapping[str, LazyMessage]] = {
 
 
 def spec(categories: Collection[str], countries: Collection[str]) -> Spec:
-    """What the registry's list can do."""
+    """Return the table specification for the member list."""
     return Spec(
         columns=(
             Column("name", msg("Name")),
@@ -31,8 +31,12 @@ def spec(categories: Collection[str], countries: Collection[str]) -> Spec:
         ),
         sort="name",
         choices=(
-            Choice("category", msg("Category"), tuple((one, category_words(one)) for one in categories)),
-            Choice("country", msg("Country"), tuple((one, one) for one in countries)),
+            Choice(
+                "category",
+                msg("Category"),
+                tuple((category, category_words(category)) for category in categories),
+            ),
+            Choice("country", msg("Country"), tuple((country, country) for country in countries)),
             Choice("signatory", msg("Signatory"), tuple(SIGNATORY_WORDS.items())),
         ),
         text=msg("Search names, readings, codes"),
@@ -43,24 +47,24 @@ def spec(categories: Collection[str], countries: Collection[str]) -> Spec:
 def arranged(
     wanted: TableQuery, found: Iterable[MemberView], *, can_sign: Collection[str] | None
 ) -> tuple[MemberView, ...]:
-    """*found*, which is in the order of names, in the order asked for.
+    """Filter and sort the members in *found*, which must be in name order, as the query specifies.
 
-    *can_sign*: ids of members with a signatory, needed where that is filtered by.
+    *can_sign* holds the IDs of members with a signatory. It is required when filtering by that.
     """
     country, signatory = wanted.of("country"), wanted.of("signatory")
     views = tuple(found)
     if country:
-        views = tuple(one for one in views if one.country == country)
+        views = tuple(member for member in views if member.country == country)
     if signatory:
-        views = tuple(one for one in views if (one.id in (can_sign or ())) == (signatory == "yes"))
+        views = tuple(member for member in views if (member.id in (can_sign or ())) == (signatory == "yes"))
     if wanted.sort == "name":
         return views[::-1] if wanted.descending else views
     by_reading = ordered(views, OrderRule.gojuon) if wanted.sort == "reading" else ()
-    place = {one.id: number for number, one in enumerate(by_reading)}
+    positions = {member.id: position for position, member in enumerate(by_reading)}
     keys: dict[str, Callable[[MemberView], Any]] = {
-        "reading": lambda one: place[one.id] if one.reading else None,
-        "category": lambda one: normalization.fold_latin(one.category) or one.category,
-        "country": lambda one: one.country,
-        "weight": lambda one: one.weight,
+        "reading": lambda member: positions[member.id] if member.reading else None,
+        "category": lambda member: normalization.fold_latin(member.category) or member.category,
+        "country": lambda member: member.country,
+        "weight": lambda member: member.weight,
     }
     return tuple(in_order(views, keys[wanted.sort], descending=wanted.descending))

@@ -1,8 +1,8 @@
-"""Two entries of one company become one: what of it is the registry's, and the people's.
+"""Merge a duplicate member into another: the part that covers the registry, seats and invitations.
 
-What was signed, submitted and logged stays under the entry it was said for; people, invitations and the
-company's identifiers go over to the entry that stays. Other rooms move what is theirs; `portal.dashboard.member_merge`
-is the way in. An authority is nobody's to hand on, so it is claimed anew (as when a seat is handed over).
+Signatures, submissions and log entries stay with the original entry. People, invitations and company
+identifiers move to the surviving entry. Other packages move their own data; `portal.dashboard.member_merge`
+is the entry point. Signing authority is not transferable and must be claimed again, as after a seat handover.
 """
 
 from __future__ import annotations
@@ -31,23 +31,23 @@ from portal.members.registry import service as registry
 from portal.members.seats.service import end_row, make_seat
 
 _SINGLE: Final = ("slug", "corporate_number", "lei")
-"""What only one entry can have: it goes over where the one that stays has none."""
+"""Unique columns. Each moves to the surviving entry if that has no value."""
 
 
 @dataclass(frozen=True)
 class Earlier:
-    """An entry that was merged into another: when, and by whom (a name; None: the portal itself)."""
+    """An entry that was merged into another. ``by`` names who merged it, or is None for the system."""
 
     member: MemberView
     at: datetime
     by: str | None
 
 
-# --- reading --------------------------------------------------------------------------------------
+# --- Queries ---
 
 
 def where_now(session: Session, _act: Actor, *, member_id: str) -> str:
-    """The entry under which a member is found now: its own, or the one that it was merged into."""
+    """Return a member's current ID: its own, or that of the entry it was merged into."""
     seen = {member_id}
     while (row := session.get(Merged, member_id)) is not None and row.into_id not in seen:
         member_id = row.into_id
@@ -56,7 +56,7 @@ def where_now(session: Session, _act: Actor, *, member_id: str) -> str:
 
 
 def earlier_entries(session: Session, act: Actor, *, member_id: str) -> tuple[Earlier, ...]:
-    """The entries that were merged into this one, the oldest first; for staff."""
+    """Return the entries that were merged into this one, oldest first. Staff only."""
     require_permission(act, Permission.member_read)
     rows = session.scalars(sa.select(Merged).where(Merged.into_id == member_id).order_by(Merged.at)).all()
     people = identity.people(session, {row.by for row in rows if row.by})
@@ -66,49 +66,49 @@ def earlier_entries(session: Session, act: Actor, *, member_id: str) -> tuple[Ea
     )
 
 
-# --- what would happen ----------------------------------------------------------------------------
+# --- Preview ---
 
 
 def moving(session: Session, *, twin_id: str, kept_id: str) -> MergePlan:
-    """What becomes of the entry *twin_id* and its people. Raises `NotFound`."""
-    twin, kept = session.get(Member, twin_id), session.get(Member, kept_id)
-    if twin is None or kept is None:
+    """Return what a merge would do with the duplicate *twin_id* and its people. Raises `NotFound`."""
+    duplicate, survivor = session.get(Member, twin_id), session.get(Member, kept_id)
+    if duplicate is None or survivor is None:
         raise NotFound
     return MergePlan(
-        tuple(_refusals(session, twin, kept)),
-        (*_entry_moves(twin, kept), *_people_move(session, twin, kept)),
-        tuple(_people_stay(session, twin)),
+        tuple(_refusals(session, duplicate, survivor)),
+        (*_entry_moves(duplicate, survivor), *_people_move(session, duplicate, survivor)),
+        tuple(_people_stay(session, duplicate)),
     )
 
 
-def _refusals(session: Session, twin: Member, kept: Member) -> list[LazyMessage]:
-    found = []
-    if twin.id == kept.id:
+def _refusals(session: Session, duplicate: Member, survivor: Member) -> list[LazyMessage]:
+    blockers = []
+    if duplicate.id == survivor.id:
         return [msg("Choose another entry than this one.")]
-    if session.get(Merged, twin.id) is not None or session.get(Merged, kept.id) is not None:
-        found.append(msg("One of the two entries has been merged with another already."))
-    elif kept.left_at is not None:
-        found.append(msg("The entry that stays is of a company that has left the association."))
-    if twin.kind is not kept.kind:
-        found.append(msg("One of the two is an association and the other a company."))
-    for name, one, other in (
-        (msg("corporate number (法人番号)"), twin.corporate_number, kept.corporate_number),
-        (msg("LEI"), twin.lei, kept.lei),
+    if session.get(Merged, duplicate.id) is not None or session.get(Merged, survivor.id) is not None:
+        blockers.append(msg("One of the two entries has been merged with another already."))
+    elif survivor.left_at is not None:
+        blockers.append(msg("The entry that stays is of a company that has left the association."))
+    if duplicate.kind is not survivor.kind:
+        blockers.append(msg("One of the two is an association and the other a company."))
+    for name, duplicate_value, survivor_value in (
+        (msg("corporate number (法人番号)"), duplicate.corporate_number, survivor.corporate_number),
+        (msg("LEI"), duplicate.lei, survivor.lei),
     ):
-        if one and other:
-            found.append(
+        if duplicate_value and survivor_value:
+            blockers.append(
                 msg(
                     "They have different identifiers (%(what)s: %(one)s and %(other)s), so they are two "
                     "companies. Enter them as sister companies, or correct the wrong number first.",
                     what=name,
-                    one=one,
-                    other=other,
+                    one=duplicate_value,
+                    other=survivor_value,
                 )
             )
-    return found
+    return blockers
 
 
-def _entry_moves(twin: Member, kept: Member) -> list[LazyMessage]:
+def _entry_moves(duplicate: Member, survivor: Member) -> list[LazyMessage]:
     labels = {
         "slug": msg("your own code for it"),
         "corporate_number": msg("corporate number (法人番号)"),
@@ -116,56 +116,66 @@ def _entry_moves(twin: Member, kept: Member) -> list[LazyMessage]:
         "contact_email": msg("the legal department’s address"),
         "reading": msg("reading"),
     }
-    found = [
-        msg("%(what)s: %(value)s", what=label, value=getattr(twin, name))
+    messages = [
+        msg("%(what)s: %(value)s", what=label, value=getattr(duplicate, name))
         for name, label in labels.items()
-        if getattr(twin, name) and not getattr(kept, name)
+        if getattr(duplicate, name) and not getattr(survivor, name)
     ]
-    return found + [
+    return messages + [
         msg("Name in another language: %(name)s", name=name)
-        for tag, name in sorted(twin.names.items())
-        if not kept.names.get(tag)
+        for tag, name in sorted(duplicate.names.items())
+        if not survivor.names.get(tag)
     ]
 
 
-def _people_move(session: Session, twin: Member, kept: Member) -> list[LazyMessage]:
-    rows = _live(session, twin.id)
-    names = {key: one.name for key, one in identity.people(session, {row.person_id for row in rows}).items()}
-    found = [
+def _people_move(session: Session, duplicate: Member, survivor: Member) -> list[LazyMessage]:
+    rows = _live(session, duplicate.id)
+    names = {
+        key: person.name for key, person in identity.people(session, {row.person_id for row in rows}).items()
+    }
+    messages = [
         msg("%(name)s has a seat, with the same roles; signed in anew", name=names[row.person_id])
         for row in rows
     ]
-    found += [
+    messages += [
         msg("The authority of %(name)s has to be claimed and verified anew.", name=names[row.person_id])
         for row in rows
-        if {Role(one) for one in row.roles} & BINDING
+        if {Role(role) for role in row.roles} & BINDING
     ]
-    needless = _superfluous(session, twin.id, kept.id)
-    return found + [
-        msg("The invitation of %(email)s is withdrawn.", email=one.email)
-        if one.id in needless
-        else msg("The invitation of %(email)s", email=one.email)
-        for one in _open(session, twin.id)
+    obsolete = _superfluous(session, duplicate.id, survivor.id)
+    return messages + [
+        msg("The invitation of %(email)s is withdrawn.", email=invitation.email)
+        if invitation.id in obsolete
+        else msg("The invitation of %(email)s", email=invitation.email)
+        for invitation in _open(session, duplicate.id)
     ]
 
 
 def _superfluous(session: Session, twin_id: str, kept_id: str) -> set[str]:
-    """The invitations that lead nowhere then: of who is asked or seated there, or for a seat that ends."""
-    asked = {one.email_key for one in _open(session, kept_id)}
-    seated = {one.person_id for entry in (twin_id, kept_id) for one in _live(session, entry)}
-    found = set()
-    for one in _open(session, twin_id):
-        person = identity.find_person(session, one.email)
-        if one.instead_of or one.email_key in asked or (person is not None and person.id in seated):
-            found.add(one.id)
-    return found
+    """Return the IDs of the duplicate's invitations that the merge makes obsolete.
+
+    These are handovers, and invitations to people who already have a seat or are invited to the surviving
+    entry.
+    """
+    invited = {invitation.email_key for invitation in _open(session, kept_id)}
+    seated = {seat.person_id for entry in (twin_id, kept_id) for seat in _live(session, entry)}
+    obsolete = set()
+    for invitation in _open(session, twin_id):
+        person = identity.find_person(session, invitation.email)
+        if (
+            invitation.instead_of
+            or invitation.email_key in invited
+            or (person is not None and person.id in seated)
+        ):
+            obsolete.add(invitation.id)
+    return obsolete
 
 
-def _people_stay(session: Session, twin: Member) -> list[LazyMessage]:
+def _people_stay(session: Session, duplicate: Member) -> list[LazyMessage]:
     ended = session.scalar(
         sa.select(sa.func.count())
         .select_from(Seat)
-        .where(Seat.member_id == twin.id, Seat.ended_at.is_not(None))
+        .where(Seat.member_id == duplicate.id, Seat.ended_at.is_not(None))
     )
     return [msg_plural("%(n)s seat that has ended", "%(n)s seats that have ended", ended)] if ended else []
 
@@ -185,43 +195,44 @@ def _open(session: Session, member_id: str) -> list[Invitation]:
     )
 
 
-# --- doing it -------------------------------------------------------------------------------------
+# --- Merging ---
 
 
 def hold_both(session: Session, *, twin_id: str, kept_id: str) -> None:
-    """Lock the two entries, always in one order, so that two merges at once take turns."""
+    """Lock both entries in a fixed order, so that concurrent merges cannot deadlock."""
     for member_id in sorted({twin_id, kept_id}):
         db.lock(session, Member, member_id)
 
 
 def merge_entry(session: Session, act: Actor, *, twin_id: str, kept_id: str) -> None:
-    """Move people, invitations and identifiers, and leave the pointer; for `portal.dashboard.member_merge`.
+    """Move people, invitations and identifiers to the surviving entry and record the merge.
 
-    The caller has asked for the permission, holds both entries and has found nothing against it.
+    Called by `portal.dashboard.member_merge`, which must have checked permissions, locked both entries and
+    found nothing that blocks the merge.
     """
-    twin, kept = db.lock(session, Member, twin_id), db.lock(session, Member, kept_id)
-    _move_identifiers(session, twin, kept)
+    duplicate, survivor = db.lock(session, Member, twin_id), db.lock(session, Member, kept_id)
+    _move_identifiers(session, duplicate, survivor)
     for row in _live(session, twin_id):
         _move_seat(session, act, row, kept_id)
     _move_invitations(session, act, twin_id, kept_id)
     affiliates.take_over(session, twin_id, kept_id)
-    twin.left_at = twin.left_at or act.at
+    duplicate.left_at = duplicate.left_at or act.at
     session.add(Merged(member_id=twin_id, into_id=kept_id, at=act.at, by=act.person_id))
     session.flush()
     log.append(session, act, "members:member:merged", kept_id, {"twin": twin_id})
 
 
-def _move_identifiers(session: Session, twin: Member, kept: Member) -> None:
-    taken = {name: getattr(twin, name) for name in _SINGLE if not getattr(kept, name)}
-    for name in taken:
-        setattr(twin, name, None)
-    session.flush()  # they are unique: given up first, taken then
-    for name, value in taken.items():
-        setattr(kept, name, value)
-    kept.names = {**twin.names, **{tag: name for tag, name in kept.names.items() if name}}
-    kept.reading = kept.reading or twin.reading
-    kept.contact_email = kept.contact_email or twin.contact_email
-    for member in (twin, kept):
+def _move_identifiers(session: Session, duplicate: Member, survivor: Member) -> None:
+    moved = {name: getattr(duplicate, name) for name in _SINGLE if not getattr(survivor, name)}
+    for name in moved:
+        setattr(duplicate, name, None)
+    session.flush()  # Clear the unique values before assigning them to the other row.
+    for name, value in moved.items():
+        setattr(survivor, name, value)
+    survivor.names = {**duplicate.names, **{tag: name for tag, name in survivor.names.items() if name}}
+    survivor.reading = survivor.reading or duplicate.reading
+    survivor.contact_email = survivor.contact_email or duplicate.contact_email
+    for member in (duplicate, survivor):
         member.search_key = registry.search_key_of(member)
 
 
@@ -232,7 +243,7 @@ def _move_seat(session: Session, act: Actor, row: Seat, kept_id: str) -> None:
         act,
         person_id=row.person_id,
         member_id=kept_id,
-        roles={Role(one) for one in row.roles},
+        roles={Role(role) for role in row.roles},
         title=row.title,
         authority="",
         verified=False,

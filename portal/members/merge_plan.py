@@ -1,4 +1,4 @@
-"""What a merge of two entries of one company would do, as each room says it for its own tables. Values."""
+"""The preview of a merge of duplicate members. Each package contributes a plan for its own tables."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from portal.core.i18n.messages import LazyMessage
 
 @dataclass(frozen=True)
 class MergePlan:
-    """*refusals*: why the two cannot be merged now; *moves*: what goes over; *stays*: what does not."""
+    """What blocks a merge (``refusals``), what it transfers (``moves``) and what it leaves (``stays``)."""
 
     refusals: tuple[LazyMessage, ...] = ()
     moves: tuple[LazyMessage, ...] = ()
@@ -18,10 +18,10 @@ class MergePlan:
 
 
 def together(parts: Iterable[MergePlan]) -> MergePlan:
-    """What several rooms say, as one, in their order."""
-    every = list(parts)
+    """Concatenate several packages' plans in order."""
+    plans = list(parts)
     return MergePlan(
-        tuple(one for part in every for one in part.refusals),
-        tuple(one for part in every for one in part.moves),
-        tuple(one for part in every for one in part.stays),
+        tuple(message for part in plans for message in part.refusals),
+        tuple(message for part in plans for message in part.moves),
+        tuple(message for part in plans for message in part.stays),
     )

@@ -1,4 +1,4 @@
-"""The association, its members, their seats and invitations. Private to this room."""
+"""Database models for the association, members, seats and invitations. Private to this package."""
 
 from __future__ import annotations
 
@@ -15,14 +15,14 @@ from portal.members.authority_rules import AuthorityKind
 
 
 class MemberKind(StrEnum):
-    """What a member is."""
+    """The type of organization that a member is."""
 
     company = "company"
     association = "association"
 
 
 class InvitationState(StrEnum):
-    """What became of an invitation (DESIGN §4); *expired* is derived from ``expires_at``."""
+    """The state of an invitation. Expiry is derived from ``expires_at``."""
 
     pending = "pending"
     accepted = "accepted"
@@ -48,7 +48,7 @@ INVITATION_MOVES: Mapping[InvitationState, frozenset[InvitationState]] = {
 
 
 class AuthorityState(StrEnum):
-    """How a claim of authority stands; *expired* is derived from ``valid_until``."""
+    """The state of an authority claim. Expiry is derived from ``valid_until``."""
 
     claimed = "claimed"
     verified = "verified"
@@ -67,7 +67,7 @@ AUTHORITY_MOVES: Mapping[AuthorityState, frozenset[AuthorityState]] = {
 
 
 class Association(Base):
-    """The one that runs this installation: a single row."""
+    """The association that runs this installation. The table has a single row."""
 
     __tablename__ = "association"
 
@@ -115,7 +115,7 @@ class Member(Base):
 
 
 class Seat(Base):
-    """A person's place at a member, or at the association where ``member_id`` is null."""
+    """A person's roles at a member, or at the association if ``member_id`` is null."""
 
     __tablename__ = "seat"
 
@@ -130,7 +130,7 @@ class Seat(Base):
     ended_at: Mapped[datetime | None] = mapped_column(Instant, comment="since when it is over")
 
     __table_args__ = (
-        # Two indexes, because NULL never equals NULL: one for members' seats, one for the association's.
+        # NULL never equals NULL, so members' seats and the association's need separate indexes.
         sa.Index(
             "uq_seat_live_member",
             "person_id",
@@ -150,9 +150,9 @@ class Seat(Base):
 
 
 class Authority(Base):
-    """A claim that whoever holds a seat may commit the member (or countersign), and what became of it.
+    """A claim that a seat's holder may sign for the member (or countersign), and its outcome.
 
-    What is claimed is never changed: another basis is another claim.
+    The claimed basis is immutable: a different basis requires a new claim.
     """
 
     __tablename__ = "authority"
@@ -192,7 +192,7 @@ class Authority(Base):
     warned_at: Mapped[datetime | None] = mapped_column(Instant, comment="when its people were told it ends")
 
     __table_args__ = (
-        # Whatever the program does: who claims does not verify.
+        # Separation of duties, enforced by the database: the claimant cannot be the verifier.
         sa.CheckConstraint(
             "vouched OR claimed_by IS NULL OR verified_by IS NULL OR verified_by <> claimed_by",
             name="two_people",
@@ -219,7 +219,7 @@ class Authority(Base):
 
 
 class AuthorityFile(Base):
-    """A piece of evidence of a claim; its bytes are in the file store. Written once."""
+    """An evidence file for a claim. The content is in the file store. Append-only."""
 
     __tablename__ = "authority_file"
 
@@ -239,7 +239,7 @@ append_only(AuthorityFile.__table__)
 
 
 class Invitation(Base):
-    """An offered seat. The token is in the mail only; here is its hash."""
+    """An offer of a seat. The token appears only in the email; the table stores its hash."""
 
     __tablename__ = "invitation"
 
@@ -299,7 +299,7 @@ class Invitation(Base):
 
 
 class Sister(Base):
-    """That a member belongs to a group of companies; sisters have the same ``group_id``."""
+    """A member's place in a corporate group. Affiliates share a ``group_id``."""
 
     __tablename__ = "member_sister"
 
@@ -310,7 +310,7 @@ class Sister(Base):
 
 
 class Merged(Base):
-    """A member that turned out to be another one: where it went. Never undone."""
+    """A record that a duplicate member was merged into another. Merges cannot be undone."""
 
     __tablename__ = "member_merged"
 

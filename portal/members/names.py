@@ -1,9 +1,8 @@
-"""How member names are printed and in which order: computed, never typed (DESIGN §3.7). Pure.
+"""Format and sort member names, which are computed and never typed (invariant 7).
 
-Orders follow what Japanese readers expect of a list of companies (五十音順): by reading, as JIS X 4061
-compares kana. That is: first without voiced marks, without regard to small or large kana, hiragana or
-katakana, a long vowel mark as the vowel it prolongs; only between readings equal so far do small kana
-and voiced marks decide.
+Japanese order (五十音順, gojūon) compares readings as JIS X 4061 does. The first pass ignores voicing marks,
+small versus large kana and hiragana versus katakana, and treats a long vowel mark as the vowel it prolongs.
+Voicing marks and small kana only break ties.
 """
 
 from __future__ import annotations
@@ -19,7 +18,7 @@ from portal.core.normalization import fold_latin, is_kana, katakana, signs
 
 
 class OrderRule(StrEnum):
-    """How the named members are ordered; printed in the letter."""
+    """The sort order of named members. The letter states which rule it uses."""
 
     gojuon = "gojuon"
     alphabetical = "alphabetical"
@@ -28,7 +27,7 @@ class OrderRule(StrEnum):
 
 
 class Nameable(Protocol):
-    """What a member must tell to be put in order: `RollMember` and `MemberView` do."""
+    """The attributes needed to sort a member. `RollMember` and `MemberView` provide them."""
 
     @property
     def names(self) -> Mapping[str, str]: ...
@@ -42,7 +41,7 @@ class Nameable(Protocol):
 
 M = TypeVar("M", bound=Nameable)
 
-# --- readings -------------------------------------------------------------------------------------
+# --- Readings ---
 
 _LEGAL_FORMS: Final = (
     *("カブシキガイシャ", "カブシキカイシャ", "ユウゲンガイシャ", "ユウゲンカイシャ"),
@@ -50,7 +49,7 @@ _LEGAL_FORMS: Final = (
     *("イッパンシャダンホウジン", "コウエキシャダンホウジン", "シャダンホウジン"),
     *("イッパンザイダンホウジン", "コウエキザイダンホウジン", "ザイダンホウジン"),
 )
-"""Not part of the name where names are ordered, wherever a reading was given with them."""
+"""Legal forms, which are ignored at the start or end of a reading when sorting."""
 
 
 @lru_cache(maxsize=8_192)
@@ -62,7 +61,7 @@ def _reading_key(reading: str) -> tuple[str, tuple[int, ...], tuple[int, ...]]:
         if text != form and (text.startswith(form) or text.endswith(form)):
             text = text.removeprefix(form).removesuffix(form)
     compared = list(signs(text))
-    # JIS X 4061: readings alike in the base are told apart by voiced marks first, then by small kana.
+    # JIS X 4061: break ties by voicing marks first, then by small kana.
     return (
         "".join(s[0] for s in compared).casefold(),
         tuple(s[2] for s in compared),
@@ -71,7 +70,7 @@ def _reading_key(reading: str) -> tuple[str, tuple[int, ...], tuple[int, ...]]:
 
 
 def _script(char: str) -> int:
-    """Where a script stands in the alphabetical order: Latin and digits, other alphabets, kana, the rest."""
+    """Return the sort rank of a character's script: Latin and digits, other alphabets, kana, the rest."""
     if char < "\u0250":
         return 0
     if is_kana(katakana(char)):
@@ -79,37 +78,40 @@ def _script(char: str) -> int:
     return 3 if "\u2e80" <= char <= "\uffff" or char > "\U0001ffff" else 1
 
 
-# --- names ----------------------------------------------------------------------------------------
+# --- Names ---
 
 
 def printed_name(names: Mapping[str, str], language: str) -> str:
-    """The name in *language*; where there is none, the English one, else any. Exactly as registered."""
+    """Return the name in *language* exactly as registered, falling back to English and then to any name."""
     return names.get(language) or names.get("en") or next((name for name in names.values() if name), "")
 
 
 def printed_names(names: Mapping[str, str], first: str) -> tuple[str, ...]:
-    """All names, that in the language *first* first, each once: how a two-script list prints a member."""
+    """Return all distinct names, starting with the language *first*, for lists printed in two scripts."""
     ordered_names = [printed_name(names, first), *(names[key] for key in sorted(names) if names[key])]
     return tuple(dict.fromkeys(name for name in ordered_names if name))
 
 
-# --- order ----------------------------------------------------------------------------------------
+# --- Sorting ---
 
 
 def ordered(members: Iterable[M], rule: OrderRule | str, *, categories: Sequence[str] = ()) -> tuple[M, ...]:
-    """*members* in the order of *rule*; members that compare equal stay as they stand.
+    """Return *members* sorted by *rule*. The sort is stable.
 
-    *categories* is the order of the categories for ``category``; others follow alphabetically.
+    *categories* gives the category order for the ``category`` rule; other categories follow alphabetically.
     Raises `ValueError` for an unknown rule.
     """
     rule = OrderRule(rule)
-    place = {name: number for number, name in enumerate(categories)}
+    positions = {name: position for position, name in enumerate(categories)}
 
     def key(member: M) -> tuple[Any, ...]:
         if rule is OrderRule.alphabetical:
             return _alphabetical_key(member)
         if rule is OrderRule.category:
-            group: tuple[Any, ...] = (place.get(member.category, len(place)), fold_latin(member.category))
+            group: tuple[Any, ...] = (
+                positions.get(member.category, len(positions)),
+                fold_latin(member.category),
+            )
             return (*group, member.category, *_gojuon_key(member))
         if rule is OrderRule.associations_first:
             return (member.kind != "association", *_gojuon_key(member))
@@ -119,7 +121,7 @@ def ordered(members: Iterable[M], rule: OrderRule | str, *, categories: Sequence
 
 
 def looked_up_in(language: str) -> OrderRule:
-    """How a reader of *language* looks names up: 五十音順, or by the Latin name."""
+    """Return the sort order that readers of *language* expect: gojūon for Japanese, else alphabetical."""
     return OrderRule.gojuon if language == "ja" else OrderRule.alphabetical
 
 
@@ -131,7 +133,7 @@ def _gojuon_key(member: Nameable) -> tuple[Any, ...]:
 
 
 def _kana_reading(member: Nameable) -> str:
-    """The reading, if it begins with kana; else a name that is itself written in kana; else nothing."""
+    """Return the reading if it starts with kana, else the Japanese name if it is all kana, else ""."""
     for text in (member.reading, member.names.get("ja", "")):
         letters = [c for c in katakana(text) if c.isalnum() or is_kana(c)]
         if letters and all(is_kana(c) for c in (letters[:1] if text == member.reading else letters)):
@@ -151,25 +153,27 @@ def _latin_key(name: str) -> tuple[int, str]:
 
 
 def place_sentence(member: Nameable, rule: OrderRule | str) -> LazyMessage:
-    """Where *member* stands in a list in the order of *rule*, told by its own name alone.
+    """Describe where *member* appears in a list sorted by *rule*, using only its own name.
 
-    A number would tell how many others there are before it.
+    A position number would reveal how many members precede it.
     """
     rule = OrderRule(rule)
     reading = "" if rule is OrderRule.alphabetical else _kana_reading(member)
     if not reading:
         name = printed_name(member.names, "en")
         return msg("Listed alphabetically, by the name “%(name)s”.", name=name)
-    sign = _reading_key(reading)[0][:1]
+    initial = _reading_key(reading)[0][:1]
     if rule is OrderRule.category:
         return msg(
-            "Listed in its category, under %(sign)s, by the reading %(reading)s.", sign=sign, reading=reading
+            "Listed in its category, under %(sign)s, by the reading %(reading)s.",
+            sign=initial,
+            reading=reading,
         )
-    return msg("Listed under %(sign)s, by the reading %(reading)s.", sign=sign, reading=reading)
+    return msg("Listed under %(sign)s, by the reading %(reading)s.", sign=initial, reading=reading)
 
 
 def rule_sentence(rule: OrderRule | str) -> LazyMessage:
-    """The rule in words, as it is printed in the letter. Raises `ValueError` for an unknown rule."""
+    """Return the description of *rule* printed in the letter. Raises `ValueError` for an unknown rule."""
     return {
         OrderRule.gojuon: msg(
             "Members are listed in the order of the Japanese syllabary, by the reading of their names; "

@@ -1,4 +1,4 @@
-"""What the registry forgets: invitations that are over, and the people behind erased accounts."""
+"""Data retention and erasure in the registry: old invitations and erased people's personal data."""
 
 from __future__ import annotations
 
@@ -16,41 +16,45 @@ def _over(before: datetime) -> tuple[sa.ColumnElement[bool], ...]:
     followed = sa.select(Invitation.follows_id).where(Invitation.follows_id.is_not(None))
     return (
         sa.func.coalesce(Invitation.answered_at, Invitation.expires_at) < before,
-        Invitation.id.not_in(followed),  # one that another takes up goes after that one
+        Invitation.id.not_in(followed),  # Keep an invitation until the one that replaced it is deleted.
     )
 
 
 def has_over(session: Session, *, before: datetime) -> bool:
-    """Whether there is an invitation that was answered, or expired, *before*."""
+    """Return whether any invitation was answered or expired before *before*."""
     return session.scalar(sa.select(Invitation.id).where(*_over(before)).limit(1)) is not None
 
 
 def forget_over(session: Session, *, before: datetime) -> int:
-    """Delete such invitations; how many. That one was accepted is told by the seat, and by the log."""
+    """Delete invitations that were answered or expired before *before*, and return their count.
+
+    The seat and the audit log still show that an invitation was accepted.
+    """
     return len(session.scalars(sa.delete(Invitation).where(*_over(before)).returning(Invitation.id)).all())
 
 
 def _invitations_to(session: Session, emails: Collection[str]) -> list[Invitation]:
-    """Invitations to these addresses, or in which somebody named one."""
-    to = Invitation.email_key.in_([address_key(one) for one in emails])
-    named = sa.func.lower(Invitation.named_email).in_([one.lower() for one in emails])
-    return list(session.scalars(sa.select(Invitation).where(sa.or_(to, named))))
+    """Return the invitations sent or referred to any of these email addresses."""
+    is_recipient = Invitation.email_key.in_([address_key(email) for email in emails])
+    is_referral = sa.func.lower(Invitation.named_email).in_([email.lower() for email in emails])
+    return list(session.scalars(sa.select(Invitation).where(sa.or_(is_recipient, is_referral))))
 
 
 def count_invitations(session: Session, emails: Collection[str]) -> int:
-    """How many invitations know these addresses. For other rooms, which have checked that the act may."""
+    """Count the invitations that mention these email addresses. The caller must check permissions."""
     return len(_invitations_to(session, emails))
 
 
 def erase_person(
     session: Session, *, person_id: str, emails: Collection[str], name: str, instead: str, signed: bool
 ) -> None:
-    """Take name and addresses of a person out of the registry; *name* and *instead* (an address) stand in.
+    """Erase a person's name and email addresses from the registry.
 
-    Of who has *signed*, title and authority stay: letters rest on them. For other rooms, which have checked
-    that the act may. The person holds no seat any more.
+    *name* and *instead* are placeholders for the name and the email address. If the person has *signed*,
+    their title and authority are retained, because letters depend on them. The caller must check permissions,
+    and the person must have no active seats.
     """
-    keys, lower = {address_key(one) for one in emails}, {one.lower() for one in emails}
+    keys, lower = {address_key(email) for email in emails}, {email.lower() for email in emails}
     for row in _invitations_to(session, emails):
         if row.email_key in keys:
             row.email, row.email_key, row.name = instead, instead, name

@@ -1,4 +1,4 @@
-"""Members and people by any script or reading. Reads only; whose they are is asked here."""
+"""Search members and people in any script or reading. Read-only, with permission checks."""
 
 from __future__ import annotations
 
@@ -18,9 +18,9 @@ from portal.members.seats.service import seat_views
 
 
 def find_members(session: Session, act: Actor, *, words: Words) -> dict[str, str]:
-    """Ids of the members whose names, reading or codes have *words*, with what is kept to find them by.
+    """Return search keys by member ID for members whose names, reading or codes contain *words*.
 
-    For staff; who acts for a member finds none, not even its own: there is nothing to look for.
+    Staff only. A member's users get no results, not even their own company.
     """
     if not act.is_staff or not act.may(Permission.member_read):
         return {}
@@ -31,40 +31,43 @@ def find_members(session: Session, act: Actor, *, words: Words) -> dict[str, str
 
 
 def find_people(session: Session, act: Actor, *, words: Words) -> dict[str, str]:
-    """The same of people with a live seat: for staff anybody's, for a member's manager its own people's."""
+    """Return search keys by person ID for matching people with an active seat.
+
+    Staff can search everyone; a manager can search only their own member's people.
+    """
     if not act.may(Permission.seat_read):
         return {}
     seated = set(session.scalars(sa.select(Seat.person_id).where(*_visible(act))))
     if act.is_staff:
-        found = identity.find_people(session, words=words)
-        return {person_id: kept for person_id, kept in found.items() if person_id in seated}
+        matches = identity.find_people(session, words=words)
+        return {person_id: search_key for person_id, search_key in matches.items() if person_id in seated}
     return identity.find_people(session, words=words, among=seated)
 
 
 def seats_of_people(
     session: Session, act: Actor, *, person_ids: Iterable[str]
 ) -> Mapping[str, tuple[SeatView, ...]]:
-    """The live seats of people by person id, as far as the act may see them."""
+    """Return the active seats that the actor may see, by person ID."""
     query = sa.select(Seat).where(*_visible(act), Seat.person_id.in_(list(person_ids))).order_by(Seat.id)
-    found: dict[str, tuple[SeatView, ...]] = {}
+    by_person: dict[str, tuple[SeatView, ...]] = {}
     for view in seat_views(session, session.scalars(query)):
-        found[view.person_id] = (*found.get(view.person_id, ()), view)
-    return found
+        by_person[view.person_id] = (*by_person.get(view.person_id, ()), view)
+    return by_person
 
 
 def with_signatory(
     session: Session, act: Actor, *, member_ids: Iterable[str] | None = None
 ) -> frozenset[str]:
-    """Which members (of *member_ids*, or of all) have somebody who may sign off, verified."""
+    """Return the IDs of members that have a verified signatory, optionally among *member_ids*."""
     require_permission(act, Permission.member_read)
     rows = _verified(session) if member_ids is None else _verified_at(session, tuple(member_ids))
     views = seat_views(session, [seat for seat in rows if Role.signatory.value in seat.roles])
     return frozenset(view.member_id for view in views if view.member_id and Role.signatory in view.roles)
 
 
-def _with_authority(whose: sa.ColumnElement[bool]) -> sa.Select[Seat]:
+def _with_authority(condition: sa.ColumnElement[bool]) -> sa.Select[Seat]:
     verified = sa.exists().where(Authority.seat_id == Seat.id, Authority.state == AuthorityState.verified)
-    return sa.select(Seat).where(whose, Seat.ended_at.is_(None), verified)
+    return sa.select(Seat).where(condition, Seat.ended_at.is_(None), verified)
 
 
 @db.prepared
@@ -78,5 +81,5 @@ def _verified_at(member_ids: tuple[str, ...]) -> sa.Select[Seat]:
 
 
 def _visible(act: Actor) -> list[sa.ColumnElement[bool]]:
-    mine = [] if act.is_staff else [Seat.member_id == (act.member_id or "")]
-    return [Seat.ended_at.is_(None), *mine]
+    member_filter = [] if act.is_staff else [Seat.member_id == (act.member_id or "")]
+    return [Seat.ended_at.is_(None), *member_filter]

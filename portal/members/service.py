@@ -1,4 +1,4 @@
-"""What other rooms and the pages call: everything the members room does, in one list."""
+"""Public interface of the members package: the registry, seats, signing authority and invitations."""
 
 from __future__ import annotations
 

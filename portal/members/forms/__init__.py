@@ -1,1 +1,1 @@
-"""Forms."""
+"""Forms for the member pages."""

@@ -1,4 +1,4 @@
-"""The forms of claims of authority."""
+"""Forms for claiming, verifying and withdrawing signing authority."""
 
 from __future__ import annotations
 
@@ -20,14 +20,14 @@ _ACCEPTED = {"accept": "application/pdf,image/png,image/jpeg"}
 
 
 def _end_of(day: date | None) -> datetime | None:
-    """The last second of a day in the reader's zone, as UTC."""
+    """Return the last second of *day* in the user's time zone, as UTC."""
     if day is None:
         return None
     return datetime.combine(day, time(23, 59, 59), reader_zone()).astimezone(UTC)
 
 
 class ClaimForm(StepUpForm):
-    """That somebody else may commit the member, and on what that rests."""
+    """A claim that another person may sign for the member, with its basis."""
 
     permission = Permission.authority_claim
 
@@ -38,18 +38,18 @@ class ClaimForm(StepUpForm):
     files = MultipleFileField(_l("Documents"), render_kw=_ACCEPTED)
 
     def offer(self, *, staff: bool) -> None:
-        """Offer the kinds of basis of the association's people, or of a member's."""
+        """Set the choices of basis for staff or for a member's users."""
         kinds = members.kinds_for(staff=staff)
-        self.kind.choices = [(one.value, members.KIND_WORDS[one].render(language())) for one in kinds]
+        self.kind.choices = [(kind.value, members.KIND_WORDS[kind].render(language())) for kind in kinds]
         if len(kinds) == 1:
             self.kind.data = kinds[0].value
 
     @property
     def basis(self) -> members.Basis:
-        """What was entered; a kind that is none is refused as one that was not offered."""
-        known = {one.value: one for one in members.AuthorityKind}
+        """The submitted basis. An unknown kind becomes ``stated``, which validation rejects."""
+        kinds = {kind.value: kind for kind in members.AuthorityKind}
         return members.Basis(
-            known.get(self.kind.data or "", members.AuthorityKind.stated),
+            kinds.get(self.kind.data or "", members.AuthorityKind.stated),
             self.words.data or "",
             self.document_date.data,
             _end_of(self.valid_until.data),
@@ -57,7 +57,7 @@ class ClaimForm(StepUpForm):
 
 
 class DecideForm(StepUpForm):
-    """Staff verifies or refuses what it has in front of it."""
+    """Staff's decision to verify or refuse the claim as displayed."""
 
     permission = Permission.authority_verify
 
@@ -66,13 +66,13 @@ class DecideForm(StepUpForm):
 
 
 class AskForm(Form):
-    """What staff wants to know before it decides."""
+    """A question from staff to the member about a claim."""
 
     question = TextAreaField(_l("Question to the member"), [InputRequired(), Length(max=MAX_REASON)])
 
 
 class MoreForm(StepUpForm):
-    """An answer to staff, or more documents."""
+    """An answer to staff, or additional documents."""
 
     permission = Permission.authority_claim
 
@@ -81,7 +81,7 @@ class MoreForm(StepUpForm):
 
 
 class WithdrawForm(StepUpForm):
-    """An authority, or a claim of it, is taken back."""
+    """Withdrawal of a claim or of a verified authority."""
 
     permission = Permission.authority_withdraw
 
@@ -89,9 +89,12 @@ class WithdrawForm(StepUpForm):
 
 
 def uploads_of(field: MultipleFileField) -> list[members.Upload]:
-    """The files that were sent, each read no further than is needed to see that it is too large.
+    """Return the uploaded files, reading only enough to detect that a limit is exceeded.
 
-    One more file than is allowed is enough to refuse them.
+    That is at most one byte over the size limit and one file over the count limit.
     """
-    sent = [one for one in field.data or () if getattr(one, "filename", "")]
-    return [members.Upload(one.filename, one.stream.read(MAX_BYTES + 1)) for one in sent[: MAX_FILES + 1]]
+    uploads = [upload for upload in field.data or () if getattr(upload, "filename", "")]
+    return [
+        members.Upload(upload.filename, upload.stream.read(MAX_BYTES + 1))
+        for upload in uploads[: MAX_FILES + 1]
+    ]

@@ -1,4 +1,4 @@
-"""The forms of the registry, seats and invitations."""
+"""Forms for members, seats, invitations, the association and identity providers."""
 
 from __future__ import annotations
 
@@ -37,31 +37,31 @@ _ORDERS = [
 ]
 
 
-class CheckboxesField(SelectMultipleField):  # type: ignore[misc]  # wtforms ships no types
-    """Roles as checkboxes, each with what it allows.
+class CheckboxesField(SelectMultipleField):  # type: ignore[misc]  # WTForms has no type hints
+    """Role checkboxes, each with a description.
 
-    Named as the components know it.
+    The template components recognize this field by its class name.
     """
 
     widget = ListWidget(prefix_label=False)
     option_widget = CheckboxInput()
 
     def offer(self, *, staff: bool, without: Collection[Role] = ()) -> None:
-        """Offer the association's roles, or a member's, *without* those that are not given here."""
+        """Set the choices to the staff roles or the member roles, excluding those in *without*."""
         self.choices = [
-            (role.value, f"{name.render(language())} – {what.render(language())}")
-            for role, (name, what) in members.ROLE_WORDS.items()
+            (role.value, f"{name.render(language())} – {description.render(language())}")
+            for role, (name, description) in members.ROLE_WORDS.items()
             if role in (STAFF_ROLES if staff else MEMBER_ROLES) and role not in without
         ]
 
     @property
     def roles(self) -> frozenset[Role]:
-        """What was chosen."""
+        """The selected roles."""
         return frozenset(Role(value) for value in self.data or ())
 
 
 class MemberForm(Form):
-    """A member's entry; the fields are named like the columns of a members table."""
+    """A member's entry. Field names match the columns of the members CSV file."""
 
     kind = SelectField(_l("Kind"), choices=_KINDS)
     name_en = StringField(_l("Legal name in Latin letters"), [Length(max=200)])
@@ -79,7 +79,7 @@ class MemberForm(Form):
 
     @property
     def row(self) -> members.MemberRow:
-        """What was typed."""
+        """The submitted values as a `MemberRow`."""
         texts = {
             name: field.data or "" for name, field in self._fields.items() if isinstance(field.data, str)
         }
@@ -87,7 +87,7 @@ class MemberForm(Form):
 
     @classmethod
     def showing(cls, view: members.MemberView) -> MemberForm:
-        """The form with a member's present entry, and its digest."""
+        """Return the form prefilled with a member's current values and digest."""
         return cls(
             kind=view.kind,
             name_en=view.names.get("en", ""),
@@ -105,20 +105,20 @@ class MemberForm(Form):
 
 
 class ImportForm(Form):
-    """A members table to be previewed."""
+    """Upload of a members CSV file for preview."""
 
     file = FileField(_l("Members table (CSV)"), [FileRequired(_l("Choose a file."))])
 
 
 class ConfirmForm(Form):
-    """What the preview showed, sent back whole: nothing is kept on the server in between."""
+    """Confirmation of an import. It resubmits the whole file, because the server stores nothing."""
 
     table = HiddenField(validators=[InputRequired()])
     shown = HiddenField()
 
 
 class InviteForm(StepUpForm):
-    """One person to invite."""
+    """An invitation for one person."""
 
     permission = Permission.invitation_send
     typed = ("email", "roles")
@@ -132,12 +132,12 @@ class InviteForm(StepUpForm):
 
     @property
     def title(self) -> dict[str, str]:
-        """The title by language, as far as given."""
+        """The job title by language, omitting empty values."""
         return {key: text for key, text in (("ja", self.title_ja.data), ("en", self.title_en.data)) if text}
 
 
 class InviteManyForm(StepUpForm):
-    """Many people to invite, a line each, pasted or in a file."""
+    """Bulk invitations, one person per line, pasted or uploaded."""
 
     permission = Permission.invitation_send
     lines = TextAreaField(_l("A line for each person"), [Length(max=1_000_000)])
@@ -159,13 +159,13 @@ class SeatForm(StepUpForm):
 
 
 class EndForm(StepUpForm):
-    """The question whether a seat is to end."""
+    """Step-up confirmation for ending a seat."""
 
     permission = Permission.seat_manage
 
 
 class HandOverForm(StepUpForm):
-    """Who takes a seat over."""
+    """The colleague who will take over a seat."""
 
     permission = Permission.seat_manage
     typed = ("email",)
@@ -176,7 +176,7 @@ class HandOverForm(StepUpForm):
 
 
 class AcceptForm(Form):
-    """The invited person's name, and a password where there is no account yet."""
+    """The invitee's name, and a password if they have no account yet."""
 
     name = StringField(
         _l("Your name"), [InputRequired(), Length(max=200)], render_kw={"autocomplete": "name"}
@@ -185,13 +185,13 @@ class AcceptForm(Form):
 
 
 class DeclineForm(Form):
-    """Why not."""
+    """An optional reason for declining an invitation."""
 
     reason = TextAreaField(_l("If you like, say why"), [Length(max=2_000)])
 
 
 class RedirectForm(Form):
-    """Who is the right person."""
+    """A referral of an invitation to a colleague."""
 
     colleague = StringField(_l("The colleague’s name"), [InputRequired(), Length(max=200)])
     colleague_email = StringField(
@@ -203,13 +203,13 @@ class RedirectForm(Form):
 
 
 class NamedForm(StepUpForm):
-    """The question whether the colleague is to be invited whom the invited person named."""
+    """Step-up confirmation for inviting the colleague whom an invitee referred to."""
 
     permission = Permission.invitation_send
 
 
 class AddressForm(StepUpForm):
-    """Another address for an invitation that did not arrive."""
+    """A corrected email address for an undelivered invitation."""
 
     permission = Permission.invitation_send
     typed = ("email",)
@@ -218,14 +218,14 @@ class AddressForm(StepUpForm):
 
 
 class ChooseForm(Form):
-    """For whom one acts."""
+    """Selection of the seat to act from."""
 
     seat = HiddenField(validators=[InputRequired()])
     next = HiddenField()
 
 
 class AssociationForm(Form):
-    """The association's own entry."""
+    """The association's details and settings."""
 
     name_en = StringField(_l("Name in Latin letters"), [Length(max=200)])
     name_ja = StringField(_l("Name in Japanese"), [Length(max=200)], render_kw={"lang": "ja"})
@@ -252,18 +252,18 @@ class AssociationForm(Form):
     shown = HiddenField()
 
     def validate_reminders(self, field: Field) -> None:
-        """Days, or nothing."""
+        """Accept a list of days or an empty value."""
         if problem := members.read_days(field.data or "")[1]:
             raise ValidationError(problem.render(language()))
 
     def validate_vote_reminders(self, field: Field) -> None:
-        """Days, or nothing."""
+        """Accept a list of days or an empty value."""
         if problem := members.read_days(field.data or "", members.VOTE_LAST_DAY)[1]:
             raise ValidationError(problem.render(language()))
 
     @property
     def values(self) -> dict[str, Any]:
-        """What was typed, as `set_association` takes it."""
+        """The submitted values as keyword arguments for `set_association`."""
         return {
             "names": {"en": self.name_en.data or "", "ja": self.name_ja.data or ""},
             "address": {
@@ -291,7 +291,7 @@ class AssociationForm(Form):
 
     @classmethod
     def showing(cls, view: members.AssociationView | None) -> AssociationForm:
-        """The form with the present entry, and its digest."""
+        """Return the form prefilled with the current values and digest, or with the defaults."""
         if view is None:
             return cls(
                 reminders=", ".join(map(str, members.reminder_days({}))),
@@ -320,11 +320,11 @@ class AssociationForm(Form):
 
 
 def _lines(text: str | None) -> list[str]:
-    return [one.lstrip("@") for one in (text or "").replace(",", " ").split() if one]
+    return [domain.lstrip("@") for domain in (text or "").replace(",", " ").split() if domain]
 
 
 class ProviderForm(StepUpForm):
-    """A company's identity provider. The issuer is given once; an empty secret leaves the kept one."""
+    """An identity provider. The issuer cannot be changed, and an empty secret keeps the stored one."""
 
     permission = Permission.provider_manage
     name = StringField(_l("Name, as its people know it"), [InputRequired(), Length(max=200)])
@@ -338,7 +338,7 @@ class ProviderForm(StepUpForm):
 
     @property
     def values(self) -> dict[str, Any]:
-        """What was typed, as `change_provider` takes it."""
+        """The submitted values as keyword arguments for `change_provider`."""
         hours = self.max_age.data
         return {
             "name": self.name.data or "",
@@ -350,6 +350,6 @@ class ProviderForm(StepUpForm):
 
 
 class SwitchForm(StepUpForm):
-    """A provider put out of use, or into use again."""
+    """Step-up confirmation for disabling or enabling a provider."""
 
     permission = Permission.provider_manage

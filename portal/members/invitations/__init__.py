@@ -1,1 +1,1 @@
-"""Invitation life cycle."""
+"""The invitation life cycle."""

@@ -1,4 +1,4 @@
-"""Many invitations at once: what would become of each line, and then the sending. Use cases."""
+"""Preview and send invitations in bulk."""
 
 from __future__ import annotations
 
@@ -28,15 +28,15 @@ from portal.members.registry.service import member_view
 from portal.members.seats.service import authority_problem
 
 MANY: Final = "invite many"
-"""What the proof for a list is bound to, beside the digest of what its preview showed."""
+"""Step-up binding label for a bulk invitation. It is combined with the preview's digest."""
 SUGGESTED: Final = 3
 LOOKED_UP: Final = 50
-"""Lines of unknown members for which like names are looked for: beyond that the list is of something else."""
+"""Maximum unknown members to suggest names for. A list with more is probably the wrong list."""
 
 
 @dataclass(frozen=True)
 class PlannedInvitation:
-    """A line with what would become of it: an invitation, or the *problems* that stand against it."""
+    """The preview of one line: the invitation it would create, and any errors that prevent it."""
 
     line: int
     typed: str
@@ -52,24 +52,24 @@ class PlannedInvitation:
 
     @property
     def right(self) -> bool:
-        """Whether the person can be invited as the line says."""
+        """Whether the line is valid."""
         return not self.problems
 
 
 @dataclass(frozen=True)
 class Plan:
-    """What a list would do. Its digest is what staff confirm."""
+    """The preview of a bulk invitation. Staff confirm it by its digest."""
 
     rows: tuple[PlannedInvitation, ...]
 
     @property
     def right(self) -> tuple[PlannedInvitation, ...]:
-        """The lines that can be sent."""
+        """The valid lines."""
         return tuple(row for row in self.rows if row.right)
 
     @property
     def digest(self) -> str:
-        """Over everything that the preview shows."""
+        """A digest of everything that the preview shows."""
         return digest_of(
             [
                 [
@@ -81,7 +81,7 @@ class Plan:
                     dict(row.title),
                     row.language,
                     row.authority,
-                    [one.as_json() for one in row.problems],
+                    [problem.as_json() for problem in row.problems],
                 ]
                 for row in self.rows
             ]
@@ -96,7 +96,7 @@ def plan_invitations(
     roles: Collection[Role],
     language: str | None = None,
 ) -> Plan:
-    """What would become of each line; *roles* and *language* are for lines that name none. Sends nothing."""
+    """Validate each line without sending anything. *roles* and *language* are the defaults."""
     require_permission(act, Permission.member_import)
     registry = _Registry(session)
     seen: dict[tuple[str, str], int] = {}
@@ -116,14 +116,14 @@ def _planned(  # noqa: PLR0917 - a step of plan_invitations
     member, unknown, suggestions = registry.find(line.member) if line.member else (None, None, ())
     chosen = frozenset(roles) if line.roles is None else line.roles
     problems += [unknown] if unknown else []
-    if line.name and (wrong := name_problem(line.name)):
-        problems.append(wrong)
+    if line.name and (problem := name_problem(line.name)):
+        problems.append(problem)
     if not chosen or not chosen <= MEMBER_ROLES:
         problems.append(msg("Choose at least one role, of those that this seat can have."))
-    if wrong := authority_problem(chosen, line.authority):
-        problems.append(wrong)
+    if problem := authority_problem(chosen, line.authority):
+        problems.append(problem)
     if member is not None and not problems:
-        # The same company may stand there under its code and under its name.
+        # The same company can appear once by code and once by name.
         first = seen.setdefault((member.id, address_key(line.email)), line.line)
         if first != line.line:
             value = f"{line.member}, {line.email}"
@@ -157,10 +157,10 @@ def invite_many(
     shown: str,
     only_right: bool = False,
 ) -> tuple[InvitationView, ...]:
-    """Send what the preview with the digest *shown* showed: all lines, or with *only_right* the right ones.
+    """Send the invitations in the preview whose digest is *shown*. *only_right* skips invalid lines.
 
-    Raises `ProofNeeded` without a proof for this very list, `StaleDataError` where a line would now become something
-    else, `ValidationError` with every line that is wrong.
+    Raises `ProofNeeded` without a step-up for this exact list, `StaleDataError` if the preview has changed,
+    and `ValidationError` listing every invalid line.
     """
     plan = plan_invitations(session, act, lines=lines, roles=roles, language=language)
     require_permission(act, Permission.invitation_send, about=step_up_binding(MANY, shown))
@@ -189,7 +189,7 @@ def invite_many(
     )
 
 
-# --- whom a line means ----------------------------------------------------------------------------
+# --- Member lookup ---
 
 
 def _folded(text: str) -> str:
@@ -197,7 +197,7 @@ def _folded(text: str) -> str:
 
 
 class _Registry:
-    """The members by everything that names one exactly."""
+    """An index of current members by code, corporate number, LEI and exact name."""
 
     def __init__(self, session: Session) -> None:
         self.by_name: dict[str, list[MemberView]] = defaultdict(list)
@@ -211,26 +211,29 @@ class _Registry:
                 self.by_name[name].append(view)
 
     def find(self, typed: str) -> tuple[MemberView | None, LazyMessage | None, tuple[str, ...]]:
-        """The member; or what is wrong, and names like the one typed."""
-        found = self.by_name.get(_folded(typed), [])
-        if len(found) == 1:
-            return found[0], None, ()
-        if found:
-            sentence = msg("%(n)s members are called “%(name)s”; give the code.", n=len(found), name=typed)
-            return None, sentence, tuple(one.slug or one.id for one in found)
+        """Return the matching member, or an error message and suggestions."""
+        matches = self.by_name.get(_folded(typed), [])
+        if len(matches) == 1:
+            return matches[0], None, ()
+        if matches:
+            message = msg("%(n)s members are called “%(name)s”; give the code.", n=len(matches), name=typed)
+            return None, message, tuple(member.slug or member.id for member in matches)
         return None, msg("No member is called “%(name)s”.", name=typed), self._like(typed)
 
     def _like(self, typed: str) -> tuple[str, ...]:
         self.looked_up += 1
         if self.looked_up > LOOKED_UP:
             return ()
-        words = normalization.asked(typed[:200])  # a part of the name, in any script or old form of a letter
+        # Match part of a name, in any script or variant character form.
+        words = normalization.asked(typed[:200])
         query = sa.select(Member).where(Member.left_at.is_(None), db.holds(Member.search_key, words or ((),)))
-        found = [member_view(row) for row in self.session.scalars(query.order_by(Member.id).limit(SUGGESTED))]
+        matches = [
+            member_view(row) for row in self.session.scalars(query.order_by(Member.id).limit(SUGGESTED))
+        ]
         near = get_close_matches(_folded(typed)[:200], list(self.by_name), SUGGESTED, 0.6)
-        found += [one for name in near for one in self.by_name[name]]
-        views = {one.id: one for one in found}
-        return tuple(_called(one) for one in views.values())[:SUGGESTED]
+        matches += [member for name in near for member in self.by_name[name]]
+        views = {member.id: member for member in matches}
+        return tuple(_called(member) for member in views.values())[:SUGGESTED]
 
 
 def _called(view: MemberView) -> str:

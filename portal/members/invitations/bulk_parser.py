@@ -1,4 +1,4 @@
-"""Lists of people to invite, pasted or from a file: how a line is read. Pure."""
+"""Parse lists of people to invite, pasted as text or uploaded as a file."""
 
 from __future__ import annotations
 
@@ -47,16 +47,18 @@ COLUMNS: Final[Mapping[str, tuple[str, ...]]] = {
     "title": ("title", "position", "役職", "肩書", "職名"),
     "language": ("language", "lang", "言語"),
 }
-"""Each column and the headings under which it is found; without headings the first four, in this order."""
+"""Accepted headers for each column. Without a header row, the first four columns apply in this order."""
 _PLAIN: Final = ("member", "email", "name", "authority")
 
 
 @dataclass(frozen=True)
 class InvitationLine:
-    """One person to invite, as typed; *line* counts from 1.
+    """One person to invite, as entered. ``line`` is 1-based.
 
-    ``member`` is its code, its 法人番号, its LEI or its exact name. ``roles`` None and ``language`` None:
-    those chosen for all. ``problems`` are those of the line by itself.
+    ``member`` is a code, corporate number (法人番号), LEI or exact name.
+
+    None in ``roles`` or ``language`` means the list's default. ``problems`` holds the errors found without
+    consulting the registry.
     """
 
     line: int
@@ -70,27 +72,27 @@ class InvitationLine:
     problems: tuple[LazyMessage, ...] = ()
 
 
-# --- from a file or a paste to cells --------------------------------------------------------------
+# --- Splitting the input ---
 
 
 def text_of_file(data: bytes) -> str:
-    """A file's rows (CSV in any usual encoding, XLSX or ODS) as lines to be pasted. Raises `ReadError`."""
+    """Convert a CSV (any common encoding), XLSX or ODS file to tab-separated text. Raises `ReadError`."""
     if len(data) > MAX_BYTES:
         raise ReadError(msg("The file is larger than %(most)s MB. Divide it.", most=MAX_BYTES >> 20))
     grid = open_table(data, max_rows=MAX_LINES).grid
     out = io.StringIO(newline="")
     writer = csv.writer(out, delimiter="\t", lineterminator="\n")
     for cells in grid.rows(0, len(grid.lines)):
-        # A line break inside a cell would make two lines of one.
+        # A line break inside a cell would split the row in two.
         writer.writerow([" ".join(cell.split()) for cell in cells])
     return out.getvalue().rstrip("\n")
 
 
 def read_invitation_lines(text: str) -> tuple[tuple[InvitationLine, ...], tuple[FieldError, ...]]:
-    """The lines of *text*, and what is wrong with it as a whole; what is wrong with a line is in the line.
+    """Parse *text* and return its lines and any list-level errors. Each line carries its own errors.
 
-    Comma, tab or semicolon; empty lines are left out. A first line without an @ is taken for headings:
-    of columns that are known, or of none, and then the columns are member, address, name, authority.
+    Cells are separated by commas, tabs or semicolons, and empty lines are skipped. A first line without an @
+    is a header row. If its headers are not recognized, the columns are member, email, name and authority.
     """
     columns: Sequence[str | None] = _PLAIN
     lines: list[InvitationLine] = []
@@ -115,10 +117,10 @@ def read_invitation_lines(text: str) -> tuple[tuple[InvitationLine, ...], tuple[
 
 
 def _cells(raw: str) -> list[str]:
-    sign = max("\t;,", key=raw.count)
+    delimiter = max("\t;,", key=raw.count)
     try:
-        return [cell.strip() for cell in next(csv.reader([raw], delimiter=sign), [])]
-    except csv.Error:  # a cell of more than 128 KiB
+        return [cell.strip() for cell in next(csv.reader([raw], delimiter=delimiter), [])]
+    except csv.Error:  # A cell larger than 128 KiB.
         return [raw[:200]]
 
 
@@ -130,36 +132,36 @@ _BY_HEADING: Final = {_key(name): column for column, names in COLUMNS.items() fo
 
 
 def _headed(cells: Sequence[str]) -> list[str | None] | None:
-    """The columns that the headings name; None unless they name at least member and address."""
+    """Map headers to columns. Return None unless they include the member and the email address."""
     columns = [_BY_HEADING.get(_key(cell)) for cell in cells]
     if columns == list(_PLAIN[: len(columns)]):
-        return list(_PLAIN)  # the usual order, not all of it named
+        return list(_PLAIN)  # The default order, with trailing headers omitted.
     return columns if {"member", "email"} <= set(columns) else None
 
 
-# --- one line -------------------------------------------------------------------------------------
+# --- Parsing a line ---
 
 
 def _line(
     number: int, columns: Sequence[str | None], cells: Sequence[str], seen: dict[tuple[str, str], int]
 ) -> InvitationLine:
-    found = {column: cell for column, cell in zip(columns, cells, strict=False) if column and cell}
+    values = {column: cell for column, cell in zip(columns, cells, strict=False) if column and cell}
     problems: list[LazyMessage] = []
     if len(cells) > len(columns) and any(cells[len(columns) :]):
         problems.append(msg("The line has more cells than there are columns."))
-    roles, unknown = read_roles(found.get("roles", ""))
+    roles, unknown = read_roles(values.get("roles", ""))
     problems += [msg("“%(word)s” is not a role of a member’s people.", word=word) for word in unknown]
-    language = _languages().get(_key(found.get("language", "")))
-    if found.get("language") and language is None:
-        problems.append(msg("“%(word)s” is not a language of the portal.", word=found["language"]))
+    language = _languages().get(_key(values.get("language", "")))
+    if values.get("language") and language is None:
+        problems.append(msg("“%(word)s” is not a language of the portal.", word=values["language"]))
     line = InvitationLine(
         number,
-        found.get("member", ""),
-        found.get("email", ""),
-        found.get("name", ""),
-        found.get("authority", ""),
+        values.get("member", ""),
+        values.get("email", ""),
+        values.get("name", ""),
+        values.get("authority", ""),
         roles,
-        _title(found.get("title", "")),
+        _title(values.get("title", "")),
         language,
     )
     problems += _address_problems(line, seen)
@@ -187,7 +189,7 @@ def _title(text: str) -> dict[str, str]:
 
 @lru_cache(maxsize=1)
 def _role_words() -> dict[str, Role]:
-    """What the roles of members' people are called, in the portal's languages and in the program."""
+    """Return the member roles by identifier and by label in every supported language."""
     words = {_key(role.value): role for role in MEMBER_ROLES}
     for role in MEMBER_ROLES:
         words |= {_key(ROLE_WORDS[role][0].render(language)): role for language in LANGUAGES}
@@ -195,16 +197,18 @@ def _role_words() -> dict[str, Role]:
 
 
 def read_roles(text: str) -> tuple[frozenset[Role] | None, tuple[str, ...]]:
-    """The roles named in a cell (None: none is named), and the words that name none."""
+    """Return the roles named in a cell (None if there are none) and the unrecognized words."""
     words = [word for word in re.split(r"[/+;、・,|&]+", text) if word.strip()]
-    known = _role_words()
-    unknown = tuple(word.strip() for word in words if _key(word) not in known)
-    return (frozenset(known[_key(word)] for word in words if _key(word) in known) or None), unknown
+    roles_by_name = _role_words()
+    unknown = tuple(word.strip() for word in words if _key(word) not in roles_by_name)
+    return (
+        frozenset(roles_by_name[_key(word)] for word in words if _key(word) in roles_by_name) or None
+    ), unknown
 
 
 @lru_cache(maxsize=1)
 def _languages() -> dict[str, str]:
-    """Codes and names of the portal's languages, each in all of them."""
+    """Return language codes by code and by name in every supported language."""
     names = {_key(code): code for code in LANGUAGES}
     for code in LANGUAGES:
         for reader in LANGUAGES:

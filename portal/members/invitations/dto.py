@@ -1,4 +1,4 @@
-"""Invitations as whoever invites and whoever is invited may see them: frozen values, never a token."""
+"""Build immutable invitation views for inviters and invitees. They never include the token."""
 
 from __future__ import annotations
 
@@ -16,23 +16,26 @@ from portal.notifications import outbox
 
 
 def message_key(invitation_id: str, sending: int) -> str:
-    """The outbox key of one sending of an invitation."""
+    """Return the outbox key for the *sending*-th email of an invitation."""
     return f"invitation:{invitation_id}:{sending}"
 
 
 def view_of(
     session: Session, row: Invitation, outcome: outbox.Outcome | None = None, *, to_holder: bool = False
 ) -> InvitationView:
-    """The frozen value of a row (for this room); *outcome*: what became of its last message.
+    """Build the view of an invitation. *outcome* is the delivery result of its last email.
 
-    Whether the address has an account is told *to_holder* of the link, and to nobody else.
+    Whether the address has an account is revealed only to the link's holder (*to_holder*). Private to this
+    package.
     """
     names = member_names(session, [row.member_id]) if row.member_id else {}
     association = session.get(Association, 1)
-    at = None
+    next_reminder_at = None
     if row.remind and row.state is InvitationState.pending:
         days = schedule(association.settings if association else {})
-        at = next_reminder(days, sent_at=row.sent_at, reminded_at=row.reminded_at, expires_at=row.expires_at)
+        next_reminder_at = next_reminder(
+            days, sent_at=row.sent_at, reminded_at=row.reminded_at, expires_at=row.expires_at
+        )
     return InvitationView(
         row.id,
         row.member_id,
@@ -53,7 +56,7 @@ def view_of(
         message_error=outcome.error if outcome else None,
         remind=row.remind,
         reminders=row.reminders,
-        next_reminder=at,
+        next_reminder=next_reminder_at,
         named_name=row.named_name,
         named_email=row.named_email,
         settled_at=row.settled_at,
@@ -63,8 +66,8 @@ def view_of(
 
 
 def views_of(session: Session, rows: Iterable[Invitation]) -> tuple[InvitationView, ...]:
-    """The frozen values of rows, each with what became of its last message (for this room)."""
-    found = list(rows)
-    keys = {row.id: message_key(row.id, row.sendings) for row in found}
+    """Build invitation views, each with the delivery result of its last email. Private to this package."""
+    invitations = list(rows)
+    keys = {row.id: message_key(row.id, row.sendings) for row in invitations}
     outcomes = outbox.outcomes(session, keys=keys.values())
-    return tuple(view_of(session, row, outcomes.get(keys[row.id])) for row in found)
+    return tuple(view_of(session, row, outcomes.get(keys[row.id])) for row in invitations)

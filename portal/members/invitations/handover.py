@@ -1,8 +1,8 @@
-"""Handing a seat over: a colleague is invited with the same roles; when the colleague accepts, it ends.
+"""Hand a seat over: invite a colleague with the same roles, and end the seat when they accept.
 
-Until then nothing changes. What was signed from the seat stays with the name of who signed; what is open
-belongs to the company and goes on with whoever sits there next. An authority is nobody's to hand on: it is
-claimed for the colleague and verified anew.
+Nothing changes until then. Existing signatures keep the signer's name. Open work belongs to the company and
+passes to the next holder. Signing authority is not transferable: it must be claimed and verified again for
+the colleague.
 """
 
 from __future__ import annotations
@@ -24,19 +24,20 @@ from portal.members.models import Invitation, InvitationState
 from portal.members.seats.service import managed, seat
 
 HAND_OVER: Final = "hand over"
-"""What the proof is bound to, beside the seat and the colleague's address."""
+"""Step-up binding label for a handover. It is combined with the seat and the colleague's email address."""
 
 
 def hand_over(session: Session, act: Actor, *, seat_id: str, email: str, name: str) -> InvitationView:
-    """Invite the colleague who takes a seat over, with its roles and titles; by whoever manages it.
+    """Invite a colleague to take over a seat with its roles and titles.
 
-    One's own seat too: who leaves hands over. Needs a proof for this seat and colleague. Raises `ValidationError`
-    for the address or one's own, `Conflict` where somebody has been asked to take it over already.
+    The actor must manage the seat, which may be their own, and needs a step-up for this seat and colleague.
+    Raises `ValidationError` for an invalid email address or the current holder's, and `Conflict` if a
+    handover is already pending.
     """
     about = about_typed(step_up_binding(HAND_OVER, seat_id), [email])
     row = managed(session, act, Permission.seat_manage, seat_id, about)
-    here = seat(session, seat_id)
-    if address_key(email) == address_key(here.email):
+    current = seat(session, seat_id)
+    if address_key(email) == address_key(current.email):
         raise ValidationError(
             [FieldError("email", msg("Give the address of the colleague, not of the person who leaves."))]
         )
@@ -47,7 +48,7 @@ def hand_over(session: Session, act: Actor, *, seat_id: str, email: str, name: s
         act,
         email=email,
         name=name,
-        roles={Role(one) for one in row.roles},
+        roles={Role(role) for role in row.roles},
         member_id=row.member_id,
         title=row.title,
         by_staff=act.is_staff,
@@ -58,7 +59,7 @@ def hand_over(session: Session, act: Actor, *, seat_id: str, email: str, name: s
 
 
 def pending(session: Session, act: Actor, *, seat_id: str) -> str | None:
-    """The address of who has been asked to take the seat over and can still accept; None if nobody has."""
+    """Return the email address of the seat's pending, unexpired handover invitation, or None."""
     query = sa.select(Invitation.email).where(
         Invitation.instead_of == seat_id,
         Invitation.state == InvitationState.pending,

@@ -1,7 +1,7 @@
-"""“Not the right person: ask my colleague”. Use cases.
+"""Referrals: an invitee replies that a colleague is the right person.
 
-The portal writes to nobody because a stranger says so: with a mail to every address that is named it
-would carry anybody's words to anybody. Whoever may invite there looks at the name and invites, or not.
+A referral sends no email. Otherwise anyone with a link could use the portal to send text to any address. A
+user who may invite for that member reviews the referral and decides.
 """
 
 from __future__ import annotations
@@ -30,16 +30,16 @@ _LONGEST: Final = 2_000
 def redirect_invitation(
     session: Session, act: Actor, *, token: str, name: str, email: str, reason: str = ""
 ) -> None:
-    """Turn the offer down and name the right colleague; once, as every answer. Nobody is written to."""
+    """Decline an invitation and refer it to a colleague. Like any answer, it is final. Sends no email."""
     row = answerable_link(session, act, token)
     problems = [
-        FieldError(where, sentence)
-        for where, sentence in (
+        FieldError(field_name, message)
+        for field_name, message in (
             ("colleague", name_problem(name)),
             ("colleague_email", address_problem(email)),
             ("why", msg("At most %(n)s characters.", n=_LONGEST) if len(reason) > _LONGEST else None),
         )
-        if sentence is not None
+        if message is not None
     ]
     if not problems and address_key(email) == row.email_key:
         problems = [FieldError("colleague_email", msg("This is the address that was invited; name another."))]
@@ -53,14 +53,14 @@ def redirect_invitation(
 
 
 def invite_named(session: Session, act: Actor, *, invitation_id: str) -> InvitationView:
-    """Invite the colleague named, with the same roles at the same member.
+    """Invite the referred colleague to the same member with the same roles.
 
-    Nobody stands for the colleague's authority yet, not even where the association invites: the name
-    came from whoever held the link. A signatory's role waits until it is claimed and verified. Needs a proof
-    for this colleague.
+    The colleague's authority is not vouched for, even if staff invite, because the name came from the link's
+    holder. A signatory role stays inactive until it is claimed and verified. Requires a step-up for this
+    colleague.
     """
-    named = session.scalar(sa.select(Invitation.named_email).where(Invitation.id == invitation_id))
-    about = step_up_binding(*parts_named(invitation_id, named or ""))
+    referred_email = session.scalar(sa.select(Invitation.named_email).where(Invitation.id == invitation_id))
+    about = step_up_binding(*parts_named(invitation_id, referred_email or ""))
     row = managed(session, act, Permission.invitation_send, invitation_id, about)
     if row.state is not InvitationState.redirected or row.settled_at is not None:
         raise Conflict(msg("This has been dealt with already."))
@@ -83,12 +83,12 @@ def invite_named(session: Session, act: Actor, *, invitation_id: str) -> Invitat
 
 
 def parts_named(invitation_id: str, email: str) -> tuple[str, ...]:
-    """What the proof for inviting the colleague named is bound to: the invitation, and who was named."""
+    """Return the step-up binding parts for inviting a referred colleague."""
     return "named", invitation_id, address_key(email)
 
 
 def set_aside(session: Session, act: Actor, *, invitation_id: str) -> InvitationView:
-    """The answer (a refusal, or a colleague named) has been seen, and nothing is to follow from it."""
+    """Mark a declined or referred invitation as reviewed, with no further action."""
     row = managed(session, act, Permission.invitation_follow, invitation_id)
     if row.state not in {InvitationState.redirected, InvitationState.declined} or row.settled_at is not None:
         raise Conflict(msg("This has been dealt with already."))
@@ -99,9 +99,10 @@ def set_aside(session: Session, act: Actor, *, invitation_id: str) -> Invitation
 
 
 def invitation_tasks(session: Session, act: Actor) -> tuple[InvitationView, ...]:
-    """What waits for the acting person among the invitations, the oldest first; see `waits_for_us`.
+    """Return the invitations that need the actor's attention, oldest first (see `waits_for_us`).
 
-    For staff of every member (and of the association's own for administrators), for a manager of its own.
+    Staff see those of all members, administrators also the association's, and managers only their own
+    member's.
     """
     if not act.may(Permission.invitation_send):
         return ()

@@ -1,4 +1,4 @@
-"""What is done about invitations that nobody answers: reminders, and another address. Use cases."""
+"""Follow up on unanswered invitations: send reminders and correct the email address."""
 
 from __future__ import annotations
 
@@ -24,16 +24,16 @@ from portal.members.models import INVITATION_MOVES, Association, Invitation, Inv
 from portal.notifications import outbox
 
 ADDRESS: Final = "address"
-"""What the proof for another address is bound to, beside the invitation and that address."""
+"""Step-up binding label for an address correction. It is combined with the invitation and the new address."""
 BATCH = 200
-"""Reminders that one call sends at most: the worker has other work too."""
+"""Maximum reminders per call, so that the worker's other jobs are not starved."""
 
 
-# --- reminders ------------------------------------------------------------------------------------
+# --- Reminders ---
 
 
 def due_reminders(session: Session, act: Actor) -> tuple[str, ...]:
-    """Ids of the invitations to remind of now: open, not expired, the last mail sent, the day come."""
+    """Return the IDs of pending, unexpired invitations whose reminder is due and last email was sent."""
     association = session.get(Association, 1)
     days = schedule(association.settings if association else {})
     query = sa.select(Invitation).where(
@@ -43,7 +43,7 @@ def due_reminders(session: Session, act: Actor) -> tuple[str, ...]:
     )
     rows = [row for row in session.scalars(query.order_by(Invitation.id)) if _is_due(row, days, act.at)]
     keys = {row.id: message_key(row.id, row.sendings) for row in rows}
-    # Where the last mail came back, or has not gone out yet, another one would do no better.
+    # A reminder is pointless if the last email bounced or is still queued.
     sent = outbox.outcomes(session, keys=keys.values())
     return tuple(id_ for id_, key in keys.items() if key in sent and sent[key].state == "sent")
 
@@ -54,7 +54,7 @@ def _is_due(row: Invitation, days: tuple[int, ...], at: datetime) -> bool:
 
 
 def send_reminder(session: Session, act: Actor, *, invitation_id: str) -> bool:
-    """Remind once, if it is still due: of two workers that found it at once, one does. A system act."""
+    """Send one reminder if it is still due. Safe with concurrent workers. Requires the system actor."""
     if Role.system not in act.roles:
         raise NotFound
     row = db.lock(session, Invitation, invitation_id)
@@ -68,13 +68,13 @@ def send_reminder(session: Session, act: Actor, *, invitation_id: str) -> bool:
 
 
 def remind_due(act: Actor) -> int:
-    """Send the reminders that are due, each in a transaction of its own; how many."""
+    """Send the due reminders, each in its own transaction, and return their count."""
     due = db.read(due_reminders, act)[:BATCH]
-    return sum(db.run(send_reminder, act, invitation_id=one) for one in due)
+    return sum(db.run(send_reminder, act, invitation_id=invitation_id) for invitation_id in due)
 
 
 def set_reminders(session: Session, act: Actor, *, invitation_id: str, remind: bool) -> InvitationView:
-    """Switch the reminders of one invitation on or off."""
+    """Enable or disable reminders for an invitation."""
     row = managed(session, act, Permission.invitation_follow, invitation_id)
     if row.state is not InvitationState.pending:
         raise Conflict(msg("This invitation has been answered or withdrawn."))
@@ -85,17 +85,16 @@ def set_reminders(session: Session, act: Actor, *, invitation_id: str, remind: b
     return views_of(session, [row])[0]
 
 
-# --- another address ------------------------------------------------------------------------------
+# --- Address correction ---
 
 
 def correct_address(
     session: Session, act: Actor, *, invitation_id: str, email: str, name: str | None = None
 ) -> InvitationView:
-    """Withdraw an open invitation and send it to another address; the old one stays in the history.
+    """Revoke a pending invitation and reissue it to another email address. The old one stays on record.
 
-    What the association vouched for goes along only if the association itself corrects: else a manager
-    could have an authority that staff vouched for sent to a mailbox of their own. Needs a proof for this
-    invitation and address.
+    The association's vouching carries over only if staff make the correction. Otherwise a manager could
+    redirect a vouched authority to their own mailbox. Requires a step-up for this invitation and address.
     """
     about = about_typed(step_up_binding(ADDRESS, invitation_id), [email])
     row = managed(session, act, Permission.invitation_send, invitation_id, about)
@@ -124,7 +123,7 @@ def correct_address(
 
 
 def get_invitation(session: Session, act: Actor, *, invitation_id: str) -> tuple[InvitationView, ...]:
-    """An invitation that the act may see, followed by those that it took up, the newest first."""
+    """Return an invitation that the actor may see, followed by those it replaced, newest first."""
     member_id = session.execute(sa.select(Invitation.member_id).where(Invitation.id == invitation_id)).first()
     if member_id is None:
         raise NotFound

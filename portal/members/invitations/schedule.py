@@ -1,4 +1,4 @@
-"""When an invitation is reminded of, and what the association chose for reminders of votes. Pure."""
+"""Reminder schedules for invitations and votes, read from the association's settings."""
 
 from __future__ import annotations
 
@@ -11,23 +11,23 @@ from typing import Any, Final
 from portal.core.i18n.messages import LazyMessage, msg
 
 DAYS: Final = (3, 7, 11)
-"""Days after the sending on which a reminder goes out, unless the association chose others."""
+"""Default days after an invitation is sent on which reminders go out."""
 SETTING: Final = "invitation_reminders"
 MOST: Final = 5
 LAST_DAY: Final = 13
-"""An invitation is valid for 14 days; a reminder on the last of them leaves a day to answer."""
+"""Invitations are valid for 14 days, so the latest reminder leaves one day to answer."""
 
 VOTE_DAYS: Final = (7, 3, 1)
-"""Days before the deadline of a vote on which members that have not answered are reminded of it."""
+"""Default days before a vote's deadline on which members that have not answered are reminded."""
 VOTE_SETTING: Final = "vote_reminders"
 VOTE_LAST_DAY: Final = 60
 VOTE_MOST: Final = 5
-"""How often one member is reminded of one vote at most, by the portal and by people together."""
+"""Default maximum reminders per member per vote, automatic and manual combined."""
 VOTE_MOST_SETTING: Final = "vote_reminders_most"
 
 
 def vote_schedule(settings: Mapping[str, Any]) -> tuple[int, ...]:
-    """The days before a deadline that the association chose, falling; empty where it wants no reminders."""
+    """Return the reminder days before a vote's deadline, descending. Empty means no reminders."""
     chosen = settings.get(VOTE_SETTING)
     if not isinstance(chosen, list):
         return VOTE_DAYS
@@ -36,13 +36,13 @@ def vote_schedule(settings: Mapping[str, Any]) -> tuple[int, ...]:
 
 
 def vote_most(settings: Mapping[str, Any]) -> int:
-    """How often one member is reminded of one vote at most; 0: never, not even by hand."""
+    """Return the maximum reminders per member per vote. 0 also disables manual reminders."""
     chosen = settings.get(VOTE_MOST_SETTING)
     return chosen if isinstance(chosen, int) and chosen >= 0 else VOTE_MOST
 
 
 def schedule(settings: Mapping[str, Any]) -> tuple[int, ...]:
-    """The days that the association chose, rising; empty where it wants no reminders."""
+    """Return the invitation reminder days, ascending. Empty means no reminders."""
     chosen = settings.get(SETTING)
     if not isinstance(chosen, list):
         return DAYS
@@ -50,13 +50,13 @@ def schedule(settings: Mapping[str, Any]) -> tuple[int, ...]:
 
 
 def read_days(text: str, last: int = LAST_DAY) -> tuple[tuple[int, ...], LazyMessage | None]:
-    """Days as typed, like “3, 7, 11”, in digits of any width; and what is wrong with them, or None.
+    """Parse a list of days such as "3, 7, 11" and return the days and an error message or None.
 
-    *last* is the greatest there may be.
+    Full-width digits are accepted. *last* is the highest day allowed.
     """
     words = [word for word in re.split(r"[\s,、;]+", unicodedata.normalize("NFKC", text)) if word]
-    wrong = [word for word in words if not re.fullmatch("[0-9]{1,2}", word) or not 1 <= int(word) <= last]
-    if wrong or len(words) > MOST:
+    invalid = [word for word in words if not re.fullmatch("[0-9]{1,2}", word) or not 1 <= int(word) <= last]
+    if invalid or len(words) > MOST:
         return (), msg(
             "Give at most %(most)s days from 1 to %(last)s, like “3, 7, 11”; empty means no reminders.",
             most=MOST,
@@ -68,9 +68,9 @@ def read_days(text: str, last: int = LAST_DAY) -> tuple[tuple[int, ...], LazyMes
 def next_reminder(
     days: Sequence[int], *, sent_at: datetime, reminded_at: datetime | None, expires_at: datetime
 ) -> datetime | None:
-    """When the next reminder is due; None where none is left before the invitation expires.
+    """Return when the next reminder is due, or None if none remains before the invitation expires.
 
-    Days that passed while the portal stood still are made up for once, not one by one.
+    Reminders that were missed during downtime are coalesced into one.
     """
     since = reminded_at or sent_at
     times = (sent_at + timedelta(days=day) for day in sorted(days))

@@ -1,8 +1,8 @@
-"""Invitations: how a person comes to a seat. Use cases.
+"""Send, revoke, accept and decline invitations to a seat.
 
-The link holds a token of 256 bits; here is only its hash, in the outbox it is encrypted and wiped
-once sent, and no page shows it, so staff cannot come by a member's link. Opening the link changes
-nothing (mail scanners open links); answering does.
+The link contains a 256-bit token, of which only the hash is stored. The token is encrypted in the outbox and
+wiped after sending, and no page displays it, so staff cannot obtain a member's link. Opening the link changes
+nothing, because mail scanners open links.
 """
 
 from __future__ import annotations
@@ -46,11 +46,11 @@ VALID_FOR: Final = timedelta(days=14)
 
 
 def token_hash(token: str) -> str:
-    """How a token is kept. It has 256 random bits, so a fast hash is enough."""
+    """Return the hash under which a token is stored. A fast hash is enough for 256 random bits."""
     return sha256(token.encode()).hexdigest()
 
 
-# --- sending --------------------------------------------------------------------------------------
+# --- Sending ---
 
 
 def invite(
@@ -65,10 +65,10 @@ def invite(
     title: Mapping[str, str] | None = None,
     authority: str = "",
 ) -> InvitationView:
-    """Offer a person a seat at a member (None: at the association), by mail.
+    """Email an invitation to a seat at a member, or at the association if *member_id* is None.
 
-    Raises `ProofNeeded` without a proof for this address, member and roles; `ValidationError` for a bad address,
-    `Conflict` where the address is invited or seated there already.
+    Raises `ProofNeeded` without a step-up for this address, member and roles, `ValidationError` for an
+    invalid address, and `Conflict` if the address already has an invitation or a seat there.
     """
     _require(act, Permission.invitation_send, member_id, about_invited(member_id, email, roles))
     if problem := authority_problem(roles, authority):
@@ -88,7 +88,7 @@ def invite(
 
 
 def about_invited(member_id: str | None, email: str, roles: Collection[Role]) -> str:
-    """What the proof for an invitation is bound to: the member, who is invited, and as what."""
+    """Return the step-up binding for an invitation: the member, the email address and the roles."""
     return about_typed(step_up_binding("invite", member_id), [email], [role.value for role in roles])
 
 
@@ -107,11 +107,11 @@ def offer(
     follows: Invitation | None = None,
     instead_of: str | None = None,
 ) -> InvitationView:
-    """The offer itself, for this room: `invite` after its checks, or what takes an invitation up.
+    """Create and email an invitation, either new or as a follow-up. Private to this package.
 
-    Whoever calls it has asked for the proof, of just this grant (decision 0014). *instead_of*: the seat that
-    is handed over and ends when this is accepted; then the authority is claimed anew, and none is stated.
-    Without *by_staff* nobody stands for the authority: a signatory's role then waits to be verified.
+    The caller must have required a step-up for exactly this grant (decision 0014). *instead_of* is a seat
+    being handed over, which ends on acceptance; no authority is stated then, and it must be claimed again.
+    Unless *by_staff* is set, the authority is not vouched for and a signatory role awaits verification.
     """
     _require(act, Permission.invitation_send, member_id, to_look=True)
     if problems := _problems(email, name):
@@ -119,7 +119,7 @@ def offer(
     person = identity.find_person(session, email)
     check_roles(act, member_id, roles, for_self=person is not None and person.id == act.person_id)
     if member_id is not None:
-        # Two invitations of one address at once take turns here.
+        # The lock serializes concurrent invitations to the same address.
         refuse_left(db.lock(session, Member, member_id))
     refuse_second(session, act, email, member_id)
     row, token = _add(
@@ -141,21 +141,21 @@ def offer(
 
 
 def refuse_left(member: Member) -> None:
-    """`Conflict` where the member has left the association: nobody comes to a seat there any more."""
+    """Raise `Conflict` if the member has left the association."""
     if member.left_at is not None:
         raise Conflict(msg("This company is no longer a member of the association."))
 
 
 def _problems(email: str, name: str) -> list[FieldError]:
-    found = (("email", address_problem(email)), ("name", name_problem(name) if name.strip() else None))
-    return [FieldError(where, sentence) for where, sentence in found if sentence is not None]
+    checks = (("email", address_problem(email)), ("name", name_problem(name) if name.strip() else None))
+    return [FieldError(field_name, message) for field_name, message in checks if message is not None]
 
 
 def name_problem(name: str) -> LazyMessage | None:
-    """What is wrong with a name that the portal will write into a mail and beside a signature, or None.
+    """Return an error message for a name that is unsafe to print in emails and signatures, or None.
 
-    A line break in it would let whoever invites write sentences of their own under the association's
-    name; a direction mark lets one name look like another (UAX #9; Trojan Source, CVE-2021-42574).
+    A line break would let the inviter inject text under the association's name, and a bidirectional control
+    character can disguise one name as another (UAX #9; Trojan Source, CVE-2021-42574).
     """
     if any(unicodedata.category(c) in {"Cc", "Cf", "Cs", "Co", "Zl", "Zp"} for c in name.strip()):
         return msg("There are invisible control characters in this text; type it again.")
@@ -163,7 +163,7 @@ def name_problem(name: str) -> LazyMessage | None:
 
 
 def refuse_second(session: Session, act: Actor, email: str, member_id: str | None) -> None:
-    """`Conflict` where the address is invited or seated there already (for this room)."""
+    """Raise `Conflict` if the address already has a pending invitation or a seat at this member."""
     waiting = session.scalars(
         sa.select(Invitation).where(
             Invitation.email_key == address_key(email),
@@ -231,14 +231,15 @@ def _add(
 def _mail(session: Session, act: Actor, row: Invitation, token: str, *, reminder: bool = False) -> None:
     names = member_names(session, [row.member_id])[row.member_id] if row.member_id else None
     association = session.get(Association, 1)
-    known = identity.find_person(session, row.email)  # who has an account has chosen a language
+    # An existing user's language preference takes precedence.
+    person = identity.find_person(session, row.email)
     inviter = identity.people(session, [row.invited_by]).get(row.invited_by) if row.invited_by else None
     outbox.add(
         session,
         act,
         key=message_key(row.id, row.sendings),
         to=row.email,
-        language=known.language if known else row.language,
+        language=person.language if person else row.language,
         template="invitation_reminder" if reminder else "invitation",
         context={
             "name": row.name,
@@ -253,7 +254,7 @@ def _mail(session: Session, act: Actor, row: Invitation, token: str, *, reminder
 
 
 def resend_invitation(session: Session, act: Actor, *, invitation_id: str) -> InvitationView:
-    """Send it again: with a new link, valid for 14 days from now. The old link is worth nothing."""
+    """Resend an invitation with a new link that is valid for 14 days. The old link stops working."""
     row = managed(session, act, Permission.invitation_follow, invitation_id)
     if row.state is not InvitationState.pending:
         raise Conflict(msg("This invitation has been answered or withdrawn."))
@@ -265,7 +266,7 @@ def resend_invitation(session: Session, act: Actor, *, invitation_id: str) -> In
 
 
 def _send_anew(session: Session, act: Actor, row: Invitation, *, reminder: bool = False) -> None:
-    """A new mail with a new link; what was sent before is worth nothing, what waits is not sent."""
+    """Rotate the token and queue a new email, cancelling the previous one if it is still unsent."""
     outbox.withdraw(session, act, key=message_key(row.id, row.sendings))
     token = secrets.token_urlsafe(32)
     row.token_hash = token_hash(token)
@@ -275,7 +276,7 @@ def _send_anew(session: Session, act: Actor, row: Invitation, *, reminder: bool 
 
 
 def remind(session: Session, act: Actor, row: Invitation) -> None:
-    """One reminder (for this room, of a row that is locked and due); the invitation expires as before."""
+    """Send a reminder for a locked invitation that is due, without extending its expiry."""
     row.reminders += 1
     row.reminded_at = act.at
     _send_anew(session, act, row, reminder=True)
@@ -283,14 +284,14 @@ def remind(session: Session, act: Actor, row: Invitation) -> None:
 
 
 def revoke_invitation(session: Session, act: Actor, *, invitation_id: str) -> str | None:
-    """Withdraw it: the link is worth nothing from now on. Returns the member's id (None: the association)."""
+    """Revoke an invitation and return its member's ID (None for the association)."""
     row = managed(session, act, Permission.invitation_revoke, invitation_id)
     take_back(session, act, row)
     return row.member_id
 
 
 def take_back(session: Session, act: Actor, row: Invitation) -> None:
-    """The withdrawal itself, of a row that is locked (for this room, after its checks)."""
+    """Revoke a locked invitation and cancel its unsent email. The caller must check permissions."""
     row.state = transition(INVITATION_MOVES, row.state, InvitationState.revoked, called(row))
     session.flush()
     outbox.withdraw(session, act, key=message_key(row.id, row.sendings))
@@ -308,25 +309,25 @@ def _require(
 def managed(
     session: Session, act: Actor, permission: Permission, invitation_id: str, about: str = ""
 ) -> Invitation:
-    """The invitation, locked, if the act may manage it (for this room); told of to nobody else.
+    """Lock and return an invitation if the actor may manage it. Private to this package.
 
-    *about*: what the proof is to be bound to, where *permission* needs one.
+    Other actors learn nothing about it. *about* is the step-up binding, if *permission* requires one.
     """
-    found = session.execute(sa.select(Invitation.member_id).where(Invitation.id == invitation_id)).first()
-    if found is None:
+    owner = session.execute(sa.select(Invitation.member_id).where(Invitation.id == invitation_id)).first()
+    if owner is None:
         raise NotFound
-    _require(act, permission, found[0], about)
-    require_administrator(act, found[0])
+    _require(act, permission, owner[0], about)
+    require_administrator(act, owner[0])
     return db.lock(session, Invitation, invitation_id)
 
 
 def require_reading(act: Actor, member_id: str | None) -> None:
-    """Stop unless the act may see the invitations of a member, None: of the association (for this room)."""
+    """Require permission to read the invitations of a member (None for the association)."""
     _require(act, Permission.seat_read, member_id)
 
 
 def list_invitations(session: Session, act: Actor, *, member_id: str | None) -> tuple[InvitationView, ...]:
-    """The invitations of a member (None: of the association), newest first, each with its message's state."""
+    """Return the invitations of a member (None for the association) with delivery states, newest first."""
     require_reading(act, member_id)
     query = sa.select(Invitation).where(Invitation.member_id == member_id).order_by(Invitation.id.desc())
     return views_of(session, session.scalars(query))
@@ -339,23 +340,23 @@ def has_pending_invitations(session: Session) -> bool:
 
 
 def called(row: Invitation) -> LazyMessage:
-    """How a refusal names the invitation."""
+    """Return the phrase that names an invitation in error messages."""
     return msg("The invitation of %(email)s", email=row.email)
 
 
-# --- answering ------------------------------------------------------------------------------------
+# --- Answering ---
 
 
 _TOKEN: Final = re.compile(r"[A-Za-z0-9_-]{43}", re.ASCII)
 
 
 def _hash_of_link(token: str) -> str:
-    """What a link's token is looked for by; for what no link of ours has, something that nothing has."""
+    """Return the hash of a link's token, or "" (which matches nothing) if the token is malformed."""
     return token_hash(token) if _TOKEN.fullmatch(token) else ""
 
 
 def _by_hash(session: Session, hashed: str, *, lock: bool) -> Invitation:
-    """The invitation of a link. `NotFound`, always in the same words, for what is or was none."""
+    """Return the invitation with this hash. Unknown and superseded tokens raise the same `NotFound`."""
     query = sa.select(Invitation).where(Invitation.token_hash == hashed)
     query = query.with_for_update() if lock else query
     row = session.scalars(query.execution_options(populate_existing=True)).first()
@@ -367,20 +368,20 @@ def _by_hash(session: Session, hashed: str, *, lock: bool) -> Invitation:
 
 
 def read_invitation(session: Session, _act: Actor, *, token: str) -> InvitationView:
-    """What the holder of the link is offered, answered or not. Changes nothing.
+    """Return the invitation for a link's holder, whatever its state. Read-only.
 
-    Raises `NotFound` for a link that never was, or was replaced by a newer one.
+    Raises `NotFound` if the link is unknown or has been replaced by a newer one.
     """
     return view_of(session, _by_hash(session, _hash_of_link(token), lock=False), to_holder=True)
 
 
 def answerable_link(session: Session, act: Actor, token: str) -> Invitation:
-    """As `answerable`, by the link's token."""
+    """Call `lock_open_invitation` with the hash of a link's token."""
     return answerable(session, act, _hash_of_link(token))
 
 
 def answerable(session: Session, act: Actor, hashed: str) -> Invitation:
-    """The row of the invitation with this token hash, locked, while it can be answered (for this room)."""
+    """Lock and return the invitation with this token hash. Raises `Conflict` if it cannot be answered."""
     row = _by_hash(session, hashed, lock=True)
     if row.state is InvitationState.accepted:
         raise Conflict(msg("This invitation was accepted already. Sign in with your password."))
@@ -398,10 +399,10 @@ def answerable(session: Session, act: Actor, hashed: str) -> Invitation:
 def accept_invitation(
     session: Session, act: Actor, *, token: str, name: str = "", password: str | None = None
 ) -> Accepted:
-    """Take the offered seat; once. A stranger gives name and password and is signed in by this.
+    """Accept an invitation, once. A new user provides a name and password and is signed in.
 
-    Whoever has an account with the invited address must be signed in to it: the link alone never
-    opens an existing account. Raises `Conflict` with a sentence for every other state of things.
+    If the invited address has an account, the user must already be signed in to it: the link alone never
+    grants access to an existing account. Raises `Conflict` with an explanation otherwise.
     """
     row = answerable_link(session, act, token)
     person = identity.find_person(session, row.email)
@@ -414,7 +415,7 @@ def accept_invitation(
         )
     if person is not None and act.person_id is None:
         raise Conflict(msg("You have an account with this address. Sign in, then open the link again."))
-    entered = None
+    grant = None
     if person is None:
         if problem := name_problem(name or row.name):
             raise ValidationError([FieldError("name", problem)])
@@ -430,14 +431,14 @@ def accept_invitation(
         )
     seat = take_seat(session, replace(act, person_id=person.id), row)
     if act.person_id is None:
-        entered = identity.open_session(
+        grant = identity.open_session(
             session, act, person_id=person.id, seat_id=seat.id, factors=[Factor(FactorKind.password, act.at)]
         )
-    return Accepted(person.id, seat.id, row.member_id, entered)
+    return Accepted(person.id, seat.id, row.member_id, grant)
 
 
 def take_seat(session: Session, act: Actor, row: Invitation) -> SeatView:
-    """Give the act's person the offered seat, which has been found to be theirs (for this room)."""
+    """Give the invited seat to the actor. The caller must have verified that the actor is the invitee."""
     assert act.person_id is not None
     row.state = transition(INVITATION_MOVES, row.state, InvitationState.accepted, called(row))
     row.answered_at = act.at
@@ -452,7 +453,7 @@ def take_seat(session: Session, act: Actor, row: Invitation) -> SeatView:
         verified=row.by_staff,
         verified_by=row.invited_by,
         verified_name=row.name or None,
-        # Who took a seat over, or was named by a colleague, has an authority once one is claimed.
+        # After a handover or a referral, the authority must be claimed separately.
         claim=row.instead_of is None and (row.by_staff or bool(row.authority)),
     )
     if row.instead_of is not None and row.instead_of != seat.id:
@@ -462,7 +463,7 @@ def take_seat(session: Session, act: Actor, row: Invitation) -> SeatView:
 
 
 def decline_invitation(session: Session, act: Actor, *, token: str, reason: str) -> None:
-    """Turn the offer down, with the reason in one's own words. `redirect_invitation` names a colleague."""
+    """Decline an invitation with an optional reason. To refer a colleague, use `redirect_invitation`."""
     row = answerable_link(session, act, token)
     if len(reason) > 2_000:
         raise ValidationError([FieldError("reason", msg("At most %(n)s characters.", n=2_000))])
@@ -473,10 +474,10 @@ def decline_invitation(session: Session, act: Actor, *, token: str, reason: str)
 
 
 def create_first_administrator(session: Session, act: Actor, *, email: str, name: str) -> str:
-    """Invite the first administrator; the token of the link, which the command line prints.
+    """Invite the first administrator and return the link's token for the command line to print.
 
-    Only while the association has no administrator, and only from the command line: there is nobody
-    yet who could send the mail's sender an answer, so the link is shown and not mailed.
+    Allowed only from the command line, while there is no administrator. The link is printed instead of
+    emailed, because nobody could handle replies yet.
     """
     require_permission(act, Permission.association_edit)
     if Role.system not in act.roles:

@@ -1,4 +1,4 @@
-"""What the sign-in with a company's account asks of seats and invitations (`identity.arriving.Registry`)."""
+"""Give single sign-on access to seats and invitations."""
 
 from __future__ import annotations
 
@@ -14,14 +14,14 @@ from portal.members.seats.service import seats_of
 
 
 class Doors:
-    """The registry of this installation."""
+    """The member registry's implementation of `identity.SsoRegistry`."""
 
     def seats(self, session: Session, person_id: str) -> Mapping[str | None, str]:
-        """The person's live seats: their ids by member (None: the association)."""
+        """Return the person's active seat IDs by member ID (None for the association)."""
         return {seat.member_id: seat.id for seat in seats_of(session, person_id)}
 
     def invited(self, session: Session, act: Actor, token_hash: str) -> identity.Invited | None:
-        """The invitation of this link, if it can be accepted now."""
+        """Return the invitation with this token hash, if it can currently be accepted."""
         try:
             row = answerable(session, act, token_hash)
         except PortalError:
@@ -29,5 +29,5 @@ class Doors:
         return identity.Invited(row.member_id, row.email, row.name)
 
     def accept(self, session: Session, act: Actor, token_hash: str) -> str:
-        """Accept it for the act's person; the id of the seat."""
+        """Accept the invitation for the actor and return the seat ID."""
         return take_seat(session, act, answerable(session, act, token_hash)).id

@@ -1,8 +1,8 @@
-"""A members table against the registry: what it would change, and changing just that.
+"""Preview and apply the import of a members CSV file.
 
-A row is the member that has its code, else its corporate number, else its LEI; without a code, the member
-that has none either and bears the same names. A column that the file lacks stays as it is, and so does a
-member that the file lacks: a table removes nobody.
+A row matches a member by code, then by corporate number, then by LEI. A row without a code also matches a
+member that has no code and the same names. Columns and members missing from the file are left unchanged: an
+import never deletes.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ _Known = Mapping[tuple[str, ...], MemberView]
 
 @dataclass(frozen=True)
 class Change:
-    """One cell that would be another; ``column`` is one of `tables.COLUMNS`."""
+    """A cell that the import would change. ``column`` is one of `spreadsheet.COLUMNS`."""
 
     column: str
     before: str
@@ -35,7 +35,7 @@ class Change:
 
 @dataclass(frozen=True)
 class ImportLine:
-    """A row as it would stand in the registry, and the ``member`` that it is, if it is there."""
+    """A row as it would be stored, and the existing ``member`` that it matches, if any."""
 
     line: int
     row: spreadsheet.MemberRow
@@ -50,7 +50,7 @@ class ImportLine:
 
 @dataclass(frozen=True)
 class ImportPlan:
-    """What a file would do. ``absent`` are the members that it lacks, ``ignored`` headings left out."""
+    """The preview of an import. ``absent`` lists members not in the file, ``ignored`` unused headers."""
 
     lines: tuple[ImportLine, ...]
     absent: tuple[MemberView, ...]
@@ -59,91 +59,103 @@ class ImportPlan:
 
     @property
     def digest(self) -> str:
-        """Over each row and what it replaces."""
+        """A digest of each row and the entry it would replace."""
         return digest_of(
-            [[spreadsheet.cells_of(one.row), one.member and one.member.digest] for one in self.lines]
+            [[spreadsheet.cells_of(line.row), line.member and line.member.digest] for line in self.lines]
         )
 
 
 def plan_import(session: Session, act: Actor, *, data: bytes) -> ImportPlan:
-    """Compare a file (see `tables.read_members_csv`) with the registry; nothing is changed."""
+    """Compare a file (see `spreadsheet.read_members_csv`) with the registry. Read-only."""
     require_permission(act, Permission.member_import)
-    read = spreadsheet.read_members_csv(data)
-    there = registry.list_members(session, act, with_left=True)
-    known = {key: one for one in sorted(there, key=lambda one: one.left_at is None) for key in _keys(one)}
+    parsed = spreadsheet.read_members_csv(data)
+    existing = registry.list_members(session, act, with_left=True)
+    members_by_key = {
+        key: member
+        for member in sorted(existing, key=lambda member: member.left_at is None)
+        for key in _keys(member)
+    }
     lines = tuple(
-        _line(number, row, read.columns, known) for number, row in zip(read.lines, read.rows, strict=True)
+        _line(number, row, parsed.columns, members_by_key)
+        for number, row in zip(parsed.lines, parsed.rows, strict=True)
     )
-    met = {one.member.id for one in lines if one.member}
-    absent = tuple(one for one in there if one.id not in met and one.left_at is None)
-    return ImportPlan(lines, absent, (*read.problems, *_problems(lines, known)), read.ignored)
+    matched_ids = {line.member.id for line in lines if line.member}
+    absent = tuple(member for member in existing if member.id not in matched_ids and member.left_at is None)
+    return ImportPlan(lines, absent, (*parsed.problems, *_problems(lines, members_by_key)), parsed.ignored)
 
 
 def import_members(
     session: Session, act: Actor, *, data: bytes, shown: str | None = None
 ) -> tuple[MemberView, ...]:
-    """Enter and change all that a file says, or nothing; the members that were entered or changed.
+    """Import a file atomically and return the members that were created or updated.
 
-    *shown* is the digest of the plan that was looked at; without one, members are only added. Raises `StaleDataError`
-    where the plan is another, `ValidationError` with the line and column of every problem.
+    *shown* is the digest of the previewed plan; without it, members can only be added. Raises
+    `StaleDataError` if the plan has changed, and `ValidationError` with the line and column of every error.
     """
     plan = plan_import(session, act, data=data)
     if plan.problems:
         raise ValidationError(plan.problems)
-    if (shown or any(one.changes for one in plan.lines)) and shown != plan.digest:
+    if (shown or any(line.changes for line in plan.lines)) and shown != plan.digest:
         raise StaleDataError(
             msg("The registry is not what this table was compared with. Compare them again.")
         )
     return tuple(
-        registry.edit_member(session, act, member_id=one.member.id, row=one.row, shown=one.member.digest)
-        if one.member
-        else registry.create_member(session, act, row=one.row)
-        for one in plan.lines
-        if one.outcome != "same"
+        registry.edit_member(session, act, member_id=line.member.id, row=line.row, shown=line.member.digest)
+        if line.member
+        else registry.create_member(session, act, row=line.row)
+        for line in plan.lines
+        if line.outcome != "same"
     )
 
 
-def _numbers(one: spreadsheet.Listed) -> list[tuple[str, ...]]:
-    """What no two members share."""
-    return [(name, value) for name in ("slug", "corporate_number", "lei") if (value := getattr(one, name))]
+def _numbers(entry: spreadsheet.Listed) -> list[tuple[str, ...]]:
+    """Return the member's unique identifiers."""
+    return [(name, value) for name in ("slug", "corporate_number", "lei") if (value := getattr(entry, name))]
 
 
-def _keys(one: spreadsheet.Listed) -> list[tuple[str, ...]]:
-    """By what a member is known, the surest first."""
-    names = sorted(name.lstrip("'") for name in one.names.values())  # see `tables.guarded`
-    return _numbers(one) if one.slug else [*_numbers(one), ("names", *names)]
+def _keys(entry: spreadsheet.Listed) -> list[tuple[str, ...]]:
+    """Return the keys by which a member is matched, most reliable first."""
+    # Strip the apostrophe that exports add against CSV formula injection.
+    names = sorted(name.lstrip("'") for name in entry.names.values())
+    return _numbers(entry) if entry.slug else [*_numbers(entry), ("names", *names)]
 
 
-def _line(number: int, row: spreadsheet.MemberRow, columns: tuple[str, ...], known: _Known) -> ImportLine:
-    member = next((known[key] for key in _keys(row) if key in known), None)
-    if member is None or member.left_at is not None:  # an entry that was merged into another is history
+def _line(
+    number: int, row: spreadsheet.MemberRow, columns: tuple[str, ...], members_by_key: _Known
+) -> ImportLine:
+    member = next((members_by_key[key] for key in _keys(row) if key in members_by_key), None)
+    # An entry that was merged into another is never updated.
+    if member is None or member.left_at is not None:
         return ImportLine(number, row, member)
-    before, given = spreadsheet.cells_of(member), spreadsheet.cells_of(row)
+    before, imported = spreadsheet.cells_of(member), spreadsheet.cells_of(row)
     changes = tuple(
-        Change(column, before[column], given[column])
+        Change(column, before[column], imported[column])
         for column in columns
-        if given[column] not in {before[column], spreadsheet.guarded(before[column])}
+        if imported[column] not in {before[column], spreadsheet.guarded(before[column])}
     )
-    after = before | {one.column: one.after for one in changes}
+    after = before | {change.column: change.after for change in changes}
     return ImportLine(number, spreadsheet.member_row(after, weight=int(after["weight"])), member, changes)
 
 
-def _problems(lines: tuple[ImportLine, ...], known: _Known) -> Iterator[FieldError]:
-    """What is wrong only beside the registry."""
+def _problems(lines: tuple[ImportLine, ...], members_by_key: _Known) -> Iterator[FieldError]:
+    """Yield the errors that appear only when the file is compared with the registry."""
     first: dict[str, int] = {}
-    for one in lines:
-        if one.member and first.setdefault(one.member.id, one.line) != one.line:
+    for import_line in lines:
+        if (
+            import_line.member
+            and first.setdefault(import_line.member.id, import_line.line) != import_line.line
+        ):
             yield FieldError(
-                f"line {one.line}",
-                msg("This is the same member as in line %(line)s.", line=first[one.member.id]),
+                f"line {import_line.line}",
+                msg("This is the same member as in line %(line)s.", line=first[import_line.member.id]),
             )
-        if not one.changes:
+        if not import_line.changes:
             continue
-        for problem in spreadsheet.problems_of(one.row):
-            yield FieldError(f"line {one.line}, column {problem.where}", problem.sentence)
-        for column, value in _numbers(one.row):
-            if known.get((column, value), one.member) != one.member:
+        for problem in spreadsheet.problems_of(import_line.row):
+            yield FieldError(f"line {import_line.line}, column {problem.where}", problem.sentence)
+        for column, value in _numbers(import_line.row):
+            if members_by_key.get((column, value), import_line.member) != import_line.member:
                 yield FieldError(
-                    f"line {one.line}, column {column}",
+                    f"line {import_line.line}, column {column}",
                     msg("“%(value)s” belongs to another member.", value=value),
                 )

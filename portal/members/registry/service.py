@@ -1,4 +1,4 @@
-"""The registry: the association itself and its members. Use cases."""
+"""Create, edit and query the association and its members."""
 
 from __future__ import annotations
 
@@ -22,19 +22,19 @@ from portal.members.models import Association, Member, MemberKind, Merged
 from portal.members.names import OrderRule, ordered
 from portal.members.registry import spreadsheet
 
-# --- the association ------------------------------------------------------------------------------
+# --- Association ---
 
 
 def association(session: Session) -> AssociationView:
-    """The association of this installation. Raises `NotFound` before it was entered."""
-    found = find_association(session, None)
-    if found is None:
+    """Return this installation's association. Raises `NotFound` if it has not been set up."""
+    view = find_association(session, None)
+    if view is None:
         raise NotFound(msg("The association’s name and address have not been entered yet."))
-    return found
+    return view
 
 
 def find_association(session: Session, _act: Actor | None) -> AssociationView | None:
-    """The association, or None before it was entered (for the frame around pages)."""
+    """Return the association, or None if it has not been set up. Used by the base template."""
     row = db.row(session, Association, 1)
     if row is None:
         return None
@@ -57,9 +57,11 @@ def set_association(
     choices: Mapping[str, Any] | None = None,
     shown: str | None = None,
 ) -> AssociationView:
-    """Enter or change the association. *shown* is the digest of the form's values: `StaleDataError` if they moved.
+    """Create or update the association.
 
-    *settings* replaces all further settings (None: they stay); *choices* then changes single ones.
+    *settings* replaces all additional settings (None keeps them), and *choices* then overrides individual
+    ones. Raises `StaleDataError` if *shown*, the digest of the values that the form displayed, is out of
+    date.
     """
     require_permission(act, Permission.association_edit)
     problems = spreadsheet.association_problems(names, code, contact, order_rule)
@@ -92,23 +94,23 @@ def set_association(
 
 
 def choose(session: Session, act: Actor, *, choices: Mapping[str, Any], shown: str) -> AssociationView:
-    """Change only single further settings of the association. *shown* as in `set_association`."""
-    now = association(session)
+    """Update individual settings of the association. See `set_association` for *shown*."""
+    current = association(session)
     return set_association(
         session,
         act,
-        names=now.names,
-        code=now.code,
-        address=now.address,
-        contact=now.contact,
-        language=now.language,
-        order_rule=now.order_rule,
+        names=current.names,
+        code=current.code,
+        address=current.address,
+        contact=current.contact,
+        language=current.language,
+        order_rule=current.order_rule,
         choices=choices,
         shown=shown,
     )
 
 
-# --- members --------------------------------------------------------------------------------------
+# --- Members ---
 
 
 def _filled(texts: Mapping[str, str]) -> dict[str, str]:
@@ -116,7 +118,7 @@ def _filled(texts: Mapping[str, str]) -> dict[str, str]:
 
 
 def member_view(row: Member) -> MemberView:
-    """The frozen value of a row (for this room)."""
+    """Build the view of a member row. Private to this package."""
     return MemberView(
         row.id,
         row.kind.value,
@@ -134,7 +136,7 @@ def member_view(row: Member) -> MemberView:
 
 
 def search_key_of(row: spreadsheet.MemberRow | Member) -> str:
-    """What a member is found by (for this room)."""
+    """Return the normalized search text for a member. Private to this package."""
     return normalization.stored(
         [*row.names.values(), row.reading, row.slug or "", row.corporate_number or "", row.lei or ""]
     )
@@ -157,7 +159,7 @@ def _values(row: spreadsheet.MemberRow) -> dict[str, Any]:
 
 
 def create_member(session: Session, act: Actor, *, row: spreadsheet.MemberRow) -> MemberView:
-    """Enter a member. Raises `ValidationError`, and `Conflict` where a member has that code or identifier."""
+    """Create a member. Raises `ValidationError`, or `Conflict` for a duplicate code or identifier."""
     require_permission(act, Permission.member_edit)
     _refuse_bad(row)
     _refuse_duplicate(session, row, None)
@@ -171,7 +173,7 @@ def create_member(session: Session, act: Actor, *, row: spreadsheet.MemberRow) -
 def edit_member(
     session: Session, act: Actor, *, member_id: str, row: spreadsheet.MemberRow, shown: str
 ) -> MemberView:
-    """Change a member; *shown* is the digest of what the form showed. What was signed keeps its names."""
+    """Update a member. *shown* is the digest that the form displayed. Signatures keep the old names."""
     require_permission(act, Permission.member_edit)
     _refuse_bad(row)
     member = db.lock(session, Member, member_id)
@@ -186,13 +188,13 @@ def edit_member(
 
 
 def _in_full(name: str) -> str:
-    """㈱ and (有) as they are registered."""
+    """Expand abbreviated legal forms, such as ㈱ and (有), to their registered spelling."""
     text = unicodedata.normalize("NFKC", name)
     return text.replace("(株)", "株式会社").replace("(有)", "有限会社")
 
 
 class Duplicate(Conflict):
-    """Another member has that code or identifier: *member_id*."""
+    """A code or identifier already belongs to the member ``member_id``."""
 
     def __init__(self, sentence: LazyMessage, member_id: str) -> None:
         super().__init__(sentence)
@@ -202,38 +204,40 @@ class Duplicate(Conflict):
 def same_name(
     session: Session, act: Actor, *, names: Iterable[str], besides: str | None = None
 ) -> tuple[MemberView, ...]:
-    """The members whose name is one of *names* but for width, case, punctuation and ㈱.
+    """Return members with one of *names*, ignoring character width, case, punctuation and ㈱ abbreviations.
 
-    Two companies may well have one name; so whoever enters one is told, and decides. *besides*: not this one.
+    Two companies can share a name, so the user is warned and decides. *besides* is a member ID to exclude.
     """
     require_permission(act, Permission.member_read)
-    known = _by_name(session)
-    found = {row.id: row for name in names for row in known.get(normalization.letters(_in_full(name)), ())}
-    return tuple(member_view(row) for row in found.values() if row.id != besides)
+    by_name = _by_name(session)
+    matches = {
+        row.id: row for name in names for row in by_name.get(normalization.letters(_in_full(name)), ())
+    }
+    return tuple(member_view(row) for row in matches.values() if row.id != besides)
 
 
 def taken_names(
     session: Session, act: Actor, *, rows: Sequence[spreadsheet.MemberRow]
 ) -> Mapping[int, MemberView]:
-    """Of *rows* to be imported, by place: a member of the same name that has another code, or none."""
+    """Map indexes of import *rows* to existing members with the same name but a different code or none."""
     require_permission(act, Permission.member_import)
-    known = _by_name(session)
+    by_name = _by_name(session)
     return {
-        place: member_view(row)
-        for place, given in enumerate(rows)
-        for name in reversed([*given.names.values()])
-        for row in known.get(normalization.letters(_in_full(name)), ())
-        if given.slug is None or row.slug != given.slug
+        index: member_view(row)
+        for index, import_row in enumerate(rows)
+        for name in reversed([*import_row.names.values()])
+        for row in by_name.get(normalization.letters(_in_full(name)), ())
+        if import_row.slug is None or row.slug != import_row.slug
     }
 
 
 def _by_name(session: Session) -> Mapping[tuple[str, ...], list[Member]]:
-    found: dict[tuple[str, ...], list[Member]] = {}
+    index: dict[tuple[str, ...], list[Member]] = {}
     query = sa.select(Member).where(Member.left_at.is_(None)).order_by(Member.reading, Member.id)
     for row in session.scalars(query):
         for key in {normalization.letters(_in_full(name)) for name in row.names.values()} - {()}:
-            found.setdefault(key, []).append(row)
-    return found
+            index.setdefault(key, []).append(row)
+    return index
 
 
 def _refuse_bad(row: spreadsheet.MemberRow) -> None:
@@ -264,7 +268,7 @@ def _refuse_duplicate(session: Session, row: spreadsheet.MemberRow, own: str | N
 
 
 def get_member(session: Session, act: Actor, *, member_id: str) -> MemberView:
-    """A member: any for staff, its own for a member's seat; `NotFound` else."""
+    """Return a member. Staff may read any and other users only their own; otherwise raise `NotFound`."""
     if not act.is_staff and act.member_id != member_id:
         raise NotFound
     return member(session, member_id)
@@ -279,12 +283,12 @@ def list_members(
     with_left: bool = False,
     order: OrderRule | None = None,
 ) -> tuple[MemberView, ...]:
-    """The registry in an *order*, else by reading; *search* finds parts of names, readings and codes."""
+    """List members in *order*, or by reading. *search* matches parts of names, readings and codes."""
     require_permission(act, Permission.member_read)
-    ask = (
+    run_query = (
         _listed if search else db.cached_query(_listed)
-    )  # no copy of the registry is kept for each word typed
-    return ask(session, search, category, order, with_left=with_left)
+    )  # Searches are not cached, to avoid one cache entry per search term.
+    return run_query(session, search, category, order, with_left=with_left)
 
 
 def _listed(
@@ -294,22 +298,22 @@ def _listed(
     if not with_left:
         query = query.where(Member.left_at.is_(None))
     if search.strip():
-        # Signs alone find nothing, as nobody's name is made of them.
+        # A search that consists only of punctuation matches nothing.
         query = query.where(db.holds(Member.search_key, normalization.asked(search) or ((),)))
     if category:
         query = query.where(Member.category == category)
-    found = tuple(member_view(row) for row in session.scalars(query))
-    return found if order is None else ordered(found, order)
+    views = tuple(member_view(row) for row in session.scalars(query))
+    return views if order is None else ordered(views, order)
 
 
 def categories(session: Session, act: Actor) -> tuple[str, ...]:
-    """The categories in use, sorted."""
+    """Return the categories in use, sorted."""
     require_permission(act, Permission.member_read)
     return tuple(sorted({row.category for row in _in_use(session)}))
 
 
 def countries(session: Session, act: Actor) -> tuple[str, ...]:
-    """The countries that members are in, sorted."""
+    """Return the members' countries, sorted."""
     require_permission(act, Permission.member_read)
     return tuple(sorted({row.country for row in _in_use(session)}))
 
@@ -319,11 +323,11 @@ def _in_use() -> sa.Executable:
     return sa.select(Member.category, Member.country).distinct()
 
 
-# --- for other rooms ------------------------------------------------------------------------------
+# --- Lookups for other packages ---
 
 
 def member(session: Session, member_id: str) -> MemberView:
-    """A member by id; `NotFound` if there is none. The caller decides who may see it."""
+    """Return a member by ID, or raise `NotFound`. The caller must check permissions."""
     row = session.get(Member, member_id)
     if row is None:
         raise NotFound
@@ -336,23 +340,24 @@ def _by_id(ids: tuple[str, ...]) -> sa.Select[Member]:
 
 
 def members(session: Session, member_ids: Iterable[str]) -> Mapping[str, MemberView]:
-    """Members by id; unknown ids are left out."""
+    """Return members by ID, omitting unknown IDs."""
     ids = sorted(member_ids)
-    found: dict[str, MemberView] = {}
-    for start in range(0, len(ids), 5_000):  # SQLite allows 32,766 parameters
+    views: dict[str, MemberView] = {}
+    for start in range(0, len(ids), 5_000):  # SQLite allows 32,766 parameters.
         rows = _by_id(session, tuple(ids[start : start + 5_000]))
-        found.update((row.id, member_view(row)) for row in rows)
-    return found
+        views.update((row.id, member_view(row)) for row in rows)
+    return views
 
 
 def member_names(session: Session, member_ids: Iterable[str]) -> Mapping[str, Mapping[str, str]]:
-    """Names by language, by member id; unknown ids are left out."""
+    """Return each member's names by language, keyed by member ID. Unknown IDs are omitted."""
     return {key: view.names for key, view in members(session, member_ids).items()}
 
 
 def find_by_slug(session: Session, slugs: Iterable[str]) -> Mapping[str, str]:
-    """Member ids by the association's own codes; unknown codes are left out."""
-    into = sa.func.coalesce(Merged.into_id, Member.id)  # a code of an entry that was merged goes on
+    """Return member IDs by the association's own codes, omitting unknown codes."""
+    # A merged entry's code resolves to the surviving entry.
+    into = sa.func.coalesce(Merged.into_id, Member.id)
     rows = session.execute(
         sa.select(Member.slug, into)
         .outerjoin(Merged, Merged.member_id == Member.id)
@@ -362,22 +367,24 @@ def find_by_slug(session: Session, slugs: Iterable[str]) -> Mapping[str, str]:
 
 
 def with_merged(session: Session, member_ids: Iterable[str]) -> set[str]:
-    """These ids, and those of the entries that they were merged into since."""
-    found, new = set[str](), set(member_ids)
-    while new:
-        found |= new
-        new = set(session.scalars(sa.select(Merged.into_id).where(Merged.member_id.in_(new)))) - found
-    return found
+    """Return these IDs plus those of the entries that they have been merged into."""
+    resolved, frontier = set[str](), set(member_ids)
+    while frontier:
+        resolved |= frontier
+        frontier = (
+            set(session.scalars(sa.select(Merged.into_id).where(Merged.member_id.in_(frontier)))) - resolved
+        )
+    return resolved
 
 
 def roll_members(session: Session, member_ids: Iterable[str]) -> tuple[RollMember, ...]:
-    """The members as a round freezes them in its roll, in the order of *member_ids*.
+    """Return the members in the form that a round's roll freezes, in the order of *member_ids*.
 
-    Raises `NotFound` if one of them does not exist.
+    Raises `NotFound` if any of them does not exist.
     """
     ids = list(member_ids)
-    found = members(session, ids)
-    if len(found) != len(set(ids)):
+    views = members(session, ids)
+    if len(views) != len(set(ids)):
         raise NotFound
     return tuple(
         RollMember(
@@ -390,5 +397,5 @@ def roll_members(session: Session, member_ids: Iterable[str]) -> tuple[RollMembe
             view.weight,
             view.kind,
         )
-        for view in (found[member_id] for member_id in ids)
+        for view in (views[member_id] for member_id in ids)
     )

@@ -1,7 +1,7 @@
-"""Members tables: what a row of the registry must be, and how a CSV file is read. Pure.
+"""Validate member rows, and read and write the members CSV file.
 
-The columns are those that associations' lists have anyway; their names are understood in English
-and Japanese, in any order, and further columns are ignored and said to be.
+The columns are those that associations' member lists usually have. Headers may be in English or Japanese and
+in any order. Unknown columns are ignored and reported.
 """
 
 from __future__ import annotations
@@ -49,7 +49,7 @@ COLUMNS: Final[Mapping[str, tuple[str, ...]]] = {
     "lei": ("lei", "legal entity identifier"),
     "kind": ("kind", "type", "種別", "種類"),
 }  # fmt: skip
-"""Each column and the headings under which it is found."""
+"""Accepted headers for each column."""
 
 _COMPANY: Final = {"", "company", "会社", "企業", "法人"}
 _ASSOCIATION: Final = {"association", "団体", "協会", "組合", "連盟"}
@@ -57,7 +57,7 @@ _ASSOCIATION: Final = {"association", "団体", "協会", "組合", "連盟"}
 
 @dataclass(frozen=True)
 class MemberRow:
-    """One member as typed or read, trimmed and normalised by `member_row`, not yet checked."""
+    """A member as entered or imported, normalized by `member_row` but not yet validated."""
 
     names: Mapping[str, str]
     reading: str = ""
@@ -73,21 +73,21 @@ class MemberRow:
 
 @dataclass(frozen=True)
 class MembersRead:
-    """What a file held: rows without problems, the line each begins on, problems, headings left out."""
+    """A parsed members file: the valid rows, their line numbers, the errors and the ignored headers."""
 
     rows: tuple[MemberRow, ...] = ()
     lines: tuple[int, ...] = ()
     problems: tuple[FieldError, ...] = ()
     ignored: tuple[str, ...] = field(default=())
     columns: tuple[str, ...] = ()
-    """Those of `COLUMNS` that the file has."""
+    """The `COLUMNS` that are present in the file."""
 
 
-# --- one row --------------------------------------------------------------------------------------
+# --- Row validation ---
 
 
 def member_row(values: Mapping[str, str], *, weight: int = 1) -> MemberRow:
-    """A row from texts by column name (see `COLUMNS`); nothing is refused here."""
+    """Build a normalized row from values keyed by column name (see `COLUMNS`), without validating it."""
     text = {key: (values.get(key) or "").strip() for key in COLUMNS}
     kind = unicodedata.normalize("NFKC", text["kind"]).casefold()
     names = {"en": text["name_en"], "ja": text["name_ja"]}
@@ -107,8 +107,8 @@ def member_row(values: Mapping[str, str], *, weight: int = 1) -> MemberRow:
 
 
 def problems_of(row: MemberRow) -> tuple[FieldError, ...]:
-    """Everything wrong with a row; ``where`` is the column's name."""
-    return tuple(FieldError(where, sentence) for where, sentence in _problems(row))
+    """Return all validation errors of a row. Each error's ``where`` is a column name."""
+    return tuple(FieldError(where, message) for where, message in _problems(row))
 
 
 def _problems(row: MemberRow) -> Iterator[tuple[str, LazyMessage]]:
@@ -120,10 +120,12 @@ def _problems(row: MemberRow) -> Iterator[tuple[str, LazyMessage]]:
         ("name_kana", row.reading),
         ("category", row.category),
     ):
-        if len(text) > (most := 64 if where == "category" else _LONGEST):  # as its column holds
-            yield where, msg("At most %(n)s characters.", n=most)
+        if len(text) > (
+            max_length := 64 if where == "category" else _LONGEST
+        ):  # The database column's length.
+            yield where, msg("At most %(n)s characters.", n=max_length)
         if any(unicodedata.category(c) in {"Cc", "Cf", "Cs"} for c in text):
-            # Direction marks could make a printed name read as another one.
+            # Bidirectional marks could disguise a printed name as another.
             yield where, msg("There are invisible control characters in this text; type it again.")
         elif where in {"name_en", "name_ja"} and not text.isascii() and (code := unprintable(text)):
             yield (
@@ -155,13 +157,13 @@ def _further_problems(row: MemberRow) -> Iterator[tuple[str, LazyMessage]]:
         )
     if row.lei is not None and not lei_number.is_valid(row.lei):
         yield "lei", msg("This is not an LEI: 20 letters and digits, the last two of which check the others.")
-    if row.contact_email and (wrong := address_problem(row.contact_email)):
-        yield "contact_email", wrong
+    if row.contact_email and (problem := address_problem(row.contact_email)):
+        yield "contact_email", problem
 
 
 @lru_cache(maxsize=1)
 def countries() -> frozenset[str]:
-    """ISO 3166-1 alpha-2 codes, from CLDR without its groupings and private codes."""
+    """Return the ISO 3166-1 alpha-2 codes from CLDR, without its groupings and private-use codes."""
     codes = {str(code) for code in Locale("en").territories if re.fullmatch("[A-Z]{2}", str(code))}
     return frozenset(codes - {"EU", "EZ", "UN", "QO", "ZZ", "XA", "XB"})
 
@@ -169,20 +171,20 @@ def countries() -> frozenset[str]:
 def association_problems(
     names: Mapping[str, str], code: str, contact: str, order_rule: str
 ) -> tuple[FieldError, ...]:
-    """Everything wrong with the association's own data."""
+    """Return all validation errors of the association's details."""
     problems = []
     if not any(name.strip() for name in names.values()):
         problems.append(FieldError("names", msg("Give the association’s name.")))
     if not re.fullmatch(r"[A-Z][A-Z0-9]{1,11}", code):
         problems.append(FieldError("code", msg("The code has 2 to 12 capital letters and digits, like FCA.")))
-    if wrong := address_problem(contact):
-        problems.append(FieldError("contact", wrong))
+    if problem := address_problem(contact):
+        problems.append(FieldError("contact", problem))
     if order_rule not in set(OrderRule):
         problems.append(FieldError("order_rule", msg("There is no such order of names.")))
     return tuple(problems)
 
 
-# --- a file ---------------------------------------------------------------------------------------
+# --- Reading and writing files ---
 
 
 def _heading(text: str) -> str:
@@ -193,9 +195,9 @@ _BY_HEADING: Final = {_heading(name): column for column, names in COLUMNS.items(
 
 
 def read_members_csv(data: bytes) -> MembersRead:
-    """Read a members file: a table of any kind that `portal.lib.spreadsheets.reader` opens, of at most 5,000 rows.
+    """Parse a members file of up to 5,000 rows, in any format that `portal.lib.spreadsheets.reader` opens.
 
-    Every problem names line and column as the file has them. Rows with a problem are not in ``rows``.
+    Each error names the file's own line number and header. Invalid rows are left out of ``rows``.
     """
     if len(data) > MAX_BYTES:
         return _unreadable(
@@ -220,12 +222,12 @@ def _unreadable(sentence: LazyMessage, line: int = 1) -> MembersRead:
 def _rows(header: list[str], lines: list[tuple[int, list[str]]]) -> MembersRead:
     columns = [_BY_HEADING.get(_heading(cell)) for cell in header]
     ignored = tuple(cell.strip() for cell, column in zip(header, columns, strict=True) if column is None)
-    twice = {column for column in columns if column and columns.count(column) > 1}
-    if twice:
-        name = min(twice)
-        both = ", ".join(cell for cell, column in zip(header, columns, strict=True) if column == name)
+    duplicated = {column for column in columns if column and columns.count(column) > 1}
+    if duplicated:
+        name = min(duplicated)
+        headers = ", ".join(cell for cell, column in zip(header, columns, strict=True) if column == name)
         return _unreadable(
-            msg("Two columns mean the same: %(columns)s. Leave one of them out.", columns=both)
+            msg("Two columns mean the same: %(columns)s. Leave one of them out.", columns=headers)
         )
     if "name_en" not in columns and "name_ja" not in columns:
         return _unreadable(
@@ -236,34 +238,34 @@ def _rows(header: list[str], lines: list[tuple[int, list[str]]]) -> MembersRead:
         )
     heading = {column: cell.strip() for column, cell in zip(columns, header, strict=True) if column}
     rows: list[MemberRow] = []
-    numbers: list[int] = []
+    line_numbers: list[int] = []
     problems: list[FieldError] = []
     seen: dict[tuple[str, str], int] = {}
     for line, cells in lines:
-        row, found = _row(heading, columns, line, cells)
-        found += _duplicates(row, line, seen, heading) if row else []
-        problems += found
-        if row and not found:
+        row, row_errors = _row(heading, columns, line, cells)
+        row_errors += _duplicates(row, line, seen, heading) if row else []
+        problems += row_errors
+        if row and not row_errors:
             rows.append(row)
-            numbers.append(line)
-    return MembersRead(tuple(rows), tuple(numbers), tuple(problems), ignored, tuple(heading))
+            line_numbers.append(line)
+    return MembersRead(tuple(rows), tuple(line_numbers), tuple(problems), ignored, tuple(heading))
 
 
 def _row(
     heading: Mapping[str, str], columns: list[str | None], line: int, cells: list[str]
 ) -> tuple[MemberRow | None, list[FieldError]]:
     if len(cells) > len(columns) and any(cell.strip() for cell in cells[len(columns) :]):
-        sentence = msg(
+        message = msg(
             "This line has %(cells)s cells, the first line has %(columns)s. "
             "Is a comma in a name not in quotation marks?",
             cells=len(cells),
             columns=len(columns),
         )
-        return None, [FieldError(f"line {line}, column {len(columns) + 1}", sentence)]
+        return None, [FieldError(f"line {line}, column {len(columns) + 1}", message)]
     values = {column: cell for column, cell in zip(columns, cells, strict=False) if column}
     weight = unicodedata.normalize("NFKC", values.get("weight", "")).strip() or "1"
-    whole = int(weight) if re.fullmatch(r"[0-9]{1,7}", weight) else 0
-    row = member_row(values, weight=whole)
+    parsed_weight = int(weight) if re.fullmatch(r"[0-9]{1,7}", weight) else 0
+    row = member_row(values, weight=parsed_weight)
     return row, [
         FieldError(f"line {line}, column {heading.get(str(problem.where), problem.where)}", problem.sentence)
         for problem in problems_of(row)
@@ -285,8 +287,8 @@ def _duplicates(
             continue
         first = seen.setdefault((column, value), line)
         if first != line:
-            sentence = msg("“%(value)s” stands in line %(line)s already.", value=value, line=first)
-            problems.append(FieldError(f"line {line}, column {heading.get(column, column)}", sentence))
+            message = msg("“%(value)s” stands in line %(line)s already.", value=value, line=first)
+            problems.append(FieldError(f"line {line}, column {heading.get(column, column)}", message))
     return problems
 
 
@@ -294,7 +296,7 @@ _LIVE: Final = re.compile(r"'*[=+\-@\t\r＝＋－＠]")
 
 
 class Listed(Protocol):
-    """What a member must tell to be written: `portal.members.dto.MemberView` does."""
+    """The attributes needed to export a member. `portal.members.dto.MemberView` provides them."""
 
     @property
     def names(self) -> Mapping[str, str]: ...
@@ -319,7 +321,7 @@ class Listed(Protocol):
 
 
 def cells_of(one: Listed) -> dict[str, str]:
-    """A member's texts by the names of `COLUMNS`."""
+    """Return a member's cell values, keyed by the names in `COLUMNS`."""
     return {
         "slug": one.slug or "",
         "name_en": one.names.get("en", ""),
@@ -336,14 +338,14 @@ def cells_of(one: Listed) -> dict[str, str]:
 
 
 def guarded(cell: str) -> str:
-    """*cell* as it is written, so that no spreadsheet takes it for a formula."""
+    """Prefix *cell* with an apostrophe if a spreadsheet would treat it as a formula (CSV injection)."""
     return f"'{cell}" if _LIVE.match(cell) else cell
 
 
 def write_members_csv(members: Iterable[Listed]) -> bytes:
-    """Members as a table that `read_members_csv` reads: UTF-8 with a mark, for spreadsheets.
+    """Write members as a CSV file that `read_members_csv` accepts, in UTF-8 with a BOM for spreadsheets.
 
-    What a spreadsheet would take for a formula gets an apostrophe.
+    Cells that look like formulas are escaped with an apostrophe.
     """
     text = io.StringIO(newline="")
     writer = csv.writer(text)

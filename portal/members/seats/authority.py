@@ -1,7 +1,7 @@
-"""Authority to commit a member, or to countersign: claimed for somebody else, verified by staff. Use cases.
+"""Claim, verify and withdraw the authority to sign for a member or to countersign.
 
-Three people are in it, and no two are one: whoever claims, whoever verifies, and the person concerned.
-What is verified is what was on the verifier's screen, for the name the person bore then.
+Separation of duties requires three different people: the claimant, the verifier and the seat's holder. A
+verification covers exactly what the verifier was shown, and only the holder's name at that time.
 """
 
 from __future__ import annotations
@@ -46,34 +46,34 @@ OWN: Final = msg(
 
 
 class Files(Protocol):
-    """Where evidence is kept, under its digest."""
+    """A content-addressed store for evidence files."""
 
     def put(self, data: bytes) -> str:
-        """Keep *data*; its digest."""
+        """Store *data* and return its digest."""
 
     def get(self, digest: str) -> bytes:
-        """The bytes of *digest*; `NotFound` if they are missing."""
+        """Return the content with this digest. Raises `NotFound`."""
 
 
 @dataclass(frozen=True)
 class Upload:
-    """A file as it was sent: its name and its bytes."""
+    """An uploaded file's name and content."""
 
     name: str
     data: bytes
 
 
-# --- claiming ---------------------------------------------------------------------------------------
+# --- Claims ---
 
 
 def claim_authority(
     session: Session, act: Actor, *, seat_id: str, basis: Basis, uploads: Sequence[Upload], files: Files
 ) -> ClaimView:
-    """Claim that somebody else may commit the member (or countersign): the role waits for staff to verify.
+    """Claim that another person may sign or countersign. The role is inactive until staff verify it.
 
-    By a manager of the member, or by staff; of the association's own seats by an administrator. A claim that
-    waited is replaced; a verified one stays in effect until the new one is verified. Raises `Forbidden` for
-    one's own seat, `ValidationError` for a basis or files that will not do.
+    The member's managers and staff may claim; the association's own seats require an administrator. A pending
+    claim is replaced. A verified one stays in effect until the new one is verified. Raises `Forbidden` for
+    the actor's own seat and `ValidationError` for an invalid basis or files.
     """
     row = managed(session, act, Permission.authority_claim, seat_id, step_up_binding(seat_id))
     view = seat(session, seat_id)
@@ -94,7 +94,7 @@ def claim_authority(
 
 
 def _require_another(act: Actor, concerned: SeatView) -> None:
-    """Not oneself: neither as the same person, nor by a second account that bears the same name."""
+    """Raise `Forbidden` if the actor holds the seat, or has the same name as its holder."""
     if Role.system in act.roles:
         return
     if act.person_id == concerned.person_id or same_name(act.person_name, concerned.person_name):
@@ -102,32 +102,32 @@ def _require_another(act: Actor, concerned: SeatView) -> None:
 
 
 def upload_problems(uploads: Sequence[Upload], there: int = 0) -> list[FieldError]:
-    """What is wrong with files of evidence; *there* are of the claim already."""
+    """Validate evidence uploads and return the errors. *there* is the number of files already attached."""
     if len(uploads) + there > MAX_FILES:
         return [FieldError("files", msg("At most %(n)s files.", n=MAX_FILES))]
-    found = (file_problem(one.name, one.data) for one in uploads)
-    return [FieldError("files", sentence) for sentence in found if sentence is not None]
+    messages = (file_problem(upload.name, upload.data) for upload in uploads)
+    return [FieldError("files", message) for message in messages if message is not None]
 
 
 def _keep(session: Session, act: Actor, claim: Authority, uploads: Iterable[Upload], files: Files) -> None:
-    """Rows of the files; the bytes are in the store before a row names them. The same file counts once."""
-    known = set(
+    """Store evidence files, skipping duplicates. The content is written before the row that refers to it."""
+    digests = set(
         session.scalars(sa.select(AuthorityFile.sha256).where(AuthorityFile.authority_id == claim.id))
     )
-    for one in uploads:
-        kind, digest = media_type(one.data), digest_bytes(one.data)
-        assert kind is not None  # upload_problems
-        if digest in known:
+    for upload in uploads:
+        kind, digest = media_type(upload.data), digest_bytes(upload.data)
+        assert kind is not None  # Checked by `get_upload_errors`.
+        if digest in digests:
             continue
-        known.add(files.put(one.data))
+        digests.add(files.put(upload.data))
         session.add(
             AuthorityFile(
                 id=new_id(),
                 authority_id=claim.id,
                 sha256=digest,
-                name=kept_name(one.name, kind),
+                name=kept_name(upload.name, kind),
                 media_type=kind,
-                size=len(one.data),
+                size=len(upload.data),
                 added_by=act.person_id,
                 added_at=act.at,
             )
@@ -139,14 +139,14 @@ def _keep(session: Session, act: Actor, claim: Authority, uploads: Iterable[Uplo
 def add_evidence(
     session: Session, act: Actor, *, claim_id: str, answer: str, uploads: Sequence[Upload], files: Files
 ) -> ClaimView:
-    """More files for a claim that waits, or an answer to what staff asked; by whoever may claim."""
+    """Add files or an answer to a pending claim. Requires permission to claim."""
     claim, row = _locked(session, act, Permission.authority_claim, claim_id)
     require_administrator(act, row.member_id)
     _require_another(act, seat(session, row.id))
     if claim.state is not AuthorityState.claimed:
         raise Conflict(msg("This claim has been decided; make a new one."))
-    there = len(_files_of(session, claim.id))
-    problems = upload_problems(uploads, there)
+    file_count = len(_files_of(session, claim.id))
+    problems = upload_problems(uploads, file_count)
     if not uploads and not answer.strip():
         problems.append(FieldError("answer", msg("Write an answer, or add a file.")))
     if len(answer) > MAX_REASON:
@@ -162,14 +162,14 @@ def add_evidence(
     return claim_view(session, claim)
 
 
-# --- deciding ---------------------------------------------------------------------------------------
+# --- Decisions ---
 
 
 def verify_authority(session: Session, act: Actor, *, claim_id: str, shown: str) -> ClaimView:
-    """Staff has checked the claim: the role is in effect from now on, for the name the person bears.
+    """Verify a claim, which activates the role under the person's current name.
 
-    *shown* is the digest (`ClaimView.digest`) of what was on the screen: `StaleDataError` where the name, a file, an
-    answer or the state is another now. `Forbidden` for whoever claimed, and for the person concerned.
+    *shown* is the `ClaimView.digest` that the verifier saw. Raises `StaleDataError` if the name, files,
+    answer or state have changed since, and `Forbidden` for the claimant and the seat's holder.
     """
     claim, row, view = _to_decide(session, act, claim_id, shown)
     if row.ended_at is not None:
@@ -181,7 +181,7 @@ def verify_authority(session: Session, act: Actor, *, claim_id: str, shown: str)
 
 
 def refuse_authority(session: Session, act: Actor, *, claim_id: str, shown: str, reason: str) -> ClaimView:
-    """Staff does not accept the claim, and says why. A verified authority of the seat stays as it is."""
+    """Refuse a claim with a reason. The seat's existing verified authority is unaffected."""
     claim, _row, _view = _to_decide(session, act, claim_id, shown)
     authority_store.end(session, act, claim, AuthorityState.refused, _reason(reason))
     decided = claim_view(session, claim)
@@ -190,7 +190,7 @@ def refuse_authority(session: Session, act: Actor, *, claim_id: str, shown: str,
 
 
 def ask_about_authority(session: Session, act: Actor, *, claim_id: str, question: str) -> ClaimView:
-    """Staff asks the member before it decides; the claim goes on waiting."""
+    """Send the member a question about a claim, which stays pending."""
     claim, _row = _locked(session, act, Permission.authority_verify, claim_id, to_look=True)
     if claim.state is not AuthorityState.claimed:
         raise Conflict(msg("This claim has been decided; make a new one."))
@@ -204,17 +204,17 @@ def ask_about_authority(session: Session, act: Actor, *, claim_id: str, question
 
 
 def withdraw_authority(session: Session, act: Actor, *, claim_id: str, reason: str) -> ClaimView:
-    """Take a claim, or a verified authority, back; by a manager of the member or by staff.
+    """Withdraw a pending claim or a verified authority. The member's managers and staff may do this.
 
-    From a verified one nothing can be signed any more, and whoever is signed in there is signed out.
-    What was signed on it stays. A verified one needs a reason.
+    Withdrawing a verified authority requires a reason, prevents further signing and revokes the seat's
+    sessions. Existing signatures remain valid.
     """
     claim, row = _locked(session, act, Permission.authority_withdraw, claim_id)
     require_administrator(act, row.member_id)
-    stood = claim.state is AuthorityState.verified
-    text = _reason(reason) if stood else (reason.strip()[:MAX_REASON] or None)
+    was_verified = claim.state is AuthorityState.verified
+    text = _reason(reason) if was_verified else (reason.strip()[:MAX_REASON] or None)
     authority_store.end(session, act, claim, AuthorityState.withdrawn, text)
-    if stood:
+    if was_verified:
         identity.revoke_sessions_of_seat(session, act, seat_id=row.id, person_id=row.person_id)
     view = claim_view(session, claim)
     mail.to_people(session, act, what="withdrawn", claim=view)
@@ -249,65 +249,71 @@ def _reason(text: str, where: str = "reason") -> str:
 def _locked(
     session: Session, act: Actor, permission: Permission, claim_id: str, *shown: str, to_look: bool = False
 ) -> tuple[Authority, Seat]:
-    """The claim and its seat, locked in this order everywhere: seat, claim. Access before existence.
+    """Lock and return a claim and its seat. The lock order is always seat, then claim.
 
-    The proof is about the claim, and about what was *shown* of it where that is decided on.
+    Permissions are checked first. The step-up proof is bound to the claim and, for decisions, to the *shown*
+    digest.
     """
-    found = session.execute(
+    owner = session.execute(
         sa.select(Authority.seat_id, Seat.member_id)
         .join(Seat, Seat.id == Authority.seat_id)
         .where(Authority.id == claim_id)
     ).first()
-    if found is None:
+    if owner is None:
         raise NotFound
-    require_seats(act, permission, found.member_id, step_up_binding(claim_id, *shown), to_look=to_look)
-    row = db.lock(session, Seat, found.seat_id)
+    require_seats(act, permission, owner.member_id, step_up_binding(claim_id, *shown), to_look=to_look)
+    row = db.lock(session, Seat, owner.seat_id)
     return db.lock(session, Authority, claim_id), row
 
 
-# --- reading ----------------------------------------------------------------------------------------
+# --- Queries ---
 
 
 def claim_views(session: Session, rows: Iterable[Authority]) -> tuple[ClaimView, ...]:
-    """The frozen values of rows (for this room)."""
-    found = list(rows)
-    seats = session.scalars(sa.select(Seat).where(Seat.id.in_({one.seat_id for one in found})))
-    of = {view.id: view for view in seat_views(session, seats)}
+    """Build the views of claim rows. Private to this package."""
+    claims = list(rows)
+    seats = session.scalars(sa.select(Seat).where(Seat.id.in_({claim.seat_id for claim in claims})))
+    seats_by_id = {view.id: view for view in seat_views(session, seats)}
     names = authority_store.names_of(
-        session, {who for one in found for who in (one.claimed_by, one.verified_by, one.closed_by)}
+        session,
+        {
+            person_id
+            for claim in claims
+            for person_id in (claim.claimed_by, claim.verified_by, claim.closed_by)
+        },
     )
     evidence: dict[str, list[EvidenceView]] = {}
-    query = sa.select(AuthorityFile).where(AuthorityFile.authority_id.in_([one.id for one in found]))
-    for one in session.scalars(query.order_by(AuthorityFile.id)):
-        evidence.setdefault(one.authority_id, []).append(_evidence(one))
+    query = sa.select(AuthorityFile).where(AuthorityFile.authority_id.in_([claim.id for claim in claims]))
+    for file_row in session.scalars(query.order_by(AuthorityFile.id)):
+        evidence.setdefault(file_row.authority_id, []).append(_evidence(file_row))
     return tuple(
         ClaimView(
-            one.id,
-            of[one.seat_id],
-            authority_store.basis_of(one),
-            one.state.value,
-            one.vouched,
-            one.claimed_by,
-            names.get(one.claimed_by or "", ""),
-            one.claimed_at,
-            names.get(one.verified_by or "", ""),
-            one.verified_at,
-            one.verified_name,
-            names.get(one.closed_by or "", ""),
-            one.closed_at,
-            one.reason,
-            one.question,
-            one.asked_at,
-            one.answer,
-            one.answered_at,
-            tuple(evidence.get(one.id, ())),
+            claim.id,
+            seats_by_id[claim.seat_id],
+            authority_store.basis_of(claim),
+            claim.state.value,
+            claim.vouched,
+            claim.claimed_by,
+            names.get(claim.claimed_by or "", ""),
+            claim.claimed_at,
+            names.get(claim.verified_by or "", ""),
+            claim.verified_at,
+            claim.verified_name,
+            names.get(claim.closed_by or "", ""),
+            claim.closed_at,
+            claim.reason,
+            claim.question,
+            claim.asked_at,
+            claim.answer,
+            claim.answered_at,
+            tuple(evidence.get(claim.id, ())),
         )
-        for one in found
+        for claim in claims
     )
 
 
 def claim_view(session: Session, row: Authority) -> ClaimView:
-    """The frozen value of one row (for this room)."""
+    """Build the view of one claim row. Private to this package."""
     return claim_views(session, [row])[0]
 
 
@@ -321,7 +327,7 @@ def _files_of(claim_id: str) -> sa.Select[AuthorityFile]:
 
 
 def _require_reader(act: Actor, row: Seat) -> None:
-    """Staff, the member's managers and the person concerned; for everybody else there is no such claim."""
+    """Raise `NotFound` unless the actor is staff, a manager of the member or the seat's holder."""
     require_permission(act, Permission.authority_read)
     if act.roles & (STAFF_ROLES | {Role.system}) and act.is_staff:
         return
@@ -333,7 +339,7 @@ def _require_reader(act: Actor, row: Seat) -> None:
 
 
 def get_claim(session: Session, act: Actor, *, claim_id: str) -> ClaimView:
-    """One claim, for staff, the member's managers and the person concerned; `NotFound` for anybody else."""
+    """Return a claim to staff, the member's managers or the seat's holder. Otherwise raise `NotFound`."""
     row = session.get(Authority, claim_id)
     if row is None:
         raise NotFound
@@ -342,7 +348,7 @@ def get_claim(session: Session, act: Actor, *, claim_id: str) -> ClaimView:
 
 
 def claims_of_seat(session: Session, act: Actor, *, seat_id: str) -> tuple[ClaimView, ...]:
-    """All claims of a seat, newest first."""
+    """Return all claims for a seat, newest first."""
     row = session.get(Seat, seat_id)
     if row is None:
         raise NotFound
@@ -352,20 +358,20 @@ def claims_of_seat(session: Session, act: Actor, *, seat_id: str) -> tuple[Claim
 
 
 def claims_after(session: Session, act: Actor, *, after: str, limit: int) -> tuple[ClaimView, ...]:
-    """For staff: at most *limit* claims of any seat whose ids follow *after*, the oldest first."""
+    """Return up to *limit* claims with IDs greater than *after*, oldest first. Staff only."""
     require_permission(act, Permission.member_read)
     query = sa.select(Authority).where(Authority.id > after).order_by(Authority.id).limit(limit)
     return claim_views(session, session.scalars(query))
 
 
 def waiting_claims(session: Session, act: Actor) -> tuple[ClaimView, ...]:
-    """What staff is to verify, the oldest first."""
+    """Return the claims that await verification, oldest first."""
     require_permission(act, Permission.authority_verify, to_look=True)
     return claim_views(session, session.scalars(_waiting().order_by(Authority.id)))
 
 
 def count_waiting(session: Session, act: Actor) -> int:
-    """How many claims wait for this act's decision; 0 for who decides none."""
+    """Return the number of claims that await verification, or 0 if the actor may not verify."""
     if not act.may(Permission.authority_verify):
         return 0
     return _count_waiting(session)
@@ -387,7 +393,10 @@ def _waiting() -> sa.Select[Any]:
 def read_evidence(
     session: Session, act: Actor, *, claim_id: str, file_id: str, files: Files
 ) -> tuple[EvidenceView, bytes]:
-    """A file of evidence with its bytes; `NotFound` unless it is of this claim and the act may read that."""
+    """Return an evidence file and its content.
+
+    Raises `NotFound` unless the file belongs to this claim and the actor may read the claim.
+    """
     get_claim(session, act, claim_id=claim_id)
     row = session.get(AuthorityFile, file_id)
     if row is None or row.authority_id != claim_id:
@@ -395,36 +404,36 @@ def read_evidence(
     return _evidence(row), files.get(row.sha256)
 
 
-# --- acting on it -----------------------------------------------------------------------------------
+# --- Use in binding actions ---
 
 
 def hold_seat(session: Session, act: Actor, *roles: Role) -> SeatView | None:
-    """The acting person's live seat with one of *roles* in effect, locked to the transaction's end; or None.
+    """Lock and return the actor's active seat if one of *roles* is in effect, otherwise return None.
 
-    Whoever withdraws the authority, or ends the seat, waits for the lock or made this wait: an act is either
-    before that, or it is refused. For rooms in which people bind.
+    The lock lasts until the transaction ends. It serializes a binding action with a concurrent withdrawal of
+    the authority or end of the seat, so the action either comes first or is rejected.
     """
-    found = db.first(seat_views(session, _held(session, act.person_id, act.member_id)))
-    return found if found is not None and found.roles & set(roles) else None
+    view = db.first(seat_views(session, _held(session, act.person_id, act.member_id)))
+    return view if view is not None and view.roles & set(roles) else None
 
 
 @db.prepared
 def _held(person_id: str | None, member_id: str | None) -> sa.Select[Seat]:
-    whose = Seat.person_id == person_id, Seat.member_id.is_not_distinct_from(member_id)
-    return sa.select(Seat).where(*whose, Seat.ended_at.is_(None)).with_for_update()
+    conditions = Seat.person_id == person_id, Seat.member_id.is_not_distinct_from(member_id)
+    return sa.select(Seat).where(*conditions, Seat.ended_at.is_(None)).with_for_update()
 
 
 def authority_record(session: Session, standing: Standing) -> dict[str, Any]:
-    """The authority somebody acts on as JSON, for the evidence of the act: basis, verifier, dates, files."""
-    basis, said = standing.basis, "%Y-%m-%dT%H:%M:%S.%fZ"
+    """Return an authority as JSON for an action's evidence record: basis, verifier, dates and files."""
+    basis, time_format = standing.basis, "%Y-%m-%dT%H:%M:%S.%fZ"
     return {
         "id": standing.id,
         "kind": basis.kind.value,
         "basis": basis.words,
         "document_date": basis.document_date.isoformat() if basis.document_date else None,
-        "valid_until": basis.valid_until.strftime(said) if basis.valid_until else None,
-        "verified_at": standing.verified_at.strftime(said),
+        "valid_until": basis.valid_until.strftime(time_format) if basis.valid_until else None,
+        "verified_at": standing.verified_at.strftime(time_format),
         "verified_by": standing.verified_by,
         "verified_name": standing.verified_name,
-        "evidence": sorted(one.sha256 for one in _files_of(session, standing.id)),
+        "evidence": sorted(file_row.sha256 for file_row in _files_of(session, standing.id)),
     }

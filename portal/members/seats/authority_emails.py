@@ -1,4 +1,4 @@
-"""Who is told of a claim of authority, and that one ends soon. Messages go with the transaction."""
+"""Email notifications about authority claims and their expiry, queued in the caller's transaction."""
 
 from __future__ import annotations
 
@@ -22,17 +22,20 @@ VERIFIERS = (Role.case_manager, Role.administrator)
 
 
 def to_verifiers(session: Session, act: Actor, *, claim_id: str, seat: SeatView, about: str = "") -> None:
-    """Staff who verify are told that a claim waits; *about* keeps a second message of a claim apart."""
+    """Notify verifiers of a pending claim. *about* distinguishes repeated notifications for one claim."""
     _send(session, act, "waiting", claim_id, seat, live_seats(session, None, *VERIFIERS), about=about)
 
 
 def to_people(session: Session, act: Actor, *, what: str, claim: ClaimView, about: str = "") -> None:
-    """The person concerned and the member's managers are told what became of a claim."""
-    to = [*_managers(session, claim.seat.member_id), claim.seat]
+    """Notify the seat's holder and the member's managers of a claim's outcome.
+
+    A question goes to the holder only if there is no manager.
+    """
+    recipients = [*_managers(session, claim.seat.member_id), claim.seat]
     if what == "asked":
-        to = to[:-1] or to
-    more = {"reason": claim.reason, "question": claim.question}
-    _send(session, act, what, claim.id, claim.seat, to, about=about, **more)
+        recipients = recipients[:-1] or recipients
+    context = {"reason": claim.reason, "question": claim.question}
+    _send(session, act, what, claim.id, claim.seat, recipients, about=about, **context)
 
 
 def _managers(session: Session, member_id: str | None) -> tuple[SeatView, ...]:
@@ -50,20 +53,20 @@ def _send(
     about: str = "",
     **more: Any,
 ) -> None:
-    """One message to each person, once a claim and occasion (and *about*)."""
-    for one in {view.person_id: view for view in to}.values():
+    """Queue one message per person, deduplicated by claim, event and *about*."""
+    for recipient in {view.person_id: view for view in to}.values():
         outbox.add(
             session,
             act,
-            key=f"members/authority:{what}:{claim_id}:{about}:{one.person_id}",
-            to=one.email,
-            language=one.language,
+            key=f"members/authority:{what}:{claim_id}:{about}:{recipient.person_id}",
+            to=recipient.email,
+            language=recipient.language,
             template="members/authority",
             context={
                 "what": what,
                 "claim_id": claim_id,
-                "reader": one.person_name,
-                "member": dict(one.member_names or {}) or None,
+                "reader": recipient.person_name,
+                "member": dict(recipient.member_names or {}) or None,
                 "person": seat.person_name,
                 "company": dict(seat.member_names or {}) or None,
                 **more,
@@ -71,11 +74,11 @@ def _send(
         )
 
 
-# --- what ends soon ---------------------------------------------------------------------------------
+# --- Expiry warnings ---
 
 
 def _ending(at: datetime) -> sa.Select[Any]:
-    """Verified authorities of live seats that end within `WARN_BEFORE` and of which nobody was told."""
+    """Select active seats' verified authorities that expire within `WARN_BEFORE` and have had no warning."""
     return (
         sa.select(Authority)
         .join(Seat, Seat.id == Authority.seat_id)
@@ -92,18 +95,18 @@ def _ending(at: datetime) -> sa.Select[Any]:
 
 
 def is_ending(session: Session, act: Actor) -> bool:
-    """Whether somebody is to be told that an authority ends soon."""
+    """Return whether any expiry warning is due."""
     return session.scalar(_ending(act.at).limit(1)) is not None
 
 
 def warn(session: Session, act: Actor) -> int:
-    """Tell the person, the member's managers and staff of every authority that ends soon, once; how many."""
+    """Warn the holder, managers and staff once about each expiring authority, and return the count."""
     rows = session.scalars(_ending(act.at).with_for_update(of=Authority)).all()
     for row in rows:
         view = seat_views(session, [session.get_one(Seat, row.seat_id)])[0]
-        to = [*_managers(session, view.member_id), view, *live_seats(session, None, *VERIFIERS)]
+        recipients = [*_managers(session, view.member_id), view, *live_seats(session, None, *VERIFIERS)]
         assert row.valid_until is not None
-        _send(session, act, "ending", row.id, view, to, until=row.valid_until.isoformat())
+        _send(session, act, "ending", row.id, view, recipients, until=row.valid_until.isoformat())
         row.warned_at = act.at
         session.flush()
         log.append(session, act, "members:authority:warned", row.id, {"seat": row.seat_id})

@@ -1,4 +1,4 @@
-"""Claims of authority as rows: which stand, making one, closing them. For this room, after its checks."""
+"""Create, verify and close authority rows. Private to this package; the caller checks permissions."""
 
 from __future__ import annotations
 
@@ -20,18 +20,18 @@ OPEN = (AuthorityState.claimed, AuthorityState.verified)
 
 
 def names_of(session: Session, person_ids: Iterable[str | None]) -> Mapping[str, str]:
-    """The present names of people by id."""
-    known = identity.people(session, {one for one in person_ids if one})
-    return {key: one.name for key, one in known.items()}
+    """Return people's current names by ID."""
+    people = identity.people(session, {person_id for person_id in person_ids if person_id})
+    return {key: person.name for key, person in people.items()}
 
 
 def basis_of(row: Authority) -> Basis:
-    """What a claim rests on."""
+    """Return the basis of a claim."""
     return Basis(row.kind, row.basis, row.document_date, row.valid_until)
 
 
 def add(session: Session, act: Actor, seat: Seat, basis: Basis, *, claimed_by: str | None) -> Authority:
-    """A new claim for a seat whose row is locked; one that waited before is withdrawn, as replaced."""
+    """Create a claim for a locked seat, withdrawing any claim that is still pending."""
     close(session, act, seat, states=(AuthorityState.claimed,), reason=None)
     row = Authority(
         id=new_id(),
@@ -61,7 +61,7 @@ def verify(
     name: str,
     vouched: bool = False,
 ) -> None:
-    """The claim is checked, for a person of this *name*; what was verified before is replaced by it."""
+    """Mark a claim as verified for *name*, withdrawing the previously verified authority."""
     close(session, act, seat, states=(AuthorityState.verified,), reason=None)
     row.state = transition(AUTHORITY_MOVES, row.state, AuthorityState.verified, msg("The claim of authority"))
     row.verified_by, row.verified_at, row.verified_name, row.vouched = by, act.at, name, vouched
@@ -70,14 +70,14 @@ def verify(
 
 
 def vouch(session: Session, act: Actor, seat: Seat, basis: Basis, *, by: str | None, name: str) -> Authority:
-    """The association itself names and verifies the person in one act: it invited, or set the portal up."""
+    """Create and verify a claim in one step, when the association itself invites or sets up a person."""
     row = add(session, act, seat, basis, claimed_by=by)
     verify(session, act, seat, row, by=by, name=name, vouched=True)
     return row
 
 
 def stated(words: str, *, staff: bool) -> Basis:
-    """The basis as whoever invites states it, without a document."""
+    """Return a basis that the inviter stated without a supporting document."""
     kind = AuthorityKind.office if staff else AuthorityKind.stated
     return Basis(kind, words.strip())
 
@@ -90,7 +90,7 @@ def close(
     states: Iterable[AuthorityState] = OPEN,
     reason: str | None,
 ) -> int:
-    """Withdraw the claims of a seat in these *states*; how many."""
+    """Withdraw a seat's claims that are in *states* and return their count."""
     rows = session.scalars(
         sa.select(Authority)
         .where(Authority.seat_id == seat.id, Authority.state.in_(list(states)))

@@ -1,4 +1,4 @@
-"""What a person is told about a seat that somebody else gave, changed or ended."""
+"""Notify a person when someone else grants, changes or ends their seat."""
 
 from __future__ import annotations
 
@@ -22,9 +22,9 @@ _EVENTS: Final = {
 
 
 def seat(session: Session, act: Actor, row: Seat, what: What) -> None:
-    """Tell the holder of *row* what happened to the seat, unless it is the holder who did it."""
+    """Record the seat event and email the holder, unless the holder made the change."""
     identity.note_event(session, act, row.person_id, _EVENTS[what])
-    if act.person_id in {None, row.person_id}:  # the command line, the demonstration; or oneself
+    if act.person_id in {None, row.person_id}:  # The command line, the demo, or the holder.
         return
     person = identity.people(session, [row.person_id])[row.person_id]
     names = member_names(session, [row.member_id])[row.member_id] if row.member_id else None

@@ -1,4 +1,4 @@
-"""Seats: who may act for which member, and as what. Use cases."""
+"""Manage seats, which define who may act for a member and in which roles."""
 
 from __future__ import annotations
 
@@ -22,28 +22,31 @@ from portal.members.models import Authority, AuthorityState, Member, Seat
 from portal.members.seats import authority_store, emails
 
 ROLES: Final = "roles"
-"""What the proof for changing roles is bound to, beside the seat and the roles."""
+"""Step-up binding label for a role change. It is combined with the seat and the roles."""
 END: Final = "end"
-"""What the proof for ending a seat is bound to, beside the seat."""
+"""Step-up binding label for ending a seat. It is combined with the seat."""
 _AT_ONCE: Final = 5_000
-"""Ids in one statement; SQLite allows 32,766 parameters."""
+"""Maximum IDs per statement. SQLite allows 32,766 parameters."""
 _BASIS: Final = ("kind", "basis", "document_date", "valid_until")
 _LIVE: Final = Seat.ended_at.is_(None)
 
 
 def seat_views(session: Session, rows: Iterable[Seat]) -> tuple[SeatView, ...]:
-    """The frozen values of rows, in their order (for this room)."""
+    """Build the views of seat rows, preserving their order. Private to this package."""
     ids = tuple(row.id for row in rows)
-    found: dict[str, Any] = {}
+    rows_by_id: dict[str, Any] = {}
     for start in range(0, len(ids), _AT_ONCE):
-        found.update((row.id, row) for row in _with_ids(session, ids[start : start + _AT_ONCE]))
-    return _views(session, (found[one] for one in ids))
+        rows_by_id.update((row.id, row) for row in _with_ids(session, ids[start : start + _AT_ONCE]))
+    return _views(session, (rows_by_id[seat_id] for seat_id in ids))
 
 
-def _whole(*which: sa.ColumnElement[bool]) -> sa.Executable:
-    """Seats with person, member and claims: at most one is verified, and one waits (unique indexes)."""
+def _whole(*conditions: sa.ColumnElement[bool]) -> sa.Executable:
+    """Select seats with their person, member, and verified and pending claims.
+
+    Unique indexes allow at most one claim in each of those states per seat.
+    """
     person, verifier = identity.directory("seated"), identity.directory("verifier")
-    stands, waits = aliased(Authority), aliased(Authority)
+    verified, pending = aliased(Authority), aliased(Authority)
     columns = (
         Seat,
         person.c.name,
@@ -51,20 +54,20 @@ def _whole(*which: sa.ColumnElement[bool]) -> sa.Executable:
         person.c.language,
         person.c.disabled,
         Member.names,
-        stands.verified_at,
-        stands.verified_name,
+        verified.verified_at,
+        verified.verified_name,
         verifier.c.name.label("verifier"),
-        *(getattr(stands, name).label(f"stands_{name}") for name in ("id", *_BASIS)),
-        *(getattr(waits, name).label(f"waits_{name}") for name in ("id", *_BASIS)),
+        *(getattr(verified, name).label(f"stands_{name}") for name in ("id", *_BASIS)),
+        *(getattr(pending, name).label(f"waits_{name}") for name in ("id", *_BASIS)),
     )
     return (
         sa.select(*columns)
         .join_from(Seat, person, person.c.id == Seat.person_id)
         .outerjoin(Member, Member.id == Seat.member_id)
-        .outerjoin(stands, (stands.seat_id == Seat.id) & (stands.state == AuthorityState.verified))
-        .outerjoin(waits, (waits.seat_id == Seat.id) & (waits.state == AuthorityState.claimed))
-        .outerjoin(verifier, verifier.c.id == stands.verified_by)
-        .where(*which)
+        .outerjoin(verified, (verified.seat_id == Seat.id) & (verified.state == AuthorityState.verified))
+        .outerjoin(pending, (pending.seat_id == Seat.id) & (pending.state == AuthorityState.claimed))
+        .outerjoin(verifier, verifier.c.id == verified.verified_by)
+        .where(*conditions)
         .order_by(Seat.id)
     )
 
@@ -135,16 +138,16 @@ def _recipients(member_id: str) -> sa.Executable:
 
 
 def seats_of(session: Session, person_id: str) -> tuple[SeatView, ...]:
-    """The live seats of a person, oldest first."""
+    """Return a person's active seats, oldest first."""
     return _views(session, _of_person(session, person_id))
 
 
 def seat_for_session(session: Session, person_id: str, seat_id: str | None) -> tuple[SeatView | None, int]:
-    """The seat a session acts from, and how many live seats its person has.
+    """Return a session's current seat and the number of the person's active seats.
 
-    The chosen one while it is live; the only one if none was chosen yet; else None, and the person
-    chooses. A session whose seat has ended never moves to another by itself: the person would go on
-    for another company without having said so.
+    That is the selected seat while it is active, or the only seat if none has been selected. Otherwise it is
+    None and the user must choose. A session never switches seats automatically when its seat ends, because
+    the user could then act for another company unknowingly.
     """
     seats = seats_of(session, person_id)
     chosen = next((seat for seat in seats if seat.id == seat_id), None)
@@ -154,30 +157,31 @@ def seat_for_session(session: Session, person_id: str, seat_id: str | None) -> t
 
 
 def seat(session: Session, seat_id: str) -> SeatView:
-    """A seat by id, live or ended. Raises `NotFound`."""
-    found = db.first(_views(session, _with_ids(session, (seat_id,))))
-    if found is None:
+    """Return an active or ended seat by ID. Raises `NotFound`."""
+    view = db.first(_views(session, _with_ids(session, (seat_id,))))
+    if view is None:
         raise NotFound
-    return found
+    return view
 
 
 def get_seat(session: Session, act: Actor, *, seat_id: str) -> SeatView:
-    """A seat that the act may read; `NotFound` else."""
+    """Return a seat that the actor may read. Otherwise raise `NotFound`."""
     view = seat(session, seat_id)
     require_seats(act, Permission.seat_read, view.member_id)
     return view
 
 
 def list_seats(session: Session, act: Actor, *, member_id: str | None) -> tuple[SeatView, ...]:
-    """The live seats of a member (None: of the association)."""
+    """Return the active seats of a member (None for the association), including disabled accounts'."""
     require_seats(act, Permission.seat_read, member_id)
     return _with_the_resting(session, member_id)
 
 
 def live_seats(session: Session, member_id: str | None, *roles: Role) -> tuple[SeatView, ...]:
-    """The live seats of a member (None: of the association); with *roles*, those that have one of them.
+    """Return the active seats of a member (None for the association), excluding disabled accounts'.
 
-    For other rooms (whom to write to, who has to countersign); the caller decides who may see it.
+    If *roles* are given, a seat must have one of them in effect. Other packages use this to find recipients
+    and countersigners. The caller must check permissions.
     """
     return tuple(
         seat
@@ -187,28 +191,28 @@ def live_seats(session: Session, member_id: str | None, *roles: Role) -> tuple[S
 
 
 def recipients(session: Session, member_id: str) -> tuple[Recipient, ...]:
-    """Everybody with a live seat at a member whose account is not disabled: those that `live_seats` gives."""
+    """Return the email recipients at a member: the same people as `list_active_seats`."""
     return tuple(Recipient(*row) for row in _recipients(session, member_id))
 
 
 def live_seats_of(
     session: Session, member_ids: Iterable[str], *roles: Role
 ) -> Mapping[str, tuple[SeatView, ...]]:
-    """As `live_seats`, of many members in as few statements as of one; members without any are left out."""
+    """Return `list_active_seats` for many members in batched queries, omitting members that have none."""
     ids = sorted(set(member_ids))
     rows: list[Any] = []
     for start in range(0, len(ids), _AT_ONCE):
         rows += _of_members(session, tuple(ids[start : start + _AT_ONCE]))
     seats = [seat for seat in _views(session, rows) if not roles or seat.roles & set(roles)]
-    found: dict[str, tuple[SeatView, ...]] = {}
+    by_member: dict[str, tuple[SeatView, ...]] = {}
     for seat in seats:
         if seat.member_id is not None and not seat.rests:
-            found[seat.member_id] = (*found.get(seat.member_id, ()), seat)
-    return found
+            by_member[seat.member_id] = (*by_member.get(seat.member_id, ()), seat)
+    return by_member
 
 
 def _with_the_resting(session: Session, member_id: str | None) -> tuple[SeatView, ...]:
-    """As `live_seats`, with those of people whose account is disabled: such seats rest."""
+    """Return active seats, including those that are suspended because the account is disabled."""
     rows = _of_association(session) if member_id is None else _of_members(session, (member_id,))
     return _views(session, rows)
 
@@ -216,27 +220,27 @@ def _with_the_resting(session: Session, member_id: str | None) -> tuple[SeatView
 def require_seats(
     act: Actor, permission: Permission, member_id: str | None, about: str = "", *, to_look: bool = False
 ) -> None:
-    """As `require_permission`; the association's seats do not exist for members."""
+    """Call `require_permission`, and raise `NotFound` if a member's user targets the association's seats."""
     require_permission(act, permission, member_id=member_id, about=about, to_look=to_look)
     if member_id is None and not act.is_staff:
         raise NotFound
 
 
 def require_administrator(act: Actor, member_id: str | None) -> None:
-    """The association's own seats and invitations are its administrators', not every case manager's."""
+    """Require an administrator for the association's own seats and invitations."""
     if member_id is None and not act.roles & {Role.administrator, Role.system}:
         raise Forbidden(msg("Only an administrator of the association manages its seats and invitations."))
 
 
 def authority_problem(roles: Collection[Role], authority: str) -> LazyMessage | None:
-    """What is wrong with the basis on which somebody is to have *roles*, or None."""
+    """Return an error message if *authority* is not a valid basis for *roles*, or None."""
     if Role.signatory in roles and not authority.strip():
         return msg("Say on what basis this person may sign for the company, for example the office held.")
     return msg("At most %(n)s characters.", n=MAX_WORDS) if len(authority) > MAX_WORDS else None
 
 
 def check_roles(act: Actor, member_id: str | None, roles: Collection[Role], *, for_self: bool) -> None:
-    """Refuse roles that this kind of seat cannot have, and a signatory's role given to oneself."""
+    """Reject roles that the seat cannot have or the actor may not grant, and any grant to oneself."""
     allowed = STAFF_ROLES if member_id is None else MEMBER_ROLES
     if not roles or not set(roles) <= allowed:
         raise Conflict(msg("Choose at least one role, of those that this seat can have."))
@@ -256,9 +260,9 @@ def add_seat(
     title: Mapping[str, str] | None = None,
     authority: str = "",
 ) -> SeatView:
-    """Give a person a seat at once, without an invitation (command line, demonstration, staff).
+    """Give a person a seat without an invitation. Used by the command line, the demo and staff.
 
-    The authority counts as verified if the association itself acts.
+    The authority counts as verified if the actor is staff.
     """
     require_seats(
         act,
@@ -298,12 +302,12 @@ def make_seat(
     verified_name: str | None = None,
     claim: bool = True,
 ) -> SeatView:
-    """The row itself (for this room, after its checks). An existing live seat gains the roles.
+    """Create a seat, or add the roles to the person's active one. The caller must check permissions.
 
-    A role that binds comes with a claim of *authority*, which waits unless the association vouches for it
-    (*verified*). *verified_name* is the name that whoever vouches knows (None: the person's own);
-    *verified_by* is whose word it is, verified or not. Without *claim* the role has no effect until somebody
-    claims the authority for it.
+    A binding role comes with a claim based on *authority*, which stays pending unless the association vouches
+    for it (*verified*). *verified_name* is the name vouched for, by default the person's own. *verified_by*
+    is who made the statement, verified or not. If *claim* is False, the role is inactive until someone claims
+    the authority. Private to this package.
     """
     where = (Seat.person_id == person_id, Seat.member_id == member_id, Seat.ended_at.is_(None))
     row = session.scalars(sa.select(Seat).where(*where).with_for_update()).first()
@@ -317,9 +321,9 @@ def make_seat(
     session.flush()
     if set(roles) & BINDING and claim:
         basis = authority_store.stated(authority, staff=member_id is None)
-        own = identity.people(session, [person_id])[person_id].name
+        person_name = identity.people(session, [person_id])[person_id].name
         if verified:
-            authority_store.vouch(session, act, row, basis, by=verified_by, name=verified_name or own)
+            authority_store.vouch(session, act, row, basis, by=verified_by, name=verified_name or person_name)
         else:
             authority_store.add(session, act, row, basis, claimed_by=verified_by)
     log.append(
@@ -329,7 +333,7 @@ def make_seat(
         row.id,
         {"member": member_id, "roles": row.roles, "verified": verified},
     )
-    if act.person_id != person_id:  # who has just accepted an invitation knows
+    if act.person_id != person_id:  # Someone who has just accepted an invitation needs no notification.
         identity.revoke_sessions_of_seat(session, act, seat_id=row.id)
         emails.seat(session, act, row, "given")
     return seat(session, row.id)
@@ -343,27 +347,27 @@ def grant_roles(
     roles: Collection[Role],
     title: Mapping[str, str] | None = None,
 ) -> SeatView:
-    """Set a seat's roles. One that binds is not given here but claimed (`authority.claim_authority`).
+    """Set a seat's roles. Adding a binding role raises `Conflict`; use `authority.claim_authority`.
 
-    What it rested on ends with it: whoever gets it again needs another authority. Raises `Conflict`.
+    Removing a binding role withdraws its authority, so regaining the role requires a new claim.
     """
     about = about_typed(step_up_binding(ROLES, seat_id), [role.value for role in roles])
     row = managed(session, act, Permission.seat_manage, seat_id, about)
-    had = {Role(role) for role in row.roles}
-    new = set(roles) - had
-    check_roles(act, row.member_id, roles, for_self=bool(new) and row.person_id == act.person_id)
-    if new & BINDING:
+    old_roles = {Role(role) for role in row.roles}
+    added_roles = set(roles) - old_roles
+    check_roles(act, row.member_id, roles, for_self=bool(added_roles) and row.person_id == act.person_id)
+    if added_roles & BINDING:
         raise Conflict(
             msg("Nobody is made a signatory or an officer here: claim the authority for the person.")
         )
     row.roles = sorted(role.value for role in roles)
     row.title = dict(title) if title is not None else row.title
     session.flush()
-    _keep_an_administrator(session, row, Role.administrator in had)
-    _keep_a_manager(session, act, row, Role.manager in had)
-    if had & BINDING - set(roles):
+    _keep_an_administrator(session, row, Role.administrator in old_roles)
+    _keep_a_manager(session, act, row, Role.manager in old_roles)
+    if old_roles & BINDING - set(roles):
         authority_store.close(session, act, row, reason=None)
-    if had != set(roles):
+    if old_roles != set(roles):
         identity.revoke_sessions_of_seat(session, act, seat_id=row.id, person_id=row.person_id)
         emails.seat(session, act, row, "changed")
     log.append(session, act, "members:seat:changed", row.id, {"member": row.member_id, "roles": row.roles})
@@ -371,7 +375,7 @@ def grant_roles(
 
 
 def end_seat(session: Session, act: Actor, *, seat_id: str) -> None:
-    """End a seat, and the sessions that act from it. What was signed from it stays."""
+    """End a seat and revoke its sessions. Existing signatures remain valid."""
     row = managed(session, act, Permission.seat_manage, seat_id, step_up_binding(END, seat_id))
     end_row(session, act, row)
     _keep_an_administrator(session, row, Role.administrator.value in row.roles)
@@ -379,7 +383,7 @@ def end_seat(session: Session, act: Actor, *, seat_id: str) -> None:
 
 
 def end_row(session: Session, act: Actor, row: Seat, *, tell: bool = True) -> None:
-    """The end itself, of a row that is locked (for this room, after its checks). *tell*: by mail."""
+    """End a locked seat and, if *tell* is set, email its holder. The caller must check permissions."""
     row.ended_at = act.at
     session.flush()
     identity.revoke_sessions_of_seat(session, act, seat_id=row.id, person_id=row.person_id)
@@ -389,16 +393,16 @@ def end_row(session: Session, act: Actor, row: Seat, *, tell: bool = True) -> No
 
 
 def end_handed_over(session: Session, act: Actor, seat_id: str) -> None:
-    """The colleague has taken over: the seat ends, unless it has ended before."""
+    """End a seat whose handover was accepted, unless it has already ended."""
     row = db.lock(session, Seat, seat_id)
     if row.ended_at is None:
         end_row(session, act, row)
 
 
 def managed(session: Session, act: Actor, permission: Permission, seat_id: str, about: str) -> Seat:
-    """The live seat, locked, if the act may do this to it; checked before its existence is told.
+    """Lock and return an active seat if the actor has *permission* for it.
 
-    *about*: what the proof is to be bound to.
+    Permissions are checked before anything about the seat is revealed. *about* is the step-up binding.
     """
     member_id = session.execute(sa.select(Seat.member_id).where(Seat.id == seat_id)).first()
     if member_id is None:
@@ -412,7 +416,7 @@ def managed(session: Session, act: Actor, permission: Permission, seat_id: str, 
 
 
 def last_manager(session: Session, seat_id: str) -> bool:
-    """Whether nobody else manages the seats of the member that this live seat is at."""
+    """Return whether this active seat is its member's only manager."""
     row = session.get_one(Seat, seat_id)
     return (
         row.member_id is not None
@@ -426,11 +430,11 @@ def _managers(session: Session, besides: Seat, *, lock: bool) -> bool:
         Seat.member_id == besides.member_id, Seat.ended_at.is_(None), Seat.id != besides.id
     )
     rows = session.scalars(query.with_for_update() if lock else query)
-    return any(Role.manager.value in one.roles for one in rows)
+    return any(Role.manager.value in row.roles for row in rows)
 
 
 def _keep_a_manager(session: Session, act: Actor, changed: Seat, was_manager: bool) -> None:
-    """A member that nobody manages can invite nobody; only the association may leave it so, knowing it."""
+    """Raise `Conflict` if the change leaves a member without a manager to invite users. Staff are exempt."""
     if changed.member_id is None or not was_manager or act.is_staff:
         return
     if changed.ended_at is None and Role.manager.value in changed.roles:
@@ -445,7 +449,7 @@ def _keep_a_manager(session: Session, act: Actor, changed: Seat, was_manager: bo
 
 
 def _keep_an_administrator(session: Session, changed: Seat, was_administrator: bool) -> None:
-    """An installation without an administrator could only be rescued from the command line."""
+    """Raise `Conflict` if no enabled administrator remains. Recovery would need the command line."""
     if changed.member_id is not None or not was_administrator:
         return
     query = sa.select(Seat).where(Seat.member_id.is_(None), Seat.ended_at.is_(None)).with_for_update()
@@ -456,18 +460,18 @@ def _keep_an_administrator(session: Session, changed: Seat, was_administrator: b
 
 
 def choose_seat(session: Session, act: Actor, *, session_id: str, seat_id: str) -> identity.SessionGrant:
-    """From now on this session acts from that seat, which must be the person's own and live.
+    """Switch the session to one of the actor's own active seats.
 
-    Returns the session with its new token: a copy of the cookie does not come along to the other seat.
+    Returns the session with a rotated token, so that a copied cookie does not gain access to the new seat.
     """
-    mine = next((one for one in seats_of(session, act.person_id or "") if one.id == seat_id), None)
-    if mine is None:
+    selected = next((view for view in seats_of(session, act.person_id or "") if view.id == seat_id), None)
+    if selected is None:
         raise NotFound
-    if not identity.may_act_for(session, session_id=session_id, member_id=mine.member_id):
+    if not identity.may_act_for(session, session_id=session_id, member_id=selected.member_id):
         raise Forbidden(
             msg(
                 "You signed in with a company’s account, which lets you act for that company only. To act "
                 "for somebody else, sign out, then sign in with your password."
             )
         )
-    return identity.set_seat(session, act, session_id=session_id, seat_id=mine.id)
+    return identity.set_seat(session, act, session_id=session_id, seat_id=selected.id)

@@ -1,4 +1,4 @@
-"""Pages for the member registry, invitations and seats. Importing a module adds its routes to the blueprint."""
+"""Pages for members, invitations and seats. Importing a module adds its routes to the blueprint."""
 
 from portal.members.views import (
     accept_invitation,

@@ -1,4 +1,4 @@
-"""The page behind the link in an invitation's mail. It needs no account, and never shows the link's token."""
+"""The page that an invitation link opens. It requires no account and never displays the token."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ from portal.web.responses import flash_and_redirect
 
 @public(bp, "/invitation/<token>", methods=["GET", "POST"])
 def invitation(token: str) -> ResponseReturnValue:
-    """What the holder of the link is offered. Looking changes nothing; answering is a POST."""
+    """Show an invitation and handle the invitee's answer. GET changes nothing."""
     act = current_actor()
     offer = behind_link(act, members.read_invitation, token)
     answer = request.form.get("answer")
@@ -60,13 +60,13 @@ def invitation(token: str) -> ResponseReturnValue:
 
 
 def _companies(offer: members.InvitationView) -> list[identity.ProviderView]:
-    """The providers with which this invitation can be accepted: the member's, for the invited domain."""
-    found = db.read(identity.speaking_for, current_actor(), address=offer.email)
-    return [one for one in found if one.member_id == offer.member_id]
+    """Return the member's identity providers that cover the invited email domain."""
+    providers = db.read(identity.speaking_for, current_actor(), address=offer.email)
+    return [provider for provider in providers if provider.member_id == offer.member_id]
 
 
 def _answered(act: Actor, token: str, form: Form) -> ResponseReturnValue | None:
-    """Carry the answer out; None where the form has problems."""
+    """Apply the invitee's answer. Return None if the form is invalid."""
     if isinstance(form, AcceptForm):
         accepts = request.form.get("answer") == "accept" and (act.person_id or form.validate())
         return _accept(act, token, form) if accepts else None
@@ -99,6 +99,7 @@ def _accept(act: Actor, token: str, form: AcceptForm) -> ResponseReturnValue:
     else:
         try:
             act_from(accepted.seat_id)
-        except Forbidden as error:  # the seat is there; this session is bound to another company
+        # The seat was created, but this SSO session is limited to another company.
+        except Forbidden as error:
             return flash_and_redirect(error.sentence, "desk.home")
     return flash_and_redirect(msg("Welcome. Your seat is ready."), "desk.home")

@@ -1,4 +1,4 @@
-"""The page of a person's account, for administrators of the association."""
+"""The account administration page."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ from portal.web.responses import flash_and_redirect
 
 
 class AccountForm(StepUpForm):
-    """A question about somebody's account."""
+    """Step-up confirmation for an action on another person's account."""
 
     permission = Permission.person_manage
 
@@ -47,20 +47,20 @@ _DEEDS: dict[str, tuple[Callable[..., Any], LazyMessage]] = {
 
 @route(bp, "/people/<person_id>", Permission.person_manage, methods=["GET", "POST"])
 def person(person_id: str) -> ResponseReturnValue:
-    """A person's account: sign the person out everywhere, disable it, enable it."""
+    """Show a person's account, and sign them out, disable or enable it, or reset their second factors."""
     view = db.read(members.get_account, current_actor(), person_id=person_id)
     form = AccountForm().binds(person_id)
     problems: tuple[FieldError, ...] = ()
-    deed, told = _DEEDS.get(request.form.get("do", ""), (None, None))
-    if deed is not None and told is not None and form.validate_on_submit():
+    action, message = _DEEDS.get(request.form.get("do", ""), (None, None))
+    if action is not None and message is not None and form.validate_on_submit():
         try:
-            db.run(deed, form.prove(), person_id=person_id)
+            db.run(action, form.prove(), person_id=person_id)
         except ValidationError as error:
             problems = keep_problems(form, error)
         except (Conflict, Forbidden, ProofNeeded, RateLimitExceeded) as error:
             problems = (FieldError("", error.sentence),)
         else:
-            return flash_and_redirect(told, "members.person", person_id=person_id)
+            return flash_and_redirect(message, "members.person", person_id=person_id)
     page = render_template(
         "members/person.html", account=view, form=form, problems=problems, words=members.ROLE_WORDS
     )

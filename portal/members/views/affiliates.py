@@ -1,4 +1,4 @@
-"""The page on which staff says which members belong to one group of companies."""
+"""The page on which staff manage a member's affiliates (sister companies)."""
 
 from __future__ import annotations
 
@@ -18,38 +18,38 @@ from portal.web.responses import flash_and_redirect
 
 
 class SisterForm(Form):
-    """A button: which company, and what about it."""
+    """CSRF protection for the buttons that add and remove affiliates."""
 
 
 def looked_for(besides: frozenset[str]) -> tuple[str, tuple[members.MemberView, ...]]:
-    """What was typed to find another member by, and the members found but for *besides*."""
+    """Return the request's search text and the matching members, excluding the IDs in *besides*."""
     text = request.args.get("q", "").strip()[:100]
-    found = db.read(members.list_members, current_actor(), search=text) if text else ()
-    return text, tuple(one for one in found if one.id not in besides)
+    matches = db.read(members.list_members, current_actor(), search=text) if text else ()
+    return text, tuple(member for member in matches if member.id not in besides)
 
 
 @route(bp, "/members/<member_id>/sisters", Permission.member_edit, methods=["GET", "POST"])
 def sisters(member_id: str) -> ResponseReturnValue:
-    """The sister companies of a member: add one, take one out."""
+    """List, add and remove a member's affiliates."""
     act = current_actor()
     view = db.read(members.get_member, act, member_id=member_id)
     form = SisterForm()
     problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
         try:
-            sentence = _change(member_id)
+            message = _change(member_id)
         except Conflict as error:
             problems = (FieldError("", error.sentence),)
         else:
-            return flash_and_redirect(sentence, "members.sisters", member_id=member_id)
-    here = db.read(members.sisters, act, member_id=member_id)
-    text, found = looked_for(frozenset({member_id, *(one.id for one in here)}))
+            return flash_and_redirect(message, "members.sisters", member_id=member_id)
+    affiliates = db.read(members.sisters, act, member_id=member_id)
+    text, matches = looked_for(frozenset({member_id, *(affiliate.id for affiliate in affiliates)}))
     page = render_template(
         "members/sisters.html",
         member=view,
-        sisters=here,
+        sisters=affiliates,
         text=text,
-        found=found,
+        found=matches,
         form=form,
         problems=problems,
     )

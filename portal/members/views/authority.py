@@ -1,4 +1,4 @@
-"""Pages of authority: claiming it for somebody, what waits to be verified, one claim with its evidence."""
+"""Signing authority pages: the claim form, the verification queue, and a claim with its evidence."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ def _files() -> Files:
 
 @route(bp, "/seats/<seat_id>/authority", Permission.authority_claim, methods=["GET", "POST"])
 def claim_authority(seat_id: str) -> ResponseReturnValue:
-    """Claim that somebody else may sign for the member."""
+    """Claim that another person may sign for the member."""
     act = current_actor()
     seat = db.read(members.get_seat, act, seat_id=seat_id)
     require_administrator(act, seat.member_id)
@@ -52,15 +52,15 @@ def claim_authority(seat_id: str) -> ResponseReturnValue:
         except PortalError as error:
             problems = problems_of(form, error)
         else:
-            sentence = msg("The claim waits for the association to verify it.")
-            return flash_and_redirect(sentence, "members.authority", authority_id=claim.id)
+            message = msg("The claim waits for the association to verify it.")
+            return flash_and_redirect(message, "members.authority", authority_id=claim.id)
     page = render_template("members/claim.html", form=form, seat=seat, problems=problems)
     return page, 422 if request.method == "POST" else 200
 
 
 @route(bp, "/authority", Permission.authority_verify)
 def authorities() -> ResponseReturnValue:
-    """What waits for staff to verify it."""
+    """List the claims that await verification."""
     act = current_actor()
     waiting = db.read(members.waiting_claims, act)
     return render_template("members/authorities.html", claims=waiting, act=act, kinds=members.KIND_WORDS)
@@ -68,7 +68,7 @@ def authorities() -> ResponseReturnValue:
 
 @dataclass
 class _Forms:
-    """The forms of a claim's page; the one that was sent keeps what was typed."""
+    """The forms on a claim's page. The submitted form keeps its input."""
 
     claim: members.ClaimView
     sent: Form | None = None
@@ -78,27 +78,28 @@ class _Forms:
     withdraw: WithdrawForm = field(init=False)
 
     def __post_init__(self) -> None:
-        here, shown = self.claim.id, self.claim.digest
-        fresh = DecideForm(formdata=None, prefix="decide").binds(here, shown)
+        claim_id, digest = self.claim.id, self.claim.digest
+        fresh = DecideForm(formdata=None, prefix="decide").binds(claim_id, digest)
         self.decide = self.sent if isinstance(self.sent, DecideForm) else fresh
-        # What is decided on next is what this page shows; a refused press has been told what moved.
-        self.decide.binds(here, shown).shown.data = shown
+        # Bind the next decision to what this page shows. A rejected submission has already been told what
+        # changed.
+        self.decide.binds(claim_id, digest).shown.data = digest
         self.ask = self.sent if isinstance(self.sent, AskForm) else AskForm(formdata=None, prefix="ask")
         self.more = (
             self.sent
             if isinstance(self.sent, MoreForm)
-            else MoreForm(formdata=None, prefix="more").binds(here)
+            else MoreForm(formdata=None, prefix="more").binds(claim_id)
         )
         self.withdraw = (
             self.sent
             if isinstance(self.sent, WithdrawForm)
-            else WithdrawForm(formdata=None, prefix="withdraw").binds(here)
+            else WithdrawForm(formdata=None, prefix="withdraw").binds(claim_id)
         )
 
 
 @route(bp, "/authority/<authority_id>", Permission.authority_read)
 def authority(authority_id: str) -> ResponseReturnValue:
-    """One claim: what it rests on, its evidence, what became of it."""
+    """Show a claim's basis, evidence and history."""
     return _show(current_actor(), authority_id)
 
 
@@ -121,34 +122,37 @@ def _show(
 
 
 def _can(act: Actor, claim: members.ClaimView) -> dict[str, bool]:
-    """Which forms are worth showing; the use cases decide."""
-    waits = claim.state == "claimed" and claim.seat.ended_at is None
-    another = act.person_id != claim.seat.person_id
+    """Return which forms to show. The service layer enforces the permissions."""
+    is_pending = claim.state == "claimed" and claim.seat.ended_at is None
+    is_other_person = act.person_id != claim.seat.person_id
     manages = (
         act.member_id == claim.seat.member_id
         if claim.seat.member_id is not None and not act.is_staff
         else claim.seat.member_id is not None or Role.administrator in act.roles
     )
-    verifies = act.may(Permission.authority_verify) and another and act.person_id != claim.claimed_by
+    verifies = act.may(Permission.authority_verify) and is_other_person and act.person_id != claim.claimed_by
     return {
-        "decide": waits and verifies,
-        "ask": waits and act.may(Permission.authority_verify),
-        # Staff may add to what staff claimed; a member speaks for itself.
-        "more": waits
-        and another
+        "decide": is_pending and verifies,
+        "ask": is_pending and act.may(Permission.authority_verify),
+        # Staff may add evidence only to their own claims; members answer for themselves.
+        "more": is_pending
+        and is_other_person
         and manages
         and act.may(Permission.authority_claim)
         and (not act.is_staff or act.person_id == claim.claimed_by),
         "withdraw": manages
         and claim.state in {"claimed", "verified"}
         and act.may(Permission.authority_withdraw),
-        "claim": another and manages and claim.seat.ended_at is None and act.may(Permission.authority_claim),
+        "claim": is_other_person
+        and manages
+        and claim.seat.ended_at is None
+        and act.may(Permission.authority_claim),
     }
 
 
 @route(bp, "/authority/<authority_id>/decide", Permission.authority_verify, methods=["POST"])
 def decide(authority_id: str) -> ResponseReturnValue:
-    """Verify or refuse a claim; the proof is about the claim and what was shown of it."""
+    """Verify or refuse a claim. The step-up proof is bound to the claim as displayed."""
     form = DecideForm(prefix="decide")
     shown = form.shown.data or ""
     form.binds(authority_id, shown)
@@ -172,7 +176,7 @@ def decide(authority_id: str) -> ResponseReturnValue:
 
 @route(bp, "/authority/<authority_id>/ask", Permission.authority_verify, methods=["POST"])
 def ask_about(authority_id: str) -> ResponseReturnValue:
-    """Ask the member before deciding."""
+    """Send the member a question about a claim."""
     form = AskForm(prefix="ask")
 
     def act_on_it() -> LazyMessage:
@@ -189,7 +193,7 @@ def ask_about(authority_id: str) -> ResponseReturnValue:
 
 @route(bp, "/authority/<authority_id>/evidence", Permission.authority_claim, methods=["POST"])
 def evidence(authority_id: str) -> ResponseReturnValue:
-    """Answer the association, or add documents."""
+    """Answer the association's question or add documents."""
     form = MoreForm(prefix="more").binds(authority_id)
 
     def act_on_it() -> LazyMessage:
@@ -208,7 +212,7 @@ def evidence(authority_id: str) -> ResponseReturnValue:
 
 @route(bp, "/authority/<authority_id>/withdraw", Permission.authority_withdraw, methods=["POST"])
 def withdraw(authority_id: str) -> ResponseReturnValue:
-    """Take an authority, or a claim of it, back."""
+    """Withdraw a claim or a verified authority."""
     form = WithdrawForm(prefix="withdraw").binds(authority_id)
 
     def act_on_it() -> LazyMessage:
@@ -219,30 +223,30 @@ def withdraw(authority_id: str) -> ResponseReturnValue:
 
 
 def _answer(authority_id: str, form: Form, act_on_it: Callable[[], LazyMessage]) -> ResponseReturnValue:
-    """Carry out what a form of the claim's page asks for; the page again where it is refused."""
+    """Run a claim form's action and redirect, or redisplay the page with the errors."""
     problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
         try:
-            sentence = act_on_it()
+            message = act_on_it()
         except NotFound:
             raise
         except PortalError as error:
             problems = problems_of(form, error)
         else:
-            return flash_and_redirect(sentence, "members.authority", authority_id=authority_id)
+            return flash_and_redirect(message, "members.authority", authority_id=authority_id)
     return _show(current_actor(), authority_id, form, problems)
 
 
 @route(bp, "/authority/<authority_id>/files/<file_id>", Permission.authority_read)
 def evidence_file(authority_id: str, file_id: str) -> ResponseReturnValue:
-    """A document of a claim, always as a download: what it is was found from its bytes, not from its name."""
-    found, data = db.read(
+    """Serve an evidence file, always as a download. Its extension reflects the detected content type."""
+    document, data = db.read(
         members.read_evidence, current_actor(), claim_id=authority_id, file_id=file_id, files=_files()
     )
     return send_file(
         io.BytesIO(data),
         mimetype="application/octet-stream",
         as_attachment=True,
-        download_name=found.name,
+        download_name=document.name,
         max_age=0,
     )

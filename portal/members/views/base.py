@@ -1,4 +1,4 @@
-"""The blueprint, and helpers that the member pages share."""
+"""The members blueprint and shared view helpers."""
 
 from __future__ import annotations
 
@@ -15,14 +15,14 @@ bp = Blueprint("members", __name__)
 
 
 def home_of(member_id: str | None) -> tuple[str, dict[str, str]]:
-    """Endpoint and values of the page with the seats of a member, or of the association."""
+    """Return the endpoint and URL values of the page that lists a member's or the association's seats."""
     return ("members.show", {"member_id": member_id}) if member_id else ("members.association", {})
 
 
 def problems_of(form: Form, error: PortalError) -> tuple[FieldError, ...]:
-    """A refusal as problems of the form: at their fields, or above (for this room's pages).
+    """Attach an error to the fields of *form*, and return what should be shown above the form.
 
-    `Busy` is raised on: nothing is wrong with the form, and it may even have been carried out.
+    `Busy` is re-raised: the form is not at fault, and the action may even have succeeded.
     """
     if isinstance(error, Busy):
         raise error
@@ -32,6 +32,6 @@ def problems_of(form: Form, error: PortalError) -> tuple[FieldError, ...]:
 
 
 def act_from(seat_id: str) -> None:
-    """Let this browser act from another seat from now on; its session gets another token."""
-    entered = db.run(members.choose_seat, current_actor(), session_id=signed_in().session_id, seat_id=seat_id)
-    keep_token(entered.token)
+    """Switch this browser's session to another seat and rotate its token."""
+    grant = db.run(members.choose_seat, current_actor(), session_id=signed_in().session_id, seat_id=seat_id)
+    keep_token(grant.token)

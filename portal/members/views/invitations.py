@@ -1,4 +1,4 @@
-"""Pages about invitations that were sent: what became of one, what is to be done, and many at once."""
+"""Pages for following up on invitations and for inviting in bulk."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ from portal.web.responses import flash_and_redirect
 
 @route(bp, "/invitations/<invitation_id>", Permission.seat_read)
 def sent(invitation_id: str) -> ResponseReturnValue:
-    """One invitation: what became of it and of its mail, and what can be done."""
+    """Show an invitation's state, its email delivery status and the available actions."""
     return _sent_page(_invitation(invitation_id))
 
 
@@ -42,42 +42,42 @@ def _named_form(one: members.InvitationView, *, sent: bool) -> NamedForm:
 
 
 def _sent_page(
-    found: tuple[members.InvitationView, ...],
+    history: tuple[members.InvitationView, ...],
     named: NamedForm | None = None,
     problems: tuple[FieldError, ...] = (),
 ) -> str:
-    act, (one, *before) = current_actor(), found
-    staff_only = one.member_id is None and not act.may(Permission.association_edit)
+    act, (invitation, *replaced) = current_actor(), history
+    staff_only = invitation.member_id is None and not act.may(Permission.association_edit)
     return render_template(
         "members/sent.html",
-        one=one,
-        before=before,
+        one=invitation,
+        before=replaced,
         words=members.ROLE_WORDS,
         act=act,
         problems=problems,
-        named=named or _named_form(one, sent=False),
+        named=named or _named_form(invitation, sent=False),
         asked=named is not None,
         can={"invite": act.may(Permission.invitation_send) and not staff_only},
-        back=home_of(one.member_id),
+        back=home_of(invitation.member_id),
     )
 
 
 @route(bp, "/invitations/<invitation_id>/named", Permission.invitation_send, methods=["POST"])
 def invite_named(invitation_id: str) -> ResponseReturnValue:
-    """Invite the colleague whom the invited person named; asks for a proof on the invitation's page."""
-    found = _invitation(invitation_id)
-    form = _named_form(found[0], sent=True)
+    """Invite the referred colleague. Any step-up prompt appears on the invitation's page."""
+    history = _invitation(invitation_id)
+    form = _named_form(history[0], sent=True)
     try:
         view = db.run(members.invite_named, form.prove(), invitation_id=invitation_id)
     except (ValidationError, ProofNeeded, RateLimitExceeded) as error:
-        return _sent_page(found, form, problems_of(form, error)), error.status
+        return _sent_page(history, form, problems_of(form, error)), error.status
     endpoint, values = home_of(view.member_id)
     return flash_and_redirect(msg("%(email)s has been invited.", email=view.email), endpoint, **values)
 
 
 @route(bp, "/invitations/<invitation_id>/aside", Permission.invitation_follow, methods=["POST"])
 def set_aside(invitation_id: str) -> ResponseReturnValue:
-    """The answer has been seen, and nothing follows from it."""
+    """Mark an invitation's answer as reviewed, with no further action."""
     view = db.run(members.set_aside, current_actor(), invitation_id=invitation_id)
     endpoint, values = home_of(view.member_id)
     return flash_and_redirect(msg("The answer is set aside; it stays in the list."), endpoint, **values)
@@ -85,19 +85,19 @@ def set_aside(invitation_id: str) -> ResponseReturnValue:
 
 @route(bp, "/invitations/<invitation_id>/reminders", Permission.invitation_follow, methods=["POST"])
 def reminders(invitation_id: str) -> ResponseReturnValue:
-    """Switch the reminders of one invitation on or off."""
+    """Enable or disable reminders for an invitation."""
     on = request.form.get("remind") == "yes"
     db.run(members.set_reminders, current_actor(), invitation_id=invitation_id, remind=on)
-    sentence = msg("Reminders are on.") if on else msg("No reminders are sent any more.")
-    return flash_and_redirect(sentence, "members.sent", invitation_id=invitation_id)
+    message = msg("Reminders are on.") if on else msg("No reminders are sent any more.")
+    return flash_and_redirect(message, "members.sent", invitation_id=invitation_id)
 
 
 @route(bp, "/invitations/<invitation_id>/address", Permission.invitation_send, methods=["GET", "POST"])
 def address(invitation_id: str) -> ResponseReturnValue:
-    """Send an invitation to another address."""
+    """Reissue an invitation to another email address."""
     act = current_actor()
-    one = db.read(members.get_invitation, act, invitation_id=invitation_id)[0]
-    form = AddressForm(email=one.email, name=one.name).binds(members.ADDRESS, invitation_id)
+    invitation = db.read(members.get_invitation, act, invitation_id=invitation_id)[0]
+    form = AddressForm(email=invitation.email, name=invitation.name).binds(members.ADDRESS, invitation_id)
     problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
         try:
@@ -111,18 +111,18 @@ def address(invitation_id: str) -> ResponseReturnValue:
         except (ValidationError, Conflict, Forbidden, ProofNeeded, RateLimitExceeded) as error:
             problems = problems_of(form, error)
         else:
-            sentence = msg(
+            message = msg(
                 "A new invitation is on its way to %(email)s; the earlier link is worth nothing.",
                 email=view.email,
             )
-            return flash_and_redirect(sentence, "members.sent", invitation_id=view.id)
-    page = render_template("members/address.html", form=form, one=one, problems=problems)
+            return flash_and_redirect(message, "members.sent", invitation_id=view.id)
+    page = render_template("members/address.html", form=form, one=invitation, problems=problems)
     return page, 422 if request.method == "POST" else 200
 
 
 @route(bp, "/members/invitations", Permission.member_import, methods=["GET", "POST"])
 def invite_many() -> ResponseReturnValue:
-    """Invite many people: paste or choose a file, look at what would become of each line, send."""
+    """Preview and send bulk invitations from pasted text or a file."""
     form = InviteManyForm(roles=["viewer", "contributor", "signatory", "manager"], language="ja")
     form.roles.offer(staff=False)
     plan: members.Plan | None = None
@@ -132,8 +132,8 @@ def invite_many() -> ResponseReturnValue:
             if form.file.data:
                 form.lines.data = members.text_of_file(form.file.data.read(members.MOST_BYTES + 1))
             lines, problems = members.read_invitation_lines(form.lines.data or "")
-            if lines and (wish := request.form.get("confirm")):
-                return _send_many(form, lines, only_right=wish == "right")
+            if lines and (confirmation := request.form.get("confirm")):
+                return _send_many(form, lines, only_right=confirmation == "right")
             plan = _plan(form, lines) if lines else None
         except ReadError as error:
             problems = (FieldError("file", error.sentence),)
@@ -171,5 +171,5 @@ def _send_many(
         shown=shown,
         only_right=only_right,
     )
-    sentence = msg_plural("%(n)s person has been invited.", "%(n)s people have been invited.", len(sent))
-    return flash_and_redirect(sentence, "members.index")
+    message = msg_plural("%(n)s person has been invited.", "%(n)s people have been invited.", len(sent))
+    return flash_and_redirect(message, "members.index")

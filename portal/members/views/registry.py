@@ -1,4 +1,4 @@
-"""Pages of the registry: members, their import, and the association itself."""
+"""Registry pages: members, CSV import and export, and the association."""
 
 from __future__ import annotations
 
@@ -37,43 +37,43 @@ def _kept(form: Form, error: ValidationError | Conflict) -> tuple[FieldError, ..
 
 @route(bp, "/members", Permission.member_read)
 def index() -> ResponseReturnValue:
-    """The registry: looked through, filtered, sorted, chosen from."""
+    """List members with search, filters, sorting and selection."""
     act = current_actor()
-    table, found = _listed(act)
-    page = tables.paged(table.spec, table.wanted, found)
-    shown = page.rows
+    table, matches = _listed(act)
+    page = tables.paged(table.spec, table.wanted, matches)
+    rows = page.rows
     return render_template(
         "members/index.html",
-        members=shown,
+        members=rows,
         table=table.of(page),
-        signatories=db.read(members.with_signatory, act, member_ids=[one.id for one in shown]),
+        signatories=db.read(members.with_signatory, act, member_ids=[member.id for member in rows]),
         can=_can(),
         may_ask=act.may(Permission.campaign_invite),
     )
 
 
 def _listed(act: Actor) -> tuple[Listing, tuple[members.MemberView, ...]]:
-    """The registry as the address asks for it, over all pages."""
+    """Return the table state and all members that match the query string, without pagination."""
     spec = filters.spec(db.read(members.categories, act), db.read(members.countries, act))
     table = listing(spec)
-    wanted = table.wanted
-    found = db.read(
+    query = table.wanted
+    matches = db.read(
         members.list_members,
         act,
-        search=wanted.text,
-        category=wanted.of("category"),
+        search=query.text,
+        category=query.of("category"),
         order=looked_up_in(language()),
     )
-    can_sign = db.read(members.with_signatory, act) if wanted.of("signatory") else None
-    return table, filters.arranged(wanted, found, can_sign=can_sign)
+    can_sign = db.read(members.with_signatory, act) if query.of("signatory") else None
+    return table, filters.arranged(query, matches, can_sign=can_sign)
 
 
 @route(bp, "/members.csv", Permission.member_read)
 def export() -> ResponseReturnValue:
-    """The chosen members as a table, to be imported again; where none is chosen, all found."""
-    _table, found = _listed(current_actor())
+    """Export the selected members, or all matching ones, as a CSV file that can be imported again."""
+    _table, matches = _listed(current_actor())
     chosen = set(request.args.getlist("member"))
-    data = members.write_members_csv(one for one in found if not chosen or one.id in chosen)
+    data = members.write_members_csv(member for member in matches if not chosen or member.id in chosen)
     response = Response(data, mimetype="text/csv")
     response.headers.set("Content-Disposition", "attachment", filename="members.csv")
     return response
@@ -81,11 +81,11 @@ def export() -> ResponseReturnValue:
 
 @route(bp, "/members/<member_id>", Permission.seat_read)
 def show(member_id: str) -> ResponseReturnValue:
-    """One member: its entry, its people, its invitations."""
+    """Show a member's entry, seats and invitations."""
     act = current_actor()
-    now = db.read(members.where_now, act, member_id=member_id)
-    if now != member_id and act.is_staff:
-        return redirect(url_for("members.show", member_id=now), 302)
+    current_id = db.read(members.where_now, act, member_id=member_id)
+    if current_id != member_id and act.is_staff:
+        return redirect(url_for("members.show", member_id=current_id), 302)
     return render_template(
         "members/show.html",
         member=db.read(members.get_member, act, member_id=member_id),
@@ -114,7 +114,7 @@ def _can() -> dict[str, bool]:
 
 @route(bp, "/members/new", Permission.member_edit, methods=["GET", "POST"])
 def new() -> ResponseReturnValue:
-    """Enter a member."""
+    """Create a member."""
     form = MemberForm()
     problems: tuple[FieldError, ...] = ()
     namesakes: tuple[members.MemberView, ...] = ()
@@ -142,18 +142,21 @@ def new() -> ResponseReturnValue:
 
 
 def _namesakes(form: MemberForm) -> tuple[members.MemberView, ...]:
-    """The members of that name which the page has not shown yet; from now on it has. Mistakes come first."""
+    """Return members with the same name, unless the user has already been warned about all of them.
+
+    Records them in the form as shown. Returns nothing while the form has validation errors.
+    """
     if problems_of(form.row):
         return ()
-    found = db.read(members.same_name, current_actor(), names=list(form.row.names.values()))
-    shown = set((form.besides.data or "").split())
-    form.besides.data = " ".join(one.id for one in found)
-    return () if {one.id for one in found} <= shown else found
+    matches = db.read(members.same_name, current_actor(), names=list(form.row.names.values()))
+    warned_ids = set((form.besides.data or "").split())
+    form.besides.data = " ".join(member.id for member in matches)
+    return () if {member.id for member in matches} <= warned_ids else matches
 
 
 @route(bp, "/members/<member_id>/edit", Permission.member_edit, methods=["GET", "POST"])
 def edit(member_id: str) -> ResponseReturnValue:
-    """Change a member's entry."""
+    """Edit a member."""
     view = db.read(members.get_member, current_actor(), member_id=member_id)
     form = MemberForm.showing(view)
     problems: tuple[FieldError, ...] = ()
@@ -179,54 +182,54 @@ def edit(member_id: str) -> ResponseReturnValue:
     return page, 422 if request.method == "POST" else 200
 
 
-# --- import ---------------------------------------------------------------------------------------
+# --- Import ---
 
 
 @route(bp, "/members/import", Permission.member_import, methods=["GET", "POST"])
 def import_() -> ResponseReturnValue:
-    """Look at what a members table would change, before anything is entered."""
+    """Preview the changes that a members CSV file would make."""
     form = ImportForm()
     if not form.validate_on_submit():
         return render_template("members/import.html", form=form, plan=None), 422 if form.errors else 200
     data = form.file.data.read()
     plan = db.read(members.plan_import, current_actor(), data=data)
-    new = [one for one in plan.lines if one.member is None]
+    new_lines = [line for line in plan.lines if line.member is None]
     return render_template(
         "members/import.html",
         form=form,
         plan=plan,
-        new=new,
+        new=new_lines,
         fields=MemberForm(formdata=None),
-        taken=db.read(members.taken_names, current_actor(), rows=[one.row for one in new]),
+        taken=db.read(members.taken_names, current_actor(), rows=[line.row for line in new_lines]),
         confirm=ConfirmForm(formdata=None, table=base64.b64encode(data).decode(), shown=plan.digest),
     ), 422 if plan.problems else 200
 
 
 @route(bp, "/members/import/confirm", Permission.member_import, methods=["POST"])
 def confirm() -> ResponseReturnValue:
-    """Enter the members of the table that was shown, all or none."""
+    """Import the previewed file atomically."""
     form = ConfirmForm()
     if not form.validate_on_submit():
         return redirect(url_for("members.import"), 303)
     try:
         data = base64.b64decode(form.table.data, validate=True)
-    except ValueError as error:  # no base64, or not even ASCII
+    except ValueError as error:  # Invalid base64 or non-ASCII input.
         raise NotFound from error
-    entered = db.run(members.import_members, current_actor(), data=data, shown=form.shown.data)
-    sentence = msg_plural(
+    imported = db.run(members.import_members, current_actor(), data=data, shown=form.shown.data)
+    message = msg_plural(
         "%(n)s member has been entered or changed.",
         "%(n)s members have been entered or changed.",
-        len(entered),
+        len(imported),
     )
-    return flash_and_redirect(sentence, "members.index")
+    return flash_and_redirect(message, "members.index")
 
 
-# --- the association ------------------------------------------------------------------------------
+# --- Association ---
 
 
 @route(bp, "/association", Permission.member_read)
 def association() -> ResponseReturnValue:
-    """The association: its entry, its people, its invitations."""
+    """Show the association's entry, seats and invitations."""
     act = current_actor()
     return render_template(
         "members/association.html",
@@ -240,14 +243,14 @@ def association() -> ResponseReturnValue:
 
 
 def _can_here() -> dict[str, bool]:
-    """As `_can`; the association's own seats and invitations are its administrators'."""
+    """Return the allowed actions on the association, whose seats and invitations need an administrator."""
     can = _can()
     return can | {name: can[name] and can["association"] for name in ("invite", "seats")}
 
 
 @route(bp, "/association/edit", Permission.association_edit, methods=["GET", "POST"])
 def edit_association() -> ResponseReturnValue:
-    """Change the association's entry."""
+    """Edit the association."""
     form = AssociationForm.showing(db.read(members.find_association, current_actor()))
     problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():

@@ -1,4 +1,4 @@
-"""Pages of invitations and seats; `portal.members.views.registry` adds those of the registry to the same blueprint."""
+"""Pages for inviting people and managing seats."""
 
 from __future__ import annotations
 
@@ -29,26 +29,28 @@ from portal.web.context import current_actor
 from portal.web.parameters import local_path
 from portal.web.responses import flash_and_redirect
 
-# --- inviting -------------------------------------------------------------------------------------
+# --- Invitations ---
 
 
 @route(bp, "/members/<member_id>/invite", Permission.invitation_send, methods=["GET", "POST"])
 def invite(member_id: str) -> ResponseReturnValue:
-    """Invite one person for a member."""
+    """Invite a person to a member."""
     return _invite(member_id)
 
 
 @route(bp, "/association/invite", Permission.association_edit, methods=["GET", "POST"])
 def invite_staff() -> ResponseReturnValue:
-    """Invite one person for the association itself."""
+    """Invite a person to the association's staff."""
     return _invite(None)
 
 
 def _invite(member_id: str | None) -> ResponseReturnValue:
     act = current_actor()
     member = db.read(members.get_member, act, member_id=member_id) if member_id else None
-    known = db.read(members.sister_people, act, member_id=member_id) if member_id else ()
-    chosen = next((one for one in known if one.person_id == request.args.get("person")), None)
+    candidates = db.read(members.sister_people, act, member_id=member_id) if member_id else ()
+    chosen = next(
+        (candidate for candidate in candidates if candidate.person_id == request.args.get("person")), None
+    )
     form = InviteForm(
         language=chosen.language if chosen else "ja" if member is None or member.country == "JP" else "en",
         email=chosen.email if chosen else "",
@@ -76,67 +78,71 @@ def _invite(member_id: str | None) -> ResponseReturnValue:
             return flash_and_redirect(
                 msg("%(email)s has been invited.", email=sent.email), endpoint, **values
             )
-    page = render_template("members/invite.html", form=form, member=member, problems=problems, known=known)
+    page = render_template(
+        "members/invite.html", form=form, member=member, problems=problems, known=candidates
+    )
     return page, 422 if request.method == "POST" else 200
 
 
 @route(bp, "/invitations/<invitation_id>/resend", Permission.invitation_follow, methods=["POST"])
 def resend(invitation_id: str) -> ResponseReturnValue:
-    """Send an invitation again, with a new link."""
+    """Resend an invitation with a new link."""
     sent = db.run(members.resend_invitation, current_actor(), invitation_id=invitation_id)
     endpoint, values = home_of(sent.member_id)
-    sentence = msg("A new link is on its way to %(email)s; the old one is worth nothing.", email=sent.email)
-    return flash_and_redirect(sentence, endpoint, **values)
+    message = msg("A new link is on its way to %(email)s; the old one is worth nothing.", email=sent.email)
+    return flash_and_redirect(message, endpoint, **values)
 
 
 @route(bp, "/invitations/<invitation_id>/revoke", Permission.invitation_revoke, methods=["POST"])
 def revoke(invitation_id: str) -> ResponseReturnValue:
-    """Withdraw an invitation."""
+    """Revoke an invitation."""
     member_id = db.run(members.revoke_invitation, current_actor(), invitation_id=invitation_id)
     endpoint, values = home_of(member_id)
     return flash_and_redirect(msg("The invitation has been withdrawn."), endpoint, **values)
 
 
-# --- seats ----------------------------------------------------------------------------------------
+# --- Seats ---
 
 
 @route(bp, "/seats", Permission.own_account_use, methods=["GET", "POST"])
 def seats() -> ResponseReturnValue:
-    """For whom one acts from now on in this browser."""
+    """Choose the seat that this browser acts from."""
     act = current_actor()
     form = ChooseForm(next=request.args.get("next", ""))
     if form.validate_on_submit():
         act_from(form.seat.data)
         return redirect(local_path(form.next.data) or url_for("desk.home"), 303)
-    mine = db.read(lambda session, act: members.seats_of(session, act.person_id or ""), act)
-    return render_template("members/seats.html", form=form, seats=mine, words=members.ROLE_WORDS, act=act)
+    own_seats = db.read(lambda session, act: members.seats_of(session, act.person_id or ""), act)
+    return render_template(
+        "members/seats.html", form=form, seats=own_seats, words=members.ROLE_WORDS, act=act
+    )
 
 
 @route(bp, "/seats/<seat_id>", Permission.seat_manage, methods=["GET", "POST"])
 def seat(seat_id: str) -> ResponseReturnValue:
-    """One seat: its roles, its end, what its authority rests on. Binds, so it asks for a fresh proof."""
+    """Show a seat and its authority, and change its roles or end it. Changes require a step-up."""
     act = current_actor()
     view = db.read(members.get_seat, act, seat_id=seat_id)
-    what = request.form.get("do", "save")
-    given = {"formdata": None} if what == "end" else {}  # that question is a form of its own
+    action = request.form.get("do", "save")
+    form_args = {"formdata": None} if action == "end" else {}  # Ending the seat uses a separate form.
     form = SeatForm(
         roles=[role.value for role in view.granted],
         title_ja=view.title.get("ja", ""),
         title_en=view.title.get("en", ""),
-        **given,
+        **form_args,
     ).binds(ROLES, seat_id)
     form.roles.offer(staff=view.member_id is None, without=BINDING - view.granted)
-    ending = EndForm(**({} if what == "end" else {"formdata": None})).binds(END, seat_id)
-    sent = ending if what == "end" else form
+    ending = EndForm(**({} if action == "end" else {"formdata": None})).binds(END, seat_id)
+    sent = ending if action == "end" else form
     problems: tuple[FieldError, ...] = ()
     if sent.validate_on_submit():
         try:
-            sentence = _manage(sent, seat_id)
+            message = _manage(sent, seat_id)
         except (ValidationError, Conflict, Forbidden, ProofNeeded, RateLimitExceeded) as error:
             problems = problems_of(sent, error)
         else:
             endpoint, values = home_of(view.member_id)
-            return flash_and_redirect(sentence, endpoint, **values)
+            return flash_and_redirect(message, endpoint, **values)
     page = render_template(
         "members/seat.html",
         form=form,
@@ -156,7 +162,7 @@ def seat(seat_id: str) -> ResponseReturnValue:
 
 @route(bp, "/seats/<seat_id>/hand-over", Permission.seat_manage, methods=["GET", "POST"])
 def hand_over(seat_id: str) -> ResponseReturnValue:
-    """Hand a seat over to a colleague, who is invited."""
+    """Invite a colleague to take over a seat."""
     act = current_actor()
     view = db.read(members.get_seat, act, seat_id=seat_id)
     require_administrator(act, view.member_id)
@@ -173,10 +179,10 @@ def hand_over(seat_id: str) -> ResponseReturnValue:
             problems = problems_of(form, error)
         else:
             endpoint, values = home_of(view.member_id)
-            sentence = msg(
+            message = msg(
                 "%(email)s is invited. The seat ends when the invitation is accepted.", email=sent.email
             )
-            return flash_and_redirect(sentence, endpoint, **values)
+            return flash_and_redirect(message, endpoint, **values)
     page = render_template(
         "members/hand_over.html", form=form, seat=view, problems=problems, words=members.ROLE_WORDS
     )

@@ -1,4 +1,4 @@
-"""Pages on which administrators set up sign-in with a company's own accounts."""
+"""Pages on which administrators configure single sign-on providers."""
 
 from __future__ import annotations
 
@@ -42,18 +42,18 @@ def _problems(form: Form, error: PortalError) -> tuple[FieldError, ...]:
     )
 
 
-# --- of a member, of the association --------------------------------------------------------------
+# --- Listing and adding providers ---
 
 
 @route(bp, "/members/<member_id>/sign-in", Permission.provider_read)
 def company_sign_in(member_id: str) -> ResponseReturnValue:
-    """How the people of a member sign in with their own company's accounts."""
+    """List a member's identity providers."""
     return _list(member_id)
 
 
 @route(bp, "/association/sign-in", Permission.provider_read)
 def association_sign_in() -> ResponseReturnValue:
-    """The same for the association's own people."""
+    """List the association's identity providers."""
     return _list(None)
 
 
@@ -69,13 +69,13 @@ def _list(member_id: str | None) -> ResponseReturnValue:
 
 @route(bp, "/members/<member_id>/sign-in/new", Permission.provider_manage, methods=["GET", "POST"])
 def new_provider(member_id: str) -> ResponseReturnValue:
-    """Set a member's provider up."""
+    """Add an identity provider for a member."""
     return _new(member_id)
 
 
 @route(bp, "/association/sign-in/new", Permission.provider_manage, methods=["GET", "POST"])
 def new_association_provider() -> ResponseReturnValue:
-    """Set the association's provider up."""
+    """Add an identity provider for the association."""
     return _new(None)
 
 
@@ -96,8 +96,8 @@ def _new(member_id: str | None) -> ResponseReturnValue:
         except (ValidationError, Conflict, ProofNeeded, RateLimitExceeded) as error:
             problems = _problems(form, error)
         else:
-            sentence = msg("The provider has been entered. Ask it now whether everything fits.")
-            return flash_and_redirect(sentence, "members.provider", provider_id=added.id)
+            message = msg("The provider has been entered. Ask it now whether everything fits.")
+            return flash_and_redirect(message, "members.provider", provider_id=added.id)
     page = render_template(
         "members/new_provider.html",
         form=form,
@@ -108,30 +108,30 @@ def _new(member_id: str | None) -> ResponseReturnValue:
     return page, 422 if request.method == "POST" else 200
 
 
-# --- one provider ---------------------------------------------------------------------------------
+# --- Provider details ---
 
 
 @route(bp, "/oidc-providers/<provider_id>", Permission.provider_read, methods=["GET", "POST"])
 def provider(provider_id: str) -> ResponseReturnValue:
-    """One provider: what is registered with it, what it says of itself, and changes."""
+    """Show, test, edit, disable or enable a provider."""
     view = db.read(identity.provider, current_actor(), provider_id=provider_id)
-    what = request.form.get("do", "save")
-    asked = (
+    action = request.form.get("do", "save")
+    test_result = (
         identity.ask_provider(current_actor(), provider_id=provider_id, setup=setup())
-        if what == "ask"
+        if action == "ask"
         else None
     )
-    form = _form(view, given=what == "save")
-    if request.method == "GET" or what == "ask":
-        return _page(view, form, asked=asked)
-    sent: ProviderForm | SwitchForm = form if what == "save" else SwitchForm().binds(provider_id)
+    form = _form(view, given=action == "save")
+    if request.method == "GET" or action == "ask":
+        return _page(view, form, asked=test_result)
+    sent: ProviderForm | SwitchForm = form if action == "save" else SwitchForm().binds(provider_id)
     if not sent.validate_on_submit():
         return _page(view, sent, status=422)
     try:
-        sentence = _carried_out(sent, provider_id, what)
+        message = _carried_out(sent, provider_id, action)
     except (ValidationError, Conflict, ProofNeeded, RateLimitExceeded) as error:
         return _page(view, sent, problems=_problems(sent, error), status=error.status)
-    return flash_and_redirect(sentence, "members.provider", provider_id=provider_id)
+    return flash_and_redirect(message, "members.provider", provider_id=provider_id)
 
 
 def _form(view: identity.ProviderView, *, given: bool) -> ProviderForm:
@@ -147,12 +147,12 @@ def _form(view: identity.ProviderView, *, given: bool) -> ProviderForm:
     ).binds(view.id)
 
 
-def _carried_out(form: ProviderForm | SwitchForm, provider_id: str, what: str) -> LazyMessage:
+def _carried_out(form: ProviderForm | SwitchForm, provider_id: str, action: str) -> LazyMessage:
     act = form.prove()
     if isinstance(form, ProviderForm):
         db.run(identity.change_provider, act, provider_id=provider_id, setup=setup(), **form.values)
         return msg("The provider has been changed.")
-    if what == "enable":
+    if action == "enable":
         db.run(identity.enable_provider, act, provider_id=provider_id)
         return msg("The provider is in use again.")
     db.run(identity.disable_provider, act, provider_id=provider_id)
