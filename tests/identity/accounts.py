@@ -1,4 +1,4 @@
-"""A portal with a few people, on either database, for tests of sessions, lost passwords and timing."""
+"""Helpers for tests of sessions, password reset and timing, on either database."""
 
 from __future__ import annotations
 
@@ -39,26 +39,26 @@ def person(email: str = "aya@mizuki.example", name: str = "水城 彩", password
 
 
 def staff(email: str, *roles: Role) -> tuple[Any, Any]:
-    """A person of the association with these roles, and the seat."""
-    who = person(email, email.partition("@")[0])
-    return who, db.run(members.add_seat, now(), person_id=who.id, member_id=None, roles=roles)
+    """Create a staff user with these roles and return the person and the seat."""
+    user = person(email, email.partition("@")[0])
+    return user, db.run(members.add_seat, now(), person_id=user.id, member_id=None, roles=roles)
 
 
 def proven(who: Any, *roles: Role, at: datetime | None = None) -> Actor:
-    """An act of *who*, with a proof of everything."""
+    """Return an actor for *who* with a step-up proof that covers every action."""
     act = make_act(*roles, person_id=who.id, at=at)
     return Actor(**{**act.__dict__, "proof": StepUpProof(None, "", act.at, two_factors(act.at)[:1])})
 
 
 def work(app: Flask) -> None:
-    """Let the worker do what is due: jobs first, then mail."""
+    """Run the worker until all due jobs and emails are processed."""
     worker: Worker = app.extensions["rensho-worker"]()
     worker.drain()
 
 
 @dataclass(frozen=True)
 class Mail:
-    """A message as it would be read."""
+    """A rendered email."""
 
     to: str
     template: str
@@ -68,26 +68,26 @@ class Mail:
 
 
 def mails(template: str | None = None) -> list[Mail]:
-    """What was queued or sent so far, oldest first; a link as long as it has not been wiped."""
+    """Return the queued and sent identity emails, oldest first. ``link`` is empty once it has been wiped."""
 
     def find(session, _act):
         rows = session.scalars(sa.select(Message).order_by(Message.id)).all()
         return [(row.recipient, row.template, row.language, row.context, row.secret) for row in rows]
 
-    found = []
+    rendered = []
     for to, name, language, context, secret in db.read(find, now()):
         if not name.startswith("identity/") or template not in {None, name.removeprefix("identity/")}:
             continue
         from portal.notifications import delivery
 
-        hidden = mailer.current().decrypt(secret) if secret else {"path": ""}
-        subject, text = delivery.written(name, language, {**context, **hidden}, mailer.current())
-        found.append(Mail(to, name.removeprefix("identity/"), subject, text, hidden["path"]))
-    return found
+        secret_context = mailer.current().decrypt(secret) if secret else {"path": ""}
+        subject, text = delivery.written(name, language, {**context, **secret_context}, mailer.current())
+        rendered.append(Mail(to, name.removeprefix("identity/"), subject, text, secret_context["path"]))
+    return rendered
 
 
 def do_jobs(at: datetime | None = None) -> None:
-    """Do what the requests left to the worker, without sending mail (which would wipe the links)."""
+    """Run pending password reset jobs without delivering mail, which would wipe the links."""
     from portal.jobs.models import Job, JobState
 
     def due(session, _act):
@@ -106,7 +106,7 @@ def do_jobs(at: datetime | None = None) -> None:
 
 
 def reset_link(browser: Browser, email: str = "aya@mizuki.example") -> str:
-    """Ask for a link in *browser*; the path in the newest mail."""
+    """Request a password reset in *browser* and return the path in the newest email."""
     browser.post("/reset", email=email)
     do_jobs()
     return mails("reset")[-1].link

@@ -1,4 +1,4 @@
-"""The portal on a test's own database, and a client that reads every page it gets as a page."""
+"""A test application, and a test client that validates the HTML of every page it fetches."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ VOID = {"meta", "link", "input", "img", "br", "hr"}
 
 
 def small_app(folder: Path, **changes) -> Flask:
-    """The portal on the database in use, with keys made once a run."""
+    """Create the application on the current test database, with keys generated once per run."""
     database = db.current()
     folder.mkdir(exist_ok=True)
     shutil.copytree(keys(), folder / "keys", dirs_exist_ok=True)
@@ -43,7 +43,7 @@ def small_app(folder: Path, **changes) -> Flask:
 
 
 class Page(HTMLParser):
-    """What every page has to be: one h1, a title, no id twice, nothing inline, every tag closed."""
+    """An HTML validator: one h1, one title, unique IDs, labelled fields, closed tags, no inline JS or CSS."""
 
     def __init__(self, html: str) -> None:
         super().__init__()
@@ -56,22 +56,24 @@ class Page(HTMLParser):
         self.feed(html)
         assert self.open == [], self.open
         assert self.count == {"h1": 1, "title": 1}
-        assert len(self.ids) == len(set(self.ids)), sorted(one for one in self.ids if self.ids.count(one) > 1)
+        assert len(self.ids) == len(set(self.ids)), sorted(
+            element_id for element_id in self.ids if self.ids.count(element_id) > 1
+        )
         assert set(self.fields) <= self.labels, set(self.fields) - self.labels
 
     def handle_starttag(self, tag, attrs):
-        given = dict(attrs)
-        assert len(given) == len(attrs), (tag, attrs)
-        assert "style" not in given, tag
-        assert not [name for name in given if name.startswith("on")]
+        attributes = dict(attrs)
+        assert len(attributes) == len(attrs), (tag, attrs)
+        assert "style" not in attributes, tag
+        assert not [name for name in attributes if name.startswith("on")]
         assert tag != "style"
-        assert tag != "script" or given.get("src")
-        if given.get("id") is not None:
-            self.ids.append(given["id"])
+        assert tag != "script" or attributes.get("src")
+        if attributes.get("id") is not None:
+            self.ids.append(attributes["id"])
         if tag == "label":
-            self.labels.add(given.get("for"))
-        if tag in {"input", "select", "textarea"} and given.get("type") not in {"hidden", "submit"}:
-            self.fields.append(given.get("id"))
+            self.labels.add(attributes.get("for"))
+        if tag in {"input", "select", "textarea"} and attributes.get("type") not in {"hidden", "submit"}:
+            self.fields.append(attributes.get("id"))
         if tag in self.count:
             self.count[tag] += 1
         if tag not in VOID:
@@ -83,7 +85,7 @@ class Page(HTMLParser):
 
 
 class Browser:
-    """A client that keeps its cookies and sends each form's CSRF token."""
+    """A test client that keeps cookies and submits each form's CSRF token."""
 
     def __init__(self, app: Flask) -> None:
         self.client: FlaskClient = app.test_client()
@@ -97,20 +99,20 @@ class Browser:
         return text
 
     def where(self, path: str) -> str:
-        """Where a GET leads."""
+        """Return the redirect target of a GET request."""
         answer = self.client.get(path)
         assert answer.status_code == 303, answer.status_code
         return answer.headers["Location"]
 
     def token(self, path: str) -> str:
-        found = re.search(
+        match = re.search(
             r'name="csrf_token"[^>]*value="([^"]+)"', self.client.get(path).get_data(as_text=True)
         )
-        assert found
-        return found.group(1)
+        assert match
+        return match.group(1)
 
     def post(self, path: str, status: int = 303, *, page: str | None = None, **fields) -> str:
-        """Send the form of *page* (default: *path*) to *path*; the new location, or the text."""
+        """POST to *path* with the CSRF token from *page* (default *path*). Return the location or body."""
         token = self.token(page or path)
         answer = self.client.post(path, data={"csrf_token": token, **fields})
         text = answer.get_data(as_text=True)
@@ -121,7 +123,7 @@ class Browser:
         return text
 
     def sign_in(self, email: str, password: str) -> None:
-        """With the password, and the code of an app, which is given to whoever has none."""
+        """Sign in with the password and a TOTP code, enrolling an authenticator app if necessary."""
         person = db.read(
             lambda session, _act: identity.find_person(session, email), system_actor(datetime.now(UTC))
         )
@@ -131,22 +133,22 @@ class Browser:
         self.second_step(page, code=next_code(person.email))
 
     def second_step(self, page: str, status: int = 303, **given: str) -> str:
-        """Answer the page that asks for the second factor."""
+        """Submit the second-factor form on *page*."""
         fields = dict(re.findall(r'name="(csrf_token|step|next|kept)"[^>]*value="([^"]*)"', page))
         return self.sent("/sign-in/second", status, **fields, **given)
 
     def sets_up_a_second_factor(self, path: str = "/account/second-factor") -> str:
-        """Set up an authenticator app on the page to which one is led."""
+        """Enrol an authenticator app through the setup page."""
         page = self.get(path)
         fields = dict(re.findall(r'name="(csrf_token|next|kept|sealed)"[^>]*value="([^"]*)"', page))
-        found = re.search(r'<code class="secret">([A-Z2-7-]+)</code>', page)
-        assert found
-        secret = found.group(1).replace("-", "")
+        match = re.search(r'<code class="secret">([A-Z2-7-]+)</code>', page)
+        assert match
+        secret = match.group(1).replace("-", "")
         code = totp.code_of_step(secret, totp.step_of(datetime.now(UTC)))
         return self.sent("/account/second-factor", **fields, new_code=code)
 
     def sent(self, path: str, status: int = 303, **fields: str) -> str:
-        """Send just these fields; the new location, or the text."""
+        """POST exactly these fields and return the redirect location or the body."""
         answer = self.client.post(path, data=fields)
         text = answer.get_data(as_text=True)
         assert answer.status_code == status, (answer.status_code, text[-2_000:])

@@ -1,4 +1,4 @@
-"""A registry to work on: a mailer, people, a member."""
+"""Fixtures and factories for member tests: a mailer, people, members, seats and authority claims."""
 
 from datetime import UTC, date, datetime
 from pathlib import Path
@@ -71,7 +71,7 @@ def give_seat(person, member, *roles, **more):
 
 
 def tokens(folder: Path) -> list[str]:
-    """The tokens of all invitations sent so far, oldest first."""
+    """Deliver queued mail and return the tokens of all invitations sent so far, oldest first."""
     import email
     import re
     from email import policy
@@ -86,13 +86,13 @@ def tokens(folder: Path) -> list[str]:
     return [match for text in texts for match in re.findall(r"/invitation/([\w-]+)", text)]
 
 
-# --- authority ------------------------------------------------------------------------------------
+# --- Signing authority ---
 
 PDF = b"%PDF-1.7\n1 0 obj\n<<>>\nendobj\ntrailer\n<<>>\nstartxref\n0\n%%EOF\n"
 
 
 class Store(dict):
-    """Files by digest, in memory."""
+    """An in-memory, content-addressed file store."""
 
     def put(self, data):
         digest = digest_bytes(data)
@@ -112,7 +112,7 @@ def basis(words="Power of attorney of the Representative Director", **more):
 
 
 def claim(act, seat, *uploads, **more):
-    """The claim of *act* that whoever has *seat* may sign, with a document unless others are given."""
+    """Claim signing authority for *seat* as *act*, with a default document unless *uploads* are given."""
     uploads = uploads or (members.Upload("poa.pdf", PDF),)
     return db.run(
         members.claim_authority, act, seat_id=seat.id, basis=basis(**more), uploads=uploads, files=STORE
@@ -124,5 +124,5 @@ def verify(act, view, **more):
 
 
 def verified(seat, manager, staff, **more):
-    """*seat* with an authority that *manager* claimed and *staff* verified; the claim."""
+    """Claim authority for *seat* as *manager*, verify it as *staff*, and return the claim."""
     return verify(staff, claim(manager, seat, **more))

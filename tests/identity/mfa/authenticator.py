@@ -1,4 +1,4 @@
-"""A passkey's device made of software, which does what it is told, right or wrong."""
+"""A software WebAuthn authenticator that can produce valid and invalid responses."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ PRESENT, VERIFIED, ATTESTED = 0x01, 0x04, 0x40
 
 @dataclass
 class Device:
-    """One passkey. ``count`` is its counter."""
+    """An authenticator that holds one passkey. ``count`` is its signature counter."""
 
     rp_id: str = "localhost"
     origin: str = "http://localhost:8000"
@@ -34,9 +34,9 @@ class Device:
         return sha256(self.rp_id.encode()).digest() + bytes([flags]) + self.count.to_bytes(4, "big") + more
 
     def makes(self, options: str, kind: str = "webauthn.create") -> str:
-        """The answer to `navigator.credentials.create`."""
-        given = json.loads(options)
-        self.handle = given["user"]["id"]
+        """Return the response to `navigator.credentials.create`."""
+        parsed = json.loads(options)
+        self.handle = parsed["user"]["id"]
         numbers = self.key.public_key().public_numbers()
         cose = encode_cbor(
             {1: 2, 3: -7, -1: 1, -2: numbers.x.to_bytes(32, "big"), -3: numbers.y.to_bytes(32, "big")}
@@ -45,14 +45,14 @@ class Device:
         data = self._data(self.flags | ATTESTED, attested)
         return self._answer(
             {
-                "clientDataJSON": self._client(kind, given["challenge"]),
+                "clientDataJSON": self._client(kind, parsed["challenge"]),
                 "attestationObject": encode_cbor({"fmt": "none", "attStmt": {}, "authData": data}),
             },
             transports=["internal"],
         )
 
     def signs(self, options: str, kind: str = "webauthn.get", **more: Any) -> str:
-        """The answer to `navigator.credentials.get`, with a counter that is one higher."""
+        """Increment the counter and return the response to `navigator.credentials.get`."""
         self.count += 1
         client, data = self._client(kind, json.loads(options)["challenge"]), self._data(self.flags)
         signature = self.key.sign(data + sha256(client).digest(), ec.ECDSA(SHA256()))
@@ -61,15 +61,22 @@ class Device:
 
     def _answer(self, parts: dict[str, bytes], **more: Any) -> str:
         response = {name: bytes_to_base64url(value) for name, value in parts.items()}
-        own = bytes_to_base64url(self.id)
-        given = {key: value for key, value in more.items() if value is not None}
-        return json.dumps({"id": own, "rawId": own, "type": "public-key", "response": {**response, **given}})
+        credential_id = bytes_to_base64url(self.id)
+        extra = {key: value for key, value in more.items() if value is not None}
+        return json.dumps(
+            {
+                "id": credential_id,
+                "rawId": credential_id,
+                "type": "public-key",
+                "response": {**response, **extra},
+            }
+        )
 
 
 def altered(answer: str, part: str) -> str:
-    """*answer* with one bit of a *part* of its response turned."""
-    given = json.loads(answer)
-    data = bytearray(base64url_to_bytes(given["response"][part]))
+    """Return *answer* with one bit flipped in the response field *part*."""
+    credential = json.loads(answer)
+    data = bytearray(base64url_to_bytes(credential["response"][part]))
     data[-1] ^= 1
-    given["response"][part] = bytes_to_base64url(bytes(data))
-    return json.dumps(given)
+    credential["response"][part] = bytes_to_base64url(bytes(data))
+    return json.dumps(credential)

@@ -1,4 +1,4 @@
-"""What the tests of the sign-in with a company's account share."""
+"""Fixtures for single sign-on tests."""
 
 from collections.abc import Iterator
 
@@ -12,8 +12,8 @@ from tests.identity.sso.world import REACH, World
 
 @pytest.fixture(scope="module")
 def server() -> Iterator[Hostile]:
-    with hostile() as one:
-        yield one
+    with hostile() as provider:
+        yield provider
 
 
 @pytest.fixture
@@ -29,6 +29,6 @@ def world(database, server, setup, monkeypatch) -> World:
 
 @pytest.fixture
 def lone_world(database, server, setup, monkeypatch) -> World:
-    """The same on SQLite alone: for what is refused before the database has a say."""
+    """Like `world`, but on SQLite only, for errors that do not depend on the database."""
     monkeypatch.setattr(discovery, "SECONDS", 0.5)
     return World(server, setup).fill()

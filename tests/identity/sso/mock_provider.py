@@ -1,4 +1,4 @@
-"""A provider of our own that lies in one chosen way at a time. Its keys are made anew each run."""
+"""A mock OpenID provider with configurable faults. Its keys are generated on each run."""
 
 import base64
 import hmac
@@ -24,7 +24,7 @@ Doc = dict[str, Any]
 
 @lru_cache
 def key(kid: str = "one", kind: str = "RSA", use: str = "sig"):
-    """A key pair of that name; the same through a run."""
+    """Return the key pair with this ID, cached for the test run."""
     named = {"kid": kid, "use": use}
     if kind == "RSA":
         return RSAKey.generate_key(2048, named)
@@ -41,7 +41,7 @@ def b64(data: Any) -> str:
 
 
 def signed(header: Doc, claims: Any, by=None) -> str:
-    """A JWT that is signed as its header says, whatever else is in it."""
+    """Return a JWT signed with the header's algorithm, without validating its content."""
     body = f"{b64(header)}.{b64(claims)}"
     signature = JWSRegistry.algorithms[header["alg"]].sign(body.encode(), by or key())
     return f"{body}.{b64(signature)}"
@@ -52,7 +52,7 @@ def unsigned(claims: Doc, alg: str = "none") -> str:
 
 
 def with_secret(claims: Doc, secret: bytes) -> str:
-    """HS256 with a secret that the attacker knows: the client secret, or the provider's public key."""
+    """Return an HS256 JWT signed with a secret an attacker could know: the client secret or a public key."""
     body = f"{b64({'alg': 'HS256', 'kid': 'one'})}.{b64(claims)}"
     return f"{body}.{b64(hmac.digest(secret, body.encode(), 'sha256'))}"
 
@@ -63,7 +63,7 @@ def same(given):
 
 @dataclass
 class Lies:
-    """In what the provider lies; each is a function of what an honest one would say."""
+    """Faults to inject. Most are functions that transform the correct response."""
 
     metadata: Callable[[Doc], Any] = same
     jwks: Callable[[Doc], Any] = same
@@ -80,7 +80,7 @@ class Lies:
 
 
 class Hostile(ThreadingHTTPServer):
-    """The provider. It answers on loopback, honestly but for its `lies`."""
+    """A mock provider on loopback that behaves correctly except for the faults in `lies`."""
 
     daemon_threads = True
 
@@ -92,30 +92,30 @@ class Hostile(ThreadingHTTPServer):
         self.issuer = f"http://127.0.0.1:{self.server_port}"
 
     def metadata(self) -> Doc:
-        at = self.issuer
+        base_url = self.issuer
         return {
-            "issuer": at, "authorization_endpoint": f"{at}/authorize", "token_endpoint": f"{at}/token",
-            "jwks_uri": f"{at}/jwks", "userinfo_endpoint": f"{at}/userinfo", "response_types_supported": ["code"],
+            "issuer": base_url, "authorization_endpoint": f"{base_url}/authorize", "token_endpoint": f"{base_url}/token",
+            "jwks_uri": f"{base_url}/jwks", "userinfo_endpoint": f"{base_url}/userinfo", "response_types_supported": ["code"],
             "subject_types_supported": ["public"], "code_challenge_methods_supported": ["S256"],
             "id_token_signing_alg_values_supported": ["RS256", "PS256", "ES256", "EdDSA"],
             "authorization_response_iss_parameter_supported": True,
         }  # fmt: skip
 
     def authorize(self, address: str) -> Doc:
-        """The parameters with which the browser that was sent to *address* comes back."""
-        asked = dict(parse_qsl(urlsplit(address).query))
+        """Return the callback parameters for a browser that was sent to the authorization URL *address*."""
+        params = dict(parse_qsl(urlsplit(address).query))
         code = f"code-{len(self.codes)}"
-        self.codes[code] = asked
-        return self.lies.response({"code": code, "state": asked["state"], "iss": self.issuer})
+        self.codes[code] = params
+        return self.lies.response({"code": code, "state": params["state"], "iss": self.issuer})
 
     def token(self, form: Doc) -> Any:
-        asked = self.codes[form["code"]]
+        params = self.codes[form["code"]]
         challenge = b64(sha256(form.get("code_verifier", "").encode()).digest())
-        if challenge != asked["code_challenge"] and not self.lies.forgets_pkce:
+        if challenge != params["code_challenge"] and not self.lies.forgets_pkce:
             return {"error": "invalid_grant"}
         now = int(time.time())
         claims = {
-            "iss": self.issuer, "aud": CLIENT, "sub": SUBJECT, "iat": now, "exp": now + 300, "nonce": asked["nonce"],
+            "iss": self.issuer, "aud": CLIENT, "sub": SUBJECT, "iat": now, "exp": now + 300, "nonce": params["nonce"],
             "auth_time": now, "email": "mina@mizuki.example", "email_verified": True, "name": "水城 美奈",
         }  # fmt: skip
         claims = self.lies.claims(claims)
@@ -166,8 +166,10 @@ class _Handler(BaseHTTPRequestHandler):
 
     def do_POST(self) -> None:
         form = {
-            name: one[0]
-            for name, one in parse_qs(self.rfile.read(int(self.headers["Content-Length"])).decode()).items()
+            name: values[0]
+            for name, values in parse_qs(
+                self.rfile.read(int(self.headers["Content-Length"])).decode()
+            ).items()
         }
         answer = self.server.token({**form, "authorization": self.headers["Authorization"] or ""})
         refused = isinstance(answer, dict) and "error" in answer

@@ -1,4 +1,4 @@
-"""Two companies, their people, their providers, and a browser that goes there and comes back."""
+"""A single sign-on test scenario: two companies, their users, a provider and a simulated browser."""
 
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime, timedelta
@@ -18,13 +18,13 @@ from portal.members.invitations.sso_adapter import Doors
 from tests.application.rows import insert
 from tests.identity.sso.mock_provider import CLIENT, SECRET, SUBJECT, Hostile, Lies
 
-TOKEN = "t0ken" * 8 + "xyz"  # of the form that links have
+TOKEN = "t0ken" * 8 + "xyz"  # In the format of real link tokens.
 BROWSER = "b" * 43
 REACH = EgressPolicy(loopback=True)
 
 
 def stranger(at: datetime | None = None, **changes: Any) -> Actor:
-    """Somebody who is not signed in."""
+    """Return an anonymous actor."""
     act = replace(
         system_actor(at or datetime.now(UTC)), roles=frozenset(), address="192.0.2.7", user_agent="test"
     )
@@ -32,19 +32,19 @@ def stranger(at: datetime | None = None, **changes: Any) -> Actor:
 
 
 def counts() -> dict[str, int]:
-    """How many rows there are of what a sign-in makes."""
+    """Return the row counts of the tables that a sign-in writes to."""
     names = ("session", "oidc_identity", "person", "seat", "message")
     with db.current().read.connect() as connection:
-        found = {one: connection.scalar(sa.text(f"SELECT count(*) FROM {one}")) for one in names}
-        found["accepted"] = connection.scalar(
+        totals = {table: connection.scalar(sa.text(f"SELECT count(*) FROM {table}")) for table in names}
+        totals["accepted"] = connection.scalar(
             sa.text("SELECT count(*) FROM invitation WHERE state = 'accepted'")
         )
-    return found
+    return totals
 
 
 @dataclass
 class World:
-    """The portal's side, with one provider of Mizuki's; *mina* is linked to it, *aya* is not."""
+    """The portal's state, with one provider for Mizuki. ``mina`` is linked to it and ``aya`` is not."""
 
     server: Hostile
     setup: identity.Setup
@@ -76,22 +76,24 @@ class World:
 
     @staticmethod
     def person(session, act, email: str, *members: str | None) -> str:
-        made = identity.create_person(session, act, email=email, name=email.partition("@")[0], language="en")
+        created = identity.create_person(
+            session, act, email=email, name=email.partition("@")[0], language="en"
+        )
         for member in members:
-            insert(session, "seat", id=new_id(), person_id=made.id, member_id=member, roles=["viewer"])
-        return made.id
+            insert(session, "seat", id=new_id(), person_id=created.id, member_id=member, roles=["viewer"])
+        return created.id
 
     def add_provider(self, member: str | None, issuer: str = "", **changes: Any) -> str:
-        """Another provider, as an administrator enters it."""
+        """Add a provider as an administrator and return its ID."""
         admin = stranger(
             roles=frozenset({Role.administrator}), proof=StepUpProof(None, "", datetime.now(UTC))
         )
-        given = {
+        defaults = {
             "name": "Mizuki", "issuer": issuer or self.server.issuer, "client_id": CLIENT, "secret": SECRET,
             "domains": ["mizuki.example"], "max_age": timedelta(hours=12),
         }  # fmt: skip
         return db.run(
-            identity.add_provider, admin, member_id=member, setup=self.setup, **{**given, **changes}
+            identity.add_provider, admin, member_id=member, setup=self.setup, **{**defaults, **changes}
         ).id
 
     def _link(self, session, act, *, person_id: str, subject: str = SUBJECT) -> None:
@@ -101,7 +103,7 @@ class World:
         )  # fmt: skip
 
     def invite(self, email: str = "mina2@mizuki.example", *, member: str | None = "", **changes: Any) -> str:
-        """An invitation; the hash of its token."""
+        """Create an invitation and return its token hash."""
         hashed = sha256(TOKEN.encode()).hexdigest()
 
         def row(session, act):
@@ -118,7 +120,7 @@ class World:
     def update(self, statement: str, **values: Any) -> None:
         db.run(lambda session, _act: session.execute(sa.text(statement), values), stranger())
 
-    # --- the browser ---
+    # --- Browser simulation ---
 
     def begin(
         self, *, provider: str = "", browser: str = BROWSER, act: Actor | None = None, **more: Any
@@ -145,11 +147,11 @@ class World:
         )  # fmt: skip
 
     def come(self, **more: Any):
-        """There and back."""
+        """Run a complete sign-in, from the redirect to the callback."""
         return self.back(self.server.authorize(self.begin(**more)))
 
     def signed_in(self, person_id: str, *, member: str | None = "") -> Actor:
-        """An act of somebody who is signed in and has just proved it."""
+        """Return an actor for a signed-in user with a fresh step-up proof."""
         now = datetime.now(UTC)
         return stranger(
             now, person_id=person_id, member_id=self.member if member == "" else member,
@@ -157,7 +159,7 @@ class World:
         )  # fmt: skip
 
     def link(self, person_id: str, **more: Any):
-        """Link a company account to somebody who is signed in."""
+        """Link a company account to a signed-in user."""
         act = self.signed_in(person_id)
         provider = more.pop("provider", self.provider)
         address = identity.begin_link(
