@@ -1,1 +1,1 @@
-"""Domain-free libraries; import only core and config."""
+"""General-purpose libraries with no domain knowledge. They import only `core` and `config`."""

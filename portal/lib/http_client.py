@@ -1,10 +1,13 @@
-"""Calls to other people's servers: where they may go, how long they may take, how much is read.
+"""An outbound HTTP client with SSRF protection, a total timeout and a response size limit.
 
-Addresses come from people (webhooks, identity providers), so every call is made as if its address were an
-attack on the network that the portal stands in (server-side request forgery): https only; the name is
-resolved once, every address it has must be allowed, and the connection goes to exactly that address (a
-name that resolves differently a moment later changes nothing); redirects are not followed, proxies of the
-environment not used, and time and size are limited as a whole.
+Users supply the URLs (webhooks, identity providers), so every request is treated as possible server-side
+request forgery:
+
+- Only HTTPS is allowed by default.
+- The host name is resolved once, all its IP addresses must be allowed, and the connection goes to one of
+  them, which defeats DNS rebinding.
+- Redirects are not followed, and proxy environment variables are ignored.
+- The time and size limits apply to the request as a whole.
 """
 
 from __future__ import annotations
@@ -29,11 +32,11 @@ LOOPBACK_HOSTS: Final = frozenset({"127.0.0.1", "localhost", "::1"})
 
 @dataclass(frozen=True)
 class EgressPolicy:
-    """Where calls may go besides the public internet.
+    """The destinations that are allowed in addition to the public internet.
 
-    *loopback*: this machine, there by plain http too (a portal on one's own machine, tests). *private*:
-    the private networks of RFC 1918 and RFC 4193. Link-local addresses, where clouds keep the secrets of
-    their machines, are never reached. *plain*: by http too, for answers that are signed themselves.
+    *loopback* allows this machine, including over plain HTTP (local development, tests). *private* allows the
+    private networks of RFC 1918 and RFC 4193. *plain* allows HTTP, for responses that are themselves signed.
+    Link-local addresses, which host cloud metadata services, are never allowed.
     """
 
     loopback: bool = False
@@ -43,32 +46,32 @@ class EgressPolicy:
 
 PUBLIC_ONLY: Final = EgressPolicy()
 _PRIVATE: Final = tuple(
-    ipaddress.ip_network(one) for one in ("10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "fc00::/7")
+    ipaddress.ip_network(cidr) for cidr in ("10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "fc00::/7")
 )
 
 
 @dataclass(frozen=True)
 class Answer:
-    """What a server answered; ``body`` is empty where none was asked for."""
+    """An HTTP response. ``body`` is empty unless the caller asked for it."""
 
     status: int
     body: bytes
 
 
-class TooLarge(OSError):  # noqa: N818 - it reads as what happened
-    """The answer is larger than what is read of it."""
+class TooLarge(OSError):  # noqa: N818
+    """The response body exceeds the size limit."""
 
 
 def is_public(address: str) -> bool:
-    """Whether an IP address is one of the public internet, whichever way it is written."""
+    """Return whether an IP address is on the public internet, in whatever notation."""
     ip = _inner(address)
     return ip.is_global and not ip.is_multicast
 
 
 def _inner(address: str) -> ipaddress.IPv4Address | ipaddress.IPv6Address:
-    """The address that is meant: the IPv4 one that some IPv6 addresses carry inside.
+    """Parse an IP address, returning the embedded IPv4 address if it is an IPv6 address with one.
 
-    They would otherwise lead to 127.0.0.1 by another name.
+    Such an address could otherwise reach 127.0.0.1 in disguise.
     """
     ip = ipaddress.ip_address(address)
     if isinstance(ip, ipaddress.IPv6Address):
@@ -80,7 +83,7 @@ def _inner(address: str) -> ipaddress.IPv4Address | ipaddress.IPv6Address:
 
 
 def is_allowed(address: str, reach: EgressPolicy = PUBLIC_ONLY) -> bool:
-    """Whether a call may go to this IP address."""
+    """Return whether the policy *reach* allows requests to this IP address."""
     ip = _inner(address)
     if reach.loopback and ip.is_loopback:
         return True
@@ -90,9 +93,9 @@ def is_allowed(address: str, reach: EgressPolicy = PUBLIC_ONLY) -> bool:
 
 
 def checked_url(url: str, *, loopback: bool = False, plain: bool = False) -> SplitResult:
-    """The parts of an address to call. With *loopback*, http to this machine is allowed; with *plain*, any.
+    """Validate and split a URL. *loopback* allows HTTP to this machine, and *plain* to any host.
 
-    Raises `ValidationError` for anything but https with a host and without a user name.
+    Otherwise, raises `ValidationError` unless it is an HTTPS URL with a host and no user name.
     """
     try:
         parts = urlsplit(url.strip())
@@ -117,18 +120,18 @@ def call(
     seconds: float,
     most_bytes: int = 0,
 ) -> Answer:
-    """One request and its answer, of which at most *most_bytes* are read (0: nothing is).
+    """Send one request and read at most *most_bytes* of the response body (none if 0).
 
-    *seconds* is for all of it, from the connection to the last byte. Raises `ValidationError` for an address that
-    is not taken, `OSError` (`TimeoutError`, `TooLarge`), `HTTPException` or `ValueError` where no whole
-    answer came.
+    *seconds* limits the total time, from connecting to the last byte. Raises `ValidationError` for an
+    unacceptable URL. Raises `OSError` (including `TimeoutError` and `ResponseTooLargeError`), `HTTPException`
+    or `ValueError` if no complete response arrives.
     """
     parts = checked_url(url, loopback=reach.loopback, plain=reach.plain)
-    until = time.monotonic() + seconds
+    deadline = time.monotonic() + seconds
     address, port = _resolved(parts, reach)
-    connection = _connect(parts, address, port, until)
-    late: list[bool] = []
-    timer = Timer(max(0.0, until - time.monotonic()), _cut, (connection.sock, late))
+    connection = _connect(parts, address, port, deadline)
+    timed_out: list[bool] = []
+    timer = Timer(max(0.0, deadline - time.monotonic()), _cut, (connection.sock, timed_out))
     timer.daemon = True
     timer.start()
     try:
@@ -137,31 +140,31 @@ def call(
         response = connection.getresponse()
         data = response.read(most_bytes + 1) if most_bytes else b""
     except Exception as error:
-        if late:
+        if timed_out:
             raise TimeoutError("the answer took too long") from error
         raise
     finally:
         timer.cancel()
         connection.close()
-    if late:  # a cut in the middle of the body can look like its end
+    if timed_out:  # An aborted body can look like a complete one.
         raise TimeoutError("the answer took too long")
     if len(data) > most_bytes:
         raise TooLarge("the answer is too large")
     return Answer(response.status, data)
 
 
-def _cut(sock: socket.socket, late: list[bool]) -> None:
-    """End what is still being read: a server that sends a byte at a time never meets a socket's time-out."""
-    late.append(True)
+def _cut(sock: socket.socket, timed_out: list[bool]) -> None:
+    """Abort a read at the deadline. A server that drips bytes never triggers the socket timeout."""
+    timed_out.append(True)
     with suppress(OSError):
         socket.socket.shutdown(sock, socket.SHUT_RDWR)
 
 
 def _resolved(parts: SplitResult, reach: EgressPolicy) -> tuple[str, int]:
-    assert parts.hostname is not None  # checked_url
+    assert parts.hostname is not None  # Checked by validate_url.
     port = parts.port or (443 if parts.scheme == "https" else 80)
-    found = socket.getaddrinfo(parts.hostname, port, type=socket.SOCK_STREAM)
-    addresses = [str(entry[4][0]).partition("%")[0] for entry in found]
+    address_info = socket.getaddrinfo(parts.hostname, port, type=socket.SOCK_STREAM)
+    addresses = [str(entry[4][0]).partition("%")[0] for entry in address_info]
     for address in addresses:
         if not is_allowed(address, reach):
             raise OSError("the name leads to an address that is not public")
@@ -169,17 +172,17 @@ def _resolved(parts: SplitResult, reach: EgressPolicy) -> tuple[str, int]:
 
 
 def _left(until: float) -> float:
-    """The seconds that are left; no step begins without any, for 0 would mean not to wait at all."""
-    left = until - time.monotonic()
-    if left <= 0:
+    """Return the seconds until the deadline, or raise `TimeoutError`: a timeout of 0 is non-blocking."""
+    remaining = until - time.monotonic()
+    if remaining <= 0:
         raise TimeoutError("the answer took too long")
-    return left
+    return remaining
 
 
 def _connect(parts: SplitResult, address: str, port: int, until: float) -> HTTPConnection:
-    """A connection to *address* that asks for, and checks the certificate of, the name in the URL.
+    """Connect to the IP *address*, using the URL's host name for SNI and certificate verification.
 
-    Each step gets the time that those before it have left: *until*, on the monotonic clock.
+    All steps share the deadline *until*, on the monotonic clock.
     """
     host = parts.hostname or ""
     plain = socket.create_connection((address, port), timeout=_left(until))

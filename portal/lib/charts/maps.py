@@ -1,7 +1,8 @@
-"""A map of the world with counts: where works claim rights, where members are based. Pure geometry.
+"""Lay out a world map of the territories where works claim rights and where members are based.
 
-The shapes are Natural Earth's (public domain) in `world/world.json`, cut down and projected to Equal
-Earth by `tests/devtools/world_map.py`. A picture has the land once and only those countries that have a figure.
+The shapes in ``world/world.json`` are from Natural Earth (public domain), simplified and projected to Equal
+Earth by ``tests/devtools/world_map.py``. A map draws the land once, plus only the countries that have a
+count.
 """
 
 from __future__ import annotations
@@ -26,34 +27,37 @@ from portal.lib.charts.shapes import (
 
 WORLD: Final = Path(__file__).with_name("world") / "world.json"
 SIZES: Final[Mapping[str, tuple[float, int]]] = {"wide": (23.0, 36), "narrow": (52.0, 18)}
-"""Height of the figures in the map's units, half a pixel at a desk and a quarter on a phone; how many."""
+"""For each variant: the font size in map units, and the maximum number of labels.
+
+A map unit is half a pixel on a desktop and a quarter of one on a phone.
+"""
 MOST_RINGS: Final = 40
-"""More would be a pattern and no information; the table has them all."""
+"""More rings would be unreadable. The data table lists them all."""
 
 
 @cache
 def _world() -> Mapping[str, Any]:
-    found: Mapping[str, Any] = json.loads(WORLD.read_text(encoding="ascii"))
-    return found
+    world: Mapping[str, Any] = json.loads(WORLD.read_text(encoding="ascii"))
+    return world
 
 
 def is_drawn(code: str) -> bool:
-    """Whether the map has a place for this territory (ISO 3166-1 alpha-2)."""
+    """Return whether the map has a location for this territory (ISO 3166-1 alpha-2)."""
     return code in _world()["points"]
 
 
 def territories(works: Mapping[str, int], members: Mapping[str, int], *, said: ChartLabels) -> Picture:
-    """Land with the territories of *works* shaded and numbered, and a ring where there are *members*.
+    """Draw a map that shades and numbers the territories of *works* and rings those of *members*.
 
-    Both by ISO 3166-1 alpha-2 code. Shades say little (one of three, by the square root of the number),
-    the figures say all that has room; those of phones are their own, larger labels.
+    Both are keyed by ISO 3166-1 alpha-2 code. There are only three shades, on a square-root scale, so exact
+    counts are shown wherever they fit. Phones get a separate set of larger labels.
     """
     world = _world()
     most = max(works.values(), default=1) or 1
     shapes: list[Shape] = [Outline("land", world["land"])]
     for shade in (1, 2, 3):
-        found = [code for code in sorted(works) if works[code] and _shade(works[code], most) == shade]
-        data = "".join(map(_shape_of, found))
+        codes = [code for code in sorted(works) if works[code] and _shade(works[code], most) == shade]
+        data = "".join(map(_shape_of, codes))
         shapes += [Outline(f"land-{shade}", data)] if data else []
     based = sorted((code for code in members if members[code] and is_drawn(code)), key=lambda c: -members[c])
     shapes += [Dot("based", *_at(code), 10) for code in sorted(based[:MOST_RINGS])]
@@ -64,7 +68,7 @@ def territories(works: Mapping[str, int], members: Mapping[str, int], *, said: C
 
 
 def _shape_of(code: str) -> str:
-    """A territory's path data, from the origin; one too small to be seen has a dot as well."""
+    """Return a territory's path data from the origin, adding a dot if it is too small to see."""
     world = _world()
     data = f"M0 0{world['countries'][code]}" if code in world["countries"] else ""
     if code in world["points"] and world["points"][code][2]:
@@ -74,7 +78,7 @@ def _shape_of(code: str) -> str:
 
 
 def _shade(n: int, most: int) -> int:
-    """1, 2 or 3: the upper bound of the first is a ninth of the most, of the second four ninths."""
+    """Return shade 1 (up to a ninth of *most*), 2 (up to four ninths) or 3."""
     return 1 if n * 9 <= most else 2 if n * 9 <= most * 4 else 3
 
 
@@ -84,17 +88,17 @@ def _at(code: str) -> tuple[float, float]:
 
 
 def _figures(works: Mapping[str, int], variant: str, size: float, rings: list[Area]) -> list[Shape]:
-    """The numbers of works, the greatest first; one that would cover another is left to the table."""
+    """Place the work counts, largest first. A label that would overlap another is omitted."""
     world = _world()
-    sheet: Area = (0.0, 0.0, world["width"], world["height"])
-    found: list[Shape] = []
-    taken = list(rings)
-    for code in sorted(works, key=lambda one: (-works[one], one)):
+    bounds: Area = (0.0, 0.0, world["width"], world["height"])
+    labels: list[Shape] = []
+    occupied = list(rings)
+    for code in sorted(works, key=lambda territory: (-works[territory], territory)):
         if not works[code] or code not in world["points"]:
             continue
         (x, y), text = _at(code), str(works[code])
-        # Above or below before beside: a 1 beside a ring reads as 10.
-        places = [
+        # Prefer above or below to beside: a 1 next to a ring reads as 10.
+        positions = [
             (x, y + size * 0.36, "middle"),
             (x, y - 13 - size * 0.3, "middle"),
             (x, y + 13 + size * 0.9, "middle"),
@@ -102,11 +106,14 @@ def _figures(works: Mapping[str, int], variant: str, size: float, rings: list[Ar
             (x - 20, y + size * 0.36, "end"),
         ]
         label = first_free(
-            [Label(f"figure-{variant}", *place[:2], text, place[2], size) for place in places], taken, sheet
+            [Label(f"figure-{variant}", *position[:2], text, position[2], size) for position in positions],
+            occupied,
+            bounds,
         )
         if label is not None:
-            found.append(label)
+            labels.append(label)
             left, top, right, bottom = box_of(label)
-            # 9 and 5 are not 95; and a line of a browser is higher than its figures
-            taken.append((left - size * 0.6, top - size * 0.5, right + size * 0.6, bottom + size * 0.5))
-    return found
+            # Add padding, so that 9 and 5 do not read as 95 and because browsers' line boxes are taller than
+            # digits.
+            occupied.append((left - size * 0.6, top - size * 0.5, right + size * 0.6, bottom + size * 0.5))
+    return labels

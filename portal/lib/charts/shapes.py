@@ -1,8 +1,9 @@
-"""A picture as shapes at places: worked out once, written as SVG (`svg`) or onto paper (`drawn`). Pure.
+"""Chart primitives and text measurement. A chart is laid out once and rendered as SVG or PDF.
 
-Units are those of the page at natural size: one is a pixel on a screen, and text is `SIZE` high. x runs to
-the right, y down. What a shape looks like is said by its *look*, a word that the style sheet and the
-paper each know; no shape tells its meaning by colour alone.
+The renderers are `portal.lib.charts.svg` and `portal.lib.pdf.chart_renderer`. One unit is one screen pixel at
+natural size, and text is `CHART_FONT_SIZE` units high. x increases to the right and y downwards. A shape's
+*look* is a style name that both the style sheet and the PDF renderer define. No shape conveys meaning by
+colour alone.
 """
 
 from __future__ import annotations
@@ -13,9 +14,9 @@ from dataclasses import dataclass
 from typing import Final
 
 SIZE: Final = 13.0
-"""Height of the type in a picture, in its units."""
+"""The default font size, in chart units."""
 LINE: Final = 17.0
-"""From baseline to baseline."""
+"""The distance between baselines."""
 
 Point = tuple[float, float]
 Area = tuple[float, float, float, float]
@@ -24,7 +25,7 @@ Area = tuple[float, float, float, float]
 
 @dataclass(frozen=True)
 class ChartLabels:
-    """A picture's words, translated by the caller. `name` makes its ids unique on a page ([a-z0-9-]+)."""
+    """A chart's translated title and description. `name` ([a-z0-9-]+) makes its ids unique on a page."""
 
     name: str
     title: str
@@ -33,7 +34,7 @@ class ChartLabels:
 
 @dataclass(frozen=True)
 class Line:
-    """Polylines drawn with one stroke; `closed` makes them filled areas."""
+    """Polylines that share one style. If `closed` is set, they are filled areas."""
 
     look: str
     parts: tuple[tuple[Point, ...], ...]
@@ -63,7 +64,7 @@ class Dot:
 
 @dataclass(frozen=True)
 class Label:
-    """One line of text, its baseline at y; `anchor` start, middle or end says which point of it is at x."""
+    """One line of text with its baseline at y. `anchor` (start, middle or end) aligns it to x."""
 
     look: str
     x: float
@@ -75,7 +76,7 @@ class Label:
 
 @dataclass(frozen=True)
 class Outline:
-    """A shape given as SVG path data; for screens only."""
+    """A shape given as SVG path data. It is rendered only on screen."""
 
     look: str
     data: str
@@ -86,7 +87,7 @@ Shape = Line | Box | Dot | Label | Outline
 
 @dataclass(frozen=True)
 class Picture:
-    """Shapes in the order they are drawn, on a sheet of this width and height."""
+    """A chart: its shapes in drawing order, on a canvas of this width and height."""
 
     said: ChartLabels
     width: float
@@ -95,18 +96,18 @@ class Picture:
 
     @property
     def texts(self) -> tuple[str, ...]:
-        """Every text in it, in order."""
+        """The text of every label, in order."""
         return tuple(shape.text for shape in self.shapes if isinstance(shape, Label))
 
 
-# --- text -----------------------------------------------------------------------------------------
+# --- Text ---
 
 _NARROW = frozenset("ijl.,:;|'!()[]{} fIt/·")
 _WIDE = frozenset("mwMW@%—")
 
 
 def measure(text: str, size: float = SIZE) -> float:
-    """About how wide the text is in a sans-serif face; rather too much than too little."""
+    """Estimate the width of *text* in a sans-serif font, erring on the wide side."""
     return sum(map(_advance, text)) * size
 
 
@@ -123,7 +124,7 @@ def _advance(char: str) -> float:
 
 
 def fit(text: str, width: float, size: float = SIZE) -> str:
-    """The text, cut with an ellipsis where it is wider than *width*."""
+    """Truncate *text* with an ellipsis if it is wider than *width*."""
     if measure(text, size) <= width:
         return text
     while text and measure(text + "…", size) > width:
@@ -132,14 +133,14 @@ def fit(text: str, width: float, size: float = SIZE) -> str:
 
 
 def wrap(text: str, width: float, most: int, size: float = SIZE) -> tuple[str, ...]:
-    """The text in at most *most* lines of *width*, broken at spaces and between full-width characters.
+    """Wrap *text* to at most *most* lines of *width*, at spaces and between full-width characters.
 
-    The lines are about equally long, so that no single character stands alone on the last. A label in
-    two languages has a line for each.
+    The lines are balanced, so that the last one is not a single character. A bilingual label gets one line
+    per language.
     """
     lines = _lines(text, width, size)
     languages = text.split(" / ")
-    if 1 < len(lines) == len(languages) <= most and all(measure(one, size) <= width for one in languages):
+    if 1 < len(lines) == len(languages) <= most and all(measure(part, size) <= width for part in languages):
         return tuple(languages)
     for share in (0.6, 0.7, 0.8, 0.9):
         even = _lines(text, width * share, size)
@@ -163,12 +164,12 @@ def _lines(text: str, width: float, size: float) -> list[str]:
     return [*lines, current]
 
 
-# What must not begin a line, as far as short labels need it (JIS X 4051 has many more).
+# Characters that must not start a line. This subset of JIS X 4051 is enough for short labels.
 _CLINGS = frozenset("、。，．・：；！？）」』】〕〉》ー々ぁぃぅぇぉっゃゅょァィゥェォッャュョ%)],.;:!?")
 
 
 def _pieces(text: str) -> list[str]:
-    """The text where a line may end: after spaces, and around full-width characters."""
+    """Split *text* at its line break opportunities: after spaces and around full-width characters."""
     pieces: list[str] = []
     joined = True
     for char in text:
@@ -184,33 +185,37 @@ def _pieces(text: str) -> list[str]:
 
 
 def box_of(label: Label) -> Area:
-    """About the area a label takes."""
+    """Estimate the bounding box of a label."""
     wide = measure(label.text, label.size)
     left = {"start": label.x, "middle": label.x - wide / 2, "end": label.x - wide}[label.anchor]
     return left, label.y - label.size * 0.85, left + wide, label.y + label.size * 0.25
 
 
 def overlap(one: Area, other: Area) -> bool:
-    """Whether two areas share some ground."""
+    """Return whether two areas overlap."""
     return one[0] < other[2] and other[0] < one[2] and one[1] < other[3] and other[1] < one[3]
 
 
 def first_free(candidates: Sequence[Label], taken: Iterable[Area], within: Area) -> Label | None:
-    """The first of the *candidates* that stays within the area and covers nothing taken, if any."""
-    ground = list(taken)
-    for one in candidates:
-        left, top, right, bottom = area = box_of(one)
+    """Return the first candidate label that fits *within* and overlaps nothing *taken*, or None."""
+    occupied = list(taken)
+    for candidate in candidates:
+        left, top, right, bottom = area = box_of(candidate)
         inside = left >= within[0] and top >= within[1] and right <= within[2] and bottom <= within[3]
-        if inside and not any(overlap(area, other) for other in ground):
-            return one
+        if inside and not any(overlap(area, other) for other in occupied):
+            return candidate
     return None
 
 
-# --- shapes that several charts draw ----------------------------------------------------------------
+# --- Shared shapes ---
 
 
 def filled(look: str, x: float, y: float, width: float, height: float) -> tuple[Shape, ...]:
-    """A bar: "have" solid, "other" hatched, "open" outlined, "out" dotted with a broken outline."""
+    """Draw a bar in the style *look*.
+
+    "have" is solid, "other" is hatched, "open" is outlined, and "out" is lightly hatched with a dashed
+    outline.
+    """
     if width <= 0 or height <= 0:
         return ()
     box = Box(f"fill-{look}", x, y, width, height)
@@ -222,7 +227,7 @@ def filled(look: str, x: float, y: float, width: float, height: float) -> tuple[
 
 
 def _hatching(x: float, y: float, width: float, height: float, gap: float) -> tuple[tuple[Point, ...], ...]:
-    """Diagonals within a rectangle, *gap* apart: lines, so that no pattern with an id is needed."""
+    """Return diagonal lines *gap* apart within a rectangle. Unlike an SVG pattern, they need no id."""
     parts = []
     at = gap
     while at < width + height:
@@ -234,25 +239,25 @@ def _hatching(x: float, y: float, width: float, height: float, gap: float) -> tu
 
 
 def key(entries: Sequence[tuple[str, str]], width: float) -> tuple[tuple[Shape, ...], float]:
-    """The key to the fills, (look, words) each, in as many rows as it takes; and its height."""
+    """Lay out a legend of (look, text) entries in as many rows as needed. Return it and its height."""
     shapes: list[Shape] = []
     x, y = 0.0, 0.0
-    for look, words in entries:
-        text = fit(words, width - 24)
-        wide = measure(text) + 24
-        if x and x + wide > width:
+    for look, caption in entries:
+        text = fit(caption, width - 24)
+        entry_width = measure(text) + 24
+        if x and x + entry_width > width:
             x, y = 0.0, y + LINE + 3
         if look == "need":
             shapes.append(Line("need", (((x + 8, y + 1), (x + 8, y + 15)),)))
         else:
             shapes += filled(look, x + 0.5, y + 2.5, 16, 11)
         shapes.append(Label("label", x + 22, y + 12.5, text))
-        x += wide + 18
+        x += entry_width + 18
     return tuple(shapes), (y + LINE + 9 if entries else 0.0)
 
 
 def whole_steps(top: int, most: int = 4) -> tuple[int, ...]:
-    """Whole numbers for an axis from 0 to *top* or a little over: at most *most* steps of one size."""
+    """Return integer axis ticks from 0 to at least *top*, in at most *most* equal steps."""
     size = 1
     while True:
         for factor in (1, 2, 3, 4, 5):

@@ -1,4 +1,4 @@
-"""A picture as SVG text: classes and attributes only, for the pages' policy forbids inline styles. Pure."""
+"""Render a chart as SVG, styled by classes because the Content Security Policy bans inline styles."""
 
 from __future__ import annotations
 
@@ -9,16 +9,16 @@ from portal.lib.charts.shapes import SIZE, Box, Dot, Label, Line, Outline, Pictu
 
 
 def svg(picture: Picture, variant: str = "") -> str:
-    """The picture as one ``<svg>`` element; *variant* ("wide", "narrow") sets its ids and class apart."""
-    said = picture.said
-    name = f"{said.name}-{variant}" if variant else said.name
+    """Return the chart as an ``<svg>`` element. *variant* ("wide", "narrow") varies its ids and class."""
+    labels = picture.said
+    name = f"{labels.name}-{variant}" if variant else labels.name
     kind = f"chart-{variant}" if variant else "chart-all"
     return (
         f'<svg class="chart-picture {kind}" viewBox="0 0 {_n(picture.width)} {_n(picture.height)}"'
         f' width="{_n(picture.width)}" height="{_n(picture.height)}" font-size="{_n(SIZE)}" role="img"'
         f' xmlns="http://www.w3.org/2000/svg" aria-labelledby="{name}-title"'
-        f' aria-describedby="{name}-description"><title id="{name}-title">{escape(said.title)}</title>'
-        f'<desc id="{name}-description">{escape(said.description)}</desc>'
+        f' aria-describedby="{name}-description"><title id="{name}-title">{escape(labels.title)}</title>'
+        f'<desc id="{name}-description">{escape(labels.description)}</desc>'
         f"{''.join(map(_shape, picture.shapes))}</svg>"
     )
 
@@ -50,7 +50,7 @@ def _path(line: Line) -> str:
 
 
 def _run(points: Sequence[Point]) -> str:
-    """M, then H or V where a step goes straight: a third of the bytes of L."""
+    """Encode points as path data, using H and V for straight steps because they are shorter than L."""
     x, y = (_n(value) for value in points[0])
     out = [f"M{x} {y}"]
     for point in points[1:]:
@@ -66,5 +66,5 @@ def _run(points: Sequence[Point]) -> str:
 
 
 def _n(value: float) -> str:
-    """A number to a tenth."""
+    """Format a number with at most one decimal place."""
     return f"{value:.1f}".removesuffix(".0")

@@ -1,4 +1,4 @@
-"""Charts of what happened when: approvals over time, the ladder of stages, a timeline. Pure geometry."""
+"""Lay out time-based charts: approvals over time, the progress through stages, and event timelines."""
 
 from __future__ import annotations
 
@@ -30,11 +30,11 @@ from portal.lib.charts.shapes import (
 
 @dataclass(frozen=True)
 class Approvals:
-    """A vote over time.
+    """The history of a vote.
 
-    `acts` are (instant, approvals standing from then on) in order of time; the line goes on to `until`
-    (now, or when the round closed). `needed` is the count the quorum asks for, None where it is no
-    plain count. All instants aware; days are those of the zone that `opened` is in.
+    `acts` holds (time, approval count from then on) in time order. The line extends to `until`, which is now
+    or the close of the round. `needed` is the count that the quorum requires, or None if the rule is not a
+    simple count. All times are aware, and days follow the zone of `opened`.
     """
 
     acts: Sequence[tuple[datetime, int]]
@@ -47,7 +47,7 @@ class Approvals:
 
 @dataclass(frozen=True)
 class Words:
-    """What stands beside the lines, whole: "5 approvals", "quorum 8"; `day` says a date."""
+    """The complete captions of the lines ("5 approvals", "quorum 8"). `day` formats a date."""
 
     approvals: str
     quorum: str
@@ -57,7 +57,7 @@ class Words:
 
 @dataclass(frozen=True)
 class _Frame:
-    """The plot: its edges, and how instants and counts are placed in it."""
+    """The plot area: its edges and the scales that map times and counts onto it."""
 
     left: float
     right: float
@@ -76,55 +76,55 @@ class _Frame:
 
 
 def signoffs_over_time(given: Approvals, *, said: ChartLabels, words: Words, width: float) -> Picture:
-    """Approvals standing over time, as steps over an area, against the deadline and the quorum."""
+    """Draw approvals over time as a stepped area chart, with lines for the deadline and quorum."""
     height = 280.0 if width >= WIDE else 250.0
     end = max(given.deadline, given.until, given.opened)
-    steps = whole_steps(max(given.roll, given.needed or 0, *(n for _, n in given.acts), 1))
-    frame = _Frame(
-        left=measure(str(steps[-1])) + 12,
+    ticks = whole_steps(max(given.roll, given.needed or 0, *(n for _, n in given.acts), 1))
+    plot = _Frame(
+        left=measure(str(ticks[-1])) + 12,
         right=width - 8,
         top=30.0,
         bottom=height - 28,
         opened=given.opened,
         span=max((end - given.opened).total_seconds(), 1.0),
-        most=steps[-1],
+        most=ticks[-1],
     )
-    curve = _steps(given, frame)
-    shapes: list[Shape] = [*_grid(steps, frame)]
-    ground = ((curve[0][0], frame.bottom), *curve, (curve[-1][0], frame.bottom))
-    shapes.append(Line("area", (ground,), closed=True))
-    shapes += _days(given.opened, end, frame, words.day)
-    taken = [_thin(a, b) for a, b in itertools.pairwise(curve)]
+    curve = _steps(given, plot)
+    shapes: list[Shape] = [*_grid(ticks, plot)]
+    area = ((curve[0][0], plot.bottom), *curve, (curve[-1][0], plot.bottom))
+    shapes.append(Line("area", (area,), closed=True))
+    shapes += _days(given.opened, end, plot, words.day)
+    occupied = [_thin(a, b) for a, b in itertools.pairwise(curve)]
     if given.needed is not None:
-        shapes.append(level := _level(frame, frame.up(given.needed), "quorum"))
-        taken.append(_thin(*level.parts[0]))
-    at = frame.across(given.deadline)
-    shapes.append(Line("deadline", (((at, frame.top - 4), (at, frame.bottom)),)))
-    taken.append((at - 2, frame.top - 4, at + 2, frame.bottom))
+        shapes.append(level := _level(plot, plot.up(given.needed), "quorum"))
+        occupied.append(_thin(*level.parts[0]))
+    at = plot.across(given.deadline)
+    shapes.append(Line("deadline", (((at, plot.top - 4), (at, plot.bottom)),)))
+    occupied.append((at - 2, plot.top - 4, at + 2, plot.bottom))
     shapes += [Line("series", (curve,)), Dot("point", *curve[-1], 4.5)]
-    return Picture(said, width, height, (*shapes, *_named(given, frame, words, curve[-1], taken, width)))
+    return Picture(said, width, height, (*shapes, *_named(given, plot, words, curve[-1], occupied, width)))
 
 
 def _named(
-    given: Approvals, frame: _Frame, words: Words, last: Point, taken: list[Area], width: float
+    approvals: Approvals, frame: _Frame, captions: Words, last: Point, occupied: list[Area], width: float
 ) -> list[Shape]:
-    """The names of deadline, line and quorum, each where it covers nothing."""
-    sheet: Area = (0.0, 0.0, width, frame.bottom)
-    found: list[Shape] = []
+    """Place the captions of the deadline, series and quorum where they overlap nothing."""
+    bounds: Area = (0.0, 0.0, width, frame.bottom)
+    labels: list[Shape] = []
 
-    def put(look: str, text: str, *places: tuple[float, float, str]) -> None:
+    def put(look: str, text: str, *positions: tuple[float, float, str]) -> None:
         text = fit(text, frame.right - frame.left)
-        candidates = [Label(look, x, y, text, anchor) for x, y, anchor in places]
-        # Where nothing is free the first place is kept that lies on the sheet: a name is worth a crossing.
-        label = first_free(candidates, taken, sheet) or first_free(candidates, (), sheet)
+        candidates = [Label(look, x, y, text, anchor) for x, y, anchor in positions]
+        # If no position is free, use the first that is on the canvas: an overlap is better than no caption.
+        label = first_free(candidates, occupied, bounds) or first_free(candidates, (), bounds)
         if label is not None:
-            found.append(label)
-            taken.append(box_of(label))
+            labels.append(label)
+            occupied.append(box_of(label))
 
-    at = frame.across(given.deadline)
+    at = frame.across(approvals.deadline)
     put(
         "label-deadline",
-        words.deadline,
+        captions.deadline,
         (at, 14, "middle"),
         (frame.right, 14, "end"),
         (frame.left, 14, "start"),
@@ -132,7 +132,7 @@ def _named(
     x, y = last
     put(
         "label-series",
-        words.approvals,
+        captions.approvals,
         (x + 10, y - 8, "start"),
         (x + 10, y + 14, "start"),
         (x - 6, y - 10, "end"),
@@ -143,11 +143,11 @@ def _named(
         (frame.right, y + 20, "end"),
         (frame.left + 4, frame.bottom - 8, "start"),
     )
-    if given.needed is not None:
-        y = frame.up(given.needed)
+    if approvals.needed is not None:
+        y = frame.up(approvals.needed)
         put(
             "label-quorum",
-            words.quorum,
+            captions.quorum,
             (frame.left + 4, y - 6, "start"),
             (frame.right - 4, y - 6, "end"),
             (frame.left + 4, y + 15, "start"),
@@ -155,18 +155,21 @@ def _named(
             (at - 8, y - 6, "end"),
             ((frame.left + frame.right) / 2, y - 6, "middle"),
         )
-    return found
+    return labels
 
 
-def _steps(given: Approvals, frame: _Frame) -> tuple[Point, ...]:
-    """Level between acts: no count grows between two sign-offs. Of many in half a unit the last is drawn."""
-    points = [(frame.across(given.opened), frame.up(0))]
-    acts = [(frame.across(at), frame.up(count)) for at, count in given.acts]
+def _steps(approvals: Approvals, frame: _Frame) -> tuple[Point, ...]:
+    """Return a step curve, since the count is constant between sign-offs.
+
+    Of several points within half a unit, only the last is drawn.
+    """
+    points = [(frame.across(approvals.opened), frame.up(0))]
+    acts = [(frame.across(at), frame.up(count)) for at, count in approvals.acts]
     for number, (x, y) in enumerate(acts):
         if number + 1 < len(acts) and int(acts[number + 1][0] * 2) == int(x * 2):
-            continue  # the last of each half unit stands for it
+            continue
         points += [(x, points[-1][1]), (x, y)]
-    end = max(frame.across(given.until), points[-1][0])
+    end = max(frame.across(approvals.until), points[-1][0])
     return (*points, (end, points[-1][1]))
 
 
@@ -179,7 +182,7 @@ def _level(frame: _Frame, y: float, look: str) -> Line:
 
 
 def _grid(steps: Sequence[int], frame: _Frame) -> list[Shape]:
-    """Whole counts at the left, with a fine line each."""
+    """Draw the y-axis labels and their grid lines."""
     shapes: list[Shape] = []
     for count in steps:
         y = frame.up(count)
@@ -189,11 +192,11 @@ def _grid(steps: Sequence[int], frame: _Frame) -> list[Shape]:
 
 
 _EVERY: Final = (1, 2, 3, 4, 5, 7, 14, 28, 56, 91, 182, 364)
-"""Days between two labels of the axis."""
+"""The possible intervals between x-axis labels, in days."""
 
 
 def _days(opened: datetime, end: datetime, frame: _Frame, day: Callable[[datetime], str]) -> list[Shape]:
-    """Midnights of the zone along the axis, as many as can be told apart."""
+    """Draw x-axis ticks at local midnight, as many as fit without overlapping."""
     midnight = opened.replace(hour=0, minute=0, second=0, microsecond=0)
     midnights = [
         midnight + timedelta(days=n) for n in range(1, (end.astimezone(opened.tzinfo) - midnight).days + 1)
@@ -217,12 +220,12 @@ def _days(opened: datetime, end: datetime, frame: _Frame, day: Callable[[datetim
     return shapes
 
 
-# --- the ladder -------------------------------------------------------------------------------------
+# --- Stages ---
 
 
 @dataclass(frozen=True)
 class Rung:
-    """A stage: its name, when it was reached as it is to be read ("" if not), whether it is the present."""
+    """A stage: its name, the formatted time it was reached ("" if not), and whether it is current."""
 
     label: str
     when: str
@@ -230,70 +233,70 @@ class Rung:
 
 
 def ladder(given: Sequence[Rung], *, said: ChartLabels, width: float) -> Picture:
-    """The stages in their order, side by side (wide) or one below the other, the present one marked."""
+    """Draw the stages in order, horizontally if wide and otherwise vertically, marking the current."""
     return _across(given, said, width) if width >= WIDE else _down(given, said, width)
 
 
-def _mark(rung: Rung, x: float, y: float) -> list[Shape]:
-    """Reached: a full dot; the present: a ring around it; still ahead: an empty one."""
-    if rung.here:
+def _mark(stage: Rung, x: float, y: float) -> list[Shape]:
+    """Draw a stage's marker: filled if reached, ringed if current, and empty otherwise."""
+    if stage.here:
         return [Dot("ring", x, y, 11), Dot("point", x, y, 6.5)]
-    return [Dot("point" if rung.when else "empty", x, y, 6.5)]
+    return [Dot("point" if stage.when else "empty", x, y, 6.5)]
 
 
-def _across(given: Sequence[Rung], said: ChartLabels, width: float) -> Picture:
-    column = width / max(len(given), 1)
+def _across(stages: Sequence[Rung], labels: ChartLabels, width: float) -> Picture:
+    column = width / max(len(stages), 1)
     y = 16.0
     shapes: list[Shape] = []
-    places = [(number + 0.5) * column for number in range(len(given))]
-    last = max((n for n, rung in enumerate(given) if rung.when or rung.here), default=0)
-    if given:
-        shapes.append(Line("track-line", (((places[0], y), (places[-1], y)),)))
-        shapes.append(Line("series", (((places[0], y), (places[last], y)),)))
-    lines = [wrap(rung.label, column - 10, 3) for rung in given]
+    positions = [(number + 0.5) * column for number in range(len(stages))]
+    last = max((n for n, stage in enumerate(stages) if stage.when or stage.here), default=0)
+    if stages:
+        shapes.append(Line("track-line", (((positions[0], y), (positions[-1], y)),)))
+        shapes.append(Line("series", (((positions[0], y), (positions[last], y)),)))
+    lines = [wrap(stage.label, column - 10, 3) for stage in stages]
     most = max(map(len, lines), default=0)
-    for rung, x, named in zip(given, places, lines, strict=True):
-        shapes += _mark(rung, x, y)
-        look = "value" if rung.here else "label"
-        shapes += [Label(look, x, y + 32 + n * LINE, line, "middle") for n, line in enumerate(named)]
-        if rung.when:
-            text = fit(rung.when, column - 6)
-            shapes.append(Label("label", x, y + 32 + len(named) * LINE, text, "middle"))
-    return Picture(said, width, y + 32 + (most + 1) * LINE - 8, tuple(shapes))
+    for stage, x, label_lines in zip(stages, positions, lines, strict=True):
+        shapes += _mark(stage, x, y)
+        look = "value" if stage.here else "label"
+        shapes += [Label(look, x, y + 32 + n * LINE, line, "middle") for n, line in enumerate(label_lines)]
+        if stage.when:
+            text = fit(stage.when, column - 6)
+            shapes.append(Label("label", x, y + 32 + len(label_lines) * LINE, text, "middle"))
+    return Picture(labels, width, y + 32 + (most + 1) * LINE - 8, tuple(shapes))
 
 
-def _down(given: Sequence[Rung], said: ChartLabels, width: float) -> Picture:
+def _down(stages: Sequence[Rung], labels: ChartLabels, width: float) -> Picture:
     shapes: list[Shape] = []
     marks: list[Shape] = []
     y = 16.0
-    places = []
-    for rung in given:
-        places.append(y)
-        marks += _mark(rung, 14, y)
-        look = "value" if rung.here else "label"
-        lines = wrap(rung.label, width - 36, 2)
+    positions = []
+    for stage in stages:
+        positions.append(y)
+        marks += _mark(stage, 14, y)
+        look = "value" if stage.here else "label"
+        lines = wrap(stage.label, width - 36, 2)
         shapes += [Label(look, 36, y + 4.5 + n * LINE, line) for n, line in enumerate(lines)]
         y += len(lines) * LINE
-        if rung.when:
-            shapes.append(Label("label", 36, y + 4.5, fit(rung.when, width - 36)))
+        if stage.when:
+            shapes.append(Label("label", 36, y + 4.5, fit(stage.when, width - 36)))
             y += LINE
         y += 14
-    last = max((n for n, rung in enumerate(given) if rung.when or rung.here), default=0)
+    last = max((n for n, stage in enumerate(stages) if stage.when or stage.here), default=0)
     rails: list[Shape] = []
-    if given:
+    if stages:
         rails = [
-            Line("track-line", (((14, places[0]), (14, places[-1])),)),
-            Line("series", (((14, places[0]), (14, places[last])),)),
+            Line("track-line", (((14, positions[0]), (14, positions[-1])),)),
+            Line("series", (((14, positions[0]), (14, positions[last])),)),
         ]
-    return Picture(said, width, max(y, 1.0), (*rails, *marks, *shapes))
+    return Picture(labels, width, max(y, 1.0), (*rails, *marks, *shapes))
 
 
-# --- the timeline -----------------------------------------------------------------------------------
+# --- Timeline ---
 
 
 @dataclass(frozen=True)
 class Event:
-    """Something that happened: the instant, the day as it is to be read, and what it was."""
+    """An event: its time, its formatted date and its description."""
 
     at: datetime
     when: str
@@ -301,22 +304,22 @@ class Event:
 
 
 def timeline(given: Sequence[Event], *, said: ChartLabels, width: float) -> Picture:
-    """Events from the first to the last, one below the other; the space between them grows with the time."""
+    """Draw events from top to bottom, with gaps that grow with the time between them."""
     beside = width >= WIDE
-    left = max((measure(one.when) for one in given), default=0.0) + 22 if beside else 14.0
+    left = max((measure(event.when) for event in given), default=0.0) + 22 if beside else 14.0
     shapes: list[Shape] = []
-    y, before = 14.0, None
-    for one in given:
-        if before is not None:
-            days = (one.at - before).total_seconds() / 86_400
+    y, previous = 14.0, None
+    for event in given:
+        if previous is not None:
+            days = (event.at - previous).total_seconds() / 86_400
             y += min(max(days, 0.0), 30.0) * 0.8
-        before = one.at
+        previous = event.at
         shapes.append(Dot("point", left, y, 5))
-        lines = wrap(one.text, width - left - 18, 3)
+        lines = wrap(event.text, width - left - 18, 3)
         if beside:
-            shapes.append(Label("label", left - 18, y + 4.5, one.when, "end"))
+            shapes.append(Label("label", left - 18, y + 4.5, event.when, "end"))
         else:
-            shapes.append(Label("label", left + 18, y + 4.5, fit(one.when, width - left - 18)))
+            shapes.append(Label("label", left + 18, y + 4.5, fit(event.when, width - left - 18)))
         first = y + 4.5 + (0.0 if beside else LINE)
         shapes += [Label("text", left + 18, first + n * LINE, line) for n, line in enumerate(lines)]
         y += len(lines) * LINE + (0.0 if beside else LINE) + 10

@@ -1,1 +1,1 @@
-"""Everything made for paper: faces, line breaking, flow, tables, PDF metadata, charts. Pure."""
+"""PDF generation: fonts, line breaking, pagination, tables, metadata and charts."""

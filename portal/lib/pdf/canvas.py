@@ -1,7 +1,7 @@
-"""A document being drawn, page by page: text, rules and boxes at places, each piece tagged.
+"""Draw a tagged PDF page by page: text, rules and images.
 
-Coordinates are points from the lower left corner. The only randomness or clock in a PDF, its
-identifier and dates, comes from what is given: same calls, same bytes.
+Coordinates are in points from the lower left corner. The output is reproducible, because the PDF's id and
+dates are derived from the input instead of the clock or a random source.
 """
 
 from __future__ import annotations
@@ -30,14 +30,14 @@ HAIR: Colour = (0.72, 0.72, 0.74)
 
 
 class _Canvas(Canvas):
-    """ReportLab's canvas without the Helvetica it would set on every page, which is never embedded."""
+    """ReportLab's canvas without its per-page reference to Helvetica, which is never embedded."""
 
     def _make_preamble(self) -> None:
         self._preamble = "1 0 0 1 0 0 cm"
 
 
 class PdfCanvas:
-    """One PDF in the making. `finish()` gives the bytes, once."""
+    """A PDF under construction. Call `finish` once to get its bytes."""
 
     def __init__(self, about: About, size: tuple[float, float] = A4) -> None:
         self.about = about
@@ -47,16 +47,16 @@ class PdfCanvas:
         self.page = 1
         self._canvas: Any = _Canvas(io.BytesIO(), pagesize=size, invariant=1, pageCompression=1)
         self._codes: list[str] = []
-        self._contents: list[bytes] = []  # packed, page by page: thousands of them may wait here
+        self._contents: list[bytes] = []  # Compressed per page, as there may be thousands.
         self._identity = hashlib.sha256()
         self._attachments: list[Attachment] = []
         self._pictures: dict[str, Image] = {}
         self._shown: dict[int, set[str]] = {}
 
-    # -- drawing
+    # --- Drawing ---
 
     def put(self, operators: str) -> None:
-        """Raw content operators."""
+        """Append raw content stream operators."""
         self._codes.append(operators)
 
     def text(
@@ -69,7 +69,7 @@ class PdfCanvas:
         colour: Colour = BLACK,
         extra: float = 0.0,
     ) -> None:
-        """A set line, its baseline beginning at (x, y)."""
+        """Draw a shaped line with its baseline starting at (x, y)."""
         self.put(f"{rgb(colour)} rg BT {self.ink.line(x, y, runs, size, extra=extra)} ET")
 
     def words(
@@ -83,7 +83,7 @@ class PdfCanvas:
         align: str = "left",
         colour: Colour = BLACK,
     ) -> float:
-        """One line of text; `align` says which point of it is at x. Returns its width in points."""
+        """Draw one line of text, aligned to *x* by *align*, and return its width in points."""
         runs = style.runs(text)
         wide = total_width(runs) * size / 1000
         left = x - wide if align == "right" else x - wide / 2 if align == "centre" else x
@@ -91,7 +91,7 @@ class PdfCanvas:
         return wide
 
     def rule(self, x0: float, y: float, x1: float, *, weight: float = 0.5, colour: Colour = BLACK) -> None:
-        """A horizontal rule, an artifact."""
+        """Draw a horizontal rule, tagged as an artifact."""
         self.put(f"/Artifact BMC {rgb(colour)} RG {weight:g} w {x0:.2f} {y:.2f} m {x1:.2f} {y:.2f} l S EMC")
 
     def picture(
@@ -104,9 +104,9 @@ class PdfCanvas:
         *,
         part: tuple[float, float] = (0.0, 1.0),
     ) -> None:
-        """A picture with its lower left corner at (x, y).
+        """Draw an image with its lower left corner at (x, y).
 
-        `part` of its height is shown, from the first to the second fraction counted from its upper edge.
+        *part* selects the vertical slice to show, as two fractions of the height measured from the top.
         """
         key = picture.digest
         self._pictures[key] = picture
@@ -120,20 +120,20 @@ class PdfCanvas:
 
     @contextmanager
     def marked(self, node: Node) -> Iterator[None]:
-        """What is drawn inside belongs to this element of the structure tree."""
+        """Tag everything drawn in the block as belonging to *node* in the structure tree."""
         self.put(f"/{node.tag} <</MCID {self.tags.mark(self.page, node)}>> BDC")
         yield
         self.put("EMC")
 
     @contextmanager
     def artifact(self, kind: str = "Layout") -> Iterator[None]:
-        """What is drawn inside is no content: running heads, page numbers, rules."""
+        """Tag everything drawn in the block as an artifact, such as a header, page number or rule."""
         self.put(f"/Artifact <</Type/{kind}>> BDC")
         yield
         self.put("EMC")
 
     def bookmark(self, title: str, top: float, level: int = 0) -> None:
-        """An entry of the document outline that leads here."""
+        """Add an entry to the document outline that points to this position."""
         key = hashlib.sha256(f"{self.page} {top:.2f} {title}".encode()).hexdigest()[:16]
         self._canvas.bookmarkHorizontalAbsolute(key, top)
         self._canvas.addOutlineEntry(plain_string(title), key, level=level, closed=False)
@@ -142,8 +142,8 @@ class PdfCanvas:
         self._attachments.append(attachment)
 
     def next_page(self) -> None:
-        """Ends the page."""
-        self._canvas._code.append(" ")  # noqa: SLF001 - an empty page would not be written
+        """End the current page."""
+        self._canvas._code.append(" ")  # noqa: SLF001 - ReportLab would skip an empty page
         self._canvas.showPage()
         content = "\n".join(self._codes).encode("ascii")
         self._identity.update(b"\0" + content if self._contents else content)
@@ -151,20 +151,20 @@ class PdfCanvas:
         self._codes = []
         self.page += 1
 
-    # -- the end
+    # --- Output ---
 
     def finish(self) -> bytes:
-        """The PDF. Ends the current page if something is on it."""
+        """Return the PDF's bytes, ending the current page if it has content."""
         if self._codes:
             self.next_page()
-        document = self._canvas._doc  # noqa: SLF001 - the document behind the canvas is the product
+        document = self._canvas._doc  # noqa: SLF001 - ReportLab has no public access to the document
         deflated = {"Filter": PDFArray([PDFName("FlateDecode")])}
         for number, content in enumerate(self._contents, 1):
             page = document.idToObject[f"Page{number}"]
             page.__NoDefault__ = [*page.__NoDefault__, "StructParents", "Tabs"]
-            page.Trans = None  # ReportLab writes an empty transition, which PDF/A has no place for
+            page.Trans = None  # ReportLab would write an empty transition, which PDF/A does not allow.
             page.Contents = document.Reference(Stream(deflated, content, packed=False))
-        drawn = {key: document.Reference(one.stream()) for key, one in sorted(self._pictures.items())}
+        drawn = {key: document.Reference(image.stream()) for key, image in sorted(self._pictures.items())}
         for number, keys in self._shown.items():
             page = document.idToObject[f"Page{number}"]
             page.hasImages = True
@@ -175,21 +175,21 @@ class PdfCanvas:
         for attachment in self._attachments:
             self._identity.update(attachment.data)
         digest = self._identity.hexdigest()[:32].encode()
-        document._ID = b"[<" + digest + b"><" + digest + b">]\n"  # noqa: SLF001 - else ReportLab reads a clock
+        document._ID = b"[<" + digest + b"><" + digest + b">]\n"  # noqa: SLF001 - otherwise ReportLab uses the clock
         return bytes(document.GetPDFData(self._canvas))
 
 
 @lru_cache(64)
 def rgb(colour: Colour) -> str:
-    """The operands of a colour."""
+    """Format a colour as PDF operands."""
     return f"{colour[0]:g} {colour[1]:g} {colour[2]:g}"
 
 
 def serif(language: str, *, bold: bool = False) -> Family:
-    """The letter's face: Source Serif with 明朝体."""
+    """Return the letter's font family: Source Serif with 明朝体."""
     return family("serif-bold" if bold else "serif", language)
 
 
 def sans(language: str) -> Family:
-    """The schedule's face: Source Sans with ゴシック体."""
+    """Return the schedule's font family: Source Sans with ゴシック体."""
     return family("sans", language)

@@ -1,4 +1,4 @@
-"""A picture on paper: the shapes of `picture` as vectors in a page's content, tagged as one figure."""
+"""Render a chart (`portal.lib.charts.shapes`) as PDF vector graphics, tagged as one figure."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ _WHITE: Final[Colour] = (1.0, 1.0, 1.0)
 
 @dataclass(frozen=True)
 class Paint:
-    """How a look is printed: fill and stroke (None: not), weight in units of the picture, dashes."""
+    """The PDF style of a *look*: fill and stroke (None to omit), line weight in chart units, dashes."""
 
     fill: Colour | None = None
     stroke: Colour | None = None
@@ -65,22 +65,22 @@ PAINTS: Final[Mapping[str, Paint]] = {
     "based": Paint(None, _AMBER, 3.0),
     "figure-wide": Paint(BLACK),
 }
-"""Opaque colours only: every picture reads in black and white as well."""
+"""All colours are opaque, and every chart is also legible in black and white."""
 
-# A circle as four Bézier curves: the handles' length by the radius.
+# The ratio of handle length to radius for a circle drawn as four Bézier curves.
 _HANDLE: Final = 4 / 3 * math.tan(math.pi / 8)
 
 
 def block(picture: Picture, style: Family, width: float, *, language: str, after: float = 8.0) -> Drawing:
-    """The picture as a flow block *width* points wide; its description is the figure's alternative text."""
+    """Return the chart as a flow block *width* points wide, with its description as the alt text."""
     scale = width / picture.width
     height = picture.height * scale
 
     def paint(sheet: PdfCanvas, x: float, top: float) -> None:
         pen = _Pen(sheet, style, x, top, scale)
-        said = picture.said
+        labels = picture.said
         node = sheet.tags.root.add(
-            "Figure", language=language, alternative=f"{said.title}. {said.description}"
+            "Figure", language=language, alternative=f"{labels.title}. {labels.description}"
         )
         node.box = (x, top - height, x + width, top)
         with sheet.marked(node):
@@ -94,7 +94,7 @@ def block(picture: Picture, style: Family, width: float, *, language: str, after
 
 @dataclass(frozen=True)
 class _Pen:
-    """Draws shapes with the picture's upper left corner at (left, top), in points."""
+    """Draws shapes with the chart's upper left corner at (left, top), in points."""
 
     sheet: PdfCanvas
     style: Family
@@ -103,7 +103,7 @@ class _Pen:
     scale: float
 
     def draw(self, shape: Shape) -> None:
-        if shape.look == "figure-narrow":  # a map's labels for phones
+        if shape.look == "figure-narrow":  # A map's labels for phones.
             return
         paint = PAINTS[shape.look]
         if isinstance(shape, Label):
@@ -144,7 +144,9 @@ class _Pen:
 
     def _run(self, points: Sequence[Point], *, closed: bool) -> str:
         placed = [" ".join(self._at(point)) for point in points]
-        return " ".join([f"{placed[0]} m", *(f"{one} l" for one in placed[1:]), *(["h"] if closed else [])])
+        return " ".join(
+            [f"{placed[0]} m", *(f"{position} l" for position in placed[1:]), *(["h"] if closed else [])]
+        )
 
     def _circle(self, dot: Dot) -> str:
         r, k = dot.radius, dot.radius * _HANDLE

@@ -1,4 +1,4 @@
-"""The foot of a page: the notes whose marks stand on it; what has no room goes on overleaf."""
+"""Lay out a page's footnotes. Those that do not fit continue on the next page."""
 
 from __future__ import annotations
 
@@ -6,30 +6,30 @@ from collections.abc import Sequence
 from typing import Final, Generic, Protocol, TypeVar
 
 APART: Final = 12.0
-"""Points between the text and the first note, with a rule in them."""
+"""The gap in points between the text and the first footnote, which contains the separator line."""
 _LEAST_TEXT: Final = 80.0
-"""Points of a page that notes which go on from an earlier one leave to its text."""
+"""The height in points that continued footnotes must leave for the page's text."""
 
 
 class Note(Protocol):
-    """A measured note. Lengths in points."""
+    """A measured footnote. Lengths are in points."""
 
     leading: float
     after: float
 
     @property
     def count(self) -> int:
-        """How many lines it has."""
+        """The number of lines."""
 
 
 Kind = TypeVar("Kind", bound=Note)
 
 
 class Foot(Generic[Kind]):
-    """The notes of the page that is being filled; `height` is what they take of it."""
+    """The footnotes of the current page. `height` is the space that they occupy."""
 
     def __init__(self, page: float) -> None:
-        """`page` is the height of the type area."""
+        """Start an empty area. *page* is the height of the page's content area."""
         self._most = page - _LEAST_TEXT
         self._begin()
 
@@ -39,32 +39,32 @@ class Foot(Generic[Kind]):
         self._over: list[tuple[Kind, int]] = []
 
     def needed(self, notes: Sequence[Kind]) -> float:
-        """What these notes would add to the height."""
+        """Return the height that *notes* would add."""
         if not notes:
             return 0.0
-        return sum(one.count * one.leading + one.after for one in notes) + (0.0 if self.height else APART)
+        return sum(note.count * note.leading + note.after for note in notes) + (0.0 if self.height else APART)
 
     def take(self, notes: Sequence[Kind], room: float) -> None:
-        """Sets the notes into what the page has left; what does not fit stands on the next pages."""
-        had = self.height
+        """Place *notes* in the page's remaining space, carrying the overflow to the following pages."""
+        initial_height = self.height
         for note in notes:
-            self._put(note, 0, room - (self.height - had))
+            self._put(note, 0, room - (self.height - initial_height))
 
     def emptied(self) -> list[tuple[Kind, int, int, float]]:
-        """(note, first line, end, height) from the top down, once; then the next page's foot begins."""
-        done, over = self._set, self._over
+        """Return this page's (note, first line, end, height) items, top down, and start the next page."""
+        placed, overflow = self._set, self._over
         self._begin()
-        for note, start in over:
+        for note, start in overflow:
             self._put(note, start, self._most - self.height)
-        return done
+        return placed
 
-    def _put(self, note: Kind, start: int, room: float) -> None:
-        apart = 0.0 if self.height else APART
-        fitting = 0 if self._over else max(0, int((room - apart) / note.leading))
+    def _put(self, note: Kind, start: int, available: float) -> None:
+        gap = 0.0 if self.height else APART
+        fitting = 0 if self._over else max(0, int((available - gap) / note.leading))
         end = min(note.count, start + fitting)
         if end > start:
             height = (end - start) * note.leading + (note.after if end == note.count else 0.0)
             self._set.append((note, start, end, height))
-            self.height += apart + height
+            self.height += gap + height
         if end < note.count:
             self._over.append((note, end))

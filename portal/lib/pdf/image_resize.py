@@ -1,4 +1,4 @@
-"""Pictures that people give, made ready for print: small, opaque, without what a camera wrote into them."""
+"""Prepare uploaded images for print: downscale them, remove transparency and strip metadata."""
 
 from __future__ import annotations
 
@@ -11,16 +11,16 @@ from PIL import Image, ImageOps, UnidentifiedImageError
 from portal.lib.pdf.images import Unusable
 
 KINDS: Final = ("PNG", "JPEG", "WEBP", "GIF")
-"""What is decoded; other formats have decoders that nobody here needs, and their mistakes with them."""
+"""The formats that are decoded. Other decoders are not needed and would only add attack surface."""
 MOST_PIXELS: Final = 50_000_000
-"""Of a picture that is decoded: 50 MP take 200 MB for a moment."""
+"""The largest image that is decoded. 50 megapixels temporarily take 200 MB."""
 _QUALITY: Final = 82
 
 
 def photograph(data: bytes, most: tuple[int, int]) -> bytes:
-    """A JPEG of at most *most* (width, height) pixels of the picture in *data*; of a moving one, the first.
+    """Convert an image to a JPEG of at most *most* (width, height) pixels, using its first frame.
 
-    Raises `Unusable` for anything but a picture of one of `KINDS`.
+    Raises `UnusableImageError` unless *data* is an image in one of `ACCEPTED_IMAGE_FORMATS`.
     """
     out = io.BytesIO()
     _opaque(data, most).save(out, "JPEG", quality=_QUALITY, optimize=True)
@@ -28,48 +28,48 @@ def photograph(data: bytes, most: tuple[int, int]) -> bytes:
 
 
 def drawing(data: bytes, most: tuple[int, int]) -> bytes:
-    """As `photograph`, a PNG, whose edges stay sharp: for logos and seals."""
+    """Convert an image like `resize_to_jpeg`, but to PNG, which keeps logos and seals sharp."""
     out = io.BytesIO()
     _opaque(data, most).save(out, "PNG", optimize=True)
     return out.getvalue()
 
 
 def in_a_row(pictures: Sequence[bytes], height: int, apart: int) -> bytes:
-    """A PNG of these pictures side by side on white, all of this height (pixels), *apart* from one another.
+    """Return a PNG of *pictures* side by side on white, *height* pixels high and *apart* apart.
 
-    It is as wide as `row_width` says. Only for files that `photograph` or `drawing` made.
+    Its width is given by `get_image_row_width`. Pass only the output of `resize_to_jpeg` or `resize_to_png`.
     """
-    shown = []
+    images = []
     for data in pictures:
-        with Image.open(io.BytesIO(data)) as found:
-            shown.append(found.convert("RGB").resize((row_width([found.size], height, 0), height)))
-    row = Image.new("RGB", (row_width([one.size for one in shown], height, apart), height), "white")
+        with Image.open(io.BytesIO(data)) as source:
+            images.append(source.convert("RGB").resize((row_width([source.size], height, 0), height)))
+    row = Image.new("RGB", (row_width([image.size for image in images], height, apart), height), "white")
     left = 0
-    for one in shown:
-        row.paste(one, (left, 0))
-        left += one.width + apart
+    for image in images:
+        row.paste(image, (left, 0))
+        left += image.width + apart
     out = io.BytesIO()
     row.save(out, "PNG", optimize=True)
     return out.getvalue()
 
 
 def row_width(sizes: Sequence[tuple[int, int]], height: int, apart: int) -> int:
-    """The width in pixels of pictures of these sizes (width, height) in a row of this height."""
+    """Return the width in pixels of a row of images with these (width, height) *sizes*."""
     return sum(max(1, round(wide * height / high)) for wide, high in sizes) + apart * (len(sizes) - 1)
 
 
 def _opaque(data: bytes, most: tuple[int, int]) -> Image.Image:
-    """The picture upright on white, in RGB, no larger than *most*, never enlarged."""
+    """Return the image upright, in RGB on white, and downscaled to fit *most*. It is never enlarged."""
     try:
-        with Image.open(io.BytesIO(data), formats=KINDS) as found:
-            if found.width * found.height > MOST_PIXELS:
+        with Image.open(io.BytesIO(data), formats=KINDS) as source:
+            if source.width * source.height > MOST_PIXELS:
                 raise Unusable("it has too many pixels")
-            upright = ImageOps.exif_transpose(found).convert("RGBA")
+            upright = ImageOps.exif_transpose(source).convert("RGBA")
     except (UnidentifiedImageError, OSError, SyntaxError, ValueError, Image.DecompressionBombError) as error:
         if isinstance(error, Unusable):
             raise
         raise Unusable("it is no picture, or a broken one") from error
     upright.thumbnail(most, Image.Resampling.LANCZOS)
-    paper = Image.new("RGB", upright.size, "white")
-    paper.paste(upright, mask=upright.getchannel("A"))
-    return paper
+    background = Image.new("RGB", upright.size, "white")
+    background.paste(upright, mask=upright.getchannel("A"))
+    return background

@@ -1,8 +1,8 @@
-"""PNG and JPEG files put into a PDF as they are.
+"""Embed PNG and JPEG files in a PDF without re-encoding them.
 
-A JPEG is a DCTDecode stream (ISO 32000-1, 7.4.8). The compressed lines of a PNG that is not interlaced and
-has no alpha are, byte for byte, a FlateDecode stream with the PNG predictor (7.4.4.4). So nothing is decoded
-or packed anew: same file, same bytes, whatever zlib is installed.
+A JPEG is a DCTDecode stream (ISO 32000-1, 7.4.8). The compressed data of a non-interlaced PNG without alpha
+is a valid FlateDecode stream with the PNG predictor (7.4.4.4). Because nothing is recompressed, the output
+does not depend on the installed zlib.
 """
 
 from __future__ import annotations
@@ -22,18 +22,18 @@ from portal.lib.pdf.text.font_subsets import Stream
 _SIGNATURE = b"\x89PNG\r\n\x1a\n"
 _JPEG = b"\xff\xd8\xff"
 _FRAMES = frozenset({0xC0, 0xC1, 0xC2})
-"""Markers of the frame header of a JPEG that PDF readers decode: baseline, extended, progressive."""
+"""The frame markers of the JPEG types that PDF readers decode: baseline, extended and progressive."""
 GREY, RGB, PALETTE = 0, 2, 3
-"""Kinds of colours (`Picture.colours`), as PNG numbers them."""
+"""PNG colour types, as used in `PngImage.colours`."""
 
 
-class Unusable(ValueError):  # noqa: N818 - reads as what happened
-    """The file is no PNG of the kind that can be put into a PDF as it is; the text says why."""
+class Unusable(ValueError):  # noqa: N818
+    """The file is not an image that can be embedded in a PDF. The message gives the reason."""
 
 
 @dataclass(frozen=True)
 class Picture:
-    """A PNG. `width` and `height` in pixels; `lines` its compressed lines; `palette` RGB, for `colours` 3."""
+    """A PNG image, sized in pixels. `lines` is its compressed data; `palette` is RGB, for type 3."""
 
     width: int
     height: int
@@ -44,14 +44,14 @@ class Picture:
 
     @property
     def digest(self) -> str:
-        """The SHA-256 of what is drawn, in hexadecimal digits."""
-        head = struct.pack(">IIBB", self.width, self.height, self.bits, self.colours)
-        return sha256(head + self.palette + self.lines).hexdigest()
+        """The SHA-256 of the image's dimensions and data, in hex."""
+        header = struct.pack(">IIBB", self.width, self.height, self.bits, self.colours)
+        return sha256(header + self.palette + self.lines).hexdigest()
 
     def blank_lines(self) -> tuple[int, ...]:
-        """The lines of pixels that are of one colour from edge to edge.
+        """Return the indexes of the pixel rows that have a single colour.
 
-        Found are those that are stored as they are (filter 0), as they are wherever there is a palette.
+        Only unfiltered rows (filter 0) are detected, which is how palette images are stored.
         """
         samples = 3 if self.colours == RGB else 1
         length = (self.width * self.bits * samples + 7) // 8
@@ -64,7 +64,7 @@ class Picture:
         )
 
     def stream(self) -> Stream:
-        """The image as a PDF stream; an entry for each property that the lines need to be read."""
+        """Return the image as a PDF stream, with the parameters needed to decode it."""
         samples = 3 if self.colours == RGB else 1
         space = {GREY: PDFName("DeviceGray"), RGB: PDFName("DeviceRGB")}.get(self.colours) or PDFArray(
             [
@@ -95,7 +95,7 @@ class Picture:
 
 @dataclass(frozen=True)
 class Photograph:
-    """A JPEG in the colours of a screen. `width` and `height` in pixels; `data` the whole file."""
+    """An RGB JPEG image, sized in pixels. `data` is the entire file."""
 
     width: int
     height: int
@@ -103,11 +103,11 @@ class Photograph:
 
     @property
     def digest(self) -> str:
-        """The SHA-256 of the file, in hexadecimal digits."""
+        """The SHA-256 of the file, in hex."""
         return sha256(self.data).hexdigest()
 
     def stream(self) -> Stream:
-        """The image as a PDF stream."""
+        """Return the image as a PDF stream."""
         entries = {
             "Type": PDFName("XObject"),
             "Subtype": PDFName("Image"),
@@ -124,15 +124,15 @@ Image = Picture | Photograph
 
 
 def read_image(data: bytes) -> Image:
-    """The picture in a PNG or JPEG file. Raises `Unusable`."""
+    """Parse a PNG or JPEG file. Raises `UnusableImageError`."""
     return read_jpeg(data) if data.startswith(_JPEG) else read_png(data)
 
 
 def described(data: bytes) -> dict[str, Any]:
-    """What a record says of the picture in a PNG or JPEG file.
+    """Return the description of a PNG or JPEG file that a record stores.
 
-    ``file`` is the digest of the file, ``drawn`` that of what is printed (`Picture.digest`), ``width`` and
-    ``height`` are in pixels. Raises `Unusable`.
+    ``file`` is the file's digest and ``drawn`` the digest of the printed image (`PngImage.digest`). ``width``
+    and ``height`` are in pixels. Raises `UnusableImageError`.
     """
     image = read_image(data)
     size = {"width": image.width, "height": image.height}
@@ -140,7 +140,7 @@ def described(data: bytes) -> dict[str, Any]:
 
 
 def read_jpeg(data: bytes) -> Photograph:
-    """The picture in a JPEG file (ISO/IEC 10918-1) of three colours and 8 bits each. Raises `Unusable`."""
+    """Parse a JPEG file (ISO/IEC 10918-1) with three 8-bit channels. Raises `UnusableImageError`."""
     at = 2
     while at + 10 <= len(data) and data.startswith(_JPEG) and data[at] == 0xFF:
         kind, (length,) = data[at + 1], struct.unpack_from(">H", data, at + 2)
@@ -154,7 +154,7 @@ def read_jpeg(data: bytes) -> Photograph:
 
 
 def read_png(data: bytes) -> Picture:
-    """The picture in a PNG file (ISO/IEC 15948). Raises `Unusable`."""
+    """Parse a PNG file (ISO/IEC 15948). Raises `UnusableImageError`."""
     if not data.startswith(_SIGNATURE):
         raise Unusable("it is no PNG file")
     parts: dict[bytes, bytes] = {}
@@ -172,7 +172,7 @@ def read_png(data: bytes) -> Picture:
 
 
 def _chunks(data: bytes) -> Iterator[tuple[bytes, bytes]]:
-    """The kinds and bodies of a PNG's chunks, in order."""
+    """Yield the type and data of each PNG chunk, in order."""
     at = len(_SIGNATURE)
     while at + 8 <= len(data):
         (length,) = struct.unpack_from(">I", data, at)

@@ -1,7 +1,7 @@
-"""What a PDF says about itself: structure for reading aloud, metadata, output intent, attached files.
+"""Write a PDF's structure tree (for screen readers), metadata, output intent and attachments.
 
-Written straight into ReportLab's document, to PDF/A-3 (ISO 19005-3) and, where everything is tagged,
-PDF/UA-1 (ISO 14289-1).
+They are written directly to ReportLab's document. The result conforms to PDF/A-3 (ISO 19005-3) and, if all
+content is tagged, to PDF/UA-1 (ISO 14289-1).
 """
 
 from __future__ import annotations
@@ -25,11 +25,11 @@ PRODUCER = "Rensho"
 
 @dataclass
 class Node:
-    """An element of the structure tree: "P", "H1", "Table", "TR", "TD" … (ISO 32000-1, 14.8.4).
+    """An element of the structure tree, such as "P", "H1" or "Table" (ISO 32000-1, 14.8.4).
 
-    `kids` holds nodes and (page number from 1, marked-content number) pairs in reading order. `box` is
-    where a figure stands on its page: left, lower, right, upper edge in points. `name` is given to notes when
-    the tree is written: each needs one of its own (ISO 14289-1, 7.9).
+    `kids` holds child nodes and (page number from 1, marked-content id) pairs in reading order. `box` is a
+    figure's bounding box in points: left, bottom, right, top. `name` is assigned to notes when the tree is
+    written, because each needs a unique id (ISO 14289-1, 7.9).
     """
 
     tag: str
@@ -50,7 +50,7 @@ class Node:
         scope: str | None = None,
         columns: int = 1,
     ) -> Node:
-        """A new last child. `scope` "Column" or "Row" of a heading cell, `columns` that it spans."""
+        """Append and return a child. A header cell has a *scope* ("Column" or "Row") and spans *columns*."""
         child = Node(tag, language, alternative, scope, columns)
         self.kids.append(child)
         return child
@@ -58,7 +58,7 @@ class Node:
 
 @dataclass(frozen=True)
 class Attachment:
-    """A file embedded in the PDF and associated with it; `relationship` as "Data" or "Source"."""
+    """A file embedded in and associated with the PDF. `relationship` is e.g. "Data" or "Source"."""
 
     name: str
     mime: str
@@ -71,7 +71,7 @@ class Attachment:
 class About:
     """Document metadata.
 
-    `made_at` is the document's own date, never the clock's: the same input gives the same bytes.
+    `made_at` is the document's own date, never the current time, so that the output is reproducible.
     """
 
     title: str
@@ -82,7 +82,7 @@ class About:
 
 
 class _Element(pdfdoc.PDFObject):
-    """A structure element, formatted late: page objects get their numbers only when written."""
+    """A structure element that is formatted lazily, because pages get object numbers only on output."""
 
     __RefOnly__ = 1
 
@@ -119,14 +119,14 @@ class _Element(pdfdoc.PDFObject):
 
 
 class Tags:
-    """Collects the structure tree while pages are drawn; `write` puts it into the document."""
+    """Collects the structure tree while pages are drawn. `write` adds it to the document."""
 
     def __init__(self) -> None:
         self.root = Node("Document")
         self._pages: dict[int, list[Node]] = {}
 
     def mark(self, page: int, node: Node) -> int:
-        """The marked-content number for the next piece of `node` on this page."""
+        """Return the marked-content id for the next piece of *node* on *page*."""
         marked = self._pages.setdefault(page, [])
         marked.append(node)
         node.kids.append((page, len(marked) - 1))
@@ -143,7 +143,8 @@ class Tags:
             element = _Element(node, parent, kids)
             reference = references[id(node)] = document.Reference(element)
             if node.tag == "Note":
-                node.name = f"note-{len(notes) // 2 + 1:06}"  # the tree of names is in their order
+                # Zero-padded, because the name tree must be sorted.
+                node.name = f"note-{len(notes) // 2 + 1:06}"
                 notes.extend([PDFString(node.name), reference])
             kids += [kid if isinstance(kid, tuple) else emit(kid, reference) for kid in node.kids]
             return reference
@@ -165,11 +166,11 @@ class Tags:
 
 
 def describe(document: Any, about: About, attachments: Sequence[Attachment]) -> None:
-    """Metadata, output intent, language, version and embedded files."""
+    """Write the metadata, output intent, language, PDF version and attachments."""
     catalog = document.Catalog
-    # ReportLab writes only the keys it knows; these belong to this document alone.
+    # ReportLab writes only the keys that it knows. Extend the list for this document only.
     catalog.__NoDefault__ = [*catalog.__NoDefault__, "OutputIntents", "AF"]
-    document._pdfVersion = (1, 7)  # noqa: SLF001 - ReportLab has no door for it
+    document._pdfVersion = (1, 7)  # noqa: SLF001 - ReportLab has no public API for it
     catalog.Lang = PDFString(about.language)
     catalog.ViewerPreferences = PDFDictionary({"DisplayDocTitle": "true"})
     document.info = _Info(about)
@@ -192,26 +193,30 @@ def describe(document: Any, about: About, attachments: Sequence[Attachment]) -> 
 def _attach(document: Any, about: About, attachments: Sequence[Attachment]) -> None:
     names: list[Any] = []
     associated: list[Any] = []
-    for one in sorted(attachments, key=lambda attachment: attachment.name):
-        # MD5 is what the format's CheckSum is defined as (ISO 32000-1, table 46), not a safeguard.
-        check = hashlib.md5(one.data, usedforsecurity=False).digest()
-        parameters = {"Size": len(one.data), "CheckSum": _Hex(check), "ModDate": _Date(about.made_at)}
+    for attachment in sorted(attachments, key=lambda attachment: attachment.name):
+        # The format defines CheckSum as MD5 (ISO 32000-1, table 46). It is not a security measure.
+        checksum = hashlib.md5(attachment.data, usedforsecurity=False).digest()
+        parameters = {
+            "Size": len(attachment.data),
+            "CheckSum": _Hex(checksum),
+            "ModDate": _Date(about.made_at),
+        }
         entries = {
             "Type": PDFName("EmbeddedFile"),
-            "Subtype": "/" + one.mime.replace("/", "#2F"),
+            "Subtype": "/" + attachment.mime.replace("/", "#2F"),
             "Params": PDFDictionary(parameters),
         }
-        embedded = document.Reference(Stream(entries, one.data))
+        embedded = document.Reference(Stream(entries, attachment.data))
         specification = {
             "Type": PDFName("Filespec"),
-            "F": PDFString(one.name),
-            "UF": PDFString(one.name),
-            "AFRelationship": PDFName(one.relationship),
-            "Desc": PDFString(one.description),
+            "F": PDFString(attachment.name),
+            "UF": PDFString(attachment.name),
+            "AFRelationship": PDFName(attachment.relationship),
+            "Desc": PDFString(attachment.description),
             "EF": PDFDictionary({"F": embedded, "UF": embedded}),
         }
         reference = document.Reference(PDFDictionary(specification))
-        names += [PDFString(one.name), reference]
+        names += [PDFString(attachment.name), reference]
         associated.append(reference)
     files = PDFDictionary({"Names": PDFArray(names)})
     document.Catalog.Names = PDFDictionary({"EmbeddedFiles": files})
@@ -238,10 +243,11 @@ _SIGNED: Final = "/ByteRange"
 
 
 def plain_string(text: str) -> Any:
-    """A text that stands in the file as it is, uncompressed.
+    """Encode *text* for a place in the file that is not compressed.
 
-    By ``/ByteRange`` programs find a signature in the bytes (`portal.letters.verification.signature` does).
-    A text with this word in it is written in UTF-16, or its letter would seem to have two signatures.
+    Programs find signatures by searching the bytes for ``/ByteRange``, as
+    `portal.letters.verification.signature` does. Text that contains it is written as UTF-16, so that the
+    letter does not appear to have two signatures.
     """
     if _SIGNED not in text:
         return PDFString(text)
@@ -249,7 +255,7 @@ def plain_string(text: str) -> Any:
 
 
 class _Info(pdfdoc.PDFInfo):
-    """The information dictionary; equal to the XMP packet, as PDF/A wants."""
+    """The information dictionary, which PDF/A requires to match the XMP packet."""
 
     def __init__(self, about: About) -> None:
         super().__init__()
@@ -272,11 +278,11 @@ class _Info(pdfdoc.PDFInfo):
 
 
 def _escaped(text: str) -> str:
-    return escape(text).replace(_SIGNED, f"&#47;{_SIGNED[1:]}")  # why: see `plain_string`
+    return escape(text).replace(_SIGNED, f"&#47;{_SIGNED[1:]}")  # See `encode_pdf_string`.
 
 
 def _xmp(about: About) -> str:
-    """The XMP packet: PDF/A-3 with accessible structure (conformance A) and PDF/UA-1."""
+    """Build the XMP packet, declaring PDF/A-3 with conformance level A (accessible) and PDF/UA-1."""
     at = f"{about.made_at:%Y-%m-%dT%H:%M:%SZ}"
     alternatives = '<rdf:Alt><rdf:li xml:lang="x-default">{}</rdf:li></rdf:Alt>'
     subject = ""
@@ -299,7 +305,7 @@ def _xmp(about: About) -> str:
     )
 
 
-# PDF/A wants every namespace outside its own list described in the packet itself.
+# PDF/A requires the packet to describe every namespace that the standard does not predefine.
 _UA_SCHEMA = (
     '<rdf:Description rdf:about="" xmlns:pdfaExtension="http://www.aiim.org/pdfa/ns/extension/"'
     ' xmlns:pdfaSchema="http://www.aiim.org/pdfa/ns/schema#"'

@@ -1,8 +1,8 @@
-"""From blocks to pages: where each block stands, which lines of it, and what is kept together.
+"""Paginate blocks of content, with widow, orphan and keep-with-next control.
 
-Pages are decided first and drawn after, so that "page 3 of 12" is known when page 3 is drawn.
-A block is cut only between its slices (lines, table rows), never so that one line stands alone at the
-foot or the head of a page; a heading goes along with what it heads.
+All pages are laid out before any is drawn, so that "page 3 of 12" is known when page 3 is drawn. A block is
+split only between its slices (lines or table rows), and never so that one line is left alone at the top or
+bottom of a page. A heading stays with the block that follows it.
 """
 
 from __future__ import annotations
@@ -18,19 +18,19 @@ from portal.lib.pdf.metadata import Node
 from portal.lib.pdf.text import line_breaks
 from portal.lib.pdf.text.font_fallback import Family, Run, is_japanese, shown, total_width
 
-# Poppler and its kin read a gap of a tenth of the size as a space between words; stay below it, so that
-# a justified line is copied out as it was written.
+# Poppler and similar readers treat a gap of a tenth of the font size as a space. Stay below that, so that a
+# justified line is extracted as it was written.
 _WIDEST_GAP = 90
-# With fewer places a justified line would show where it was stretched.
+# With fewer gaps than this, justification would be visibly uneven.
 _FEWEST = 8
-# A last line of up to so many characters looks like an accident.
+# A last line of up to this many characters looks like a mistake.
 _RUNT = 3
 _FULL = 900
-"""A glyph of this advance, in thousandths of the size, fills its square."""
+"""The minimum advance of a full-width glyph, in thousandths of the font size."""
 
 
-class TooTall(ValueError):  # noqa: N818 - reads as what happened
-    """Something that cannot be cut is taller than a page. `text` is the longest string in it."""
+class TooTall(ValueError):  # noqa: N818
+    """An unsplittable slice is taller than a page. `text` is its longest string."""
 
     def __init__(self, text: str) -> None:
         self.text = text
@@ -38,33 +38,33 @@ class TooTall(ValueError):  # noqa: N818 - reads as what happened
 
 
 class Block(Protocol):
-    """Something that stands on pages. Lengths in points."""
+    """Content that flows across pages. Lengths are in points."""
 
     before: float
     after: float
-    keep: bool  # with the block that follows
+    keep: bool  # Keep with the next block.
 
     def measure(self, width: float) -> list[float]:
-        """Heights of the slices between which the block may be cut."""
+        """Return the heights of the slices between which the block may be split."""
 
     def least(self) -> tuple[int, int]:
-        """How many slices must stay together at the block's beginning and at its end."""
+        """Return how many slices must stay together at the start and at the end of the block."""
 
     def again(self, start: int) -> float:
-        """Height of what is repeated above slice `start` when it begins a page."""
+        """Return the height of what is repeated above slice *start* when it starts a page."""
 
     def foot(self, end: int) -> int:
-        """Where a page may end that has room for the slices before `end`: at `end` or earlier."""
+        """Return the last allowed page break at or before slice *end*."""
 
     def draw(self, sheet: PdfCanvas, x: float, top: float, start: int, end: int) -> None:
-        """Draws slices start to end below `top`."""
+        """Draw the slices from *start* to *end* below *top*."""
 
 
 @dataclass
 class Text:
     """A paragraph, heading or list item.
 
-    `label` stands at the left edge of the first line, the text `indent` to the right of it.
+    `label` is drawn at the left edge of the first line, and the text is indented by `indent`.
     """
 
     text: str
@@ -84,53 +84,56 @@ class Text:
     keep: bool = False
     whole: bool = False
     bookmark: str = ""
-    depth: int = 0  # of the bookmark in the outline
+    depth: int = 0  # The bookmark's level in the outline.
     parent: Callable[[PdfCanvas], Node] | None = None
     _lines: list[tuple[tuple[Run, ...], float, float]] = field(default_factory=list)
     _node: Node | None = None
 
     def measure(self, width: float) -> list[float]:
-        room = (width - self.indent - self.narrow) * 1000 / self.size
+        available = (width - self.indent - self.narrow) * 1000 / self.size
         self._lines = []
         self._check()
-        broken, at = self._broken(room), 0
+        broken, at = self._broken(available), 0
         for number, line in enumerate(broken, 1):
             runs = self._set(at, line.rstrip(" \u3000\n"))
             at += len(line)
             wide = total_width(runs)
             justified = self.justify and number < len(broken) and not line.endswith("\n")
             if self.style.language == "ja" and self.align == "left":
-                runs = _apart(runs, room - wide, justified=justified)
-            extra = _gap(runs, room - total_width(runs)) if justified else 0.0
-            offset = {"right": room - wide, "centre": (room - wide) / 2}.get(self.align, 0.0)
+                runs = _apart(runs, available - wide, justified=justified)
+            extra = _gap(runs, available - total_width(runs)) if justified else 0.0
+            offset = {"right": available - wide, "centre": (available - wide) / 2}.get(self.align, 0.0)
             self._lines.append((runs, self.indent + offset * self.size / 1000, extra))
         return [self.leading] * len(self._lines)
 
-    def _broken(self, room: float) -> list[str]:
-        """The lines; a Japanese paragraph gives a character of each so as not to end in one or two."""
-        best = self._filled(room)
+    def _broken(self, available: float) -> list[str]:
+        """Break the text into lines, narrowing them if that avoids a very short last line.
+
+        The narrowing applies only to Japanese or justified text.
+        """
+        best = self._filled(available)
         if not self.justify and self.style.language != "ja":
             return best
         for less in (0, 1000, 2000):
-            tried = self._filled(room - less) if less else best
+            tried = self._filled(available - less) if less else best
             if len(tried) < 2 or len(tried[-1].rstrip()) > _RUNT:
                 return tried if len(tried) == len(best) else best
         return best
 
     @property
     def count(self) -> int:
-        """How many lines it has, once measured."""
+        """The number of lines, available after `measure`."""
         return len(self._lines)
 
-    # What `portal.lib.pdf.rich_text` does in its own way:
+    # `portal.lib.pdf.rich_text` overrides the following methods.
 
     def notes(self, start: int, end: int) -> Sequence[Text]:
-        """The measured footnotes whose marks stand in these lines."""
+        """Return the measured footnotes that are referenced in these lines."""
         del start, end
         return ()
 
     def _check(self) -> None:
-        """Refuses what cannot be printed with the entire line named, before it is in pieces."""
+        """Reject unprintable text before line breaking, so that the error names the whole line."""
         for whole in self.text.split("\n"):
             self.style.runs(whole)
 
@@ -138,7 +141,7 @@ class Text:
         return list(line_breaks.broken(self.text, self.style, room))
 
     def _set(self, at: int, line: str) -> tuple[Run, ...]:
-        """The glyphs of a line that begins at this place of the text."""
+        """Shape the line that starts at offset *at* in the text."""
         del at
         return self.style.runs(line)
 
@@ -163,7 +166,7 @@ class Text:
                 sheet.text(x + offset, y, runs, self.size, colour=self.colour, extra=extra)
 
     def _element(self, sheet: PdfCanvas, top: float) -> Node:
-        """The block's element of the structure, made when its first line is drawn."""
+        """Return the block's structure element, creating it when the first line is drawn."""
         if self._node is None:
             parent = self.parent(sheet) if self.parent else sheet.tags.root
             self._node = parent.add(self.tag, language=self.style.language)
@@ -172,7 +175,7 @@ class Text:
         return self._node
 
     def _baseline(self, top: float, line: int) -> float:
-        """A little above the middle of the line, so that both scripts stand in it."""
+        """Return a line's baseline, placed so that both Latin and Japanese text fit the line."""
         return top - line * self.leading - (self.leading + self.size * 0.68) / 2
 
     def _draw_label(self, sheet: PdfCanvas, x: float, y: float) -> None:
@@ -182,56 +185,60 @@ class Text:
 
 
 def stretched(runs: Sequence[Run]) -> int:
-    """How many glyphs of a justified line are followed by its `extra`: those that fill their square."""
+    """Count the full-width glyphs, each of which gets extra space in a justified line."""
     return sum(glyph.advance >= _FULL and bool(glyph.text) for run in runs for glyph in run.glyphs)
 
 
 def _apart(runs: tuple[Run, ...], slack: float, *, justified: bool) -> tuple[Run, ...]:
-    """The line with some air where Japanese and Latin letters or figures meet (和欧間のアキ, JLREQ §3.2.6).
+    """Add space between Japanese and Latin letters or digits (和欧間のアキ, JLREQ §3.2.6).
 
-    It is taken from what the line has left, and stays below what readers would copy out as a space; the
-    quarter of an em that the standard has would come back as one. *slack* in thousandths of the size.
+    The space comes out of the line's *slack*, in thousandths of the font size. It is narrower than the
+    standard's quarter em, which PDF readers would extract as a space character.
     """
-    places = [(n, at) for n, run in enumerate(runs) for at, glyph in enumerate(run.glyphs) if glyph.text]
-    kinds = [_script(runs[n].glyphs[at].text) for n, at in places]
-    meeting = [n for n, (one, other) in enumerate(pairwise(kinds)) if one and other and one != other]
-    if not meeting or slack < len(meeting):
+    positions = [(n, at) for n, run in enumerate(runs) for at, glyph in enumerate(run.glyphs) if glyph.text]
+    kinds = [_script(runs[n].glyphs[at].text) for n, at in positions]
+    boundaries = [
+        n for n, (script, other) in enumerate(pairwise(kinds)) if script and other and script != other
+    ]
+    if not boundaries or slack < len(boundaries):
         return runs
-    wide = [n for n in meeting if kinds[n] == "japanese"]
+    wide = [n for n in boundaries if kinds[n] == "japanese"]
     others = stretched(runs) - len(wide) - 1
-    left = slack - _WIDEST_GAP * len(meeting)
+    left = slack - _WIDEST_GAP * len(boundaries)
     extra = left / others if justified and others > _FEWEST and 0 < left <= _WIDEST_GAP * others else 0.0
-    gap = min(_WIDEST_GAP, slack / len(meeting))
+    gap = min(_WIDEST_GAP, slack / len(boundaries))
     spaced = list(runs)
-    for place in meeting:
-        n, at = places[place]
+    for boundary in boundaries:
+        n, at = positions[boundary]
         glyphs = list(spaced[n].glyphs)
-        more = int(gap - (extra if place in wide else 0.0))
+        more = int(gap - (extra if boundary in wide else 0.0))
         glyphs[at] = replace(glyphs[at], advance=glyphs[at].advance + more)
         spaced[n] = Run(runs[n].face, tuple(glyphs))
     return tuple(spaced)
 
 
 def _script(text: str) -> str:
-    """Which letters or figures these are: Japanese or others; "" for marks and spaces."""
+    """Classify a letter or digit as "japanese" or "latin". Return "" for marks and spaces."""
     if not text[-1].isalnum():
         return ""
     return "japanese" if is_japanese(text[-1]) else "latin"
 
 
 def _gap(runs: Sequence[Run], slack: float) -> float:
-    """What to add after each full-width glyph so that the line ends at the margin; 0 if too much."""
+    """Return the space to add after each full-width glyph to justify a line, or 0 if it is too wide."""
     last = runs[-1].glyphs[-1] if runs else None
-    places = stretched(runs) - (1 if last and last.advance >= _FULL else 0)  # after the last one is no gap
-    if places < _FEWEST or slack <= 0:
+    gap_count = stretched(runs) - (
+        1 if last and last.advance >= _FULL else 0
+    )  # No gap follows the last glyph.
+    if gap_count < _FEWEST or slack <= 0:
         return 0.0
-    gap = slack / places
+    gap = slack / gap_count
     return gap if gap <= _WIDEST_GAP else 0.0
 
 
 @dataclass
 class Drawing:
-    """A block that cannot be cut and draws itself: draw(sheet, x, top)."""
+    """An unsplittable block that is drawn by the callback ``paint(sheet, x, top)``."""
 
     height: float
     paint: Callable[[PdfCanvas, float, float], None]
@@ -239,7 +246,7 @@ class Drawing:
     after: float = 0.0
     keep: bool = False
     text: str = ""
-    """The longest string in it, named where it is taller than a page."""
+    """The block's longest string, quoted in the error if it is taller than a page."""
 
     def measure(self, width: float) -> list[float]:
         del width
@@ -261,12 +268,12 @@ class Drawing:
 
 
 class NewPage:
-    """The next block begins a page."""
+    """A forced page break before the next block."""
 
 
 @dataclass(frozen=True)
 class Frame:
-    """Where text may stand on a page, in points from the lower left corner. `first_top` for page 1."""
+    """A page's content area, in points from the lower left corner. `first_top` applies to page 1."""
 
     left: float
     right: float
@@ -276,12 +283,13 @@ class Frame:
 
     @property
     def width(self) -> float:
-        return round(self.right - self.left, 3)  # or a full line of Japanese lacks a trillionth of a point
+        # Without rounding, a full line of Japanese may not fit by a floating-point error.
+        return round(self.right - self.left, 3)
 
 
 @dataclass(frozen=True)
 class Placed:
-    """Slices start to end of a block or a footnote, their upper edge at `top`."""
+    """The slices from `start` to `end` of a block or footnote, with their upper edge at `top`."""
 
     block: Block
     top: float
@@ -290,12 +298,12 @@ class Placed:
 
 
 def _rule(sheet: PdfCanvas, x: float, top: float) -> None:
-    """The short line above the notes."""
+    """Draw the separator line above the footnotes."""
     sheet.rule(x, top - 5, x + 110, weight=0.4, colour=GREY)
 
 
 class _Pages:
-    """Fills pages from the top, and their feet with the notes of what stands on them."""
+    """Fills pages from the top, placing each page's footnotes at the bottom."""
 
     def __init__(self, frame: Frame) -> None:
         self._frame = frame
@@ -318,7 +326,7 @@ class _Pages:
             self._y = self._frame.top
 
     def _end(self) -> None:
-        """Sets the notes of the page that ends."""
+        """Place the footnotes of the current page."""
         top = self._frame.bottom + self._foot.height
         if self._foot.height:
             self.pages[-1].append(Placed(Drawing(APART, _rule), top, 0, 1))
@@ -328,7 +336,7 @@ class _Pages:
             top -= height
 
     def finish(self) -> list[list[Placed]]:
-        """All pages; more than were begun where a note goes on."""
+        """Return all pages, adding more if a footnote continues past the last one."""
         self._end()
         while self._foot.height:
             self.pages.append([])
@@ -336,11 +344,11 @@ class _Pages:
         return self.pages if self.pages[-1] else self.pages[:-1]
 
     def noted(self, block: Block, start: int, end: int) -> float:
-        """Room that the notes of these slices need at the foot of the page."""
+        """Return the height that the footnotes of these slices need."""
         return self._foot.needed(block.notes(start, end)) if isinstance(block, Text) else 0.0
 
     def place(self, block: Block, heights: Sequence[float]) -> None:
-        """Puts the block where the page is, cut as often as it must be."""
+        """Place the block at the current position, splitting it across pages as needed."""
         start, count = 0, len(heights)
         self._y -= 0.0 if self.empty else block.before
         least, last = block.least()
@@ -348,13 +356,13 @@ class _Pages:
             repeated = block.again(start) if self.empty or start else 0.0
             end = self._fitting(block, heights, start, self.room - repeated)
             if end < count:
-                end = block.foot(min(end, count - last))  # widows; lines that head others
+                end = block.foot(min(end, count - last))  # Avoid widows and stranded group headings.
             if end - start < (least if start == 0 else 1):
                 if not self.empty:
                     self.turn()
                     continue
                 if heights[start] + repeated > self._frame.top - self._frame.bottom + 0.01:
-                    raise TooTall(_longest(block, start))  # it would be cut off at the edge of the paper
+                    raise TooTall(_longest(block, start))  # It would be clipped at the edge of the page.
                 end = max(end, min(count, start + 1))
             self.pages[-1].append(Placed(block, self._y, start, end))
             self._y -= sum(heights[start:end]) + repeated
@@ -365,22 +373,22 @@ class _Pages:
                 self.turn()
         self._y -= block.after
 
-    def _fitting(self, block: Block, heights: Sequence[float], start: int, room: float) -> int:
+    def _fitting(self, block: Block, heights: Sequence[float], start: int, available: float) -> int:
         end = start
-        while end < len(heights) and heights[end] + self.noted(block, start, end + 1) <= room:
-            room -= heights[end]
+        while end < len(heights) and heights[end] + self.noted(block, start, end + 1) <= available:
+            available -= heights[end]
             end += 1
         return end
 
 
 def _longest(block: Block, start: int) -> str:
-    """The longest string of a slice, for whoever has to shorten it; empty where a block does not say."""
-    found = getattr(block, "text", "")
-    return str(found(start) if callable(found) else found)
+    """Return a slice's longest string for an error message, or "" if the block has none."""
+    text = getattr(block, "text", "")
+    return str(text(start) if callable(text) else text)
 
 
 def paginate(blocks: Iterable[Block | NewPage], frame: Frame) -> list[list[Placed]]:
-    """The pages, each a list of what stands on it. Linear in the slices."""
+    """Lay out *blocks* and return the contents of each page. Linear in the number of slices."""
     pages = _Pages(frame)
     waiting: list[tuple[Block, list[float]]] = []
     for block in blocks:
@@ -398,14 +406,14 @@ def paginate(blocks: Iterable[Block | NewPage], frame: Frame) -> list[list[Place
 
 
 def _settle(pages: _Pages, chain: Sequence[tuple[Block, list[float]]]) -> None:
-    """Places blocks that stay together: on this page, or from the top of the next."""
+    """Place a keep-with-next chain of blocks on this page, or start it on the next."""
     need = 0.0
     for number, (block, heights) in enumerate(chain):
         last = number == len(chain) - 1
-        # the first slices of the block that is headed; whole headings before it
-        shown = heights[: block.least()[0]] if last else heights
-        need += block.before + sum(shown) + (0.0 if last else block.after)
-        need += pages.noted(block, 0, len(shown))
+        # Require all of each heading, and the first slices of the last block.
+        required = heights[: block.least()[0]] if last else heights
+        need += block.before + sum(required) + (0.0 if last else block.after)
+        need += pages.noted(block, 0, len(required))
     if chain and need > pages.room:
         pages.turn()
     for block, heights in chain:
@@ -418,9 +426,9 @@ def draw(
     frame: Frame,
     furniture: Callable[[PdfCanvas, int, int], None],
 ) -> None:
-    """Draws the pages. `furniture(sheet, page, of)` draws what stands on each of them, first."""
+    """Draw the pages, calling ``furniture(sheet, page, total)`` first for headers and footers."""
     for number, placed in enumerate(pages, 1):
         furniture(sheet, number, len(pages))
-        for one in placed:
-            one.block.draw(sheet, frame.left, one.top, one.start, one.end)
+        for item in placed:
+            item.block.draw(sheet, frame.left, item.top, item.start, item.end)
         sheet.next_page()

@@ -1,7 +1,7 @@
-"""A paragraph of several styles, with marks of footnotes: broken, justified and read back as one text.
+"""Paragraphs with mixed styles and footnote marks, which wrap, justify and extract as one text.
 
-Emphasis is what each script has for it: Latin letters lean, Japanese characters, which have no leaning form,
-have a dot above each (圏点; JLREQ §3.3.9).
+Emphasis follows each script's convention. Latin text is italic, and Japanese, which has no italics,
+gets a dot above each character (圏点; JLREQ §3.3.9).
 """
 
 from __future__ import annotations
@@ -20,20 +20,20 @@ from portal.lib.pdf.text.bidi import has_right_to_left, visual_places
 from portal.lib.pdf.text.font_fallback import Family, Run, family, is_japanese, total_width
 
 _DOT: Final = 0.17
-"""The diameter of a dot of emphasis, in ems."""
+"""The diameter of an emphasis dot, in ems."""
 _ABOVE: Final = 1.04
-"""Where its middle is over the baseline, in ems."""
+"""The height of an emphasis dot's centre above the baseline, in ems."""
 _SUPERIOR: Final = str.maketrans("0123456789", "⁰¹²³⁴⁵⁶⁷⁸⁹")
 
 
 def superior(number: int) -> str:
-    """The number as the mark of a note, in raised digits: copied out it is not taken for a figure."""
+    """Format a footnote mark in superscript digits, so that it is not extracted as a plain number."""
     return str(number).translate(_SUPERIOR)
 
 
 @dataclass(frozen=True)
 class Piece:
-    """A stretch of a paragraph in one style; with a `note`, its text is the mark that leads there."""
+    """A span of a paragraph in one style. If `note` is set, the text is that footnote's mark."""
 
     text: str
     style: Family
@@ -41,18 +41,18 @@ class Piece:
 
     @property
     def dotted(self) -> bool:
-        """Whether its Japanese characters have dots."""
+        """Whether its Japanese characters get emphasis dots."""
         return self.style.style == "serif-italic"
 
 
 def emphasis(language: str) -> Family:
-    """The style of emphasised words in a text of this language."""
+    """Return the font family for emphasized text in *language*."""
     return family("serif-italic", language)
 
 
 @dataclass
 class Styled(Text):
-    """`text` is that of the `pieces`, joined; `style` that of the paragraph itself."""
+    """A paragraph of styled spans. `text` is the `pieces` joined, and `style` is the base style."""
 
     pieces: Sequence[Piece] = ()
     _starts: list[int] = field(default_factory=list)
@@ -74,27 +74,27 @@ class Styled(Text):
             for whole in piece.text.split("\n"):
                 piece.style.runs(whole)
 
-    def _filled(self, room: float) -> list[str]:
+    def _filled(self, available: float) -> list[str]:
         marks = {at for at, piece in zip(self._starts, self.pieces, strict=True) if piece.note is not None}
         parts: list[str] = []
         at = 0
         for atom in line_breaks.atoms(self.text):
             if at in marks and parts:
-                parts[-1] += atom  # a mark stays with what it is on
+                parts[-1] += atom  # Keep a footnote mark with the preceding text.
             else:
                 parts.append(atom)
             at += len(atom)
-        return line_breaks.filled(parts, self._width, room)
+        return line_breaks.filled(parts, self._width, available)
 
     def _within(self, start: int, end: int) -> list[tuple[Piece, str]]:
-        """What of each piece stands between two places of the text."""
-        found: list[tuple[Piece, str]] = []
+        """Return each span's part of the text between two offsets."""
+        parts: list[tuple[Piece, str]] = []
         for number in range(max(bisect_right(self._starts, start) - 1, 0), len(self.pieces)):
             begins, piece = self._starts[number], self.pieces[number]
             if begins >= end:
                 break
-            found.append((piece, self.text[max(start, begins) : min(end, begins + len(piece.text))]))
-        return found
+            parts.append((piece, self.text[max(start, begins) : min(end, begins + len(piece.text))]))
+        return parts
 
     def _width(self, start: int, end: int) -> float:
         return sum(piece.style.width(text) for piece, text in self._within(start, end))
@@ -130,13 +130,13 @@ class Styled(Text):
                 left += (total_width(runs) + extra * stretched(runs)) * self.size / 1000
 
     def _dots(self, sheet: PdfCanvas, x: float, y: float, runs: Sequence[Run], extra: float) -> None:
-        """A dot above each Japanese character but punctuation: lines without length, with round ends."""
+        """Draw a dot above each Japanese letter or digit, as a zero-length line with round caps."""
         red, green, blue = self.colour
         out = [f"q 1 J {self.size * _DOT:.2f} w {red:g} {green:g} {blue:g} RG"]
         for glyph in (glyph for run in runs for glyph in run.glyphs):
             wide = glyph.advance
             if glyph.text and is_japanese(glyph.text[0]) and unicodedata.category(glyph.text[0])[0] in "LN":
-                place = f"{x + wide * self.size / 2000:.2f} {y + self.size * _ABOVE:.2f}"
-                out.append(f"{place} m {place} l S")
+                point = f"{x + wide * self.size / 2000:.2f} {y + self.size * _ABOVE:.2f}"
+                out.append(f"{point} m {point} l S")
             x += (wide + (extra if glyph.text and wide >= 900 else 0.0)) * self.size / 1000
         sheet.put(" ".join([*out, "Q"]))

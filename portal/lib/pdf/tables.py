@@ -1,7 +1,7 @@
-"""A table drawn straight on the page: linear in its rows, its head repeated on every page.
+"""Draw tables in linear time, repeating the header on every page.
 
-Platypus tables copy what is left at each page, which makes them quadratic; a schedule of works may
-have 100,000 rows.
+ReportLab's Platypus tables copy the remaining rows for each page, which is quadratic, and a schedule of works
+may have 100,000 rows.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from portal.lib.pdf.text.line_breaks import fitted
 
 @dataclass(frozen=True, slots=True)
 class Column:
-    """`width` in points, padding included; `align` "left" or "right"."""
+    """A table column. `width` is in points and includes padding; `align` is "left" or "right"."""
 
     head: str
     width: float
@@ -29,7 +29,7 @@ class Column:
 
 @dataclass(frozen=True, slots=True)
 class Cell:
-    """A cell in another language than the table's, which decides the forms of its characters."""
+    """A cell in a different language from the table's. The language selects its glyph forms."""
 
     text: str
     language: str
@@ -37,12 +37,12 @@ class Cell:
 
 @dataclass(frozen=True, slots=True)
 class Group:
-    """A line over the rows that follow, across all columns; repeated where they go on overleaf."""
+    """A heading row that spans all columns. It is repeated when its group continues on a new page."""
 
     title: str
     note: str = ""
     language: str = ""
-    """Of the title, where that is not the table's (see `Cell`)."""
+    """The title's language, if it differs from the table's (see `LocalizedCell`)."""
 
 
 Row = Sequence[str | Cell]
@@ -50,10 +50,10 @@ Row = Sequence[str | Cell]
 
 @dataclass(frozen=True, slots=True)
 class Look:
-    """Type size, leading and padding in points.
+    """A table's fonts and spacing, in points.
 
-    `tagged` "cells" gives every cell its own element in the structure tree; "page" gives the rows of a
-    page one in common, for tables too long for the other.
+    With `tagged` set to "cells", every cell gets an element in the structure tree. With "page", all rows on a
+    page share one, which suits very long tables.
     """
 
     style: Family
@@ -68,7 +68,7 @@ class Look:
 
 @dataclass
 class Table:
-    """Rows and groups under a head; a flow block."""
+    """A flow block with a header, rows and group headings."""
 
     columns: Sequence[Column]
     rows: Sequence[Row | Group]
@@ -77,20 +77,20 @@ class Table:
     after: float = 0.0
     keep: bool = False
     _laid: dict[int, list[list[str]]] = field(default_factory=dict)
-    """The lines of each cell, by row; not of rows whose cells are plain texts that fit, as most do."""
+    """The wrapped lines of each cell, by row. Rows of plain text that fit on one line are omitted."""
     _heights: list[float] = field(default_factory=list)
     _owner: list[int] = field(default_factory=list)
     _heads: dict[Column, list[str]] = field(default_factory=dict)
     _node: Node | None = None
 
-    # -- measuring
+    # --- Measuring ---
 
     def measure(self, width: float) -> list[float]:
-        """Heights of the rows; the first includes the head. Wraps every cell once."""
-        del width  # the columns have their own
+        """Wrap every cell once and return the row heights. The first includes the header."""
+        del width  # The columns have fixed widths.
         self._laid, self._heights, self._owner = {}, [], []
         look, owner = self.look, -1
-        rooms = [(column.width - look.gutter) * 1000 / look.size for column in self.columns]
+        widths = [(column.width - look.gutter) * 1000 / look.size for column in self.columns]
         single = look.leading + look.pad * 2
         for number, row in enumerate(self.rows):
             if isinstance(row, Group):
@@ -98,7 +98,7 @@ class Table:
                 title = self._wrap(row.title, self._span() - self._note_width(row), self._style(row))
                 self._laid[number] = [title]
                 self._heights.append(len(title) * look.leading + look.pad * 2 + look.pad * 2)
-            elif self._fits(row, rooms):
+            elif self._fits(row, widths):
                 self._heights.append(single)
             else:
                 laid = [self._cell(cell, column) for cell, column in zip(row, self.columns, strict=True)]
@@ -109,43 +109,43 @@ class Table:
             return []
         return [self._heights[0] + self._head_height(), *self._heights[1:]]
 
-    def _fits(self, row: Row, rooms: Sequence[float]) -> bool:
+    def _fits(self, row: Row, widths: Sequence[float]) -> bool:
         width = self.look.style.width
-        for cell, room in zip(row, rooms, strict=True):
-            if not isinstance(cell, str) or "\n" in cell or width(cell) > room:
+        for cell, available in zip(row, widths, strict=True):
+            if not isinstance(cell, str) or "\n" in cell or width(cell) > available:
                 return False
         return True
 
     def text(self, start: int) -> str:
-        """The longest cell of a row."""
+        """Return the text of the longest cell in a row."""
         row = self.rows[start]
         cells = [row.title] if isinstance(row, Group) else [self._read(cell)[0] for cell in row]
         return max(cells, key=len)
 
     def least(self) -> tuple[int, int]:
-        """A group line never stands alone at a page's foot, nor a last row alone at a head."""
+        """Keep the first three rows and the last two together, so that none is stranded."""
         count = len(self.rows)
         return min(count, 3), min(count, 2)
 
     def again(self, start: int) -> float:
         if start == 0:
-            return 0.0  # the first row's height has the head in it
+            return 0.0  # The first row's height includes the header.
         group = self._goes_on(start)
         return self._head_height() + (self._group_height(group) if group is not None else 0.0)
 
     def foot(self, end: int) -> int:
-        """A group line stays with its first two rows, and its last two stay together."""
+        """Choose a break that keeps a group's heading with two rows, and its last two rows together."""
         rows, left = self.rows, end
         if end + 1 < len(rows) and not isinstance(rows[end], Group) and isinstance(rows[end + 1], Group):
-            left -= 1  # or one row of the group would stand alone overleaf
+            left -= 1  # Otherwise one row of the group would be alone on the next page.
         if left > 1 and isinstance(rows[left - 2], Group) and not isinstance(rows[left], Group):
-            left -= 1  # or one row of it would stand alone here
+            left -= 1  # Otherwise one row of the group would be alone on this page.
         while left > 0 and isinstance(rows[left - 1], Group):
             left -= 1
         return left or end
 
     def _goes_on(self, start: int) -> Group | None:
-        """The group whose rows go on at `start`, if the row there is not its first line."""
+        """Return the group that continues at row *start*, or None if that row is its heading."""
         owner = self._owner[start]
         row = self.rows[owner] if 0 <= owner < start else None
         return row if isinstance(row, Group) else None
@@ -157,8 +157,8 @@ class Table:
         return len(title) * self.look.leading + self.look.pad * 4
 
     def _style(self, group: Group) -> Family:
-        own = self.look.head_style
-        return family(own.style, group.language) if group.language else own
+        default = self.look.head_style
+        return family(default.style, group.language) if group.language else default
 
     def _again_title(self, group: Group) -> str:
         return f"{group.title}  {self.look.continued}".rstrip()
@@ -190,18 +190,19 @@ class Table:
         return cell, self.look.style
 
     def _wrap(self, text: str, width: float, style: Family) -> list[str]:
-        room = width * 1000 / self.look.size
-        if "\n" not in text and style.width(text) <= room:
+        available = width * 1000 / self.look.size
+        if "\n" not in text and style.width(text) <= available:
             return [text]
         return [line for part in text.split("\n") for line in self._wrapped(part, width, style)]
 
     def _wrapped(self, text: str, width: float, style: Family) -> list[str]:
         lines = fitted(text, style, self.look.size, width)
-        if len(lines) > 1 and len(lines[-1]) == 1:  # it would not be read as part of the name above it
+        # A lone character would not be read as part of the name above.
+        if len(lines) > 1 and len(lines[-1]) == 1:
             return fitted(text, style, self.look.size, width - 2 * self.look.size)
         return lines
 
-    # -- drawing
+    # --- Drawing ---
 
     def draw(self, sheet: PdfCanvas, x: float, top: float, start: int, end: int) -> None:
         cells = self.look.tagged == "cells"
@@ -213,9 +214,9 @@ class Table:
         rules = [_line(x, top, right, 0.8, BLACK), _line(x, y, right, 0.4, BLACK)]
         group = self._goes_on(start) if start else None
         if group is not None:
-            room = self._span() - self._note_width(group)
+            available = self._span() - self._note_width(group)
             with sheet.artifact("Pagination"):
-                title = self._wrap(self._again_title(group), room, self._style(group))
+                title = self._wrap(self._again_title(group), available, self._style(group))
                 self._draw_group(sheet, x, y, title, replace(group, note=""))
             y -= self._group_height(group)
             rules.append(_line(x, y, right, 0.25, HAIR))
@@ -233,7 +234,7 @@ class Table:
             sheet.put("\n".join(rules))
 
     def _draw_head(self, sheet: PdfCanvas, x: float, top: float, *, first: bool) -> None:
-        """The head is read aloud once; overleaf it is furniture."""
+        """Draw the header. It is tagged for screen readers once, and as an artifact on later pages."""
         style, look = self.look.style, self.look
         row = self._node.add("TR") if first and self._node else None
         for column in self.columns:
@@ -246,7 +247,7 @@ class Table:
             x += column.width
 
     def _edge(self, x: float, column: Column) -> float:
-        """Where the column's text begins, or ends if it is set right."""
+        """Return where the column's text starts, or where it ends if it is right-aligned."""
         if column.align == "left":
             return x
         return x + column.width - (0.0 if column is self.columns[-1] else self.look.gutter)
@@ -256,7 +257,7 @@ class Table:
         return top - look.pad - line * look.leading - (look.leading + look.size * 0.68) / 2
 
     def _draw_rows(self, sheet: PdfCanvas, x: float, y: float, rows: range) -> None:
-        pen, begun = sheet.ink.pen(self.look.style, self.look.size), self._beginnings(x)
+        pen, prefixes = sheet.ink.pen(self.look.style, self.look.size), self._beginnings(x)
         for number in rows:
             row = self.rows[number]
             node = self._node.add("TR") if self._node else None
@@ -264,24 +265,24 @@ class Table:
                 head = node and node.add("TH", scope="Row", columns=len(self.columns))
                 with sheet.marked(head) if head else nullcontext():
                     self._draw_group(sheet, x, y, self._laid[number][0], row)
-            elif node or not begun or number in self._laid:
+            elif node or not prefixes or number in self._laid:
                 laid = self._laid.get(number) or [[str(cell)] for cell in row]
                 self._draw_row(sheet, x, y, row, laid, node)
-            else:  # nearly every row of a long table: what `_draw_row` writes, without its questions
-                place = f"{self._baseline(y, 0):.2f}"
-                for before, cell in zip(begun, row, strict=True):
-                    sheet.put(f"{before} {place} Tm{pen(str(cell))} ET")
+            else:  # The fast path for most rows of a long table. The output is the same as `_draw_row`.
+                baseline = f"{self._baseline(y, 0):.2f}"
+                for prefix, cell in zip(prefixes, row, strict=True):
+                    sheet.put(f"{prefix} {baseline} Tm{pen(str(cell))} ET")
             y -= self._heights[number]
 
     def _beginnings(self, x: float) -> list[str]:
-        """The operators that each column's cells begin with; none if that depends on the cell."""
-        begun = []
+        """Return each column's operator prefix, or an empty list if that depends on the cell."""
+        prefixes = []
         for column in self.columns:
             if column.align != "left":
                 return []
-            begun.append(f"{rgb(column.colour)} rg BT 1 0 0 1 {x:.2f}")
+            prefixes.append(f"{rgb(column.colour)} rg BT 1 0 0 1 {x:.2f}")
             x += column.width
-        return begun
+        return prefixes
 
     def _draw_row(
         self, sheet: PdfCanvas, x: float, y: float, row: Row, laid: list[list[str]], node: Node | None
@@ -292,9 +293,9 @@ class Table:
             at = self._edge(x, column)
             pen, operators = sheet.ink.pen(style, look.size), []
             for number, line in enumerate(lines):
-                place = self._baseline(y, number)
+                baseline = self._baseline(y, number)
                 left = at if column.align == "left" else at - style.width(line) * look.size / 1000
-                operators.append(f"1 0 0 1 {left:.2f} {place:.2f} Tm{pen(line)}")
+                operators.append(f"1 0 0 1 {left:.2f} {baseline:.2f} Tm{pen(line)}")
             body = f"{rgb(column.colour)} rg BT {' '.join(operators)} ET"
             if node is None:
                 sheet.put(body)
@@ -307,15 +308,15 @@ class Table:
     def _draw_group(self, sheet: PdfCanvas, x: float, y: float, lines: list[str], group: Group) -> None:
         look, note = self.look, group.note
         for number, line in enumerate(lines):
-            place = self._baseline(y - look.pad, number)
-            sheet.words(x, place, line, look.size, style=self._style(group))
+            baseline = self._baseline(y - look.pad, number)
+            sheet.words(x, baseline, line, look.size, style=self._style(group))
         if note:
-            place = self._baseline(y - look.pad, 0)
+            baseline = self._baseline(y - look.pad, 0)
             sheet.words(
-                x + self._span(), place, note, look.size, style=look.style, align="right", colour=GREY
+                x + self._span(), baseline, note, look.size, style=look.style, align="right", colour=GREY
             )
 
 
-@lru_cache(1024)  # the rules of one page stand where those of another do
+@lru_cache(1024)  # Rules have the same positions on most pages.
 def _line(x0: float, y: float, x1: float, weight: float, colour: Colour) -> str:
     return f"{rgb(colour)} RG {weight:g} w {x0:.2f} {y:.2f} m {x1:.2f} {y:.2f} l S"

@@ -1,1 +1,1 @@
-"""Tables as people have them, read with care: text in any encoding, and workbooks."""
+"""Read untrusted spreadsheets (CSV in any encoding, XLSX, ODS) and write XLSX."""

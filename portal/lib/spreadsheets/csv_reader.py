@@ -1,4 +1,4 @@
-"""Text tables as people really have them: which encoding, which separator, which line is broken. Pure."""
+"""Read real-world CSV files: detect the encoding and separator, and locate malformed lines."""
 
 from __future__ import annotations
 
@@ -17,21 +17,21 @@ from portal.lib.spreadsheets.table import Grid, ReadError, ReadOptions, Table
 
 SEPARATORS: Final = (",", "\t", ";")
 MAX_CELL: Final = 100_000
-"""Characters of one cell; a quotation mark that is never closed runs into this or the file's end."""
+"""The maximum characters in a cell. An unclosed quote runs into this limit or the end of the file."""
 MAX_COLUMNS: Final = 256
 _LOOK_AT: Final = 50
-"""Lines of the beginning by which the separator is found."""
+"""The number of leading lines used to detect the separator."""
 
 
 def read_text(data: bytes, how: ReadOptions, *, max_rows: int) -> Table:
-    """The table of a CSV-like file. Raises `ReadError` with the line (and column) where it cannot be read."""
+    """Parse a CSV-like file. Raises `ReadError` with the line (and column) of the problem."""
     text, encoding = _decode_as(data, how.encoding) if how.encoding else decode(data)
-    said = _SAID.match(text)
-    separator = how.separator or (said[1] if said else _separator(text))
+    declaration = _SAID.match(text)
+    separator = how.separator or (declaration[1] if declaration else _separator(text))
     if len(separator) != 1 or separator in '"\r\n':
         raise ReadError(msg("“%(text)s” cannot part cells.", text=separator))
     rows, lines = _parse(text, separator, max_rows)
-    if said:
+    if declaration:
         del rows[0], lines[0]
     if not rows:
         raise ReadError(msg("The file is empty."))
@@ -48,56 +48,56 @@ def read_text(data: bytes, how: ReadOptions, *, max_rows: int) -> Table:
 
 
 _SAID: Final = re.compile(r"\"?sep=([^\w\s\"]|\t)\"?\r?\n", re.IGNORECASE)
-"""The first line by which spreadsheet programs tell one another the separator."""
+"""The optional first line in which spreadsheet programs declare the separator."""
 
 
-# --- encoding -------------------------------------------------------------------------------------
+# --- Encoding ---
 
 
 def decode(data: bytes) -> tuple[str, str]:
-    """The text and the name of its encoding: a byte order mark decides; else UTF-8, CP932, EUC-JP.
+    """Detect the encoding and return (text, encoding name). Raises `ReadError`.
 
-    UTF-8 is tried first because other encodings practically never pass for it. CP932 and EUC-JP often
-    pass for one another; then the reading with fewer characters that Japanese text rarely has wins.
-    Raises `ReadError`.
+    A byte order mark takes precedence. UTF-8 is tried next, because other encodings are almost never valid
+    UTF-8, and then CP932 and EUC-JP. Those two are often both valid, so the result with fewer characters that
+    are rare in Japanese wins.
     """
-    for mark, name in (
+    for bom, name in (
         (codecs.BOM_UTF8, "utf-8"),
         (codecs.BOM_UTF16_LE, "utf-16-le"),
         (codecs.BOM_UTF16_BE, "utf-16-be"),
     ):
-        if data.startswith(mark):
-            return _strict(data[len(mark) :], name), name
+        if data.startswith(bom):
+            return _strict(data[len(bom) :], name), name
     if wide := _utf16_without_mark(data):
         return _strict(data, wide), wide
     if b"\x1b$" in data and (text := _try(data, "iso2022_jp")) is not None:
-        return text, "iso2022_jp"  # it is all ASCII, and would pass for it
+        return text, "iso2022_jp"  # All its bytes are ASCII, so it would pass as UTF-8.
     try:
         return data.decode(), "utf-8"
     except UnicodeDecodeError as error:
         not_utf8 = error
     if not data[: not_utf8.start].isascii():
-        # It begins as UTF-8 with more than ASCII, which no other encoding does by chance: it is damaged.
+        # It starts as non-ASCII UTF-8, which no other encoding does by chance, so it is corrupt UTF-8.
         raise _undecodable(data, not_utf8.start)
-    readings = [(text, name) for name in ("cp932", "euc_jp") if (text := _try(data, name)) is not None]
-    if readings:
-        return min(readings, key=lambda reading: _strangeness(reading[0]))
-    if found := _guess(data):
-        return found
+    candidates = [(text, name) for name in ("cp932", "euc_jp") if (text := _try(data, name)) is not None]
+    if candidates:
+        return min(candidates, key=lambda candidate: _strangeness(candidate[0]))
+    if guess := _guess(data):
+        return guess
     raise _undecodable(data, not_utf8.start)
 
 
 def _decode_as(data: bytes, name: str) -> tuple[str, str]:
-    """The text, if it is in the encoding that somebody says. Raises `ReadError`."""
+    """Decode with the encoding that the user chose. Raises `ReadError`."""
     if name in {"xlsx", "ods"}:
         raise ReadError(msg("The file is text, not a workbook."))
     try:
         text = data.decode(name) if name.lower().replace("-", "_") in _ENCODINGS else None
-    except LookupError:  # it turns bytes into bytes
+    except LookupError:  # A bytes-to-bytes codec, not a text encoding.
         text = None
     except UnicodeError as error:
-        place = error.start if isinstance(error, UnicodeDecodeError) else 0
-        line = data.count(b"\n", 0, place) + 1
+        offset = error.start if isinstance(error, UnicodeDecodeError) else 0
+        line = data.count(b"\n", 0, offset) + 1
         raise ReadError(
             msg("The characters in line %(line)s are not in the encoding %(name)s.", line=line, name=name),
             line=line,
@@ -108,7 +108,7 @@ def _decode_as(data: bytes, name: str) -> tuple[str, str]:
 
 
 _ENCODINGS: Final = frozenset(aliases.values())
-"""What Python knows but for encodings of names in addresses, which take very long for long texts."""
+"""Python's codecs, except those for domain names, which are very slow on long input."""
 
 
 def _try(data: bytes, name: str) -> str | None:
@@ -125,9 +125,9 @@ def _strict(data: bytes, name: str) -> str:
         raise _undecodable(data, error.start) from error
 
 
-def _undecodable(data: bytes, place: int) -> ReadError:
-    line = data.count(b"\n", 0, place) + 1
-    column = place - data.rfind(b"\n", 0, place)
+def _undecodable(data: bytes, offset: int) -> ReadError:
+    line = data.count(b"\n", 0, offset) + 1
+    column = offset - data.rfind(b"\n", 0, offset)
     return ReadError(
         msg(
             "The characters in line %(line)s cannot be read: the file is not UTF-8, UTF-16, Shift_JIS "
@@ -140,7 +140,7 @@ def _undecodable(data: bytes, place: int) -> ReadError:
 
 
 def _utf16_without_mark(data: bytes) -> str | None:
-    """UTF-16 if every other byte of the beginning is often zero: the ASCII of separators and line ends."""
+    """Detect UTF-16 without a BOM from the alternating zero bytes of ASCII separators and newlines."""
     start = data[: 4_000 & ~1]
     if len(start) < 4 or len(data) % 2:
         return None
@@ -155,34 +155,34 @@ _STRANGE = re.compile("[｡-ﾟ\ue000-\uf8ff\x80-\x9f]")
 
 
 def _strangeness(text: str) -> float:
-    """High where kanji and half-width kana were made of bytes that meant something else."""
+    """Score how much *text* looks like mojibake: half-width kana and private-use or control codes."""
     sample = text[:200_000]
     return len(_STRANGE.findall(sample)) * 3 - len(_KANA.findall(sample))
 
 
 def _guess(data: bytes) -> tuple[str, str] | None:
-    """What remains, such as Windows-1252 of a European member."""
+    """Guess any other encoding, such as a European member's Windows-1252."""
     from charset_normalizer import from_bytes
 
     matches = from_bytes(data[:500_000], threshold=0.15)
     best = matches.best()
     if best is None:
         return None
-    # Several often fit as well; then Windows-1252 is by far the most likely.
-    equal = {name for one in matches if one.chaos == best.chaos for name in one.could_be_from_charset}
+    # Several encodings often fit equally well, and Windows-1252 is by far the most likely.
+    equal = {name for match in matches if match.chaos == best.chaos for name in match.could_be_from_charset}
     name = "cp1252" if "cp1252" in equal else best.encoding
     text = _try(data, name)
     return None if text is None or "\0" in text else (text, name)
 
 
-# --- separator and cells --------------------------------------------------------------------------
+# --- Separator and cells ---
 
 
 def _separator(text: str) -> str:
-    """The separator that most lines of the beginning have in the same number, outside quotation marks.
+    """Detect the separator: the one with the same unquoted count on the most leading lines.
 
-    A ``|`` also parts names inside a cell: it parts the cells only if each line has as many, and the first
-    has no other separator.
+    ``|`` also separates names within a cell. It is chosen only if every line has the same number of them and
+    the first line has no other separator.
     """
     start = re.sub(r'"[^"]*"', "", text[:50_000])
     lines = [line for line in re.split(r"\r\n|\r|\n", start)[:_LOOK_AT] if line.strip()]
@@ -203,39 +203,39 @@ def _separator(text: str) -> str:
 
 
 def _parse(text: str, separator: str, max_rows: int) -> tuple[list[Sequence[str]], list[int]]:
-    """The rows with content, and the line (from 1) at which each begins."""
+    """Return the non-blank rows and the line number (from 1) at which each starts."""
     csv.field_size_limit(MAX_CELL)
     reader = csv.reader(_narrow(text, separator), delimiter=separator, strict=True)
     rows: list[Sequence[str]] = []
     lines: list[int] = []
-    before = 0
+    previous_line = 0
     try:
         for row in reader:
             if any(row) and any(map(str.strip, row)):
-                rows.append(row if len(row) <= MAX_COLUMNS else _cut(row, before + 1))
-                lines.append(before + 1)
-            before = reader.line_num
-            if len(rows) > max_rows + 100 or before > 10 * max_rows + MAX_CELL:
+                rows.append(row if len(row) <= MAX_COLUMNS else _cut(row, previous_line + 1))
+                lines.append(previous_line + 1)
+            previous_line = reader.line_num
+            if len(rows) > max_rows + 100 or previous_line > 10 * max_rows + MAX_CELL:
                 raise ReadError(
                     msg("The file has more than %(most)s rows. Divide it.", most=max_rows),
                     line=reader.line_num,
                 )
     except csv.Error as error:
-        # The quotation mark that misleads stands in the row that began here, not where the parser stopped.
+        # The stray quote is in the row that started here, not where the parser stopped.
         raise ReadError(
             msg(
                 'In the row that begins in line %(line)s a quotation mark (") is not closed, or stands alone '
                 'inside a cell. Write it twice ("").',
-                line=before + 1,
+                line=previous_line + 1,
             ),
-            line=before + 1,
+            line=previous_line + 1,
             column=1,
         ) from error
     return rows, lines
 
 
 def _narrow(text: str, separator: str) -> Iterator[str]:
-    """The lines of *text*; one with thousands of separators is not even taken apart."""
+    """Yield the lines of *text*, rejecting any with thousands of separators before it is parsed."""
     for number, line in enumerate(io.StringIO(text, newline=""), start=1):
         if len(line) > MAX_COLUMNS and line.count(separator) > 20 * MAX_COLUMNS:
             raise _too_wide(number)

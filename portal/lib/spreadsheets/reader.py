@@ -1,4 +1,4 @@
-"""One door to tables of every kind: text, workbooks; told by their content, or as somebody says. Pure."""
+"""The entry point for reading a spreadsheet, whose format is detected or given by the caller."""
 
 from __future__ import annotations
 
@@ -13,9 +13,9 @@ __all__ = ["MAX_BYTES", "Grid", "ReadError", "ReadOptions", "Table", "open_table
 
 
 def open_table(data: bytes, how: ReadOptions | None = None, *, max_rows: int) -> Table:
-    """The table in a file, of at most *max_rows* rows and a few above them.
+    """Read the table in a file. It may have *max_rows* rows, plus a few for headers.
 
-    Raises `ReadError` with the reason where it cannot be read, or not as *how* says.
+    Raises `ReadError` if the file is unreadable or does not match the options *how*.
     """
     how = how or ReadOptions()
     if len(data) > MAX_BYTES:
@@ -33,9 +33,9 @@ def open_table(data: bytes, how: ReadOptions | None = None, *, max_rows: int) ->
             )
         return table
     start = data[:200].removeprefix(b"\xef\xbb\xbf").lstrip().lower()
-    for beginning, sentence in _OTHER_FILES:
-        if start.startswith(beginning):
-            raise ReadError(sentence)
+    for magic, message in _OTHER_FILES:
+        if start.startswith(magic):
+            raise ReadError(message)
     return read_text(data, how, max_rows=max_rows)
 
 

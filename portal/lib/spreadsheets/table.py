@@ -1,4 +1,4 @@
-"""What a table is once it is read, how it was read, and why it cannot be. Pure."""
+"""Data types for a parsed spreadsheet, its read options and read errors."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ MAX_BYTES: Final = 64 << 20
 
 
 class ReadError(PortalError):
-    """A file cannot be read at all. ``line`` and ``column`` count from 1; 0 where no place can be named."""
+    """The file is unreadable. ``line`` and ``column`` count from 1, and are 0 if unknown."""
 
     status = 422
     code = "unreadable-file"
@@ -25,10 +25,10 @@ class ReadError(PortalError):
 
 @dataclass(frozen=True)
 class Grid:
-    """The cells of a table, a column at a time, all of one length; rows without any content are not in it.
+    """A table's cells, stored as columns of equal length. Blank rows are omitted.
 
-    ``lines`` says which line of the file (from 1) each row is. ``lengths`` says how many cells each row has
-    where they differ, as in text; empty for sheets, whose rows are all as long.
+    ``lines`` gives each row's line number in the file (from 1). ``lengths`` gives each row's number of cells
+    for CSV, and is empty for workbooks, whose rows are all the same length.
     """
 
     columns: tuple[Sequence[str], ...]
@@ -36,16 +36,16 @@ class Grid:
     lengths: Sequence[int] = ()
 
     def rows(self, first: int, last: int) -> tuple[tuple[str, ...], ...]:
-        """Some rows, from 0; *last* is not among them."""
+        """Return the rows from index *first* up to, but not including, *last*."""
         return tuple(zip(*(column[first:last] for column in self.columns), strict=True))
 
 
 @dataclass(frozen=True)
 class ReadOptions:
-    """How a file is read. Whatever is empty is found out; what `open_table` gives back is complete.
+    """How to read a file. Empty fields are detected, and `open_table` returns them filled in.
 
-    ``encoding`` is ``xlsx`` or ``ods`` for workbooks, whose ``sheet`` is the name of the one read; for text
-    it is Python's name of the encoding, and ``separator`` parts the cells.
+    For a workbook, ``encoding`` is ``xlsx`` or ``ods`` and ``sheet`` is the sheet's name. For CSV,
+    ``encoding`` is a Python codec name and ``separator`` is the delimiter.
     """
 
     encoding: str = ""
@@ -55,7 +55,7 @@ class ReadOptions:
 
 @dataclass(frozen=True)
 class Table:
-    """What a file holds. ``sheets`` are the names of those that can be chosen, in their order."""
+    """A parsed file. ``sheets`` lists the names of the selectable sheets, in order."""
 
     grid: Grid
     how: ReadOptions

@@ -1,4 +1,4 @@
-"""XLSX and ODS files, read by a process of its own that may die of them (`portal.lib.spreadsheets.sandbox`). Pure."""
+"""Read XLSX and ODS files in a sandboxed subprocess (`portal.lib.spreadsheets.sandbox`)."""
 
 from __future__ import annotations
 
@@ -12,7 +12,8 @@ from portal.core.i18n.messages import LazyMessage, msg
 from portal.lib.spreadsheets.table import Grid, ReadError, ReadOptions, Table
 
 SECONDS: Final = 90.0
-# Isolated, so that nothing of the surroundings gets in; of the portal only the folder named here is there.
+# The subprocess runs in isolated mode, ignoring the environment. Only the folder passed here is added to its
+# path.
 START: Final = (
     "import sys; sys.path.append(sys.argv[1]); from sandbox.main import main; sys.exit(main(sys.argv[2]))"
 )
@@ -43,12 +44,12 @@ _WHY: Final[dict[str, LazyMessage]] = {
 
 
 def read_workbook(data: bytes, sheet: str = "") -> Table:
-    """One visible sheet: the one named, else the first that looks like a table.
+    """Read the visible sheet named *sheet*, or else the first one that looks like a table.
 
-    Bounded in time (90 s) and memory (1.5 GiB, in the other process). Raises `ReadError` with the reason.
+    The subprocess is limited to 90 s and 1.5 GiB of memory. Raises `ReadError` with the reason for a failure.
     """
     try:
-        child = subprocess.run(  # noqa: S603 - our own program; the sheet's name is only compared
+        child = subprocess.run(  # noqa: S603 - our own program; the sheet name is only compared
             [sys.executable, "-I", "-c", START, str(Path(__file__).parent), sheet.replace("\0", "")[:1_000]],
             input=data,
             capture_output=True,
@@ -60,32 +61,32 @@ def read_workbook(data: bytes, sheet: str = "") -> Table:
         raise ReadError(_WHY["time"]) from error
     if child.returncode == 3:
         raise _refused(json.loads(child.stdout.rpartition(b"\n")[2]))
-    if child.returncode == 1:  # the reader did not expect what it met
+    if child.returncode == 1:  # An uncaught exception in the reader.
         raise ReadError(_WHY["damaged"])
-    if child.returncode:  # killed by a limit, or aborted by its own allocator
+    if child.returncode:  # Killed by a resource limit, or aborted by its allocator.
         raise ReadError(_WHY["memory"])
     return _table(child.stdout)
 
 
-def _refused(answer: dict[str, Any]) -> ReadError:
-    sentence = _WHY[answer.pop("refused")]
-    return ReadError(msg(sentence.msgid, **answer) if answer else sentence)
+def _refused(rejection: dict[str, Any]) -> ReadError:
+    message = _WHY[rejection.pop("refused")]
+    return ReadError(msg(message.msgid, **rejection) if rejection else message)
 
 
-def _table(answer: bytes) -> Table:
-    """The table that `portal.lib.spreadsheets.sandbox.protocol` has written."""
-    end = answer.index(b"\n")
-    about = json.loads(answer[:end])
+def _table(output: bytes) -> Table:
+    """Decode the output of `portal.lib.spreadsheets.sandbox.protocol`."""
+    end = output.index(b"\n")
+    header = json.loads(output[:end])
     lines: list[int] = []
     columns: list[list[str]] = []
-    while end + 1 < len(answer):
-        begin, end = end + 1, answer.index(b"\n", end + 1)
-        numbers, sizes = json.loads(answer[begin:end])
+    while end + 1 < len(output):
+        begin, end = end + 1, output.index(b"\n", end + 1)
+        numbers, sizes = json.loads(output[begin:end])
         lines += numbers
         columns = columns or [[] for _ in sizes]
         for column, size in zip(columns, sizes, strict=True):
-            column.extend(answer[end + 1 : end + 1 + size].decode().split("\0"))
+            column.extend(output[end + 1 : end + 1 + size].decode().split("\0"))
             end += size
     return Table(
-        Grid(tuple(columns), lines), ReadOptions(about["kind"], "", about["sheet"]), tuple(about["sheets"])
+        Grid(tuple(columns), lines), ReadOptions(header["kind"], "", header["sheet"]), tuple(header["sheets"])
     )

@@ -1,4 +1,4 @@
-"""Workbooks written so that nothing in them can act: every cell is text. Pure."""
+"""Write XLSX workbooks in which every cell is text, which prevents formula injection."""
 
 from __future__ import annotations
 
@@ -10,9 +10,9 @@ from datetime import datetime
 def workbook(
     name: str, headings: Sequence[str], rows: Iterable[Sequence[str]], made_at: datetime | None = None
 ) -> bytes:
-    """An XLSX file (ISO/IEC 29500) of one sheet *name*: bold headings that stay in sight, and the rows.
+    """Return an XLSX file (ISO/IEC 29500) with one sheet *name* and a bold, frozen header row.
 
-    The same rows and *made_at* give the same bytes; without it the file tells when it was written.
+    The output is reproducible if *made_at* is given. Otherwise the file records the current time.
     """
     import xlsxwriter
 
@@ -24,10 +24,10 @@ def workbook(
         sheet = book.add_worksheet(name)
         bold = book.add_format({"bold": True})
         sheet.freeze_panes(1, 0)
-        for place, heading in enumerate(headings):
-            sheet.write_string(0, place, heading, bold)
+        for column, heading in enumerate(headings):
+            sheet.write_string(0, column, heading, bold)
         for number, row in enumerate(rows, start=1):
-            for place, cell in enumerate(row):
+            for column, cell in enumerate(row):
                 if cell:
-                    sheet.write_string(number, place, cell)
+                    sheet.write_string(number, column, cell)
     return out.getvalue()

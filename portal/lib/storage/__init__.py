@@ -1,1 +1,1 @@
-"""Files under their digest, in a folder or in an S3-compatible store."""
+"""Content-addressed file storage in a local folder or an S3-compatible bucket."""

@@ -1,4 +1,4 @@
-"""Where bytes are kept under a name: what every kind of place can do, and the folder of this machine."""
+"""The storage backend protocol, and its implementation for a local folder."""
 
 from __future__ import annotations
 
@@ -13,10 +13,11 @@ from typing import Final, Protocol
 from portal.core.i18n.messages import LazyMessage, msg
 
 
-class OutOfReach(OSError):  # noqa: N818 - it reads as what happened
-    """The place does not answer, or takes nothing more; nothing was changed.
+class OutOfReach(OSError):  # noqa: N818
+    """The storage backend is unreachable or full. Nothing was changed.
 
-    Not a `Refused`: the worker tries again what failed by it, and gives up what is refused.
+    This is deliberately not a `PortalError`: a background task is retried after this error, but fails
+    permanently after a `PortalError`.
     """
 
     sentence: Final[LazyMessage] = msg(
@@ -27,37 +28,37 @@ class OutOfReach(OSError):  # noqa: N818 - it reads as what happened
 
 @dataclass(frozen=True)
 class Kept:
-    """A name that is taken, and since when (UTC)."""
+    """The name of a stored object and the time (UTC) at which it was written."""
 
     name: str
     since: datetime
 
 
 class Place(Protocol):
-    """Bytes by name; a name is one or several parts with slashes between. All raise `OutOfReach`."""
+    """Stores bytes under slash-separated names. Any method may raise `StorageUnavailableError`."""
 
     def write(self, name: str, data: bytes) -> None:
-        """Have *data* under *name*: for good when this returns, and never seen half-written.
+        """Store *data* under *name*, atomically and durably.
 
-        Where as many bytes are there already, they are taken to be these: names are digests.
+        Names are digests, so an existing object of the same size is assumed to be identical.
         """
 
     def read(self, name: str) -> bytes | None:
-        """The bytes; None if there are none."""
+        """Return the object's bytes, or None if it does not exist."""
 
     def remove(self, name: str) -> None:
-        """Have nothing under *name*."""
+        """Delete the object if it exists."""
 
     def names(self) -> Iterator[Kept]:
-        """Everything there, what lies `below` too, in no particular order."""
+        """Yield every object, including those in nested prefixes, in no particular order."""
 
     def below(self, name: str) -> Place:
-        """The part of this place whose names begin with *name* and a slash."""
+        """Return a backend for the objects whose names start with *name* and a slash."""
 
 
 @dataclass(frozen=True)
 class Folder:
-    """A folder of this machine, made with the first file."""
+    """A backend in a local folder, which is created on the first write."""
 
     path: Path
 
@@ -67,7 +68,7 @@ class Folder:
             _make(path.parent)
             if _size(path) != len(data):
                 _write_whole(path, data)
-            # Also where the file was there: whoever wrote it may not have come so far yet.
+            # Sync even if the file existed: its writer may not have done so yet.
             _sync(path.parent)
             _sync(path.parent.parent)
         except OSError as error:
@@ -89,10 +90,10 @@ class Folder:
             for file in files:
                 path = Path(folder, file)
                 try:
-                    since = datetime.fromtimestamp(path.stat().st_mtime, UTC)
-                except FileNotFoundError:  # removed meanwhile
+                    modified_at = datetime.fromtimestamp(path.stat().st_mtime, UTC)
+                except FileNotFoundError:  # Deleted concurrently.
                     continue
-                yield Kept(path.relative_to(self.path).as_posix(), since)
+                yield Kept(path.relative_to(self.path).as_posix(), modified_at)
 
     def below(self, name: str) -> Folder:
         return Folder(self.path / name)
@@ -106,7 +107,7 @@ def _size(path: Path) -> int | None:
 
 
 def _make(folder: Path) -> None:
-    """Make *folder* and those above it; a folder is there for good once the one above it is on disk."""
+    """Create *folder* and its parents durably, by syncing the parent of each new folder."""
     if not folder.is_dir():
         _make(folder.parent)
         folder.mkdir(exist_ok=True)

@@ -1,4 +1,4 @@
-"""The portal's files, where the settings have them."""
+"""Create the file store that the settings specify."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from portal.lib.storage.store import FileStore
 
 
 def open_files(settings: Settings, folder: Path) -> FileStore:
-    """The files of *folder*; with a bucket in the settings, those that are there under the folder's name."""
+    """Open the store in *folder*, or under that folder's name in the bucket if one is configured."""
     if not settings.files_at:
         return FileStore(Folder(folder))
     S3.require_installed()

@@ -1,7 +1,7 @@
-"""A bucket of an S3-compatible store, by obstore; the only file that knows it.
+"""A storage backend for S3-compatible services. This is the only module that imports obstore.
 
-The address is the operator's own setting and mostly one of a private network, so it is not called through
-`portal.lib.http_client`, which keeps away from those; nobody else can say where a call goes, and names are digests.
+Requests bypass `portal.lib.http_client`, which blocks private networks, because the endpoint is usually on
+one. This is safe: only the operator sets the endpoint, and object names are digests.
 """
 
 from __future__ import annotations
@@ -19,15 +19,15 @@ from obstore.store import S3Store
 from portal.lib.storage.backend import Kept, OutOfReach
 
 ANSWER: Final = timedelta(seconds=15)
-"""How long one request may take, from the connection to the last byte."""
+"""The timeout for one request, from connecting to the last byte."""
 RETRIES: Final = 2
 NO_RETRY_AFTER: Final = timedelta(seconds=10)
-"""So whoever waits for a store that is silent waits no longer than 25 seconds."""
+"""No retry starts after this, so a silent service blocks the caller for at most 25 seconds."""
 
 
 @dataclass(frozen=True)
 class Bucket:
-    """What *store* has under names that begin with *prefix* (empty, or with a slash at its end)."""
+    """The objects in *store* under *prefix*, which is empty or ends with a slash."""
 
     store: S3Store
     prefix: str = ""
@@ -35,7 +35,8 @@ class Bucket:
     def write(self, name: str, data: bytes) -> None:
         with _reaching():
             if self._size(name) != len(data):
-                # Large ones go in parts, each with its own time; they are seen once all are there.
+                # Large objects use a multipart upload. Each part has its own timeout, and the object appears
+                # only when complete.
                 obstore.put(self.store, self.prefix + name, data)
 
     def read(self, name: str) -> bytes | None:
@@ -55,8 +56,8 @@ class Bucket:
     def names(self) -> Iterator[Kept]:
         with _reaching():
             for page in obstore.list(self.store, self.prefix or None, chunk_size=1_000):
-                for one in page:
-                    yield Kept(one["path"].removeprefix(self.prefix), one["last_modified"])
+                for meta in page:
+                    yield Kept(meta["path"].removeprefix(self.prefix), meta["last_modified"])
 
     def below(self, name: str) -> Bucket:
         return Bucket(self.store, f"{self.prefix}{name}/")
@@ -73,12 +74,15 @@ def _reaching() -> Iterator[None]:
     try:
         yield
     except (BaseError, OSError, ValueError) as error:
-        # What it says names address and bucket, never the secret; the first line is enough.
+        # The message names the endpoint and bucket but never the secret. Its first line is enough.
         raise OutOfReach(f"the file store: {str(error).partition(chr(10))[0][:500]}") from error
 
 
 def open_bucket(endpoint: str, bucket: str, *, region: str, key: str, secret: str) -> Bucket:
-    """The *bucket* (a name, or name/prefix) at *endpoint* (``https://host[:port]``); calls nobody yet."""
+    """Return a backend for *bucket* (``name`` or ``name/prefix``) without making any request.
+
+    *endpoint* has the form ``https://host[:port]``.
+    """
     name, _, prefix = bucket.partition("/")
     store = S3Store(
         name,

@@ -1,9 +1,9 @@
-"""Files kept under their digest: nothing is overwritten, every read is checked, nothing needed is lost.
+"""A content-addressed file store that verifies every read and garbage-collects orphaned files.
 
-A file is kept before the row that names it is committed. So files may be there that no row names: of acts
-that were refused at the last moment, or killed. `sweep` first sets them aside and removes them a week later;
-until then `get` finds them there, and brings them back. So it does no harm that somebody may be about to
-commit a row for a file that was found to be there already, just when it is swept away.
+A file is stored before the row that refers to it is committed, so a rejected or killed action can leave an
+orphan. `FileStore.sweep` first quarantines orphans and deletes them a week later. Until then, `FileStore.get`
+restores them on demand. That makes it harmless if a sweep races with a transaction that found the file
+already present and is about to commit a row for it.
 """
 
 from __future__ import annotations
@@ -20,36 +20,37 @@ from portal.core.i18n.messages import msg
 from portal.lib.storage.backend import Place
 
 SAFE: Final = timedelta(days=2)
-"""How old a file is at least that no row names, before it is set aside: no act takes so long."""
+"""The minimum age of an unreferenced file before it is quarantined. No action takes this long."""
 ASIDE: Final = timedelta(days=7)
-"""How long it can be brought back then."""
+"""How long a quarantined file can be restored."""
 _NAME: Final = re.compile(r"[0-9a-f]{2}/[0-9a-f]{62}")
 _BEGUN: Final = re.compile(r"[0-9a-f]{2}/[^/]+")
 _DIGEST: Final = re.compile(r"sha256:[0-9a-f]{64}")
 _SET_ASIDE: Final = "aside"
 OWNER: Final = "owner"
-"""Under this name stands which installation clears away here."""
+"""The name of the object that records which installation garbage-collects this store."""
 
 Needed = Callable[[], Collection[str]]
-"""The digests that rows name at the time of the call."""
+"""Returns the digests that database rows refer to at the time of the call."""
 
 
 class FileStore:
-    """The files in *place*: under ``ab/cdef…`` are the bytes whose SHA-256 is ``abcdef…``."""
+    """The files in a backend. The file with SHA-256 ``abcdef…`` is stored as ``ab/cdef…``."""
 
     def __init__(self, place: Place) -> None:
         self.place = place
 
     def put(self, data: bytes) -> str:
-        """Keep *data*, for good when this returns its digest. Raises `portal.lib.storage.backend.OutOfReach`."""
+        """Store *data* durably and return its digest. Raises `StorageUnavailableError`."""
         digest = digest_bytes(data)
         self.place.write(_name(digest), data)
         return digest
 
     def get(self, digest: str) -> bytes:
-        """The bytes of *digest*; `NotFound` if they are missing or are no longer those bytes.
+        """Return the file with this *digest*.
 
-        Raises `portal.lib.storage.backend.OutOfReach` where that cannot be said now.
+        Raises `NotFound` if it is missing or corrupt, and `StorageUnavailableError` if the backend cannot be
+        read.
         """
         data = self.place.read(_name(digest))
         if data is None:
@@ -61,11 +62,11 @@ class FileStore:
         return data
 
     def remove(self, digest: str) -> None:
-        """Keep *digest* no longer. Only among passing files: what is registered stays for good."""
+        """Delete a file. Use only for temporary files: registered files are permanent."""
         self.place.remove(_name(digest))
 
     def sound(self, digest: str) -> bool:
-        """Whether the file is there and still has its digest."""
+        """Return whether the file exists and matches its digest."""
         try:
             self.get(digest)
         except NotFound:
@@ -73,21 +74,21 @@ class FileStore:
         return True
 
     def below(self, name: str) -> FileStore:
-        """A store of its own within this one: who knows a digest here cannot open it there."""
+        """Return a nested store. A digest from this store does not give access to a file in that one."""
         return FileStore(self.place.below(name))
 
     def digests(self) -> Iterator[str]:
-        """The digests of all files here."""
-        return (_digest(one.name) for one in self.place.names() if _NAME.fullmatch(one.name))
+        """Yield the digest of every file in the store."""
+        return (_digest(item.name) for item in self.place.names() if _NAME.fullmatch(item.name))
 
     def has_older(self, than: datetime) -> bool:
-        """Whether anything here, or `below`, was kept before *than*."""
-        return any(one.since < than for one in self.place.names())
+        """Return whether any file, including those in nested stores, was written before *than*."""
+        return any(item.since < than for item in self.place.names())
 
     def forget_older(self, than: datetime) -> None:
-        """Remove all of that. Only among passing files."""
-        for one in [one for one in self.place.names() if one.since < than]:
-            self.place.remove(one.name)
+        """Delete every file written before *than*. Use only for temporary files."""
+        for item in [item for item in self.place.names() if item.since < than]:
+            self.place.remove(item.name)
 
     def _brought_back(self, digest: str) -> bytes | None:
         data = self.place.below(_SET_ASIDE).read(_name(digest))
@@ -95,12 +96,13 @@ class FileStore:
             self.place.write(_name(digest), data)
         return data
 
-    # --- what no row names ----------------------------------------------------------------------
+    # --- Garbage collection ---
 
     def is_swept_by(self, installation: str) -> bool:
-        """Whether *installation* is the one that may `sweep` here: the first one that asked.
+        """Return whether *installation* may `sweep` this store. The first caller becomes the owner.
 
-        Two that have the same files know only their own rows, and would take away each other's.
+        Two installations that share a store each know only their own rows, and would delete each other's
+        files.
         """
         owner = self.place.read(OWNER)
         if owner is None:
@@ -109,34 +111,35 @@ class FileStore:
         return owner == installation.encode()
 
     def may_have_orphans(self, act: Actor) -> bool:
-        """Whether there is a file old enough for `sweep`: a look."""
+        """Return whether any file is old enough for `sweep`. Read-only."""
         return next(self._older(self.place, act.at - SAFE), None) is not None
 
     def sweep(self, needed: Needed, at: datetime) -> int:
-        """Set aside what no row names for two days, and remove what was set aside a week ago; how many.
+        """Quarantine unreferenced files older than two days, and purge those quarantined a week ago.
 
-        *needed* is asked after looking which files are there: what comes later is not touched anyway.
+        Returns the number of new orphans. *needed* is called after the files are listed, so files added later
+        are not affected.
         """
-        aside = self.place.below(_SET_ASIDE)
-        ended, old = list(self._older(aside, at - ASIDE)), list(self._older(self.place, at - SAFE))
-        there = {_name(digest) for digest in needed() if _DIGEST.fullmatch(digest)}
-        for name in ended:
-            if name in there:
+        quarantine = self.place.below(_SET_ASIDE)
+        expired, old = list(self._older(quarantine, at - ASIDE)), list(self._older(self.place, at - SAFE))
+        referenced = {_name(digest) for digest in needed() if _DIGEST.fullmatch(digest)}
+        for name in expired:
+            if name in referenced:
                 self._brought_back(_digest(name))
-            aside.remove(name)
-        orphans = [name for name in old if name not in there]
+            quarantine.remove(name)
+        orphans = [name for name in old if name not in referenced]
         for name in orphans:
             data = self.place.read(name) if _NAME.fullmatch(name) else None
             if data is not None:
-                aside.remove(name)  # of an earlier time, whose week ends sooner
-                aside.write(name, data)
+                quarantine.remove(name)  # Drop an earlier copy, whose week would end sooner.
+                quarantine.write(name, data)
             self.place.remove(name)
         return len(orphans)
 
     @staticmethod
     def _older(place: Place, than: datetime) -> Iterator[str]:
-        """Names of files, also of some that were never written to the end, but not of what is aside."""
-        return (one.name for one in place.names() if one.since < than and _BEGUN.fullmatch(one.name))
+        """Yield the names of older files, including partial writes but not quarantined files."""
+        return (item.name for item in place.names() if item.since < than and _BEGUN.fullmatch(item.name))
 
 
 def _name(digest: str) -> str:

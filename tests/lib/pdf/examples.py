@@ -1,4 +1,4 @@
-"""Fictional projections for the tests of the letter on paper."""
+"""Fictional letter records for the PDF tests."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from portal.letters.record.schema import LAYOUT
 
 COLUMNS = ["number", "owners_en", "owners_ja", "title", "title_ja", "title_en", "kind", "year", "identifiers"]
 
-# Names that have gone wrong in print before: 髙 and 﨑 (JIS X 0213), 𠮷 (outside the BMP), é, brackets
+# Names that are hard to print: 髙 and 﨑 (JIS X 0213), 𠮷 (outside the BMP), é and brackets.
 MEMBERS = [
     ("株式会社あおば動画", "Aoba Animation Co., Ltd.", "animation"),
     ("石狩ゲームス株式会社", "Ishikari Games, Inc.", "games"),
@@ -97,7 +97,7 @@ CLOSING_JA = (
 
 
 def sections(language: str) -> list[dict[str, Any]]:
-    """The letter's text in this language."""
+    """Return the letter's sections in *language*."""
     japanese = language == "ja"
     paragraphs = [
         ("sender", "差出人" if japanese else "Who we are", FACTS_JA if japanese else FACTS_EN),
@@ -128,7 +128,7 @@ def sha(text: str) -> str:
 
 
 def works(owners: list[tuple[str, str]], each: int) -> list[list[str]]:
-    """`each` works for every owner, then one owned by the first two."""
+    """Return *each* works per owner, then one owned jointly by the first two."""
     rows = []
     for english, japanese in owners:
         for n in range(each):
@@ -157,7 +157,7 @@ def projection(
     schedule: bytes = b"",
     exhibits: int = 3,
 ) -> dict[str, Any]:
-    """A record of a fictional association's letter to a fictional company."""
+    """Return the projection of a fictional association's letter to a fictional company."""
     named = MEMBERS if members is None else members
     total = len(named) if total is None else total
     return {
@@ -275,16 +275,16 @@ def projection(
 
 
 def sample(**options: Any) -> tuple[dict[str, Any], bytes]:
-    """The usual letter: 12 members, two languages, a few works each."""
-    each = options.pop("each", 4)
+    """Return the default projection and its schedule: 12 members, two languages, a few works each."""
+    works_per_member = options.pop("each", 4)
     members = options.get("members") or MEMBERS
-    rows = works([(english, japanese) for japanese, english, _ in members], each)
+    rows = works([(english, japanese) for japanese, english, _ in members], works_per_member)
     data = table(rows)
     return projection(schedule=data, **options), data
 
 
 def full(**options: Any) -> dict[str, Any]:
-    """A full record: everybody is in it, named or not, and somebody on the roll who did not approve."""
+    """Return a full record with every signatory, named or not, and one member who did not approve."""
     record = projection(**options)
     record |= {
         "kind": "full",
@@ -294,7 +294,7 @@ def full(**options: Any) -> dict[str, Any]:
     }
     del record["commitment"]
     record["quorum"]["tally"] |= {"roll": record["signatories"]["total"] + 1, "unanswered": 1}
-    for n, one in enumerate(record["signatories"]["named"]):
-        one["member"] = f"m{n}"
-        one["consent"] = ("public", "addressee", "unnamed")[n % 3]
+    for n, signatory in enumerate(record["signatories"]["named"]):
+        signatory["member"] = f"m{n}"
+        signatory["consent"] = ("public", "addressee", "unnamed")[n % 3]
     return record

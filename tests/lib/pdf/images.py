@@ -1,4 +1,4 @@
-"""What holds for every picture, whatever it shows."""
+"""Assertions and helpers that apply to every chart."""
 
 from lxml import etree
 
@@ -13,7 +13,7 @@ ALLOWED = {
 
 
 def parsed(picture, variant=""):
-    """The picture as an element, proofed: words for those who do not see it, no style or script in it."""
+    """Parse a chart's SVG, asserting that it has an accessible description and no styles or scripts."""
     root = etree.fromstring(svg(picture, variant))
     title, description = root.find(f"{SVG}title"), root.find(f"{SVG}desc")
     assert (title.text or "", description.text or "") == (picture.said.title, picture.said.description)
@@ -29,17 +29,20 @@ def parsed(picture, variant=""):
 
 
 def sound(picture, *, may_meet=()):
-    """Nothing leaves the sheet, by the measure of the text too; no two labels meet (but of a look in *may_meet*)."""
+    """Assert that all shapes, including text, fit the canvas and that no labels overlap.
+
+    Labels whose look is in *may_meet* may overlap.
+    """
     parsed(picture)
     edge = 0.51
     for shape in picture.shapes:
         for x, y in corners(shape):
             assert -edge <= x <= picture.width + edge, shape
             assert -edge <= y <= picture.height + edge, shape
-    labels = [one for one in picture.shapes if isinstance(one, Label) and one.look not in may_meet]
-    for number, one in enumerate(labels):
+    labels = [label for label in picture.shapes if isinstance(label, Label) and label.look not in may_meet]
+    for number, label in enumerate(labels):
         for other in labels[number + 1 :]:
-            assert not overlap(box_of(one), box_of(other)), (one, other)
+            assert not overlap(box_of(label), box_of(other)), (label, other)
     return picture
 
 

@@ -1,4 +1,4 @@
-"""Reading a PDF back with tools that are not ours."""
+"""Inspect PDFs with third-party tools (poppler and qpdf)."""
 
 import re
 import subprocess
@@ -7,9 +7,11 @@ from tests.support.programs import tool
 
 
 def text_of(pdf: bytes, *options: str) -> str:
-    """What pdftotext (poppler) reads."""
-    done = subprocess.run([tool("pdftotext"), *options, "-", "-"], input=pdf, capture_output=True, check=True)
-    return done.stdout.decode("utf-8")
+    """Extract the text with poppler's pdftotext."""
+    result = subprocess.run(
+        [tool("pdftotext"), *options, "-", "-"], input=pdf, capture_output=True, check=True
+    )
+    return result.stdout.decode("utf-8")
 
 
 def pages_of(pdf: bytes, *options: str) -> list[str]:
@@ -17,14 +19,14 @@ def pages_of(pdf: bytes, *options: str) -> list[str]:
 
 
 def squeezed(text: str) -> str:
-    """Without any white space: line ends fall where the paper ends, not where the text does."""
+    """Remove all whitespace, so that comparisons do not depend on line breaks."""
     return re.sub(r"\s", "", text)
 
 
 def checked(pdf: bytes, tmp_path) -> str:
-    """qpdf's opinion of the file; fails the test on a warning."""
+    """Run ``qpdf --check`` and return its output. Any warning fails the test."""
     path = tmp_path / "checked.pdf"
     path.write_bytes(pdf)
-    done = subprocess.run([tool("qpdf"), "--check", path], capture_output=True, text=True, check=False)
-    assert done.returncode == 0, done.stdout + done.stderr
-    return done.stdout
+    result = subprocess.run([tool("qpdf"), "--check", path], capture_output=True, text=True, check=False)
+    assert result.returncode == 0, result.stdout + result.stderr
+    return result.stdout

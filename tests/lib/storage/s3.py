@@ -1,4 +1,4 @@
-"""An S3-compatible store of the test's own: MinIO as a process on loopback, in a temporary folder."""
+"""Run MinIO on the loopback interface, in a temporary folder, as an S3 service for tests."""
 
 import os
 import subprocess
@@ -18,12 +18,12 @@ KEY, SECRET, BUCKET = "portal", "a secret of the tests", "rensho"
 
 @contextmanager
 def running() -> Iterator[str]:
-    """The address of an empty bucket; the server ends with the block."""
+    """Start MinIO for the duration of the block and yield the URL of an empty bucket."""
     program = tool("minio")
     with tempfile.TemporaryDirectory(prefix="rensho-s3-", ignore_cleanup_errors=True) as name:
         folder, port = Path(name), free_port()
-        (folder / "data" / BUCKET).mkdir(parents=True)  # a folder there is a bucket
-        # The network of a test is this machine: no look for newer versions, no call home.
+        (folder / "data" / BUCKET).mkdir(parents=True)  # MinIO treats a folder as a bucket.
+        # Tests must not use the network, so disable the update check.
         env = {
             **os.environ, "HOME": name, "MINIO_ROOT_USER": KEY, "MINIO_ROOT_PASSWORD": SECRET,
             "MINIO_BROWSER": "off", "MINIO_UPDATE": "off",
@@ -51,7 +51,7 @@ def _wait_for(port: int, log: Path, process: subprocess.Popen[bytes]) -> None:
 
 
 def settings(at: str) -> dict[str, str]:
-    """What `Settings` has to be given for this bucket."""
+    """Return the `Settings` arguments for the bucket at this URL."""
     return {"files_at": at, "files_key": KEY, "files_secret": SECRET}
 
 

@@ -1,1 +1,1 @@
-"""Fonts, shaping, bidi, line breaking."""
+"""Text layout for PDF: fonts, shaping, bidirectional text and line breaking."""

@@ -1,7 +1,7 @@
-"""Right-to-left text on a line: which pieces stand where (Unicode UAX 9).
+"""Reorder right-to-left text for display (the Unicode bidirectional algorithm, UAX 9).
 
-Arabic and Hebrew names stand in Latin or Japanese lines; the order on paper is not the order in the
-text. Explicit bidi controls never come here: `fonts.check_printable` refuses them before.
+Arabic and Hebrew names can appear in Latin or Japanese lines, where visual order differs from logical order.
+Explicit bidi controls never reach this module, because `font_fallback.check_printable` rejects them.
 """
 
 from __future__ import annotations
@@ -20,13 +20,13 @@ from bidi.algorithm import (
 )
 
 _Place = tuple[int, int, int]
-"""A level with where its piece begins and ends."""
+"""A run's embedding level, start and end."""
 _MAYBE = re.compile("[\u0590-\u08ff\u200f\ufb1d-\ufeff\U00010800-\U00010fff\U0001e800-\U0001efff]")
-"""Where Unicode keeps its right-to-left characters (DerivedBidiClass.txt)."""
+"""The Unicode ranges that contain right-to-left characters (DerivedBidiClass.txt)."""
 
 
 def has_right_to_left(text: str) -> bool:
-    """Whether any character is of a right-to-left script."""
+    """Return whether any character belongs to a right-to-left script."""
     return any(unicodedata.bidirectional(char) in {"R", "AL", "AN"} for char in _MAYBE.findall(text))
 
 
@@ -37,18 +37,18 @@ def _levels(text: str) -> list[int]:
     get_embedding_levels(text, storage)
     explicit_embed_and_overrides(storage)
     resolve_weak_types(storage)
-    resolve_neutral_types(storage, False)  # the library takes its debug switch by place
+    resolve_neutral_types(storage, False)  # The library's debug flag is positional.
     resolve_implicit_levels(storage, False)
     return [char["level"] for char in storage["chars"]]
 
 
 def visual_pieces(text: str) -> list[tuple[str, bool]]:
-    """Pieces from left to right as (text in reading order, runs rightward?)."""
+    """Return the runs from left to right, each as (text in logical order, is left-to-right)."""
     return [(text[start:end], rightward) for start, end, rightward in visual_places(text)]
 
 
 def visual_places(text: str) -> list[tuple[int, int, bool]]:
-    """Pieces from left to right as (start, end, runs rightward?). Rule L2 of UAX 9."""
+    """Return the runs from left to right, each as (start, end, is left-to-right). UAX 9, rule L2."""
     pieces: list[_Place] = []
     for at, level in enumerate(_levels(text)):
         if pieces and pieces[-1][0] == level:
@@ -62,7 +62,7 @@ def visual_places(text: str) -> list[tuple[int, int, bool]]:
 
 
 def _reversed_from(pieces: list[_Place], level: int) -> list[_Place]:
-    """Every stretch of pieces at this level or above, reversed."""
+    """Reverse every sequence of runs at *level* or higher."""
     out: list[_Place] = []
     stretch: list[_Place] = []
     for piece in pieces:

@@ -1,8 +1,8 @@
-"""A family of faces tried in order for each character, so that nothing on paper is ever blank.
+"""Font fallback: try a list of faces for each character, so that a PDF never has a missing glyph.
 
-`family(style, language)` gives the chain; `Family.runs(text)` the glyphs of a line in visual order.
-A character that no face has raises `MissingGlyph`, one that must not be on paper `UnprintableText`:
-the letter is refused with the string named and not printed with a gap.
+`get_font_family` returns the fallback chain, and `FontFamily.runs` the glyphs of a line in visual order. A
+character that no face has raises `MissingGlyphError`, and a forbidden one raises `UnprintableTextError`. The
+letter is then rejected with the string named, instead of being printed with a gap.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ _LATIN: dict[Style, str] = {
 _JAPANESE: dict[Style, str] = {
     "serif": "NotoSerifJP-Regular",
     "serif-bold": "NotoSerifJP-Bold",
-    "serif-italic": "NotoSerifJP-Regular",  # no Japanese type leans; see `portal.lib.pdf.rich_text`
+    "serif-italic": "NotoSerifJP-Regular",  # Japanese has no italics; see `portal.lib.pdf.rich_text`.
     "sans": "NotoSansJP-Regular",
 }
 _OTHERS = ("NotoSans-Regular", "NotoSansArabic-Regular", "NotoSansHebrew-Regular", "NotoSansThai-Regular")
@@ -41,8 +41,8 @@ _UNPRINTABLE = frozenset({"Cc", "Cf", "Cs", "Co", "Cn", "Zl", "Zp"})
 _TOKEN = re.compile(r" +|[^ ]+")
 
 
-class MissingGlyph(ValueError):  # noqa: N818 - reads as what happened: "raise MissingGlyph"
-    """No face has this character. `text` is the string, `missing` the character (with its selector)."""
+class MissingGlyph(ValueError):  # noqa: N818
+    """No face has a character. `text` is the string, and `missing` the character with its selector."""
 
     def __init__(self, text: str, missing: str) -> None:
         self.text, self.missing = text, missing
@@ -50,8 +50,8 @@ class MissingGlyph(ValueError):  # noqa: N818 - reads as what happened: "raise M
         super().__init__(f"No typeface here has the character {codes} of “{shown(text)}”.")
 
 
-class UnprintableText(ValueError):  # noqa: N818 - reads as what happened
-    """The text holds a character that must not be on paper (controls, bidi overrides, unassigned)."""
+class UnprintableText(ValueError):  # noqa: N818
+    """The text contains a forbidden character, such as a control, bidi override or unassigned one."""
 
     def __init__(self, text: str, char: str) -> None:
         self.text, self.char = text, char
@@ -63,19 +63,20 @@ _DASHES = frozenset("―—")
 
 
 def shown(text: str, limit: int = 80) -> str:
-    """The text for a message: unprintable characters as their numbers, cut at `limit` characters."""
+    """Prepare *text* for an error message: escape unprintable characters and truncate to *limit*."""
     safe = "".join(c if unicodedata.category(c) not in _UNPRINTABLE else f"<U+{ord(c):04X}>" for c in text)
     return safe if len(safe) <= limit else safe[: limit - 1] + "…"
 
 
 def check_printable(text: str) -> None:
-    """Raises UnprintableText for what must not be on paper; line feeds too, so split before.
+    """Raise `UnprintableTextError` if *text* has a forbidden character. Split it into lines first.
 
-    That is controls, formatting and bidi characters, surrogates, private use, unassigned code points
-    and line separators. Bidi controls could make a name read as another's (Unicode UAX 9, UTR 36); NUL
-    ends strings early in some readers. Variation selectors are let through and must find their glyph.
+    Control, format and bidi characters, surrogates, private-use and unassigned code points, and line
+    separators (including line feeds) are forbidden. Bidi controls could disguise one name as another (Unicode
+    UAX 9, UTR 36), and NUL ends strings early in some readers. Variation selectors pass this check but must
+    have a glyph.
     """
-    if text.isprintable():  # the quick way: true for nearly every string
+    if text.isprintable():  # The fast path, for nearly every string.
         return
     for char in text:
         if unicodedata.category(char) in _UNPRINTABLE:
@@ -83,15 +84,15 @@ def check_printable(text: str) -> None:
 
 
 def is_japanese(char: str) -> bool:
-    """Whether the character is set in the full-width square: ideographs, kana, full-width forms."""
+    """Return whether a character is full-width: an ideograph, kana or a full-width form."""
     return unicodedata.east_asian_width(char) in "WF"
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Run:
-    """Neighbouring glyphs of one face, in visual order. `width` in thousandths of the type size.
+    """Consecutive glyphs of one face, in visual order. `width` is in thousandths of the font size.
 
-    It equals only itself, so that it is a key whose glyphs nobody has to go through.
+    Runs compare by identity, so that they are cheap to use as cache keys.
     """
 
     face: Face
@@ -103,7 +104,7 @@ class Run:
 
 
 def _in_a_row(piece: str, used: Face) -> Iterator[Glyph]:
-    """The glyphs of plain characters; two dashes in a row (――) are drawn as the one stroke that they are."""
+    """Yield the glyphs of unshaped characters, closing the gap within a double dash (――)."""
     for char, following in zip(piece, [*piece[1:], ""], strict=True):
         gid = used.gids[ord(char)]
         joined = char == following and char in _DASHES
@@ -111,22 +112,22 @@ def _in_a_row(piece: str, used: Face) -> Iterator[Glyph]:
 
 
 class NeedsShapingError(Exception):
-    """The character cannot be set by itself."""
+    """The character's glyph depends on its context."""
 
 
 class ByCharacter(dict[str, T]):
-    """What *find* says of each character, asked once. A dictionary answers sooner than `functools.cache`."""
+    """A per-character cache of *find*. A dictionary lookup is faster than `functools.cache`."""
 
     def __init__(self, find: Callable[[str], T]) -> None:
         self._find = find
 
     def __missing__(self, char: str) -> T:
-        found = self[char] = self._find(char)
-        return found
+        value = self[char] = self._find(char)
+        return value
 
 
 class Family:
-    """Faces in order for one style and language. Shared between documents; only caches change."""
+    """The fallback chain for one style and language. It is shared, and only its caches change."""
 
     def __init__(self, style: Style, language: str) -> None:
         self.style, self.language = style, language
@@ -135,27 +136,29 @@ class Family:
         self._latin = face(first[0])
         self._plain: dict[str, tuple[Face, Glyph]] = {}
         self._advance = ByCharacter(lambda char: self.plain(char)[1].advance).__getitem__
-        self._line = lru_cache(1024)(self._set)  # a line is checked, measured and drawn; a head on each page
+        # Cached because each line is checked, measured and drawn, and headers repeat on every page.
+        self._line = lru_cache(1024)(self._set)
         self._tokens: dict[str, tuple[Run, ...]] = {}
-        self._kerned = style != "sans"  # a schedule is measured character by character, for speed
+        # For speed, schedules (sans) are measured per character, without kerning.
+        self._kerned = style != "sans"
 
-    # -- one character
+    # --- Characters ---
 
     def _faces(self, char: str, *, latin: bool = False) -> Iterator[Face]:
-        """The faces for this character in order of preference; `latin` beside a Latin word."""
+        """Yield the faces to try for *char*, best first. *latin* means it is next to a Latin word."""
         names = self._names
         wide = unicodedata.east_asian_width(char)
         if self._ambiguous(char) and not latin:
             names = [names[1], names[0], *names[2:]]
         elif self.language in {"zh", "ko"} and wide in "WF" and unicodedata.category(char) == "Lo":
-            # Chinese and Korean forms of the characters that Japanese shares with them.
-            own = _CHINESE if self.language == "zh" else _KOREAN
-            names = [own, *(name for name in names if name != own)]
+            # Prefer the Chinese or Korean form of a character that is shared with Japanese.
+            preferred = _CHINESE if self.language == "zh" else _KOREAN
+            names = [preferred, *(name for name in names if name != preferred)]
         for name in names:
             yield face(name)
 
     def _ambiguous(self, char: str) -> bool:
-        """Quotation marks, dashes and dots are full width in Japanese and narrow by a Latin word."""
+        """Return whether *char* (a quote, dash or dot) is full-width in Japanese but narrow by Latin."""
         return (
             self.language == "ja"
             and unicodedata.east_asian_width(char) == "A"
@@ -163,14 +166,14 @@ class Family:
         )
 
     def plain(self, char: str) -> tuple[Face, Glyph]:
-        """Face and glyph of a character that stands by itself. Raises MissingGlyph."""
-        found = self._plain.get(char)
-        if found is None:
+        """Return the face and glyph of a character that needs no context. Raises `MissingGlyphError`."""
+        entry = self._plain.get(char)
+        if entry is None:
             if needs_shaping(char) or self._ambiguous(char):
                 raise NeedsShapingError
-            check_printable(char)  # a soft hyphen, for one, does have a glyph
-            found = self._plain[char] = self._look_up(char)
-        return found
+            check_printable(char)  # Some forbidden characters, such as the soft hyphen, do have a glyph.
+            entry = self._plain[char] = self._look_up(char)
+        return entry
 
     def _look_up(self, char: str) -> tuple[Face, Glyph]:
         for candidate in self._faces(char):
@@ -179,10 +182,10 @@ class Family:
                 return candidate, Glyph(gid, char, candidate.advances[gid])
         raise MissingGlyph(char, char)
 
-    # -- a line
+    # --- Lines ---
 
     def width(self, text: str) -> int:
-        """Width of the text on one line, in thousandths of the type size."""
+        """Return the width of *text* on one line, in thousandths of the font size."""
         if not self._kerned:
             try:
                 return sum(map(self._advance, text))
@@ -195,28 +198,33 @@ class Family:
         return sum(run.width for run in self.runs(text))
 
     def runs(self, text: str) -> tuple[Run, ...]:
-        """The line's glyphs from left to right. Raises MissingGlyph, UnprintableText."""
+        """Return a line's glyph runs from left to right.
+
+        Raises `MissingGlyphError` or `UnprintableTextError`.
+        """
         return self._line(text)
 
     def _set(self, text: str) -> tuple[Run, ...]:
         try:
             check_printable(text)
             if has_right_to_left(text):
-                return tuple(run for piece, up in visual_pieces(text) for run in self.shaped(piece, up))
+                return tuple(
+                    run for piece, rightward in visual_pieces(text) for run in self.shaped(piece, rightward)
+                )
             return tuple(run for token in _TOKEN.findall(text) for run in self._token(token))
         except MissingGlyph as missing:
             raise MissingGlyph(text, missing.missing) from None
 
     def _token(self, token: str) -> tuple[Run, ...]:
-        found = self._tokens.get(token)
-        if found is None:
-            if len(self._tokens) > 50_000:  # a bound, so that a long-lived worker does not grow
+        runs = self._tokens.get(token)
+        if runs is None:
+            if len(self._tokens) > 50_000:  # Bound the cache's memory in a long-lived worker.
                 self._tokens.clear()
-            found = self._tokens[token] = tuple(self.shaped(token, rightward=True))
-        return found
+            runs = self._tokens[token] = tuple(self.shaped(token, rightward=True))
+        return runs
 
     def shaped(self, text: str, rightward: bool) -> Iterator[Run]:
-        """The glyphs of a text that runs in one direction, from left to right."""
+        """Shape *text*, which has a single direction, and yield its runs from left to right."""
         pieces = list(self._pieces(text))
         for piece, used in pieces if rightward else reversed(pieces):
             if needs_shaping(piece[0]) or any(map(needs_shaping, piece)) or self._kerns(used):
@@ -232,14 +240,14 @@ class Family:
         return self._kerned and used is self._latin
 
     def _selected(self, piece: str, used: Face) -> list[Glyph] | None:
-        """The glyph of a character with a variation selector (辻 U+E0100); None for other pieces."""
+        """Return the glyph for a character with a variation selector (辻 U+E0100), otherwise None."""
         if len(piece) != 2 or ord(piece[1]) not in _SELECTORS:
             return None
         gid = used.sequences[ord(piece[0]), ord(piece[1])]
         return [Glyph(gid, piece, used.advances[gid])]
 
     def _pieces(self, text: str) -> Iterator[tuple[str, Face]]:
-        """Clusters of one face joined; a character with a variation selector is a piece of its own."""
+        """Group consecutive clusters by face. A character with a variation selector stays separate."""
         joined, used = "", None
         parts = clusters(text)
         for before, cluster, after in zip(["", *parts], parts, [*parts[1:], ""], strict=False):
@@ -257,7 +265,7 @@ class Family:
             yield joined, used
 
     def _face_of(self, cluster: str, *, latin: bool) -> Face:
-        """The first face that has the whole cluster; a base letter and its marks are never parted."""
+        """Return the first face that covers the whole cluster, so a letter and its marks share a face."""
         if len(cluster) == 1 and not needs_shaping(cluster):
             if not self._ambiguous(cluster):
                 return self.plain(cluster)[0]
@@ -280,14 +288,14 @@ class Family:
 
 
 def _is_latin(char: str) -> bool:
-    """Whether the neighbour is of a Latin word: a letter or digit that is not full width."""
+    """Return whether *char* can be part of a Latin word: a letter or digit that is not full-width."""
     return char.isalnum() and unicodedata.east_asian_width(char) not in "WFA"
 
 
 def needs_shaping(char: str) -> bool:
-    """Whether the character's form or place depends on its neighbours.
+    """Return whether a character's form or position depends on adjacent characters.
 
-    So it is with marks, Arabic, Hebrew, Thai and conjoining hangul.
+    This is the case for combining marks, Arabic, Hebrew, Thai and conjoining hangul.
     """
     code = ord(char)
     if code < 0x300:
@@ -304,16 +312,17 @@ def needs_shaping(char: str) -> bool:
 
 
 def clings(before: str, char: str) -> bool:
-    """Whether the character is part of the last one of `before`: a mark, or a selector."""
+    """Return whether *char*, such as a mark or selector, combines with the end of *before*."""
     if char < "\u0300":
         return False
-    if "\u1160" <= char < "\u1200":  # vowels and finals of decomposed hangul stay with their consonant
+    # The vowels and finals of decomposed hangul join their initial consonant.
+    if "\u1160" <= char < "\u1200":
         return "\u1100" <= before[-1] < "\u1200"
     return unicodedata.category(char) in {"Mn", "Mc", "Me"}
 
 
 def clusters(text: str) -> list[str]:
-    """The text in pieces that must not be parted: a character with the marks and selectors after it."""
+    """Split *text* into clusters, each a base character with its marks and selectors."""
     parts: list[str] = []
     for char in text:
         if parts and clings(parts[-1], char):
@@ -325,20 +334,20 @@ def clusters(text: str) -> list[str]:
 
 @cache
 def family(style: Style, language: str) -> Family:
-    """The chain of faces for a style and the language of the text ("en", "ja", "zh", "ko", …)."""
+    """Return the fallback chain for a style and a language ("en", "ja", "zh", "ko", …)."""
     return Family(style, language if language in {"ja", "zh", "ko"} else "en")
 
 
 def check_text(text: str, style: Style = "serif", language: str = "ja") -> None:
-    """Raises MissingGlyph or UnprintableText if a line of the text cannot be printed; else nothing."""
+    """Raise `MissingGlyphError` or `UnprintableTextError` if any line of *text* cannot be printed."""
     for line in text.split("\n"):
         family(style, language).runs(line)
 
 
 def unprintable(text: str, style: Style = "serif", language: str = "ja") -> str:
-    """The character that keeps the text off the paper, as ``U+1F600``; empty if there is none.
+    """Return the first character that cannot be printed, as ``U+1F600``, or "" if there is none.
 
-    For whoever types the text: at entry it is mended easily, at the issue of a letter it is too late.
+    Use it to validate input: the text is easy to fix when it is entered, but not when the letter is issued.
     """
     try:
         check_text(text, style, language)
@@ -350,5 +359,5 @@ def unprintable(text: str, style: Style = "serif", language: str = "ja") -> str:
 
 
 def total_width(runs: Sequence[Run]) -> int:
-    """Width of a set line in thousandths of the type size."""
+    """Return the width of shaped runs, in thousandths of the font size."""
     return sum(run.width for run in runs)

@@ -1,7 +1,7 @@
-"""One face: a font file read once, with what setting a line needs of it.
+"""Load the bundled font files, and shape text with them.
 
-The files lie in `faces/`, listed with their digests and licences in `faces/FACES.toml`. They are the
-source packages' own, only gzip-compressed, so that anybody can compare them with the originals.
+The files are in ``faces/``, and ``faces/FACES.toml`` lists their digests and licences. They are the upstream
+packages' files, only gzip-compressed, so that anyone can compare them with the originals.
 """
 
 from __future__ import annotations
@@ -23,9 +23,9 @@ FACES = Path(__file__).parent / "faces"
 
 @dataclass(frozen=True, slots=True)
 class Glyph:
-    """One glyph on a line, in thousandths of the type size.
+    """A positioned glyph. Lengths are in thousandths of the font size.
 
-    `text` is what a reader copies out of it: "" for the second and later glyphs of a cluster.
+    `text` is what copying the glyph yields. It is empty for all but one glyph of a cluster.
     """
 
     gid: int
@@ -37,7 +37,7 @@ class Glyph:
 
 @dataclass(frozen=True, slots=True)
 class Metrics:
-    """What a PDF font descriptor says, in thousandths of an em; `italic` in degrees."""
+    """The values for a PDF font descriptor, in thousandths of an em. `italic` is in degrees."""
 
     ascent: int
     descent: int
@@ -48,7 +48,7 @@ class Metrics:
 
 
 class Face:
-    """A font file with TrueType outlines. Immutable after loading; shared between documents."""
+    """A font with TrueType outlines. It is immutable after loading and shared between documents."""
 
     def __init__(self, name: str, data: bytes) -> None:
         self.name = name
@@ -69,7 +69,7 @@ class Face:
 
     @cached_property
     def sequences(self) -> dict[tuple[int, int], int]:
-        """(character, selector) → glyph: the forms that a variation selector asks for. Few letters do."""
+        """The glyph for each (character, variation selector) pair. Loaded lazily, as few letters use it."""
         return {
             (code, selector): self._shaper.get_variation_glyph(code, selector)
             for selector in self.outlines.variation_selectors
@@ -77,7 +77,7 @@ class Face:
         }
 
     def _metrics(self) -> Metrics:
-        """From their places in the tables (OpenType): fontTools is slow to load."""
+        """Read the metrics at their OpenType table offsets, because fontTools is slow to import."""
         head, hhea, os2, post = (
             self.outlines.reference_table(tag).data for tag in ("head", "hhea", "OS/2", "post")
         )
@@ -90,21 +90,21 @@ class Face:
         return Metrics(
             ascent=thousandths(hhea, 4),
             descent=thousandths(hhea, 6),
-            cap_height=thousandths(os2, 88) or thousandths(hhea, 4),  # an old table ends before it
+            cap_height=thousandths(os2, 88) or thousandths(hhea, 4),  # Older OS/2 tables have no cap height.
             bbox=(left, low, right, high),
             italic=angle / 65536,
             fixed=bool(fixed),
         )
 
     def blank(self, gid: int) -> int:
-        """How much of the glyph's advance is empty, left and right together, in thousandths of the size."""
+        """Return the sum of a glyph's left and right side bearings, in thousandths of the font size."""
         drawn = self._shaper.get_glyph_extents(gid)
         return self.advances[gid] - round(abs(drawn.width) * self._scale) if drawn else 0
 
     def shape(self, text: str, *, rightward: bool = True) -> list[Glyph]:
-        """Glyphs of `text` in visual order, kerned and with marks placed (OpenType, by HarfBuzz).
+        """Shape *text* with HarfBuzz and return its glyphs in visual order, with kerning and marks.
 
-        Ligatures stay off: a letter is read back character by character.
+        Ligatures are disabled, so that extracted text maps back character by character.
         """
         buffer = hb.Buffer()
         buffer.add_str(text)
@@ -113,26 +113,28 @@ class Face:
         hb.shape(self._shaper, buffer, {"liga": False, "clig": False, "dlig": False})
         starts = sorted({info.cluster for info in buffer.glyph_infos})
         ends = dict(zip(starts, [*starts[1:], len(text)], strict=True))
-        shares = Counter(info.cluster for info in buffer.glyph_infos)
-        glyphs, told = [], set()
-        for info, place in zip(buffer.glyph_infos, buffer.glyph_positions, strict=True):
-            # The advancing glyph of a cluster carries its text; marks over it carry none.
-            tells = info.cluster not in told and (shares[info.cluster] == 1 or place.x_advance != 0)
-            if tells:
-                told.add(info.cluster)
+        cluster_sizes = Counter(info.cluster for info in buffer.glyph_infos)
+        glyphs, clusters_with_text = [], set()
+        for info, position in zip(buffer.glyph_infos, buffer.glyph_positions, strict=True):
+            # A cluster's text belongs to its advancing glyph, not to the marks above it.
+            carries_text = info.cluster not in clusters_with_text and (
+                cluster_sizes[info.cluster] == 1 or position.x_advance != 0
+            )
+            if carries_text:
+                clusters_with_text.add(info.cluster)
             glyphs.append(
                 Glyph(
                     info.codepoint,
-                    text[info.cluster : ends[info.cluster]] if tells else "",
-                    round(place.x_advance * self._scale),
-                    round(place.x_offset * self._scale),
-                    round(place.y_offset * self._scale),
+                    text[info.cluster : ends[info.cluster]] if carries_text else "",
+                    round(position.x_advance * self._scale),
+                    round(position.x_offset * self._scale),
+                    round(position.y_offset * self._scale),
                 )
             )
         return glyphs
 
     def outline(self, gid: int, pen: Any) -> None:
-        """Draws the glyph into a fontTools pen, in font units (`units` to the em)."""
+        """Draw the glyph with a fontTools pen, in font units (`units` per em)."""
         self._shaper.draw_glyph_with_pen(gid, pen)
 
     @property
@@ -142,17 +144,17 @@ class Face:
 
 @cache
 def catalogue() -> dict[str, dict[str, str]]:
-    """The faces of `faces/FACES.toml` by name."""
+    """Return the entries of ``faces/FACES.toml`` by name."""
     listed = tomllib.loads((FACES / "FACES.toml").read_text(encoding="utf-8"))["face"]
     return {entry["name"]: entry for entry in listed}
 
 
 @cache
 def face(name: str) -> Face:
-    """The face of this name, read on first use and kept. Raises ValueError if the file was changed."""
+    """Load and cache the face *name*. Raises `ValueError` if its file has been modified."""
     entry = catalogue()[name]
     data = gzip.decompress((FACES / entry["file"]).read_bytes())
-    # Checked here and not only in a test: the letter's bytes depend on the face's.
+    # Check at run time, not only in a test: a letter's bytes depend on the font's.
     if hashlib.sha256(data).hexdigest() != entry["font_sha256"]:
         raise ValueError(f"the font file {entry['file']} is not the one listed in FACES.toml")
     return Face(name, data)

@@ -1,8 +1,8 @@
-"""Setting lines of text into a PDF: the fonts a document uses and the operators that show them.
+"""Embed font subsets in a PDF, and generate the operators that draw text with them.
 
-Each face becomes one Type 0 font with Identity-H (ISO 32000-1, 9.7): codes are given in order of first
-use, one for each pair of glyph and text, so that the ToUnicode map is exact even where two characters
-share a glyph or a character lies outside the Basic Multilingual Plane.
+Each face becomes one Type 0 font with Identity-H encoding (ISO 32000-1, 9.7). Codes are assigned in order of
+first use, one per (glyph, text) pair. The ToUnicode map is therefore exact even if two characters share a
+glyph or a character is outside the Basic Multilingual Plane.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from reportlab.pdfbase.pdfdoc import PDFArray, PDFDictionary, PDFName, PDFString
 from portal.lib.pdf.text.font_fallback import ByCharacter, Family, NeedsShapingError, Run, total_width
 from portal.lib.pdf.text.font_files import Face, Glyph
 
-# Tables that a PDF reader does not read from an embedded TrueType font.
+# Tables that PDF readers do not use in an embedded TrueType font.
 _NOT_EMBEDDED = (
     *("GSUB", "GPOS", "GDEF", "BASE", "kern"),
     *("vhea", "vmtx", "VORG", "hdmx", "VDMX", "LTSH", "gasp"),
@@ -28,7 +28,7 @@ _NOT_EMBEDDED = (
 
 
 class Stream(pdfdoc.PDFStream):
-    """A stream that ends in a line end before `endstream`, as PDF/A (ISO 19005-3, 6.1.7.1) wants."""
+    """A stream with a newline before ``endstream``, as PDF/A requires (ISO 19005-3, 6.1.7.1)."""
 
     def __init__(self, entries: dict[str, Any], content: bytes, *, packed: bool = True) -> None:
         super().__init__(PDFDictionary(entries), content, [pdfdoc.PDFZCompress] if packed else [])
@@ -39,7 +39,7 @@ class Stream(pdfdoc.PDFStream):
 
 
 class _Used:
-    """One face in one document: the codes given out so far."""
+    """The codes assigned so far for one face in one document."""
 
     def __init__(self, face: Face, name: str) -> None:
         self.face, self.name = face, name
@@ -47,32 +47,33 @@ class _Used:
 
     def code(self, glyph: Glyph) -> int:
         key = (glyph.gid, glyph.text)
-        found = self.codes.get(key)
-        if found is None:
-            found = self.codes[key] = len(self.codes) + 1
-            if found > 0xFFFF:
+        code = self.codes.get(key)
+        if code is None:
+            code = self.codes[key] = len(self.codes) + 1
+            if code > 0xFFFF:
                 raise ValueError("more than 65,535 different glyphs of one face in one document")
-        return found
+        return code
 
 
 class Ink:
-    """The fonts of one document. `text(...)` gives operators; `embed(document)` ends it."""
+    """The fonts used by one document. It generates text operators; call `embed` at the end."""
 
     def __init__(self) -> None:
         self._used: dict[str, _Used] = {}
         self._pens: dict[tuple[Family, float], Callable[[str], str]] = {}
-        self._shown = lru_cache(2048)(self._show)  # words come again; their codes are this document's
+        # Words recur. The cache is per document, because the codes are.
+        self._shown = lru_cache(2048)(self._show)
 
     def _of(self, face: Face) -> _Used:
-        found = self._used.get(face.name)
-        if found is None:
-            found = self._used[face.name] = _Used(face, f"F{len(self._used) + 1}")
-        return found
+        usage = self._used.get(face.name)
+        if usage is None:
+            usage = self._used[face.name] = _Used(face, f"F{len(self._used) + 1}")
+        return usage
 
     def show(self, runs: Iterable[Run], size: float, *, extra: float = 0.0) -> str:
-        """Operators that show set runs from the current text position.
+        """Return the operators that draw shaped *runs* from the current text position.
 
-        `extra` thousandths of the size are added after full-width characters (justification).
+        For justification, *extra* thousandths of the font size are added after each full-width character.
         """
         return " ".join([self._shown(run, size, extra) for run in runs])
 
@@ -81,13 +82,13 @@ class Ink:
         return " ".join([f"/{used.name} {size:g} Tf", *_array(used, run, size, extra)])
 
     def line(self, x: float, y: float, runs: Iterable[Run], size: float, *, extra: float = 0.0) -> str:
-        """Operators for a line that begins at (x, y), in points from the lower left corner."""
+        """Return the operators for a line that starts at (x, y), in points from the lower left corner."""
         return f"1 0 0 1 {x:.2f} {y:.2f} Tm {self.show(runs, size, extra=extra)}"
 
     def pen(self, style: Family, size: float) -> Callable[[str], str]:
-        """Like `show` for text not set yet; fast for the plain characters of a long table.
+        """Return a function like `show` for unshaped text, optimized for long tables of plain text.
 
-        What it gives begins with a space, or is empty.
+        Its result starts with a space or is empty.
         """
         if (style, size) not in self._pens:
             self._pens[style, size] = self._pen(style, size)
@@ -95,35 +96,35 @@ class Ink:
 
     def _pen(self, style: Family, size: float) -> Callable[[str], str]:
         def learn(char: str) -> tuple[_Used, str, str]:
-            """Its font, its code, and its code after a character of another font."""
+            """Return the character's font, its code, and its code preceded by a font switch."""
             face, glyph = style.plain(char)
             used = self._of(face)
             code = f"{used.code(glyph):04X}"
             return used, code, f"> Tj /{used.name} {size:g} Tf <{code}"
 
-        known = ByCharacter(learn).__getitem__
+        lookup = ByCharacter(learn).__getitem__
 
         def write(text: str) -> str:
             out, last = "", None
             try:
-                for used, code, changing in map(known, text):
-                    out += code if used is last else changing
+                for used, code, with_font_switch in map(lookup, text):
+                    out += code if used is last else with_font_switch
                     last = used
             except NeedsShapingError:
                 return f" {self.show(style.runs(text), size)}"
-            return f"{out}> Tj".removeprefix("> Tj")  # before the first font there is nothing to end
+            return f"{out}> Tj".removeprefix("> Tj")  # There is no string to close before the first font.
 
         return write
 
     def embed(self, document: Any) -> None:
-        """Writes the subset fonts into ReportLab's document, in order of first use."""
+        """Write the subset fonts to the ReportLab document, in order of first use."""
         fonts = document.idToObject["BasicFonts"].dict
         for used in self._used.values():
             fonts[used.name] = document.Reference(_font(document, used))
 
 
 def _array(used: _Used, run: Run, size: float, extra: float) -> list[str]:
-    """The TJ array of a run; a rise (Ts) around glyphs that stand off the baseline."""
+    """Return the TJ arrays for a run, with a text rise (Ts) around glyphs that are off the baseline."""
     out: list[str] = []
     items: list[str] = []
     codes = ""
@@ -162,12 +163,12 @@ def _array(used: _Used, run: Run, size: float, extra: float) -> list[str]:
 
 
 def _font(document: Any, used: _Used) -> PDFDictionary:
-    """The Type 0 font dictionary with its descendant, descriptor and subset."""
+    """Build the Type 0 font dictionary, with its descendant font, descriptor and subset."""
     face, metrics = used.face, used.face.metrics
-    data, places = _subset(face, {gid for gid, _ in used.codes})
+    data, new_gids = _subset(face, {gid for gid, _ in used.codes})
     tag = "".join(chr(65 + byte % 26) for byte in hashlib.sha256(data).digest()[:6])
     base = PDFName(f"{tag}+{face.postscript}")
-    # 4: symbolic, which a font without a Latin encoding of its own is
+    # Flag 4 (symbolic) marks a font without a standard Latin encoding.
     descriptor = PDFDictionary(
         {
             "Type": PDFName("FontDescriptor"),
@@ -184,8 +185,8 @@ def _font(document: Any, used: _Used) -> PDFDictionary:
     )
     glyph_of_code = bytearray(2)
     widths = []
-    for gid, _ in used.codes:  # in order of their codes, 1 and up
-        glyph_of_code += places[gid].to_bytes(2, "big")
+    for gid, _ in used.codes:  # In code order, starting at 1.
+        glyph_of_code += new_gids[gid].to_bytes(2, "big")
         widths.append(face.advances[gid])
     system = {"Registry": PDFString("Adobe"), "Ordering": PDFString("Identity"), "Supplement": 0}
     descendant = PDFDictionary(
@@ -213,30 +214,30 @@ def _font(document: Any, used: _Used) -> PDFDictionary:
 
 
 def _subset(face: Face, gids: set[int]) -> tuple[bytes, dict[int, int]]:
-    """The face with these glyphs only, and where each of them is in it."""
-    wanted = hb.SubsetInput()
-    wanted.glyph_set.update(gids | {0})
-    wanted.flags = hb.SubsetFlags.NO_HINTING | hb.SubsetFlags.NOTDEF_OUTLINE
-    wanted.drop_table_tag_set.update(int.from_bytes(tag.encode(), "big") for tag in _NOT_EMBEDDED)
-    plan = hb.SubsetPlan(face.outlines, wanted)
+    """Return the font subset for *gids*, and the mapping from old to new glyph ids."""
+    subset_input = hb.SubsetInput()
+    subset_input.glyph_set.update(gids | {0})
+    subset_input.flags = hb.SubsetFlags.NO_HINTING | hb.SubsetFlags.NOTDEF_OUTLINE
+    subset_input.drop_table_tag_set.update(int.from_bytes(tag.encode(), "big") for tag in _NOT_EMBEDDED)
+    plan = hb.SubsetPlan(face.outlines, subset_input)
     return bytes(plan.execute().blob.data), dict(plan.old_to_new_glyph_mapping)
 
 
 def _to_unicode(used: _Used) -> bytes:
-    """The ToUnicode character map (ISO 32000-1, 9.10.3).
+    """Build the ToUnicode CMap (ISO 32000-1, 9.10.3).
 
-    A glyph without text of its own, a dot over an Arabic letter, has the empty string: PDF/A wants an
-    entry for every code used.
+    PDF/A requires an entry for every code used, so a glyph with no text of its own, such as a dot over an
+    Arabic letter, maps to the empty string.
     """
-    told = [(code, text) for (_, text), code in used.codes.items()]
+    mappings = [(code, text) for (_, text), code in used.codes.items()]
     out = [
         "/CIDInit /ProcSet findresource begin 12 dict begin begincmap",
         "/CIDSystemInfo << /Registry (Adobe) /Ordering (UCS) /Supplement 0 >> def",
         "/CMapName /Adobe-Identity-UCS def /CMapType 2 def",
         "1 begincodespacerange <0000> <FFFF> endcodespacerange",
     ]
-    for start in range(0, len(told), 100):
-        part = told[start : start + 100]
+    for start in range(0, len(mappings), 100):
+        part = mappings[start : start + 100]
         out.append(f"{len(part)} beginbfchar")
         out += [f"<{code:04X}> <{text.encode('utf-16-be').hex().upper()}>" for code, text in part]
         out.append("endbfchar")
@@ -245,5 +246,5 @@ def _to_unicode(used: _Used) -> bytes:
 
 
 def set_width(family: Family, text: str, size: float) -> float:
-    """Width of the text in points."""
+    """Return the width of *text* in points."""
     return total_width(family.runs(text)) * size / 1000

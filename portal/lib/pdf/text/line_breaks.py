@@ -1,9 +1,8 @@
-"""Where a line may end: Japanese 禁則処理 and Latin words, in one text.
+"""Line breaking for mixed Japanese (禁則処理, kinsoku) and Latin text.
 
-The rules are those of JIS X 4051 and JLREQ (W3C, "Requirements for Japanese Text Layout", §3.1.7 and
-§3.1.8) in the strict form for characters, push-out (追い出し) for what must not begin a line: the
-character before it goes along to the next line. A Latin word stays whole unless it is longer than
-a line.
+It follows the strict rules of JIS X 4051 and JLREQ (W3C, "Requirements for Japanese Text Layout",
+§3.1.7 and §3.1.8). A character that must not start a line is handled by push-out (追い出し): the
+preceding character moves to the next line with it. A Latin word is broken only if it is longer than a line.
 """
 
 from __future__ import annotations
@@ -15,27 +14,28 @@ from functools import lru_cache
 
 from portal.lib.pdf.text.font_fallback import Family, clings, clusters, is_japanese
 
-# 行頭禁則: closing marks, full stops, small kana, sound marks, iteration marks, units after a number
+# 行頭禁則 (must not start a line): closing marks, full stops, small kana, sound marks,
+# iteration marks and units.
 NO_START = frozenset(
     "、。，．・：；？！!?,.:;)）]］}｝〕〉》」』】〙〗〟’”»›ー〜～゠–"
     "ぁぃぅぇぉっゃゅょゎゕゖァィゥェォッャュョヮヵヶㇰㇱㇲㇳㇴㇵㇶㇷㇸㇹㇺㇻㇼㇽㇾㇿ"
     "々〻ゝゞヽヾ゛゜°′″℃％%‰‼⁇⁈⁉ｰﾞﾟ｡､｣･ｧｨｩｪｫｬｭｮｯ"
 )
-# 行末禁則: opening marks, currency and number signs
+# 行末禁則 (must not end a line): opening marks, and currency and number signs.
 NO_END = frozenset("(（[［{｛〔〈《「『【〘〖〝‘“«‹￥＄￡＃＠〒§｢¥$£€№")
-# 分離禁止: pairs of the same mark stay together (――, ……, ‥‥)
+# 分離禁止 (inseparable): doubled marks such as ――, …… and ‥‥.
 NO_PART = frozenset("—―…‥〳〴〵")
-# A number stays with 第 before it and with what it counts (第30条, 2026年): neither means anything alone
+# A number is not separated from a preceding 第 or from its counter (第30条, 2026年).
 COUNTERS = frozenset("年月日時分秒条項号章節款円社名人件点部版頁巻回枚個")
 SPACES = frozenset(" \u3000\u2002\u2003\u2009")
-# No rule parts a plain word, or it from its spaces: the rules are asked once for all of it.
+# No rule breaks a plain word or separates it from trailing spaces, so it is matched as one unit.
 _STEP = re.compile(r"[A-Za-z0-9]+ *|.", re.DOTALL)
 
 
 def atoms(text: str) -> list[str]:
-    """The text in pieces that stay on one line; "".join(atoms(text)) == text.
+    """Split *text* into unbreakable pieces that concatenate to the original.
 
-    Each piece carries the spaces after it. A line feed ends its piece.
+    Each piece includes its trailing spaces, and a line feed ends a piece.
     """
     parts: list[str] = []
     for step in _STEP.findall(text):
@@ -47,14 +47,14 @@ def atoms(text: str) -> list[str]:
 
 
 def _may_part(before: str, after: str) -> bool:
-    """Whether a line may end between the last character of `before` and the first of `after`."""
+    """Return whether a line may break between the end of *before* and the start of *after*."""
     last, first = before[-1], after[0]
     if last == "\n":
         return True
     if first in SPACES or first == "\n":
-        return False  # spaces hang at the end of the line they end
+        return False  # Spaces hang at the end of a line.
     if last in SPACES:
-        # A mark that must not begin a line stays with the word even behind a space ("« ça »").
+        # A mark that must not start a line stays with its word even after a space ("« ça »").
         word = before.rstrip("".join(SPACES))
         return not (first in NO_START or not word or word[-1] in NO_END)
     base = _base(before)
@@ -66,12 +66,12 @@ def _may_part(before: str, after: str) -> bool:
         return False
     if is_japanese(base) or is_japanese(first):
         return True
-    # well-known: a line may end after the hyphen between letters, not inside FCA-2026-0001
+    # Break after a hyphen between letters (well-known), but not inside FCA-2026-0001.
     return last in "-–" and len(before) > 2 and before[-2].isalpha() and first.isalpha()
 
 
 def _base(part: str) -> str:
-    """The last character that is not a mark on another."""
+    """Return the last character of *part* that is not a combining mark."""
     for char in reversed(part):
         if not unicodedata.combining(char) and unicodedata.category(char) != "Mn":
             return char
@@ -79,11 +79,11 @@ def _base(part: str) -> str:
 
 
 def lines(text: str, measure: Callable[[str], float], width: float, first: float | None = None) -> list[str]:
-    """Breaks the text into lines no wider than `width` (in the unit of `measure`).
+    """Break *text* into lines no wider than *width*, in the unit of *measure*.
 
-    The lines joined give the text back: spaces at a line's end and line feeds are still on it, and do
-    not count in its width. `first` is the width of the first line where it differs (a hanging label).
-    Only a single character wider than the line may stick out.
+    The lines concatenate to the original text: they keep their trailing spaces and line feeds, which do not
+    count towards the width. *first* is the width of the first line if it differs, as with a hanging label.
+    Only a single character that is wider than the line can overflow.
     """
     return filled(atoms(text), lambda start, end: measure(text[start:end]), width, first)
 
@@ -91,33 +91,33 @@ def lines(text: str, measure: Callable[[str], float], width: float, first: float
 def filled(
     parts: Iterable[str], measure: Callable[[int, int], float], width: float, first: float | None = None
 ) -> list[str]:
-    """Like `lines` for a text whose pieces are given; `measure(start, end)` is told places in the text.
+    """Break already split text like `break_lines`. ``measure(start, end)`` receives text offsets.
 
-    So a text may be of several styles: how wide a character is depends on where it stands.
+    This supports text in several styles, where a character's width depends on its position.
     """
     out: list[str] = []
     line, used, at = "", 0.0, 0
-    room = width if first is None else first
+    available = width if first is None else first
     for atom in parts:
         rest, word = atom, atom.rstrip(" \n\u3000")
-        wide = measure(at, at + len(word))
+        word_width = measure(at, at + len(word))
         at += len(atom)
-        if line and used + wide > room:
+        if line and used + word_width > available:
             out.append(line)
-            line, used, room = "", 0.0, width
-        if wide > room:
-            *full, rest = _cut(atom, at - len(atom), measure, room, width)
+            line, used, available = "", 0.0, width
+        if word_width > available:
+            *full, rest = _cut(atom, at - len(atom), measure, available, width)
             out += full
-            room = width if full else room
+            available = width if full else available
             word = rest.rstrip(" \n\u3000")
-            wide = measure(at - len(rest), at - len(rest) + len(word))
+            word_width = measure(at - len(rest), at - len(rest) + len(word))
         line += rest
-        used += wide
+        used += word_width
         if len(word) < len(rest):
             used += measure(at - len(rest) + len(word), at - len(rest) + len(rest.rstrip("\n")))
         if rest.endswith("\n"):
             out.append(line)
-            line, used, room = "", 0.0, width
+            line, used, available = "", 0.0, width
     if line or not out:
         out.append(line)
     return out
@@ -125,17 +125,17 @@ def filled(
 
 @lru_cache(256)
 def broken(text: str, style: Family, room: float) -> tuple[str, ...]:
-    """`lines` of a text in one style, `room` in thousandths of its size.
+    """Run `break_lines` on text in one style, with the width in thousandths of the font size.
 
-    The last ones are kept: a paragraph is tried before it is placed, and a running head is on every page.
+    Results are cached: a paragraph is laid out more than once, and a running header is on every page.
     """
     return tuple(lines(text, style.width, room))
 
 
 def fitted(text: str, style: Family, size: float, width: float) -> list[str]:
-    """The lines of a text of this size in a width in points, without the spaces at their ends.
+    """Wrap *text* at font *size* to *width* points, and strip trailing spaces from the lines.
 
-    Raises MissingGlyph or UnprintableText with the entire line named, before it is in pieces.
+    Raises `MissingGlyphError` or `UnprintableTextError`, naming the unbroken line.
     """
     for whole in text.split("\n"):
         style.width(whole)
@@ -143,19 +143,19 @@ def fitted(text: str, style: Family, size: float, width: float) -> list[str]:
 
 
 def _cut(atom: str, at: int, measure: Callable[[int, int], float], first: float, width: float) -> list[str]:
-    """A piece longer than a line, cut where it must be: the one case in which the rules give way."""
+    """Force breaks in a piece that is longer than a line. This is the only exception to the rules."""
     pieces: list[str] = []
-    piece, used, hanging, room = "", 0.0, 0.0, first
+    piece, used, hanging, available = "", 0.0, 0.0, first
     for cluster in clusters(atom):
-        wide = 0.0 if cluster == "\n" else measure(at, at + len(cluster))
+        cluster_width = 0.0 if cluster == "\n" else measure(at, at + len(cluster))
         at += len(cluster)
         if cluster in SPACES or cluster == "\n":
             piece += cluster
-            hanging += wide
+            hanging += cluster_width
             continue
-        if piece and used + hanging + wide > room:
+        if piece and used + hanging + cluster_width > available:
             pieces.append(piece)
-            piece, used, hanging, room = "", 0.0, 0.0, width
+            piece, used, hanging, available = "", 0.0, 0.0, width
         piece += cluster
-        used, hanging = used + hanging + wide, 0.0
+        used, hanging = used + hanging + cluster_width, 0.0
     return [*pieces, piece]

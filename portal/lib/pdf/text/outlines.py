@@ -1,4 +1,4 @@
-"""Words as filled shapes: for marks that must be seen and must not be mixed into the copied text."""
+"""Draw text as filled outlines, for visible marks that must not appear in extracted text."""
 
 from __future__ import annotations
 
@@ -12,13 +12,13 @@ from portal.lib.pdf.text.font_fallback import Family
 
 
 class _Operators(BasePen):  # type: ignore[misc]  # fontTools has no types
-    """Collects PDF path operators; quadratic curves come as cubic ones."""
+    """A pen that collects PDF path operators. Quadratic curves are converted to cubic ones."""
 
     def __init__(self) -> None:
         super().__init__(None)
         self.codes: list[str] = []
 
-    def _moveTo(self, point: Any) -> None:  # noqa: N802 - the pen's protocol
+    def _moveTo(self, point: Any) -> None:  # noqa: N802 - the name is part of the pen protocol
         self.codes.append(f"{point[0]:.2f} {point[1]:.2f} m")
 
     def _lineTo(self, point: Any) -> None:  # noqa: N802
@@ -33,7 +33,7 @@ class _Operators(BasePen):  # type: ignore[misc]  # fontTools has no types
 
 
 def filled(style: Family, text: str, size: float, x: float, y: float, degrees: float) -> str:
-    """Operators that fill the outlines of `text`, centred on (x, y) and turned anticlockwise."""
+    """Return operators that fill the outlines of *text*, centred on (x, y) and rotated anticlockwise."""
     runs = style.runs(text)
     left = -sum(run.width for run in runs) / 2
     cosine, sine = math.cos(math.radians(degrees)), math.sin(math.radians(degrees))
@@ -42,7 +42,7 @@ def filled(style: Family, text: str, size: float, x: float, y: float, degrees: f
         scale = size / run.face.units
         for glyph in run.glyphs:
             dx, dy = (left + glyph.dx) * size / 1000, -0.35 * size
-            turned = (
+            matrix = (
                 scale * cosine,
                 scale * sine,
                 -scale * sine,
@@ -50,14 +50,15 @@ def filled(style: Family, text: str, size: float, x: float, y: float, degrees: f
                 x + dx * cosine - dy * sine,
                 y + dx * sine + dy * cosine,
             )
-            run.face.outline(glyph.gid, TransformPen(pen, turned))
+            run.face.outline(glyph.gid, TransformPen(pen, matrix))
             left += glyph.advance
     return " ".join([*pen.codes, "f"])
 
 
 def traced(data: str, matrix: tuple[float, float, float, float, float, float]) -> str:
-    """The path operators of SVG path *data*, placed on the page by an affine *matrix*."""
-    from fontTools.svgLib.path import parse_path  # brings an XML parser along, which a letter does not need
+    """Convert SVG path *data* to PDF path operators, transformed by the affine *matrix*."""
+    # Imported lazily: it loads an XML parser, which most letters do not need.
+    from fontTools.svgLib.path import parse_path
 
     pen = _Operators()
     parse_path(data, TransformPen(pen, matrix))

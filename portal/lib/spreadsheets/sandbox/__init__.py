@@ -1,6 +1,6 @@
-"""Reads workbooks in a process of its own, which may die of them. Imports nothing of the portal.
+"""The sandboxed subprocess that reads untrusted workbooks. It imports nothing from the portal.
 
-A file of a few kilobytes can name a cell a million rows down and make a reader ask for hundreds of
-gigabytes; another inflates without end. So each part is looked through before anything is built of it, and
-all of it happens under limits of the operating system: whatever gets past kills only this process.
+A file of a few kilobytes can refer to a cell a million rows down and make a reader allocate hundreds of
+gigabytes, or it can be a ZIP bomb. Each part is therefore scanned before it is parsed, and operating system
+limits ensure that anything the scan misses kills only this process.
 """

@@ -1,4 +1,4 @@
-"""What people see in a cell where python-calamine gives less: errors, and zeros in front of numbers."""
+"""Preserve what python-calamine drops from cells: error values and leading zeros."""
 
 from __future__ import annotations
 
@@ -12,36 +12,36 @@ _ZEROS = re.compile("0{2,20}")
 
 
 def padded_styles(styles: bytes) -> dict[bytes, int]:
-    """The styles (by number) that show at least so many digits, as for codes: format ``00000``."""
+    """Map the index of each zero-padded style (format ``00000``, used for codes) to its width."""
     if b'Code="00' not in styles:
         return {}
     formats: dict[str | None, int] = {}
-    found: dict[bytes, int] = {}
-    inside = [""]
+    widths: dict[bytes, int] = {}
+    stack = [""]
     number = 0
 
-    def start(name: str, about: Attributes) -> None:
+    def start(name: str, attributes: Attributes) -> None:
         nonlocal number
-        code = about.get("formatCode", "")
+        code = attributes.get("formatCode", "")
         if _ZEROS.fullmatch(code):
-            formats[about.get("numFmtId")] = len(code)
-        elif local(name) == "xf" and inside[-1] == "cellXfs":
-            if about.get("numFmtId") in formats:
-                found[str(number).encode()] = formats[about.get("numFmtId")]
+            formats[attributes.get("numFmtId")] = len(code)
+        elif local(name) == "xf" and stack[-1] == "cellXfs":
+            if attributes.get("numFmtId") in formats:
+                widths[str(number).encode()] = formats[attributes.get("numFmtId")]
             number += 1
-        inside.append(local(name))
+        stack.append(local(name))
 
-    parse([styles], start, lambda _name: inside.pop())
-    return found
+    parse([styles], start, lambda _name: stack.pop())
+    return widths
 
 
 def as_shown(sheet: bytes, padded: dict[bytes, int]) -> bytes:
-    """The XML of a sheet with errors such as #REF!, and numbers of *padded* styles, as texts."""
+    """Rewrite a sheet's XML so that errors such as #REF! and *padded* numbers become strings."""
 
-    def pad(found: re.Match[bytes]) -> bytes:
-        if found[2] not in padded:
-            return found[0]
-        return b'%s t="str"><v>%s</v>' % (found[1], found[3].zfill(padded[found[2]]))
+    def pad(match: re.Match[bytes]) -> bytes:
+        if match[2] not in padded:
+            return match[0]
+        return b'%s t="str"><v>%s</v>' % (match[1], match[3].zfill(padded[match[2]]))
 
     sheet = _ERROR.sub(rb'\1"str"', sheet)
     return _NUMBER.sub(pad, sheet) if padded else sheet

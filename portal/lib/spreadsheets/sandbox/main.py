@@ -1,6 +1,6 @@
-"""The reading process: one workbook from stdin, an answer on stdout; the wanted sheet is the argument.
+"""The sandbox's entry point. It reads a workbook from stdin; the argument names the sheet.
 
-It answers as `answer` says, or ``{"refused": code, …}`` with exit status 3.
+It writes the table to stdout as `protocol` describes, or ``{"refused": code, …}`` with exit status 3.
 """
 
 from __future__ import annotations
@@ -17,29 +17,29 @@ MEMORY = 1536 << 20
 
 
 def main(wanted: str) -> int:
-    """Read stdin, answer on stdout."""
+    """Read a workbook from stdin, write the result to stdout, and return the exit status."""
     _limit()
-    gc.disable()  # nothing here has cycles, and looking for them takes a tenth of the time
+    gc.disable()  # Nothing here has cycles, and collection would take a tenth of the time.
     try:
         _read(sys.stdin.buffer.read(), wanted)
-    except Refused as refused:
-        answer = {"refused": refused.code, **refused.params}
+    except Refused as error:
+        rejection = {"refused": error.code, **error.params}
     except MemoryError:
-        answer = {"refused": "memory"}
+        rejection = {"refused": "memory"}
     else:
         return 0
-    sys.stdout.buffer.write(b"\n" + json.dumps(answer).encode())
+    sys.stdout.buffer.write(b"\n" + json.dumps(rejection).encode())
     return 3
 
 
-def _read(data: bytes, wanted: str) -> None:
+def _read(data: bytes, sheet_name: str) -> None:
     parts = parts_of(data)
     if "xl/workbook.bin" in parts:
         raise Refused("xlsb")
     if "[content_types].xml" in parts and any(name.startswith("xl/") for name in parts):
-        xlsx.read(parts, wanted)
+        xlsx.read(parts, sheet_name)
     elif "mimetype" in parts and "content.xml" in parts:
-        ods.read(parts, wanted)
+        ods.read(parts, sheet_name)
     else:
         raise Refused("not-a-workbook")
 
@@ -47,13 +47,13 @@ def _read(data: bytes, wanted: str) -> None:
 def _limit() -> None:
     import resource
 
-    for what, most in (
+    for kind, limit in (
         (resource.RLIMIT_AS, MEMORY),
         (resource.RLIMIT_CPU, SECONDS),
         (resource.RLIMIT_CORE, 0),
         (resource.RLIMIT_FSIZE, 0),
     ):
         try:
-            resource.setrlimit(what, (most, most))
-        except (ValueError, OSError):  # macOS knows no limit of the address space
+            resource.setrlimit(kind, (limit, limit))
+        except (ValueError, OSError):  # macOS does not support an address space limit.
             continue

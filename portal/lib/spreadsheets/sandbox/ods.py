@@ -1,7 +1,7 @@
-"""ODS: OpenDocument spreadsheets, read as they are written, a cell after the other.
+"""A streaming reader for OpenDocument spreadsheets (ODS).
 
-Not by python-calamine as XLSX is: it reads all sheets at once, gives nothing for errors, and does not
-know which cells are merged; to guard it one would have to read the sheet first anyway.
+Unlike XLSX, ODS is not read with python-calamine, which loads all sheets at once and loses error values and
+merged cells. Guarding it would require parsing the sheet first anyway.
 """
 
 from __future__ import annotations
@@ -37,7 +37,10 @@ _ELSEWHERE = frozenset(
 
 
 def read(parts: dict[str, Part], wanted: str) -> None:
-    """Answer with the sheet called *wanted*, or the first that looks like a table. Raises `Refused`."""
+    """Write the sheet named *wanted*, or the first that looks like a table, to stdout.
+
+    Raises `WorkbookRejectedError`.
+    """
     if any(name.startswith(("basic/", "scripts/")) for name in parts):
         raise Refused("macros")
     manifest = parts.get("meta-inf/manifest.xml")
@@ -49,18 +52,18 @@ def read(parts: dict[str, Part], wanted: str) -> None:
     reader = _Reader()
     parse(content.tags(), reader.start, reader.end, reader.text)
     sheets = [sheet for sheet in reader.sheets if sheet.rows and sheet.shown]
-    sheet = sheets[choose([(one.name, one.side_by_side()) for one in sheets], wanted)]
-    answer = Answer("ods", sheet.name, [one.name for one in sheets], room_for(content.size))
+    sheet = sheets[choose([(candidate.name, candidate.side_by_side()) for candidate in sheets], wanted)]
+    output = Answer("ods", sheet.name, [candidate.name for candidate in sheets], room_for(content.size))
     width = max(len(cells) for _, _, cells in sheet.rows)
     count = sum(times for _, times, _ in sheet.rows)
     check_area(count, width, sum(times * len(cells) for _, times, cells in sheet.rows))
-    if sum(times * (width + sum(map(len, cells))) for _, times, cells in sheet.rows) > answer.room:
-        raise Refused("memory")  # known before the first of a row's thousands of repetitions is made
+    if sum(times * (width + sum(map(len, cells))) for _, times, cells in sheet.rows) > output.room:
+        raise Refused("memory")  # Checked before any repeated row is expanded.
     rows = sheet.numbered()
-    while some := list(islice(rows, BLOCK)):
-        columns = list(zip(*([*cells, *[""] * (width - len(cells))] for _, cells in some), strict=True))
-        answer.block([number for number, _ in some], columns)
-    answer.finish()
+    while block := list(islice(rows, BLOCK)):
+        columns = list(zip(*([*cells, *[""] * (width - len(cells))] for _, cells in block), strict=True))
+        output.block([number for number, _ in block], columns)
+    output.finish()
 
 
 @dataclass
@@ -68,7 +71,7 @@ class _Sheet:
     name: str
     shown: bool
     rows: list[tuple[int, int, list[str]]] = field(default_factory=list)
-    """Rows with content: the number (from 1), how many are alike, its cells up to the last filled one."""
+    """The non-blank rows as (row number from 1, repeat count, cells up to the last filled one)."""
     next: int = 1
     """The number of the next row."""
 
@@ -76,12 +79,12 @@ class _Sheet:
         return max(sum(map(bool, cells)) for _, _, cells in self.rows[:TOP])
 
     def numbered(self) -> Iterator[tuple[int, list[str]]]:
-        """All rows with their numbers, repeated ones as often as they are there."""
+        """Yield (row number, cells) for every row, expanding repeated rows."""
         return ((first + more, cells) for first, times, cells in self.rows for more in range(times))
 
 
 class _Reader:
-    """Told of each element; keeps the sheets."""
+    """An XML event handler that collects the sheets."""
 
     def __init__(self) -> None:
         self.sheets: list[_Sheet] = []
@@ -89,20 +92,20 @@ class _Reader:
         self._hidden: set[str] = set()
         self._style = ""
         self._skipped = 0
-        """How deep we are in what no cell shows."""
+        """The nesting depth inside elements that no cell displays."""
         self._row: list[str] = []
         self._rows = 1
-        """How often the row is repeated."""
+        """The repeat count of the current row."""
         self._blank = 0
-        """Blank cells since the last one with content: rows end with thousands of them."""
+        """The number of blank cells since the last filled one. Rows often end with thousands of them."""
         self._merged: dict[int, tuple[int, str]] = {}
-        """Texts of merged cells by column, with the number of rows they still reach down."""
+        """For each column in a merged range: the number of rows it still spans, and its text."""
         self._cell: Attributes | None = None
         self._text: list[str] = []
         self._in_paragraph = False
 
     def start(self, name: str, about: Attributes) -> None:
-        """An element begins."""
+        """Handle a start tag."""
         if self._skipped or name in _NOT_SHOWN:
             self._skipped += 1
         elif self._cell is not None:
@@ -112,8 +115,8 @@ class _Reader:
         elif name == _TABLE + "table-row":
             self._row, self._blank, self._rows = [], 0, _count(about, "number-rows-repeated")
         elif name == _TABLE + "table":
-            shown = about.get(_TABLE + "style-name") not in self._hidden
-            self.sheets.append(_Sheet(about.get(_TABLE + "name", ""), shown))
+            is_visible = about.get(_TABLE + "style-name") not in self._hidden
+            self.sheets.append(_Sheet(about.get(_TABLE + "name", ""), is_visible))
             self._merged = {}
         elif name in _ELSEWHERE:
             raise Refused("links")
@@ -122,13 +125,13 @@ class _Reader:
         elif name == _STYLE + "table-properties" and about.get(_TABLE + "display") == "false":
             self._hidden.add(self._style)
 
-    def _start_in_cell(self, name: str, about: Attributes) -> None:
+    def _start_in_cell(self, name: str, attributes: Attributes) -> None:
         if name == _TEXT + "p":
             if self._text:
                 self._text.append("\n")
             self._in_paragraph = True
         elif name == _TEXT + "s":
-            self._text.append(" " * min(_count(about, "c", _TEXT), 100))
+            self._text.append(" " * min(_count(attributes, "c", _TEXT), 100))
         elif name in {_TEXT + "tab", _TEXT + "line-break"}:
             self._text.append("\t" if name.endswith("tab") else "\n")
         elif name in _ELSEWHERE:
@@ -137,12 +140,12 @@ class _Reader:
             self._skipped = 1
 
     def text(self, text: str) -> None:
-        """Characters between tags."""
+        """Handle character data."""
         if self._in_paragraph and not self._skipped:
             self._text.append(text)
 
     def end(self, name: str) -> None:
-        """An element ends."""
+        """Handle an end tag."""
         if self._skipped:
             self._skipped -= 1
         elif name == _TEXT + "p":
@@ -153,18 +156,18 @@ class _Reader:
         elif name == _TABLE + "table-row" and self.sheets:
             self._end_row(self.sheets[-1])
 
-    def _end_cell(self, about: Attributes, *, covered: bool) -> None:
-        count = _count(about, "number-columns-repeated")
-        place = len(self._row) + self._blank
+    def _end_cell(self, attributes: Attributes, *, covered: bool) -> None:
+        count = _count(attributes, "number-columns-repeated")
+        start_column = len(self._row) + self._blank
         if covered:
-            for column in range(place, min(place + count, MAX_COLUMNS)):
+            for column in range(start_column, min(start_column + count, MAX_COLUMNS)):
                 self._add(self._merged.get(column, (0, ""))[1], 1)
             return
-        text = _value(about, "".join(self._text))
+        text = _value(attributes, "".join(self._text))
         self._add(text, count)
-        down, right = _count(about, "number-rows-spanned"), _count(about, "number-columns-spanned")
+        down, right = _count(attributes, "number-rows-spanned"), _count(attributes, "number-columns-spanned")
         if text and (down > 1 or right > 1):
-            for column in range(place, min(place + right, MAX_COLUMNS)):
+            for column in range(start_column, min(start_column + right, MAX_COLUMNS)):
                 self._merged[column] = (down, text)
 
     def _add(self, text: str, count: int) -> None:
@@ -192,25 +195,25 @@ class _Reader:
         }
 
 
-def _count(about: Attributes, name: str, space: str = _TABLE) -> int:
-    said = about.get(space + name, "1")
-    return int(said) if said.isdecimal() and 0 < len(said) < 10 else 1
+def _count(attributes: Attributes, name: str, namespace: str = _TABLE) -> int:
+    value = attributes.get(namespace + name, "1")
+    return int(value) if value.isdecimal() and 0 < len(value) < 10 else 1
 
 
-def _value(about: Attributes, text: str) -> str:
-    """What a cell holds: dates as ISO 8601, numbers whole even where they are shown cut off."""
-    kind = about.get(_OFFICE + "value-type")
-    formula = about.get(_TABLE + "formula", "")
+def _value(attributes: Attributes, text: str) -> str:
+    """Return a cell's value: dates as ISO 8601, and numbers in full even if displayed rounded."""
+    kind = attributes.get(_OFFICE + "value-type")
+    formula = attributes.get(_TABLE + "formula", "")
     if formula:
         if "'file:" in formula or "DDE(" in formula:
             raise Refused("links")
         if kind is None and not text:
             raise Refused("formulas")
     if kind == "date":
-        return about.get(_OFFICE + "date-value", text).removesuffix("T00:00:00").replace("T", " ")
-    if kind == "float" and not (text.isdecimal() and text.startswith("0")):  # 00012 is a code
+        return attributes.get(_OFFICE + "date-value", text).removesuffix("T00:00:00").replace("T", " ")
+    if kind == "float" and not (text.isdecimal() and text.startswith("0")):  # 00012 is a code, not a number.
         try:
-            return shown(float(about[_OFFICE + "value"]))
+            return shown(float(attributes[_OFFICE + "value"]))
         except (KeyError, ValueError):
             return text
-    return text or about.get(_OFFICE + "string-value", "")
+    return text or attributes.get(_OFFICE + "string-value", "")

@@ -1,7 +1,7 @@
-"""What the reading process answers: a line about the table, then its columns as text, some rows at a time.
+"""The sandbox's output format: a JSON line describing the table, then blocks of rows.
 
-Each block is a line of JSON, ``[the rows' numbers, [bytes of each column]]``, and the columns: their texts
-joined by U+0000, in UTF-8.
+Each block is a JSON line, ``[row numbers, [byte length of each column]]``, followed by the columns. A column
+is its cells joined by U+0000, in UTF-8.
 """
 
 from __future__ import annotations
@@ -16,14 +16,14 @@ from typing import Any
 from .safe_zip import Refused
 
 BLOCK = 5_000
-"""Rows of a block."""
+"""The number of rows in a block."""
 TOP = 50
-"""Rows of a sheet by which it is chosen."""
+"""The number of leading rows that are inspected to choose a sheet."""
 SEPARATOR = "\0"
 
 
 class Answer:
-    """Writes a table to stdout; ``room`` is how many characters it may have in all."""
+    """Writes a table to stdout, within a budget of characters (see `get_character_budget`)."""
 
     def __init__(self, kind: str, sheet: str, sheets: Sequence[str], room: int) -> None:
         self.about = {"kind": kind, "sheet": sheet, "sheets": sheets}
@@ -31,7 +31,7 @@ class Answer:
         self.begun = False
 
     def block(self, numbers: Sequence[int], columns: Sequence[Sequence[str]]) -> None:
-        """Write some rows, which have these *numbers* in the file; blank ones are left out."""
+        """Write a block of rows with these row *numbers*, skipping blank rows."""
         if not any("" not in column for column in columns):
             filled = [bool(text.strip()) for text in map("".join, zip(*columns, strict=True))]
             if not all(filled):
@@ -48,7 +48,7 @@ class Answer:
             sys.stdout.buffer.write(text)
 
     def finish(self) -> None:
-        """All rows are written. Raises `Refused` where there was none."""
+        """Finish the table. Raises `WorkbookRejectedError` if no row was written."""
         if not self.begun:
             raise Refused("empty")
 
@@ -57,7 +57,8 @@ class Answer:
         if self.room < 0:
             raise Refused("memory")
         text = SEPARATOR.join(column)
-        if text.count(SEPARATOR) != len(column) - 1:  # workbooks can spell any character, even this one
+        # A workbook can contain any character, even the separator.
+        if text.count(SEPARATOR) != len(column) - 1:
             text = SEPARATOR.join(cell.replace(SEPARATOR, "\ufffd") for cell in column)
         return text.encode("utf-8", "replace")
 
@@ -67,18 +68,18 @@ class Answer:
 
 
 def room_for(inflated: int) -> int:
-    """Characters that a table may have whose file unpacks to *inflated* bytes.
+    """Return the character budget for a workbook that decompresses to *inflated* bytes.
 
-    One text can be said to stand in many cells; real tables do not gain much by that.
+    One string can be repeated in many cells, but real tables do not expand much that way.
     """
     return (16 << 20) + 4 * inflated
 
 
 def choose(sheets: Sequence[tuple[str, int]], wanted: str) -> int:
-    """Which sheet is read, of their names and how many cells stand side by side near their top.
+    """Return the index of the sheet to read, given each sheet's name and its width near the top.
 
-    It is the one that is *wanted*; else the first with three cells in a row, else with two, else any:
-    a cover or notes have fewer. Raises `Refused`.
+    This is the sheet named *wanted*, if given. Otherwise it is the first with three cells in a row, then two,
+    then any, because cover sheets and notes are narrower. Raises `WorkbookRejectedError` if there is none.
     """
     if not sheets:
         raise Refused("empty")
@@ -92,7 +93,7 @@ def choose(sheets: Sequence[tuple[str, int]], wanted: str) -> int:
 
 
 def shown(cell: Any) -> str:
-    """A cell as a person sees it: whole numbers without a point, dates as ISO 8601."""
+    """Format a cell as displayed: whole numbers without a decimal point, dates as ISO 8601."""
     if isinstance(cell, str):
         return cell
     if isinstance(cell, bool):

@@ -1,4 +1,4 @@
-"""XML read without a document type, so that it can neither grow nor fetch anything."""
+"""Parse XML with DTDs forbidden, which prevents entity expansion and external entities (XXE)."""
 
 from __future__ import annotations
 
@@ -21,7 +21,10 @@ def parse(
     end: Callable[[str], object] | None = None,
     text: Callable[[str], None] | None = None,
 ) -> None:
-    """Read *pieces* of one document; names come as ``namespace}name``. Raises `Refused`."""
+    """Parse a document from *pieces*, reporting names as ``namespace}name``.
+
+    Raises `WorkbookRejectedError` if it is malformed or has a DTD.
+    """
     parser = expat.ParserCreate(namespace_separator="}")
     parser.buffer_text = True
     parser.StartDoctypeDeclHandler = _no_type
@@ -34,24 +37,27 @@ def parse(
         for piece in pieces:
             parser.Parse(piece, False)
         parser.Parse(b"", True)
-    except (expat.ExpatError, LookupError) as error:  # LookupError: an encoding that does not exist
+    except (expat.ExpatError, LookupError) as error:  # LookupError: an unknown encoding.
         raise Refused("damaged") from error
 
 
 def elements(data: bytes, *names: str) -> list[tuple[str, Attributes]]:
-    """The elements of these names in a small document, without their namespaces. Raises `Refused`."""
-    found: list[tuple[str, Attributes]] = []
+    """Return the elements called *names* in a small document, with namespaces removed.
+
+    Raises `WorkbookRejectedError` if the document is malformed or has too many of them.
+    """
+    matches: list[tuple[str, Attributes]] = []
 
     def start(name: str, attributes: Attributes) -> None:
         if local(name) in names:
-            found.append((local(name), {local(key): value for key, value in attributes.items()}))
-            if len(found) > MAX_PARTS:
+            matches.append((local(name), {local(key): value for key, value in attributes.items()}))
+            if len(matches) > MAX_PARTS:
                 raise Refused("parts")
 
     parse([data], start)
-    return found
+    return matches
 
 
 def local(name: str) -> str:
-    """A name without its namespace."""
+    """Return *name* without its namespace."""
     return name.rpartition("}")[2]

@@ -1,4 +1,4 @@
-"""The parts of a ZIP file, looked at without trusting what it says of itself; and small ones written anew."""
+"""Read the parts of an untrusted ZIP file, verifying their declared sizes, and repack them."""
 
 from __future__ import annotations
 
@@ -13,20 +13,20 @@ from typing import Any
 
 MAX_PARTS = 1_000
 MAX_INFLATED = 320 << 20
-"""Bytes of all parts together; 100,000 rows of 12 filled columns are about 100 MB."""
+"""The maximum total bytes of all parts. 100,000 rows of 12 filled columns take about 100 MB."""
 MAX_ROWS = 100_100
 MAX_COLUMNS = 256
 MAX_SMALL = 8 << 20
-"""Bytes of a part that only says where things are."""
+"""The maximum bytes of a metadata part."""
 LONGEST = 1 << 20
-"""Bytes without any tag among them; spreadsheet programs allow 32,767 characters in a cell."""
+"""The maximum bytes between two tags. Spreadsheet programs allow 32,767 characters in a cell."""
 _BITE = 4 << 10
-"""Packed bytes that are inflated at once: at most a thousand times as many come out."""
+"""The compressed bytes inflated at a time. They expand by a factor of at most a thousand."""
 _ENCODING = re.compile(rb"encoding=[\"'](?!utf-8)", re.IGNORECASE)
 
 
-class Refused(Exception):  # noqa: N818 - the outcome, not a fault
-    """The file is not read; ``code`` is turned into a sentence by the parent."""
+class Refused(Exception):  # noqa: N818
+    """The workbook is rejected. The parent process turns ``code`` into a message."""
 
     def __init__(self, code: str, **params: Any) -> None:
         super().__init__(code)
@@ -35,7 +35,7 @@ class Refused(Exception):  # noqa: N818 - the outcome, not a fault
 
 @dataclass(frozen=True)
 class Part:
-    """One part as it is packed: stored (0) or deflated (8), with the size and the sum it is said to have."""
+    """A ZIP entry, stored (0) or deflated (8), with its declared size and CRC."""
 
     method: int
     size: int
@@ -43,7 +43,7 @@ class Part:
     packed: memoryview
 
     def pieces(self) -> Iterator[bytes]:
-        """What the part holds, bit by bit. Raises `Refused` where it is not what is said of it."""
+        """Yield the content in chunks. Raises `WorkbookRejectedError` on a size or CRC mismatch."""
         inflate = zlib.decompressobj(-15) if self.method == 8 else None
         size = crc = 0
         for start in range(0, len(self.packed), _BITE):
@@ -62,11 +62,11 @@ class Part:
             raise Refused("damaged")
 
     def tags(self) -> Iterator[bytes]:
-        """The pieces of an XML part, parted before a tag and never inside one. Raises `Refused`."""
+        """Yield XML in chunks that never split a tag. Raises `WorkbookRejectedError`."""
         rest = b""
         for number, piece in enumerate(self.pieces()):
             if not number and (b"\0" in piece[:200] or _ENCODING.search(piece[:200])):
-                raise Refused("damaged")  # anything but UTF-8 would hide what is searched for
+                raise Refused("damaged")  # Any encoding but UTF-8 would evade the byte patterns.
             text = rest + piece
             cut = max(text.rfind(b"<"), 0)
             rest = text[cut:]
@@ -77,19 +77,19 @@ class Part:
         yield rest
 
     def small(self) -> bytes:
-        """All that a part holds that can only be small."""
+        """Return the entire content of a part that must be small."""
         if self.size > MAX_SMALL:
             raise Refused("inflates", most=MAX_SMALL >> 20)
         return b"".join(self.pieces())
 
 
 def stored(data: bytes) -> Part:
-    """A part that is made here."""
+    """Create an uncompressed part from *data*."""
     return Part(0, len(data), zlib.crc32(data), memoryview(data))
 
 
 def parts_of(data: bytes) -> dict[str, Part]:
-    """The parts of a ZIP file by their names in small letters. Raises `Refused`."""
+    """Return the parts of a ZIP file by lowercase name. Raises `WorkbookRejectedError`."""
     try:
         with zipfile.ZipFile(io.BytesIO(data)) as archive:
             infos = archive.infolist()
@@ -101,33 +101,35 @@ def parts_of(data: bytes) -> dict[str, Part]:
         raise Refused("password")
     if sum(info.file_size for info in infos) > MAX_INFLATED:
         raise Refused("inflates", most=MAX_INFLATED >> 20)
-    found = {}
+    parts = {}
     view = memoryview(data)
     for info in infos:
-        head = data[info.header_offset : info.header_offset + 30]
-        if len(head) < 30 or not head.startswith(b"PK\3\4"):
+        header = data[info.header_offset : info.header_offset + 30]
+        if len(header) < 30 or not header.startswith(b"PK\3\4"):
             raise Refused("damaged")
-        begin = info.header_offset + 30 + sum(struct.unpack("<2H", head[-4:]))
+        begin = info.header_offset + 30 + sum(struct.unpack("<2H", header[-4:]))
         end = begin + info.compress_size
         if end > len(data) or info.compress_type not in {0, 8}:
             raise Refused("damaged")
-        name = info.filename.lower().replace("\\", "/")  # some programs of Windows write them so
-        found[name] = Part(info.compress_type, info.file_size, info.CRC, view[begin:end])
-    return found
+        name = info.filename.lower().replace("\\", "/")  # Some Windows programs write backslashes.
+        parts[name] = Part(info.compress_type, info.file_size, info.CRC, view[begin:end])
+    return parts
 
 
 def archive_of(parts: dict[str, Part]) -> bytes:
-    """A ZIP file of these parts and nothing else, so that its reader sees only what was looked at."""
+    """Build a ZIP file of only these parts, so that its reader sees nothing that was not scanned."""
     out = io.BytesIO()
     index = b""
     for name, part in parts.items():
-        about = struct.pack(
+        header = struct.pack(
             "<5H3L2H", 20, 0, part.method, 0, 33, part.crc, len(part.packed), part.size, len(name), 0
         )
-        index += b"PK\1\2" + struct.pack("<H", 20) + about + struct.pack("<3H2L", 0, 0, 0, 0, out.tell())
+        index += b"PK\1\2" + struct.pack("<H", 20) + header + struct.pack("<3H2L", 0, 0, 0, 0, out.tell())
         index += name.encode()
-        out.write(b"PK\3\4" + about + name.encode())
+        out.write(b"PK\3\4" + header + name.encode())
         out.write(part.packed)
-    where = out.tell()
-    out.write(index + b"PK\5\6" + struct.pack("<4H2LH", 0, 0, len(parts), len(parts), len(index), where, 0))
+    index_offset = out.tell()
+    out.write(
+        index + b"PK\5\6" + struct.pack("<4H2LH", 0, 0, len(parts), len(parts), len(index), index_offset, 0)
+    )
     return out.getvalue()

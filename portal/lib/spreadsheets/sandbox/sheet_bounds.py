@@ -1,7 +1,7 @@
-"""How far the cells of an XLSX sheet reach, told from its XML before anything is built of it.
+"""Measure the extent of an XLSX sheet from its XML, before it is loaded.
 
-A reader takes memory for the whole rectangle between the first and the last cell. Every cell must be
-seen, however it is written: so what is not written as spreadsheet programs do is read letter by letter.
+A reader allocates the whole rectangle between the first and last cell. No cell may be missed, so XML that
+differs from what spreadsheet programs write is scanned by a slower, stricter method.
 """
 
 from __future__ import annotations
@@ -23,14 +23,14 @@ _NO_VALUE = re.compile(
     rb"""<c\b(?![^>]*\st=["']str["'])[^>]*>\s*<f\b(?:[^>]*/>|[^>]*>[^<]*</f>)\s*(?:<v\s*/>|<v>\s*</v>)?\s*</c>"""
 )
 _OTHER_PROGRAM = re.compile(rb"<f\b[^>]*>[=+@\s]*[\w.]+\|[^<]*!")
-"""DDE: ``program|topic!item`` runs a program."""
+"""Matches a DDE formula, ``program|topic!item``, which runs a program."""
 
 
 class Extent:
-    """What has been seen of a sheet so far; rows and columns count from 1.
+    """The extent of a sheet as scanned so far. Rows and columns count from 1.
 
-    ``counted``: some cells do not say where they are but stand behind the one before. The whole sheet must
-    then be looked at *closely*, from its beginning.
+    ``counted`` is set if a cell has no reference and is positioned after the previous one. The sheet must
+    then be rescanned from the start with *closely* set.
     """
 
     def __init__(self, *, closely: bool = False) -> None:
@@ -41,7 +41,7 @@ class Extent:
         self._row = self._column = 0
 
     def look(self, text: bytes) -> None:
-        """Look at a piece that ends before a tag. Raises `Refused` once the sheet reaches too far."""
+        """Scan a chunk that ends before a tag. Raises `WorkbookRejectedError` if the sheet is too big."""
         self.inflated += len(text)
         if b"<f" in text:
             if _OTHER_PROGRAM.search(text):
@@ -50,7 +50,7 @@ class Extent:
             self._without_value += len(_NO_VALUE.findall(text))
         self.errors = self.errors or b't="e"' in text
         cells = _CELL.findall(text)
-        # The tags may have a prefix, <x:c …>; and each <c must be one of the cells that were found.
+        # Tags may have a prefix (<x:c …>), and the fast pattern must account for every <c.
         if self.closely or b":c" in text or len(cells) != text.count(b"<c"):
             self._look_closely(text)
         elif cells:
@@ -61,7 +61,7 @@ class Extent:
             raise Refused("memory")
 
     def finish(self) -> None:
-        """The sheet has ended: whether it is worth its rectangle, and its formulas were ever worked out."""
+        """Reject the finished sheet if it is too sparse or its formulas were never calculated."""
         if self._formulas and self._formulas == self._without_value:
             raise Refused("formulas")
         check_area(self.rows, self.columns, self.cells)
@@ -71,18 +71,18 @@ class Extent:
         if len(tags) != len(_ANY.findall(text)):
             raise Refused("damaged")
         for tag in tags:
-            place = _PLACE.match(tag[2])
-            said = _REFERENCE.fullmatch(place[1] or place[2] or b"") if place else None
-            if place and not said:
+            attribute = _PLACE.match(tag[2])
+            reference = _REFERENCE.fullmatch(attribute[1] or attribute[2] or b"") if attribute else None
+            if attribute and not reference:
                 raise Refused("damaged")
             if tag[1] == b"row":
-                self._row = int(said[2]) if said else self._row + 1
+                self._row = int(reference[2]) if reference else self._row + 1
                 self._column = 0
                 continue
             self.cells += 1
-            self.counted = self.counted or not said
-            self._column = _number(said[1]) if said else self._column + 1
-            self._reach(int(said[2]) if said else self._row, self._column)
+            self.counted = self.counted or not reference
+            self._column = _number(reference[1]) if reference else self._column + 1
+            self._reach(int(reference[2]) if reference else self._row, self._column)
 
     def _reach(self, row: int, column: int) -> None:
         self.rows, self.columns = max(self.rows, row), max(self.columns, column)
@@ -100,6 +100,6 @@ def _number(letters: bytes) -> int:
 
 
 def check_area(rows: int, columns: int, cells: int) -> None:
-    """Refuse a rectangle that is almost empty, which would take memory for nothing."""
+    """Reject an almost empty rectangle, which would waste memory."""
     if rows * columns > 2_000_000 + 10 * cells:
         raise Refused("sparse", rows=rows, columns=columns)

@@ -1,4 +1,4 @@
-"""XLSX: what is in the workbook, which sheet is read, and its cells as texts."""
+"""Read XLSX workbooks: locate the parts, choose a sheet, and convert its cells to text."""
 
 from __future__ import annotations
 
@@ -33,41 +33,44 @@ _LINK = (
 
 
 def read(parts: dict[str, Part], wanted: str) -> None:
-    """Answer with the sheet called *wanted*, or the first that looks like a table. Raises `Refused`."""
+    """Write the sheet named *wanted*, or the first that looks like a table, to stdout.
+
+    Raises `WorkbookRejectedError`.
+    """
     if any(name.endswith("vbaproject.bin") or "/macrosheets/" in name for name in parts):
         raise Refused("macros")
     if any(name.startswith("xl/externallinks/") for name in parts):
         raise Refused("links")
     book = _Book(parts)
-    found = [(name, part, width) for name, part in book.sheets if (width := _width(part))]
-    number = choose([(name, width) for name, _, width in found], wanted)
-    name, sheet, _ = found[number]
+    candidates = [(name, part, width) for name, part in book.sheets if (width := _width(part))]
+    number = choose([(name, width) for name, _, width in candidates], wanted)
+    name, sheet, _ = candidates[number]
     extent = _extent(sheet)
     styles = book.parts["styles"].small() if "styles" in book.parts else b""
     padded = padded_styles(styles)
     if extent.errors or padded:
         sheet = stored(as_shown(b"".join(sheet.pieces()), padded))
     strings = book.parts.get("sharedStrings")
-    room = room_for(extent.inflated + (strings.size if strings else 0))
+    budget = room_for(extent.inflated + (strings.size if strings else 0))
     if strings:
-        _check_strings(strings, sheet, extent.cells, room)
-    kept = {
+        _check_strings(strings, sheet, extent.cells, budget)
+    safe_parts = {
         "_rels/.rels": stored(_LINK.format("officeDocument", "xl/workbook.xml").encode()),
         "xl/workbook.xml": stored(_BOOK.format(int(book.since_1904)).encode()),
         "xl/_rels/workbook.xml.rels": stored(_LINK.format("worksheet", "worksheets/sheet1.xml").encode()),
         "xl/worksheets/sheet1.xml": sheet,
     }
     if strings:
-        kept["xl/sharedStrings.xml"] = strings
+        safe_parts["xl/sharedStrings.xml"] = strings
     if styles:
-        kept["xl/styles.xml"] = stored(styles)
-    answer = Answer("xlsx", name, [one for one, _, _ in found], room)
-    _cells(archive_of(kept), answer)
-    answer.finish()
+        safe_parts["xl/styles.xml"] = stored(styles)
+    output = Answer("xlsx", name, [sheet_name for sheet_name, _, _ in candidates], budget)
+    _cells(archive_of(safe_parts), output)
+    output.finish()
 
 
 def _extent(sheet: Part) -> Extent:
-    """How far the sheet reaches. Raises `Refused` where that is too far."""
+    """Measure the sheet. Raises `WorkbookRejectedError` if it is too large."""
     extent = Extent()
     for text in sheet.tags():
         extent.look(text)
@@ -80,85 +83,85 @@ def _extent(sheet: Part) -> Extent:
 
 
 class _Book:
-    """What a workbook says of itself: its visible sheets in their order, where its other parts are.
+    """A workbook's metadata: its visible sheets, in order, and its other parts.
 
-    ``parts`` are found by what they are, for their names differ between programs. ``since_1904``: days are
-    counted from then, as on old Macintoshes.
+    ``parts`` is keyed by relationship type, because part names differ between programs. ``since_1904`` is set
+    if dates use the 1904 epoch of old Macintosh versions.
     """
 
     def __init__(self, parts: dict[str, Part]) -> None:
-        tops = [path for kind, path in _links(parts, "").values() if kind == "officeDocument"]
-        path = tops[0] if tops else "xl/workbook.xml"
+        roots = [path for kind, path in _links(parts, "").values() if kind == "officeDocument"]
+        path = roots[0] if roots else "xl/workbook.xml"
         if path not in parts:
             raise Refused("not-a-workbook")
         links = _links(parts, path)
         self.parts = {kind: parts[target] for kind, target in links.values() if target in parts}
         self.sheets: list[tuple[str, Part]] = []
         self.since_1904 = False
-        for name, about in elements(parts[path].small(), "workbookPr", "sheet"):
+        for name, attributes in elements(parts[path].small(), "workbookPr", "sheet"):
             if name == "workbookPr":
-                self.since_1904 = about.get("date1904") in {"1", "true"}
-            elif about.get("state", "visible") == "visible":
-                kind, target = links.get(about.get("id", ""), ("", ""))
+                self.since_1904 = attributes.get("date1904") in {"1", "true"}
+            elif attributes.get("state", "visible") == "visible":
+                kind, target = links.get(attributes.get("id", ""), ("", ""))
                 if kind == "worksheet" and target in parts:
-                    self.sheets.append((about.get("name", ""), parts[target]))
+                    self.sheets.append((attributes.get("name", ""), parts[target]))
 
 
 def _links(parts: dict[str, Part], path: str) -> dict[str, tuple[str, str]]:
-    """What a part refers to, by ids: the kind of each and its name in small letters."""
+    """Return a part's relationships by id, each as (type, lowercase target path)."""
     folder, name = split(path)
     part = parts.get(join(folder, "_rels", f"{name}.rels"))
     if part is None:
         return {}
     return {
-        about.get("Id", ""): (
-            about.get("Type", "").rpartition("/")[2],
-            normpath(join("/", folder, about.get("Target", "").lower()))[1:],
+        attributes.get("Id", ""): (
+            attributes.get("Type", "").rpartition("/")[2],
+            normpath(join("/", folder, attributes.get("Target", "").lower()))[1:],
         )
-        for _, about in elements(part.small(), "Relationship")
+        for _, attributes in elements(part.small(), "Relationship")
     }
 
 
 def _width(sheet: Part) -> int:
-    """The most cells with something in them in one of the first rows that have any; 0 for a blank sheet."""
-    seen = b""
+    """Return the most filled cells in any of the first non-blank rows, or 0 for a blank sheet."""
+    sample = b""
     for text in sheet.tags():
-        if seen or _VALUE.search(text):
-            seen += text
-            if seen.count(b"row>") > TOP or len(seen) > LONGEST:
+        if sample or _VALUE.search(text):
+            sample += text
+            if sample.count(b"row>") > TOP or len(sample) > LONGEST:
                 break
-    return max(len(_VALUE.findall(row)) for row in seen.split(b"row>")[:TOP])
+    return max(len(_VALUE.findall(row)) for row in sample.split(b"row>")[:TOP])
 
 
-def _check_strings(strings: Part, sheet: Part, cells: int, room: int) -> None:
-    """Refuse a sheet in which a few long texts, which are kept once, stand in very many cells."""
-    lengths = array("L", [0])  # the first is what stands before all texts
+def _check_strings(strings: Part, sheet: Part, cells: int, budget: int) -> None:
+    """Reject a sheet that would exceed its budget by repeating long shared strings in many cells."""
+    lengths = array("L", [0])  # The first item is the XML before the first string.
     for piece in strings.tags():
         rest, *others = map(len, _STRING.split(piece))
         lengths[-1] += rest
         lengths.extend(others)
         if len(lengths) > MAX_STRINGS:
             raise Refused("memory")
-    if max(lengths) * cells <= room:
+    if max(lengths) * cells <= budget:
         return
     total = 0
     for text in sheet.tags():
         for value in _NUMBER.findall(text):
-            place = int(value) + 1 if value and len(value) < 10 else len(lengths)
-            total += lengths[place] if place < len(lengths) else 0
-        if total > room:
+            index = int(value) + 1 if value and len(value) < 10 else len(lengths)
+            total += lengths[index] if index < len(lengths) else 0
+        if total > budget:
             raise Refused("memory")
 
 
 _NUMBER = re.compile(rb"<(?:[^\s<>/:]+:)?v(?:\s[^<>]*)?>\s*([0-9]*)")
 
 
-# --- cells ----------------------------------------------------------------------------------------
+# --- Cells ---
 
 
 @dataclass
 class _Merged:
-    """Cells joined to one; rows and columns from 0, the last ones among them."""
+    """A merged cell range. Rows and columns count from 0, and the bounds are inclusive."""
 
     top: int
     left: int
@@ -167,7 +170,7 @@ class _Merged:
     text: str = ""
 
 
-def _cells(data: bytes, answer: Answer) -> None:
+def _cells(data: bytes, output: Answer) -> None:
     import python_calamine as calamine
 
     try:
@@ -177,50 +180,50 @@ def _cells(data: bytes, answer: Answer) -> None:
             merged = _within(merged, *(sheet.end or (0, 0)))
             rows = sheet.iter_rows()
             first = 0
-            while some := list(islice(rows, BLOCK)):
-                columns = _texts(some)
+            while block := list(islice(rows, BLOCK)):
+                columns = _texts(block)
                 if merged:
                     merged = _spread(merged, first, columns)
-                answer.block(range(first + 1, first + 1 + len(some)), columns)
-                first += len(some)
+                output.block(range(first + 1, first + 1 + len(block)), columns)
+                first += len(block)
     except (calamine.CalamineError, ValueError, OSError) as error:
         raise Refused("damaged") from error
 
 
 def _within(merged: list[_Merged], last_row: int, last_column: int) -> list[_Merged]:
-    """Merged cells as far as there are rows and columns; they cannot lie over one another."""
-    found = [
-        _Merged(one.top, one.left, min(one.bottom, last_row), min(one.right, last_column))
-        for one in merged
-        if one.top <= last_row and one.left <= last_column
+    """Clip merged ranges to the sheet, and reject them if their total area proves an overlap."""
+    clipped = [
+        _Merged(span.top, span.left, min(span.bottom, last_row), min(span.right, last_column))
+        for span in merged
+        if span.top <= last_row and span.left <= last_column
     ]
-    area = sum((one.bottom - one.top + 1) * (one.right - one.left + 1) for one in found)
+    area = sum((span.bottom - span.top + 1) * (span.right - span.left + 1) for span in clipped)
     if area > (last_row + 1) * (last_column + 1):
         raise Refused("damaged")
-    return sorted(found, key=lambda one: one.top)
+    return sorted(clipped, key=lambda span: span.top)
 
 
 def _spread(merged: list[_Merged], first: int, columns: list[Sequence[str]]) -> list[_Merged]:
-    """Give each cell of a merged one its text; what is left is for the rows that follow."""
+    """Copy each merged range's text to all its cells. Return the ranges that reach later rows."""
     count = len(columns[0])
-    left = []
-    for one in merged:
-        if one.top < first + count:
-            begin, end = max(one.top - first, 0), min(one.bottom + 1 - first, count)
-            if one.top >= first:
-                one.text = columns[one.left][begin]
-            for place in range(one.left, one.right + 1):
-                column = columns[place] = (
-                    list(columns[place]) if isinstance(columns[place], tuple) else columns[place]
+    remaining = []
+    for span in merged:
+        if span.top < first + count:
+            begin, end = max(span.top - first, 0), min(span.bottom + 1 - first, count)
+            if span.top >= first:
+                span.text = columns[span.left][begin]
+            for index in range(span.left, span.right + 1):
+                column = columns[index] = (
+                    list(columns[index]) if isinstance(columns[index], tuple) else columns[index]
                 )
-                column[begin:end] = [one.text] * (end - begin)  # type: ignore[index]
-        if one.bottom >= first + count:
-            left.append(one)
-    return left
+                column[begin:end] = [span.text] * (end - begin)  # type: ignore[index]
+        if span.bottom >= first + count:
+            remaining.append(span)
+    return remaining
 
 
 def _texts(rows: list[list[Any]]) -> list[Sequence[str]]:
-    """The columns of *rows*; one that is all text already is taken as it is."""
+    """Transpose *rows* into columns of text, leaving columns that are already text unchanged."""
     return [
         column if set(map(type, column)) == {str} else [shown(cell) for cell in column]
         for column in zip(*rows, strict=True)
