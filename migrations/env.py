@@ -1,4 +1,4 @@
-"""Alembic's entry: the connection comes from `portal.cli` or from a test, never from a file."""
+"""Alembic's environment. `portal.db.migrate` supplies the connection; there is no alembic.ini."""
 
 from alembic import context
 

@@ -1,4 +1,4 @@
-"""The log, the jobs and the messages."""
+"""Create the log, job queue and outbox."""
 
 import sqlalchemy as sa
 from alembic import op

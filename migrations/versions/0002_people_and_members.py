@@ -1,4 +1,4 @@
-"""People, sessions, the association, its members, seats and invitations."""
+"""Add users, sessions, the association, members, seats and invitations."""
 
 import sqlalchemy as sa
 from alembic import op

@@ -1,4 +1,4 @@
-"""Campaigns and participants, works lists, exhibits."""
+"""Add campaigns, participants, works lists and exhibits."""
 
 import sqlalchemy as sa
 from alembic import op

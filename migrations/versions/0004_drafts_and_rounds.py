@@ -1,4 +1,4 @@
-"""Letters and revisions, rounds, sign-offs, countersignatures."""
+"""Add letters, revisions, rounds, sign-offs and countersignatures."""
 
 import sqlalchemy as sa
 from alembic import op

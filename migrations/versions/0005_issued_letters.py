@@ -1,4 +1,4 @@
-"""The register of issued letters, correspondence, the programming interface."""
+"""Add the register of issued letters, correspondence and the API."""
 
 import sqlalchemy as sa
 from alembic import op

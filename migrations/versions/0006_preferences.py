@@ -1,4 +1,4 @@
-"""How a person reads: calendar of Japanese dates, time zone, appearance; empty where the person did not choose."""
+"""Add user preferences for calendar, time zone and appearance; empty means not chosen."""
 
 import sqlalchemy as sa
 from alembic import op

@@ -1,4 +1,4 @@
-"""Works say in which territories rights in them are claimed."""
+"""Add the territories in which rights in a work are claimed."""
 
 import sqlalchemy as sa
 from alembic import op

@@ -1,4 +1,4 @@
-"""Errands: long work that somebody waits for. Rows of a file that was read wait in a table of their own."""
+"""Add background tasks, and a staging table for uploaded rows."""
 
 import sqlalchemy as sa
 from alembic import op

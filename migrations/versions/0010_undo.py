@@ -1,4 +1,4 @@
-"""The last change of a works list can be undone once."""
+"""Allow the last change to a works list to be undone."""
 
 import sqlalchemy as sa
 from alembic import op

@@ -1,4 +1,4 @@
-"""Sessions whose token changes and that know their factors; proofs bound to an act; challenges."""
+"""Add session token rotation, sign-in factors, step-up proofs and challenges."""
 
 import sqlalchemy as sa
 from alembic import op

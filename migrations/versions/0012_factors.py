@@ -1,4 +1,4 @@
-"""Second factors: passkeys, authenticator apps, recovery codes."""
+"""Add second factors: passkeys, authenticator apps and recovery codes."""
 
 import sqlalchemy as sa
 from alembic import op

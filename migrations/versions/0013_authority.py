@@ -1,4 +1,4 @@
-"""Authority is claimed, backed and verified in rows of its own; a seat can be handed over."""
+"""Store claims of signing authority with their evidence and verification; add seat handover."""
 
 from uuid import uuid4
 

@@ -1,4 +1,4 @@
-"""Companies' own identity providers, and who of them is who here."""
+"""Add companies' identity providers and linked accounts."""
 
 import sqlalchemy as sa
 from alembic import op

@@ -1,4 +1,4 @@
-"""What happened with an account; a session's former token; old throttle rows are found by their age."""
+"""Add account activity and a session's previous token; index rate-limit rows by age."""
 
 import sqlalchemy as sa
 from alembic import op

@@ -1,4 +1,4 @@
-"""Invitations that are redirected and reminded; sister companies; members entered twice."""
+"""Add invitation referrals and reminders, affiliates, and duplicate members."""
 
 import sqlalchemy as sa
 from alembic import op

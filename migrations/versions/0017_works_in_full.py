@@ -1,4 +1,4 @@
-"""Works with all their fields; files that can be read in another way; rows that wait to be mended."""
+"""Add the remaining fields of works, upload options and invalid rows."""
 
 import sqlalchemy as sa
 from alembic import op

@@ -1,4 +1,4 @@
-"""Of a work that several members list, each says what it has in it or that it is not its own; staff say whose it is."""
+"""Record each member's claim to a shared work, and staff decisions on ownership."""
 
 import sqlalchemy as sa
 from alembic import op

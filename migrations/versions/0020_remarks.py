@@ -1,4 +1,4 @@
-"""Remarks of staff on single works of a submission."""
+"""Add staff remarks on individual submitted works."""
 
 import sqlalchemy as sa
 from alembic import op

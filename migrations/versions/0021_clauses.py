@@ -1,4 +1,4 @@
-"""The association's own clauses, and what counsel decided about the words of clauses."""
+"""Add custom clauses and counsel's decisions on clause wording."""
 
 import sqlalchemy as sa
 from alembic import op

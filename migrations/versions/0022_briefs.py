@@ -1,4 +1,4 @@
-"""The guided brief, saved step by step; from which clause each passage of a letter came."""
+"""Save the brief wizard step by step, and record each passage's source clause."""
 
 import sqlalchemy as sa
 from alembic import op

@@ -1,4 +1,4 @@
-"""Words that could touch competition law, and what counsel decided on them."""
+"""Add competition-law holds and counsel's decisions on them."""
 
 import sqlalchemy as sa
 from alembic import op

@@ -1,4 +1,4 @@
-"""Members comment on passages of a draft and propose other wording."""
+"""Add comments and wording proposals on drafts."""
 
 from typing import Any
 

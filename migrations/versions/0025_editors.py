@@ -1,4 +1,4 @@
-"""Who has a letter's working copy open now."""
+"""Record who is editing a letter's working copy."""
 
 import sqlalchemy as sa
 from alembic import op

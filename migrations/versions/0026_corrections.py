@@ -1,4 +1,4 @@
-"""Editorial corrections of a text that is voted on, and what members object to them."""
+"""Add editorial corrections during a vote, and objections to them."""
 
 import sqlalchemy as sa
 from alembic import op

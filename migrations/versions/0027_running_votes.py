@@ -1,4 +1,4 @@
-"""While a vote runs: deadlines that were moved on, and reminders of members that have not answered."""
+"""Add deadline extensions and vote reminders."""
 
 import sqlalchemy as sa
 from alembic import op

@@ -1,4 +1,4 @@
-"""What a company said outside the portal is recorded by two of the staff."""
+"""Add offline answers, recorded by two members of staff."""
 
 import sqlalchemy as sa
 from alembic import op

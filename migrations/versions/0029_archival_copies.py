@@ -1,4 +1,4 @@
-"""A sealed letter gets copies with all that its seal is checked with in later years."""
+"""Add archival copies of letters with long-term validation data."""
 
 import sqlalchemy as sa
 from alembic import op

@@ -1,4 +1,4 @@
-"""The letter shows a picture of an exhibit."""
+"""Add images of exhibits."""
 
 import sqlalchemy as sa
 from alembic import op

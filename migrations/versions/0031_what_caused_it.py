@@ -1,4 +1,4 @@
-"""Jobs and messages know the request that they came of."""
+"""Link jobs and messages to the request that caused them."""
 
 import sqlalchemy as sa
 from alembic import op

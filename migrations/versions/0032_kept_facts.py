@@ -1,4 +1,4 @@
-"""Votes, letters, deliveries and the log's head keep what they say; no evidence can be truncated away."""
+"""Protect votes, letters, deliveries and the log head against updates, and evidence against truncation."""
 
 from alembic import op
 

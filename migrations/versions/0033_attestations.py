@@ -1,4 +1,4 @@
-"""Witnesses and time-stamp authorities attest the log's daily checkpoint."""
+"""Add attestations of the log's daily checkpoint by witnesses and timestamp authorities."""
 
 import sqlalchemy as sa
 from alembic import op

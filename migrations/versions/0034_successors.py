@@ -1,4 +1,4 @@
-"""A letter that is superseded names the one that has taken its place."""
+"""Link a superseded letter to its replacement."""
 
 import sqlalchemy as sa
 from alembic import op

@@ -1,4 +1,4 @@
-"""A letter may be the supplement by which members join an issued one."""
+"""Add supplements, by which members join an issued letter."""
 
 import sqlalchemy as sa
 from alembic import op

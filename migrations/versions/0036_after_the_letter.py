@@ -1,4 +1,4 @@
-"""What follows a letter: entries under it, embargo, stages, mandates, more evidence, what members see."""
+"""Add notices, embargoes, stages, mandates, later evidence and member visibility."""
 
 from typing import Any
 

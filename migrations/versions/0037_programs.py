@@ -1,4 +1,4 @@
-"""Tokens have a seat and scopes; OAuth clients, kept answers; webhooks change their secret and try for days."""
+"""Add token seats and scopes, OAuth clients, idempotent responses, and webhook secret rotation and retries."""
 
 import sqlalchemy as sa
 from alembic import op

@@ -1,4 +1,4 @@
-"""A person's seats and a member's votes are found without looking through everybody's."""
+"""Index seats by user and roll entries by member."""
 
 from alembic import op
 

@@ -1,4 +1,4 @@
-"""A revision's subject is read without its text, of many pages."""
+"""Store a revision's subject separately from its text."""
 
 import sqlalchemy as sa
 from alembic import op

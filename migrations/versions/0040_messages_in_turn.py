@@ -1,4 +1,4 @@
-"""The next message is found without sorting all that were queued at the same moment."""
+"""Index the outbox in delivery order."""
 
 from alembic import op
 
