@@ -1,4 +1,4 @@
-# Everything a developer or an operator types. `make` alone lists the targets.
+# Development and installation tasks. `make` alone lists the targets.
 SHELL := /bin/sh
 VENV := .venv
 BIN := $(VENV)/bin
@@ -7,19 +7,19 @@ RENSHO := $(BIN)/rensho
 EDITABLE := --no-deps --no-build-isolation --editable .
 
 .PHONY: help
-help: ## this list
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-13s %s\n", $$1, $$2}' Makefile
+help: ## list the targets
+	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-17s %s\n", $$1, $$2}' Makefile
 
 $(BIN)/python:
-	@command -v $(PYTHON) >/dev/null 2>&1 || { echo "There is no $(PYTHON); Python 3.11 or newer is needed. Debian, Ubuntu: apt install python3 python3-venv; macOS: brew install python"; exit 1; }
+	@command -v $(PYTHON) >/dev/null 2>&1 || { echo "$(PYTHON) was not found; Python 3.11 or newer is needed. Debian, Ubuntu: apt install python3 python3-venv; macOS: brew install python"; exit 1; }
 	@$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 11))' || { echo "Python 3.11 or newer is needed; $(PYTHON) is older. Try: make PYTHON=python3.12"; exit 1; }
 	@{ command -v uv >/dev/null 2>&1 && uv venv -q --no-python-downloads --python $(PYTHON) $(VENV); } || $(PYTHON) -m venv --clear $(VENV) || { rm -rf $(VENV); echo "Python's venv module is missing; on Debian and Ubuntu: apt install python3-venv"; exit 1; }
 
-# $(1): a requirements file whose every package is pinned by hash. An environment that uv made has no pip.
+# $(1): a hash-pinned requirements file. An environment created by uv has no pip.
 define install
 	@echo "Installing $(1) …"
 	@if command -v uv >/dev/null 2>&1; then uv pip install -q --compile-bytecode --python $(BIN)/python --require-hashes -r $(1); else \
-	  $(BIN)/python -m pip --version >/dev/null 2>&1 || $(BIN)/python -m ensurepip >/dev/null 2>&1 || { echo "Neither uv nor pip is there; on Debian and Ubuntu: apt install python3-venv, then: make clean"; exit 1; }; \
+	  $(BIN)/python -m pip --version >/dev/null 2>&1 || $(BIN)/python -m ensurepip >/dev/null 2>&1 || { echo "Neither uv nor pip was found; on Debian and Ubuntu: apt install python3-venv, then: make clean"; exit 1; }; \
 	  $(BIN)/python -m pip install -q --disable-pip-version-check --require-hashes -r $(1); fi
 endef
 
@@ -77,12 +77,12 @@ dist: $(VENV)/.dev ## build the sdist and the wheel into dist/
 	@$(BIN)/python -m build --no-isolation
 
 .PHONY: rehearse
-rehearse: install ## a whole campaign from files: MEMBERS=… WORKS=… OUT=… [ARGS="--quorum 2/3"]
+rehearse: install ## rehearse a campaign from files: MEMBERS=… WORKS=… OUT=… [ARGS="--quorum 2/3"]
 	@test -n "$(MEMBERS)" -a -n "$(WORKS)" -a -n "$(OUT)" || { echo 'usage: make rehearse MEMBERS=members.csv WORKS=works/ OUT=out/ [ARGS="--quorum 2/3 --approve 30"]'; exit 2; }
 	@$(RENSHO) rehearse "$(MEMBERS)" "$(WORKS)" "$(OUT)" $(ARGS)
 
 .PHONY: check
-check: $(VENV)/.dev $(CATALOGUES) ## lint, types, import contract, templates, translations: what CI checks
+check: $(VENV)/.dev $(CATALOGUES) ## lint, types, import contracts, templates and translations
 	@$(BIN)/ruff check . && $(BIN)/ruff format --check .
 	@$(BIN)/mypy
 	@$(BIN)/lint-imports --no-cache
@@ -90,20 +90,20 @@ check: $(VENV)/.dev $(CATALOGUES) ## lint, types, import contract, templates, tr
 	@$(BIN)/python -m tests.devtools.translations
 
 .PHONY: format
-format: $(VENV)/.dev ## put the code into its form
+format: $(VENV)/.dev ## apply safe lint fixes and format the code
 	@$(BIN)/ruff check -q --fix . ; $(BIN)/ruff format -q .
 
 .PHONY: strings
-strings: $(VENV)/.dev ## collect the texts of the portal into the catalogues, and say which need translating [NEW=fr]
+strings: $(VENV)/.dev ## update the translation catalogues and list untranslated messages [NEW=fr]
 	@$(BIN)/python -m tests.devtools.translations --collect $(NEW)
 
 .PHONY: pictures
-pictures: $(VENV)/.dev $(CATALOGUES) ## the pictures in docs/, from a running demonstration
+pictures: $(VENV)/.dev $(CATALOGUES) ## take the screenshots in docs/ from a running demo
 	@$(BIN)/python -m tests.devtools.screenshots
 
 NPM := tests/browser/node_modules/.package-lock.json
 $(NPM): tests/browser/package-lock.json
-	@command -v npm >/dev/null 2>&1 || { echo "There is no npm; Debian, Ubuntu: apt install nodejs npm; macOS: brew install node"; exit 1; }
+	@command -v npm >/dev/null 2>&1 || { echo "npm was not found; Debian, Ubuntu: apt install nodejs npm; macOS: brew install node"; exit 1; }
 	@cd tests/browser && npm ci --loglevel=error
 	@touch $@
 
@@ -113,38 +113,38 @@ $(OIDC): tests/identity/sso/package-lock.json
 	@touch $@
 
 .PHONY: browser-tools
-browser-tools: $(NPM) $(OIDC) ## what the tests of the pages need from npm: axe-core, Lighthouse, an OpenID provider
+browser-tools: $(NPM) $(OIDC) ## install the npm test tools: axe-core, Lighthouse and an OpenID provider
 
 .PHONY: lighthouse
-lighthouse: $(VENV)/.dev $(CATALOGUES) $(NPM) ## the ten main pages as Lighthouse sees them on a slow phone
+lighthouse: $(VENV)/.dev $(CATALOGUES) $(NPM) ## score the ten main pages on a slow phone
 	@$(BIN)/python -m tests.devtools.lighthouse
 
 .PHONY: guides
-guides: $(VENV)/.run ## the printable guides in static/guides, from their texts and the pictures in docs/
+guides: $(VENV)/.run ## build the printable guides in static/guides
 	@$(BIN)/python -m portal.help.guide_builder
 
 .PHONY: examples
-examples: $(VENV)/.run $(CATALOGUES) ## the example letters in docs/examples, from their briefs and the clause library
+examples: $(VENV)/.run $(CATALOGUES) ## build the example letters in docs/examples
 	@$(BIN)/python -m portal.rehearsal.example_letters
 
 .PHONY: access
-access: $(VENV)/.dev $(CATALOGUES) ## docs/access.md: who may do what, from the policy and the routes
+access: $(VENV)/.dev $(CATALOGUES) ## generate docs/access.md from the policy and the routes
 	@$(BIN)/python -m tests.devtools.access_docs
 
 .PHONY: bench
-bench: $(VENV)/.dev $(CATALOGUES) ## every goal of speed, measured; writes docs/benchmarks.md [ARGS="pages votes"]
+bench: $(VENV)/.dev $(CATALOGUES) ## run the benchmarks and write docs/benchmarks.md [ARGS="pages votes"]
 	@$(BIN)/python -m tests.bench $(ARGS)
 
 .PHONY: measure-works
-measure-works: $(VENV)/.dev $(CATALOGUES) ## a list of 100,000 works: what each step costs beside only reading the file
+measure-works: $(VENV)/.dev $(CATALOGUES) ## time each step of importing 100,000 works
 	@$(BIN)/python -m tests.works.measure
 
 .PHONY: identifiers
-identifiers: $(VENV)/.run $(CATALOGUES) ## which slips the check characters of identifiers catch: the table of docs/identifiers.md
+identifiers: $(VENV)/.run $(CATALOGUES) ## measure which typos check digits catch, for docs/identifiers.md
 	@$(BIN)/python -m tests.devtools.identifier_report
 
 .PHONY: licences
-licences: $(VENV)/.dev ## docs/licences.md: under which licence each package comes that the portal runs with
+licences: $(VENV)/.dev ## generate docs/licences.md from the runtime dependencies
 	@$(BIN)/python -m tests.devtools.licences
 
 $(VENV)/.audit: BIN := $(VENV)/audit/bin
@@ -154,19 +154,19 @@ $(VENV)/.audit: requirements-audit.txt | $(VENV)/bin/python
 	@touch $@
 
 .PHONY: audit
-audit: $(VENV)/.audit ## known weaknesses in the pinned packages (asks pypi.org), and their list in out/sbom.json (CycloneDX)
+audit: $(VENV)/.audit ## check the pinned packages for vulnerabilities (queries pypi.org) and write out/sbom.json
 	@mkdir -p out
 	@$(VENV)/audit/bin/cyclonedx-py requirements requirements.txt --pyproject pyproject.toml --output-reproducible -o out/sbom.json 2>out/sbom.log || { cat out/sbom.log; exit 1; }
 	@echo "out/sbom.json lists the packages."
-	@$(VENV)/audit/bin/pip-audit --strict --disable-pip --require-hashes --progress-spinner off -r requirements.txt || { echo "NOT CLEAN: see above. Either a package has a known weakness, or the advisories could not be had; then nothing was audited."; exit 1; }
+	@$(VENV)/audit/bin/pip-audit --strict --disable-pip --require-hashes --progress-spinner off -r requirements.txt || { echo "NOT CLEAN: see above. Either a package has a known vulnerability, or the advisories could not be fetched and nothing was audited."; exit 1; }
 
 ASVS ?= ../shared/data/asvs/asvs-5.0.0-en.csv
 .PHONY: asvs
-asvs: $(VENV)/.dev ## what of OWASP ASVS 5.0, levels 1 and 2, is shown, documented, not applicable or untested [ASVS=…csv]
+asvs: $(VENV)/.dev ## report coverage of OWASP ASVS 5.0 levels 1 and 2 [ASVS=…csv]
 	@$(BIN)/python -m tests.devtools.asvs "$(ASVS)"
 
 .PHONY: faults
-faults: $(VENV)/.dev $(CATALOGUES) ## every statement of every use case fails once, on both databases: half an hour
+faults: $(VENV)/.dev $(CATALOGUES) ## fail every statement of every use case once, on both databases: half an hour
 	@$(BIN)/python -m pytest -q -n 2 --dist loadfile -p no:randomly -p tests.faults.every_use_case --cache-clear -m 'not browser and not slow' $(ARGS)
 
 .PHONY: soak
@@ -183,6 +183,6 @@ lock: ## pin the newest dependencies, or with UPGRADE= only the added ones (need
 	@$(LOCK) --group audit -o requirements-audit.txt
 
 .PHONY: clean
-clean: ## remove what make made (the data in var/ stays)
+clean: ## remove generated files (the data in var/ stays)
 	@rm -rf $(VENV) .mypy_cache .ruff_cache .pytest_cache .hypothesis
 	@find portal -name '*.mo' -delete

@@ -1,5 +1,5 @@
-# All of it on one machine: `docker compose -f deploy/compose.yaml up -d` (docs/deploying.md says what comes first).
-# Secrets and the name are in deploy/.env, which only you can read.
+# The whole stack on one machine: `docker compose -f deploy/compose.yaml up -d` (see docs/deploying.md first).
+# Secrets and the host name are in deploy/.env, which only you should be able to read.
 name: rensho
 
 x-portal: &portal
@@ -20,8 +20,8 @@ x-portal: &portal
     RENSHO_MAIL: ${RENSHO_MAIL:?smtps://user:password@host}
     RENSHO_MAIL_FROM: ${RENSHO_MAIL_FROM:?the address from which mail is sent}
     RENSHO_SECRET_KEY: ${RENSHO_SECRET_KEY:?openssl rand -hex 32}
-    RENSHO_SECRET_KEY_ALSO: ${RENSHO_SECRET_KEY_ALSO:-}  # while it is being changed (docs/operating.md)
-    # Both are named: the portal goes to the one that can be written to.
+    RENSHO_SECRET_KEY_ALSO: ${RENSHO_SECRET_KEY_ALSO:-}  # during secret rotation (docs/operating.md)
+    # The portal connects to whichever host accepts writes.
     DATABASE_URL: postgresql://rensho:${DATABASE_PASSWORD:?openssl rand -hex 32}@/rensho?host=primary&host=standby&target_session_attrs=read-write&connect_timeout=3
     RENSHO_FILES: http://bucket:9000/rensho
     RENSHO_FILES_KEY: portal
@@ -58,7 +58,7 @@ services:
   worker1: *worker
   worker2: *worker
 
-  # Brings the database to the newest migration before the others start, and makes the keys.
+  # Migrates the database and creates the keys before the other services start.
   init:
     <<: *portal
     command: [python, -m, flask, --app, wsgi, portal, init]
@@ -73,8 +73,8 @@ services:
     <<: *database
     volumes: ["primary:/var/lib/postgresql/data", "./primary.sh:/docker-entrypoint-initdb.d/primary.sh:ro"]
 
-  # What is acknowledged is on both. If the primary is lost, first make sure that it never comes back, or there will be two:
-  # take it out of this file (here, in depends_on, in DATABASE_URL) and remove its container. Then promote this one:
+  # Every acknowledged write is on both servers. If the primary is lost, first make sure that it cannot return (split brain):
+  # remove it from this file (its service, depends_on and DATABASE_URL) and delete its container. Then promote the standby:
   # docker compose exec -u postgres standby pg_ctl promote
   standby:
     <<: *database

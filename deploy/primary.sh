@@ -1,6 +1,6 @@
 #!/bin/sh
-# Run once by PostgreSQL's image, when the primary's folder is made: the portal's role owns one database and is no
-# superuser; another may read what the standby is sent.
+# Run once by the PostgreSQL image when it initialises the primary. Creates the portal's role, which owns one
+# database and is not a superuser, and a replication role for the standby.
 set -eu
 psql -v ON_ERROR_STOP=1 -v password="$PGPASSWORD" -U postgres <<'SQL'
 CREATE ROLE rensho LOGIN PASSWORD :'password';

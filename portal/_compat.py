@@ -23,7 +23,7 @@ MODULES: Final[dict[str, str]] = _TABLE["modules"]
 NAMES: Final[dict[str, dict[str, str]]] = _TABLE["names"]
 """Current module path -> {old attribute: "module:attribute"}, for names that were renamed or moved out."""
 ORIGINS: Final[dict[str, str]] = _TABLE["origins"]
-"""Current "module:name" of a function or class -> its "module:name" in version 0.1, where they differ."""
+"""Current "module:name" of a use case -> its "module:name" in version 0.1, where they differ."""
 
 _OLD_PACKAGES: Final = {path.rpartition(".")[0] for path in MODULES}
 

@@ -61,7 +61,7 @@ def fill(database):
 
 
 def test_seats_become_claims_and_back(empty):
-    config = db.migrating._migrations()
+    config = db.migrations._migrations()
     before = ScriptDirectory.from_config(config).get_revision("0013").down_revision
     db.migrate(empty, before)
     fill(empty)

@@ -1,4 +1,4 @@
-"""A GET changes nothing but last-seen, of a session and of a page, and throttle counters (DESIGN §3.9)."""
+"""A GET changes nothing but last-seen, of a session and of a page, and throttle counters (invariant 9)."""
 
 import pytest
 from flask import Flask

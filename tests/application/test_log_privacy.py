@@ -1,4 +1,4 @@
-"""The public log tells a stranger nothing of what members do among themselves (DESIGN §3.6, §7).
+"""The public log tells a stranger nothing of what members do among themselves (invariant 6).
 
 Everything the log serves to anyone is read, and everything that must not be in it is looked for:
 members, people, works, tallies, and digests that anybody who guesses the words could compute.

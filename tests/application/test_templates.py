@@ -1,6 +1,7 @@
 """Every text that a person reads is translatable: in templates, and in the labels of forms."""
 
 import ast
+import inspect
 import re
 from collections.abc import Iterator
 from functools import cache
@@ -10,6 +11,8 @@ import pytest
 from jinja2 import Environment, nodes
 
 from portal.config import ROOT
+from portal.core import errors
+from portal.web.responses import flash_and_redirect
 
 TEMPLATES = sorted((ROOT / "templates").rglob("*.*"))
 FORMS = sorted(
@@ -269,9 +272,11 @@ def test_the_check_of_literals(source: str, texts: list[str]) -> None:
 
 PROGRAM = sorted(path for path in (ROOT / "portal").rglob("*.py") if path.name not in EXAMPLES)
 _SAID_BY = {
-    "flash", "done", "Refused", "Invalid", "Conflict", "Forbidden", "NotFound", "Stale", "TooMany",
-    "ProofNeeded", "Problem", "ValidationError", "InputRequired", "DataRequired", "Markup",
-}  # fmt: skip
+    *("flash", "ValidationError", "InputRequired", "DataRequired", "Markup"),
+    *(name for name, value in vars(errors).items() if inspect.isclass(value) and issubclass(value, errors.PortalError)),
+    errors.FieldError.__name__,
+    flash_and_redirect.__name__,
+}
 
 
 def unsaid(tree: ast.Module) -> list[str]:
@@ -282,10 +287,9 @@ def unsaid(tree: ast.Module) -> list[str]:
             continue
         name = call.func.id if isinstance(call.func, ast.Name) else getattr(call.func, "attr", "")
         if name in _SAID_BY:
-            place = 1 if name == "Problem" else 0
+            place = 1 if name == "FieldError" else 0
             texts = [text for one in call.args[place : place + 1] for text in _python_texts(one)]
-            # A child process tells its parent by codes why it refused; the parent has the words.
-            found += [text for text in texts if name != "Refused" or not _TOKEN.fullmatch(text)]
+            found += texts
         for keyword in call.keywords:
             if keyword.arg == "choices":
                 found += [text for one in ast.walk(keyword.value) for text in _labels(one)]
@@ -318,11 +322,11 @@ def test_the_program_speaks_through_translations(path: Path) -> None:
     ("source", "texts"),
     [
         ("flash('Saved.', 'done')", ["Saved."]),
-        ("flash(say('Saved.').render('en'), 'done')", []),
+        ("flash(msg('Saved.').render('en'), 'done')", []),
         ("flash(f'Saved {x}.')", ["Saved ."]),
         ("raise Conflict('Too late')", ["Too late"]),
-        ("Problem('email', 'Wrong')", ["Wrong"]),
-        ("Problem('email', say('Wrong'))", []),
+        ("FieldError('email', 'Wrong')", ["Wrong"]),
+        ("FieldError('email', msg('Wrong'))", []),
         ("InputRequired('Give it.')", ["Give it."]),
         ("SelectField(_l('Kind'), choices=[('a', 'Apple'), ('b', _l('Pear'))])", ["Apple"]),
         ("Markup('<p>Nothing here</p>')", ["<p>Nothing here</p>"]),

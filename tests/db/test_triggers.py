@@ -290,7 +290,7 @@ def test_nothing_secret_is_shown_to_the_auditor():
 
 @ON_POSTGRES
 def test_a_migration_that_waits_for_a_backup_lets_others_pass(database, monkeypatch):
-    monkeypatch.setattr(db.migrating, "_PAUSE", 0.1)
+    monkeypatch.setattr(db.migrations, "_PAUSE", 0.1)
 
     def upgrade(config, _revision):
         config.attributes["connection"].exec_driver_sql("ALTER TABLE revision ADD COLUMN more TEXT")

@@ -1,4 +1,4 @@
-"""What a member writes to the secretariat reaches no other member (DESIGN §3.6): canaries, looked for everywhere.
+"""What a member writes to the secretariat reaches no other member (invariant 6): canaries, looked for everywhere.
 
 One member comments and proposes in every way there is. Another member of the same campaign, a stranger and
 somebody who is not signed in then open every address, send every form, and read their mail and the log.

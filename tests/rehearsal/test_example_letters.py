@@ -32,7 +32,7 @@ def words(document, language, *sections):
 
 @pytest.mark.parametrize("law", list(EXAMPLES))
 def test_an_example_has_all_five_elements_in_both_languages(law):
-    """DESIGN §1: who writes for whom; one product, with examples; the law; the other side's frame; demands and talks."""
+    """Each says who writes for whom; one product, with examples; the law; the other side's frame; demands and talks."""
     brief = example_letters.brief_of(law)
     document = compose(brief, NAMES, on=example_letters.DAY).document
     assert problems(document) == ()

@@ -49,7 +49,7 @@ def test_the_default_tier_finds_no_other_program_and_may_not_skip(run):
 
 
 def test_an_integration_test_skips_and_the_summary_says_what_to_install(run, monkeypatch):
-    monkeypatch.setattr("tests.support.programs.missing", lambda: [tiers.needs.QPDF])
+    monkeypatch.setattr("tests.support.programs.missing", lambda: [tiers.programs.QPDF])
     result = run("-m", "integration")
     result.assert_outcomes(passed=2, skipped=1, deselected=4)
     result.stdout.fnmatch_lines(["*apt install qpdf", "*brew install qpdf"])

@@ -1,4 +1,4 @@
-"""Nothing of one member's works reaches another (DESIGN §3.6): canaries are planted, and looked for everywhere.
+"""Nothing of one member's works reaches another (invariant 6): canaries are planted, and looked for everywhere.
 
 One member's lists say something unmistakable in every field, in file names, remarks and reasons; another member
 of the same campaigns and a stranger then open every address there is, search, meet errors, read their mail and

@@ -30,7 +30,7 @@ STRANGERS = {"anonymous", "disabled"}
 SEATLESS = {"no seat", "ended seat"}
 EXEMPT = {"session": {"last_seen_at"}, "api_token": {"last_used_at"}}
 EXEMPT_TABLES = {"throttle", "letter_editor"}
-"""What a GET may change (DESIGN §3.9). No sign-in with a company's account is begun here: its provider is silent."""
+"""What a GET may change (invariant 9). No sign-in with a company's account is begun here: its provider is silent."""
 
 
 @dataclass

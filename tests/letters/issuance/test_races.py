@@ -1,4 +1,4 @@
-"""Exactly one letter (DESIGN §3.4), with everybody pressing everything at once.
+"""Exactly one letter (invariant 4), with everybody pressing everything at once.
 
 Each thread waits between its reading and its first writing until the others are there too (or until
 it is clear that a lock keeps them out), so that the race is certain and not lucky. Then each guard is

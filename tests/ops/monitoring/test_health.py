@@ -102,7 +102,7 @@ def test_a_log_that_is_behind_what_was_signed(house, database):
 
 @pytest.fixture
 def app(database, tmp_path):
-    set_migration(database, db.migrating._head())
+    set_migration(database, db.migrations._head())
     return small_app(tmp_path / "data", base_url="https://portal.alliance.example")
 
 

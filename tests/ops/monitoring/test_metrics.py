@@ -33,7 +33,7 @@ def nobody_counts_afterwards(monkeypatch, tmp_path):
 
 @pytest.fixture
 def app(database, tmp_path):
-    set_migration(database, db.migrating._head())
+    set_migration(database, db.migrations._head())
     return small_app(tmp_path, metrics_token=TOKEN)
 
 

@@ -1,0 +1,78 @@
+"""The module paths and names of version 0.1 resolve to the current objects, with a warning."""
+
+import importlib
+import runpy
+import sys
+import warnings
+
+import pytest
+
+from portal import _compat
+from portal.core.actor import Actor
+from portal.signoffs.answers import service as answers
+
+
+@pytest.fixture(autouse=True)
+def forget_old_modules():
+    """An old path warns only when it is first imported."""
+    yield
+    for path in _compat.MODULES:
+        sys.modules.pop(path, None)
+        parent, _, name = path.rpartition(".")
+        if parent in sys.modules and isinstance(vars(sys.modules[parent]).get(name), type(sys)):
+            delattr(sys.modules[parent], name)
+
+
+@pytest.mark.filterwarnings("ignore::DeprecationWarning")
+def test_every_old_module_is_the_current_one():
+    packages = {path.rpartition(".")[0] for path in _compat.MODULES}
+    assert len(_compat.MODULES) > 400
+    for old, new in _compat.MODULES.items():
+        assert importlib.import_module(old) is importlib.import_module(new) or old in packages
+
+
+@pytest.mark.filterwarnings("ignore::DeprecationWarning")
+def test_every_old_name_is_the_current_object():
+    for path, names in _compat.NAMES.items():
+        for name, target in names.items():
+            module, _, attribute = target.partition(":")
+            current = importlib.import_module(module)
+            expected = vars(current)[attribute] if attribute else current
+            assert getattr(importlib.import_module(path), name) is expected, f"{path}.{name}"
+
+
+def test_every_origin_belongs_to_a_current_name():
+    for current in _compat.ORIGINS:
+        module, _, name = current.partition(":")
+        assert name in vars(importlib.import_module(module)), current
+
+
+def test_the_warning_names_the_replacement_and_points_at_the_caller():
+    with warnings.catch_warnings(record=True) as caught:
+        warnings.simplefilter("always")
+        from portal.kernel.act import Act
+    assert Act is Actor
+    messages = [str(warning.message) for warning in caught]
+    assert "portal.kernel.act is deprecated; use portal.core.actor" in messages
+    assert "portal.core.actor.Act is deprecated; use portal.core.actor.Actor" in messages
+    assert {(warning.category, warning.filename) for warning in caught} == {(DeprecationWarning, __file__)}
+
+
+def test_an_old_name_is_an_error_inside_the_project():
+    with pytest.raises(DeprecationWarning):
+        importlib.import_module("portal.kernel.act")
+
+
+def test_an_unknown_name_is_still_an_error():
+    with pytest.raises(AttributeError, match="no_such_name"):
+        _ = answers.no_such_name
+    with pytest.raises(ModuleNotFoundError):
+        importlib.import_module("portal.no_such_module")
+
+
+@pytest.mark.filterwarnings("ignore::DeprecationWarning")
+def test_an_old_module_can_still_be_run(monkeypatch, capsys):
+    monkeypatch.setattr(sys, "argv", ["cli_api", "--help"])
+    with pytest.raises(SystemExit, match="0"):
+        runpy.run_module("portal.cli_api", run_name="__main__")
+    assert "list-members" in capsys.readouterr().out
