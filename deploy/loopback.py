@@ -29,11 +29,11 @@ ROOT = Path(__file__).resolve().parent.parent
 NODES = ("web1", "web2", "worker1", "worker2")
 BUCKET_KEY, BUCKET_SECRET = "portal", "a secret of this topology"
 DATABASE_PASSWORD = "another-one"  # noqa: S105 - for temporary databases
-PATIENCE = 60.0
+STARTUP_TIMEOUT = 60.0
 """Seconds to wait for each process to respond after it starts."""
 
 
-def program(name: str) -> str:
+def find_program(name: str) -> str:
     """Return a program's path, also searching Debian's PostgreSQL folders. Raises `FileNotFoundError`."""
     on_path = shutil.which(name, path=os.environ.get("PATH", "") + ":/usr/sbin")
     candidates = sorted(Path("/usr/lib/postgresql").glob(f"*/bin/{name}"))
@@ -42,7 +42,7 @@ def program(name: str) -> str:
     return on_path or str(candidates[-1])
 
 
-def free_port() -> int:
+def find_free_port() -> int:
     """Return an unused local TCP port."""
     with closing(socket.socket()) as probe:
         probe.bind(("127.0.0.1", 0))
@@ -50,7 +50,7 @@ def free_port() -> int:
     return port
 
 
-def wait(what: str, until: Callable[[], bool], seconds: float = PATIENCE) -> float:
+def wait_until(what: str, until: Callable[[], bool], seconds: float = STARTUP_TIMEOUT) -> float:
     """Wait for *until* to return True, and return the seconds elapsed. Raises `TimeoutError`."""
     started = time.monotonic()
     while not until():
@@ -60,13 +60,13 @@ def wait(what: str, until: Callable[[], bool], seconds: float = PATIENCE) -> flo
     return time.monotonic() - started
 
 
-def children(pid: int) -> list[int]:
+def list_child_pids(pid: int) -> list[int]:
     """Return the IDs of the child processes of *pid*."""
-    result = subprocess.run([program("pgrep"), "-P", str(pid)], check=False, capture_output=True)  # noqa: S603 - fixed command
+    result = subprocess.run([find_program("pgrep"), "-P", str(pid)], check=False, capture_output=True)  # noqa: S603 - fixed command
     return [int(child) for child in result.stdout.split()]
 
 
-def _script(name: str) -> str:
+def _read_deploy_file(name: str) -> str:
     """Read a file in ``deploy/``. A process that runs as another user may be unable to open it."""
     return (ROOT / "deploy" / name).read_text("utf-8")
 
@@ -109,7 +109,7 @@ class Topology:
         self._end.callback(self._stop)
         try:
             names = ("primary", "standby", "bucket", "proxy", *self.nodes)
-            self.ports = {name: free_port() for name in names}
+            self.ports = {name: find_free_port() for name in names}
             if self.apart:
                 self._start_bucket()
             if self.database != "sqlite":
@@ -118,7 +118,7 @@ class Topology:
             for name in self.nodes:
                 self.start(name)
             self._start_proxy()
-            wait("the portal", self.answers)
+            wait_until("the portal", self.answers)
         except BaseException:
             self._end.close()
             raise
@@ -153,7 +153,7 @@ class Topology:
         return {
             pid
             for name, process in started.items()
-            for pid in (children(process.pid) if name.startswith("web") else [process.pid])
+            for pid in (list_child_pids(process.pid) if name.startswith("web") else [process.pid])
         }
 
     def kill(self, name: str) -> None:
@@ -161,7 +161,7 @@ class Topology:
         process = self.processes.pop(name)
         os.killpg(process.pid, signal.SIGSTOP)
         # PostgreSQL's children leave the process group, and would close their connections cleanly.
-        for child in children(process.pid):
+        for child in list_child_pids(process.pid):
             with suppress(ProcessLookupError):
                 os.kill(child, signal.SIGKILL)
         os.killpg(process.pid, signal.SIGKILL)
@@ -173,7 +173,7 @@ class Topology:
 
     def start(self, name: str) -> None:
         """Start or restart a node, without waiting until it is ready."""
-        unit = _script(f"rensho-{name.rstrip('0123456789')}@.service")
+        unit = _read_deploy_file(f"rensho-{name.rstrip('0123456789')}@.service")
         line = next(line for line in unit.splitlines() if line.startswith("ExecStart="))
         address = f"{self.at(name)}:{self.ports[name]}"
         _python, *args = line.removeprefix("ExecStart=").replace("127.0.0.1:%i", address).split()
@@ -238,7 +238,7 @@ class Topology:
             "MINIO_UPDATE": "off",
         }
         address = f"{self.at('bucket')}:{port}"
-        command = [program("minio"), "server", "--address", address, str(self.folder / "bucket")]
+        command = [find_program("minio"), "server", "--address", address, str(self.folder / "bucket")]
         self._run("bucket", command, env=env, cwd=self.folder)
 
     @property
@@ -250,7 +250,7 @@ class Topology:
     def _database_environment(self) -> dict[str, str]:
         """The environment that the PostgreSQL container image provides to our scripts."""
         return {
-            "PATH": f"{Path(program('postgres')).parent}:{os.environ['PATH']}",
+            "PATH": f"{Path(find_program('postgres')).parent}:{os.environ['PATH']}",
             "LC_ALL": "C.UTF-8",
             "PGPASSWORD": DATABASE_PASSWORD,
             "PGHOST": self.at("primary"),
@@ -259,7 +259,7 @@ class Topology:
 
     def _postgres(self, name: str, *words: str, given: str | None = None, **more: str) -> None:
         subprocess.run(  # noqa: S603 - fixed command
-            [program(name), *words],
+            [find_program(name), *words],
             check=True,
             user=self.owner,
             cwd=self.folder,
@@ -269,7 +269,7 @@ class Topology:
         )
 
     def _sql(self, statement: str) -> str:
-        command = [program("psql"), "-U", "postgres", "-AtXc", statement, "postgres"]
+        command = [find_program("psql"), "-U", "postgres", "-AtXc", statement, "postgres"]
         result = subprocess.run(command, check=True, stdout=subprocess.PIPE, env=self._database_environment)  # noqa: S603 - fixed command
         return result.stdout.decode().strip()
 
@@ -277,8 +277,8 @@ class Topology:
         return ["-p", str(self.ports[name]), "-c", f"listen_addresses={self.at(name)}", "-k", ""]
 
     def _await_database(self, name: str) -> None:
-        probe = [program("pg_isready"), "-q", "-h", self.at(name), "-p", str(self.ports[name])]
-        wait(name, lambda: subprocess.run(probe, check=False).returncode == 0)  # noqa: S603 - fixed command
+        probe = [find_program("pg_isready"), "-q", "-h", self.at(name), "-p", str(self.ports[name])]
+        wait_until(name, lambda: subprocess.run(probe, check=False).returncode == 0)  # noqa: S603 - fixed command
 
     def _start_databases(self) -> None:
         names = ("primary", "standby") if self.database == "pair" else ("primary",)
@@ -293,10 +293,10 @@ class Topology:
         self._postgres("initdb", "-D", str(folders["primary"]), *args)
         with (folders["primary"] / "pg_hba.conf").open("a") as rules:
             rules.write("host all all samenet scram-sha-256\n")  # The image accepts any host.
-        command = [program("postgres"), "-D", str(folders["primary"]), *self._options("primary")]
+        command = [find_program("postgres"), "-D", str(folders["primary"]), *self._options("primary")]
         self._run("primary", command, env=self._database_environment, cwd=self.folder, user=self.owner)
         self._await_database("primary")
-        self._postgres("sh", given=_script("primary.sh"), PGDATA=str(folders["primary"]))
+        self._postgres("sh", given=_read_deploy_file("primary.sh"), PGDATA=str(folders["primary"]))
         self._sql("SELECT pg_reload_conf()")  # The image restarts the server here.
         if self.database == "pair":
             self.start_standby()
@@ -304,11 +304,11 @@ class Topology:
     def start_standby(self) -> None:
         """Start or restart the standby and wait until it is in sync. An empty one copies the primary."""
         folder, primary = self.folder / "standby", (self.at("primary"), str(self.ports["primary"]))
-        command = ["sh", "-c", _script("standby.sh"), "standby", *primary]
+        command = ["sh", "-c", _read_deploy_file("standby.sh"), "standby", *primary]
         env = self._database_environment | {"PGDATA": str(folder)}
         self._run("standby", [*command, *self._options("standby")], env=env, cwd=self.folder, user=self.owner)
         self._await_database("standby")
-        wait("the standby", lambda: self._sql("SELECT sync_state FROM pg_stat_replication") == "sync")
+        wait_until("the standby", lambda: self._sql("SELECT sync_state FROM pg_stat_replication") == "sync")
 
     def _make_nodes(self) -> None:
         self.portal("init")
@@ -320,7 +320,7 @@ class Topology:
         certificate, key = self.folder / "tls.pem", self.folder / "tls.key"
         subprocess.run(  # noqa: S603 - fixed command
             [
-                program("openssl"),
+                find_program("openssl"),
                 "req",
                 "-x509",
                 "-newkey",
@@ -345,7 +345,7 @@ class Topology:
         if self.proxy == "caddy":
             self._start_caddy(certificate, key)
             return
-        text, port = _script("nginx.conf"), self.ports["proxy"]
+        text, port = _read_deploy_file("nginx.conf"), self.ports["proxy"]
         for old, new in {
             "127.0.0.1:8001": f"{self.at('web1')}:{self.ports['web1']}",
             "127.0.0.1:8002": f"{self.at('web2')}:{self.ports['web2']}",
@@ -361,7 +361,7 @@ class Topology:
         settings.write_text(text, "utf-8")
         directives = f"daemon off; pid {self.folder}/nginx.pid; error_log stderr;"
         command = [
-            program("nginx"),
+            find_program("nginx"),
             "-e",
             "stderr",
             "-p",
@@ -375,7 +375,7 @@ class Topology:
 
     def _start_caddy(self, certificate: Path, key: Path) -> None:
         """Start Caddy with the Caddyfile, changed only to use our certificate and to listen on loopback."""
-        text = _script("Caddyfile")
+        text = _read_deploy_file("Caddyfile")
         for line, more in {
             "\tadmin off\n": "\tauto_https disable_redirects\n",
             "\trequest_body {\n": f"\ttls {certificate} {key}\n\tbind 127.0.0.1 ::1\n",
@@ -390,7 +390,7 @@ class Topology:
             "RENSHO_HOST": self.url,
             "RENSHO_NODES": " ".join(f"127.0.0.1:{self.ports[name]}" for name in ("web1", "web2")),
         }
-        command = [program("caddy"), "run", "--config", str(settings), "--adapter", "caddyfile"]
+        command = [find_program("caddy"), "run", "--config", str(settings), "--adapter", "caddyfile"]
         self._run("proxy", command, env=env, cwd=self.folder)
 
     def _stop(self) -> None:

@@ -17,7 +17,7 @@ MOST_BYTES = 10_000
 
 
 def receiver(secret: str, memory: str, handle: Callable[[dict], object], port: int = 8080) -> HTTPServer:
-    """A server that gives each genuine event to *handle* once; the file *memory* keeps which it has seen."""
+    """Return a server that passes each genuine event to *handle* once; *memory* stores the IDs it has seen."""
 
     class Handler(BaseHTTPRequestHandler):
         timeout = 10

@@ -106,3 +106,8 @@ class _Finder(MetaPathFinder):
         if spec is not None and spec.origin is not None:
             spec.loader = _FallbackLoader(fullname, spec.origin)
         return spec
+
+
+def escape_member_cell(cell: str) -> str:
+    """Stand in for ``members.tables.guarded``, whose parameter had another name than its replacement's."""
+    return str(importlib.import_module("portal.lib.spreadsheets.formulas").escape_formula(cell))

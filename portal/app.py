@@ -23,7 +23,7 @@ from portal.api import routes as rest_api
 from portal.api import views as api
 from portal.audit import log
 from portal.audit import views as audit
-from portal.audit.log import Inconsistent
+from portal.audit.log import LogInconsistentError
 from portal.audit.signed_note import NoteError
 from portal.campaigns import views as campaigns
 from portal.cli.base import refuse_to_start
@@ -40,27 +40,27 @@ from portal.evidence import views as evidence
 from portal.help import views as help_pages
 from portal.identity import views as identity
 from portal.letters import views as letters
-from portal.letters.installation import Installation, open_house
-from portal.letters.seal.signer import BadSealKey
+from portal.letters.installation import Installation, open_installation
+from portal.letters.seal.signer import SealKeyError
 from portal.members import views as members
 from portal.notifications import mailer
 from portal.notifications import views as notifications
 from portal.ops.monitoring import views as monitoring
-from portal.ops.monitoring.middleware import Watched, note_route
+from portal.ops.monitoring.middleware import RequestLogMiddleware, record_route
 from portal.rehearsal import views as rehearsal
 from portal.signoffs import views as signoffs
 from portal.tasks import views as tasks
 from portal.web import access, layout, responses
 from portal.web.cookies import SessionCookie
-from portal.web.form_parser import SentRequest
+from portal.web.form_parser import LimitedFormRequest
 from portal.web.hooks import EXTENSION_KEY
-from portal.web.jinja.environment import Templates
-from portal.web.layout import Item
+from portal.web.jinja.environment import TemplateEnvironment
+from portal.web.layout import NavigationItem
 from portal.worker import make_worker, make_workers
 from portal.works import views as works
 
 if TYPE_CHECKING:  # prometheus_client must not be imported before its multiprocess folder is set.
-    from portal.ops.monitoring.metrics import Measures
+    from portal.ops.monitoring.metrics import MetricsRecorder
 
 FEATURES = (
     identity,
@@ -84,10 +84,10 @@ FEATURES = (
 """The modules that provide a blueprint as ``bp``."""
 
 NAVIGATION = [
-    Item(_l("Home"), "desk.home", Permission.desk_open),
-    Item(_l("Campaigns"), "campaigns.index", Permission.campaign_read),
-    Item(_l("Members"), "members.index", Permission.member_read, staff=True),
-    Item(_l("Messages"), "notifications.index", Permission.messages_read, staff=True),
+    NavigationItem(_l("Home"), "desk.home", Permission.desk_open),
+    NavigationItem(_l("Campaigns"), "campaigns.index", Permission.campaign_read),
+    NavigationItem(_l("Members"), "members.index", Permission.member_read, staff=True),
+    NavigationItem(_l("Messages"), "notifications.index", Permission.messages_read, staff=True),
 ]
 
 MEBIBYTE = 1 << 20
@@ -118,14 +118,14 @@ def create_app(settings: Settings | None = None) -> Flask:
         "rensho-workers": partial(make_workers, installation),
         "rensho-make-worker": make_worker,
     }
-    mailer.configure(hooks.create_mailer(installation))
+    mailer.configure_mailer(hooks.create_mailer(installation))
     _init_request_handling(app)
     layout.init(app, settings)
     layout.NAVIGATION[:] = NAVIGATION
     app.context_processor(hooks.get_association_context)
     for feature in FEATURES:
         app.register_blueprint(feature.bp)
-    measures = monitoring.measured(settings)
+    measures = monitoring.start_metrics(settings)
     monitoring.init(app, installation, measures)
     cli.init(app)
     app.wsgi_app = _add_middleware(app.wsgi_app, settings, measures)  # type: ignore[method-assign]  # Flask's documented way
@@ -137,16 +137,16 @@ def _open_installation(settings: Settings) -> Installation:
 
     Refuses to start if the database is behind the last signed checkpoint.
     """
-    limits = db.Limits(settings.statement_seconds, settings.lock_seconds, settings.idle_seconds)
+    limits = db.DatabaseTimeouts(settings.statement_seconds, settings.lock_seconds, settings.idle_seconds)
     try:
-        db.use(db.Database(settings.database_url, limits))
-        installation = open_house(settings)
-        if db.is_at_head(db.current()):
+        db.set_database(db.Database(settings.database_url, limits))
+        installation = open_installation(settings)
+        if db.is_schema_at_head(db.get_database()):
             db.read(
                 lambda session, _act: log.require_consistent(session, installation.log_key),
                 system_actor(datetime.now(UTC)),
             )
-    except (NoteError, BadSealKey, MissingExtraError, Inconsistent) as error:
+    except (NoteError, SealKeyError, MissingExtraError, LogInconsistentError) as error:
         refuse_to_start(error.sentence)
     except OperationalError as error:
         # Give only the error's type: its text may contain the database URL with the password.
@@ -161,9 +161,9 @@ def _open_installation(settings: Settings) -> Installation:
 
 
 def _configure(app: Flask, settings: Settings) -> None:
-    app.request_class = SentRequest
+    app.request_class = LimitedFormRequest
     app.session_interface = SessionCookie()
-    app.jinja_environment = Templates
+    app.jinja_environment = TemplateEnvironment
     app.config.update(
         SECRET_KEY=settings.secret_key,
         # Oldest first: itsdangerous signs with the last key and accepts any of them.
@@ -186,7 +186,7 @@ def _configure(app: Flask, settings: Settings) -> None:
 def _init_request_handling(app: Flask) -> None:
     """Register error pages and the checks before each request, in the order in which they run."""
     responses.init(app)
-    for check in (note_route, access.read_head_as_get, access.refuse_nonsense):
+    for check in (record_route, access.treat_head_as_get, access.reject_malformed_request):
         app.before_request(check)
     CSRFProtect(app)
     login = LoginManager(app)
@@ -196,13 +196,13 @@ def _init_request_handling(app: Flask) -> None:
 
 
 def _add_middleware(
-    wsgi_app: WSGIApplication, settings: Settings, measures: Measures | None
+    wsgi_app: WSGIApplication, settings: Settings, measures: MetricsRecorder | None
 ) -> WSGIApplication:
     """Wrap *wsgi_app* in the middleware stack.
 
     Innermost first: read transaction, proxy headers, static files, logging and metrics.
     """
-    wsgi_app = partial(_in_one_reading, wsgi_app)
+    wsgi_app = partial(_run_in_read_transaction, wsgi_app)
     if settings.trusted_proxies:
         wsgi_app = ProxyFix(wsgi_app, x_for=settings.trusted_proxies, x_proto=1)
     wsgi_app = WhiteNoise(
@@ -211,21 +211,23 @@ def _add_middleware(
         prefix="static/",
         max_age=int(timedelta(days=365).total_seconds()),
         allow_all_origins=False,
-        add_headers_function=partial(_safety, settings),
+        add_headers_function=partial(_add_security_headers, settings),
     )
-    return Watched(wsgi_app, trusts=settings.trusted_proxies > 0, measures=measures)
+    return RequestLogMiddleware(wsgi_app, trusts=settings.trusted_proxies > 0, measures=measures)
 
 
-def _in_one_reading(app: WSGIApplication, environ: WSGIEnvironment, start: StartResponse) -> Iterable[bytes]:
+def _run_in_read_transaction(
+    app: WSGIApplication, environ: WSGIEnvironment, start: StartResponse
+) -> Iterable[bytes]:
     """Run a GET or HEAD request in a single read transaction.
 
     Other methods are not wrapped, because they may check a password or a file between transactions.
     """
-    with db.one_page() if environ["REQUEST_METHOD"] in {"GET", "HEAD"} else nullcontext():
+    with db.shared_read_transaction() if environ["REQUEST_METHOD"] in {"GET", "HEAD"} else nullcontext():
         return app(environ, start)
 
 
-def _safety(settings: Settings, headers: Any, _path: str, _url: str) -> None:
+def _add_security_headers(settings: Settings, headers: Any, _path: str, _url: str) -> None:
     """Add security headers to a static file: an SVG opened directly is a document and can run scripts."""
-    for name, value in responses.safety(secure=settings.secure).items():
+    for name, value in responses.get_security_headers(secure=settings.secure).items():
         headers[name] = value

@@ -17,14 +17,14 @@ from zoneinfo import ZoneInfo
 from portal.core.paths import PACKAGE_DIR, get_default_data_dir
 
 ROOT = PACKAGE_DIR.parent
-MEMORY = Path("/dev/shm")  # noqa: S108 - the directory created in it is checked to be private to this user
-SECRET_BEFORE = "secret.before"  # noqa: S105 - a file name, not a secret
+SHARED_MEMORY_DIR = Path("/dev/shm")  # noqa: S108 - the directory created in it is checked to be private to this user
+PREVIOUS_SECRET_FILE = "secret.before"  # noqa: S105 - a file name, not a secret
 LOOPBACK = frozenset({"localhost", "127.0.0.1", "::1"})
-MOST_WITNESSES = 14
+MAX_WITNESSES = 14
 """Verifiers of a signed note must accept 16 signatures (C2SP signed-note); two may be the log's own."""
 
 
-class BadSetting(SystemExit):
+class InvalidSettingError(SystemExit):
     """A missing or invalid setting. The message names the variable and the expected value."""
 
 
@@ -144,7 +144,11 @@ class Settings:
         The files are memory-mapped, so writing to them on a full disk would kill the process.
         """
         name = sha256(str(self.data_dir).encode()).hexdigest()[:16]
-        return MEMORY / f"rensho-{os.getuid()}-{name}" if MEMORY.is_dir() else self.data_dir / "metrics"
+        return (
+            SHARED_MEMORY_DIR / f"rensho-{os.getuid()}-{name}"
+            if SHARED_MEMORY_DIR.is_dir()
+            else self.data_dir / "metrics"
+        )
 
     @property
     def outbox_dir(self) -> Path:
@@ -157,12 +161,14 @@ class Settings:
         return host + "/rehearsal" if self.rehearsal else host
 
 
-def _secret(env: Mapping[str, str], data_dir: Path) -> str:
+def _load_secret_key(env: Mapping[str, str], data_dir: Path) -> str:
     """Return the configured secret key, or one generated on first start and stored with the keys."""
     secret = env.get("RENSHO_SECRET_KEY")
     if secret is not None:
         if len(secret) < 32:
-            raise BadSetting("RENSHO_SECRET_KEY has fewer than 32 characters; give a long random one.")
+            raise InvalidSettingError(
+                "RENSHO_SECRET_KEY has fewer than 32 characters; give a long random one."
+            )
         return secret
     path = data_dir / "keys" / "secret"
     if not path.exists():
@@ -176,12 +182,14 @@ def _secret(env: Mapping[str, str], data_dir: Path) -> str:
     return path.read_text()
 
 
-def _secret_also(env: Mapping[str, str], data_dir: Path) -> str:
+def _load_fallback_secret(env: Mapping[str, str], data_dir: Path) -> str:
     """Return the second accepted secret key: from the environment, or retired by `rensho secret change`."""
-    secret = _kept_secret(env, "RENSHO_SECRET_KEY_ALSO")
+    secret = _read_secret(env, "RENSHO_SECRET_KEY_ALSO")
     if secret and len(secret) < 32:
-        raise BadSetting("RENSHO_SECRET_KEY_ALSO has fewer than 32 characters; no secret here ever had.")
-    previous_path = data_dir / "keys" / SECRET_BEFORE
+        raise InvalidSettingError(
+            "RENSHO_SECRET_KEY_ALSO has fewer than 32 characters; no secret here ever had."
+        )
+    previous_path = data_dir / "keys" / PREVIOUS_SECRET_FILE
     return (
         secret
         or ("RENSHO_SECRET_KEY" not in env and previous_path.exists() and previous_path.read_text())
@@ -189,48 +197,50 @@ def _secret_also(env: Mapping[str, str], data_dir: Path) -> str:
     )
 
 
-def _whole(env: Mapping[str, str], name: str, default: int) -> int:
+def _read_int(env: Mapping[str, str], name: str, default: int) -> int:
     text = env.get(name, str(default))
     if not re.fullmatch(r"\d{1,3}", text):
-        raise BadSetting(f"{name} is “{text}”; it must be a whole number.")
+        raise InvalidSettingError(f"{name} is “{text}”; it must be a whole number.")
     return int(text)
 
 
-def _file(env: Mapping[str, str], name: str) -> Path | None:
+def _read_path(env: Mapping[str, str], name: str) -> Path | None:
     text = env.get(name)
     if text is None:
         return None
     if not Path(text).is_file():
-        raise BadSetting(f"{name} names a file that is not there: {text}")
+        raise InvalidSettingError(f"{name} names a file that is not there: {text}")
     return Path(text).resolve()
 
 
-def _kept_secret(env: Mapping[str, str], name: str) -> str:
+def _read_secret(env: Mapping[str, str], name: str) -> str:
     """Read a secret from the variable *name*, or from the file that *name*_FILE points to."""
-    path = _file(env, f"{name}_FILE")
+    path = _read_path(env, f"{name}_FILE")
     if path is None:
         return env.get(name, "")
     if name in env:
-        raise BadSetting(f"Set {name} or {name}_FILE, not both.")
+        raise InvalidSettingError(f"Set {name} or {name}_FILE, not both.")
     try:
         return path.read_text().rstrip("\r\n")
     except (OSError, ValueError) as error:
-        raise BadSetting(f"{name}_FILE names a file that cannot be read as text.") from error
+        raise InvalidSettingError(f"{name}_FILE names a file that cannot be read as text.") from error
 
 
-def _metrics_token(env: Mapping[str, str]) -> str:
-    token = _kept_secret(env, "RENSHO_METRICS_TOKEN")
+def _read_metrics_token(env: Mapping[str, str]) -> str:
+    token = _read_secret(env, "RENSHO_METRICS_TOKEN")
     if token and len(token) < 32:
-        raise BadSetting("RENSHO_METRICS_TOKEN has fewer than 32 characters; give a long random one.")
+        raise InvalidSettingError(
+            "RENSHO_METRICS_TOKEN has fewer than 32 characters; give a long random one."
+        )
     return token
 
 
-def _bucket(env: Mapping[str, str]) -> dict[str, str]:
+def _read_bucket_settings(env: Mapping[str, str]) -> dict[str, str]:
     """Read the S3 storage settings (``RENSHO_FILES…``). Return an empty dict if no bucket is set."""
     url, key, secret = (
         env.get("RENSHO_FILES", "").rstrip("/"),
         env.get("RENSHO_FILES_KEY", ""),
-        _kept_secret(env, "RENSHO_FILES_SECRET"),
+        _read_secret(env, "RENSHO_FILES_SECRET"),
     )
     if not url:
         return {}
@@ -242,52 +252,52 @@ def _bucket(env: Mapping[str, str]) -> dict[str, str]:
         or not parts.hostname
         or not parts.path.strip("/")
     ):
-        raise BadSetting(
+        raise InvalidSettingError(
             "RENSHO_FILES must be the address of a bucket, like https://s3.example/bucket or "
             "https://s3.example/bucket/folder, without user name and password."
         )
     if not key or not secret:
-        raise BadSetting(
+        raise InvalidSettingError(
             "RENSHO_FILES names a bucket; give RENSHO_FILES_KEY and RENSHO_FILES_SECRET (or its file) too."
         )
     region = env.get("RENSHO_FILES_REGION", "us-east-1")
     return {"files_at": url, "files_region": region, "files_key": key, "files_secret": secret}
 
 
-def _is_address(url: str) -> bool:
+def _is_http_url(url: str) -> bool:
     return urlsplit(url).scheme in {"http", "https"} and bool(urlsplit(url).hostname)
 
 
-def _authorities(env: Mapping[str, str], name: str) -> tuple[str, ...]:
+def _read_tsa_urls(env: Mapping[str, str], name: str) -> tuple[str, ...]:
     urls = tuple(env.get(name, "").split())
     for url in urls:
-        if not _is_address(url):
-            raise BadSetting(f"{name} has “{url}”; it must be addresses like https://tsa.example")
+        if not _is_http_url(url):
+            raise InvalidSettingError(f"{name} has “{url}”; it must be addresses like https://tsa.example")
     return urls
 
 
-def _witnesses(env: Mapping[str, str]) -> tuple[tuple[str, str], ...]:
+def _read_witnesses(env: Mapping[str, str]) -> tuple[tuple[str, str], ...]:
     tokens = env.get("RENSHO_LOG_WITNESSES", "").split()
-    if len(tokens) % 2 or len(tokens) > 2 * MOST_WITNESSES or not all(map(_is_address, tokens[1::2])):
-        raise BadSetting(
-            f"RENSHO_LOG_WITNESSES must name up to {MOST_WITNESSES} witnesses, each by its key, a space and "
+    if len(tokens) % 2 or len(tokens) > 2 * MAX_WITNESSES or not all(map(_is_http_url, tokens[1::2])):
+        raise InvalidSettingError(
+            f"RENSHO_LOG_WITNESSES must name up to {MAX_WITNESSES} witnesses, each by its key, a space and "
             "its address: witness.example+1a2b3c4d+BA… https://witness.example"
         )
     return tuple(zip(tokens[::2], tokens[1::2], strict=True))
 
 
-def _one_of(env: Mapping[str, str], name: str, choices: tuple[str, ...]) -> str:
+def _read_choice(env: Mapping[str, str], name: str, choices: tuple[str, ...]) -> str:
     """Read a variable that must be one of *choices*. The first choice is the default."""
     text = env.get(name, choices[0])
     if text not in choices:
-        raise BadSetting(f"{name} is “{text}”; it must be one of: {', '.join(choices)}.")
+        raise InvalidSettingError(f"{name} is “{text}”; it must be one of: {', '.join(choices)}.")
     return text
 
 
-def _flag(env: Mapping[str, str], name: str) -> bool:
+def _read_bool(env: Mapping[str, str], name: str) -> bool:
     text = env.get(name, "no")
     if text not in {"yes", "no", "1", "0"}:
-        raise BadSetting(f"{name} is “{text}”; it must be yes or no.")
+        raise InvalidSettingError(f"{name} is “{text}”; it must be yes or no.")
     return text in {"yes", "1"}
 
 
@@ -300,49 +310,55 @@ def from_environment(env: Mapping[str, str] | None = None) -> Settings:
     data_dir = Path(env.get("RENSHO_DATA", get_default_data_dir())).resolve()
     data_dir.mkdir(parents=True, exist_ok=True)
     base_url = env.get("RENSHO_BASE_URL", f"http://localhost:{env.get('PORT', '8000')}").rstrip("/")
-    if not _is_address(base_url):
-        raise BadSetting(
+    if not _is_http_url(base_url):
+        raise InvalidSettingError(
             f"RENSHO_BASE_URL is “{base_url}”; it must be like https://portal.association.example"
         )
     mail = env.get("RENSHO_MAIL", "inbox")
     if mail != "inbox" and urlsplit(mail).scheme not in {"smtp", "smtps"}:
-        raise BadSetting(f"RENSHO_MAIL is “{mail}”; it must be inbox, smtp://host:port or smtps://host:port")
+        raise InvalidSettingError(
+            f"RENSHO_MAIL is “{mail}”; it must be inbox, smtp://host:port or smtps://host:port"
+        )
     timezone = env.get("RENSHO_TIMEZONE", "Asia/Tokyo")
     try:
         ZoneInfo(timezone)
     except (KeyError, ValueError, OSError) as error:
-        raise BadSetting(f"RENSHO_TIMEZONE is “{timezone}”; it must be a name like Asia/Tokyo") from error
-    p12, module = _file(env, "RENSHO_SEAL_P12"), _file(env, "RENSHO_SEAL_MODULE")
+        raise InvalidSettingError(
+            f"RENSHO_TIMEZONE is “{timezone}”; it must be a name like Asia/Tokyo"
+        ) from error
+    p12, module = _read_path(env, "RENSHO_SEAL_P12"), _read_path(env, "RENSHO_SEAL_MODULE")
     if p12 and module:
-        raise BadSetting("RENSHO_SEAL_P12 and RENSHO_SEAL_MODULE are both set; the seal has one key.")
+        raise InvalidSettingError(
+            "RENSHO_SEAL_P12 and RENSHO_SEAL_MODULE are both set; the seal has one key."
+        )
     return Settings(
         data_dir=data_dir,
         database_url=env.get("DATABASE_URL", f"sqlite:///{data_dir / 'rensho.db'}"),
-        secret_key=_secret(env, data_dir),
-        secret_also=_secret_also(env, data_dir),
+        secret_key=_load_secret_key(env, data_dir),
+        secret_also=_load_fallback_secret(env, data_dir),
         base_url=base_url,
         mail=mail,
         mail_from=env.get("RENSHO_MAIL_FROM", "portal@association.example"),
-        trusted_proxies=_whole(env, "RENSHO_TRUSTED_PROXIES", 0),
-        tsa_urls=_authorities(env, "RENSHO_TSA_URLS"),
-        anchor_urls=_authorities(env, "RENSHO_LOG_ANCHORS"),
-        witnesses=_witnesses(env),
+        trusted_proxies=_read_int(env, "RENSHO_TRUSTED_PROXIES", 0),
+        tsa_urls=_read_tsa_urls(env, "RENSHO_TSA_URLS"),
+        anchor_urls=_read_tsa_urls(env, "RENSHO_LOG_ANCHORS"),
+        witnesses=_read_witnesses(env),
         timezone=timezone,
         seal_p12=p12,
         seal_module=module,
         seal_token=env.get("RENSHO_SEAL_TOKEN", ""),
         seal_key=env.get("RENSHO_SEAL_KEY", ""),
-        seal_certificates=_file(env, "RENSHO_SEAL_CERTIFICATES"),
-        seal_passphrase=_kept_secret(env, "RENSHO_SEAL_PASSPHRASE"),
-        **_bucket(env),
+        seal_certificates=_read_path(env, "RENSHO_SEAL_CERTIFICATES"),
+        seal_passphrase=_read_secret(env, "RENSHO_SEAL_PASSPHRASE"),
+        **_read_bucket_settings(env),
         log_origin=env.get("RENSHO_LOG_ORIGIN", ""),
-        private_providers=_flag(env, "RENSHO_PRIVATE_PROVIDERS"),
-        correction_hours=_whole(env, "RENSHO_CORRECTION_HOURS", 48),
-        metrics_token=_metrics_token(env),
-        log=_one_of(env, "RENSHO_LOG", ("warnings", "lines", "json")),
-        statement_seconds=_whole(env, "RENSHO_STATEMENT_SECONDS", 60),
-        lock_seconds=_whole(env, "RENSHO_LOCK_SECONDS", 10),
-        idle_seconds=_whole(env, "RENSHO_IDLE_SECONDS", 60),
-        rehearsal=_flag(env, "RENSHO_REHEARSAL"),
-        demo=_flag(env, "RENSHO_DEMO"),
+        private_providers=_read_bool(env, "RENSHO_PRIVATE_PROVIDERS"),
+        correction_hours=_read_int(env, "RENSHO_CORRECTION_HOURS", 48),
+        metrics_token=_read_metrics_token(env),
+        log=_read_choice(env, "RENSHO_LOG", ("warnings", "lines", "json")),
+        statement_seconds=_read_int(env, "RENSHO_STATEMENT_SECONDS", 60),
+        lock_seconds=_read_int(env, "RENSHO_LOCK_SECONDS", 10),
+        idle_seconds=_read_int(env, "RENSHO_IDLE_SECONDS", 60),
+        rehearsal=_read_bool(env, "RENSHO_REHEARSAL"),
+        demo=_read_bool(env, "RENSHO_DEMO"),
     )

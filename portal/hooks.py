@@ -15,18 +15,18 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.core.actor import Actor, FactorKind, StepUpProof, system_actor
 from portal.core.errors import Forbidden, NotFound
-from portal.core.permissions import STRONG_ROLES, Permission
+from portal.core.permissions import TWO_FACTOR_ROLES, Permission
 from portal.dashboard import visibility
-from portal.drafting.composition.missing_exhibits import described
+from portal.drafting.composition.missing_exhibits import list_missing_exhibits
 from portal.identity import service as identity
 from portal.letters.installation import Installation
 from portal.members import service as members
-from portal.members.invitations.sso_adapter import Doors
+from portal.members.invitations.sso_adapter import SsoRegistryAdapter
 from portal.notifications import delivery, mailer
 from portal.privacy.purge import read_retention_period
-from portal.signoffs.receipts.checkpoint import checkpoint_for
+from portal.signoffs.receipts.checkpoint import build_checkpoint_context
 from portal.signoffs.rounds.readiness import SealFacts
-from portal.web.context import SignedIn, is_by_itself
+from portal.web.context import SignedInUser, is_polling_request
 from portal.web.hooks import Hooks
 
 
@@ -37,28 +37,28 @@ def create_hooks(installation: Installation) -> Hooks:
         find_recent_step_up=find_recent_step_up,
         list_step_up_factors=list_step_up_factors,
         needs_second_factor=needs_second_factor,
-        sso_registry=Doors(),
+        sso_registry=SsoRegistryAdapter(),
         find_seat_names=find_seat_names,
         resume_seat=resume_seat,
         can_see=can_see,
         save_language=save_language,
         get_default_calendar=get_default_calendar,
         read_retention_period=read_retention_period,
-        list_missing_exhibits=described,
+        list_missing_exhibits=list_missing_exhibits,
         describe_seal=partial(describe_seal, installation),
     )
 
 
-def load_user(token: str) -> SignedIn | None:
+def load_user(token: str) -> SignedInUser | None:
     """Return the user and active seat for a session token, or None if the user must sign in."""
 
-    def load(session: Any, act: Any) -> SignedIn | None:
-        view = identity.load_session(session, token, act.at, touch=not is_by_itself())
+    def load(session: Any, act: Any) -> SignedInUser | None:
+        view = identity.load_session(session, token, act.at, touch=not is_polling_request())
         if view is None:
             return None
         seat, seats = members.seat_for_session(session, view.person_id, view.seat_id)
         association = None if view.is_strong else members.find_association(session, act)
-        return SignedIn(
+        return SignedInUser(
             token=token,
             session_id=view.id,
             person_id=view.person_id,
@@ -111,29 +111,31 @@ def verify_step_up(
     token: str, permission: Permission, about: str, given: Mapping[str, str], act: Actor
 ) -> tuple[StepUpProof, str]:
     """Verify step-up credentials for one action. Return the proof and the session's new token."""
-    proof, entered = identity.prove(token, permission, about, identity.Answer(**given), act)
+    proof, entered = identity.perform_step_up(
+        token, permission, about, identity.SubmittedCredentials(**given), act
+    )
     return proof, entered.token
 
 
 def find_recent_step_up(token: str, permission: Permission, about: str, act: Actor) -> StepUpProof | None:
     """Return the unexpired step-up proof for exactly this action, if there is one."""
-    return db.read(identity.standing_proof, act, token=token, permission=permission, about=about)
+    return db.read(identity.get_current_proof, act, token=token, permission=permission, about=about)
 
 
 def list_step_up_factors(token: str, permission: Permission, act: Actor) -> frozenset[FactorKind]:
     """Return the factors that the session's user can use for step-up authentication."""
-    return db.read(identity.ways, act, token=token, permission=permission)
+    return db.read(identity.get_step_up_factors, act, token=token, permission=permission)
 
 
 def needs_second_factor(person_id: str) -> bool:
     """Return True if a role of any of the user's seats, or the association, requires a second factor."""
 
     def find(session: Session, act: Actor) -> bool:
-        seats = members.seats_of(session, person_id)
+        seats = members.list_person_seats(session, person_id)
         association = members.find_association(session, act)
         if association is not None and association.second_factor_for_all and seats:
             return True
-        return any(STRONG_ROLES & (seat.roles | seat.granted) for seat in seats)
+        return any(TWO_FACTOR_ROLES & (seat.roles | seat.granted) for seat in seats)
 
     return db.read(find, system_actor(datetime.now(UTC)))
 
@@ -144,7 +146,9 @@ def find_seat_names(seat_id: str, person_id: str) -> tuple[bool, Mapping[str, st
     The names are None for one of the association's own seats, and for a seat that is not the user's.
     """
     try:
-        seat = db.read(lambda session, _act: members.seat(session, seat_id), system_actor(datetime.now(UTC)))
+        seat = db.read(
+            lambda session, _act: members.load_seat(session, seat_id), system_actor(datetime.now(UTC))
+        )
     except NotFound:
         return False, None
     return (True, seat.member_names) if seat.person_id == person_id else (False, None)
@@ -162,13 +166,13 @@ def resume_seat(act: Actor, session_id: str, seat_id: str) -> str | None:
 
 def get_token_state(token: str) -> str:
     """Return the state of a session token: ``live``, ``superseded`` by a newer one, or ``dead``."""
-    db.look_again()  # Another tab may have replaced the token while this page was being rendered.
+    db.refresh_snapshot()  # Another tab may have replaced the token while this page was being rendered.
     return db.read(identity.token_state, system_actor(datetime.now(UTC)), token=token).value
 
 
 def can_see(act: Actor, parts: Mapping[str, Any]) -> bool:
     """Return True if the actor may view every object that the URL arguments *parts* refer to."""
-    return db.read(visibility.sees, act, parts=parts)
+    return db.read(visibility.can_see_objects, act, parts=parts)
 
 
 def describe_seal(house: Installation, at: datetime) -> SealFacts:
@@ -177,17 +181,17 @@ def describe_seal(house: Installation, at: datetime) -> SealFacts:
 
 
 def create_mailer(house: Installation) -> mailer.Mailer:
-    later = {"signoffs/receipt": partial(checkpoint_for, house.log_key)}
-    return replace(delivery.mailer_for(house.settings, _get_recipient_preferences), later=later)
+    later = {"signoffs/receipt": partial(build_checkpoint_context, house.log_key)}
+    return replace(delivery.create_mailer(house.settings, _get_recipient_preferences), later=later)
 
 
-def _get_recipient_preferences(email: str) -> mailer.Reader:
+def _get_recipient_preferences(email: str) -> mailer.RecipientPreferences:
     """Return the recipient's time zone and calendar. The calendar defaults to the association's."""
 
-    def find(session: Session, act: Actor) -> mailer.Reader:
+    def find(session: Session, act: Actor) -> mailer.RecipientPreferences:
         person = identity.find_person(session, email)
         association = members.find_association(session, act)
         calendar = (person and person.calendar) or (association and association.calendar)
-        return mailer.Reader(zone=person.timezone if person else None, era=calendar == "era")
+        return mailer.RecipientPreferences(zone=person.timezone if person else None, era=calendar == "era")
 
     return db.read(find, system_actor(datetime.now(UTC)))

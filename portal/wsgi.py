@@ -2,16 +2,16 @@
 
 import gc
 
-from portal.core.gc_pause import no_search_for_cycles
+from portal.core.gc_pause import pause_gc
 
-with no_search_for_cycles():  # Garbage collection slows start-up and finds nothing to free.
+with pause_gc():  # Garbage collection slows start-up and finds nothing to free.
     from portal import db
     from portal.app import create_app
     from portal.config import from_environment
     from portal.ops.monitoring import log_format
 
     settings = from_environment()
-    log_format.begin(settings)
+    log_format.configure_logging(settings)
     app = create_app(settings)
-    db.current().dispose()  # A server may fork after this (gunicorn --preload).
+    db.get_database().dispose()  # A server may fork after this (gunicorn --preload).
     gc.freeze()  # Keep the loaded application out of later collections.

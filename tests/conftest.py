@@ -31,24 +31,28 @@ from tests.support.tiers import SHARED_DATA, SOAK, sample_size
 pytest_plugins = ["pytester", "tests.support.speedups"]
 
 
-_ROOM = 6 << 30
+_MIN_FREE_BYTES = 6 << 30
 
 
-def _in_memory() -> str:
+def _find_ram_folder() -> str:
     """Return a RAM-backed folder if there is one with enough space, otherwise an empty string.
 
     The suite creates thousands of databases, and disk I/O would take a tenth of its time.
     """
     folder, facts = Path("/dev/shm"), Path("/proc/meminfo")
-    if not os.access(folder, os.W_OK) or shutil.disk_usage(folder).free < _ROOM or not facts.is_file():
+    if (
+        not os.access(folder, os.W_OK)
+        or shutil.disk_usage(folder).free < _MIN_FREE_BYTES
+        or not facts.is_file()
+    ):
         return ""
     available = next(line for line in facts.read_text().splitlines() if line.startswith("MemAvailable:"))
-    return str(folder) if int(available.split()[1]) << 10 > 2 * _ROOM else ""
+    return str(folder) if int(available.split()[1]) << 10 > 2 * _MIN_FREE_BYTES else ""
 
 
-QUICK = _in_memory()
-if QUICK:
-    os.environ.setdefault("PYTEST_DEBUG_TEMPROOT", QUICK)
+RAM_FOLDER = _find_ram_folder()
+if RAM_FOLDER:
+    os.environ.setdefault("PYTEST_DEBUG_TEMPROOT", RAM_FOLDER)
 
 # Use the same examples on every run, so that failures are reproducible. The soak tries new ones.
 settings.register_profile(
@@ -61,7 +65,7 @@ settings.register_profile(
 settings.load_profile("default")
 
 
-LONG = (
+SLOW_FILES = (
     "browser/test_every_page.py",
     "browser/test_every_page_in_japanese.py",
     "application/access/test_matrix.py",
@@ -75,8 +79,8 @@ LONG = (
 @pytest.hookimpl(trylast=True)
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     """Start the longest files first."""
-    place = {str(ROOT / "tests" / name): number for number, name in enumerate(LONG)}
-    items.sort(key=lambda item: place.get(str(item.path), len(LONG)))
+    place = {str(ROOT / "tests" / name): number for number, name in enumerate(SLOW_FILES)}
+    items.sort(key=lambda item: place.get(str(item.path), len(SLOW_FILES)))
 
 
 class _ByFile(LoadFileScheduling):
@@ -98,11 +102,11 @@ def a_mailer(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
     before = mailer._mailer  # A module-scoped portal may have set its own.
     if before is None:
         folder = tmp_path_factory.getbasetemp() / "outbox"
-        mailer.configure(
+        mailer.configure_mailer(
             mailer.Mailer(InboxMailer(folder), "portal@alliance.example", "http://localhost:8000", "s" * 40)
         )
     yield
-    mailer.configure(before)
+    mailer.configure_mailer(before)
 
 
 @pytest.fixture(scope="session")
@@ -113,7 +117,7 @@ def shared_data() -> Path:
 # --- Temporary PostgreSQL cluster ---
 
 
-THROW_AWAY = (
+DISPOSABLE_SETTINGS = (
     "listen_addresses=", "max_connections=200", "fsync=off", "synchronous_commit=off", "full_page_writes=off",
     "wal_level=minimal", "max_wal_senders=0", "autovacuum=off",
 )  # fmt: skip
@@ -128,7 +132,7 @@ def postgres_cluster() -> Iterator[str]:
         pytest.skip(POSTGRES.missing)
     user = "nobody" if os.geteuid() == 0 else None  # PostgreSQL refuses to run as root.
     folder = Path(
-        tempfile.mkdtemp(prefix="rensho-pg-", dir=QUICK or "/tmp")
+        tempfile.mkdtemp(prefix="rensho-pg-", dir=RAM_FOLDER or "/tmp")
     )  # A socket path is limited to 107 bytes.
     if user:
         shutil.chown(folder, user)
@@ -141,7 +145,7 @@ def postgres_cluster() -> Iterator[str]:
     )  # fmt: skip
     with (folder / "log").open("wb") as log:
         process = subprocess.Popen(
-            [server, "-D", data, "-k", folder, *(part for setting in THROW_AWAY for part in ("-c", setting))],
+            [server, "-D", data, "-k", folder, *(part for setting in DISPOSABLE_SETTINGS for part in ("-c", setting))],
             stdout=log, stderr=log, env=env, **run,
         )  # fmt: skip
     url = f"postgresql://rensho@/%s?host={folder}"
@@ -223,9 +227,9 @@ def _postgres(request: pytest.FixtureRequest) -> db.Database:
 def sqlite_database(request: pytest.FixtureRequest) -> Iterator[db.Database]:
     """Yield a new SQLite database, made current for `db.run` and `db.read`."""
     database = _sqlite(request)
-    db.use(database)
+    db.set_database(database)
     yield database
-    db.use(None)
+    db.set_database(None)
     database.dispose()
 
 
@@ -233,9 +237,9 @@ def sqlite_database(request: pytest.FixtureRequest) -> Iterator[db.Database]:
 def database(request: pytest.FixtureRequest) -> Iterator[db.Database]:
     """Yield a new database of each kind in turn, made current for `db.run` and `db.read`."""
     database = _sqlite(request) if request.param == "sqlite" else _postgres(request)
-    db.use(database)
+    db.set_database(database)
     yield database
-    db.use(None)
+    db.set_database(None)
     database.dispose()
     if not database.is_sqlite:  # Thousands of them would fill the disk.
         name = sa.make_url(database.url).database
@@ -262,7 +266,7 @@ def app(tmp_path: Path, database: db.Database) -> Iterator[Flask]:
 @pytest.fixture
 def forgetful(monkeypatch: pytest.MonkeyPatch) -> None:
     """Disable the query cache, so that pages run all their queries as they do after a write."""
-    monkeypatch.setattr(db.Reading, "MOST", 0)
+    monkeypatch.setattr(db.ReadOnlySession, "MOST", 0)
 
 
 # --- Actors ---

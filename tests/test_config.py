@@ -2,7 +2,7 @@
 
 import pytest
 
-from portal.config import BadSetting, from_environment
+from portal.config import InvalidSettingError, from_environment
 
 
 def settings(tmp_path, **env):
@@ -46,7 +46,7 @@ def test_secrets_are_not_printed(tmp_path):
     ],
 )
 def test_a_bad_setting_stops_the_start(tmp_path, name, value):
-    with pytest.raises(BadSetting, match=name):
+    with pytest.raises(InvalidSettingError, match=name):
         settings(tmp_path, **{name: value})
 
 
@@ -55,9 +55,9 @@ def test_the_seal_has_one_key_and_its_passphrase_may_be_in_a_file(tmp_path):
     secret.write_text("2468\n")
     assert settings(tmp_path, RENSHO_SEAL_PASSPHRASE_FILE=str(secret)).seal_passphrase == "2468"
     both = {"RENSHO_SEAL_PASSPHRASE_FILE": str(secret), "RENSHO_SEAL_PASSPHRASE": "1357"}
-    with pytest.raises(BadSetting, match="not both"):
+    with pytest.raises(InvalidSettingError, match="not both"):
         settings(tmp_path, **both)
-    with pytest.raises(BadSetting, match="one key"):
+    with pytest.raises(InvalidSettingError, match="one key"):
         settings(tmp_path, RENSHO_SEAL_P12=str(secret), RENSHO_SEAL_MODULE=str(secret))
 
 
@@ -82,7 +82,7 @@ def test_files_may_be_in_a_bucket_whose_secret_is_in_a_file(tmp_path):
     assert "the bucket's secret" not in repr(found)
     assert settings(tmp_path).files_at == ""
     for wrong in ("s3://bucket", "https://s3.example", "https://portal:secret@s3.example/bucket", "bucket"):
-        with pytest.raises(BadSetting, match="RENSHO_FILES must"):
+        with pytest.raises(InvalidSettingError, match="RENSHO_FILES must"):
             settings(tmp_path, **{**given, "RENSHO_FILES": wrong})
-    with pytest.raises(BadSetting, match="RENSHO_FILES_KEY"):
+    with pytest.raises(InvalidSettingError, match="RENSHO_FILES_KEY"):
         settings(tmp_path, RENSHO_FILES=given["RENSHO_FILES"])

@@ -11,23 +11,23 @@ from http.client import HTTPConnection, HTTPException, HTTPSConnection
 from typing import Any, Final
 from urllib.parse import urlencode
 
-from portal.api.rest.operations import PREFIX, TOKEN_PATH
-from portal.api.rest.schemas import MOST
+from portal.api.rest.operations import API_PREFIX, TOKEN_PATH
+from portal.api.rest.schemas import MAX_PAGE_SIZE
 from portal.core.errors import PortalError
 from portal.core.i18n.messages import msg
-from portal.lib.http_client import checked_url
+from portal.lib.http_client import validate_url
 
-SECONDS: Final = 120
-PAUSES: Final = (0.5, 2.0)
+REQUEST_TIMEOUT: Final = 120
+RETRY_DELAYS: Final = (0.5, 2.0)
 """The delays, in seconds, before each retry of a request that got no response."""
 
 
-class Declined(Exception):  # noqa: N818 - named for the event that it reports
+class RequestRejected(Exception):
     """The server rejected the request. The message is the server's, with one line per error."""
 
 
 @dataclass(frozen=True)
-class Answer:
+class ApiResponse:
     """A response's body and ETag."""
 
     body: bytes
@@ -40,7 +40,7 @@ class Answer:
             raise PortalError(msg("What answers at this address is not the portal.")) from None
 
 
-class Client:
+class ApiClient:
     """A client of the portal at *url*, which must use HTTPS unless it is a loopback address.
 
     Redirects are not followed, so the token is never sent elsewhere. With *client_id*, *secret* is an OAuth
@@ -49,7 +49,7 @@ class Client:
     """
 
     def __init__(self, url: str, secret: str, client_id: str, language: str) -> None:
-        self._url, self._headers = checked_url(url, loopback=True), {"Accept-Language": language}
+        self._url, self._headers = validate_url(url, loopback=True), {"Accept-Language": language}
         if client_id:
             form = urlencode(
                 {"grant_type": "client_credentials", "client_id": client_id, "client_secret": secret}
@@ -60,23 +60,23 @@ class Client:
 
     def ask(
         self, method: str, path: str, body: object = None, headers: Mapping[str, str] | None = None
-    ) -> Answer:
+    ) -> ApiResponse:
         """Send a request. It may be retried, so pass an ``Idempotency-Key`` with any write."""
         text = None if body is None else json.dumps(body)
         return self._send(
-            method, PREFIX + path, text, {"Content-Type": "application/json", **(headers or {})}
+            method, API_PREFIX + path, text, {"Content-Type": "application/json", **(headers or {})}
         )
 
     def items(self, path: str, cursor: str | None = "") -> Iterator[Any]:
         """Yield the items of a paginated list, from *cursor* to the end."""
         while cursor is not None:
-            page = self.ask("GET", f"{path}?{urlencode({'limit': MOST, 'cursor': cursor})}").json()
+            page = self.ask("GET", f"{path}?{urlencode({'limit': MAX_PAGE_SIZE, 'cursor': cursor})}").json()
             yield from page["items"]
             cursor = page["next_cursor"]
 
-    def _send(self, method: str, path: str, body: str | None, headers: Mapping[str, str]) -> Answer:
+    def _send(self, method: str, path: str, body: str | None, headers: Mapping[str, str]) -> ApiResponse:
         try:
-            for pause in PAUSES:
+            for pause in RETRY_DELAYS:
                 with suppress(OSError, HTTPException):
                     return self._once(method, path, body, headers)
                 time.sleep(pause)
@@ -90,18 +90,18 @@ class Client:
             )
             raise PortalError(message) from error
 
-    def _once(self, method: str, path: str, body: str | None, headers: Mapping[str, str]) -> Answer:
+    def _once(self, method: str, path: str, body: str | None, headers: Mapping[str, str]) -> ApiResponse:
         connect = HTTPSConnection if self._url.scheme == "https" else HTTPConnection
-        with closing(connect(self._url.netloc, timeout=SECONDS)) as connection:
+        with closing(connect(self._url.netloc, timeout=REQUEST_TIMEOUT)) as connection:
             connection.request(method, path, body, {**self._headers, **headers})
             response = connection.getresponse()
             data = response.read()
         if response.status >= 300:
-            raise Declined(f"{response.status} {_told(data) or response.reason}")
-        return Answer(data, response.getheader("ETag", ""))
+            raise RequestRejected(f"{response.status} {_format_error(data) or response.reason}")
+        return ApiResponse(data, response.getheader("ETag", ""))
 
 
-def _told(data: bytes) -> str:
+def _format_error(data: bytes) -> str:
     """Format a problem response (RFC 9457) or an OAuth error. Return an empty string for anything else."""
     try:
         problem = json.loads(data)

@@ -15,109 +15,111 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.api.rest import tabular
 from portal.api.rest.operations import Operation
-from portal.api.rest.schemas import MOST
+from portal.api.rest.schemas import MAX_PAGE_SIZE
 from portal.api.v1 import OPERATIONS
 from portal.core.actor import Actor, require_permission
 from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 from portal.core.permissions import Permission
 from portal.letters.installation import Installation
 from portal.tasks import service as tasks
-from portal.tasks.service import File, NextLink, Progress, Step, TaskResult, Work
+from portal.tasks.service import NextLink, TaskFile, TaskHandler, TaskProgress, TaskResult, TaskStep
 
-EXPORT: Final = "api.export"
+TABLE_EXPORT_TASK: Final = "api.export"
 
 
 @dataclass(frozen=True)
-class Table:
+class ExportTable:
     """A table backed by the operation ``list_<name>``, called for each row of the parent table ``within``."""
 
     title: LazyMessage
     within: str | None = None
 
 
-TABLES: Final = {
-    "members": Table(msg("Members")),
-    "seats": Table(msg("People of the members"), "members"),
-    "staff": Table(msg("People of the association")),
-    "authorities": Table(msg("Claims of authority")),
-    "invitations": Table(msg("Invitations"), "members"),
-    "campaigns": Table(msg("Campaigns")),
-    "participants": Table(msg("Who takes part"), "campaigns"),
-    "exhibits": Table(msg("Exhibits"), "campaigns"),
-    "submissions": Table(msg("Submitted works lists"), "campaigns"),
-    "claims": Table(msg("Works that several members list"), "campaigns"),
-    "drafts": Table(msg("Drafts"), "campaigns"),
-    "revisions": Table(msg("Revisions"), "drafts"),
-    "comments": Table(msg("Comments"), "drafts"),
-    "proposals": Table(msg("Proposals"), "drafts"),
-    "clauses": Table(msg("Clauses")),
-    "rounds": Table(msg("Votes"), "campaigns"),
-    "signoffs": Table(msg("Answers in votes"), "rounds"),
-    "issues": Table(msg("Issued letters"), "campaigns"),
-    "letters": Table(msg("Published letters")),
-    "deliveries": Table(msg("Deliveries"), "campaigns"),
-    "responses": Table(msg("Responses"), "campaigns"),
-    "demands": Table(msg("Demands"), "campaigns"),
-    "inquiries": Table(msg("Inquiries"), "campaigns"),
-    "messages": Table(msg("Messages")),
-    "log": Table(msg("Log")),
+EXPORT_TABLES: Final = {
+    "members": ExportTable(msg("Members")),
+    "seats": ExportTable(msg("People of the members"), "members"),
+    "staff": ExportTable(msg("People of the association")),
+    "authorities": ExportTable(msg("Claims of authority")),
+    "invitations": ExportTable(msg("Invitations"), "members"),
+    "campaigns": ExportTable(msg("Campaigns")),
+    "participants": ExportTable(msg("Who takes part"), "campaigns"),
+    "exhibits": ExportTable(msg("Exhibits"), "campaigns"),
+    "submissions": ExportTable(msg("Submitted works lists"), "campaigns"),
+    "claims": ExportTable(msg("Works that several members list"), "campaigns"),
+    "drafts": ExportTable(msg("Drafts"), "campaigns"),
+    "revisions": ExportTable(msg("Revisions"), "drafts"),
+    "comments": ExportTable(msg("Comments"), "drafts"),
+    "proposals": ExportTable(msg("Proposals"), "drafts"),
+    "clauses": ExportTable(msg("Clauses")),
+    "rounds": ExportTable(msg("Votes"), "campaigns"),
+    "signoffs": ExportTable(msg("Answers in votes"), "rounds"),
+    "issues": ExportTable(msg("Issued letters"), "campaigns"),
+    "letters": ExportTable(msg("Published letters")),
+    "deliveries": ExportTable(msg("Deliveries"), "campaigns"),
+    "responses": ExportTable(msg("Responses"), "campaigns"),
+    "demands": ExportTable(msg("Demands"), "campaigns"),
+    "inquiries": ExportTable(msg("Inquiries"), "campaigns"),
+    "messages": ExportTable(msg("Messages")),
+    "log": ExportTable(msg("Log")),
 }
 
 
-def ask(session: Session, act: Actor, *, table: str, kind: str) -> str:
+def request_table_export(session: Session, act: Actor, *, table: str, kind: str) -> str:
     """Enqueue a background task that exports a table, and return the task's id.
 
     *table* is a key of `EXPORT_TABLES` and *kind* a key of `tabular.EXPORT_MEDIA_TYPES`.
     """
     require_permission(act, Permission.table_export)
-    return tasks.ask(
+    return tasks.enqueue_task(
         session,
         act,
-        kind=EXPORT,
-        key=f"{EXPORT}:{table}:{kind}",
-        title=msg("The table “%(name)s” (.%(kind)s)", name=TABLES[table].title, kind=kind),
-        steps=(Step(msg("Collect the tables"), 1), Step(msg("Write the files"), 1)),
+        kind=TABLE_EXPORT_TASK,
+        key=f"{TABLE_EXPORT_TASK}:{table}:{kind}",
+        title=msg("The table “%(name)s” (.%(kind)s)", name=EXPORT_TABLES[table].title, kind=kind),
+        steps=(TaskStep(msg("Collect the tables"), 1), TaskStep(msg("Write the files"), 1)),
         payload={"table": table, "kind": kind},
         onward=NextLink("/exports", msg("Export another table")),
     )
 
 
-def exporter(house: Installation) -> Work:
+def make_table_export_handler(house: Installation) -> TaskHandler:
     """Return the handler of the task that `request_table_export` enqueues."""
 
-    def make(act: Actor, payload: Mapping[str, Any], progress: Progress) -> TaskResult:
+    def make(act: Actor, payload: Mapping[str, Any], progress: TaskProgress) -> TaskResult:
         table, kind = payload["table"], payload["kind"]
         progress.step(0)
-        items = list(_items(act, table, house))
+        items = list(_iter_table_items(act, table, house))
         progress.step(1)
-        headings = list(tabular.columns(OPERATIONS[f"list_{table}"].item, items))
-        data = tabular.file(kind, table, headings, tabular.rows(headings, items))
+        headings = list(tabular.list_export_columns(OPERATIONS[f"list_{table}"].item, items))
+        data = tabular.write_export_file(kind, table, headings, tabular.build_export_rows(headings, items))
         summary = msg_plural("The table has %(n)s row.", "The table has %(n)s rows.", len(items))
         return TaskResult(
             lambda _session, _act: summary,
-            File(house.passing.put(data), f"{table}.{kind}", tabular.TYPES[kind], len(data)),
+            TaskFile(house.passing.put(data), f"{table}.{kind}", tabular.EXPORT_MEDIA_TYPES[kind], len(data)),
         )
 
     return make
 
 
-def _items(act: Actor, table: str, house: Installation) -> Iterator[dict[str, Any]]:
-    operation, within = OPERATIONS[f"list_{table}"], TABLES[table].within
+def _iter_table_items(act: Actor, table: str, house: Installation) -> Iterator[dict[str, Any]]:
+    operation, within = OPERATIONS[f"list_{table}"], EXPORT_TABLES[table].within
     arguments = {"house": house} if "house" in operation.takes else {}
     for parts in (
-        [dict.fromkeys(operation.parts, parent["id"]) for parent in _items(act, within, house)]
+        [dict.fromkeys(operation.parts, parent["id"]) for parent in _iter_table_items(act, within, house)]
         if within
         else [{}]
     ):
-        yield from _all_pages(act, operation, arguments | parts)
+        yield from _iter_all_pages(act, operation, arguments | parts)
 
 
-def _all_pages(act: Actor, operation: Operation, arguments: Mapping[str, Any]) -> Iterator[dict[str, Any]]:
+def _iter_all_pages(
+    act: Actor, operation: Operation, arguments: Mapping[str, Any]
+) -> Iterator[dict[str, Any]]:
     assert operation.paging is not None
     cursor: str | None = ""
     while cursor is not None:
         page = db.read(
-            operation.function, act, paging=operation.paging(limit=MOST, cursor=cursor), **arguments
+            operation.function, act, paging=operation.paging(limit=MAX_PAGE_SIZE, cursor=cursor), **arguments
         )
         yield from (item.model_dump(mode="json") for item in page.items)
         cursor = page.next_cursor

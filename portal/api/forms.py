@@ -8,14 +8,14 @@ from wtforms.validators import InputRequired, Length, NumberRange, Optional
 
 from portal.api import exports
 from portal.api.rest import tabular
-from portal.api.rest.scopes import WORDS
+from portal.api.rest.scopes import SCOPE_LABELS
 from portal.core.permissions import Permission
 from portal.members.forms.registry import CheckboxesField
-from portal.web.context import language
+from portal.web.context import current_language
 from portal.web.forms import Form, StepUpForm
 
 
-class RevokeForm(StepUpForm):
+class RevokeTokenForm(StepUpForm):
     """Revoke a token."""
 
     permission = Permission.token_manage
@@ -29,19 +29,21 @@ class TokenForm(StepUpForm):
     name = StringField(_l("What the token is for"), [InputRequired(), Length(max=200)])
     scopes = CheckboxesField(
         _l("What the program may do"),
-        choices=lambda: [(scope.value, words.render(language())) for scope, words in WORDS.items()],
+        choices=lambda: [
+            (scope.value, words.render(current_language())) for scope, words in SCOPE_LABELS.items()
+        ],
     )
     days = IntegerField(_l("Valid for how many days"), [InputRequired(), NumberRange(1, 366)], default=90)
     client = BooleanField(_l("The program uses OAuth 2 (client credentials)"))
 
 
-class DisableForm(StepUpForm):
+class DisableWebhookForm(StepUpForm):
     """Disable a webhook endpoint."""
 
     permission = Permission.webhook_manage
 
 
-class RotateForm(StepUpForm):
+class RotateWebhookSecretForm(StepUpForm):
     """Rotate a webhook endpoint's signing secret."""
 
     permission = Permission.webhook_manage
@@ -61,8 +63,12 @@ class ExportForm(Form):
 
     table = SelectField(
         _l("Table"),
-        choices=lambda: [(name, table.title.render(language())) for name, table in exports.TABLES.items()],
+        choices=lambda: [
+            (name, table.title.render(current_language())) for name, table in exports.EXPORT_TABLES.items()
+        ],
     )
     kind = RadioField(
-        _l("Kind of file"), choices=[(kind, kind.upper()) for kind in tabular.TYPES], default="xlsx"
+        _l("Kind of file"),
+        choices=[(kind, kind.upper()) for kind in tabular.EXPORT_MEDIA_TYPES],
+        default="xlsx",
     )

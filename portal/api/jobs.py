@@ -13,42 +13,48 @@ from portal.api.webhooks import delivery
 from portal.core.actor import Actor
 from portal.jobs.registry import JobRegistry, Lane
 from portal.letters.installation import Installation
-from portal.tasks.runner import Work
+from portal.tasks.runner import TaskHandler
 
 
 def register_jobs(jobs: JobRegistry, installation: Installation) -> None:
     hour = timedelta(hours=1)
-    jobs.add_handler(Lane.webhooks, delivery.JOB, delivery.deliverer(installation.settings.secrets))
+    jobs.add_handler(
+        Lane.webhooks, delivery.WEBHOOK_JOB, delivery.make_webhook_handler(installation.settings.secrets)
+    )
     jobs.add_periodic(
         Lane.fast,
         "api.webhooks",
         every=timedelta(seconds=2),
         run=_queue_webhooks,
-        due=partial(db.read, delivery.is_behind),
+        due=partial(db.read, delivery.has_pending_webhooks),
     )
     jobs.add_periodic(
-        Lane.slow, "api.revoke", every=hour, run=_revoke_tokens, due=partial(db.read, tokens.has_forfeited)
+        Lane.slow,
+        "api.revoke",
+        every=hour,
+        run=_revoke_tokens,
+        due=partial(db.read, tokens.has_compromised_tokens),
     )
     jobs.add_periodic(
         Lane.slow,
         "api.sweep",
         every=hour,
         run=_delete_saved_responses,
-        due=partial(db.read, idempotency.is_past),
+        due=partial(db.read, idempotency.has_expired_responses),
     )
 
 
-def get_task_handlers(installation: Installation) -> dict[str, Work]:
-    return {exports.EXPORT: exports.exporter(installation)}
+def get_task_handlers(installation: Installation) -> dict[str, TaskHandler]:
+    return {exports.TABLE_EXPORT_TASK: exports.make_table_export_handler(installation)}
 
 
 def _queue_webhooks(act: Actor) -> None:
-    db.run(delivery.queue_calls, act)
+    db.run(delivery.enqueue_webhooks, act)
 
 
 def _revoke_tokens(act: Actor) -> None:
-    db.run(tokens.revoke_forfeited, act)
+    db.run(tokens.revoke_compromised_tokens, act)
 
 
 def _delete_saved_responses(act: Actor) -> None:
-    db.run(idempotency.sweep, act)
+    db.run(idempotency.delete_expired_responses, act)

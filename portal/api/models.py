@@ -51,7 +51,7 @@ class AccessToken(Base):
     expires_at: Mapped[datetime] = mapped_column(Instant)
 
 
-class KeptAnswer(Base):
+class IdempotentResponse(Base):
     """A response stored under an idempotency key, for replay."""
 
     __tablename__ = "api_answer"

@@ -10,16 +10,16 @@ from typing import Annotated, Any, Final
 from pydantic import Field
 from pydantic.json_schema import GenerateJsonSchema, models_json_schema
 
-from portal.api.rest.operations import KEY, PREFIX, TOKEN_PATH, Operation
+from portal.api.rest.operations import API_PREFIX, IDEMPOTENCY_KEY_PATTERN, TOKEN_PATH, Operation
 from portal.api.rest.schemas import ResponseModel
-from portal.api.rest.scopes import WORDS
+from portal.api.rest.scopes import SCOPE_LABELS
 from portal.api.v1 import GROUPS, OPERATIONS
 
 Json = dict[str, Any]
 References = Mapping[type, Json]
 
 _TEXT: Final = {"type": "string"}
-_REFUSALS: Final = {
+_ERROR_DESCRIPTIONS: Final = {
     400: "The request is not as this document describes it.",
     401: "There is no token, or it is unknown, revoked or past its time.",
     403: "The token lacks the scope, or its seat the role.",
@@ -52,7 +52,7 @@ class Problem(ResponseModel):
     problems: list[Fault] = Field(default_factory=list)
 
 
-class _Untitled(GenerateJsonSchema):
+class _UntitledSchemaGenerator(GenerateJsonSchema):
     """Omits field titles: code generators name classes after them, so equal field names would collide."""
 
     def field_title_should_be_set(self, _schema: Any) -> bool:
@@ -60,7 +60,7 @@ class _Untitled(GenerateJsonSchema):
 
 
 @cache
-def document() -> Json:
+def build_openapi_document() -> Json:
     """Return the OpenAPI document. It is the same for every installation."""
     models = [
         Problem,
@@ -74,7 +74,7 @@ def document() -> Json:
     references_by_mode, schemas = models_json_schema(
         [(model, "validation") for model in dict.fromkeys(models)],
         ref_template="#/components/schemas/{model}",
-        schema_generator=_Untitled,
+        schema_generator=_UntitledSchemaGenerator,
     )
     references: References = {model: reference for (model, _mode), reference in references_by_mode.items()}
     paths: dict[str, Json] = {}
@@ -82,7 +82,7 @@ def document() -> Json:
         for operation in group.operations:
             paths.setdefault(operation.path, {})[operation.method.lower()] = {
                 "tags": [group.name],
-                **_operation(operation, references),
+                **_describe_operation(operation, references),
             }
     problem = {"application/problem+json": {"schema": references[Problem]}}
     return {
@@ -92,36 +92,45 @@ def document() -> Json:
             "version": "1",
             "description": "What a secretariat automates. Nobody signs by it.",
         },
-        "servers": [{"url": PREFIX}],
+        "servers": [{"url": API_PREFIX}],
         "tags": [{"name": group.name, "description": str(group.title)} for group in GROUPS],
         "paths": paths,
         "components": {
             "schemas": schemas["$defs"],
             "responses": {
-                str(status): {"description": text, "content": problem} for status, text in _REFUSALS.items()
+                str(status): {"description": text, "content": problem}
+                for status, text in _ERROR_DESCRIPTIONS.items()
             },
-            "securitySchemes": _schemes(),
+            "securitySchemes": _build_security_schemes(),
         },
     }
 
 
-def _schemes() -> Json:
-    flow = {"tokenUrl": TOKEN_PATH, "scopes": {scope.value: str(words) for scope, words in WORDS.items()}}
+def _build_security_schemes() -> Json:
+    flow = {
+        "tokenUrl": TOKEN_PATH,
+        "scopes": {scope.value: str(words) for scope, words in SCOPE_LABELS.items()},
+    }
     return {
         "token": {"type": "http", "scheme": "bearer"},
         "client": {"type": "oauth2", "flows": {"clientCredentials": flow}},
     }
 
 
-def _operation(operation: Operation, references: References) -> Json:
-    errors = {str(status): {"$ref": f"#/components/responses/{status}"} for status in _refusals(operation)}
+def _describe_operation(operation: Operation, references: References) -> Json:
+    errors = {
+        str(status): {"$ref": f"#/components/responses/{status}"}
+        for status in _list_error_statuses(operation)
+    }
     spec: Json = {
         "operationId": operation.name,
         "summary": str(operation.summary),
         "description": inspect.getdoc(operation.function),
-        "security": [{scheme: [operation.scope.value]} for scheme in _schemes()] if operation.scope else [],
-        "parameters": list(_parameters(operation)),
-        "responses": {str(operation.status): _success(operation, references), **errors},
+        "security": [{scheme: [operation.scope.value]} for scheme in _build_security_schemes()]
+        if operation.scope
+        else [],
+        "parameters": list(_describe_parameters(operation)),
+        "responses": {str(operation.status): _describe_success(operation, references), **errors},
     }
     if operation.body:
         spec["requestBody"] = {
@@ -133,7 +142,7 @@ def _operation(operation: Operation, references: References) -> Json:
     return spec
 
 
-def _parameters(operation: Operation) -> Iterator[Json]:
+def _describe_parameters(operation: Operation) -> Iterator[Json]:
     for name, adapter in operation.parts.items():
         yield {
             "name": name,
@@ -142,7 +151,7 @@ def _parameters(operation: Operation) -> Iterator[Json]:
             "schema": adapter.json_schema(),
         }
     if operation.paging:
-        for name, schema in operation.paging.model_json_schema(schema_generator=_Untitled)[
+        for name, schema in operation.paging.model_json_schema(schema_generator=_UntitledSchemaGenerator)[
             "properties"
         ].items():
             yield {"name": name, "in": "query", "schema": schema}
@@ -163,11 +172,11 @@ def _parameters(operation: Operation) -> Iterator[Json]:
             "name": "Idempotency-Key",
             "in": "header",
             "description": description,
-            "schema": {**_TEXT, "pattern": KEY},
+            "schema": {**_TEXT, "pattern": IDEMPOTENCY_KEY_PATTERN},
         }
 
 
-def _success(operation: Operation, references: References) -> Json:
+def _describe_success(operation: Operation, references: References) -> Json:
     if operation.status == 204:
         return {"description": "It is done."}
     if operation.answer is None:
@@ -184,11 +193,11 @@ def _success(operation: Operation, references: References) -> Json:
         "description": inspect.getdoc(operation.answer),
         "headers": headers,
         "content": {"application/json": {"schema": references[operation.answer]}},
-        "links": _links(operation),
+        "links": _describe_links(operation),
     }
 
 
-def _links(operation: Operation) -> Json:
+def _describe_links(operation: Operation) -> Json:
     """Return the OpenAPI links: operations on the created resource, and others on the same path."""
     links: Json = {}
     for other in OPERATIONS.values():
@@ -207,7 +216,7 @@ def _links(operation: Operation) -> Json:
     return links
 
 
-def _refusals(operation: Operation) -> Iterator[int]:
+def _list_error_statuses(operation: Operation) -> Iterator[int]:
     yield from (400, 404, 429, 503)
     yield from (401, 403) if operation.scope else ()
     yield from (413, 415, 422) if operation.body else ()

@@ -17,12 +17,18 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.api import openapi
-from portal.api.auth.bearer import enter
-from portal.api.auth.tokens import Caller
+from portal.api.auth.bearer import authenticate_token
+from portal.api.auth.tokens import ApiCaller
 from portal.api.models import TokenKind
 from portal.api.rest import idempotency, parsing
-from portal.api.rest.operations import KEY, PREFIX, TOKEN_PATH, Operation
-from portal.api.rest.schemas import Download, IfMatch, Moved, etag_of, json_text
+from portal.api.rest.operations import API_PREFIX, IDEMPOTENCY_KEY_PATTERN, TOKEN_PATH, Operation
+from portal.api.rest.schemas import (
+    Download,
+    IfMatch,
+    PreconditionFailedError,
+    compute_etag,
+    serialize_response,
+)
 from portal.api.v1 import OPERATIONS
 from portal.audit import log
 from portal.core.actor import Actor
@@ -31,35 +37,35 @@ from portal.core.errors import FieldError, Forbidden, PortalError, StaleDataErro
 from portal.core.i18n.messages import msg
 from portal.web.access import public
 from portal.web.context import current_actor
-from portal.web.responses import as_file
+from portal.web.responses import build_content_disposition
 
 bp = Blueprint("v1", __name__)
 
 
-class ScopeNeeded(Forbidden):
+class InsufficientScopeError(Forbidden):
     """The token is valid but lacks the required scope (RFC 6750 §3.1)."""
 
     code = "insufficient-scope"
 
 
-class NoJson(PortalError):
+class UnsupportedMediaTypeError(PortalError):
     """The request body is not ``application/json``."""
 
     status: ClassVar[int] = 415
     code: ClassVar[str] = "json-needed"
 
 
-class VersionNeeded(PortalError):
+class PreconditionRequiredError(PortalError):
     """An update was sent without ``If-Match`` (RFC 6585 §3)."""
 
     status: ClassVar[int] = 428
     code: ClassVar[str] = "if-match-needed"
 
 
-@public(bp, PREFIX + "/openapi.json")
+@public(bp, API_PREFIX + "/openapi.json")
 def description() -> Response:
     """Return the OpenAPI document."""
-    return jsonify(openapi.document())
+    return jsonify(openapi.build_openapi_document())
 
 
 @public(bp, TOKEN_PATH, ("POST",), most_bytes=10_000)
@@ -67,67 +73,81 @@ def access_token() -> Response:
     """Issue an access token to an OAuth client."""
     from portal.api.auth import oauth
 
-    return oauth.token_response()
+    return oauth.create_token_response()
 
 
-def _serve(operation: Operation, parts: dict[str, str]) -> Response:
-    caller = _caller(operation) if operation.scope else None
+def _handle_operation(operation: Operation, parts: dict[str, str]) -> Response:
+    caller = _authenticate_caller(operation) if operation.scope else None
     act = caller.act if caller else current_actor()
     if operation.counted:
         operation.counted(act)
-    key = _key(caller) if caller and operation.writes else None
-    use_case = partial(operation.function, **parsing.path(operation.parts, parts), **_arguments(operation))
+    key = _parse_idempotency_key(caller) if caller and operation.writes else None
+    use_case = partial(
+        operation.function,
+        **parsing.parse_path_parameters(operation.parts, parts),
+        **_parse_arguments(operation),
+    )
     if caller and operation.writes:
-        return _write(operation, caller, key, use_case)
+        return _run_write(operation, caller, key, use_case)
     result = db.read(use_case, act)
     if isinstance(result, Download):
         data = current_app.extensions["rensho-house"].files.get(result.digest)
         return Response(
-            data, mimetype="application/octet-stream", headers={"Content-Disposition": as_file(result.name)}
+            data,
+            mimetype="application/octet-stream",
+            headers={"Content-Disposition": build_content_disposition(result.name)},
         )
-    return _json(operation, json_text(result))
+    return _build_json_response(operation, serialize_response(result))
 
 
-def _caller(operation: Operation) -> Caller:
+def _authenticate_caller(operation: Operation) -> ApiCaller:
     scheme, _, secret = request.headers.get("Authorization", "").partition(" ")
-    caller = enter(current_actor(), secret.strip() if scheme.lower() == "bearer" else "", TokenKind.bearer)
+    caller = authenticate_token(
+        current_actor(), secret.strip() if scheme.lower() == "bearer" else "", TokenKind.bearer
+    )
     if operation.scope not in caller.scopes:
-        raise ScopeNeeded(msg("This needs a token with the scope %(scope)s.", scope=operation.scope))
+        raise InsufficientScopeError(
+            msg("This needs a token with the scope %(scope)s.", scope=operation.scope)
+        )
     return caller
 
 
-def _arguments(operation: Operation) -> dict[str, Any]:
+def _parse_arguments(operation: Operation) -> dict[str, Any]:
     """Return the arguments of the operation's function, other than its path parameters."""
     arguments: dict[str, Any] = {}
     if operation.edits:
         if "If-Match" not in request.headers:
-            raise VersionNeeded(msg("Send the ETag of what you read in the header If-Match."))
+            raise PreconditionRequiredError(msg("Send the ETag of what you read in the header If-Match."))
         arguments["if_match"] = IfMatch(request.if_match.contains)
     if operation.body:
         if not request.is_json:
-            raise NoJson(msg("Send JSON, with the header Content-Type: application/json."))
-        arguments["body"] = parsing.body(operation.body, request.get_data())
+            raise UnsupportedMediaTypeError(msg("Send JSON, with the header Content-Type: application/json."))
+        arguments["body"] = parsing.parse_request_body(operation.body, request.get_data())
     if operation.paging:
-        arguments["paging"] = parsing.query(operation.paging, request.args.to_dict(flat=False))
+        arguments["paging"] = parsing.parse_query_parameters(
+            operation.paging, request.args.to_dict(flat=False)
+        )
     if "house" in operation.takes:
         arguments["house"] = current_app.extensions["rensho-house"]
     return arguments
 
 
-def _key(caller: Caller) -> idempotency.Key | None:
+def _parse_idempotency_key(caller: ApiCaller) -> idempotency.IdempotencyKey | None:
     text = request.headers.get("Idempotency-Key")
     if text is None:
         return None
-    if not re.fullmatch(KEY, text):
-        raise parsing.Malformed([FieldError("Idempotency-Key", parsing.unfit(KEY))])
+    if not re.fullmatch(IDEMPOTENCY_KEY_PATTERN, text):
+        raise parsing.MalformedRequestError(
+            [FieldError("Idempotency-Key", parsing.describe_schema_violation(IDEMPOTENCY_KEY_PATTERN))]
+        )
     request_digest = digest_of([request.method, request.path, digest_bytes(request.get_data())])
-    return idempotency.Key(caller.token_id, text, request_digest)
+    return idempotency.IdempotencyKey(caller.token_id, text, request_digest)
 
 
-def _write(
+def _run_write(
     operation: Operation,
-    caller: Caller,
-    key: idempotency.Key | None,
+    caller: ApiCaller,
+    key: idempotency.IdempotencyKey | None,
     use_case: Callable[[Session, Actor], Any],
 ) -> Response:
     """Run the action, log which token was used and store the response, in one transaction."""
@@ -135,12 +155,12 @@ def _write(
     def do(session: Session, act: Actor) -> str:
         result = use_case(session, act)
         log.append(session, act, "api:token:used", caller.token_id, {"operation": operation.name})
-        return "" if result is None else json_text(result)
+        return "" if result is None else serialize_response(result)
 
     @wraps(operation.function)  # Metrics label use cases by function name.
     def once(session: Session, act: Actor) -> tuple[str, bool]:
         return (
-            idempotency.once(session, act, key, partial(do, session, act))
+            idempotency.run_idempotently(session, act, key, partial(do, session, act))
             if key
             else (do(session, act), False)
         )
@@ -149,22 +169,22 @@ def _write(
         text, is_repeated = db.run(once, caller.act)
     except StaleDataError as error:
         if operation.edits:  # The resource changed between the If-Match check and the service's lock.
-            raise Moved from error
+            raise PreconditionFailedError from error
         raise
-    response = _json(operation, text)
+    response = _build_json_response(operation, text)
     if is_repeated:
         response.headers["Idempotent-Replayed"] = "true"
     return response
 
 
-def _json(operation: Operation, text: str) -> Response:
+def _build_json_response(operation: Operation, text: str) -> Response:
     response = Response(text, operation.status, mimetype="application/json")
     if text:
-        response.set_etag(tag := etag_of(text))
+        response.set_etag(tag := compute_etag(text))
         if operation.method == "GET" and request.if_none_match.contains_weak(tag):
             response.status_code = 304
     if operation.creates:
-        response.headers["Location"] = PREFIX + operation.creates.format(id=json.loads(text)["id"])
+        response.headers["Location"] = API_PREFIX + operation.creates.format(id=json.loads(text)["id"])
     return response
 
 
@@ -181,14 +201,14 @@ def _no_form_token(state: BlueprintSetupState) -> None:
     state.app.extensions["csrf"].exempt(bp)
 
 
-def _route(operation: Operation) -> None:
+def _register_route(operation: Operation) -> None:
     def view(**parts: str) -> Response:
-        return _serve(operation, parts)
+        return _handle_operation(operation, parts)
 
     view.__name__ = operation.name
-    rule = PREFIX + operation.path.replace("{", "<").replace("}", ">")
+    rule = API_PREFIX + operation.path.replace("{", "<").replace("}", ">")
     public(bp, rule, (operation.method,), most_bytes=operation.most_bytes)(view)
 
 
 for _operation in OPERATIONS.values():
-    _route(_operation)
+    _register_route(_operation)

@@ -12,36 +12,43 @@ from flask.typing import ResponseReturnValue
 from portal import db
 from portal.api import exports as api_exports
 from portal.api.auth import tokens
-from portal.api.auth.bearer import enter
-from portal.api.forms import DisableForm, ExportForm, RevokeForm, RotateForm, TokenForm, WebhookForm
+from portal.api.auth.bearer import authenticate_token
+from portal.api.forms import (
+    DisableWebhookForm,
+    ExportForm,
+    RevokeTokenForm,
+    RotateWebhookSecretForm,
+    TokenForm,
+    WebhookForm,
+)
 from portal.api.models import TokenKind
-from portal.api.rest.operations import PREFIX, TOKEN_PATH
+from portal.api.rest.operations import API_PREFIX, TOKEN_PATH
 from portal.api.rest.scopes import Scope
 from portal.api.v1 import GROUPS
 from portal.api.webhooks import delivery
 from portal.api.webhooks import service as webhooks
 from portal.config import Settings
-from portal.core.errors import Conflict, FieldError, NotFound, ProofNeeded, ValidationError
+from portal.core.errors import Conflict, FieldError, NotFound, StepUpRequiredError, ValidationError
 from portal.core.i18n.messages import msg, msg_plural
 from portal.core.permissions import Permission
 from portal.dashboard import ical
-from portal.identity.views.base import keep_problems
+from portal.identity.views.base import attach_field_errors
 from portal.web.access import public, route
-from portal.web.context import current_actor, speaking
+from portal.web.context import current_actor, override_language
 from portal.web.forms import Form
-from portal.web.parameters import whole_number
+from portal.web.parameters import get_int_parameter
 from portal.web.responses import flash_and_redirect
 
 bp = Blueprint("api", __name__)
 T = TypeVar("T")
 
 
-def _settings() -> Settings:
+def _get_settings() -> Settings:
     settings: Settings = current_app.extensions["rensho-settings"]
     return settings
 
 
-def _made(form: Form, make: Callable[[], T]) -> tuple[T | None, Sequence[FieldError], int]:
+def _submit_secret_form(form: Form, make: Callable[[], T]) -> tuple[T | None, Sequence[FieldError], int]:
     """Process a form that creates a secret. Return the result, the errors and the HTTP status.
 
     The caller renders the result instead of redirecting, because the secret is shown only once.
@@ -51,15 +58,15 @@ def _made(form: Form, make: Callable[[], T]) -> tuple[T | None, Sequence[FieldEr
     try:
         return make(), (), 200
     except ValidationError as error:
-        return None, keep_problems(form, error), 422
-    except (ProofNeeded, Conflict) as error:
+        return None, attach_field_errors(form, error), 422
+    except (StepUpRequiredError, Conflict) as error:
         return None, (FieldError("", error.sentence),), 422
 
 
 @public(bp, "/api/docs")
 def docs() -> ResponseReturnValue:
     """Show the API reference."""
-    return render_template("api/docs.html", groups=GROUPS, base=_settings().base_url + PREFIX)
+    return render_template("api/docs.html", groups=GROUPS, base=_get_settings().base_url + API_PREFIX)
 
 
 # --- Tokens ---
@@ -70,9 +77,9 @@ def tokens_() -> ResponseReturnValue:
     """List the tokens, and create a new one."""
     form = TokenForm().binds("new")
 
-    def make() -> tokens.Made:
+    def make() -> tokens.CreatedToken:
         return db.run(
-            tokens.create,
+            tokens.create_token,
             form.prove(),
             name=form.name.data,
             valid_for=timedelta(days=form.days.data),
@@ -80,22 +87,22 @@ def tokens_() -> ResponseReturnValue:
             client=form.client.data,
         )
 
-    created, problems, status = _made(form, make)
+    created, problems, status = _submit_secret_form(form, make)
     return render_template(
         "api/tokens.html",
         form=TokenForm(formdata=None).binds("new") if created else form,
         made=created,
         problems=problems,
-        tokens=db.read(tokens.tokens, current_actor()),
-        revoke=RevokeForm(formdata=None).binds,
-        token_url=_settings().base_url + TOKEN_PATH,
+        tokens=db.read(tokens.list_tokens, current_actor()),
+        revoke=RevokeTokenForm(formdata=None).binds,
+        token_url=_get_settings().base_url + TOKEN_PATH,
     ), status
 
 
 @route(bp, "/api/tokens/<token_id>/revoke", Permission.token_manage, methods=("POST",))
 def revoke(token_id: str) -> ResponseReturnValue:
     """Revoke a token."""
-    db.run(tokens.revoke, RevokeForm().binds(token_id).prove(), token_id=token_id)
+    db.run(tokens.revoke_token, RevokeTokenForm().binds(token_id).prove(), token_id=token_id)
     return flash_and_redirect(msg("The token is revoked."), ".tokens")
 
 
@@ -110,43 +117,49 @@ def webhooks_() -> ResponseReturnValue:
     def make() -> str:
         kinds = tuple((form.kinds.data or "").split())
         return db.run(
-            webhooks.register, form.prove(), url=form.url.data, kinds=kinds, secret_key=_settings().secrets
+            webhooks.register_endpoint,
+            form.prove(),
+            url=form.url.data,
+            kinds=kinds,
+            secret_key=_get_settings().secrets,
         )
 
-    secret, problems, status = _made(form, make)
+    secret, problems, status = _submit_secret_form(form, make)
     return render_template(
         "api/webhooks.html",
         form=WebhookForm(formdata=None).binds("new") if secret else form,
         made=secret,
         problems=problems,
-        endpoints=db.read(webhooks.endpoints, current_actor()),
-        disable=DisableForm(formdata=None).binds,
+        endpoints=db.read(webhooks.list_endpoints, current_actor()),
+        disable=DisableWebhookForm(formdata=None).binds,
     ), status
 
 
 @route(bp, "/api/webhooks/<endpoint_id>", Permission.webhook_manage, methods=("GET", "POST"))
 def webhook(endpoint_id: str) -> ResponseReturnValue:
     """Show an endpoint's delivery attempts, and rotate its secret."""
-    form, act = RotateForm().binds(webhooks.ROTATE, endpoint_id), current_actor()
+    form, act = RotateWebhookSecretForm().binds(webhooks.ROTATE_BINDING, endpoint_id), current_actor()
 
     def make() -> str:
         return db.run(
-            webhooks.rotate,
+            webhooks.rotate_endpoint_secret,
             form.prove(),
             endpoint_id=endpoint_id,
             at_once=form.at_once.data,
-            secret_key=_settings().secrets,
+            secret_key=_get_settings().secrets,
         )
 
-    secret, problems, status = _made(form, make)
+    secret, problems, status = _submit_secret_form(form, make)
     return render_template(
         "api/webhook.html",
         form=form,
         made=secret,
         problems=problems,
-        endpoint=db.read(webhooks.endpoint, act, endpoint_id=endpoint_id),
-        calls=db.read(delivery.attempts, act, endpoint_id=endpoint_id, page=whole_number("page", 1)),
-        lost=len(db.read(delivery.given_up, act, endpoint_id=endpoint_id)),
+        endpoint=db.read(webhooks.get_endpoint, act, endpoint_id=endpoint_id),
+        calls=db.read(
+            delivery.list_webhook_attempts, act, endpoint_id=endpoint_id, page=get_int_parameter("page", 1)
+        ),
+        lost=len(db.read(delivery.list_failed_positions, act, endpoint_id=endpoint_id)),
     ), status
 
 
@@ -154,7 +167,10 @@ def webhook(endpoint_id: str) -> ResponseReturnValue:
 def replay(endpoint_id: str) -> ResponseReturnValue:
     """Redeliver one attempt's log entry, or all that have permanently failed."""
     count = db.run(
-        delivery.replay, current_actor(), endpoint_id=endpoint_id, attempt_id=request.form.get("attempt")
+        delivery.replay_webhooks,
+        current_actor(),
+        endpoint_id=endpoint_id,
+        attempt_id=request.form.get("attempt"),
     )
     message = msg_plural("%(n)s call is made again.", "%(n)s calls are made again.", count)
     return flash_and_redirect(message, ".webhook", endpoint_id=endpoint_id)
@@ -163,7 +179,9 @@ def replay(endpoint_id: str) -> ResponseReturnValue:
 @route(bp, "/api/webhooks/<endpoint_id>/disable", Permission.webhook_manage, methods=("POST",))
 def disable(endpoint_id: str) -> ResponseReturnValue:
     """Disable a webhook endpoint."""
-    db.run(webhooks.disable, DisableForm().binds(endpoint_id).prove(), endpoint_id=endpoint_id)
+    db.run(
+        webhooks.disable_endpoint, DisableWebhookForm().binds(endpoint_id).prove(), endpoint_id=endpoint_id
+    )
     return flash_and_redirect(msg("The endpoint is disabled."), ".webhooks")
 
 
@@ -176,7 +194,9 @@ def exports() -> ResponseReturnValue:
     form = ExportForm()
     if not form.validate_on_submit():
         return render_template("api/exports.html", form=form), 422 if form.errors else 200
-    task_id = db.run(api_exports.ask, current_actor(), table=form.table.data, kind=form.kind.data)
+    task_id = db.run(
+        api_exports.request_table_export, current_actor(), table=form.table.data, kind=form.kind.data
+    )
     return redirect(url_for("errands.show", errand_id=task_id), 303)
 
 
@@ -185,14 +205,18 @@ def calendar() -> ResponseReturnValue:
     """Show or create the URL of the seat's calendar feed."""
     act, feed_url = current_actor(), None
     if request.method == "POST":
-        feed_url = _settings().base_url + url_for(".feed", token=db.run(tokens.subscribe, act).secret)
-    return render_template("api/calendar.html", address=feed_url, feed=db.read(tokens.subscription, act))
+        feed_url = _get_settings().base_url + url_for(
+            ".feed", token=db.run(tokens.create_calendar_token, act).secret
+        )
+    return render_template(
+        "api/calendar.html", address=feed_url, feed=db.read(tokens.get_calendar_token, act)
+    )
 
 
 @route(bp, "/calendar/end", Permission.calendar_subscribe, methods=("POST",))
 def end_feed() -> ResponseReturnValue:
     """Revoke the URL of the seat's calendar feed."""
-    db.run(tokens.unsubscribe, current_actor())
+    db.run(tokens.revoke_calendar_token, current_actor())
     return flash_and_redirect(msg("The address of your calendar works no more."), ".calendar")
 
 
@@ -200,8 +224,8 @@ def end_feed() -> ResponseReturnValue:
 def feed(token: str) -> ResponseReturnValue:
     """Serve a seat's deadlines as iCalendar. The token is in the URL because calendar apps cannot sign in."""
     try:
-        act = enter(current_actor(), token, TokenKind.calendar).act
-    except tokens.TokenNeeded:
+        act = authenticate_token(current_actor(), token, TokenKind.calendar).act
+    except tokens.InvalidTokenError:
         raise NotFound from None
-    with speaking(act.language):
-        return Response(db.read(ical.deadlines, act), mimetype="text/calendar")
+    with override_language(act.language):
+        return Response(db.read(ical.build_deadline_calendar, act), mimetype="text/calendar")

@@ -20,20 +20,20 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.audit import log
 from portal.audit.log import SignedCheckpoint
-from portal.audit.models import Attested, LogAttestation, LogCheckpoint
+from portal.audit.models import AttestationKind, LogAttestation, LogCheckpoint
 from portal.audit.signed_note import NoteError, split_note
-from portal.audit.witness import Cosigner, submission
+from portal.audit.witness import Cosigner, build_submission
 from portal.core.actor import Actor
 from portal.core.errors import NotFound, PortalError
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.lib import http_client
 
-SECONDS: Final = 10.0
+WITNESS_TIMEOUT: Final = 10.0
 """The timeout for one request to a witness, in seconds."""
-SKEW: Final = timedelta(hours=1)
+MAX_CLOCK_SKEW: Final = timedelta(hours=1)
 """The maximum clock skew between a third party and us. A stored attestation can never be corrected."""
 _MAX_BYTES: Final = 128 * 1024
-_REACH: Final = http_client.EgressPolicy(loopback=True, private=True, plain=True)
+_EGRESS_POLICY: Final = http_client.EgressPolicy(loopback=True, private=True, plain=True)
 """Permissive, because the operator configures the URLs and the responses are signed."""
 
 _log = logging.getLogger(__name__)
@@ -46,7 +46,7 @@ class Attester:
     ``ask`` returns its evidence for a checkpoint and the time stated in it, or raises `PortalError`.
     """
 
-    kind: Attested
+    kind: AttestationKind
     name: str
     ask: Callable[[Actor, SignedCheckpoint], tuple[bytes, datetime]]
 
@@ -55,26 +55,28 @@ class Attester:
 class Attestation:
     """A record that a third party saw the log with ``size`` entries at ``at``, by its own clock."""
 
-    kind: Attested
+    kind: AttestationKind
     name: str
     size: int
     at: datetime
 
 
-def witness(vkey: str, url: str) -> Attester:
+def create_witness(vkey: str, url: str) -> Attester:
     """Return a witness with this key and submission prefix. Raises `NoteError` for an invalid key."""
     key = Cosigner.parse(vkey)
-    return Attester(Attested.cosigned, key.name, partial(_cosigned, key, url))
+    return Attester(AttestationKind.cosigned, key.name, partial(_request_cosignature, key, url))
 
 
-def anchor(name: str, stamp: Callable[[bytes], tuple[bytes, datetime]]) -> Attester:
+def create_timestamp_attester(name: str, stamp: Callable[[bytes], tuple[bytes, datetime]]) -> Attester:
     """Return a time-stamp authority. *stamp* returns an RFC 3161 token for some bytes, and its time."""
-    return Attester(Attested.stamped, name, lambda _act, point: stamp(point.text.encode()))
+    return Attester(AttestationKind.stamped, name, lambda _act, point: stamp(point.text.encode()))
 
 
-def _cosigned(key: Cosigner, url: str, act: Actor, checkpoint: SignedCheckpoint) -> tuple[bytes, datetime]:
+def _request_cosignature(
+    key: Cosigner, url: str, act: Actor, checkpoint: SignedCheckpoint
+) -> tuple[bytes, datetime]:
     # Let the witness report the size it last saw. A local record of it would be wrong after a lost response.
-    response = _submit(url, submission(0, (), checkpoint.text))
+    response = _submit(url, build_submission(0, (), checkpoint.text))
     if response.status == 409 and response.body.strip().isdigit() and len(response.body) <= 20:
         old = int(response.body)
         if old > checkpoint.size:
@@ -86,10 +88,10 @@ def _cosigned(key: Cosigner, url: str, act: Actor, checkpoint: SignedCheckpoint)
                     now=checkpoint.size,
                 )
             )
-        proof = db.read(lambda session, _act: log.consistency(session, old, checkpoint.size), act)
-        response = _submit(url, submission(old, proof, checkpoint.text))
+        proof = db.read(lambda session, _act: log.build_consistency_proof(session, old, checkpoint.size), act)
+        response = _submit(url, build_submission(old, proof, checkpoint.text))
     if response.status != 200:
-        raise PortalError(_refusal(response.status))
+        raise PortalError(_describe_status(response.status))
     try:
         line, seconds = key.cosignature(
             split_note(checkpoint.text)[0], response.body.decode(errors="replace")
@@ -100,17 +102,23 @@ def _cosigned(key: Cosigner, url: str, act: Actor, checkpoint: SignedCheckpoint)
     return line.encode(), datetime.fromtimestamp(min(seconds, 1 << 36), UTC)
 
 
-def _submit(url: str, body: bytes) -> http_client.Answer:
+def _submit(url: str, body: bytes) -> http_client.OutboundResponse:
     endpoint = f"{url.rstrip('/')}/add-checkpoint"
     try:
-        return http_client.call(
-            "POST", endpoint, headers={}, body=body, reach=_REACH, seconds=SECONDS, most_bytes=_MAX_BYTES
+        return http_client.send_request(
+            "POST",
+            endpoint,
+            headers={},
+            body=body,
+            reach=_EGRESS_POLICY,
+            seconds=WITNESS_TIMEOUT,
+            most_bytes=_MAX_BYTES,
         )
     except (OSError, HTTPException, ValueError) as error:
         raise PortalError(msg("No usable answer came (%(reason)s).", reason=error)) from error
 
 
-def _refusal(status: int) -> LazyMessage:
+def _describe_status(status: int) -> LazyMessage:
     if status in {403, 404}:
         return msg("The witness does not know this log’s key. Give it to whoever runs the witness.")
     if status in {409, 422}:
@@ -121,33 +129,37 @@ def _refusal(status: int) -> LazyMessage:
 # --- Requesting attestations ---
 
 
-def owed(
+def list_pending_attestations(
     session: Session, act: Actor, *, parties: Sequence[Attester], at_once: bool = False
 ) -> list[tuple[Attester, SignedCheckpoint]]:
     """List the parties that have not attested today's (UTC) checkpoint, or the latest with *at_once*.
 
     Today's checkpoint is the one that some party has already attested today, so that all sign the same one.
     """
-    checkpoint = log.latest_checkpoint(session) if parties else None
+    checkpoint = log.get_latest_checkpoint(session) if parties else None
     if checkpoint is None or not checkpoint.size:
         return []
     midnight = act.at.astimezone(UTC).replace(hour=0, minute=0, second=0, microsecond=0)
     today = sa.select(sa.func.max(LogAttestation.size)).where(LogAttestation.asked_at >= midnight)
     if not at_once and (size := session.scalar(today)):
-        checkpoint = _checkpoint(session, size)
-    done = {(attestation.kind, attestation.name) for attestation in _of(session, checkpoint.size)}
+        checkpoint = _get_checkpoint(session, size)
+    done = {
+        (attestation.kind, attestation.name) for attestation in _list_attestations(session, checkpoint.size)
+    }
     return [(party, checkpoint) for party in parties if (party.kind, party.name) not in done]
 
 
-def attest(
+def request_attestations(
     act: Actor, parties: Sequence[Attester], *, at_once: bool = False
 ) -> list[tuple[str, LazyMessage | None]]:
     """Request all pending attestations, outside any transaction. Return (name, error or None) pairs."""
     results: list[tuple[str, LazyMessage | None]] = []
-    for party, checkpoint in db.read(owed, act, parties=parties, at_once=at_once):
+    for party, checkpoint in db.read(list_pending_attestations, act, parties=parties, at_once=at_once):
         try:
             evidence, at = party.ask(act, checkpoint)
-            db.run(_keep, act, Attestation(party.kind, party.name, checkpoint.size, at), evidence)
+            db.run(
+                _store_attestation, act, Attestation(party.kind, party.name, checkpoint.size, at), evidence
+            )
         except PortalError as error:
             _log.warning("%s has not attested the log: %s", party.name, error.sentence)
             results.append((party.name, error.sentence))
@@ -156,18 +168,20 @@ def attest(
     return results
 
 
-def _keep(session: Session, act: Actor, attestation: Attestation, evidence: bytes) -> None:
+def _store_attestation(session: Session, act: Actor, attestation: Attestation, evidence: bytes) -> None:
     # Do not log this: the entry would create something new to attest every day.
-    if abs(attestation.at - act.at) > SKEW:
+    if abs(attestation.at - act.at) > MAX_CLOCK_SKEW:
         raise PortalError(msg("Its clock and this machine’s differ by more than an hour."))
-    row = db.insert(session, LogAttestation).values(**vars(attestation), evidence=evidence, asked_at=act.at)
+    row = db.dialect_insert(session, LogAttestation).values(
+        **vars(attestation), evidence=evidence, asked_at=act.at
+    )
     session.execute(row.on_conflict_do_nothing())
 
 
 # --- Queries ---
 
 
-def latest(session: Session, _act: Actor) -> list[Attestation]:
+def list_latest_attestations(session: Session, _act: Actor) -> list[Attestation]:
     """Return each party's most recent attestation, largest tree size first."""
     party = LogAttestation.kind, LogAttestation.name
     size = sa.func.max(LogAttestation.size)
@@ -175,7 +189,7 @@ def latest(session: Session, _act: Actor) -> list[Attestation]:
     return [Attestation(*row) for row in session.execute(query.order_by(size.desc(), *party))]
 
 
-def evidence_of(session: Session, _act: Actor, *, position: int) -> Mapping[str, bytes]:
+def build_attestation_files(session: Session, _act: Actor, *, position: int) -> Mapping[str, bytes]:
     """Return the files, by name, that prove that third parties saw the entry at *position*.
 
     Each party's earliest attestation that covers the entry is used. There is one folder per checkpoint, with
@@ -189,23 +203,25 @@ def evidence_of(session: Session, _act: Actor, *, position: int) -> Mapping[str,
     )
     files: dict[str, bytes] = {}
     for size in sorted(set(session.scalars(earliest))):
-        checkpoint, attestations = _checkpoint(session, size), _of(session, size)
-        lines = "".join(row.evidence.decode() for row in attestations if row.kind is Attested.cosigned)
-        proof = log.proof_at(session, position, replace(checkpoint, text=checkpoint.text + lines))
+        checkpoint, attestations = _get_checkpoint(session, size), _list_attestations(session, size)
+        lines = "".join(row.evidence.decode() for row in attestations if row.kind is AttestationKind.cosigned)
+        proof = log.build_inclusion_proof(
+            session, position, replace(checkpoint, text=checkpoint.text + lines)
+        )
         files[f"{size}/entry-{position}.tlog-proof"] = proof.text().encode()
         files[f"{size}/checkpoint"] = checkpoint.text.encode()
-        stamps = (row.evidence for row in attestations if row.kind is Attested.stamped)
+        stamps = (row.evidence for row in attestations if row.kind is AttestationKind.stamped)
         files |= {f"{size}/checkpoint.{number}.tst": token for number, token in enumerate(stamps, start=1)}
     if not files:
         raise NotFound(msg("No witness or time-stamp authority has attested this entry."))
     return files
 
 
-def _checkpoint(session: Session, size: int) -> SignedCheckpoint:
+def _get_checkpoint(session: Session, size: int) -> SignedCheckpoint:
     row = session.get_one(LogCheckpoint, size)
     return SignedCheckpoint(row.size, row.text, row.at)
 
 
-def _of(session: Session, size: int) -> Sequence[LogAttestation]:
+def _list_attestations(session: Session, size: int) -> Sequence[LogAttestation]:
     query = sa.select(LogAttestation).where(LogAttestation.size == size).order_by(LogAttestation.name)
     return session.scalars(query).all()

@@ -14,11 +14,11 @@ from datetime import UTC, datetime
 from hashlib import sha256
 from typing import Any, Final
 
-from portal.core.digest import canonical
+from portal.core.digest import canonical_json
 
 KEY_CHANGED: Final = "audit:key:changed"
 """Announces the log's new key under a signature of the old one, so that verifiers can follow a rotation."""
-PUBLIC: Final = frozenset(
+PUBLIC_KINDS: Final = frozenset(
     {
         KEY_CHANGED,
         "letters:letter:issued",
@@ -32,39 +32,39 @@ PUBLIC: Final = frozenset(
 SALT_BYTES: Final = 16
 
 
-def is_public(kind: str) -> bool:
+def is_public_kind(kind: str) -> bool:
     """Return whether entries of this kind are written in the clear."""
-    return kind in PUBLIC
+    return kind in PUBLIC_KINDS
 
 
-def time_text(at: datetime) -> str:
+def format_entry_time(at: datetime) -> str:
     """Format a time for an entry: RFC 3339 in UTC, with microseconds."""
     return at.astimezone(UTC).strftime("%Y-%m-%dT%H:%M:%S.%fZ")
 
 
-def person_hash(salt: bytes, person_id: str) -> str:
+def hash_person(salt: bytes, person_id: str) -> str:
     """Return an entry's pseudonym for a person: ``sha256:`` over the salt and id. The salt is private."""
     return "sha256:" + sha256(salt + person_id.encode()).hexdigest()
 
 
-def commit(salt: bytes, content: Mapping[str, Any]) -> str:
+def compute_entry_commitment(salt: bytes, content: Mapping[str, Any]) -> str:
     """Return the commitment to *content*: ``sha256:`` over *salt* and its canonical JSON (RFC 8785)."""
-    return "sha256:" + sha256(salt + canonical(content)).hexdigest()
+    return "sha256:" + sha256(salt + canonical_json(content)).hexdigest()
 
 
-def entry_bytes(content: Mapping[str, Any], at: datetime, salt: bytes) -> bytes:
+def encode_entry(content: Mapping[str, Any], at: datetime, salt: bytes) -> bytes:
     """Return the bytes that are hashed into the log for *content*.
 
     *content* has the keys ``kind``, ``subject``, ``person`` and ``payload``. It is written in the clear for a
     public kind, and otherwise as a commitment under *salt*.
     """
-    header = {"v": 1, "at": time_text(at)}
-    if is_public(content["kind"]):
-        return canonical({**header, **content})
-    return canonical({**header, "content": commit(salt, content)})
+    header = {"v": 1, "at": format_entry_time(at)}
+    if is_public_kind(content["kind"]):
+        return canonical_json({**header, **content})
+    return canonical_json({**header, "content": compute_entry_commitment(salt, content)})
 
 
-def opens(entry: bytes, opening: Mapping[str, Any]) -> bool:
+def verify_opening(entry: bytes, opening: Mapping[str, Any]) -> bool:
     """Return whether *opening* (a hex ``salt`` and ``content``) matches the entry's commitment.
 
     Returns False for an entry that is not a commitment.
@@ -73,6 +73,8 @@ def opens(entry: bytes, opening: Mapping[str, Any]) -> bool:
         fields = json.loads(entry)
         salt = bytes.fromhex(opening["salt"])
         # A shorter salt could be guessed, and other lengths would let part of the content pass as salt.
-        return len(salt) == SALT_BYTES and bool(fields["content"] == commit(salt, opening["content"]))
+        return len(salt) == SALT_BYTES and bool(
+            fields["content"] == compute_entry_commitment(salt, opening["content"])
+        )
     except (ValueError, KeyError, TypeError, RecursionError):
         return False

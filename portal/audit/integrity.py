@@ -17,16 +17,16 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.audit import commitment, merkle
 from portal.audit.keys import LogKey
-from portal.audit.log import Inconsistent, person_hash, require_consistent, size
+from portal.audit.log import LogInconsistentError, get_log_size, hash_person, require_consistent
 from portal.audit.models import LogCheckpoint, LogEntry, LogNode
-from portal.audit.signed_note import Checkpoint, NoteError, open_checkpoint
-from portal.core.digest import canonical
+from portal.audit.signed_note import Checkpoint, NoteError, verify_checkpoint
+from portal.core.digest import canonical_json
 from portal.core.i18n.messages import LazyMessage, msg
 
 MAX_PROBLEMS = 100
 BATCH = 1_000
-_OPEN = {"v", "at", "kind", "subject", "person", "payload"}
-_COMMITMENT = {"v", "at", "content"}
+_PUBLIC_FIELDS = {"v", "at", "kind", "subject", "person", "payload"}
+_COMMITMENT_FIELDS = {"v", "at", "content"}
 
 
 @dataclass(frozen=True)
@@ -42,22 +42,22 @@ class LogCheck:
         return not self.problems
 
 
-def check(session: Session, key: LogKey | None) -> LogCheck:
+def verify_log(session: Session, key: LogKey | None) -> LogCheck:
     """Recompute the log and compare it with everything that is stored or was signed.
 
     If *key* is None, signatures and ``checkpoint.last`` are skipped, but nodes and roots are still checked.
     When called first in a read-only transaction, it is unaffected by concurrent writes and signatures.
     """
-    if isinstance(session, db.Reading) and not session.in_transaction():
+    if isinstance(session, db.ReadOnlySession) and not session.in_transaction():
         session.at_one_moment()
-    consistency_problems = _memory_problems(session, key) if key else []
-    problems = list(islice(chain(_problems(session, key), consistency_problems), MAX_PROBLEMS))
+    consistency_problems = _consistency_problems(session, key) if key else []
+    problems = list(islice(chain(_find_problems(session, key), consistency_problems), MAX_PROBLEMS))
     checkpoints = session.scalar(sa.select(sa.func.count()).select_from(LogCheckpoint)) or 0
-    return LogCheck(size(session), checkpoints, tuple(problems))
+    return LogCheck(get_log_size(session), checkpoints, tuple(problems))
 
 
-def _problems(session: Session, key: LogKey | None) -> Iterator[LazyMessage]:
-    roots = _signed_roots(session)
+def _find_problems(session: Session, key: LogKey | None) -> Iterator[LazyMessage]:
+    roots = _load_signed_roots(session)
     frontier: dict[tuple[int, int], bytes] = {}
     batch: list[tuple[int, int, bytes]] = []
     expected, nodes = 0, 0
@@ -71,12 +71,14 @@ def _problems(session: Session, key: LogKey | None) -> Iterator[LazyMessage]:
             )
             return
         yield from _entry_problems(row)
-        new = merkle.appended(row.position, merkle.leaf_hash(row.entry), _reader(frontier))
+        new = merkle.append_leaf(row.position, merkle.leaf_hash(row.entry), _make_node_reader(frontier))
         frontier.update({(level, place): value for level, place, value in new})
         batch += new
         expected += 1
-        frontier = {place: frontier[place] for place in merkle.frontier(expected)}
-        if expected in roots and roots.pop(expected) != merkle.root(expected, _reader(frontier)):
+        frontier = {place: frontier[place] for place in merkle.get_frontier(expected)}
+        if expected in roots and roots.pop(expected) != merkle.compute_root(
+            expected, _make_node_reader(frontier)
+        ):
             yield msg("The checkpoint over %(size)s entries has another root than these.", size=expected)
         session.expunge(row)
         if len(batch) >= BATCH:
@@ -90,7 +92,7 @@ def _problems(session: Session, key: LogKey | None) -> Iterator[LazyMessage]:
         yield from _signature_problems(session, key)
 
 
-def _reader(nodes: Mapping[tuple[int, int], bytes]) -> merkle.Read:
+def _make_node_reader(nodes: Mapping[tuple[int, int], bytes]) -> merkle.NodeReader:
     return lambda level, place: nodes[level, place]
 
 
@@ -99,33 +101,33 @@ def _entry_problems(row: LogEntry) -> Iterator[LazyMessage]:
         yield msg("Entry %(position)s does not have the hash stored with it.", position=row.position)
     try:
         fields = json.loads(row.entry)
-        is_entry = set(fields) in (_OPEN, _COMMITMENT) and canonical(fields) == row.entry
+        is_entry = set(fields) in (_PUBLIC_FIELDS, _COMMITMENT_FIELDS) and canonical_json(fields) == row.entry
     except (ValueError, TypeError):
         is_entry = False
     if not is_entry:
         yield msg("Entry %(position)s is not an entry in canonical JSON.", position=row.position)
         return
-    is_commitment = set(fields) == _COMMITMENT
+    is_commitment = set(fields) == _COMMITMENT_FIELDS
     if is_commitment and row.salt is not None:
         opening = {"salt": row.salt.hex(), "content": row.content}
-        if not commitment.opens(row.entry, opening):
+        if not commitment.verify_opening(row.entry, opening):
             yield msg(
                 "Entry %(position)s is not opened by the content stored with it.", position=row.position
             )
-    if fields["at"] != commitment.time_text(row.at) or not _told_by_row(
+    if fields["at"] != commitment.format_entry_time(row.at) or not _row_matches_content(
         row, row.content if is_commitment else fields
     ):
         yield msg("Entry %(position)s says something else than its row.", position=row.position)
 
 
-def _told_by_row(row: LogEntry, content: Any) -> bool:
+def _row_matches_content(row: LogEntry, content: Any) -> bool:
     """Return whether the row's columns agree with *content*. Erased content always agrees."""
     if content is None:
         return True
     if not isinstance(content, dict):
         return False
     person = content.get("person")
-    if row.salt is not None and person != (row.person and person_hash(row.salt, row.person)):
+    if row.salt is not None and person != (row.person and hash_person(row.salt, row.person)):
         return False
     return (content.get("kind"), content.get("subject")) == (row.kind, row.subject)
 
@@ -134,7 +136,9 @@ def _node_problems(session: Session, nodes: list[tuple[int, int, bytes]]) -> Ite
     stored = {
         (level, place): value
         for level, place, value in session.execute(
-            sa.select(LogNode.level, LogNode.place, LogNode.hash).where(sa.or_(*_spans(nodes)))
+            sa.select(LogNode.level, LogNode.place, LogNode.hash).where(
+                sa.or_(*_build_range_conditions(nodes))
+            )
         )
     }
     for level, place, value in nodes:
@@ -143,16 +147,18 @@ def _node_problems(session: Session, nodes: list[tuple[int, int, bytes]]) -> Ite
 
 
 def _count_problems(session: Session, entries: int, nodes: int) -> Iterator[LazyMessage]:
-    if size(session) != entries:
+    if get_log_size(session) != entries:
         yield msg(
-            "The head says %(head)s entries, there are %(entries)s.", head=size(session), entries=entries
+            "The head says %(head)s entries, there are %(entries)s.",
+            head=get_log_size(session),
+            entries=entries,
         )
     stored = session.scalar(sa.select(sa.func.count()).select_from(LogNode)) or 0
     if stored != nodes:
         yield msg("There are %(stored)s nodes, and should be %(nodes)s.", stored=stored, nodes=nodes)
 
 
-def _signed_roots(session: Session) -> dict[int, bytes]:
+def _load_signed_roots(session: Session) -> dict[int, bytes]:
     """Return each stored checkpoint's root by size, whatever its signer. Empty trees are skipped."""
     roots = {}
     for row in session.scalars(sa.select(LogCheckpoint).where(LogCheckpoint.size > 0)):
@@ -166,7 +172,7 @@ def _signed_roots(session: Session) -> dict[int, bytes]:
 def _signature_problems(session: Session, key: LogKey) -> Iterator[LazyMessage]:
     for row in session.scalars(sa.select(LogCheckpoint)):
         try:
-            sizes = open_checkpoint(row.text, *key.verifiers).size, row.size
+            sizes = verify_checkpoint(row.text, *key.verifiers).size, row.size
         except NoteError as error:
             yield msg(
                 "The checkpoint over %(size)s entries: %(reason)s", size=row.size, reason=error.sentence
@@ -176,15 +182,15 @@ def _signature_problems(session: Session, key: LogKey) -> Iterator[LazyMessage]:
             yield msg("The checkpoint over %(size)s entries says another number.", size=row.size)
 
 
-def _memory_problems(session: Session, key: LogKey) -> list[LazyMessage]:
+def _consistency_problems(session: Session, key: LogKey) -> list[LazyMessage]:
     try:
         require_consistent(session, key)
-    except Inconsistent as error:
+    except LogInconsistentError as error:
         return [error.sentence]
     return []
 
 
-def _spans(batch: Iterable[tuple[int, int, bytes]]) -> Iterator[sa.ColumnElement[bool]]:
+def _build_range_conditions(batch: Iterable[tuple[int, int, bytes]]) -> Iterator[sa.ColumnElement[bool]]:
     """Yield one range condition per level: consecutive entries complete consecutive nodes."""
     for level, nodes in groupby(sorted(batch), key=lambda node: node[0]):
         places = [place for _, place, _ in nodes]

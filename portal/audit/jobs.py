@@ -28,7 +28,7 @@ def register_jobs(jobs: JobRegistry, log_key: LogKey, attesters: Sequence[attest
         "audit.attest",
         every=timedelta(hours=1),
         run=partial(_attest, attesters),
-        due=lambda act: bool(db.read(attestation.owed, act, parties=attesters)),
+        due=lambda act: bool(db.read(attestation.list_pending_attestations, act, parties=attesters)),
     )
 
 
@@ -37,9 +37,9 @@ def _sign_checkpoint(log_key: LogKey, act: Actor) -> None:
 
 
 def _has_unsigned_entries(session: Session, _act: Actor) -> bool:
-    checkpoint = log.latest_checkpoint(session)
-    return checkpoint is None or checkpoint.size != log.size(session)
+    checkpoint = log.get_latest_checkpoint(session)
+    return checkpoint is None or checkpoint.size != log.get_log_size(session)
 
 
 def _attest(attesters: Sequence[attestation.Attester], act: Actor) -> None:
-    attestation.attest(act, attesters)
+    attestation.request_attestations(act, attesters)

@@ -14,15 +14,22 @@ import os
 from dataclasses import dataclass
 from pathlib import Path
 
-from portal.audit.signed_note import Checkpoint, NoteError, Signer, Verifier, open_checkpoint, sign_checkpoint
+from portal.audit.signed_note import (
+    Checkpoint,
+    NoteError,
+    Signer,
+    Verifier,
+    sign_checkpoint,
+    verify_checkpoint,
+)
 from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 
-REHEARSAL = "/rehearsal"
+REHEARSAL_ORIGIN_SUFFIX = "/rehearsal"
 """The suffix of a rehearsal log's origin."""
-BEFORE = "log.seed.before"
+PREVIOUS_SEED_FILE = "log.seed.before"
 """The file with the previous key's seed, which exists while that key still signs."""
-EARLIER = "log.earlier"
+EARLIER_KEYS_FILE = "log.earlier"
 """The file with the verifier keys of all earlier signers, one per line, oldest first."""
 
 
@@ -73,11 +80,11 @@ class LogKey:
             note = self.memory.read_text(encoding="utf-8")
         except FileNotFoundError:
             return None
-        return open_checkpoint(note, *self.verifiers)
+        return verify_checkpoint(note, *self.verifiers)
 
     def remember(self, note: str) -> None:
         """Durably store *note* as the last signed checkpoint."""
-        write_whole(self.memory, note.encode(), 0o644, replace=True)
+        write_file_atomically(self.memory, note.encode(), 0o644, replace=True)
 
 
 def load_or_make_signer(path: Path, origin: str) -> LogKey:
@@ -88,9 +95,13 @@ def load_or_make_signer(path: Path, origin: str) -> LogKey:
     """
     if not path.exists():
         path.parent.mkdir(parents=True, exist_ok=True, mode=0o700)
-        write_whole(path, os.urandom(32).hex().encode() + b"\n", 0o600, replace=False)
-    signer, before, earlier = _signer(path, origin), path.with_name(BEFORE), path.with_name(EARLIER)
-    beside = _signer(before, origin) if before.exists() else None
+        write_file_atomically(path, os.urandom(32).hex().encode() + b"\n", 0o600, replace=False)
+    signer, before, earlier = (
+        _load_signer(path, origin),
+        path.with_name(PREVIOUS_SEED_FILE),
+        path.with_name(EARLIER_KEYS_FILE),
+    )
+    beside = _load_signer(before, origin) if before.exists() else None
     if beside is not None and beside.verifier == signer.verifier:
         beside = None  # A rotation was interrupted before the new key was written.
     lines = earlier.read_text(encoding="utf-8").splitlines() if earlier.exists() else []
@@ -98,7 +109,7 @@ def load_or_make_signer(path: Path, origin: str) -> LogKey:
     return LogKey(signer, path.with_name("checkpoint.last"), beside, verifiers)
 
 
-def _signer(path: Path, origin: str) -> Signer:
+def _load_signer(path: Path, origin: str) -> Signer:
     try:
         seed = bytes.fromhex(path.read_text(encoding="ascii"))
     except ValueError:
@@ -108,14 +119,14 @@ def _signer(path: Path, origin: str) -> Signer:
     return Signer(origin, seed)
 
 
-def change_key(path: Path, origin: str) -> LogKey:
+def rotate_log_key(path: Path, origin: str) -> LogKey:
     """Replace the key in *path* with a new one. The old key continues to sign as well.
 
     Running processes must be restarted to load the new key. At most two keys sign at a time, so this raises
     `NoteError` while the key from the previous rotation still signs.
     """
     current = load_or_make_signer(path, origin)
-    before = path.with_name(BEFORE)
+    before = path.with_name(PREVIOUS_SEED_FILE)
     if current.beside is not None:
         raise NoteError(
             msg(
@@ -125,13 +136,13 @@ def change_key(path: Path, origin: str) -> LogKey:
         )
     # This order is crash-safe: record the old public key, back up its seed, then replace it.
     vkeys = "".join(f"{verifier.vkey}\n" for verifier in (*current.earlier, current.verifier))
-    write_whole(path.with_name(EARLIER), vkeys.encode(), 0o644, replace=True)
-    write_whole(before, path.read_bytes(), 0o600, replace=True)
-    write_whole(path, os.urandom(32).hex().encode() + b"\n", 0o600, replace=True)
+    write_file_atomically(path.with_name(EARLIER_KEYS_FILE), vkeys.encode(), 0o644, replace=True)
+    write_file_atomically(before, path.read_bytes(), 0o600, replace=True)
+    write_file_atomically(path, os.urandom(32).hex().encode() + b"\n", 0o600, replace=True)
     return load_or_make_signer(path, origin)
 
 
-def settled_origin(path: Path, wanted: str, *, insisted: bool) -> str:
+def resolve_log_origin(path: Path, wanted: str, *, insisted: bool) -> str:
     """Return the log's origin, which is fixed at the first start and stored in ``log.origin``.
 
     *path* is the seed file. The origin is part of everything the log has signed, so it never changes, even if
@@ -140,8 +151,10 @@ def settled_origin(path: Path, wanted: str, *, insisted: bool) -> str:
     signed.
     """
     origin_file, checkpoint_file = path.with_name("log.origin"), path.with_name("checkpoint.last")
-    chosen = _first_line(origin_file) or _first_line(checkpoint_file) or wanted
-    if wanted != chosen and (insisted or wanted.endswith(REHEARSAL) != chosen.endswith(REHEARSAL)):
+    chosen = _read_first_line(origin_file) or _read_first_line(checkpoint_file) or wanted
+    if wanted != chosen and (
+        insisted or wanted.endswith(REHEARSAL_ORIGIN_SUFFIX) != chosen.endswith(REHEARSAL_ORIGIN_SUFFIX)
+    ):
         if checkpoint_file.exists():
             raise NoteError(
                 msg(
@@ -153,20 +166,20 @@ def settled_origin(path: Path, wanted: str, *, insisted: bool) -> str:
                 )
             )
         chosen = wanted
-    if _first_line(origin_file) != chosen:
+    if _read_first_line(origin_file) != chosen:
         path.parent.mkdir(parents=True, exist_ok=True, mode=0o700)
-        write_whole(origin_file, f"{chosen}\n".encode(), 0o644, replace=True)
+        write_file_atomically(origin_file, f"{chosen}\n".encode(), 0o644, replace=True)
     return chosen
 
 
-def _first_line(path: Path) -> str | None:
+def _read_first_line(path: Path) -> str | None:
     try:
         return path.read_text(encoding="utf-8").partition("\n")[0] or None
     except (FileNotFoundError, UnicodeDecodeError):
         return None
 
 
-def write_whole(path: Path, data: bytes, mode: int, *, replace: bool) -> None:
+def write_file_atomically(path: Path, data: bytes, mode: int, *, replace: bool) -> None:
     """Write a file atomically and durably. Without *replace*, the first writer wins."""
     temp_path = path.with_name(f".{path.name}.{new_id()}")
     handle = os.open(temp_path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, mode)

@@ -23,7 +23,7 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import commitment, merkle
-from portal.audit.commitment import KEY_CHANGED, person_hash
+from portal.audit.commitment import KEY_CHANGED, hash_person
 from portal.audit.keys import LogKey, load_or_make_signer
 from portal.audit.models import LogCheckpoint, LogEntry, LogHead, LogNode
 from portal.audit.signed_note import (
@@ -32,52 +32,52 @@ from portal.audit.signed_note import (
     TlogProof,
     Verifier,
     is_signed_by,
-    line_begins,
-    open_checkpoint,
+    signature_line_prefix,
+    verify_checkpoint,
 )
 from portal.core.actor import Actor, require_permission
-from portal.core.digest import canonical
+from portal.core.digest import canonical_json
 from portal.core.errors import PortalError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 
 __all__ = [
     "KEY_CHANGED",
-    "MAX_BYTES",
-    "Entry",
-    "Inconsistent",
+    "MAX_ENTRY_BYTES",
+    "AuditEntry",
+    "LogInconsistentError",
     "LogKey",
-    "OpenEntry",
+    "PublicAuditEntry",
     "SignedCheckpoint",
     "append",
-    "consistency",
-    "entries",
-    "entry",
-    "latest_checkpoint",
+    "build_consistency_proof",
+    "build_inclusion_proof",
+    "find_entry_position",
+    "find_inclusion_proof",
+    "find_opening",
+    "get_latest_checkpoint",
+    "get_log_entry",
+    "get_log_size",
+    "get_opening_at",
+    "get_public_entry",
+    "get_root_hash",
+    "hash_person",
+    "list_log_entries",
+    "list_public_entries",
     "load_or_make_signer",
-    "open_entries",
-    "open_entry",
-    "opening",
-    "opening_at",
-    "person_hash",
-    "position_of",
-    "proof_at",
-    "proof_for",
     "require_consistent",
-    "root",
     "sign_checkpoint",
-    "size",
 ]
 
 T = TypeVar("T")
 
-MAX_BYTES: Final = 65_535
+MAX_ENTRY_BYTES: Final = 65_535
 """The maximum size of an entry in C2SP tlog-tiles."""
 _KIND = re.compile(r"[a-z][a-z_]*:[a-z][a-z_]*:[a-z][a-z_]*")
-_WAITING = "audit.log.waiting"
+_PENDING_KEY = "audit.log.waiting"
 
 
-class Inconsistent(PortalError):
+class LogInconsistentError(PortalError):
     """The log contradicts an earlier signed checkpoint. The portal must not sign or start with it."""
 
     status: ClassVar[int] = 500
@@ -85,7 +85,7 @@ class Inconsistent(PortalError):
 
 
 @dataclass(frozen=True)
-class Entry:
+class AuditEntry:
     """A log entry as staff see it: its position, its content and the bytes that are hashed.
 
     ``content`` has the keys ``kind``, ``subject``, ``person`` (a salted hash) and ``payload``. ``is_public``
@@ -104,7 +104,7 @@ class Entry:
 
 
 @dataclass(frozen=True)
-class OpenEntry:
+class PublicAuditEntry:
     """A log entry as the public sees it. ``kind`` and ``subject`` are None for a commitment."""
 
     position: int
@@ -139,16 +139,16 @@ def append(session: Session, act: Actor, kind: str, subject: str, payload: Mappi
     if not 0 < len(subject) <= 64:
         raise ValueError("an entry is about something with an identifier of at most 64 characters")
     salt = secrets.token_bytes(commitment.SALT_BYTES)
-    person = None if act.person_id is None else person_hash(salt, act.person_id)
-    serialized = canonical({"kind": kind, "subject": subject, "person": person, "payload": payload})
+    person = None if act.person_id is None else hash_person(salt, act.person_id)
+    serialized = canonical_json({"kind": kind, "subject": subject, "person": person, "payload": payload})
     # Copy the payload, so that later changes by the caller do not affect the entry.
     content = json.loads(serialized)
-    data = commitment.entry_bytes(content, act.at, salt)
-    if max(len(data), len(serialized)) > MAX_BYTES:
+    data = commitment.encode_entry(content, act.at, salt)
+    if max(len(data), len(serialized)) > MAX_ENTRY_BYTES:
         raise ValueError(
-            f"the entry has {max(len(data), len(serialized))} bytes; at most {MAX_BYTES} are possible"
+            f"the entry has {max(len(data), len(serialized))} bytes; at most {MAX_ENTRY_BYTES} are possible"
         )
-    pending: list[dict[str, Any]] = session.info.setdefault(_WAITING, [])
+    pending: list[dict[str, Any]] = session.info.setdefault(_PENDING_KEY, [])
     pending.append(
         {
             "kind": kind,
@@ -158,65 +158,67 @@ def append(session: Session, act: Actor, kind: str, subject: str, payload: Mappi
             "leaf": merkle.leaf_hash(data),
             "person": act.person_id,
             "salt": salt,
-            "content": None if commitment.is_public(kind) else content,
+            "content": None if commitment.is_public_kind(kind) else content,
         }
     )
-    db.before_commit(session, _write, once_key="audit.log")
+    db.before_commit(session, _write_pending, once_key="audit.log")
 
 
-def _write(session: Session) -> None:
+def _write_pending(session: Session) -> None:
     """Assign positions to the pending entries and store them with the tree nodes they complete."""
-    pending: list[dict[str, Any]] = session.info.pop(_WAITING, [])
+    pending: list[dict[str, Any]] = session.info.pop(_PENDING_KEY, [])
     if not pending:
         return
-    size = _taken(session, len(pending))
+    size = _reserve_positions(session, len(pending))
     # Load only the nodes that now gain a sibling. For every other entry there are none.
-    completed = [key for key in merkle.frontier(size) if (key[1] + 2) << key[0] <= size + len(pending)]
-    nodes = _nodes(session, completed)
+    completed = [key for key in merkle.get_frontier(size) if (key[1] + 2) << key[0] <= size + len(pending)]
+    nodes = _load_nodes(session, completed)
     new_nodes: list[dict[str, Any]] = []
     for position, row in enumerate(pending, start=size):
         row["position"] = position
-        for level, place, value in merkle.appended(position, row["leaf"], lambda *key: nodes[key]):
+        for level, place, value in merkle.append_leaf(position, row["leaf"], lambda *key: nodes[key]):
             nodes[level, place] = value
             new_nodes.append({"level": level, "place": place, "hash": value})
     db.bulk_insert(session, LogEntry.__table__, pending)
     db.bulk_insert(session, LogNode.__table__, new_nodes)
 
 
-def _taken(session: Session, count: int) -> int:
+def _reserve_positions(session: Session, count: int) -> int:
     """Reserve *count* positions at the end of the log and return the first. This locks the head row."""
-    while not (grown := _grow(session, count)):
-        _make_head(session)
+    while not (grown := _increment_size(session, count)):
+        _create_head(session)
     return int(grown[0].size) - count
 
 
-@db.prepared
-def _grow(count: int) -> sa.Executable:
+@db.prepared_query
+def _increment_size(count: int) -> sa.Executable:
     return sa.update(LogHead).where(LogHead.id == 1).values(size=LogHead.size + count).returning(LogHead.size)
 
 
-def _locked_head(session: Session) -> LogHead:
+def _lock_head(session: Session) -> LogHead:
     """Lock and return the head row, creating it on first use."""
     for _ in range(2):
         head = session.get(LogHead, 1, with_for_update=True, populate_existing=True)
         if head is not None:
             return head
-        _make_head(session)
+        _create_head(session)
     raise RuntimeError("the log's head row cannot be made")
 
 
-def _make_head(session: Session) -> None:
-    session.execute(db.insert(session, LogHead).values(id=1, size=0).on_conflict_do_nothing())
+def _create_head(session: Session) -> None:
+    session.execute(db.dialect_insert(session, LogHead).values(id=1, size=0).on_conflict_do_nothing())
 
 
-def _nodes(session: Session, keys: list[tuple[int, int]]) -> dict[tuple[int, int], bytes]:
-    nodes = {(row.level, row.place): row.hash for row in db.rows(session, LogNode, keys)}
+def _load_nodes(session: Session, keys: list[tuple[int, int]]) -> dict[tuple[int, int], bytes]:
+    nodes = {(row.level, row.place): row.hash for row in db.get_rows(session, LogNode, keys)}
     if len(nodes) != len(set(keys)):
-        raise Inconsistent(msg("Nodes of the log are missing from the database. Restore it from a backup."))
+        raise LogInconsistentError(
+            msg("Nodes of the log are missing from the database. Restore it from a backup.")
+        )
     return nodes
 
 
-def _computed(session: Session, compute: Callable[[merkle.Read], T]) -> T:
+def _compute_from_nodes(session: Session, compute: Callable[[merkle.NodeReader], T]) -> T:
     """Run *compute* on stored tree nodes, loading them in one query.
 
     The nodes it needs depend only on sizes and positions, so a dry run with dummy hashes identifies them.
@@ -228,12 +230,12 @@ def _computed(session: Session, compute: Callable[[merkle.Read], T]) -> T:
         return merkle.EMPTY_ROOT
 
     compute(record_key)
-    nodes = _nodes(session, needed)
+    nodes = _load_nodes(session, needed)
     return compute(lambda level, place: nodes[level, place])
 
 
-def _root(session: Session, size: int) -> bytes:
-    return _computed(session, partial(merkle.root, size))
+def _compute_root(session: Session, size: int) -> bytes:
+    return _compute_from_nodes(session, partial(merkle.compute_root, size))
 
 
 # --- Checkpoints ---
@@ -246,16 +248,16 @@ def sign_checkpoint(session: Session, act: Actor, key: LogKey) -> SignedCheckpoi
     `LogInconsistentError` unless the log extends the last checkpoint, both the one in the database and the
     one in the key's ``checkpoint.last`` file.
     """
-    head = _locked_head(session)
+    head = _lock_head(session)
     require_consistent(session, key)
-    latest = latest_checkpoint(session)
+    latest = get_latest_checkpoint(session)
     if latest is not None and latest.size == head.size:
         return latest
     last_signed = key.last()
     # After a crash between the two writes below, reuse the signature already made for this size.
     text = key.memory.read_text(encoding="utf-8") if last_signed and last_signed.size == head.size else None
     if text is None:
-        text = key.sign(head.size, _root(session, head.size))
+        text = key.sign(head.size, _compute_root(session, head.size))
         # Write the file before the commit, so that it records every signature that is ever published.
         key.remember(text)
     session.add(LogCheckpoint(size=head.size, text=text, at=act.at))
@@ -263,24 +265,24 @@ def sign_checkpoint(session: Session, act: Actor, key: LogKey) -> SignedCheckpoi
     return SignedCheckpoint(head.size, text, act.at)
 
 
-def latest_checkpoint(session: Session) -> SignedCheckpoint | None:
+def get_latest_checkpoint(session: Session) -> SignedCheckpoint | None:
     """Return the checkpoint with the largest size, or None if none has been signed."""
-    row = db.first(_latest(session))
+    row = db.first_or_none(_select_latest_checkpoint(session))
     return None if row is None else SignedCheckpoint(row.size, row.text, row.at)
 
 
-@db.prepared
-def _latest() -> sa.Select[LogCheckpoint]:
+@db.prepared_query
+def _select_latest_checkpoint() -> sa.Select[LogCheckpoint]:
     return sa.select(LogCheckpoint).order_by(LogCheckpoint.size.desc()).limit(1)
 
 
-def _latest_by(session: Session, key: Verifier) -> SignedCheckpoint | None:
+def _find_latest_signed_by(session: Session, key: Verifier) -> SignedCheckpoint | None:
     """Return the largest checkpoint signed by *key*, or None. It is the latest unless the key changed."""
     query = sa.select(LogCheckpoint).order_by(LogCheckpoint.size.desc()).limit(1)
     row = session.scalars(query).first()
     if row is not None and not is_signed_by(row.text, key):
         candidate = session.scalars(
-            query.where(LogCheckpoint.text.contains(line_begins(key), autoescape=True))
+            query.where(LogCheckpoint.text.contains(signature_line_prefix(key), autoescape=True))
         ).first()
         row = candidate if candidate is not None and is_signed_by(candidate.text, key) else None
     return None if row is None else SignedCheckpoint(row.size, row.text, row.at)
@@ -295,20 +297,22 @@ def require_consistent(session: Session, key: LogKey) -> None:
     """
     try:
         last_signed = key.last()
-        stored = latest_checkpoint(session)
+        stored = get_latest_checkpoint(session)
         signed = [
             checkpoint
-            for checkpoint in (last_signed, stored and open_checkpoint(stored.text, *key.verifiers))
+            for checkpoint in (last_signed, stored and verify_checkpoint(stored.text, *key.verifiers))
             if checkpoint
         ]
     except NoteError as error:
-        raise Inconsistent(
+        raise LogInconsistentError(
             msg("The last checkpoint is not one signed by the log’s key: %(reason)s", reason=error.sentence)
         ) from error
-    current_size = size(session)  # Read the size last, so that everything signed so far has been committed.
+    current_size = get_log_size(
+        session
+    )  # Read the size last, so that everything signed so far has been committed.
     for old in signed:
         if current_size < old.size:
-            raise Inconsistent(
+            raise LogInconsistentError(
                 msg(
                     "The log in the database has %(now)s entries, but a checkpoint over %(signed)s was "
                     "signed. The database is older than what was published; restore the newest backup.",
@@ -316,8 +320,8 @@ def require_consistent(session: Session, key: LogKey) -> None:
                     signed=old.size,
                 )
             )
-        if not _begins_with(session, old, current_size):
-            raise Inconsistent(
+        if not _extends_checkpoint(session, old, current_size):
+            raise LogInconsistentError(
                 msg(
                     "The log in the database differs from the one signed at %(signed)s entries. "
                     "Sign nothing; compare the database with its backups.",
@@ -326,61 +330,67 @@ def require_consistent(session: Session, key: LogKey) -> None:
             )
 
 
-def _begins_with(session: Session, old: Checkpoint, now: int) -> bool:
+def _extends_checkpoint(session: Session, old: Checkpoint, now: int) -> bool:
     if old.size == 0:
         return old.root == merkle.EMPTY_ROOT
-    proof = consistency(session, old.size, now)
-    return merkle.verify_consistency(old.size, now, old.root, _root(session, now), proof)
+    proof = build_consistency_proof(session, old.size, now)
+    return merkle.verify_consistency(old.size, now, old.root, _compute_root(session, now), proof)
 
 
 # --- Queries ---
 
 
-def size(session: Session) -> int:
+def get_log_size(session: Session) -> int:
     """Return the number of committed entries."""
     return session.scalar(sa.select(LogHead.size)) or 0
 
 
-def root(session: Session) -> bytes:
+def get_root_hash(session: Session) -> bytes:
     """Return the 32-byte root hash over all committed entries."""
-    return _root(session, size(session))
+    return _compute_root(session, get_log_size(session))
 
 
-def position_of(session: Session, kind: str, subject: str) -> int | None:
+def find_entry_position(session: Session, kind: str, subject: str) -> int | None:
     """Return the position of the latest entry of *kind* about *subject*, or None."""
-    return max((row.position for row in _positions(session, kind, subject)), default=None)
+    return max((row.position for row in _select_positions(session, kind, subject)), default=None)
 
 
-@db.prepared
-def _positions(kind: str, subject: str) -> sa.Executable:
+@db.prepared_query
+def _select_positions(kind: str, subject: str) -> sa.Executable:
     return sa.select(LogEntry.position).where(LogEntry.kind == kind, LogEntry.subject == subject)
 
 
-def proof_for(session: Session, kind: str, subject: str, *, vkey: str | None = None) -> TlogProof | None:
+def find_inclusion_proof(
+    session: Session, kind: str, subject: str, *, vkey: str | None = None
+) -> TlogProof | None:
     """Return the inclusion proof of the latest entry of *kind* about *subject*.
 
     The proof carries the entry as extra data. It uses the latest checkpoint, or the latest one signed by
     *vkey*. Returns None if there is no such entry or no such checkpoint covers it.
     """
-    position = position_of(session, kind, subject)
-    checkpoint = latest_checkpoint(session) if vkey is None else _latest_by(session, Verifier.parse(vkey))
+    position = find_entry_position(session, kind, subject)
+    checkpoint = (
+        get_latest_checkpoint(session)
+        if vkey is None
+        else _find_latest_signed_by(session, Verifier.parse(vkey))
+    )
     if position is None or checkpoint is None or position >= checkpoint.size:
         return None
-    return proof_at(session, position, checkpoint)
+    return build_inclusion_proof(session, position, checkpoint)
 
 
-def proof_at(session: Session, position: int, checkpoint: SignedCheckpoint) -> TlogProof:
+def build_inclusion_proof(session: Session, position: int, checkpoint: SignedCheckpoint) -> TlogProof:
     """Return the inclusion proof, with the entry, for a *position* that *checkpoint* covers."""
-    hashes = _computed(session, partial(merkle.inclusion, position, checkpoint.size))
+    hashes = _compute_from_nodes(session, partial(merkle.prove_inclusion, position, checkpoint.size))
     return TlogProof(position, tuple(hashes), checkpoint.text, session.get_one(LogEntry, position).entry)
 
 
-def consistency(session: Session, old: int, new: int) -> Sequence[bytes]:
+def build_consistency_proof(session: Session, old: int, new: int) -> Sequence[bytes]:
     """Return the consistency proof from size *old* to *new* (RFC 6962 §2.1.2); empty if *old* is 0."""
-    return _computed(session, partial(merkle.consistency, old, new)) if old else ()
+    return _compute_from_nodes(session, partial(merkle.prove_consistency, old, new)) if old else ()
 
 
-def entries(
+def list_log_entries(
     session: Session,
     act: Actor,
     *,
@@ -388,7 +398,7 @@ def entries(
     limit: int = 50,
     kind: str | None = None,
     subject: str | None = None,
-) -> tuple[Entry, ...]:
+) -> tuple[AuditEntry, ...]:
     """Return up to *limit* entries (at most 500) below position *before*, newest first. Staff only."""
     require_permission(act, Permission.log_read)
     query = sa.select(LogEntry).order_by(LogEntry.position.desc()).limit(max(1, min(limit, 500)))
@@ -398,69 +408,71 @@ def entries(
         query = query.where(LogEntry.kind == kind)
     if subject is not None:
         query = query.where(LogEntry.subject == subject)
-    return tuple(_entry(row) for row in session.scalars(query))
+    return tuple(_to_audit_entry(row) for row in session.scalars(query))
 
 
-def entry(session: Session, act: Actor, *, position: int) -> Entry | None:
+def get_log_entry(session: Session, act: Actor, *, position: int) -> AuditEntry | None:
     """Return the entry at *position*, or None. Staff only."""
     require_permission(act, Permission.log_read)
     row = session.get(LogEntry, position)
-    return None if row is None else _entry(row)
+    return None if row is None else _to_audit_entry(row)
 
 
-def opening(session: Session, kind: str, subject: str) -> dict[str, Any] | None:
+def find_opening(session: Session, kind: str, subject: str) -> dict[str, Any] | None:
     """Return the opening of the latest entry of *kind* about *subject*: its hex salt and content.
 
     The result is ``{"salt": hex, "content": {…}}``, or None if there is no such entry, the entry is public,
     or its salt was erased. It proves the content to anyone who holds it, so the caller must decide who may
     see it.
     """
-    position = position_of(session, kind, subject)
-    return None if position is None else _opening(session.get_one(LogEntry, position))
+    position = find_entry_position(session, kind, subject)
+    return None if position is None else _to_opening(session.get_one(LogEntry, position))
 
 
-def opening_at(session: Session, act: Actor, *, position: int) -> dict[str, Any] | None:
+def get_opening_at(session: Session, act: Actor, *, position: int) -> dict[str, Any] | None:
     """Return the opening of the entry at *position* (see `find_opening`). Staff only."""
     require_permission(act, Permission.log_read)
     row = session.get(LogEntry, position)
-    return None if row is None else _opening(row)
+    return None if row is None else _to_opening(row)
 
 
-def _opening(row: LogEntry) -> dict[str, Any] | None:
+def _to_opening(row: LogEntry) -> dict[str, Any] | None:
     if row.salt is None or row.content is None:
         return None
     return {"salt": row.salt.hex(), "content": row.content}
 
 
-def open_entries(
+def list_public_entries(
     session: Session, _act: Actor, *, before: int | None = None, limit: int = 50
-) -> tuple[OpenEntry, ...]:
+) -> tuple[PublicAuditEntry, ...]:
     """Return a page of entries in their public form, newest first."""
     query = sa.select(LogEntry).order_by(LogEntry.position.desc()).limit(max(1, min(limit, 500)))
     if before is not None:
         query = query.where(LogEntry.position < before)
-    return tuple(_open_entry(row) for row in session.scalars(query))
+    return tuple(_to_public_entry(row) for row in session.scalars(query))
 
 
-def open_entry(session: Session, _act: Actor, *, position: int) -> OpenEntry | None:
+def get_public_entry(session: Session, _act: Actor, *, position: int) -> PublicAuditEntry | None:
     """Return the public form of the entry at *position*, or None."""
     row = session.get(LogEntry, position)
-    return None if row is None else _open_entry(row)
+    return None if row is None else _to_public_entry(row)
 
 
-def _open_entry(row: LogEntry) -> OpenEntry:
+def _to_public_entry(row: LogEntry) -> PublicAuditEntry:
     # Use only the hashed bytes, so that nothing private can leak from the other columns.
     fields = json.loads(row.entry)
-    return OpenEntry(row.position, fields.get("kind"), fields.get("subject"), row.at, row.entry, row.leaf)
+    return PublicAuditEntry(
+        row.position, fields.get("kind"), fields.get("subject"), row.at, row.entry, row.leaf
+    )
 
 
-def _entry(row: LogEntry) -> Entry:
+def _to_audit_entry(row: LogEntry) -> AuditEntry:
     fields = json.loads(row.entry)
     is_public = "content" not in fields
     if is_public:
         content = {key: fields[key] for key in ("kind", "subject", "person", "payload")}
     else:
         content = row.content or {}
-    return Entry(
+    return AuditEntry(
         row.position, row.kind, row.subject, row.at, row.person, content, row.entry, row.leaf, is_public
     )

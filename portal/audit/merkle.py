@@ -11,7 +11,7 @@ from collections.abc import Callable, Sequence
 from hashlib import sha256
 from hmac import compare_digest
 
-Read = Callable[[int, int], bytes]
+NodeReader = Callable[[int, int], bytes]
 """``read(level, index)`` returns the 32-byte hash of a complete subtree. Level 0 holds the leaf hashes."""
 
 EMPTY_ROOT = sha256(b"").digest()
@@ -28,14 +28,14 @@ def node_hash(left: bytes, right: bytes) -> bytes:
     return sha256(b"\x01" + left + right).digest()
 
 
-def frontier(size: int) -> list[tuple[int, int]]:
+def get_frontier(size: int) -> list[tuple[int, int]]:
     """Return ``(level, index)`` of the complete subtrees that form a tree of *size*, left to right."""
     return [
         (level, (size >> level) - 1) for level in range(size.bit_length() - 1, -1, -1) if size >> level & 1
     ]
 
 
-def appended(size: int, leaf: bytes, read: Read) -> list[tuple[int, int, bytes]]:
+def append_leaf(size: int, leaf: bytes, read: NodeReader) -> list[tuple[int, int, bytes]]:
     """Return the subtrees that are completed by appending the hash *leaf* to *size* leaves.
 
     Each is ``(level, index, hash)``, starting with the leaf. Only nodes in ``get_frontier(size)`` are read.
@@ -49,14 +49,14 @@ def appended(size: int, leaf: bytes, read: Read) -> list[tuple[int, int, bytes]]
     return nodes
 
 
-def root(size: int, read: Read) -> bytes:
+def compute_root(size: int, read: NodeReader) -> bytes:
     """Return the Merkle tree hash of the first *size* leaves (RFC 6962 §2.1)."""
     if size < 0:
         raise ValueError("a tree has no negative size")
-    return _span(0, size, read) if size else EMPTY_ROOT
+    return _hash_range(0, size, read) if size else EMPTY_ROOT
 
 
-def inclusion(index: int, size: int, read: Read) -> list[bytes]:
+def prove_inclusion(index: int, size: int, read: NodeReader) -> list[bytes]:
     """Return the audit path of leaf *index* in a tree of *size* leaves (RFC 6962 §2.1.1).
 
     The path starts with the leaf's sibling. Raises `ValueError` if there is no such leaf.
@@ -66,17 +66,17 @@ def inclusion(index: int, size: int, read: Read) -> list[bytes]:
     path: list[bytes] = []
     begin, end = 0, size
     while end - begin > 1:
-        middle = begin + _split(end - begin)
+        middle = begin + _split_point(end - begin)
         if index < middle:
-            path.append(_span(middle, end, read))
+            path.append(_hash_range(middle, end, read))
             end = middle
         else:
-            path.append(_span(begin, middle, read))
+            path.append(_hash_range(begin, middle, read))
             begin = middle
     return path[::-1]
 
 
-def consistency(old: int, new: int, read: Read) -> list[bytes]:
+def prove_consistency(old: int, new: int, read: NodeReader) -> list[bytes]:
     """Return the proof that the tree of *new* leaves extends that of *old* (RFC 6962 §2.1.2).
 
     The proof is empty for equal sizes. Raises `ValueError` unless ``0 < old <= new``: every tree extends the
@@ -87,16 +87,16 @@ def consistency(old: int, new: int, read: Read) -> list[bytes]:
     proof: list[bytes] = []
     begin, end, is_whole_old_tree = 0, new, True
     while begin + old != end:
-        middle = begin + _split(end - begin)
+        middle = begin + _split_point(end - begin)
         if begin + old <= middle:
-            proof.append(_span(middle, end, read))
+            proof.append(_hash_range(middle, end, read))
             end = middle
         else:
-            proof.append(_span(begin, middle, read))
+            proof.append(_hash_range(begin, middle, read))
             old -= middle - begin
             begin, is_whole_old_tree = middle, False
     if not is_whole_old_tree:
-        proof.append(_span(begin, end, read))
+        proof.append(_hash_range(begin, end, read))
     return proof[::-1]
 
 
@@ -152,16 +152,16 @@ def verify_consistency(old: int, new: int, old_root: bytes, new_root: bytes, pro
     return last == 0 and compare_digest(old_value, old_root) and compare_digest(new_value, new_root)
 
 
-def _split(width: int) -> int:
+def _split_point(width: int) -> int:
     """Return the largest power of two below *width* (RFC 6962 §2.1)."""
     return 1 << ((width - 1).bit_length() - 1)
 
 
-def _span(begin: int, end: int, read: Read) -> bytes:
+def _hash_range(begin: int, end: int, read: NodeReader) -> bytes:
     """Return the hash of the leaves from *begin* to *end*, a range produced by the RFC's splitting."""
     width = end - begin
     if width & (width - 1) == 0:  # A complete subtree; the splitting guarantees alignment.
         level = width.bit_length() - 1
         return read(level, begin >> level)
-    middle = begin + _split(width)
-    return node_hash(_span(begin, middle, read), _span(middle, end, read))
+    middle = begin + _split_point(width)
+    return node_hash(_hash_range(begin, middle, read), _hash_range(middle, end, read))

@@ -9,7 +9,7 @@ from typing import Any
 import sqlalchemy as sa
 from sqlalchemy.orm import Mapped, mapped_column
 
-from portal.db import Base, Id, Instant, Json, append_only, choice
+from portal.db import Base, Id, Instant, Json, append_only, enum_type
 
 
 class LogEntry(Base):
@@ -86,7 +86,7 @@ class LogCheckpoint(Base):
     at: Mapped[datetime] = mapped_column(Instant, comment="when it was signed")
 
 
-class Attested(StrEnum):
+class AttestationKind(StrEnum):
     """How a third party attested a checkpoint: as a witness or as a time-stamp authority."""
 
     cosigned = "cosigned"
@@ -101,7 +101,9 @@ class LogAttestation(Base):
     size: Mapped[int] = mapped_column(
         sa.ForeignKey("log_checkpoint.size"), primary_key=True, comment="of the checkpoint"
     )
-    kind: Mapped[Attested] = mapped_column(choice(Attested, "kind"), primary_key=True, comment="how")
+    kind: Mapped[AttestationKind] = mapped_column(
+        enum_type(AttestationKind, "kind"), primary_key=True, comment="how"
+    )
     name: Mapped[str] = mapped_column(sa.Text, primary_key=True, comment="of the witness's key, or a host")
     evidence: Mapped[bytes] = mapped_column(
         sa.LargeBinary, comment="a signature line (C2SP tlog-cosignature), or a token (RFC 3161)"

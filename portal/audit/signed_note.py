@@ -48,7 +48,7 @@ class NoteError(ValueError):
 # --- Keys ---
 
 
-def key_id(name: str, public_key: bytes, kind: bytes = ED25519) -> bytes:
+def compute_key_id(name: str, public_key: bytes, kind: bytes = ED25519) -> bytes:
     """Return the four-byte key id: SHA-256(name || LF || signature type || key)[:4]."""
     return sha256(name.encode() + b"\n" + kind + public_key).digest()[:4]
 
@@ -69,7 +69,7 @@ class Verifier:
         material = from_base64(rest[1])
         if material is None or len(material) != 33 or material[:1] != ED25519:
             raise NoteError(msg("The verifier key is not an Ed25519 key."))
-        if rest[0] != key_id(name, material[1:]).hex():
+        if rest[0] != compute_key_id(name, material[1:]).hex():
             raise NoteError(msg("The verifier key’s identifier does not belong to its name and key."))
         return cls(name, material[1:])
 
@@ -79,7 +79,7 @@ class Verifier:
 
     @cached_property
     def key_id(self) -> bytes:
-        return key_id(self.name, self.public_key)
+        return compute_key_id(self.name, self.public_key)
 
     def accepts(self, text: str, signature: bytes) -> bool:
         """Return whether *signature* (64 bytes) is this key's signature over *text*."""
@@ -118,7 +118,7 @@ class Signer:
 # --- Notes ---
 
 
-def open_note(note: str, verifiers: Sequence[Verifier]) -> str:
+def verify_note(note: str, verifiers: Sequence[Verifier]) -> str:
     """Verify that one of *verifiers* signed the note, and return its text.
 
     Signatures from other keys are ignored, as the specification requires. Raises `NoteError` if the note is
@@ -137,7 +137,7 @@ def open_note(note: str, verifiers: Sequence[Verifier]) -> str:
     return text
 
 
-def line_begins(verifier: Verifier) -> str:
+def signature_line_prefix(verifier: Verifier) -> str:
     """Return the start of this key's signature lines, up to the last base64 digit fixed by its id."""
     return f"— {verifier.name} {to_base64(verifier.key_id)[:5]}"
 
@@ -145,7 +145,7 @@ def line_begins(verifier: Verifier) -> str:
 def is_signed_by(note: str, verifier: Verifier) -> bool:
     """Return whether *verifier* signed the note, regardless of other signatures."""
     try:
-        open_note(note, [verifier])
+        verify_note(note, [verifier])
     except NoteError:
         return False
     return True
@@ -160,10 +160,10 @@ def split_note(note: str) -> tuple[str, list[tuple[str, bytes, bytes]]]:
     lines = tail[:-1].split("\n")
     if len(lines) > MAX_SIGNATURES:
         raise NoteError(msg("The note has too many signatures."))
-    return text + "\n", [_signature_line(line) for line in lines]
+    return text + "\n", [_parse_signature_line(line) for line in lines]
 
 
-def _signature_line(line: str) -> tuple[str, bytes, bytes]:
+def _parse_signature_line(line: str) -> tuple[str, bytes, bytes]:
     dash, *rest = line.split(" ")
     material = from_base64(rest[1]) if len(rest) == 2 else None
     if dash != "—" or material is None or len(material) < 5 or not is_key_name(rest[0]):
@@ -210,12 +210,12 @@ def sign_checkpoint(signer: Signer, size: int, root: bytes, *beside: Signer) -> 
     return signer.sign(text) + "".join(cosigner.line(text) for cosigner in beside)
 
 
-def open_checkpoint(note: str, *verifiers: Verifier) -> Checkpoint:
+def verify_checkpoint(note: str, *verifiers: Verifier) -> Checkpoint:
     """Verify and parse a checkpoint note signed by one of *verifiers*.
 
     The verifiers are keys of one log, and their name must be its origin. Raises `NoteError` otherwise.
     """
-    checkpoint = Checkpoint.parse(open_note(note, verifiers))
+    checkpoint = Checkpoint.parse(verify_note(note, verifiers))
     if checkpoint.origin != verifiers[0].name:
         raise NoteError(msg("The checkpoint is of another log: %(origin)s.", origin=checkpoint.origin))
     return checkpoint
@@ -274,7 +274,7 @@ class TlogProof:
 
         Returns the checkpoint, or raises `NoteError`.
         """
-        checkpoint = open_checkpoint(self.checkpoint, verifier)
+        checkpoint = verify_checkpoint(self.checkpoint, verifier)
         if not merkle.verify_inclusion(self.index, checkpoint.size, leaf, self.hashes, checkpoint.root):
             raise NoteError(msg("The proof does not lead from the entry to the root of the checkpoint."))
         return checkpoint

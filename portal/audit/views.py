@@ -24,33 +24,33 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.audit import attestation, log
 from portal.audit.keys import LogKey
-from portal.audit.log import Entry, OpenEntry, SignedCheckpoint
+from portal.audit.log import AuditEntry, PublicAuditEntry, SignedCheckpoint
 from portal.audit.models import LogEntry, LogNode
 from portal.core.actor import Actor, system_actor
-from portal.core.digest import canonical
+from portal.core.digest import canonical_json
 from portal.core.errors import NotFound
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.web.access import public, route
 from portal.web.context import current_actor
-from portal.web.parameters import whole_number
+from portal.web.parameters import get_int_parameter
 
 bp = Blueprint("audit", __name__)
 
-PAGE: Final = 50
-TILE: Final = 256
+PAGE_SIZE: Final = 50
+TILE_WIDTH: Final = 256
 """The number of hashes in a full tile, which is a subtree of height 8."""
 _TILE_PATH = re.compile(r"((?:x[0-9]{3}/)*)([0-9]{3})(?:\.p/([1-9][0-9]{0,2}))?", re.ASCII)
-_FOREVER: Final = "public, max-age=31536000, immutable"
+_CACHE_FOREVER: Final = "public, max-age=31536000, immutable"
 _TEXT: Final = "text/plain; charset=utf-8"
 
 
-def _reader() -> Actor:
+def _public_reader() -> Actor:
     # The hashed entries are public, so read them as the system and not as the visitor.
     return system_actor(datetime.now(UTC))
 
 
-def _key() -> LogKey:
+def _get_log_key() -> LogKey:
     key: LogKey = current_app.extensions["rensho-log-key"]
     return key
 
@@ -61,38 +61,38 @@ def _key() -> LogKey:
 @public(bp, "/log")
 def index() -> ResponseReturnValue:
     """Show the latest checkpoint, the verifier key and the entries, newest first."""
-    before = whole_number("before", 0, most=(1 << 63) - 1) or None
-    entries, size, checkpoint = db.read(_page, current_actor(), before=before)
+    before = get_int_parameter("before", 0, most=(1 << 63) - 1) or None
+    entries, size, checkpoint = db.read(_load_page, current_actor(), before=before)
     return render_template(
         "audit/index.html",
         entries=entries,
         size=size,
         checkpoint=checkpoint,
-        key=_key(),
-        page=PAGE,
+        key=_get_log_key(),
+        page=PAGE_SIZE,
         whole=current_actor().may(Permission.log_read),
-        attested=db.read(attestation.latest, _reader()),
+        attested=db.read(attestation.list_latest_attestations, _public_reader()),
     )
 
 
-def _page(
+def _load_page(
     session: Session, act: Actor, *, before: int | None
-) -> tuple[Sequence[Entry | OpenEntry], int, SignedCheckpoint | None]:
-    entries: Sequence[Entry | OpenEntry]
+) -> tuple[Sequence[AuditEntry | PublicAuditEntry], int, SignedCheckpoint | None]:
+    entries: Sequence[AuditEntry | PublicAuditEntry]
     if act.may(Permission.log_read):
-        entries = log.entries(session, act, before=before, limit=PAGE)
+        entries = log.list_log_entries(session, act, before=before, limit=PAGE_SIZE)
     else:
-        entries = log.open_entries(session, act, before=before, limit=PAGE)
-    return entries, log.size(session), log.latest_checkpoint(session)
+        entries = log.list_public_entries(session, act, before=before, limit=PAGE_SIZE)
+    return entries, log.get_log_size(session), log.get_latest_checkpoint(session)
 
 
 @route(bp, "/log/entry/<int:position>/opening.json", Permission.log_read)
 def opening(position: int) -> ResponseReturnValue:
     """Download an entry's content and the salt that verifies it. Staff only."""
-    entry_opening = db.read(log.opening_at, current_actor(), position=_in_range(position))
+    entry_opening = db.read(log.get_opening_at, current_actor(), position=_validate_position(position))
     if entry_opening is None:
         raise NotFound(msg("There is nothing to open this entry with: it is open, or its salt was erased."))
-    response = Response(canonical(entry_opening), mimetype="application/json")
+    response = Response(canonical_json(entry_opening), mimetype="application/json")
     response.headers.set("Content-Disposition", "attachment", filename=f"entry-{position}.opening.json")
     return response
 
@@ -100,12 +100,12 @@ def opening(position: int) -> ResponseReturnValue:
 @public(bp, "/log/entry/<int:position>")
 def entry(position: int) -> ResponseReturnValue:
     """Download the exact bytes of an entry that are hashed."""
-    public_entry = db.read(log.open_entry, _reader(), position=_in_range(position))
+    public_entry = db.read(log.get_public_entry, _public_reader(), position=_validate_position(position))
     if public_entry is None:
         raise NotFound
     response = Response(public_entry.data, mimetype="application/json")
     response.headers.set("Content-Disposition", "attachment", filename=f"entry-{position}.json")
-    response.headers["Cache-Control"] = _FOREVER
+    response.headers["Cache-Control"] = _CACHE_FOREVER
     return response
 
 
@@ -115,38 +115,40 @@ def entry(position: int) -> ResponseReturnValue:
 @public(bp, "/log/checkpoint")
 def checkpoint() -> ResponseReturnValue:
     """Serve the latest signed checkpoint (C2SP tlog-checkpoint)."""
-    return Response(_latest().text, content_type=_TEXT)
+    return Response(_get_checkpoint_or_404().text, content_type=_TEXT)
 
 
 @public(bp, "/log/vkey")
 def vkey() -> ResponseReturnValue:
     """Serve the key that verifies checkpoints (a C2SP signed-note verifier key)."""
-    return Response(_key().vkey + "\n", content_type=_TEXT)
+    return Response(_get_log_key().vkey + "\n", content_type=_TEXT)
 
 
 @public(bp, "/log/proof/<int:position>")
 def proof(position: int) -> ResponseReturnValue:
     """Download an entry's inclusion proof (C2SP tlog-proof), with the entry as extra data."""
-    text = db.read(_proof, _reader(), position=_in_range(position))
+    text = db.read(_load_proof, _public_reader(), position=_validate_position(position))
     response = Response(text, content_type=_TEXT)
     response.headers.set("Content-Disposition", "attachment", filename=f"entry-{position}.tlog-proof")
     return response
 
 
-def _proof(session: Session, act: Actor, *, position: int) -> str:
-    signed = log.latest_checkpoint(session)
-    public_entry = log.open_entry(session, act, position=position)
+def _load_proof(session: Session, act: Actor, *, position: int) -> str:
+    signed = log.get_latest_checkpoint(session)
+    public_entry = log.get_public_entry(session, act, position=position)
     if public_entry is None:
         raise NotFound
     if signed is None or position >= signed.size:
         raise NotFound(msg("No checkpoint covers this entry yet. Try again in an hour at the latest."))
-    return log.proof_at(session, position, signed).text()
+    return log.build_inclusion_proof(session, position, signed).text()
 
 
 @public(bp, "/log/attested/<int:position>")
 def attested(position: int) -> ResponseReturnValue:
     """Download a ZIP file of the cosignatures and time stamps that cover an entry."""
-    files = db.read(attestation.evidence_of, _reader(), position=_in_range(position))
+    files = db.read(
+        attestation.build_attestation_files, _public_reader(), position=_validate_position(position)
+    )
     packed = io.BytesIO()
     with zipfile.ZipFile(packed, "w") as archive:
         for name, data in files.items():
@@ -156,14 +158,14 @@ def attested(position: int) -> ResponseReturnValue:
     return response
 
 
-def _latest() -> SignedCheckpoint:
-    signed = db.read(lambda session, _act: log.latest_checkpoint(session), _reader())
+def _get_checkpoint_or_404() -> SignedCheckpoint:
+    signed = db.read(lambda session, _act: log.get_latest_checkpoint(session), _public_reader())
     if signed is None:
         raise NotFound(msg("No checkpoint has been signed yet."))
     return signed
 
 
-def _in_range(position: int) -> int:
+def _validate_position(position: int) -> int:
     # The database cannot be queried for a number that does not fit in 64 bits.
     if position >= 1 << 63:
         raise NotFound
@@ -179,15 +181,17 @@ def tile(level: int, tile: str) -> ResponseReturnValue:
     first, width = parse_tile(tile)
     if level > 63 or str(level) != request.path.split("/")[3]:
         raise NotFound
-    return _immutable(db.read(_hashes, _reader(), level=level, first=first, width=width))
+    return _immutable_response(
+        db.read(_load_tile_hashes, _public_reader(), level=level, first=first, width=width)
+    )
 
 
 @public(bp, "/log/tile/entries/<path:tile>")
 def bundle(tile: str) -> ResponseReturnValue:
     """Serve an entry bundle: up to 256 consecutive entries, each with a two-byte length prefix."""
     first, width = parse_tile(tile)
-    entries = db.read(_entries, _reader(), first=first, width=width)
-    return _immutable([len(data).to_bytes(2, "big") + data for data in entries])
+    entries = db.read(_load_tile_entries, _public_reader(), first=first, width=width)
+    return _immutable_response([len(data).to_bytes(2, "big") + data for data in entries])
 
 
 def parse_tile(path: str) -> tuple[int, int]:
@@ -201,14 +205,16 @@ def parse_tile(path: str) -> tuple[int, int]:
     groups, last, width = match.groups()
     number = int(groups.replace("x", "").replace("/", "") + last)
     # A leading x000 would be a second URL for the same tile.
-    if groups.startswith("x000/") or number * TILE >= 1 << 62 or (width and int(width) >= TILE):
+    if groups.startswith("x000/") or number * TILE_WIDTH >= 1 << 62 or (width and int(width) >= TILE_WIDTH):
         raise NotFound
-    return number * TILE, int(width) if width else TILE
+    return number * TILE_WIDTH, int(width) if width else TILE_WIDTH
 
 
-def _hashes(session: Session, _act: Actor, *, level: int, first: int, width: int) -> Sequence[bytes]:
+def _load_tile_hashes(
+    session: Session, _act: Actor, *, level: int, first: int, width: int
+) -> Sequence[bytes]:
     # Serve only what the latest checkpoint covers: tiles of an unsigned tree MUST NOT be served.
-    signed = log.latest_checkpoint(session)
+    signed = log.get_latest_checkpoint(session)
     height = 8 * level
     if signed is None or height > 62 or first + width > signed.size >> height:
         raise NotFound
@@ -220,8 +226,8 @@ def _hashes(session: Session, _act: Actor, *, level: int, first: int, width: int
     return list(session.scalars(query))
 
 
-def _entries(session: Session, _act: Actor, *, first: int, width: int) -> Sequence[bytes]:
-    signed = log.latest_checkpoint(session)
+def _load_tile_entries(session: Session, _act: Actor, *, first: int, width: int) -> Sequence[bytes]:
+    signed = log.get_latest_checkpoint(session)
     if signed is None or first + width > signed.size:
         raise NotFound
     query = (
@@ -232,7 +238,7 @@ def _entries(session: Session, _act: Actor, *, first: int, width: int) -> Sequen
     return list(session.scalars(query))
 
 
-def _immutable(parts: Sequence[bytes]) -> Response:
+def _immutable_response(parts: Sequence[bytes]) -> Response:
     response = Response(b"".join(parts), mimetype="application/octet-stream")
-    response.headers["Cache-Control"] = _FOREVER
+    response.headers["Cache-Control"] = _CACHE_FOREVER
     return response

@@ -20,9 +20,9 @@ from cryptography.hazmat.primitives.asymmetric.mldsa import MLDSA44PublicKey
 from portal.audit.signed_note import (
     Checkpoint,
     NoteError,
+    compute_key_id,
     from_base64,
     is_key_name,
-    key_id,
     split_note,
     to_base64,
 )
@@ -33,7 +33,7 @@ ML_DSA_44: Final = b"\x06"
 _KEY_BYTES: Final = {ED25519: 32, ML_DSA_44: 1312}
 
 
-def submission(old: int, proof: Sequence[bytes], note: str) -> bytes:
+def build_submission(old: int, proof: Sequence[bytes], note: str) -> bytes:
     """Build an ``add-checkpoint`` body: a signed checkpoint and its consistency *proof* from *old*."""
     return "\n".join([f"old {old}", *map(to_base64, proof), "", note]).encode()
 
@@ -53,7 +53,7 @@ class Cosigner:
         material = from_base64(encoded) or b""
         kind, key = material[:1], material[1:]
         is_well_formed = is_key_name(name) and len(key) == _KEY_BYTES.get(kind)
-        if not is_well_formed or identifier != key_id(name, key, kind).hex():
+        if not is_well_formed or identifier != compute_key_id(name, key, kind).hex():
             raise NoteError(
                 msg(
                     "The key of the witness %(name)s is not one for cosignatures. Copy it again as the "
@@ -69,7 +69,7 @@ class Cosigner:
         *text* is the checkpoint without signatures. Lines from other keys are ignored. Raises `NoteError` if
         this key's signature is missing or invalid.
         """
-        own_id = key_id(self.name, self.public_key, self.kind)
+        own_id = compute_key_id(self.name, self.public_key, self.kind)
         for name, identifier, signed in split_note(f"{text}\n{answer}")[1]:
             if (name, identifier) == (self.name, own_id):
                 seconds = int.from_bytes(signed[:8], "big")
@@ -86,13 +86,15 @@ class Cosigner:
             Ed25519PublicKey.from_public_bytes(self.public_key).verify(signature, message)
             return
         checkpoint = Checkpoint.parse(text)
-        signer_part = _counted(self.name) + struct.pack(">Q", seconds)
-        tree_part = _counted(checkpoint.origin) + struct.pack(">QQ", 0, checkpoint.size) + checkpoint.root
+        signer_part = _length_prefixed(self.name) + struct.pack(">Q", seconds)
+        tree_part = (
+            _length_prefixed(checkpoint.origin) + struct.pack(">QQ", 0, checkpoint.size) + checkpoint.root
+        )
         MLDSA44PublicKey.from_public_bytes(self.public_key).verify(
             signature, b"subtree/v1\n\0" + signer_part + tree_part
         )
 
 
-def _counted(text: str) -> bytes:
+def _length_prefixed(text: str) -> bytes:
     data = text.encode()
     return bytes([len(data)]) + data

@@ -11,7 +11,7 @@ from wtforms.widgets import CheckboxInput, ListWidget
 
 from portal.web.forms import Form
 
-ORDER_WORDS: dict[str, Any] = {
+ORDER_LABELS: dict[str, Any] = {
     "gojuon": _l("Japanese reading order (五十音順)"),
     "alphabetical": _l("Alphabetical by Latin name"),
     "category": _l("By category"),
@@ -44,7 +44,7 @@ class CampaignForm(Form):
         _l("Addressee: postal address, a line each"), validators=[Optional(), Length(max=1000)]
     )
     email = StringField(_l("Addressee: e-mail"), validators=[Optional(), Length(max=320)])
-    order_rule = SelectField(_l("Order in which the members are named"), choices=list(ORDER_WORDS.items()))
+    order_rule = SelectField(_l("Order in which the members are named"), choices=list(ORDER_LABELS.items()))
 
     def values(self) -> dict[str, Any]:
         """Return the keyword arguments for `create_campaign` and `update_campaign`."""
@@ -79,13 +79,13 @@ class InviteForm(Form):
     )
 
 
-class AskForm(Form):
+class BulkInviteForm(Form):
     """Selection of the campaign to invite already selected members to."""
 
     campaign = SelectField(_l("Campaign"), validators=[DataRequired()])
 
 
-class AnswerForm(Form):
+class InvitationResponseForm(Form):
     """A member's response to an invitation."""
 
     reason = TextAreaField(

@@ -9,22 +9,22 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.campaigns.models import PARTICIPATION, Campaign, Participation, ParticipationState
+from portal.campaigns.models import PARTICIPATION_TRANSITIONS, Campaign, Participation, ParticipationState
 from portal.core.actor import Actor
-from portal.core.i18n.messages import LazyMessage, msg, text_in
+from portal.core.i18n.messages import LazyMessage, get_localized_text, msg
 from portal.core.state_machine import transition
 from portal.members.merge_plan import MergePlan
 
-_ANSWERED_NO = frozenset({ParticipationState.declined, ParticipationState.left})
-_HERE = frozenset({ParticipationState.invited, ParticipationState.joined})
+_OPTED_OUT_STATES = frozenset({ParticipationState.declined, ParticipationState.left})
+_ACTIVE_STATES = frozenset({ParticipationState.invited, ParticipationState.joined})
 
 
-def named(title: Mapping[str, str]) -> str:
+def format_campaign_title(title: Mapping[str, str]) -> str:
     """Return a title for use in a message of any language, preferring the Japanese one."""
-    return str(text_in(title, "ja"))
+    return str(get_localized_text(title, "ja"))
 
 
-def moving(session: Session, *, twin_id: str, kept_id: str) -> MergePlan:
+def plan_participation_merge(session: Session, *, twin_id: str, kept_id: str) -> MergePlan:
     """Plan what happens to the duplicate's participation in each campaign.
 
     The merge is blocked if the duplicate has joined a campaign that the retained member declined or left.
@@ -32,13 +32,13 @@ def moving(session: Session, *, twin_id: str, kept_id: str) -> MergePlan:
     refusals: list[LazyMessage] = []
     moves: list[LazyMessage] = []
     stays: list[LazyMessage] = []
-    for duplicate in _parts(session, twin_id):
-        title = named(session.get_one(Campaign, duplicate.campaign_id).title)
+    for duplicate in _list_participations(session, twin_id):
+        title = format_campaign_title(session.get_one(Campaign, duplicate.campaign_id).title)
         retained = session.get(Participation, (duplicate.campaign_id, kept_id))
         if (
             duplicate.state is ParticipationState.joined
             and retained is not None
-            and retained.state in _ANSWERED_NO
+            and retained.state in _OPTED_OUT_STATES
         ):
             refusals.append(
                 msg(
@@ -47,18 +47,18 @@ def moving(session: Session, *, twin_id: str, kept_id: str) -> MergePlan:
                     title=title,
                 )
             )
-        elif duplicate.state not in _HERE:
+        elif duplicate.state not in _ACTIVE_STATES:
             stays.append(msg("Its answer in the campaign “%(title)s”", title=title))
         else:
             moves.append(msg("Its part in the campaign “%(title)s”", title=title))
     return MergePlan(tuple(refusals), tuple(moves), tuple(stays))
 
 
-def hold_all(session: Session, *, member_ids: tuple[str, ...]) -> None:
+def lock_member_campaigns(session: Session, *, member_ids: tuple[str, ...]) -> None:
     """Lock these members' campaigns, in id order, so that no round opens during the merge."""
     query = sa.select(Participation.campaign_id).where(Participation.member_id.in_(member_ids)).distinct()
     for campaign_id in sorted(session.scalars(query)):
-        db.lock(session, Campaign, campaign_id)
+        db.lock_row(session, Campaign, campaign_id)
 
 
 def move_member(session: Session, act: Actor, *, twin_id: str, kept_id: str) -> None:
@@ -66,13 +66,13 @@ def move_member(session: Session, act: Actor, *, twin_id: str, kept_id: str) -> 
 
     Called by `portal.dashboard.member_merge` after its checks.
     """
-    for duplicate in _parts(session, twin_id):
+    for duplicate in _list_participations(session, twin_id):
         retained = session.get(Participation, (duplicate.campaign_id, kept_id))
-        if duplicate.state in _HERE:
-            _take_part(session, act, duplicate, retained, kept_id)
+        if duplicate.state in _ACTIVE_STATES:
+            _transfer_participation(session, act, duplicate, retained, kept_id)
         if duplicate.state is ParticipationState.joined:
             duplicate.state = transition(
-                PARTICIPATION, duplicate.state, ParticipationState.left, msg("The participation")
+                PARTICIPATION_TRANSITIONS, duplicate.state, ParticipationState.left, msg("The participation")
             )
             duplicate.answered_at = act.at
         elif duplicate.state is ParticipationState.invited:
@@ -80,7 +80,7 @@ def move_member(session: Session, act: Actor, *, twin_id: str, kept_id: str) -> 
     session.flush()
 
 
-def _take_part(
+def _transfer_participation(
     session: Session, act: Actor, duplicate: Participation, retained: Participation | None, kept_id: str
 ) -> None:
     if retained is None:
@@ -96,7 +96,7 @@ def _take_part(
         )
     elif retained.state is ParticipationState.invited and duplicate.state is ParticipationState.joined:
         retained.state = transition(
-            PARTICIPATION, retained.state, ParticipationState.joined, msg("The participation")
+            PARTICIPATION_TRANSITIONS, retained.state, ParticipationState.joined, msg("The participation")
         )
         retained.answered_at = duplicate.answered_at
     else:
@@ -110,6 +110,6 @@ def _take_part(
     )
 
 
-def _parts(session: Session, member_id: str) -> list[Participation]:
+def _list_participations(session: Session, member_id: str) -> list[Participation]:
     query = sa.select(Participation).where(Participation.member_id == member_id)
     return list(session.scalars(query.order_by(Participation.campaign_id)))

@@ -9,7 +9,7 @@ from typing import Any, Final
 import sqlalchemy as sa
 from sqlalchemy.orm import Mapped, mapped_column
 
-from portal.db import Base, Id, Instant, Json, append_only, choice
+from portal.db import Base, Id, Instant, Json, append_only, enum_type
 
 
 class Stage(StrEnum):
@@ -22,7 +22,7 @@ class Stage(StrEnum):
     settlement = "settlement"
 
 
-STAGES: Final = {
+STAGE_TRANSITIONS: Final = {
     Stage.outreach: frozenset({Stage.letter, Stage.settlement}),
     Stage.letter: frozenset({Stage.regulator, Stage.litigation, Stage.settlement}),
     Stage.regulator: frozenset({Stage.litigation, Stage.settlement}),
@@ -40,7 +40,7 @@ class ParticipationState(StrEnum):
     left = "left"
 
 
-PARTICIPATION: Final = {
+PARTICIPATION_TRANSITIONS: Final = {
     ParticipationState.invited: frozenset({ParticipationState.joined, ParticipationState.declined}),
     ParticipationState.joined: frozenset({ParticipationState.left}),
     # A member that declined may still join later.
@@ -60,7 +60,7 @@ class Campaign(Base):
         Json, comment="names, office, person, address (lines) by language; language; email"
     )
     summary: Mapped[Any] = mapped_column(Json, comment="what it is about, for members, by language")
-    stage: Mapped[Stage] = mapped_column(choice(Stage, "stage"))
+    stage: Mapped[Stage] = mapped_column(enum_type(Stage, "stage"))
     order_rule: Mapped[str] = mapped_column(sa.String(32), comment="order of the signatories in its letters")
     search_key: Mapped[str] = mapped_column(
         sa.Text, server_default=sa.text("''"), comment="title and addressee's names: kernel.folding.stored"
@@ -78,7 +78,7 @@ class Participation(Base):
 
     campaign_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("campaign.id"), primary_key=True)
     member_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("member.id"), primary_key=True)
-    state: Mapped[ParticipationState] = mapped_column(choice(ParticipationState, "participation_state"))
+    state: Mapped[ParticipationState] = mapped_column(enum_type(ParticipationState, "participation_state"))
     invited_at: Mapped[datetime] = mapped_column(Instant)
     answered_at: Mapped[datetime | None] = mapped_column(Instant, comment="joined, declined or left at")
     reason: Mapped[str | None] = mapped_column(sa.Text, comment="why declined or left, in the member's words")
@@ -92,7 +92,7 @@ class StageMove(Base):
     __tablename__ = "stage_move"
 
     campaign_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("campaign.id"), primary_key=True)
-    stage: Mapped[Stage] = mapped_column(choice(Stage, "stage"), primary_key=True)
+    stage: Mapped[Stage] = mapped_column(enum_type(Stage, "stage"), primary_key=True)
     reason: Mapped[str] = mapped_column(sa.Text, comment="what moved it, in staff's words; for staff")
     at: Mapped[datetime] = mapped_column(Instant)
     moved_by: Mapped[str | None] = mapped_column(Id, sa.ForeignKey("person.id"))

@@ -15,8 +15,8 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.audit import log
 from portal.campaigns.models import (
-    PARTICIPATION,
-    STAGES,
+    PARTICIPATION_TRANSITIONS,
+    STAGE_TRANSITIONS,
     Campaign,
     Participation,
     ParticipationState,
@@ -36,33 +36,33 @@ from portal.members.names import OrderRule
 from portal.notifications import outbox
 
 __all__ = [
-    "STAGE_WORDS",
+    "STAGE_LABELS",
     "CampaignView",
     "Participant",
     "Stage",
-    "answer",
-    "counts",
-    "create",
-    "edit",
-    "find",
-    "get",
+    "answer_invitation",
+    "count_participants_by_state",
+    "create_campaign",
+    "end_participation",
+    "get_campaign",
+    "get_joined_campaign_ids",
+    "get_participant",
     "has_joined",
     "invite_members",
-    "joined_campaigns",
-    "ladder",
-    "leave",
-    "list_for",
+    "list_campaigns",
+    "list_participants",
+    "list_stage_history",
     "lock_campaign",
-    "may_answer",
+    "may_answer_invitation",
     "move_stage",
-    "participants",
-    "participation",
     "require_joined",
+    "search_campaigns",
+    "update_campaign",
 ]
 
 Text = Mapping[str, str]
 
-STAGE_WORDS: dict[Stage, LazyMessage] = {
+STAGE_LABELS: dict[Stage, LazyMessage] = {
     Stage.outreach: msg("quiet outreach"),
     Stage.letter: msg("coalition letter"),
     Stage.regulator: msg("regulator"),
@@ -99,7 +99,7 @@ class Participant:
 
 
 @dataclass(frozen=True)
-class Rung:
+class StageHistoryEntry:
     """A stage, with when (UTC) and why the campaign reached it. ``at`` is None if it has not."""
 
     stage: Stage
@@ -110,7 +110,7 @@ class Rung:
 # --- Campaigns ---
 
 
-def create(
+def create_campaign(
     session: Session,
     act: Actor,
     *,
@@ -121,7 +121,7 @@ def create(
 ) -> CampaignView:
     """Create a campaign in the outreach stage. Raises `ValidationError`."""
     require_permission(act, Permission.campaign_create)
-    _check(title, addressee, order_rule)
+    _validate_campaign(title, addressee, order_rule)
     row = Campaign(
         id=new_id(),
         title=dict(title),
@@ -129,17 +129,17 @@ def create(
         summary=dict(summary),
         stage=Stage.outreach,
         order_rule=order_rule,
-        search_key=_search_key(title, addressee),
+        search_key=_build_search_key(title, addressee),
         created_at=act.at,
         created_by=act.person_id,
     )
     session.add(row)
     session.flush()
-    log.append(session, act, "campaigns:campaign:created", row.id, {"content": _content_digest(row)})
-    return _view(row)
+    log.append(session, act, "campaigns:campaign:created", row.id, {"content": _digest_content(row)})
+    return _to_campaign_view(row)
 
 
-def edit(
+def update_campaign(
     session: Session,
     act: Actor,
     *,
@@ -151,12 +151,12 @@ def edit(
 ) -> CampaignView:
     """Update the title, addressee, summary and order rule. Raises `ValidationError` or `NotFound`."""
     require_permission(act, Permission.campaign_edit)
-    _check(title, addressee, order_rule)
-    row = db.lock(session, Campaign, campaign_id)
+    _validate_campaign(title, addressee, order_rule)
+    row = db.lock_row(session, Campaign, campaign_id)
     row.title, row.addressee, row.summary = dict(title), dict(addressee), dict(summary)
-    row.order_rule, row.search_key = order_rule, _search_key(title, addressee)
-    log.append(session, act, "campaigns:campaign:edited", row.id, {"content": _content_digest(row)})
-    return _view(row)
+    row.order_rule, row.search_key = order_rule, _build_search_key(title, addressee)
+    log.append(session, act, "campaigns:campaign:edited", row.id, {"content": _digest_content(row)})
+    return _to_campaign_view(row)
 
 
 def move_stage(
@@ -167,23 +167,23 @@ def move_stage(
     Raises `Conflict` if the transition is not allowed.
     """
     require_permission(act, Permission.stage_move)
-    row = db.lock(session, Campaign, campaign_id)
-    before, row.stage = row.stage, transition(STAGES, row.stage, stage, msg("The campaign"))
+    row = db.lock_row(session, Campaign, campaign_id)
+    before, row.stage = row.stage, transition(STAGE_TRANSITIONS, row.stage, stage, msg("The campaign"))
     session.add(
         StageMove(campaign_id=row.id, stage=stage, reason=reason.strip(), at=act.at, moved_by=act.person_id)
     )
     log.append(session, act, "campaigns:stage:moved", row.id, {"from": before.value, "to": row.stage.value})
-    return _view(row)
+    return _to_campaign_view(row)
 
 
-def ladder(session: Session, act: Actor, *, campaign_id: str) -> tuple[Rung, ...]:
+def list_stage_history(session: Session, act: Actor, *, campaign_id: str) -> tuple[StageHistoryEntry, ...]:
     """Return all stages in order, with when and why the campaign reached each. Staff only."""
     require_permission(act, Permission.board_read)
-    campaign = get(session, act, campaign_id)
+    campaign = get_campaign(session, act, campaign_id)
     moves = session.scalars(sa.select(StageMove).where(StageMove.campaign_id == campaign_id))
-    reached = {move.stage: Rung(move.stage, move.at, move.reason) for move in moves}
-    reached[Stage.outreach] = Rung(Stage.outreach, campaign.created_at)
-    return tuple(reached.get(stage, Rung(stage)) for stage in Stage)
+    reached = {move.stage: StageHistoryEntry(move.stage, move.at, move.reason) for move in moves}
+    reached[Stage.outreach] = StageHistoryEntry(Stage.outreach, campaign.created_at)
+    return tuple(reached.get(stage, StageHistoryEntry(stage)) for stage in Stage)
 
 
 # --- Participation ---
@@ -192,7 +192,7 @@ def ladder(session: Session, act: Actor, *, campaign_id: str) -> tuple[Rung, ...
 def invite_members(session: Session, act: Actor, *, campaign_id: str, member_ids: Iterable[str]) -> int:
     """Invite members, skipping those already invited, and return the number of new invitations."""
     require_permission(act, Permission.campaign_invite)
-    campaign = db.lock(session, Campaign, campaign_id)
+    campaign = db.lock_row(session, Campaign, campaign_id)
     invited_ids = set(
         session.scalars(sa.select(Participation.member_id).where(Participation.campaign_id == campaign_id))
     )
@@ -213,8 +213,8 @@ def invite_members(session: Session, act: Actor, *, campaign_id: str, member_ids
         )
         log.append(session, act, "campaigns:participation:invited", campaign_id, {"member": member_id})
     session.flush()
-    for seat in chain.from_iterable(members.live_seats_of(session, new).values()):
-        outbox.add(
+    for seat in chain.from_iterable(members.get_active_seats_by_member(session, new).values()):
+        outbox.enqueue_message(
             session,
             act,
             key=f"campaigns/invited:{campaign_id}:{seat.id}",
@@ -231,16 +231,16 @@ def invite_members(session: Session, act: Actor, *, campaign_id: str, member_ids
     return len(new)
 
 
-def answer(
+def answer_invitation(
     session: Session, act: Actor, *, campaign_id: str, member_id: str, join: bool, reason: str = ""
 ) -> Participant:
     """Join or decline the campaign for a member. Raises `NotFound` if it was not invited."""
     require_permission(act, Permission.campaign_answer, member_id=member_id)
-    row = db.lock(session, Participation, (campaign_id, member_id))
+    row = db.lock_row(session, Participation, (campaign_id, member_id))
     new = ParticipationState.joined if join else ParticipationState.declined
     if row.state == new:
-        return _participant(row)
-    row.state = transition(PARTICIPATION, row.state, new, msg("Your company’s participation"))
+        return _to_participant(row)
+    row.state = transition(PARTICIPATION_TRANSITIONS, row.state, new, msg("Your company’s participation"))
     row.answered_at, row.reason = act.at, (reason.strip() or None)
     log.append(
         session,
@@ -249,48 +249,50 @@ def answer(
         campaign_id,
         {"member": member_id, "reason": digest_bytes(row.reason.encode()) if row.reason else None},
     )
-    return _participant(row)
+    return _to_participant(row)
 
 
-def leave(session: Session, act: Actor, *, campaign_id: str, member_id: str, reason: str = "") -> Participant:
+def end_participation(
+    session: Session, act: Actor, *, campaign_id: str, member_id: str, reason: str = ""
+) -> Participant:
     """Record that a member has left the campaign.
 
     This does not check for votes that prevent leaving. Call `portal.signoffs.service.leave_campaign`, which
     does.
     """
     require_permission(act, Permission.campaign_leave, member_id=member_id)
-    row = db.lock(session, Participation, (campaign_id, member_id))
+    row = db.lock_row(session, Participation, (campaign_id, member_id))
     row.state = transition(
-        PARTICIPATION, row.state, ParticipationState.left, msg("Your company’s participation")
+        PARTICIPATION_TRANSITIONS, row.state, ParticipationState.left, msg("Your company’s participation")
     )
     row.answered_at, row.reason = act.at, (reason.strip() or None)
     log.append(session, act, "campaigns:participation:left", campaign_id, {"member": member_id})
-    return _participant(row)
+    return _to_participant(row)
 
 
 # --- Queries ---
 
 
-def get(session: Session, act: Actor, campaign_id: str) -> CampaignView:
+def get_campaign(session: Session, act: Actor, campaign_id: str) -> CampaignView:
     """Return a campaign. Raises `NotFound` unless the actor is staff or an invited member."""
     require_permission(act, Permission.campaign_read)
-    row = db.row(session, Campaign, campaign_id)
+    row = db.get_row(session, Campaign, campaign_id)
     if row is None:
         raise NotFound
     if not act.is_staff and (
-        act.member_id is None or db.row(session, Participation, campaign_id, act.member_id) is None
+        act.member_id is None or db.get_row(session, Participation, campaign_id, act.member_id) is None
     ):
         raise NotFound
-    return _view(row)
+    return _to_campaign_view(row)
 
 
-def list_for(session: Session, act: Actor) -> tuple[CampaignView, ...]:
+def list_campaigns(session: Session, act: Actor) -> tuple[CampaignView, ...]:
     """Return the campaigns visible to the actor, newest first."""
     require_permission(act, Permission.campaign_read)
-    return tuple(_view(row) for row in session.scalars(_visible(act)))
+    return tuple(_to_campaign_view(row) for row in session.scalars(_select_visible(act)))
 
 
-def _visible(act: Actor) -> sa.Select[Campaign]:
+def _select_visible(act: Actor) -> sa.Select[Campaign]:
     query = sa.select(Campaign).order_by(Campaign.created_at.desc())
     if act.is_staff:
         return query
@@ -300,17 +302,19 @@ def _visible(act: Actor) -> sa.Select[Campaign]:
     )
 
 
-def find(session: Session, act: Actor, *, words: normalization.Words) -> tuple[tuple[CampaignView, str], ...]:
+def search_campaigns(
+    session: Session, act: Actor, *, words: normalization.SearchTerms
+) -> tuple[tuple[CampaignView, str], ...]:
     """Return the visible campaigns whose title or addressee contains *words*, newest first.
 
     Each is paired with its search key. An empty query matches every campaign.
     """
     require_permission(act, Permission.campaign_read)
-    query = _visible(act).where(db.holds(Campaign.search_key, words))
-    return tuple((_view(row), row.search_key) for row in session.scalars(query))
+    query = _select_visible(act).where(db.search_condition(Campaign.search_key, words))
+    return tuple((_to_campaign_view(row), row.search_key) for row in session.scalars(query))
 
 
-def joined_campaigns(session: Session, member_id: str) -> frozenset[str]:
+def get_joined_campaign_ids(session: Session, member_id: str) -> frozenset[str]:
     """Return the ids of the campaigns that a member currently takes part in."""
     query = sa.select(Participation.campaign_id).where(
         Participation.member_id == member_id, Participation.state == ParticipationState.joined
@@ -319,26 +323,31 @@ def joined_campaigns(session: Session, member_id: str) -> frozenset[str]:
 
 
 @db.cached_query
-def participants(session: Session, campaign_id: str) -> tuple[Participant, ...]:
+def list_participants(session: Session, campaign_id: str) -> tuple[Participant, ...]:
     """Return all invited members, in order of invitation.
 
     The caller must check access: members may not see each other.
     """
-    return tuple(_participant(row) for row in _participants(session, campaign_id))
+    return tuple(_to_participant(row) for row in _query_participations(session, campaign_id))
 
 
-def _asked(campaign_id: str) -> sa.Select[Participation]:
+def _select_participations(campaign_id: str) -> sa.Select[Participation]:
     query = sa.select(Participation).where(Participation.campaign_id == campaign_id)
     return query.order_by(Participation.invited_at, Participation.member_id)
 
 
-_participants: Final = db.prepared(_asked)
+_query_participations: Final = db.prepared_query(_select_participations)
 
 
 @db.cached_query
-def some_participants(session: Session, campaign_id: str, first: int, most: int) -> tuple[Participant, ...]:
+def list_participants_page(
+    session: Session, campaign_id: str, first: int, most: int
+) -> tuple[Participant, ...]:
     """Return up to *most* of `list_participants`, starting at the zero-based offset *first*."""
-    return tuple(_participant(row) for row in session.scalars(_asked(campaign_id).offset(first).limit(most)))
+    return tuple(
+        _to_participant(row)
+        for row in session.scalars(_select_participations(campaign_id).offset(first).limit(most))
+    )
 
 
 @db.cached_query
@@ -347,28 +356,28 @@ def count_participants(session: Session, campaign_id: str) -> int:
     return session.scalar(sa.select(sa.func.count()).where(Participation.campaign_id == campaign_id)) or 0
 
 
-def joined_among(session: Session, campaign_id: str, member_ids: Iterable[str]) -> frozenset[str]:
+def filter_joined_members(session: Session, campaign_id: str, member_ids: Iterable[str]) -> frozenset[str]:
     """Return those of *member_ids* that currently take part. The caller must check access."""
-    rows = _among(session, campaign_id, tuple(member_ids))
+    rows = _query_participations_of(session, campaign_id, tuple(member_ids))
     return frozenset(row.member_id for row in rows if row.state is ParticipationState.joined)
 
 
-@db.prepared
-def _among(campaign_id: str, member_ids: tuple[str, ...]) -> sa.Select[Participation]:
-    return _asked(campaign_id).where(Participation.member_id.in_(member_ids))
+@db.prepared_query
+def _query_participations_of(campaign_id: str, member_ids: tuple[str, ...]) -> sa.Select[Participation]:
+    return _select_participations(campaign_id).where(Participation.member_id.in_(member_ids))
 
 
-def participation(session: Session, campaign_id: str, member_id: str) -> Participant:
+def get_participant(session: Session, campaign_id: str, member_id: str) -> Participant:
     """Return a member's participation. Raises `NotFound` if it was not invited."""
-    row = db.row(session, Participation, campaign_id, member_id)
+    row = db.get_row(session, Participation, campaign_id, member_id)
     if row is None:
         raise NotFound
-    return _participant(row)
+    return _to_participant(row)
 
 
 def require_joined(session: Session, campaign_id: str, member_id: str) -> None:
     """Raise `NotFound` if the member was not invited, or `Conflict` if it does not take part."""
-    if participation(session, campaign_id, member_id).state is not ParticipationState.joined:
+    if get_participant(session, campaign_id, member_id).state is not ParticipationState.joined:
         raise Conflict(
             msg("Your company has not joined this campaign. Join it first, on the campaign’s page.")
         )
@@ -376,11 +385,11 @@ def require_joined(session: Session, campaign_id: str, member_id: str) -> None:
 
 def has_joined(session: Session, campaign_id: str, member_id: str | None) -> bool:
     """Return True if the member currently takes part. *member_id* may be None."""
-    row = db.row(session, Participation, campaign_id, member_id) if member_id else None
+    row = db.get_row(session, Participation, campaign_id, member_id) if member_id else None
     return row is not None and row.state is ParticipationState.joined
 
 
-def counts(session: Session, campaign_ids: Iterable[str]) -> dict[str, Counter[str]]:
+def count_participants_by_state(session: Session, campaign_ids: Iterable[str]) -> dict[str, Counter[str]]:
     """Return the number of members in each participation state, by campaign id."""
     result: dict[str, Counter[str]] = {campaign_id: Counter() for campaign_id in campaign_ids}
     rows = session.execute(
@@ -396,7 +405,7 @@ def counts(session: Session, campaign_ids: Iterable[str]) -> dict[str, Counter[s
 # --- Helpers ---
 
 
-def _check(title: Text, addressee: Mapping[str, Any], order_rule: str) -> None:
+def _validate_campaign(title: Text, addressee: Mapping[str, Any], order_rule: str) -> None:
     problems = []
     if not any(text.strip() for text in title.values()):
         problems.append(FieldError("title_en", msg("Give the campaign a title.")))
@@ -408,29 +417,29 @@ def _check(title: Text, addressee: Mapping[str, Any], order_rule: str) -> None:
         raise ValidationError(problems)
 
 
-def _search_key(title: Text, addressee: Mapping[str, Any]) -> str:
-    return normalization.stored([*title.values(), *addressee["names"].values()])
+def _build_search_key(title: Text, addressee: Mapping[str, Any]) -> str:
+    return normalization.build_search_text([*title.values(), *addressee["names"].values()])
 
 
-def _content_digest(row: Campaign) -> str:
+def _digest_content(row: Campaign) -> str:
     return digest_of({"title": row.title, "addressee": row.addressee, "order": row.order_rule})
 
 
-def _view(row: Campaign) -> CampaignView:
+def _to_campaign_view(row: Campaign) -> CampaignView:
     return CampaignView(
         row.id, row.title, row.addressee, row.summary, row.stage, row.order_rule, row.created_at
     )
 
 
-def _participant(row: Participation) -> Participant:
+def _to_participant(row: Participation) -> Participant:
     return Participant(row.member_id, row.state, row.invited_at, row.answered_at, row.reason)
 
 
-def may_answer(act: Actor) -> bool:
+def may_answer_invitation(act: Actor) -> bool:
     """Return True if the actor's role allows joining or declining for its member."""
     return bool(act.roles & {Role.manager, Role.signatory})
 
 
 def lock_campaign(session: Session, campaign_id: str) -> None:
     """Lock the campaign until the transaction ends, to serialize numbering within it."""
-    db.lock(session, Campaign, campaign_id)
+    db.lock_row(session, Campaign, campaign_id)

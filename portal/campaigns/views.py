@@ -11,15 +11,15 @@ from flask.typing import ResponseReturnValue
 from portal import db
 from portal.campaigns import service
 from portal.campaigns.forms import (
-    AnswerForm,
-    AskForm,
+    BulkInviteForm,
     CampaignForm,
+    InvitationResponseForm,
     InviteForm,
     LeaveForm,
     StageForm,
 )
-from portal.campaigns.models import STAGES, ParticipationState, Stage
-from portal.campaigns.service import STAGE_WORDS
+from portal.campaigns.models import STAGE_TRANSITIONS, ParticipationState, Stage
+from portal.campaigns.service import STAGE_LABELS
 from portal.core.errors import FieldError, NotFound, ValidationError
 from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 from portal.core.permissions import Permission
@@ -29,26 +29,26 @@ from portal.web.access import route
 from portal.web.components import tables
 from portal.web.context import current_actor
 from portal.web.forms import Form
-from portal.web.jinja.filters import in_language
-from portal.web.parameters import whole_number
+from portal.web.jinja.filters import select_translation
+from portal.web.parameters import get_int_parameter
 from portal.web.responses import flash_and_redirect
 
 bp = Blueprint("campaigns", __name__)
 
-_MOST_ASKED = 500
-_PAGE = 50
+_MAX_BULK_INVITES = 500
+_PAGE_SIZE = 50
 
 
 @bp.app_template_global()
 def campaign_title(campaign_id: str) -> Mapping[str, str]:
     """Return the campaign's title by language, for page headers."""
     try:
-        return db.read(service.get, current_actor(), campaign_id).title
+        return db.read(service.get_campaign, current_actor(), campaign_id).title
     except NotFound:  # A user may still have access to a letter but not to its campaign.
         return {}
 
 
-PARTICIPATION_WORDS: dict[ParticipationState, tuple[LazyMessage, str]] = {
+PARTICIPATION_LABELS: dict[ParticipationState, tuple[LazyMessage, str]] = {
     ParticipationState.invited: (msg("asked"), "wait"),
     ParticipationState.joined: (msg("takes part"), "good"),
     ParticipationState.declined: (msg("does not take part"), "bad"),
@@ -60,9 +60,11 @@ PARTICIPATION_WORDS: dict[ParticipationState, tuple[LazyMessage, str]] = {
 def index() -> ResponseReturnValue:
     """List the campaigns visible to the user."""
     act = current_actor()
-    campaigns = db.read(service.list_for, act)
-    counts = db.read(lambda s, _a: service.counts(s, [campaign.id for campaign in campaigns]), act)
-    return render_template("campaigns/index.html", campaigns=campaigns, counts=counts, stages=STAGE_WORDS)
+    campaigns = db.read(service.list_campaigns, act)
+    counts = db.read(
+        lambda s, _a: service.count_participants_by_state(s, [campaign.id for campaign in campaigns]), act
+    )
+    return render_template("campaigns/index.html", campaigns=campaigns, counts=counts, stages=STAGE_LABELS)
 
 
 @route(bp, "/campaigns/new", Permission.campaign_create, methods=("GET", "POST"))
@@ -72,7 +74,7 @@ def new() -> ResponseReturnValue:
     problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
         try:
-            campaign = db.run(service.create, current_actor(), **form.values())
+            campaign = db.run(service.create_campaign, current_actor(), **form.values())
         except ValidationError as error:
             problems = error.problems
         else:
@@ -81,20 +83,20 @@ def new() -> ResponseReturnValue:
                 "campaigns.invite",
                 campaign_id=campaign.id,
             )
-    return render_template("campaigns/edit.html", form=form, campaign=None, problems=problems), _status(
-        form, problems
-    )
+    return render_template(
+        "campaigns/edit.html", form=form, campaign=None, problems=problems
+    ), _get_status_code(form, problems)
 
 
 @route(bp, "/campaigns/<campaign_id>/edit", Permission.campaign_edit, methods=("GET", "POST"))
 def edit(campaign_id: str) -> ResponseReturnValue:
     """Edit a campaign's title, summary, addressee and signatory order."""
-    campaign = db.read(service.get, current_actor(), campaign_id)
-    form = CampaignForm(data=_as_form(campaign))
+    campaign = db.read(service.get_campaign, current_actor(), campaign_id)
+    form = CampaignForm(data=_to_form_data(campaign))
     problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
         try:
-            db.run(service.edit, current_actor(), campaign_id=campaign_id, **form.values())
+            db.run(service.update_campaign, current_actor(), campaign_id=campaign_id, **form.values())
         except ValidationError as error:
             problems = error.problems
         else:
@@ -102,21 +104,23 @@ def edit(campaign_id: str) -> ResponseReturnValue:
                 msg("The campaign is changed."), "campaigns.show", campaign_id=campaign_id
             )
     page = render_template("campaigns/edit.html", form=form, campaign=campaign, problems=problems)
-    return page, _status(form, problems)
+    return page, _get_status_code(form, problems)
 
 
 @route(bp, "/campaigns/<campaign_id>", Permission.campaign_read)
 def show(campaign_id: str) -> ResponseReturnValue:
     """Show a campaign: all participants to staff, and only its own participation to a member."""
     act = current_actor()
-    campaign = db.read(service.get, act, campaign_id)
+    campaign = db.read(service.get_campaign, act, campaign_id)
     own_participation = db.read(
-        lambda s, a: service.participation(s, campaign_id, a.member_id) if a.member_id else None, act
+        lambda s, a: service.get_participant(s, campaign_id, a.member_id) if a.member_id else None, act
     )
     count = db.read(lambda s, _a: service.count_participants(s, campaign_id), act) if act.is_staff else 0
-    page, pages, first = tables.cut(count, whole_number("page", 1), _PAGE)
+    page, pages, first = tables.get_page_bounds(count, get_int_parameter("page", 1), _PAGE_SIZE)
     visible = (
-        db.read(lambda s, _a: service.some_participants(s, campaign_id, first, _PAGE), act) if count else ()
+        db.read(lambda s, _a: service.list_participants_page(s, campaign_id, first, _PAGE_SIZE), act)
+        if count
+        else ()
     )
     registry = db.read(
         lambda s, _a: members.roll_members(s, [participant.member_id for participant in visible]), act
@@ -129,31 +133,31 @@ def show(campaign_id: str) -> ResponseReturnValue:
         pages=pages,
         names={member.member_id: member.names for member in registry},
         own=own_participation,
-        may_answer=service.may_answer(act),
-        form=AnswerForm(),
+        may_answer=service.may_answer_invitation(act),
+        form=InvitationResponseForm(),
         leave_form=LeaveForm(),
-        stages=STAGE_WORDS,
-        words=PARTICIPATION_WORDS,
-        order=member_names.rule_sentence(campaign.order_rule),
+        stages=STAGE_LABELS,
+        words=PARTICIPATION_LABELS,
+        order=member_names.describe_order_rule(campaign.order_rule),
     )
 
 
 @route(bp, "/campaigns/<campaign_id>/stages", Permission.board_read)
 def ladder(campaign_id: str) -> ResponseReturnValue:
     """Show the campaign's stage history."""
-    return _ladder_page(campaign_id, StageForm())
+    return _render_stage_history(campaign_id, StageForm())
 
 
-def _ladder_page(campaign_id: str, form: StageForm) -> str:
+def _render_stage_history(campaign_id: str, form: StageForm) -> str:
     act = current_actor()
-    campaign = db.read(service.get, act, campaign_id)
-    next_stages = [candidate for candidate in Stage if candidate in STAGES[campaign.stage]]
+    campaign = db.read(service.get_campaign, act, campaign_id)
+    next_stages = [candidate for candidate in Stage if candidate in STAGE_TRANSITIONS[campaign.stage]]
     form.stage.choices = [
-        (candidate.value, STAGE_WORDS[candidate].render(act.language)) for candidate in next_stages
+        (candidate.value, STAGE_LABELS[candidate].render(act.language)) for candidate in next_stages
     ]
-    history = db.read(service.ladder, act, campaign_id=campaign_id)
+    history = db.read(service.list_stage_history, act, campaign_id=campaign_id)
     return render_template(
-        "campaigns/ladder.html", campaign=campaign, rungs=history, form=form, stages=STAGE_WORDS
+        "campaigns/ladder.html", campaign=campaign, rungs=history, form=form, stages=STAGE_LABELS
     )
 
 
@@ -163,7 +167,7 @@ def stage(campaign_id: str) -> ResponseReturnValue:
     form = StageForm()
     form.stage.choices = [candidate.value for candidate in Stage]
     if not form.validate_on_submit():
-        return _ladder_page(campaign_id, form), 422
+        return _render_stage_history(campaign_id, form), 422
     chosen, reason = Stage(form.stage.data), form.reason.data or ""
     db.run(service.move_stage, current_actor(), campaign_id=campaign_id, stage=chosen, reason=reason)
     return flash_and_redirect(msg("The campaign has moved on."), "campaigns.ladder", campaign_id=campaign_id)
@@ -173,10 +177,10 @@ def stage(campaign_id: str) -> ResponseReturnValue:
 def invite(campaign_id: str) -> ResponseReturnValue:
     """Invite members to this campaign."""
     act = current_actor()
-    campaign = db.read(service.get, act, campaign_id)
+    campaign = db.read(service.get_campaign, act, campaign_id)
     invited_ids = {
         participant.member_id
-        for participant in db.read(lambda s, _a: service.participants(s, campaign_id), act)
+        for participant in db.read(lambda s, _a: service.list_participants(s, campaign_id), act)
     }
     candidates = [
         member
@@ -195,18 +199,18 @@ def invite(campaign_id: str) -> ResponseReturnValue:
             msg("%(n)s members are asked to take part.", n=number), "campaigns.show", campaign_id=campaign_id
         )
     page = render_template("campaigns/invite.html", campaign=campaign, form=form, candidates=candidates)
-    return page, _status(form, ())
+    return page, _get_status_code(form, ())
 
 
 @route(bp, "/campaigns/ask", Permission.campaign_invite, methods=("GET", "POST"))
 def ask() -> ResponseReturnValue:
     """Invite the members selected in the registry to a campaign chosen on this page."""
     act = current_actor()
-    ids = request.values.getlist("member")[:_MOST_ASKED]
-    chosen = db.read(lambda s, _a: members.members(s, ids), act)
-    form = AskForm()
+    ids = request.values.getlist("member")[:_MAX_BULK_INVITES]
+    chosen = db.read(lambda s, _a: members.load_members(s, ids), act)
+    form = BulkInviteForm()
     form.campaign.choices = [
-        (campaign.id, in_language(campaign.title)) for campaign in db.read(service.list_for, act)
+        (campaign.id, select_translation(campaign.title)) for campaign in db.read(service.list_campaigns, act)
     ]
     if chosen and form.validate_on_submit():
         campaign_id = form.campaign.data
@@ -215,20 +219,22 @@ def ask() -> ResponseReturnValue:
             "%(n)s member is asked to take part.", "%(n)s members are asked to take part.", number
         )
         return flash_and_redirect(sentence, "campaigns.show", campaign_id=campaign_id)
-    names = [member.names for member in member_names.ordered(chosen.values(), member_names.OrderRule.gojuon)]
+    names = [
+        member.names for member in member_names.sort_members(chosen.values(), member_names.OrderRule.gojuon)
+    ]
     page = render_template("campaigns/ask.html", form=form, chosen=chosen, names=names)
-    return page, _status(form, ())
+    return page, _get_status_code(form, ())
 
 
 @route(bp, "/campaigns/<campaign_id>/answer", Permission.campaign_answer, methods=("POST",))
 def answer(campaign_id: str) -> ResponseReturnValue:
     """Join or decline the campaign for the user's member."""
-    form, act = AnswerForm(), current_actor()
+    form, act = InvitationResponseForm(), current_actor()
     join = request.form.get("answer") == "join"
     if not form.validate():
         raise ValidationError([], msg("The reason is too long; 2,000 characters at most."))
     db.run(
-        service.answer,
+        service.answer_invitation,
         act,
         campaign_id=campaign_id,
         member_id=act.member_id or "",
@@ -239,11 +245,11 @@ def answer(campaign_id: str) -> ResponseReturnValue:
     return flash_and_redirect(sentence, "desk.campaign", campaign_id=campaign_id)
 
 
-def _status(form: Form, problems: tuple[Any, ...]) -> int:
+def _get_status_code(form: Form, problems: tuple[Any, ...]) -> int:
     return 422 if form.errors or problems else 200
 
 
-def _as_form(campaign: service.CampaignView) -> dict[str, Any]:
+def _to_form_data(campaign: service.CampaignView) -> dict[str, Any]:
     addressee = campaign.addressee
     values: dict[str, Any] = {"order_rule": campaign.order_rule, "email": addressee.get("email")}
     values["address"] = "\n".join(next(iter((addressee.get("address") or {}).values()), []))

@@ -23,16 +23,18 @@ from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 
 if TYPE_CHECKING:
-    from portal.api.client import Client
+    from portal.api.client import ApiClient
     from portal.api.rest.operations import Operation
     from portal.api.rest.schemas import RequestModel
 
 # Escape control characters, so that each item is one line and members' text cannot control the terminal.
 _ESCAPES: Final = {code: repr(chr(code))[1:-1] for code in (*range(0x20), *range(0x7F, 0xA0), ord("\\"))}
-_FIELDS: Final = "FIELDS are name=text, name:=JSON or name=@file; a.b=… is a field within a field. Names: "
+_FIELDS_HELP: Final = (
+    "FIELDS are name=text, name:=JSON or name=@file; a.b=… is a field within a field. Names: "
+)
 
 
-class _Commands(click.Group):
+class _LazyCommandGroup(click.Group):
     """A command group that builds its commands lazily, so that they do not slow down startup."""
 
     def list_commands(self, _ctx: click.Context) -> list[str]:
@@ -49,15 +51,15 @@ class _Commands(click.Group):
         summary = operation.summary.render(get_terminal_language())
         return click.Command(
             cmd_name,
-            callback=partial(_run, operation),
-            params=list(_parameters(operation)),
+            callback=partial(_run_operation, operation),
+            params=list(_build_parameters(operation)),
             short_help=summary,
             help=f"{summary}\n\n{operation.function.__doc__}",
-            epilog=_FIELDS + ", ".join(operation.body.model_fields) if operation.body else None,
+            epilog=_FIELDS_HELP + ", ".join(operation.body.model_fields) if operation.body else None,
         )
 
 
-api = _Commands(
+api = _LazyCommandGroup(
     "api",
     help="Call a portal's REST API.\n\nSet PORTAL_URL to its URL and PORTAL_TOKEN to a token. "
     "For an OAuth client, set PORTAL_CLIENT_ID and put its secret in PORTAL_TOKEN.",
@@ -65,7 +67,7 @@ api = _Commands(
 group.add_command(api)
 
 
-def _parameters(operation: Operation) -> Iterator[click.Parameter]:
+def _build_parameters(operation: Operation) -> Iterator[click.Parameter]:
     from portal.api.rest import tabular
 
     yield from (click.Argument([name]) for name in operation.parts)
@@ -76,35 +78,37 @@ def _parameters(operation: Operation) -> Iterator[click.Parameter]:
     if operation.writes:
         yield click.Option(["--key"], help="an Idempotency-Key: run again with it, nothing is done twice")
     if operation.answer:
-        formats = click.Choice(["table", "tsv", "json", *tabular.TYPES])
+        formats = click.Choice(["table", "tsv", "json", *tabular.EXPORT_MEDIA_TYPES])
         yield click.Option(["--format"], type=formats, help="default: table on a terminal, else tsv")
         yield click.Option(["--columns", "-c"], help="these only, with commas between them")
         yield click.Option(["--no-header", "-H"], is_flag=True, help="tsv without the line of headings")
 
 
-def _run(operation: Operation, **options: Any) -> None:
-    from portal.api.client import Client, Declined
+def _run_operation(operation: Operation, **options: Any) -> None:
+    from portal.api.client import ApiClient, RequestRejected
 
     path = operation.path.format(**{name: quote(options[name], safe="") for name in operation.parts})
     try:
-        columns = _chosen(operation, options.get("columns"))  # Validate before sending any request.
+        columns = _parse_columns(operation, options.get("columns"))  # Validate before sending any request.
         url = os.environ.get("PORTAL_URL", "http://localhost:8000")
         secret, client_id = (
             os.environ.get(name, "").strip() for name in ("PORTAL_TOKEN", "PORTAL_CLIENT_ID")
         )
-        result = _ask(Client(url, secret, client_id, get_terminal_language()), operation, path, options)
+        result = _call_api(
+            ApiClient(url, secret, client_id, get_terminal_language()), operation, path, options
+        )
         if operation.answer:
-            _show(operation, result, columns, options)
+            _print_result(operation, result, columns, options)
         else:
             click.echo(result, nl=False)
-    except Declined as error:
+    except RequestRejected as error:
         click.echo(str(error), err=True)
         sys.exit(1)
     except PortalError as error:
         exit_with_error(error)
 
 
-def _ask(client: Client, operation: Operation, path: str, options: Mapping[str, Any]) -> Any:
+def _call_api(client: ApiClient, operation: Operation, path: str, options: Mapping[str, Any]) -> Any:
     """Call the operation and return all items of a list, a single object, or bytes.
 
     An update first fetches the resource, then changes only the given fields.
@@ -121,18 +125,18 @@ def _ask(client: Client, operation: Operation, path: str, options: Mapping[str, 
                 name: value for name, value in current.json().items() if name in operation.body.model_fields
             }
         for field in options["fields"]:
-            _put(body, operation.body, field)
+            _set_field(body, operation.body, field)
     response = client.ask(operation.method, path, body if operation.body else None, headers)
     return response.json() if operation.answer else response.body
 
 
-def _put(body: dict[str, Any], schema: type[RequestModel], field: str) -> None:
+def _set_field(body: dict[str, Any], schema: type[RequestModel], field: str) -> None:
     try:
         name, text = field.split("=", 1)
         *outer, last = name.removesuffix(":").split(".")
         for part in outer:
             body = body.setdefault(part, {})
-        body[last] = _value(schema, name, text)
+        body[last] = _parse_value(schema, name, text)
     except (ValueError, TypeError, AttributeError, OSError) as error:
         message = msg(
             "“%(field)s” cannot be read. Write name=text, name:=JSON, or name=@file of a file that is there.",
@@ -141,7 +145,7 @@ def _put(body: dict[str, Any], schema: type[RequestModel], field: str) -> None:
         raise PortalError(message) from error
 
 
-def _value(schema: type[RequestModel], name: str, text: str) -> Any:
+def _parse_value(schema: type[RequestModel], name: str, text: str) -> Any:
     from portal.api.rest.schemas import Upload
 
     if text.startswith("@"):
@@ -153,18 +157,20 @@ def _value(schema: type[RequestModel], name: str, text: str) -> Any:
     return json.loads(text) if name.endswith(":") else text
 
 
-def _chosen(operation: Operation, columns: str | None) -> Sequence[str]:
+def _parse_columns(operation: Operation, columns: str | None) -> Sequence[str]:
     from portal.api.rest import tabular
 
     if not columns:
         return ()
-    available = list(tabular.columns(operation.item, ()))
+    available = list(tabular.list_export_columns(operation.item, ()))
     if not set(columns.split(",")) <= {*available, *operation.item.model_fields}:
         raise PortalError(msg("Choose among these columns: %(columns)s", columns=",".join(available)))
     return columns.split(",")
 
 
-def _show(operation: Operation, result: Any, columns: Sequence[str], options: Mapping[str, Any]) -> None:
+def _print_result(
+    operation: Operation, result: Any, columns: Sequence[str], options: Mapping[str, Any]
+) -> None:
     from portal.api.rest import tabular
 
     output_format = options["format"] or ("table" if sys.stdout.isatty() else "tsv")
@@ -172,19 +178,19 @@ def _show(operation: Operation, result: Any, columns: Sequence[str], options: Ma
         click.echo(json.dumps(result, ensure_ascii=False, indent=2))
         return
     items = result if operation.paging else [result]
-    headings = list(columns or tabular.columns(operation.item, items))
-    cells = tabular.rows(headings, items)
-    if output_format in tabular.TYPES:
-        click.echo(tabular.file(output_format, operation.name, headings, cells), nl=False)
+    headings = list(columns or tabular.list_export_columns(operation.item, items))
+    cells = tabular.build_export_rows(headings, items)
+    if output_format in tabular.EXPORT_MEDIA_TYPES:
+        click.echo(tabular.write_export_file(output_format, operation.name, headings, cells), nl=False)
         return
     lines = [[cell.translate(_ESCAPES) for cell in row] for row in (headings, *cells)]
     if output_format == "table":
-        _aligned(lines if operation.paging else list(zip(*lines, strict=True)))
+        _print_table(lines if operation.paging else list(zip(*lines, strict=True)))
     else:
         click.echo("".join("\t".join(row) + "\n" for row in lines[options["no_header"] :]), nl=False)
 
 
-def _aligned(lines: Sequence[Sequence[str]]) -> None:
+def _print_table(lines: Sequence[Sequence[str]]) -> None:
     from rich.cells import cell_len, set_cell_size
 
     widths = [max(map(cell_len, column)) for column in zip(*lines, strict=True)]

@@ -12,7 +12,7 @@ from portal.cli.base import group, print_error
 from portal.core.i18n.messages import msg
 from portal.db import Base
 
-EVIDENCE: Final = (
+EVIDENCE_TABLES: Final = (
     *("log_entry", "log_node", "log_head", "log_checkpoint", "log_attestation"),
     *("campaign", "participation", "seat", "exhibit"),
     *("letter", "revision", "revision_reading", "clause_version", "clause_release"),
@@ -25,7 +25,7 @@ EVIDENCE: Final = (
 )
 """Tables whose columns are all readable. A new table stays hidden until it is listed here."""
 
-IN_PART: Final = {
+IDENTITY_COLUMNS: Final = {
     "person": ("id", "name", "created_at", "disabled_at"),
     "member": ("id", "kind", "slug", "names", "category", "country", "weight", "created_at", "left_at"),
     "authority": (
@@ -50,8 +50,8 @@ def role_sql(role: str) -> Iterator[str]:
     yield f"ALTER ROLE {role} SET idle_in_transaction_session_timeout = '1min'"
     yield f"REVOKE ALL ON ALL TABLES IN SCHEMA public FROM {role}"
     yield f"GRANT USAGE ON SCHEMA public TO {role}"
-    all_columns = {name: tuple(Base.metadata.tables[name].columns.keys()) for name in EVIDENCE}
-    for table, columns in {**all_columns, **IN_PART}.items():
+    all_columns = {name: tuple(Base.metadata.tables[name].columns.keys()) for name in EVIDENCE_TABLES}
+    for table, columns in {**all_columns, **IDENTITY_COLUMNS}.items():
         # REVOKE ALL has also revoked earlier column privileges (PostgreSQL manual, "REVOKE", Notes).
         yield f"GRANT SELECT ({', '.join(columns)}) ON {table} TO {role}"
 

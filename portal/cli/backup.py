@@ -36,20 +36,20 @@ def backup(file: Path, keys: Path | None) -> None:
     The portal can keep running. Keys are included only with --keys. The exit status is 1 if a file is missing
     or damaged; everything else is still written.
     """
-    from portal.ops.backup.create import write
+    from portal.ops.backup.create import create_backup
 
     require_database()
     try:
-        result = write(
+        result = create_backup(
             file,
             system_actor(datetime.now(UTC)),
             house=current_app.extensions["rensho-house"],
-            passphrase=_passphrase(keys),
+            passphrase=_read_passphrase(keys),
         )
     except PortalError as error:
         exit_with_error(error)
     except OSError as error:
-        _out(file, error)
+        _exit_with_os_error(file, error)
         return
     print_message(
         msg(
@@ -62,7 +62,7 @@ def backup(file: Path, keys: Path | None) -> None:
     )
     if keys is None:
         print_message(msg("The keys are not in it: keep a copy of the folder keys in a safe place."))
-    _tell_missing(result.missing)
+    _report_missing_files(result.missing)
     sys.exit(1 if result.missing else 0)
 
 
@@ -85,20 +85,19 @@ def restore(file: Path, keys: Path | None, checkpoint: Path | None) -> None:
 
     The installation must be empty.
     """
-    from portal.ops.backup.restore import Unsound
-    from portal.ops.backup.restore import restore as put_back
+    from portal.ops.backup.restore import InconsistentBackupError, restore_backup
 
     require_readable(file, checkpoint)
     newest = checkpoint.read_text(encoding="utf-8") if checkpoint else None
     try:
-        result = put_back(
+        result = restore_backup(
             file,
             system_actor(datetime.now(UTC)),
             house=current_app.extensions["rensho-house"],
-            passphrase=_passphrase(keys),
+            passphrase=_read_passphrase(keys),
             newest=newest,
         )
-    except Unsound as error:
+    except InconsistentBackupError as error:
         print_error(error.sentence)
         for problem in error.problems:
             print_error(problem)
@@ -106,7 +105,7 @@ def restore(file: Path, keys: Path | None, checkpoint: Path | None) -> None:
     except PortalError as error:
         exit_with_error(error)
     except OSError as error:
-        _out(file, error)
+        _exit_with_os_error(file, error)
         return
     print_message(
         msg(
@@ -135,19 +134,19 @@ def restore(file: Path, keys: Path | None, checkpoint: Path | None) -> None:
     print_message(
         msg("You can start the portal now. Mail that had not gone out yet when the backup was made is sent.")
     )
-    _tell_missing(result.missing)
+    _report_missing_files(result.missing)
 
 
-def _passphrase(path: Path | None) -> str | None:
+def _read_passphrase(path: Path | None) -> str | None:
     require_readable(path)
     return None if path is None else path.read_text(encoding="utf-8").rstrip("\r\n")
 
 
-def _tell_missing(digests: tuple[str, ...]) -> None:
+def _report_missing_files(digests: tuple[str, ...]) -> None:
     for digest in digests:
         print_error(msg("Missing or damaged when the backup was made: %(digest)s", digest=digest))
 
 
-def _out(file: Path, error: OSError) -> None:
+def _exit_with_os_error(file: Path, error: OSError) -> None:
     print_error(msg("%(file)s: %(reason)s", file=file, reason=error.strerror or error))
     sys.exit(1)

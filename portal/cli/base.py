@@ -13,7 +13,7 @@ from flask.cli import AppGroup, ScriptInfo
 
 from portal.config import Settings
 from portal.core.errors import PortalError, ValidationError
-from portal.core.i18n.messages import SOURCE, LazyMessage, fitting, msg
+from portal.core.i18n.messages import SOURCE_LANGUAGE, LazyMessage, match_language, msg
 
 if TYPE_CHECKING:
     from portal.letters.installation import Installation
@@ -39,7 +39,7 @@ def get_settings() -> Settings:
 def get_terminal_language() -> str:
     """Return the terminal's language if there is a catalogue for it, otherwise English."""
     locale = os.environ.get("LC_ALL") or os.environ.get("LC_MESSAGES") or os.environ.get("LANG") or ""
-    return fitting(locale.partition(".")[0].partition("@")[0]) or SOURCE
+    return match_language(locale.partition(".")[0].partition("@")[0]) or SOURCE_LANGUAGE
 
 
 def print_message(message: LazyMessage) -> None:
@@ -57,7 +57,7 @@ def print_storage_locations() -> None:
     from portal import db
 
     print_message(msg("Data folder: %(path)s", path=get_settings().data_dir))
-    print_message(msg("Database: %(location)s", location=db.current().location))
+    print_message(msg("Database: %(location)s", location=db.get_database().location))
 
 
 def refuse_to_start(sentence: LazyMessage) -> NoReturn:
@@ -79,7 +79,7 @@ def require_database() -> None:
     """Exit with status 2 unless the database is at the newest migration."""
     from portal import db
 
-    if not db.is_at_head(db.current()):
+    if not db.is_schema_at_head(db.get_database()):
         print_error(
             msg(
                 "The database is not set up, or needs upgrading. Run `rensho init` first. "

@@ -55,10 +55,12 @@ def _run_checks(act: Actor) -> Iterator[tuple[bool, LazyMessage]]:
     from portal.ops.monitoring import health
 
     installation = load_installation()
-    yield from ((finding.good, finding.sentence) for finding in health.findings(installation, act.at))
-    yield from db.read(verification.health, act, house=installation)
-    yield from file_refs.check(
-        db.read(lambda session, _act: file_refs.registered(session), act), installation.files
+    yield from (
+        (finding.good, finding.sentence) for finding in health.run_health_checks(installation, act.at)
+    )
+    yield from db.read(verification.check_installation_health, act, house=installation)
+    yield from file_refs.verify_stored_files(
+        db.read(lambda session, _act: file_refs.list_required_digests(session), act), installation.files
     )
 
 

@@ -20,13 +20,18 @@ from portal import db
 from portal.audit import attestation, keys, log
 from portal.audit.signed_note import NoteError
 from portal.cli.base import get_settings, group, print_error, print_message, require_database
-from portal.config import SECRET_BEFORE
+from portal.config import PREVIOUS_SECRET_FILE
 from portal.core.actor import Actor, system_actor
-from portal.core.encryption import Secrets, box
+from portal.core.encryption import Secrets, create_cipher
 from portal.core.i18n.messages import msg, msg_plural
 from portal.db import Base
 
-KEPT: Final = {"totp": "totp", "oidc_provider": "oidc", "webhook_endpoint": "webhooks", "message": "outbox"}
+ENCRYPTED_TABLES: Final = {
+    "totp": "totp",
+    "oidc_provider": "oidc",
+    "webhook_endpoint": "webhooks",
+    "message": "outbox",
+}
 """Tables with an encrypted ``secret`` column, and the key purpose of each (`portal.core.encryption`)."""
 
 
@@ -36,13 +41,13 @@ def renew(session: Session, act: Actor, *, secrets: Secrets) -> tuple[int, int]:
     Returns the number of values re-encrypted and the number that could not be decrypted.
     """
     renewed, unreadable = 0, 0
-    for name, purpose in KEPT.items():
+    for name, purpose in ENCRYPTED_TABLES.items():
         table = Base.metadata.tables[name]
         (key,) = table.primary_key.columns
         locked = sa.select(key, table.c.secret).where(table.c.secret.is_not(None)).with_for_update()
         for identifier, secret in session.execute(locked).all():
             try:
-                rotated = box(secrets, purpose).rotate(secret)
+                rotated = create_cipher(secrets, purpose).rotate(secret)
             except InvalidToken:
                 unreadable += 1
                 continue
@@ -64,7 +69,7 @@ def change_secret() -> None:
     Stop the portal first. The old secret stays valid until its file is removed.
     """
     folder = get_settings().keys_dir
-    current_path, previous_path = folder / "secret", folder / SECRET_BEFORE
+    current_path, previous_path = folder / "secret", folder / PREVIOUS_SECRET_FILE
     if "RENSHO_SECRET_KEY" in os.environ:
         print_error(
             msg(
@@ -78,8 +83,8 @@ def change_secret() -> None:
             msg("The secret before this one is still good too. Remove %(file)s first.", file=previous_path)
         )
         sys.exit(1)
-    keys.write_whole(previous_path, current_path.read_bytes(), 0o600, replace=True)
-    keys.write_whole(current_path, os.urandom(32).hex().encode(), 0o600, replace=True)
+    keys.write_file_atomically(previous_path, current_path.read_bytes(), 0o600, replace=True)
+    keys.write_file_atomically(current_path, os.urandom(32).hex().encode(), 0o600, replace=True)
     print_message(msg("There is a new secret. Start the portal, then run: rensho secret renew"))
 
 
@@ -126,7 +131,7 @@ def change_log_key() -> None:
     require_database()
     path: Path = get_settings().keys_dir / "log.seed"
     try:
-        new_key = keys.change_key(path, current_app.extensions["rensho-log-key"].origin)
+        new_key = keys.rotate_log_key(path, current_app.extensions["rensho-log-key"].origin)
     except NoteError as error:
         print_error(error.sentence)
         sys.exit(1)
@@ -135,7 +140,9 @@ def change_log_key() -> None:
         log.append, system_actor(datetime.now(UTC)), log.KEY_CHANGED, new_key.verifier.key_id.hex(), details
     )
     print_message(msg("The log’s key is now %(key)s. Start all processes anew.", key=new_key.vkey))
-    print_message(msg("The old one signs too until you remove %(file)s.", file=path.with_name(keys.BEFORE)))
+    print_message(
+        msg("The old one signs too until you remove %(file)s.", file=path.with_name(keys.PREVIOUS_SEED_FILE))
+    )
 
 
 @group.command("attest")
@@ -152,10 +159,10 @@ def attest() -> None:
     db.run(log.sign_checkpoint, act, key=installation.log_key)
     failed = [
         (name, reason)
-        for name, reason in attestation.attest(act, installation.attesters, at_once=True)
+        for name, reason in attestation.request_attestations(act, installation.attesters, at_once=True)
         if reason
     ]
-    for latest in db.read(attestation.latest, act):
+    for latest in db.read(attestation.list_latest_attestations, act):
         print_message(msg("Entries attested by %(name)s: %(size)s", name=latest.name, size=latest.size))
     for name, reason in failed:
         print_error(msg("%(name)s has not attested the log. %(reason)s", name=name, reason=reason))

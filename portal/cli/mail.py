@@ -20,12 +20,12 @@ def bounces(file: BinaryIO) -> None:
 
     FILE is a returned message or an mbox; use - for standard input. It is safe to process a file twice.
     """
-    from portal.notifications.bounces import take_bounces
-    from portal.notifications.dsn import MAX_BYTES
+    from portal.notifications.bounces import process_bounces
+    from portal.notifications.dsn import MAX_MAILBOX_BYTES
 
     require_database()
     try:
-        counts = take_bounces(system_actor(datetime.now(UTC)), file.read(MAX_BYTES + 1))
+        counts = process_bounces(system_actor(datetime.now(UTC)), file.read(MAX_MAILBOX_BYTES + 1))
     except PortalError as error:
         exit_with_error(error)
     print_message(

@@ -25,7 +25,7 @@ def sessions_end(email: str) -> None:
     """Sign the user EMAIL out everywhere."""
     from portal.members import service as members
 
-    count = _run_for_person(email, members.end_sessions)
+    count = _run_for_person(email, members.revoke_person_sessions)
     print_message(msg_plural("%(n)s browser is signed out.", "%(n)s browsers are signed out.", count))
 
 
@@ -66,7 +66,7 @@ def person_forget_factors(email: str) -> None:
     """
     from portal.members import service as members
 
-    _run_for_person(email, members.forget_factors)
+    _run_for_person(email, members.reset_person_factors)
     print_message(msg("The second factors of %(email)s are taken away.", email=email))
 
 

@@ -43,7 +43,7 @@ def rehearse(
     from portal.worker import make_worker
 
     try:
-        is_genuine = runner.rehearse(
+        is_genuine = runner.run_rehearsal(
             members,
             works,
             out,

@@ -50,17 +50,17 @@ def worker(once: bool, again: bool, drop: bool) -> None:
 
     require_database()
     if again:
-        db.run(queue.try_again, system_actor(datetime.now(UTC)))
+        db.run(queue.retry_dead_jobs, system_actor(datetime.now(UTC)))
     if drop:
-        db.run(failed_jobs.drop, system_actor(datetime.now(UTC)))
+        db.run(failed_jobs.discard_failed_jobs, system_actor(datetime.now(UTC)))
     if once:
         current_app.extensions["rensho-worker"]().drain()
         return
-    _warn_of_the_seal()
+    _warn_about_seal()
     stop = threading.Event()
     for number in (signal.SIGINT, signal.SIGTERM):
         signal.signal(number, lambda *_: stop.set())
-    first, *others = _workers(stop)
+    first, *others = _create_worker_threads(stop)
     for thread in others:
         thread.start()
     first.run()  # Runs in the main thread, which receives the signals.
@@ -79,25 +79,27 @@ def up(workers: int) -> None:
 
     settings = get_settings()
     port = urlsplit(settings.base_url).port or int(os.environ.get("PORT", "8000"))
-    _require_free(port)
+    _require_free_port(port)
     print_storage_locations()
-    _warn_of_the_seal()
-    if not db.is_at_head(db.current()):
-        db.migrate(db.current())
+    _warn_about_seal()
+    if not db.is_schema_at_head(db.get_database()):
+        db.run_migrations(db.get_database())
     lines: list[str] = []
     if settings.demo:
         from portal.rehearsal import demo
 
         try:
-            lines = demo.ensure(datetime.now(UTC), load_installation(), language=get_terminal_language())
+            lines = demo.ensure_demo_data(
+                datetime.now(UTC), load_installation(), language=get_terminal_language()
+            )
         except PortalError as error:
             exit_with_error(error)
     stop = threading.Event()
-    threads = _workers(stop)
-    _stop_like_ctrl_c()
+    threads = _create_worker_threads(stop)
+    _install_signal_handlers()
     web = _start_web(settings, port, workers)
     try:
-        _wait_for(port, web)
+        _wait_until_ready(port, web)
         for thread in threads:
             thread.start()  # Only now: if the web server fails, nothing is sent, sealed or signed.
         banner = msg("Rensho is at %(address)s (stop with Ctrl-C)", address=settings.base_url)
@@ -110,22 +112,22 @@ def up(workers: int) -> None:
             print_message(msg("Stopping …"))
     finally:
         stop.set()
-        _end(web)
+        _stop_web(web)
         for thread in threads:
             if thread.ident is not None:
                 thread.join(15)
 
 
-def _warn_of_the_seal() -> None:
+def _warn_about_seal() -> None:
     """Warn at startup if letters cannot be sealed, or soon will not be. Startup continues."""
     from portal.letters.verification import service as verification
 
-    for is_ok, message in verification.seal_health(load_installation(), datetime.now(UTC)):
+    for is_ok, message in verification.check_seal_health(load_installation(), datetime.now(UTC)):
         if not is_ok:
             print_error(message)
 
 
-def _workers(stop: threading.Event) -> list[threading.Thread]:
+def _create_worker_threads(stop: threading.Event) -> list[threading.Thread]:
     """Return unstarted threads that run the background workers until *stop* is set."""
     return [
         threading.Thread(target=worker.run_forever, args=(stop,), name=f"worker {number}", daemon=True)
@@ -133,7 +135,7 @@ def _workers(stop: threading.Event) -> list[threading.Thread]:
     ]
 
 
-def _stop_like_ctrl_c() -> None:
+def _install_signal_handlers() -> None:
     """Handle SIGTERM and a closed terminal (SIGHUP) like Ctrl-C. Under ``nohup``, SIGHUP stays ignored."""
     numbers = [signal.SIGINT, signal.SIGTERM]
     if signal.getsignal(signal.SIGHUP) is not signal.SIG_IGN:
@@ -148,7 +150,7 @@ def _stop_like_ctrl_c() -> None:
         signal.signal(number, interrupt)
 
 
-def _end(web: BaseProcess) -> None:
+def _stop_web(web: BaseProcess) -> None:
     """Stop the web server gracefully, and kill it after 15 seconds."""
     web.terminate()
     deadline = time.monotonic() + 15
@@ -160,7 +162,7 @@ def _end(web: BaseProcess) -> None:
         os.killpg(web.pid, signal.SIGKILL)  # The process is a session leader.
 
 
-def _require_free(port: int) -> None:
+def _require_free_port(port: int) -> None:
     """Exit if *port* is in use: the other server's responses would be mistaken for ours."""
     with socket.socket() as probe:
         probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
@@ -193,13 +195,15 @@ def _start_web(settings: Settings, port: int, workers: int) -> BaseProcess:
         *(("--bind", f"[::1]:{port}") if _has_ipv6(port) else ()),
         "portal.wsgi:app",
     ]
-    db.current().dispose()  # Database connections must not be shared across a fork.
-    web = multiprocessing.get_context("fork").Process(target=Context().run, args=(_serve, settings, args))
+    db.get_database().dispose()  # Database connections must not be shared across a fork.
+    web = multiprocessing.get_context("fork").Process(
+        target=Context().run, args=(_run_gunicorn, settings, args)
+    )
     web.start()
     return web
 
 
-def _serve(settings: Settings, args: list[str]) -> None:
+def _run_gunicorn(settings: Settings, args: list[str]) -> None:
     """Run gunicorn in this process, reusing the loaded application to save most of the startup time.
 
     Exec a new interpreter instead if something is open that is not fork-safe: a PKCS#11 token, a connection
@@ -226,7 +230,7 @@ def _has_ipv6(port: int) -> bool:
     return True
 
 
-def _wait_for(port: int, web: BaseProcess) -> None:
+def _wait_until_ready(port: int, web: BaseProcess) -> None:
     """Wait until the web server responds on the loopback address, whatever its public URL."""
     from urllib.error import URLError
     from urllib.request import urlopen

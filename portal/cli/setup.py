@@ -24,7 +24,7 @@ def init_(admin: str | None, name: str) -> None:
     from portal.members import service as members
 
     print_storage_locations()
-    db.migrate(db.current())
+    db.run_migrations(db.get_database())
     print_message(msg("The database is at the newest migration."))
     if not admin:
         return

@@ -24,14 +24,14 @@ def oidc() -> None:
     """Manage single sign-on providers."""
 
 
-def _act() -> Actor:
+def _get_system_actor() -> Actor:
     return system_actor(datetime.now(UTC))
 
 
-def _setup() -> identity.Setup:
+def _get_oidc_setup() -> identity.SsoConfig:
     from portal.identity import service as identity
 
-    return identity.setup_of(get_settings())
+    return identity.build_sso_config(get_settings())
 
 
 @oidc.command("list")
@@ -46,11 +46,11 @@ def list_() -> None:
     require_database()
 
     def load_providers(session: Session, act: Actor) -> list[tuple[identity.ProviderView, str]]:
-        views = identity.all_providers(session, act)
+        views = identity.list_all_providers(session, act)
         slugs = {member.id: member.slug or member.id for member in members.list_members(session, act)}
         return [(provider, slugs.get(provider.member_id or "", "-")) for provider in views]
 
-    for provider, slug in db.read(load_providers, _act()):
+    for provider, slug in db.read(load_providers, _get_system_actor()):
         state = "disabled" if provider.disabled_at else "enabled"
         click.echo(f"{provider.id}  {state}  {slug}  {provider.issuer}  {' '.join(provider.domains)}")
 
@@ -80,16 +80,24 @@ def add(*, slug: str | None, hours: int, no_auth_time: bool, **given: Any) -> No
         if slug and slug not in ids:
             raise PortalError(msg("No member has the code “%(code)s”.", code=slug))
         return identity.add_provider(
-            session, act, member_id=ids[slug] if slug else None, max_age=max_age, setup=_setup(), **given
+            session,
+            act,
+            member_id=ids[slug] if slug else None,
+            max_age=max_age,
+            setup=_get_oidc_setup(),
+            **given,
         )
 
     try:
-        added = db.run(add_provider, _act())
+        added = db.run(add_provider, _get_system_actor())
     except PortalError as error:
         exit_with_error(error)
     click.echo(added.id)
     print_message(
-        msg("The redirect address to register there: %(address)s", address=_setup().redirect_uri(added.id))
+        msg(
+            "The redirect address to register there: %(address)s",
+            address=_get_oidc_setup().redirect_uri(added.id),
+        )
     )
 
 
@@ -104,7 +112,9 @@ def test(provider_id: str) -> None:
 
     require_database()
     try:
-        result = identity.ask_provider(_act(), provider_id=provider_id, setup=_setup())
+        result = identity.probe_provider(
+            _get_system_actor(), provider_id=provider_id, setup=_get_oidc_setup()
+        )
     except PortalError as error:
         exit_with_error(error)
     for problem in result.problems:
@@ -125,7 +135,7 @@ def disable(provider_id: str) -> None:
 
     require_database()
     try:
-        db.run(identity.disable_provider, _act(), provider_id=provider_id)
+        db.run(identity.disable_provider, _get_system_actor(), provider_id=provider_id)
     except PortalError as error:
         exit_with_error(error)
     else:

@@ -70,7 +70,9 @@ def verify_receipt(file: Path, key: Path | None) -> None:
     document = _parse_json_object(_extract_receipt(data) if is_pdf else data)
     vkey = (_read_text(key) or "") if key else load_installation().log_key.vkey
     result = (
-        pdf_verification.check_paper(data, document, vkey) if is_pdf else verification.check(document, vkey)
+        pdf_verification.verify_receipt_pdf(data, document, vkey)
+        if is_pdf
+        else verification.verify_proof_document(document, vkey)
     )
     for line in result.lines(get_terminal_language()):
         click.echo(line)
@@ -79,12 +81,12 @@ def verify_receipt(file: Path, key: Path | None) -> None:
 
 def _extract_receipt(pdf: bytes) -> bytes:
     """Return the JSON file embedded in a receipt's PDF, or empty bytes if there is none."""
-    from portal.letters.verification.pdf_reader import SealedPdf, Unreadable
-    from portal.signoffs.receipts.pdf import EMBEDDED
+    from portal.letters.verification.pdf_reader import SealedPdf, UnreadablePdfError
+    from portal.signoffs.receipts.pdf import PROOF_ATTACHMENT_NAME
 
     try:
-        return SealedPdf(pdf).embedded_files().get(EMBEDDED, b"")
-    except Unreadable:
+        return SealedPdf(pdf).embedded_files().get(PROOF_ATTACHMENT_NAME, b"")
+    except UnreadablePdfError:
         return b""
 
 

@@ -13,17 +13,11 @@ from datetime import datetime
 from enum import StrEnum
 from typing import Final
 
-from portal.core.correlation import cause
+from portal.core.correlation import get_correlation_id
 from portal.core.digest import digest_of
-from portal.core.errors import Forbidden, NotFound, ProofNeeded
+from portal.core.errors import Forbidden, NotFound, StepUpRequiredError
 from portal.core.ids import new_id
-from portal.core.permissions import (
-    OWN,
-    POLICY,
-    STAFF_ROLES,
-    Permission,
-    Role,
-)
+from portal.core.permissions import POLICY, SELF_SERVICE_PERMISSIONS, STAFF_ROLES, Permission, Role
 
 
 class FactorKind(StrEnum):
@@ -57,18 +51,18 @@ def step_up_binding(*parts: str | None) -> str:
     return digest_of(list(parts))
 
 
-def about_typed(about: str, *typed: Iterable[str]) -> str:
+def step_up_binding_with_input(about: str, *typed: Iterable[str]) -> str:
     """Return a step-up binding that covers both fixed data (*about*) and the user's form input.
 
     Each item of *typed* holds the values of one field, in any order. Case, character width and surrounding
     whitespace are ignored, as they are for an invited email address (`address_key`).
     """
     return step_up_binding(
-        about, *("\n".join(sorted({_plain(value) for value in values})) for values in typed)
+        about, *("\n".join(sorted({_normalize_input(value) for value in values})) for values in typed)
     )
 
 
-def _plain(text: str) -> str:
+def _normalize_input(text: str) -> str:
     """Normalize text for comparison: apply NFKC, casefold, remove control characters and trim."""
     folded = unicodedata.normalize("NFKC", unicodedata.normalize("NFKC", text).casefold())
     return "".join(char for char in folded if unicodedata.category(char) != "Cc").strip()
@@ -146,13 +140,13 @@ def require_permission(
     if member_id is not None and not act.is_staff and act.member_id != member_id:
         raise NotFound
     rule = POLICY[permission]
-    if not rule.roles & act.roles and (permission not in OWN or act.person_id is None):
+    if not rule.roles & act.roles and (permission not in SELF_SERVICE_PERMISSIONS or act.person_id is None):
         raise Forbidden
     if to_look or rule.proof is None:
         return
     proof = act.proof
     if proof is None or act.at - proof.at > rule.proof or not proof.covers(permission, about):
-        raise ProofNeeded
+        raise StepUpRequiredError
 
 
 def system_actor(at: datetime, language: str = "en") -> Actor:
@@ -166,5 +160,5 @@ def system_actor(at: datetime, language: str = "en") -> Actor:
         language=language,
         address=None,
         user_agent=None,
-        request_id=cause() or new_id(),
+        request_id=get_correlation_id() or new_id(),
     )

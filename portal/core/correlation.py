@@ -9,19 +9,19 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
 
-_cause: ContextVar[str | None] = ContextVar("rensho_cause", default=None)
+_correlation_id: ContextVar[str | None] = ContextVar("rensho_cause", default=None)
 
 
-def cause() -> str | None:
+def get_correlation_id() -> str | None:
     """Return the id of the originating request (32 hex digits), or None if there is none."""
-    return _cause.get()
+    return _correlation_id.get()
 
 
 @contextmanager
-def caused_by(request_id: str) -> Iterator[None]:
+def correlation_scope(request_id: str) -> Iterator[None]:
     """Use *request_id* as the correlation id within the block."""
-    token = _cause.set(request_id)
+    token = _correlation_id.set(request_id)
     try:
         yield
     finally:
-        _cause.reset(token)
+        _correlation_id.reset(token)

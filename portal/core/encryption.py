@@ -15,21 +15,21 @@ Secrets = str | tuple[str, ...]
 """The installation's secret, or several during key rotation with the current one first."""
 
 
-def first(secrets: Secrets) -> str:
+def get_current_secret(secrets: Secrets) -> str:
     """Return the secret that is used for new data."""
     return secrets if isinstance(secrets, str) else secrets[0]
 
 
-def box(secrets: Secrets, purpose: str) -> MultiFernet:
+def create_cipher(secrets: Secrets, purpose: str) -> MultiFernet:
     """Return a Fernet cipher (AES-128-CBC with HMAC-SHA-256) for *purpose*.
 
     Its ``rotate`` method re-encrypts a value under the current secret.
     """
     return MultiFernet(
-        [_key(secret, purpose) for secret in ((secrets,) if isinstance(secrets, str) else secrets)]
+        [_derive_key(secret, purpose) for secret in ((secrets,) if isinstance(secrets, str) else secrets)]
     )
 
 
-def _key(secret: str, purpose: str) -> Fernet:
+def _derive_key(secret: str, purpose: str) -> Fernet:
     # Derive a key per purpose, so that no key is used for two purposes.
     return Fernet(base64.urlsafe_b64encode(sha256(f"rensho/{purpose}/1\n{secret}".encode()).digest()))

@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from datetime import timedelta
 from typing import ClassVar
 
-from portal.core.i18n.field_labels import words_of
+from portal.core.i18n.field_labels import describe_error_location
 from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 
 
@@ -30,10 +30,10 @@ class FieldError:
     @property
     def place(self) -> str | LazyMessage:
         """The human-readable location; empty if the error concerns the input as a whole."""
-        return self.where if isinstance(self.where, LazyMessage) else words_of(self.where)
+        return self.where if isinstance(self.where, LazyMessage) else describe_error_location(self.where)
 
 
-class PortalError(Exception):  # noqa: N818
+class PortalError(Exception):
     """Base class for errors where the request was understood but rejected."""
 
     status: ClassVar[int] = 400
@@ -60,7 +60,7 @@ class ValidationError(PortalError):
         )
 
 
-class ProofNeeded(PortalError):
+class StepUpRequiredError(PortalError):
     """The action requires step-up authentication."""
 
     status = 401
@@ -114,7 +114,7 @@ class RateLimitExceeded(PortalError):
         self.wait = wait
 
 
-class Busy(PortalError):
+class DatabaseBusyError(PortalError):
     """The database is temporarily unavailable, and the whole transaction was rolled back.
 
     *wait* is the suggested delay before a retry.
@@ -134,7 +134,7 @@ class Busy(PortalError):
         )
 
 
-class Unreachable(Busy):
+class DatabaseUnreachableError(DatabaseBusyError):
     """The database cannot be reached. A commit that was in progress may or may not have succeeded."""
 
     code = "unreachable"

@@ -8,7 +8,7 @@ from contextlib import contextmanager
 
 
 @contextmanager
-def no_search_for_cycles() -> Iterator[None]:
+def pause_gc() -> Iterator[None]:
     """Disable cyclic garbage collection within the block.
 
     While many objects are being allocated, the collector rescans them repeatedly, although a large table has

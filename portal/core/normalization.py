@@ -25,7 +25,7 @@ from typing import Final
 
 VOICED: Final = "\u3099"
 SEMI_VOICED: Final = "\u309a"
-LONG: Final = "ー"
+LONG_VOWEL_MARK: Final = "ー"
 _SMALL: Final = dict(zip("ァィゥェォッャュョヮヵヶ", "アイウエオツヤユヨワカケ", strict=True))
 _ROWS: Final = {
     "ア": "アカサタナハマヤラワ",
@@ -37,7 +37,7 @@ _ROWS: Final = {
 _VOWEL: Final = {kana: vowel for vowel, row in _ROWS.items() for kana in row}
 
 
-def katakana(text: str) -> str:
+def to_katakana(text: str) -> str:
     """Apply NFKC and convert hiragana to katakana."""
     normal = unicodedata.normalize("NFKC", text)
     return "".join(chr(ord(c) + 0x60) if "ぁ" <= c <= "ゖ" or c in "ゝゞ" else c for c in normal)
@@ -45,15 +45,15 @@ def katakana(text: str) -> str:
 
 def is_kana(char: str) -> bool:
     """Return whether *char* is katakana, the long vowel mark or an iteration mark."""
-    return "ァ" <= char <= "ヺ" or char in {LONG, "ヽ", "ヾ"}
+    return "ァ" <= char <= "ヺ" or char in {LONG_VOWEL_MARK, "ヽ", "ヾ"}
 
 
 def fold_kana(text: str) -> str:
     """Reduce kana to their first comparison level (``ジェー`` → ``シエエ``), keeping other characters."""
-    return "".join(base for base, _, _ in signs(katakana(text)))
+    return "".join(base for base, _, _ in iter_kana_sort_keys(to_katakana(text)))
 
 
-def signs(text: str) -> Iterable[tuple[str, int, int]]:
+def iter_kana_sort_keys(text: str) -> Iterable[tuple[str, int, int]]:
     """Yield a (base character, size, voicing) sort key for each character.
 
     Size is 0 for a long vowel mark, 1 for small kana and 2 for full size. Voicing is 0 for unvoiced, 1 for
@@ -65,8 +65,8 @@ def signs(text: str) -> Iterable[tuple[str, int, int]]:
         base, marks = decomposed[0], decomposed[1:]
         if unicodedata.category(base) == "Mn" and before:
             continue  # A stray combining mark; NFKC has composed the others.
-        sort = 0 if base == LONG else 1 if base in _SMALL else 2
-        if base == LONG and before in _VOWEL:
+        sort = 0 if base == LONG_VOWEL_MARK else 1 if base in _SMALL else 2
+        if base == LONG_VOWEL_MARK and before in _VOWEL:
             base = _VOWEL[before]
         elif base == "ヽ" and before:
             base = before
@@ -86,11 +86,11 @@ _LETTERS: Final = str.maketrans(
 def fold_latin(text: str) -> str:
     """Normalize *text* for alphabetical order: drop case, accents, punctuation and extra spaces."""
     # Apostrophes, full stops and commas are dropped (L'Étoile, J.C.). Other punctuation separates words.
-    letters = [c for c in _plain(text) if c not in "'’.,"]
+    letters = [c for c in _strip_case_and_accents(text) if c not in "'’.,"]
     return " ".join("".join(c if c.isalnum() else " " for c in letters).split())
 
 
-def _plain(text: str) -> str:
+def _strip_case_and_accents(text: str) -> str:
     """Remove compatibility forms, case and accents, keeping punctuation and spaces."""
     normal = unicodedata.normalize("NFKC", text).casefold()
     plain = unicodedata.normalize("NFKD", normal).translate(_LETTERS)
@@ -126,7 +126,7 @@ _KANJI: Final = {pair[0]: pair[1] for pair in _VARIANTS.split()}
 # --- Written form ---
 
 
-class _Letters(dict[int, str | None]):
+class _WrittenFormTable(dict[int, str | None]):
     """A lazily filled `str.translate` table that maps each character to its written form.
 
     Dropped characters map to None, not "", which makes translating ASCII about fifty times faster.
@@ -135,39 +135,41 @@ class _Letters(dict[int, str | None]):
     def __missing__(self, code: int) -> str | None:
         text, before = chr(code), ""
         while text != before:
-            before, text = text, "".join(_letter(char) for char in text)
+            before, text = text, "".join(_fold_char(char) for char in text)
         self[code] = text or None
         return self[code]
 
 
-def _letter(char: str) -> str:
+def _fold_char(char: str) -> str:
     if char.isspace():
         return " "
     kana = fold_kana(char)
     if is_kana(kana) or char == "々":
         return kana.replace("ヾ", "ヽ")
-    return "".join(c for c in _plain(_KANJI.get(char, char)) if c.isalnum())
+    return "".join(c for c in _strip_case_and_accents(_KANJI.get(char, char)) if c.isalnum())
 
 
-_EACH: Final = _Letters()
-_AFTER: Final = re.compile(r"([^\0])([ーヽ々]+)")
+_WRITTEN_FORMS: Final = _WrittenFormTable()
+_REPEAT_MARKS: Final = re.compile(r"([^\0])([ーヽ々]+)")
 
 
-def _after(match: re.Match[str]) -> str:
+def _expand_repeat_marks(match: re.Match[str]) -> str:
     """Replace long vowel marks and iteration marks with the characters they represent."""
     char, out = match[1], [match[1]]
     for mark in match[2]:
         repeats = (mark == "ヽ" and is_kana(char)) or (mark == "々" and not is_kana(char))
-        char = _VOWEL.get(char, mark) if mark == LONG else char if repeats else mark
+        char = _VOWEL.get(char, mark) if mark == LONG_VOWEL_MARK else char if repeats else mark
         out.append(char)
     return "".join(out)
 
 
-def letters(text: str) -> tuple[str, ...]:
+def to_written_forms(text: str) -> tuple[str, ...]:
     """Return the words of *text* in written form. Punctuation in a word is dropped (978-4 → 9784)."""
     normal = unicodedata.normalize("NFKC", unicodedata.normalize("NFKC", text).casefold())
-    folded = normal.translate(_EACH)
-    return tuple((_AFTER.sub(_after, folded) if _AFTER.search(folded) else folded).split())
+    folded = normal.translate(_WRITTEN_FORMS)
+    return tuple(
+        (_REPEAT_MARKS.sub(_expand_repeat_marks, folded) if _REPEAT_MARKS.search(folded) else folded).split()
+    )
 
 
 # --- Phonetic form ---
@@ -222,7 +224,7 @@ _SYLLABLES: Final[dict[str, str]] = {
     "ヹ": "ve",
     "ヺ": "vo",
     "ッ": "",
-    LONG: "",
+    LONG_VOWEL_MARK: "",
     "ヮ": "wa",
     "ヵ": "ka",
     "ヶ": "ke",
@@ -237,10 +239,10 @@ _SYLLABLES: Final[dict[str, str]] = {
 }
 _SMALL_VOWEL: Final = dict(zip("ァィゥェォャュョ", "aiueoauo", strict=True))
 
-_BETWEEN: Final = "\0"
+_SEPARATOR: Final = "\0"
 """Separates a column's values while they are normalized as one string. Stored text never contains NUL."""
 
-_SAME_SOUND: Final = (
+_ROMAJI_RULES: Final = (
     (("ch",), re.compile(r"[tc]ch"), "ch"),
     (("sh",), re.compile(r"sh(?=i)"), "s"),
     (("sh",), re.compile(r"sh"), "sy"),
@@ -260,7 +262,7 @@ Each rule starts with substrings that are checked before its pattern runs. That 
 faster, and most rules do not apply to text romanized from kana.
 """
 
-_SOUNDING: Final = re.compile(r"[a-zァ-ヺーヽヾ]+")
+_PHONETIC_RUN: Final = re.compile(r"[a-zァ-ヺーヽヾ]+")
 _RUNS: Final = re.compile(r"[A-Za-z\u00c0-\u024f\u0300-\u036f\u3041-\u30ff\uff21-\uff9f]+")
 _MORA: Final = re.compile(
     "([キシチニヒミリギジヂビピ])([ャュョェ])|([テデ])([ィュ])|([トド])(ゥ)|([フヴツ])([ァィェォ])|([ウクグ])([ァィェォ])"
@@ -268,7 +270,7 @@ _MORA: Final = re.compile(
 )
 
 
-def _digraph(match: re.Match[str]) -> str:
+def _romanize_digraph(match: re.Match[str]) -> str:
     """Romanize a kana digraph (キャ kya, シェ sye, ティ ti, ファ fa), or expand an iteration mark."""
     first, second = (group for group in match.groups() if group is not None)
     if second in "ヽヾ":
@@ -283,115 +285,121 @@ def _digraph(match: re.Match[str]) -> str:
     return _SYLLABLES[first][:-1] + "w" + vowel
 
 
-_EACH_KANA: Final = str.maketrans(_SYLLABLES)
+_KANA_TO_ROMAJI: Final = str.maketrans(_SYLLABLES)
 
 
 @lru_cache(maxsize=1 << 16)
-def _sound(run: str) -> str:
+def _romanize_cached(run: str) -> str:
     """Return the phonetic form of a run of kana or unaccented Latin letters. Cached, as words recur."""
-    return _romaji(run)
+    return _romanize(run)
 
 
-def _romaji(text: str) -> str:
-    latin = text if text.isascii() else _MORA.sub(_digraph, text).translate(_EACH_KANA)
-    for needed, pattern, sound in _SAME_SOUND:
+def _romanize(text: str) -> str:
+    latin = text if text.isascii() else _MORA.sub(_romanize_digraph, text).translate(_KANA_TO_ROMAJI)
+    for needed, pattern, sound in _ROMAJI_RULES:
         if any(substring in latin for substring in needed):
             latin = pattern.sub(sound, latin)
-    for letter in set(latin) - {" ", _BETWEEN}:
+    for letter in set(latin) - {" ", _SEPARATOR}:
         while letter + letter in latin:
             latin = latin.replace(letter + letter, letter)
     return latin
 
 
-class _Spelling(dict[int, str | None]):
+class _SpellingTable(dict[int, str | None]):
     """A `str.translate` table that drops case, accents and symbols and converts kana to katakana."""
 
     def __missing__(self, code: int) -> str | None:
-        char = katakana(chr(code))
-        self[code] = char if is_kana(char) else " " if char.isspace() else _letter(char) or None
+        char = to_katakana(chr(code))
+        self[code] = char if is_kana(char) else " " if char.isspace() else _fold_char(char) or None
         return self[code]
 
 
-_SPELLING: Final = _Spelling()
+_SPELLING: Final = _SpellingTable()
 
 
-def sounds(text: str) -> tuple[str, ...]:
+def to_phonetic_forms(text: str) -> tuple[str, ...]:
     """Return the phonetic form of each run of kana or Latin letters in *text*.
 
     ``カドカワ`` and ``Kadokawa`` both give ``kadokawa``. Hepburn and Kunrei spellings match, with or without
     macrons: Ōtsū, Ootsuu, Otu and オオツウ all give ``otu``.
     """
     spelt = unicodedata.normalize("NFKC", unicodedata.normalize("NFKC", text).casefold())
-    return tuple(filter(None, map(_sound, _SOUNDING.findall(spelt.translate(_SPELLING)))))
+    return tuple(filter(None, map(_romanize_cached, _PHONETIC_RUN.findall(spelt.translate(_SPELLING)))))
 
 
 # --- Search ---
 
-Words = Iterable[Iterable[str]]
+SearchTerms = Iterable[Iterable[str]]
 """The result of `parse_search_query`: for each search word, the alternative forms that match it."""
 
 
-def stored(texts: Iterable[str]) -> str:
+def build_search_text(texts: Iterable[str]) -> str:
     """Return the search column value for *texts*: one line per written form, then per phonetic form."""
     values = list(texts)
-    lines = [*(" ".join(letters(text)) for text in values), *(" ".join(sounds(text)) for text in values)]
+    lines = [
+        *(" ".join(to_written_forms(text)) for text in values),
+        *(" ".join(to_phonetic_forms(text)) for text in values),
+    ]
     return "\n".join(dict.fromkeys(line for line in lines if line))
 
 
-def stored_each(columns: Sequence[Sequence[str]]) -> list[str]:
+def build_search_texts(columns: Sequence[Sequence[str]]) -> list[str]:
     """Compute `build_search_text` for many rows, given as parallel columns.
 
     Each column is normalized as one long string, which is about four times faster.
     """
     filled_columns = [column for column in columns if any(column)]
-    normal = [_normal_each(column) for column in filled_columns]
-    written = [_letters_each(text) for text in normal]
-    phonetic = [_sounds_each(text) for text in normal]
+    normal = [_normalize_column(column) for column in filled_columns]
+    written = [_column_to_written_forms(text) for text in normal]
+    phonetic = [_column_to_phonetic_forms(text) for text in normal]
     return ["\n".join(filter(None, dict.fromkeys(row))) for row in zip(*written, *phonetic, strict=True)] or [
         "" for _ in (columns[0] if columns else ())
     ]
 
 
-_EACH_APART: Final = _Letters({0: _BETWEEN})
-_SILENT: Final = re.compile(r"[^a-zァ-ヺーヽヾ\0]+")
-_SPELLING_APART: Final = _Spelling({0: _BETWEEN})
+_COLUMN_WRITTEN_FORMS: Final = _WrittenFormTable({0: _SEPARATOR})
+_NON_PHONETIC_RUN: Final = re.compile(r"[^a-zァ-ヺーヽヾ\0]+")
+_COLUMN_SPELLING: Final = _SpellingTable({0: _SEPARATOR})
 
 
-def _normal_each(column: Sequence[str]) -> str:
-    joined = _BETWEEN.join(column)
+def _normalize_column(column: Sequence[str]) -> str:
+    joined = _SEPARATOR.join(column)
     return unicodedata.normalize("NFKC", unicodedata.normalize("NFKC", joined).casefold())
 
 
-def _letters_each(normal: str) -> list[str]:
-    folded = normal.translate(_EACH_APART)
-    if _AFTER.search(folded):
-        folded = _AFTER.sub(_after, folded)
-    return _trimmed(folded)
+def _column_to_written_forms(normal: str) -> list[str]:
+    folded = normal.translate(_COLUMN_WRITTEN_FORMS)
+    if _REPEAT_MARKS.search(folded):
+        folded = _REPEAT_MARKS.sub(_expand_repeat_marks, folded)
+    return _split_column(folded)
 
 
-def _sounds_each(normal: str) -> list[str]:
-    if not sounds("".join(set(normal))):
-        return [""] * (normal.count(_BETWEEN) + 1)  # Only kanji or digits.
-    phonetic = _romaji(_SILENT.sub(" ", normal.translate(_SPELLING_APART)))
-    return _trimmed(phonetic)
+def _column_to_phonetic_forms(normal: str) -> list[str]:
+    if not to_phonetic_forms("".join(set(normal))):
+        return [""] * (normal.count(_SEPARATOR) + 1)  # Only kanji or digits.
+    phonetic = _romanize(_NON_PHONETIC_RUN.sub(" ", normal.translate(_COLUMN_SPELLING)))
+    return _split_column(phonetic)
 
 
-def _trimmed(texts: str) -> list[str]:
+def _split_column(texts: str) -> list[str]:
     """Split at the separator, collapsing repeated spaces and trimming each value."""
     while "  " in texts:
         texts = texts.replace("  ", " ")
     return (
-        texts.replace(f" {_BETWEEN}", _BETWEEN).replace(f"{_BETWEEN} ", _BETWEEN).strip(" ").split(_BETWEEN)
+        texts.replace(f" {_SEPARATOR}", _SEPARATOR)
+        .replace(f"{_SEPARATOR} ", _SEPARATOR)
+        .strip(" ")
+        .split(_SEPARATOR)
     )
 
 
 @lru_cache(maxsize=1 << 14)
-def kept(texts: tuple[str, ...]) -> str:
+def build_search_text_cached(texts: tuple[str, ...]) -> str:
     """Return a cached `build_search_text`, for text that is searched often but has no search column."""
-    return stored(texts)
+    return build_search_text(texts)
 
 
-def asked(text: str) -> tuple[tuple[str, ...], ...]:
+def parse_search_query(text: str) -> tuple[tuple[str, ...], ...]:
     """Split a query into words, each with its alternative forms: written and phonetic.
 
     A search text matches if it contains one alternative of every word. Only words made entirely of kana and
@@ -399,21 +407,25 @@ def asked(text: str) -> tuple[tuple[str, ...], ...]:
     """
     words: dict[tuple[str, ...], None] = {}
     for word in unicodedata.normalize("NFKC", text).split():
-        written = letters(word)
+        written = to_written_forms(word)
         spelt = unicodedata.normalize("NFKC", word.casefold()).translate(_SPELLING)
         # A one-letter phonetic form (from "aa" or "ooo") would match almost everything.
-        phonetic = [form for form in sounds(word) if len(form) > 1] if _SOUNDING.fullmatch(spelt) else []
+        phonetic = (
+            [form for form in to_phonetic_forms(word) if len(form) > 1]
+            if _PHONETIC_RUN.fullmatch(spelt)
+            else []
+        )
         if written:
             words[tuple(dict.fromkeys([*written, *phonetic]))] = None
     return tuple(words)
 
 
-def contains(found: str, words: Words) -> bool:
+def matches_search(found: str, words: SearchTerms) -> bool:
     """Return whether the search text *found* contains every word of the parsed query."""
     return all(any(form in found for form in word) for word in words)
 
 
-def rank(found: str, words: Words) -> int:
+def rank_search_match(found: str, words: SearchTerms) -> int:
     """Rank a match, lowest first: 0 an entire line, 1 whole words, 2 word prefixes, 3 substrings."""
     typed = [frozenset(word) for word in words]
     lines = [line.split() for line in found.splitlines()]
@@ -432,12 +444,12 @@ def rank(found: str, words: Words) -> int:
     return worst
 
 
-def spans(text: str, words: Words) -> list[tuple[int, int]]:
+def find_match_spans(text: str, words: SearchTerms) -> list[tuple[int, int]]:
     """Return the (start, end) offsets of the search words in the original *text*, for highlighting.
 
     The spans are sorted and do not overlap.
     """
-    folded, places = _placed(text)
+    folded, places = _fold_with_offsets(text)
     hit: list[tuple[int, int]] = []
     for forms in words:
         for form in forms:
@@ -445,7 +457,7 @@ def spans(text: str, words: Words) -> list[tuple[int, int]]:
                 (places[m.start()], places[m.end() - 1] + 1) for m in re.finditer(re.escape(form), folded)
             ]
             if not hits and form.isascii():
-                hits = _heard(text, form)
+                hits = _find_phonetic_span(text, form)
             hit += hits
             if hits:
                 break
@@ -458,30 +470,36 @@ def spans(text: str, words: Words) -> list[tuple[int, int]]:
     return joined
 
 
-def _placed(text: str) -> tuple[str, list[int]]:
+def _fold_with_offsets(text: str) -> tuple[str, list[int]]:
     """Return the written form of *text*, with spaces, and the source offset of each character."""
     folded, offsets = "", list[int]()
     for offset, char in enumerate(text):
         normal = unicodedata.normalize("NFKC", unicodedata.normalize("NFKC", char).casefold())
-        piece = normal.translate(_EACH)
-        if piece in {LONG, "ヽ", "々"} and folded:
-            piece = _AFTER.sub(_after, folded[-1] + piece)[1:]
+        piece = normal.translate(_WRITTEN_FORMS)
+        if piece in {LONG_VOWEL_MARK, "ヽ", "々"} and folded:
+            piece = _REPEAT_MARKS.sub(_expand_repeat_marks, folded[-1] + piece)[1:]
         folded += piece
         offsets += [offset] * len(piece)
     return folded, offsets
 
 
-def _heard(text: str, form: str) -> list[tuple[int, int]]:
+def _find_phonetic_span(text: str, form: str) -> list[tuple[int, int]]:
     """Find the first, shortest span of kana or Latin letters in *text* that sounds like *form*."""
     for run in _RUNS.finditer(text):
         run_text = run.group()
-        if not any(form in sound for sound in sounds(run_text)):
+        if not any(form in sound for sound in to_phonetic_forms(run_text)):
             continue
         end = next(
-            n for n in range(1, len(run_text) + 1) if any(form in sound for sound in sounds(run_text[:n]))
+            n
+            for n in range(1, len(run_text) + 1)
+            if any(form in sound for sound in to_phonetic_forms(run_text[:n]))
         )
-        while end < len(run_text) and sounds(run_text[: end + 1]) == sounds(run_text[:end]):
+        while end < len(run_text) and to_phonetic_forms(run_text[: end + 1]) == to_phonetic_forms(
+            run_text[:end]
+        ):
             end += 1  # Include characters that only lengthen the last vowel.
-        start = max(n for n in range(end) if any(form in sound for sound in sounds(run_text[n:end])))
+        start = max(
+            n for n in range(end) if any(form in sound for sound in to_phonetic_forms(run_text[n:end]))
+        )
         return [(run.start() + start, run.start() + end)]
     return []

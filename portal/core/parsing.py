@@ -14,11 +14,11 @@ from typing import Any, Final
 
 YEARS: Final = (1900, 2200)
 """The supported range of years. Anything outside it is treated as a typo and cannot be stored."""
-_UNKEPT: Final = re.compile(r"[\ud800-\udfff]|(?<!\\)(?:\\\\)*\\u0000")
+_UNSTORABLE_CHARS: Final = re.compile(r"[\ud800-\udfff]|(?<!\\)(?:\\\\)*\\u0000")
 """Matches a lone surrogate, or NUL, which JSON writes with an odd number of backslashes."""
 
 
-def json_of(text: str | bytes) -> Any:
+def parse_json(text: str | bytes) -> Any:
     """Parse a JSON text (RFC 8259).
 
     Raises `ValueError` if it is malformed, is nested too deeply, or contains NUL or a lone surrogate (§8.2),
@@ -26,14 +26,14 @@ def json_of(text: str | bytes) -> Any:
     """
     try:
         value = json.loads(text)
-        if _UNKEPT.search(json.dumps(value, ensure_ascii=False)):
+        if _UNSTORABLE_CHARS.search(json.dumps(value, ensure_ascii=False)):
             raise ValueError("it holds characters that cannot be kept")
     except RecursionError:
         raise ValueError("it is nested too deep") from None
     return value
 
 
-def instant_of(given: str | datetime) -> datetime | None:
+def parse_instant(given: str | datetime) -> datetime | None:
     """Convert an ISO 8601 string or a datetime to UTC.
 
     Returns None if the value is malformed, has no time zone or is outside `YEARS`.
@@ -42,16 +42,16 @@ def instant_of(given: str | datetime) -> datetime | None:
         at = datetime.fromisoformat(given) if isinstance(given, str) else given
     except ValueError:
         return None
-    if at.tzinfo is None or not _is_kept(at):  # Converting a time near year 1 could overflow.
+    if at.tzinfo is None or not _is_year_supported(at):  # Converting a time near year 1 could overflow.
         return None
     utc = at.astimezone(UTC)
-    return utc if _is_kept(utc) else None
+    return utc if _is_year_supported(utc) else None
 
 
-def _is_kept(at: datetime) -> bool:
+def _is_year_supported(at: datetime) -> bool:
     return YEARS[0] <= at.year <= YEARS[1]
 
 
-def number_of(text: str) -> int:
+def parse_form_number(text: str) -> int:
     """Parse a form value such as a version or row number (1 to 999,999,999); return 0 if invalid."""
     return int(text) if re.fullmatch(r"[0-9]{1,9}", text) else 0

@@ -29,7 +29,7 @@ STAFF_ROLES: Final = frozenset(
 )
 
 
-STRONG_ROLES: Final = STAFF_ROLES | {Role.signatory, Role.manager}
+TWO_FACTOR_ROLES: Final = STAFF_ROLES | {Role.signatory, Role.manager}
 """Roles that require two-factor sign-in, because they commit a company or decide who may."""
 
 
@@ -161,25 +161,25 @@ class PermissionRule:
     proof: timedelta | None = None
 
 
-FRESH: Final = timedelta(minutes=5)
+STEP_UP_MAX_AGE: Final = timedelta(minutes=5)
 """The maximum age of a step-up proof for binding actions."""
 
 
 _EVERYONE = MEMBER_ROLES | STAFF_ROLES
-_CASE = frozenset({Role.case_manager, Role.administrator})
+_CASE_STAFF = frozenset({Role.case_manager, Role.administrator})
 
 POLICY: dict[Permission, PermissionRule] = {
     # identity
     Permission.own_account_use: PermissionRule(_EVERYONE),
-    Permission.session_end: PermissionRule(_EVERYONE, FRESH),
-    Permission.email_change: PermissionRule(_EVERYONE, FRESH),
-    Permission.person_manage: PermissionRule(frozenset({Role.administrator}), FRESH),
-    Permission.factor_change: PermissionRule(_EVERYONE, FRESH),
+    Permission.session_end: PermissionRule(_EVERYONE, STEP_UP_MAX_AGE),
+    Permission.email_change: PermissionRule(_EVERYONE, STEP_UP_MAX_AGE),
+    Permission.person_manage: PermissionRule(frozenset({Role.administrator}), STEP_UP_MAX_AGE),
+    Permission.factor_change: PermissionRule(_EVERYONE, STEP_UP_MAX_AGE),
     Permission.provider_read: PermissionRule(
         frozenset({Role.administrator, Role.case_manager, Role.auditor})
     ),
-    Permission.provider_manage: PermissionRule(frozenset({Role.administrator}), FRESH),
-    Permission.link_change: PermissionRule(_EVERYONE, FRESH),
+    Permission.provider_manage: PermissionRule(frozenset({Role.administrator}), STEP_UP_MAX_AGE),
+    Permission.link_change: PermissionRule(_EVERYONE, STEP_UP_MAX_AGE),
     # tasks: users can access only their own
     Permission.errand_use: PermissionRule(_EVERYONE),
     # audit
@@ -191,108 +191,108 @@ POLICY: dict[Permission, PermissionRule] = {
     Permission.messages_repeat: PermissionRule(frozenset({Role.administrator, Role.case_manager})),
     # members
     Permission.member_read: PermissionRule(STAFF_ROLES),
-    Permission.member_edit: PermissionRule(_CASE),
-    Permission.member_import: PermissionRule(_CASE),
-    Permission.member_merge: PermissionRule(_CASE, FRESH),
+    Permission.member_edit: PermissionRule(_CASE_STAFF),
+    Permission.member_import: PermissionRule(_CASE_STAFF),
+    Permission.member_merge: PermissionRule(_CASE_STAFF, STEP_UP_MAX_AGE),
     # An accepted invitation grants a seat, so sending one needs step-up just as `seat_manage` does.
-    Permission.invitation_send: PermissionRule(_CASE | {Role.manager}, FRESH),
-    Permission.invitation_follow: PermissionRule(_CASE | {Role.manager}),
-    Permission.invitation_revoke: PermissionRule(_CASE | {Role.manager}),
+    Permission.invitation_send: PermissionRule(_CASE_STAFF | {Role.manager}, STEP_UP_MAX_AGE),
+    Permission.invitation_follow: PermissionRule(_CASE_STAFF | {Role.manager}),
+    Permission.invitation_revoke: PermissionRule(_CASE_STAFF | {Role.manager}),
     Permission.seat_read: PermissionRule(STAFF_ROLES | {Role.manager}),
-    Permission.seat_manage: PermissionRule(_CASE | {Role.manager}, FRESH),
+    Permission.seat_manage: PermissionRule(_CASE_STAFF | {Role.manager}, STEP_UP_MAX_AGE),
     # For the user's own seat, or as the member's manager or staff. See `portal.members.seats.authority`.
     Permission.authority_read: PermissionRule(_EVERYONE),
-    Permission.authority_claim: PermissionRule(_CASE | {Role.manager}, FRESH),
-    Permission.authority_verify: PermissionRule(_CASE, FRESH),
-    Permission.authority_withdraw: PermissionRule(_CASE | {Role.manager}, FRESH),
+    Permission.authority_claim: PermissionRule(_CASE_STAFF | {Role.manager}, STEP_UP_MAX_AGE),
+    Permission.authority_verify: PermissionRule(_CASE_STAFF, STEP_UP_MAX_AGE),
+    Permission.authority_withdraw: PermissionRule(_CASE_STAFF | {Role.manager}, STEP_UP_MAX_AGE),
     Permission.association_edit: PermissionRule(frozenset({Role.administrator})),
     # campaigns
     Permission.campaign_read: PermissionRule(_EVERYONE),
-    Permission.campaign_create: PermissionRule(_CASE),
-    Permission.campaign_edit: PermissionRule(_CASE),
-    Permission.campaign_invite: PermissionRule(_CASE),
+    Permission.campaign_create: PermissionRule(_CASE_STAFF),
+    Permission.campaign_edit: PermissionRule(_CASE_STAFF),
+    Permission.campaign_invite: PermissionRule(_CASE_STAFF),
     Permission.campaign_answer: PermissionRule(frozenset({Role.manager, Role.signatory})),
     Permission.campaign_leave: PermissionRule(frozenset({Role.manager, Role.signatory})),
-    Permission.stage_move: PermissionRule(_CASE),
+    Permission.stage_move: PermissionRule(_CASE_STAFF),
     # works
     Permission.works_read: PermissionRule(_EVERYONE),
     Permission.works_upload: PermissionRule(frozenset({Role.contributor, Role.signatory, Role.manager})),
     Permission.works_edit: PermissionRule(frozenset({Role.contributor, Role.signatory, Role.manager})),
     Permission.works_submit: PermissionRule(frozenset({Role.contributor, Role.signatory, Role.manager})),
-    Permission.works_accept: PermissionRule(_CASE),
-    Permission.works_return: PermissionRule(_CASE),
+    Permission.works_accept: PermissionRule(_CASE_STAFF),
+    Permission.works_return: PermissionRule(_CASE_STAFF),
     Permission.claim_read: PermissionRule(_EVERYONE),
     # Only roles that can commit the company may declare a work jointly owned.
     Permission.claim_mark: PermissionRule(frozenset({Role.signatory, Role.manager})),
-    Permission.claim_settle: PermissionRule(_CASE),
+    Permission.claim_settle: PermissionRule(_CASE_STAFF),
     # evidence
     Permission.exhibit_read: PermissionRule(_EVERYONE),
-    Permission.exhibit_add: PermissionRule(_CASE),
+    Permission.exhibit_add: PermissionRule(_CASE_STAFF),
     # drafting
     Permission.letter_read: PermissionRule(_EVERYONE),
-    Permission.letter_create: PermissionRule(_CASE),
-    Permission.letter_abandon: PermissionRule(_CASE),
-    Permission.text_edit: PermissionRule(_CASE | {Role.counsel}),
+    Permission.letter_create: PermissionRule(_CASE_STAFF),
+    Permission.letter_abandon: PermissionRule(_CASE_STAFF),
+    Permission.text_edit: PermissionRule(_CASE_STAFF | {Role.counsel}),
     Permission.revision_read: PermissionRule(_EVERYONE),
-    Permission.revision_publish: PermissionRule(_CASE),
+    Permission.revision_publish: PermissionRule(_CASE_STAFF),
     Permission.reading_confirm: PermissionRule(MEMBER_ROLES),
     Permission.comment_read: PermissionRule(_EVERYONE),
     Permission.comment_write: PermissionRule(
-        frozenset({Role.contributor, Role.signatory, Role.manager, Role.counsel}) | _CASE
+        frozenset({Role.contributor, Role.signatory, Role.manager, Role.counsel}) | _CASE_STAFF
     ),
-    Permission.comment_moderate: PermissionRule(_CASE | {Role.counsel}),
-    Permission.proposal_decide: PermissionRule(_CASE | {Role.counsel}),
+    Permission.comment_moderate: PermissionRule(_CASE_STAFF | {Role.counsel}),
+    Permission.proposal_decide: PermissionRule(_CASE_STAFF | {Role.counsel}),
     # Competitors are agreeing on a text, so only counsel may clear wording that could restrain competition or
     # that states unchecked law.
     Permission.wording_clear: PermissionRule(frozenset({Role.counsel})),
     Permission.clause_read: PermissionRule(STAFF_ROLES),
-    Permission.clause_edit: PermissionRule(_CASE | {Role.counsel}),
+    Permission.clause_edit: PermissionRule(_CASE_STAFF | {Role.counsel}),
     Permission.clause_release: PermissionRule(frozenset({Role.counsel})),
     # signoffs
     Permission.round_read: PermissionRule(_EVERYONE),
-    Permission.round_open: PermissionRule(_CASE),
-    Permission.round_close: PermissionRule(_CASE),
-    Permission.round_cancel: PermissionRule(_CASE),
-    Permission.round_change: PermissionRule(_CASE),
-    Permission.round_remind: PermissionRule(_CASE),
+    Permission.round_open: PermissionRule(_CASE_STAFF),
+    Permission.round_close: PermissionRule(_CASE_STAFF),
+    Permission.round_cancel: PermissionRule(_CASE_STAFF),
+    Permission.round_change: PermissionRule(_CASE_STAFF),
+    Permission.round_remind: PermissionRule(_CASE_STAFF),
     Permission.signoff_read: PermissionRule(_EVERYONE),
     Permission.answer_prepare: PermissionRule(frozenset({Role.contributor, Role.signatory, Role.manager})),
     # Offline answers are entered by one staff member and confirmed by another. Officers are excluded because
     # most are executives of other members.
-    Permission.answer_record: PermissionRule(_CASE),
-    Permission.answer_confirm: PermissionRule(_CASE, FRESH),
-    Permission.heard_read: PermissionRule(MEMBER_ROLES | _CASE | {Role.counsel, Role.auditor}),
-    Permission.signoff_place: PermissionRule(frozenset({Role.signatory}), FRESH),
-    Permission.signoff_withdraw: PermissionRule(frozenset({Role.signatory}), FRESH),
-    Permission.reservation_answer: PermissionRule(_CASE | {Role.counsel}),
-    Permission.reservation_lift: PermissionRule(frozenset({Role.signatory}), FRESH),
+    Permission.answer_record: PermissionRule(_CASE_STAFF),
+    Permission.answer_confirm: PermissionRule(_CASE_STAFF, STEP_UP_MAX_AGE),
+    Permission.heard_read: PermissionRule(MEMBER_ROLES | _CASE_STAFF | {Role.counsel, Role.auditor}),
+    Permission.signoff_place: PermissionRule(frozenset({Role.signatory}), STEP_UP_MAX_AGE),
+    Permission.signoff_withdraw: PermissionRule(frozenset({Role.signatory}), STEP_UP_MAX_AGE),
+    Permission.reservation_answer: PermissionRule(_CASE_STAFF | {Role.counsel}),
+    Permission.reservation_lift: PermissionRule(frozenset({Role.signatory}), STEP_UP_MAX_AGE),
     # Correcting a text during a vote takes two people: one proposes, another confirms. See
     # `portal.signoffs.corrections.service`.
-    Permission.correction_propose: PermissionRule(_CASE | {Role.counsel}),
-    Permission.correction_confirm: PermissionRule(_CASE | {Role.counsel}, FRESH),
-    Permission.amendment_object: PermissionRule(frozenset({Role.signatory}), FRESH),
+    Permission.correction_propose: PermissionRule(_CASE_STAFF | {Role.counsel}),
+    Permission.correction_confirm: PermissionRule(_CASE_STAFF | {Role.counsel}, STEP_UP_MAX_AGE),
+    Permission.amendment_object: PermissionRule(frozenset({Role.signatory}), STEP_UP_MAX_AGE),
     Permission.countersignature_read: PermissionRule(STAFF_ROLES),
-    Permission.countersignature_place: PermissionRule(frozenset({Role.officer}), FRESH),
-    Permission.countersignature_refuse: PermissionRule(frozenset({Role.officer}), FRESH),
+    Permission.countersignature_place: PermissionRule(frozenset({Role.officer}), STEP_UP_MAX_AGE),
+    Permission.countersignature_refuse: PermissionRule(frozenset({Role.officer}), STEP_UP_MAX_AGE),
     # letters
     Permission.issue_read: PermissionRule(_EVERYONE),
-    Permission.letter_issue: PermissionRule(_CASE, FRESH),
-    Permission.letter_publish: PermissionRule(_CASE),
-    Permission.letter_withdraw: PermissionRule(_CASE, FRESH),
-    Permission.name_withdraw: PermissionRule(frozenset({Role.signatory}), FRESH),
+    Permission.letter_issue: PermissionRule(_CASE_STAFF, STEP_UP_MAX_AGE),
+    Permission.letter_publish: PermissionRule(_CASE_STAFF),
+    Permission.letter_withdraw: PermissionRule(_CASE_STAFF, STEP_UP_MAX_AGE),
+    Permission.name_withdraw: PermissionRule(frozenset({Role.signatory}), STEP_UP_MAX_AGE),
     Permission.record_read: PermissionRule(STAFF_ROLES),
     # correspondence
     Permission.correspondence_read: PermissionRule(_EVERYONE),
-    Permission.delivery_record: PermissionRule(_CASE),
-    Permission.response_record: PermissionRule(_CASE),
+    Permission.delivery_record: PermissionRule(_CASE_STAFF),
+    Permission.response_record: PermissionRule(_CASE_STAFF),
     Permission.inquiry_raise: PermissionRule(frozenset({Role.contributor, Role.signatory, Role.manager})),
-    Permission.inquiry_handle: PermissionRule(_CASE | {Role.counsel}),
-    Permission.mandate_give: PermissionRule(frozenset({Role.signatory}), FRESH),
+    Permission.inquiry_handle: PermissionRule(_CASE_STAFF | {Role.counsel}),
+    Permission.mandate_give: PermissionRule(frozenset({Role.signatory}), STEP_UP_MAX_AGE),
     # api
-    Permission.token_manage: PermissionRule(STAFF_ROLES, FRESH),
-    Permission.webhook_manage: PermissionRule(frozenset({Role.administrator}), FRESH),
+    Permission.token_manage: PermissionRule(STAFF_ROLES, STEP_UP_MAX_AGE),
+    Permission.webhook_manage: PermissionRule(frozenset({Role.administrator}), STEP_UP_MAX_AGE),
     Permission.webhook_replay: PermissionRule(frozenset({Role.administrator})),
-    Permission.table_export: PermissionRule(_CASE | {Role.auditor}),
+    Permission.table_export: PermissionRule(_CASE_STAFF | {Role.auditor}),
     Permission.calendar_subscribe: PermissionRule(_EVERYONE),
     # dashboard
     Permission.desk_open: PermissionRule(_EVERYONE),
@@ -302,7 +302,7 @@ POLICY: dict[Permission, PermissionRule] = {
 }
 
 
-OWN: Final = frozenset(
+SELF_SERVICE_PERMISSIONS: Final = frozenset(
     {
         Permission.own_account_use,
         Permission.factor_change,

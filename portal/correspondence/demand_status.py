@@ -11,7 +11,7 @@ from datetime import date, datetime
 from enum import StrEnum
 from typing import Any
 
-from portal.drafting.text.markup import plain
+from portal.drafting.text.markup import strip_markup
 
 
 class Assessment(StrEnum):
@@ -33,7 +33,7 @@ class Demand:
 
 
 @dataclass(frozen=True)
-class Answer:
+class AssessedResponse:
     """The time (UTC) when a response was received, and its assessments by demand number."""
 
     received_at: datetime
@@ -41,7 +41,7 @@ class Answer:
 
 
 @dataclass(frozen=True)
-class Standing:
+class DemandStatus:
     """The status of one demand on a given day.
 
     ``days_left`` is negative after the deadline, and None if there is none. ``overdue`` is True only while
@@ -55,7 +55,7 @@ class Standing:
     overdue: bool
 
 
-def demands_of(record: Mapping[str, Any]) -> tuple[Demand, ...]:
+def extract_demands(record: Mapping[str, Any]) -> tuple[Demand, ...]:
     """Return the demands in a ``rensho/letter/1`` record or projection, in order and without markup."""
     texts: dict[int, dict[str, str]] = {}
     deadlines: dict[int, date | None] = {}
@@ -64,23 +64,25 @@ def demands_of(record: Mapping[str, Any]) -> tuple[Demand, ...]:
             for block in section["blocks"]:
                 if block["kind"] == "demand":
                     number = int(block["number"])
-                    texts.setdefault(number, {})[language] = plain(block["text"])
+                    texts.setdefault(number, {})[language] = strip_markup(block["text"])
                     deadline = block.get("deadline")
                     deadlines[number] = date.fromisoformat(deadline) if deadline else None
     return tuple(Demand(number, texts[number], deadlines[number]) for number in sorted(texts))
 
 
-def standing(demands: Iterable[Demand], answers: Sequence[Answer], today: date) -> tuple[Standing, ...]:
+def compute_demand_statuses(
+    demands: Iterable[Demand], answers: Sequence[AssessedResponse], today: date
+) -> tuple[DemandStatus, ...]:
     """Return the status of each demand on *today*, a date in the association's time zone.
 
     The latest response that addresses a demand counts; one that leaves it unanswered does not override an
     earlier one. The day of the deadline is still on time.
     """
     ordered = sorted(answers, key=lambda answer: answer.received_at)
-    return tuple(_standing(demand, ordered, today) for demand in demands)
+    return tuple(_compute_status(demand, ordered, today) for demand in demands)
 
 
-def _standing(demand: Demand, ordered: Sequence[Answer], today: date) -> Standing:
+def _compute_status(demand: Demand, ordered: Sequence[AssessedResponse], today: date) -> DemandStatus:
     assessment, answered_at = Assessment.unanswered, None
     for answer in ordered:
         assessed = answer.assessed.get(demand.number, Assessment.unanswered)
@@ -88,4 +90,4 @@ def _standing(demand: Demand, ordered: Sequence[Answer], today: date) -> Standin
             assessment, answered_at = assessed, answer.received_at
     days_left = None if demand.deadline is None else (demand.deadline - today).days
     overdue = days_left is not None and days_left < 0 and assessment is Assessment.unanswered
-    return Standing(demand, assessment, answered_at, days_left, overdue)
+    return DemandStatus(demand, assessment, answered_at, days_left, overdue)

@@ -7,10 +7,10 @@ from dataclasses import dataclass
 from datetime import datetime
 
 from portal.core.actor import Actor
-from portal.correspondence.demand_status import Assessment, Standing
+from portal.correspondence.demand_status import Assessment, DemandStatus
 from portal.correspondence.models import (
-    Channel,
     Delivery,
+    DeliveryChannel,
     DeliveryState,
     Inquiry,
     InquiryState,
@@ -37,7 +37,7 @@ class DeliveryView:
 
     id: str
     issue_id: str
-    channel: Channel
+    channel: DeliveryChannel
     state: DeliveryState
     to_text: str
     tracking: str | None
@@ -87,7 +87,7 @@ class IssueCorrespondence:
     issue: IssueView
     deliveries: tuple[DeliveryView, ...]
     responses: tuple[ResponseView, ...]
-    demands: tuple[Standing, ...]
+    demands: tuple[DemandStatus, ...]
 
 
 @dataclass(frozen=True)
@@ -101,11 +101,11 @@ class CorrespondenceView:
     """The access level that the campaign gives its members."""
 
 
-def _attachment(name: str | None, digest: str | None, sight: MemberAccess) -> Attachment | None:
+def _build_attachment(name: str | None, digest: str | None, sight: MemberAccess) -> Attachment | None:
     return Attachment(name or digest, digest) if digest and sight is MemberAccess.files else None
 
 
-def delivery_view(act: Actor, row: Delivery, sight: MemberAccess = MemberAccess.files) -> DeliveryView:
+def build_delivery_view(act: Actor, row: Delivery, sight: MemberAccess = MemberAccess.files) -> DeliveryView:
     """Convert a row to a `DeliveryView`, omitting what the actor may not see."""
     return DeliveryView(
         row.id,
@@ -115,17 +115,17 @@ def delivery_view(act: Actor, row: Delivery, sight: MemberAccess = MemberAccess.
         row.to_text,
         row.tracking,
         row.note if act.is_staff else None,
-        _attachment(row.proof_name, row.proof_digest, sight),
+        _build_attachment(row.proof_name, row.proof_digest, sight),
         row.prepared_at,
         row.dispatched_at,
         row.confirmed_at,
         row.failed_at,
-        _attachment(row.slip_name, row.slip_digest, sight),
+        _build_attachment(row.slip_name, row.slip_digest, sight),
         row.dispatched_by if act.is_staff else None,
     )
 
 
-def response_view(row: Response, sight: MemberAccess = MemberAccess.files) -> ResponseView:
+def build_response_view(row: Response, sight: MemberAccess = MemberAccess.files) -> ResponseView:
     """Convert a row to a `ResponseView`, omitting the file unless *sight* allows it."""
     assessed = {int(number): Assessment(value) for number, value in row.assessed.items()}
     return ResponseView(
@@ -134,12 +134,12 @@ def response_view(row: Response, sight: MemberAccess = MemberAccess.files) -> Re
         row.received_at,
         row.from_text,
         row.summary,
-        _attachment(row.file_name, row.file_digest, sight),
+        _build_attachment(row.file_name, row.file_digest, sight),
         assessed,
     )
 
 
-def inquiry_view(row: Inquiry) -> InquiryView:
+def build_inquiry_view(row: Inquiry) -> InquiryView:
     """Convert a row to an `InquiryView`."""
     return InquiryView(
         row.id,

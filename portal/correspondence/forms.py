@@ -20,17 +20,17 @@ from wtforms.validators import InputRequired, Length, Optional
 
 from portal.core.permissions import Permission
 from portal.correspondence.demand_status import Assessment, Demand
-from portal.correspondence.models import Channel, MemberAccess
+from portal.correspondence.models import DeliveryChannel, MemberAccess
 from portal.web.forms import Form, StepUpForm, validate_year
 
-CHANNEL_WORDS: dict[str, Any] = {
-    Channel.email: _l("E-mail"),
-    Channel.courier: _l("Courier"),
-    Channel.registered_post: _l("Registered post"),
-    Channel.web_form: _l("Web form of the addressee"),
-    Channel.agent: _l("Service on an agent"),
+CHANNEL_LABELS: dict[str, Any] = {
+    DeliveryChannel.email: _l("E-mail"),
+    DeliveryChannel.courier: _l("Courier"),
+    DeliveryChannel.registered_post: _l("Registered post"),
+    DeliveryChannel.web_form: _l("Web form of the addressee"),
+    DeliveryChannel.agent: _l("Service on an agent"),
 }
-ASSESSMENT_WORDS: dict[str, Any] = {
+ASSESSMENT_LABELS: dict[str, Any] = {
     Assessment.met: _l("Met"),
     Assessment.partly: _l("Met in part"),
     Assessment.refused: _l("Refused"),
@@ -41,7 +41,7 @@ ASSESSMENT_WORDS: dict[str, Any] = {
 class DeliveryForm(Form):
     """Prepare a delivery."""
 
-    channel = SelectField(_l("How it is delivered"), choices=list(CHANNEL_WORDS.items()))
+    channel = SelectField(_l("How it is delivered"), choices=list(CHANNEL_LABELS.items()))
     to_text = TextAreaField(_l("To whom and where"), [InputRequired(), Length(max=2_000)])
     note = TextAreaField(_l("Note for the staff"), [Optional(), Length(max=8_000)])
 
@@ -54,14 +54,14 @@ class DispatchForm(Form):
     slip = FileField(_l("Proof of dispatch (posting slip, sent mail, screenshot)"))
 
 
-class ConfirmForm(Form):
+class ConfirmDeliveryForm(Form):
     """Record that a delivery arrived."""
 
     at = DateTimeLocalField(_l("When it arrived"), [InputRequired(), validate_year], id="confirm-at")
     proof = FileField(_l("Proof of arrival (receipt, return mail, screenshot)"))
 
 
-class FailForm(Form):
+class FailDeliveryForm(Form):
     """Record that a delivery failed."""
 
     at = DateTimeLocalField(_l("When this was known"), [InputRequired(), validate_year], id="fail-at")
@@ -87,11 +87,11 @@ class ResponseForm(Form):
         return {number: Assessment(self.demand_field(number).data) for number in self.numbers}
 
 
-def response_form(demands: tuple[Demand, ...]) -> ResponseForm:
+def build_response_form(demands: tuple[Demand, ...]) -> ResponseForm:
     """Build a response form with a required assessment field, with no default, for each demand."""
     fields: dict[str, Any] = {
         f"demand_{demand.number}": RadioField(
-            _l("Demand %(n)s", n=demand.number), [InputRequired()], choices=list(ASSESSMENT_WORDS.items())
+            _l("Demand %(n)s", n=demand.number), [InputRequired()], choices=list(ASSESSMENT_LABELS.items())
         )
         for demand in demands
     }
@@ -110,13 +110,13 @@ class InquiryForm(Form):
     exhibits = MultipleFileField(_l("Exhibits"))
 
 
-class AnswerForm(Form):
+class InquiryAnswerForm(Form):
     """Answer a member's inquiry."""
 
     answer = TextAreaField(_l("The answer"), [InputRequired(), Length(max=8_000)])
 
 
-class SightForm(Form):
+class MemberAccessForm(Form):
     """Choose how much of the correspondence members may see."""
 
     sight = RadioField(
@@ -178,7 +178,7 @@ class NoticeForm(StepUpForm):
     text_en = TextAreaField(_l("Its words in English"), [Optional(), Length(max=2_000)])
 
 
-class NameForm(StepUpForm):
+class NameRemovalForm(StepUpForm):
     """Remove a company's name from the public page."""
 
     permission = Permission.name_withdraw

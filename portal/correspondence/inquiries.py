@@ -20,30 +20,32 @@ from portal.core.ids import new_id
 from portal.core.permissions import Permission
 from portal.core.state_machine import transition
 from portal.correspondence import validators
-from portal.correspondence.dto import Attachment, InquiryView, inquiry_view
-from portal.correspondence.models import INQUIRY_STEPS, Inquiry, InquiryExhibit, InquiryState
-from portal.correspondence.visibility import require_part
+from portal.correspondence.dto import Attachment, InquiryView, build_inquiry_view
+from portal.correspondence.models import INQUIRY_TRANSITIONS, Inquiry, InquiryExhibit, InquiryState
+from portal.correspondence.visibility import require_participant
 from portal.members import service as members
 from portal.notifications import outbox
 
-MOST_EXHIBITS: Final = 10
+MAX_INQUIRY_EXHIBITS: Final = 10
 
 
-def of_campaign(session: Session, act: Actor, campaign_id: str) -> tuple[InquiryView, ...]:
+def list_campaign_inquiries(session: Session, act: Actor, campaign_id: str) -> tuple[InquiryView, ...]:
     """Return all inquiries for staff, or a member's own, oldest first. Internal to this package."""
     query = sa.select(Inquiry).where(Inquiry.campaign_id == campaign_id)
     if not act.is_staff:
         query = query.where(Inquiry.member_id == act.member_id)
-    return tuple(inquiry_view(row) for row in session.scalars(query.order_by(Inquiry.raised_at, Inquiry.id)))
+    return tuple(
+        build_inquiry_view(row) for row in session.scalars(query.order_by(Inquiry.raised_at, Inquiry.id))
+    )
 
 
-def inquiry(session: Session, act: Actor, *, inquiry_id: str) -> InquiryView:
+def get_inquiry(session: Session, act: Actor, *, inquiry_id: str) -> InquiryView:
     """Return an inquiry. Raise `NotFound` if it belongs to another member."""
     row = session.get(Inquiry, inquiry_id)
     if row is None:
         raise NotFound
     require_permission(act, Permission.correspondence_read, member_id=row.member_id)
-    return inquiry_view(row)
+    return build_inquiry_view(row)
 
 
 def raise_inquiry(
@@ -59,18 +61,18 @@ def raise_inquiry(
     require_permission(act, Permission.inquiry_raise)
     if act.member_id is None:
         raise Forbidden(msg("Only a member raises an inquiry, in its own name."))
-    require_part(session, act, campaign_id)
-    if len(exhibits) > MOST_EXHIBITS:
+    require_participant(session, act, campaign_id)
+    if len(exhibits) > MAX_INQUIRY_EXHIBITS:
         raise ValidationError(
-            [FieldError("exhibits", msg("An inquiry takes at most %(n)s files.", n=MOST_EXHIBITS))]
+            [FieldError("exhibits", msg("An inquiry takes at most %(n)s files.", n=MAX_INQUIRY_EXHIBITS))]
         )
     row = Inquiry(
         id=new_id(),
         campaign_id=campaign_id,
         member_id=act.member_id,
         state=InquiryState.open,
-        text=validators.text("text", text),
-        url=validators.web_address(url),
+        text=validators.validate_required_text("text", text),
+        url=validators.validate_web_url(url),
         raised_at=act.at,
         raised_by=act.person_id,
     )
@@ -82,17 +84,17 @@ def raise_inquiry(
     )
     payload = {"campaign": campaign_id, "exhibits": [exhibit.digest for exhibit in exhibits]}
     log.append(session, act, "correspondence:inquiry:raised", row.id, payload)
-    return inquiry_view(row)
+    return build_inquiry_view(row)
 
 
-def move_member(session: Session, act: Actor, *, twin_id: str, kept_id: str) -> None:
+def reassign_inquiries(session: Session, act: Actor, *, twin_id: str, kept_id: str) -> None:
     """Reassign a duplicate member's inquiries during a merge, so that the answers still reach it.
 
     Called by `portal.dashboard.member_merge` after its checks.
     """
     rows = session.scalars(sa.select(Inquiry).where(Inquiry.member_id == twin_id).order_by(Inquiry.id))
     for row in rows.all():
-        db.lock(session, Inquiry, row.id).member_id = kept_id
+        db.lock_row(session, Inquiry, row.id).member_id = kept_id
         log.append(session, act, "correspondence:inquiry:moved", row.id, {"member": kept_id})
     session.flush()
 
@@ -106,30 +108,30 @@ def count_inquiries(session: Session, member_id: str) -> int:
 def forward_inquiry(session: Session, act: Actor, *, inquiry_id: str) -> InquiryView:
     """Record that the secretariat forwarded an inquiry to the addressee."""
     require_permission(act, Permission.inquiry_handle)
-    row = db.lock(session, Inquiry, inquiry_id)
-    row.state = transition(INQUIRY_STEPS, row.state, InquiryState.forwarded, msg("This inquiry"))
+    row = db.lock_row(session, Inquiry, inquiry_id)
+    row.state = transition(INQUIRY_TRANSITIONS, row.state, InquiryState.forwarded, msg("This inquiry"))
     row.forwarded_at = act.at
     log.append(session, act, "correspondence:inquiry:forwarded", row.id, {"campaign": row.campaign_id})
-    return inquiry_view(row)
+    return build_inquiry_view(row)
 
 
 def answer_inquiry(session: Session, act: Actor, *, inquiry_id: str, answer: str) -> InquiryView:
     """Record the answer to an inquiry and notify the member that raised it."""
     require_permission(act, Permission.inquiry_handle)
-    row = db.lock(session, Inquiry, inquiry_id)
-    row.state = transition(INQUIRY_STEPS, row.state, InquiryState.answered, msg("This inquiry"))
-    row.answer = validators.text("answer", answer)
+    row = db.lock_row(session, Inquiry, inquiry_id)
+    row.state = transition(INQUIRY_TRANSITIONS, row.state, InquiryState.answered, msg("This inquiry"))
+    row.answer = validators.validate_required_text("answer", answer)
     row.answered_at = act.at
     log.append(session, act, "correspondence:inquiry:answered", row.id, {"campaign": row.campaign_id})
-    _tell_answered(session, act, row)
-    return inquiry_view(row)
+    _notify_answered(session, act, row)
+    return build_inquiry_view(row)
 
 
-def _tell_answered(session: Session, act: Actor, row: Inquiry) -> None:
+def _notify_answered(session: Session, act: Actor, row: Inquiry) -> None:
     """Email the member's users. The answer is omitted, because email may reach other readers."""
-    for seat in members.live_seats(session, row.member_id):
+    for seat in members.list_active_seats(session, row.member_id):
         context = {"inquiry_id": row.id, "member": dict(seat.member_names or {}), "reader": seat.person_name}
-        outbox.add(
+        outbox.enqueue_message(
             session,
             act,
             key=f"correspondence/answered:{row.id}:{seat.id}",
@@ -140,9 +142,9 @@ def _tell_answered(session: Session, act: Actor, row: Inquiry) -> None:
         )
 
 
-def inquiry_exhibits(session: Session, act: Actor, *, inquiry_id: str) -> dict[int, Attachment]:
+def get_inquiry_exhibits(session: Session, act: Actor, *, inquiry_id: str) -> dict[int, Attachment]:
     """Return an inquiry's files by number. Raise `NotFound` if it belongs to another member."""
-    inquiry(session, act, inquiry_id=inquiry_id)
+    get_inquiry(session, act, inquiry_id=inquiry_id)
     query = sa.select(InquiryExhibit).where(InquiryExhibit.inquiry_id == inquiry_id)
     rows = session.scalars(query.order_by(InquiryExhibit.number))
     return {row.number: Attachment(row.file_name, row.file_digest) for row in rows}

@@ -9,10 +9,10 @@ from typing import Any, Final
 import sqlalchemy as sa
 from sqlalchemy.orm import Mapped, mapped_column
 
-from portal.db import KEPT, Base, Digest, Id, Instant, Json, append_only, choice
+from portal.db import PERMANENT_FILES, Base, Digest, Id, Instant, Json, append_only, enum_type
 
 
-class Channel(StrEnum):
+class DeliveryChannel(StrEnum):
     """How a letter is delivered to its addressee."""
 
     email = "email"
@@ -31,7 +31,7 @@ class DeliveryState(StrEnum):
     failed = "failed"
 
 
-DELIVERY_STEPS: Final = {
+DELIVERY_TRANSITIONS: Final = {
     DeliveryState.prepared: frozenset({DeliveryState.dispatched}),
     DeliveryState.dispatched: frozenset({DeliveryState.confirmed, DeliveryState.failed}),
     DeliveryState.confirmed: frozenset[DeliveryState](),
@@ -47,7 +47,7 @@ class InquiryState(StrEnum):
     answered = "answered"
 
 
-INQUIRY_STEPS: Final = {
+INQUIRY_TRANSITIONS: Final = {
     InquiryState.open: frozenset({InquiryState.forwarded, InquiryState.answered}),
     InquiryState.forwarded: frozenset({InquiryState.answered}),
     InquiryState.answered: frozenset[InquiryState](),
@@ -69,12 +69,14 @@ class Delivery(Base):
 
     id: Mapped[str] = mapped_column(Id, primary_key=True)
     issue_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("letter_issue.id"), index=True)
-    channel: Mapped[Channel] = mapped_column(choice(Channel, "delivery_channel"))
-    state: Mapped[DeliveryState] = mapped_column(choice(DeliveryState, "delivery_state"))
+    channel: Mapped[DeliveryChannel] = mapped_column(enum_type(DeliveryChannel, "delivery_channel"))
+    state: Mapped[DeliveryState] = mapped_column(enum_type(DeliveryState, "delivery_state"))
     to_text: Mapped[str] = mapped_column(sa.Text, comment="to whom and where, as written on the envelope")
     tracking: Mapped[str | None] = mapped_column(sa.String(200), comment="number given by the carrier")
     note: Mapped[str | None] = mapped_column(sa.Text, comment="staff's words; for a failed one, why")
-    proof_digest: Mapped[str | None] = mapped_column(Digest, comment="of the proof file's bytes", info=KEPT)
+    proof_digest: Mapped[str | None] = mapped_column(
+        Digest, comment="of the proof file's bytes", info=PERMANENT_FILES
+    )
     proof_name: Mapped[str | None] = mapped_column(sa.String(255), comment="name of the proof file as given")
     prepared_at: Mapped[datetime] = mapped_column(Instant)
     prepared_by: Mapped[str | None] = mapped_column(Id, sa.ForeignKey("person.id"))
@@ -85,7 +87,7 @@ class Delivery(Base):
     confirmed_at: Mapped[datetime | None] = mapped_column(Instant, comment="when its arrival was confirmed")
     failed_at: Mapped[datetime | None] = mapped_column(Instant)
     slip_digest: Mapped[str | None] = mapped_column(
-        Digest, comment="of the file that shows it left", info=KEPT
+        Digest, comment="of the file that shows it left", info=PERMANENT_FILES
     )
     slip_name: Mapped[str | None] = mapped_column(sa.String(255), comment="name of that file as given")
 
@@ -100,7 +102,9 @@ class Response(Base):
     received_at: Mapped[datetime] = mapped_column(Instant)
     from_text: Mapped[str] = mapped_column(sa.Text, comment="who answers, as they call themselves")
     summary: Mapped[str] = mapped_column(sa.Text, comment="staff's summary")
-    file_digest: Mapped[str | None] = mapped_column(Digest, comment="of the received file's bytes", info=KEPT)
+    file_digest: Mapped[str | None] = mapped_column(
+        Digest, comment="of the received file's bytes", info=PERMANENT_FILES
+    )
     file_name: Mapped[str | None] = mapped_column(sa.String(255), comment="name of the received file")
     assessed: Mapped[Any] = mapped_column(
         Json, comment="by demand number as text: met, partly, refused or unanswered"
@@ -117,7 +121,7 @@ class Inquiry(Base):
     id: Mapped[str] = mapped_column(Id, primary_key=True)
     campaign_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("campaign.id"), index=True)
     member_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("member.id"), index=True)
-    state: Mapped[InquiryState] = mapped_column(choice(InquiryState, "inquiry_state"))
+    state: Mapped[InquiryState] = mapped_column(enum_type(InquiryState, "inquiry_state"))
     text: Mapped[str] = mapped_column(sa.Text, comment="the claim, in the member's words")
     url: Mapped[str | None] = mapped_column(sa.Text, comment="where the output can be seen")
     answer: Mapped[str | None] = mapped_column(sa.Text, comment="what was answered, in staff's words")
@@ -134,20 +138,20 @@ class InquiryExhibit(Base):
 
     inquiry_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("inquiry.id"), primary_key=True)
     number: Mapped[int] = mapped_column(primary_key=True, autoincrement=False, comment="from 1")
-    file_digest: Mapped[str] = mapped_column(Digest, comment="of the file's bytes", info=KEPT)
+    file_digest: Mapped[str] = mapped_column(Digest, comment="of the file's bytes", info=PERMANENT_FILES)
     file_name: Mapped[str] = mapped_column(sa.String(255), comment="as given")
 
 
-class MembersSight(Base):
+class MemberAccessSetting(Base):
     """A campaign's member access level. Without a row, members see everything."""
 
     __tablename__ = "correspondence_sight"
 
     campaign_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("campaign.id"), primary_key=True)
-    sight: Mapped[MemberAccess] = mapped_column(choice(MemberAccess, "sight"))
+    sight: Mapped[MemberAccess] = mapped_column(enum_type(MemberAccess, "sight"))
 
 
-class Mandate(Base):
+class NegotiationMandate(Base):
     """A member's grant or revocation of the mandate to negotiate. The latest row applies."""
 
     __tablename__ = "negotiation_mandate"
@@ -161,7 +165,7 @@ class Mandate(Base):
     placed_by: Mapped[str | None] = mapped_column(Id, sa.ForeignKey("person.id"))
 
 
-class Opinion(Base):
+class NegotiationOpinion(Base):
     """Counsel's opinion on whether an exact set of members may negotiate jointly. The latest applies."""
 
     __tablename__ = "negotiation_opinion"
@@ -176,8 +180,8 @@ class Opinion(Base):
 
 
 append_only(InquiryExhibit.__table__)
-append_only(Mandate.__table__)
-append_only(Opinion.__table__)
+append_only(NegotiationMandate.__table__)
+append_only(NegotiationOpinion.__table__)
 append_only(Response.__table__)
 append_only(
     Delivery.__table__,

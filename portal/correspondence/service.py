@@ -22,7 +22,7 @@ from portal.core.ids import new_id
 from portal.core.permissions import Permission
 from portal.core.state_machine import transition
 from portal.correspondence import demand_status, validators
-from portal.correspondence.demand_status import Answer, Assessment, Demand
+from portal.correspondence.demand_status import AssessedResponse, Assessment, Demand
 from portal.correspondence.dto import (
     Attachment,
     CorrespondenceView,
@@ -30,37 +30,37 @@ from portal.correspondence.dto import (
     InquiryView,
     IssueCorrespondence,
     ResponseView,
-    delivery_view,
-    response_view,
+    build_delivery_view,
+    build_response_view,
 )
 from portal.correspondence.inquiries import (
     answer_inquiry,
     count_inquiries,
     forward_inquiry,
-    inquiry,
-    inquiry_exhibits,
-    move_member,
-    of_campaign,
+    get_inquiry,
+    get_inquiry_exhibits,
+    list_campaign_inquiries,
     raise_inquiry,
+    reassign_inquiries,
 )
 from portal.correspondence.models import (
-    DELIVERY_STEPS,
-    Channel,
+    DELIVERY_TRANSITIONS,
     Delivery,
+    DeliveryChannel,
     DeliveryState,
     InquiryState,
     MemberAccess,
     Response,
 )
-from portal.correspondence.visibility import members_sight, require_part, set_sight
+from portal.correspondence.visibility import get_member_access, require_participant, set_member_access
 from portal.letters import service as letters
 from portal.letters.service import IssueView
 
 __all__ = [
     "Assessment",
     "Attachment",
-    "Channel",
     "CorrespondenceView",
+    "DeliveryChannel",
     "DeliveryState",
     "DeliveryView",
     "InquiryState",
@@ -70,51 +70,55 @@ __all__ = [
     "ResponseView",
     "answer_inquiry",
     "confirm_delivery",
-    "correspondence",
     "count_inquiries",
-    "delivery",
-    "demands",
     "dispatch_delivery",
     "fail_delivery",
     "forward_inquiry",
-    "inquiry",
-    "inquiry_exhibits",
-    "issue",
-    "move_member",
+    "get_correspondence",
+    "get_correspondence_issue",
+    "get_delivery",
+    "get_inquiry",
+    "get_inquiry_exhibits",
+    "get_response",
+    "list_issue_demands",
     "prepare_delivery",
     "raise_inquiry",
+    "reassign_inquiries",
     "record_response",
-    "response",
-    "set_sight",
+    "set_member_access",
 ]
 
-_OUT: Final = frozenset({"sealed", "published", "superseded", "withdrawn"})
+_SEALED_STATES: Final = frozenset({"sealed", "published", "superseded", "withdrawn"})
 """The issue states in which there is a sealed letter to deliver or respond to."""
 
 
 # --- Queries ---
 
 
-def correspondence(session: Session, act: Actor, *, campaign_id: str, today: date) -> CorrespondenceView:
+def get_correspondence(session: Session, act: Actor, *, campaign_id: str, today: date) -> CorrespondenceView:
     """Return a campaign's letters, oldest first, with deliveries, responses, demands and inquiries.
 
     *today* is the date in the association's time zone, in which deadlines are counted. Raise `NotFound` if
     the actor has no access to the campaign.
     """
     require_permission(act, Permission.correspondence_read)
-    require_part(session, act, campaign_id)
-    issues = letters.issues_of_campaign(session, campaign_id)
-    allowed = members_sight(session, campaign_id)
+    require_participant(session, act, campaign_id)
+    issues = letters.list_campaign_issues(session, campaign_id)
+    allowed = get_member_access(session, campaign_id)
     access = allowed if act.member_id else MemberAccess.files
     return CorrespondenceView(
         campaign_id,
-        tuple(_of_issue(session, act, issue, today, access) for issue in issues if issue.state in _OUT),
-        of_campaign(session, act, campaign_id),
+        tuple(
+            _build_issue_correspondence(session, act, issue, today, access)
+            for issue in issues
+            if issue.state in _SEALED_STATES
+        ),
+        list_campaign_inquiries(session, act, campaign_id),
         allowed,
     )
 
 
-def _of_issue(
+def _build_issue_correspondence(
     session: Session, act: Actor, issue: IssueView, today: date, sight: MemberAccess
 ) -> IssueCorrespondence:
     deliveries = session.scalars(
@@ -123,52 +127,52 @@ def _of_issue(
     rows = session.scalars(
         sa.select(Response).where(Response.issue_id == issue.id).order_by(Response.received_at, Response.id)
     )
-    responses = tuple(response_view(row, sight) for row in rows)
-    answers = [Answer(response.received_at, response.assessed) for response in responses]
-    statuses = demand_status.standing(_demands(issue), answers, today)
+    responses = tuple(build_response_view(row, sight) for row in rows)
+    answers = [AssessedResponse(response.received_at, response.assessed) for response in responses]
+    statuses = demand_status.compute_demand_statuses(_get_demands(issue), answers, today)
     if sight is MemberAccess.standing:
         return IssueCorrespondence(issue, (), (), statuses)
     return IssueCorrespondence(
-        issue, tuple(delivery_view(act, row, sight) for row in deliveries), responses, statuses
+        issue, tuple(build_delivery_view(act, row, sight) for row in deliveries), responses, statuses
     )
 
 
-def issue(session: Session, act: Actor, *, issue_id: str) -> IssueView:
+def get_correspondence_issue(session: Session, act: Actor, *, issue_id: str) -> IssueView:
     """Return the letter that the correspondence concerns. Raise `NotFound` if the actor has no access."""
-    return _issue(session, act, issue_id)
+    return _get_issue(session, act, issue_id)
 
 
-def demands(session: Session, act: Actor, *, issue_id: str) -> tuple[Demand, ...]:
+def list_issue_demands(session: Session, act: Actor, *, issue_id: str) -> tuple[Demand, ...]:
     """Return the demands of an issued letter. Raise `NotFound` if the actor has no access."""
-    return _demands(_issue(session, act, issue_id))
+    return _get_demands(_get_issue(session, act, issue_id))
 
 
-def _demands(issue: IssueView) -> tuple[Demand, ...]:
+def _get_demands(issue: IssueView) -> tuple[Demand, ...]:
     """Return the demands, which are the same in both editions.
 
     A supplement has none of its own: it repeats those of its letter, where their deadlines are tracked.
     """
     if not issue.editions or issue.supplements:
         return ()
-    return demand_status.demands_of(issue.editions[0].projection)
+    return demand_status.extract_demands(issue.editions[0].projection)
 
 
-def delivery(session: Session, act: Actor, *, delivery_id: str) -> DeliveryView:
+def get_delivery(session: Session, act: Actor, *, delivery_id: str) -> DeliveryView:
     """Return a delivery. Raise `NotFound` if the actor has no access to it."""
     require_permission(act, Permission.correspondence_read)
     row = session.get(Delivery, delivery_id)
     if row is None:
         raise NotFound
-    return delivery_view(act, row, _require_sight(session, act, row.issue_id))
+    return build_delivery_view(act, row, _require_access(session, act, row.issue_id))
 
 
-def response(session: Session, act: Actor, *, response_id: str) -> ResponseView:
+def get_response(session: Session, act: Actor, *, response_id: str) -> ResponseView:
     """Return a response. Raise `NotFound` if the actor has no access to it."""
     require_permission(act, Permission.correspondence_read)
     row = session.get(Response, response_id)
     if row is None:
         raise NotFound
-    return response_view(row, _require_sight(session, act, row.issue_id))
+    return build_response_view(row, _require_access(session, act, row.issue_id))
 
 
 # --- Deliveries ---
@@ -179,29 +183,29 @@ def prepare_delivery(
     act: Actor,
     *,
     issue_id: str,
-    channel: Channel,
+    channel: DeliveryChannel,
     to_text: str,
     tracking: str | None = None,
     note: str | None = None,
 ) -> DeliveryView:
     """Record a planned delivery of a letter by *channel*. Raise `Conflict` if it is not sealed yet."""
     require_permission(act, Permission.delivery_record)
-    issue = _sealed(_issue(session, act, issue_id))
+    issue = _require_sealed(_get_issue(session, act, issue_id))
     row = Delivery(
         id=new_id(),
         issue_id=issue.id,
         channel=channel,
         state=DeliveryState.prepared,
-        to_text=validators.text("to_text", to_text),
-        tracking=validators.optional("tracking", tracking, 200),
-        note=validators.optional("note", note),
+        to_text=validators.validate_required_text("to_text", to_text),
+        tracking=validators.validate_optional_text("tracking", tracking, 200),
+        note=validators.validate_optional_text("note", note),
         prepared_at=act.at,
         prepared_by=act.person_id,
     )
     session.add(row)
     session.flush()
     _log_delivery(session, act, row, "prepared")
-    return delivery_view(act, row)
+    return build_delivery_view(act, row)
 
 
 def dispatch_delivery(
@@ -219,11 +223,11 @@ def dispatch_delivery(
     there is neither.
     """
     require_permission(act, Permission.delivery_record)
-    row = _delivery_row(session, act, delivery_id)
-    row.state = transition(DELIVERY_STEPS, row.state, DeliveryState.dispatched, _a_delivery())
-    row.dispatched_at = validators.past("at", at, act.at)
+    row = _lock_delivery(session, act, delivery_id)
+    row.state = transition(DELIVERY_TRANSITIONS, row.state, DeliveryState.dispatched, _get_delivery_label())
+    row.dispatched_at = validators.validate_past_time("at", at, act.at)
     row.dispatched_by = act.person_id
-    row.tracking = validators.optional("tracking", tracking, 200) or row.tracking
+    row.tracking = validators.validate_optional_text("tracking", tracking, 200) or row.tracking
     if slip is not None:
         row.slip_digest, row.slip_name = slip.digest, slip.name
     elif row.tracking is None:
@@ -231,7 +235,7 @@ def dispatch_delivery(
             [FieldError("tracking", msg("Give a tracking number, or a file that shows that it left."))]
         )
     _log_delivery(session, act, row, "dispatched")
-    return delivery_view(act, row)
+    return build_delivery_view(act, row)
 
 
 def confirm_delivery(
@@ -239,26 +243,26 @@ def confirm_delivery(
 ) -> DeliveryView:
     """Record that arrival was confirmed at *at*. *proof* is an optional receipt or reply."""
     require_permission(act, Permission.delivery_record)
-    row = _delivery_row(session, act, delivery_id)
-    row.state = transition(DELIVERY_STEPS, row.state, DeliveryState.confirmed, _a_delivery())
-    row.confirmed_at = validators.past("at", at, act.at)
+    row = _lock_delivery(session, act, delivery_id)
+    row.state = transition(DELIVERY_TRANSITIONS, row.state, DeliveryState.confirmed, _get_delivery_label())
+    row.confirmed_at = validators.validate_past_time("at", at, act.at)
     if row.dispatched_at is not None and row.confirmed_at < row.dispatched_at:
         raise ValidationError([FieldError("at", msg("It cannot have arrived before it left."))])
     if proof is not None:
         row.proof_digest, row.proof_name = proof.digest, proof.name
     _log_delivery(session, act, row, "confirmed")
-    return delivery_view(act, row)
+    return build_delivery_view(act, row)
 
 
 def fail_delivery(session: Session, act: Actor, *, delivery_id: str, at: datetime, note: str) -> DeliveryView:
     """Record that a delivery failed, and why. Another attempt is a separate delivery."""
     require_permission(act, Permission.delivery_record)
-    row = _delivery_row(session, act, delivery_id)
-    row.state = transition(DELIVERY_STEPS, row.state, DeliveryState.failed, _a_delivery())
-    row.failed_at = validators.past("at", at, act.at)
-    row.note = validators.text("note", note)
+    row = _lock_delivery(session, act, delivery_id)
+    row.state = transition(DELIVERY_TRANSITIONS, row.state, DeliveryState.failed, _get_delivery_label())
+    row.failed_at = validators.validate_past_time("at", at, act.at)
+    row.note = validators.validate_required_text("note", note)
     _log_delivery(session, act, row, "failed")
-    return delivery_view(act, row)
+    return build_delivery_view(act, row)
 
 
 def _log_delivery(session: Session, act: Actor, row: Delivery, verb: str) -> None:
@@ -272,7 +276,7 @@ def _log_delivery(session: Session, act: Actor, row: Delivery, verb: str) -> Non
     log.append(session, act, f"correspondence:delivery:{verb}", row.id, payload)
 
 
-def _a_delivery() -> LazyMessage:
+def _get_delivery_label() -> LazyMessage:
     return msg("This delivery")
 
 
@@ -295,14 +299,14 @@ def record_response(
     Raise `ValidationError` if an assessment is missing or refers to an unknown demand.
     """
     require_permission(act, Permission.response_record)
-    issue = _sealed(_issue(session, act, issue_id))
-    _check_assessed(_demands(issue), assessed)
+    issue = _require_sealed(_get_issue(session, act, issue_id))
+    _validate_assessments(_get_demands(issue), assessed)
     row = Response(
         id=new_id(),
         issue_id=issue.id,
-        received_at=validators.past("received_at", received_at, act.at),
-        from_text=validators.text("from_text", from_text),
-        summary=validators.text("summary", summary),
+        received_at=validators.validate_past_time("received_at", received_at, act.at),
+        from_text=validators.validate_required_text("from_text", from_text),
+        summary=validators.validate_required_text("summary", summary),
         file_digest=file.digest if file else None,
         file_name=file.name if file else None,
         assessed={str(number): value.value for number, value in assessed.items()},
@@ -313,10 +317,10 @@ def record_response(
     session.flush()
     payload = {"issue": issue.id, "assessed": row.assessed, "file": row.file_digest}
     log.append(session, act, "correspondence:response:recorded", row.id, payload)
-    return response_view(row)
+    return build_response_view(row)
 
 
-def _check_assessed(demanded: Iterable[Demand], assessed: Mapping[int, Assessment]) -> None:
+def _validate_assessments(demanded: Iterable[Demand], assessed: Mapping[int, Assessment]) -> None:
     numbers = {demand.number for demand in demanded}
     missing = [
         FieldError(f"demand {number}", msg("Say how the response answers this demand."))
@@ -333,29 +337,29 @@ def _check_assessed(demanded: Iterable[Demand], assessed: Mapping[int, Assessmen
 # --- Helpers ---
 
 
-def _require_sight(session: Session, act: Actor, issue_id: str) -> MemberAccess:
+def _require_access(session: Session, act: Actor, issue_id: str) -> MemberAccess:
     """Return the actor's access level for a letter's deliveries and responses, or raise `NotFound`."""
     # Use the system actor, because a member that joined after the roll was frozen also has access.
-    campaign_id = letters.issue(session, system_actor(act.at), issue_id).campaign_id
-    require_part(session, act, campaign_id)
-    access = members_sight(session, campaign_id) if act.member_id else MemberAccess.files
+    campaign_id = letters.get_issue(session, system_actor(act.at), issue_id).campaign_id
+    require_participant(session, act, campaign_id)
+    access = get_member_access(session, campaign_id) if act.member_id else MemberAccess.files
     if access is MemberAccess.standing:
         raise NotFound
     return access
 
 
-def _issue(session: Session, act: Actor, issue_id: str) -> IssueView:
+def _get_issue(session: Session, act: Actor, issue_id: str) -> IssueView:
     require_permission(act, Permission.correspondence_read)
-    return letters.issue(session, act, issue_id)
+    return letters.get_issue(session, act, issue_id)
 
 
-def _sealed(issue: IssueView) -> IssueView:
-    if issue.state not in _OUT:
+def _require_sealed(issue: IssueView) -> IssueView:
+    if issue.state not in _SEALED_STATES:
         raise Conflict(msg("The letter is not sealed yet; there is nothing to deliver or to answer."))
     return issue
 
 
-def _delivery_row(session: Session, act: Actor, delivery_id: str) -> Delivery:
-    row = db.lock(session, Delivery, delivery_id)
-    _require_sight(session, act, row.issue_id)
+def _lock_delivery(session: Session, act: Actor, delivery_id: str) -> Delivery:
+    row = db.lock_row(session, Delivery, delivery_id)
+    _require_access(session, act, row.issue_id)
     return row

@@ -9,44 +9,44 @@ from urllib.parse import urlsplit
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import LazyMessage, msg
 
-_LONGEST: Final = 8_000
+_MAX_LENGTH: Final = 8_000
 """Default maximum length of free text, in characters."""
 
 
-def _invalid(where: str, sentence: LazyMessage) -> ValidationError:
+def _build_field_error(where: str, sentence: LazyMessage) -> ValidationError:
     return ValidationError([FieldError(where, sentence)])
 
 
-def text(where: str, given: str, longest: int = _LONGEST) -> str:
+def validate_required_text(where: str, given: str, longest: int = _MAX_LENGTH) -> str:
     """Return the stripped text, which must have 1 to *longest* characters."""
     given = given.strip()
     if not given:
-        raise _invalid(where, msg("Please fill this in."))
+        raise _build_field_error(where, msg("Please fill this in."))
     if len(given) > longest:
-        raise _invalid(where, msg("At most %(n)s characters.", n=longest))
+        raise _build_field_error(where, msg("At most %(n)s characters.", n=longest))
     return given
 
 
-def optional(where: str, given: str | None, longest: int = _LONGEST) -> str | None:
+def validate_optional_text(where: str, given: str | None, longest: int = _MAX_LENGTH) -> str | None:
     """Validate as `validate_required_text` does, but return None for blank input."""
-    return text(where, given, longest) if given and given.strip() else None
+    return validate_required_text(where, given, longest) if given and given.strip() else None
 
 
-def past(where: str, at: datetime, now: datetime) -> datetime:
+def validate_past_time(where: str, at: datetime, now: datetime) -> datetime:
     """Return *at*, which must not be in the future."""
     if at > now:
-        raise _invalid(where, msg("This time is still to come."))
+        raise _build_field_error(where, msg("This time is still to come."))
     return at
 
 
-def web_address(url: str | None) -> str | None:
+def validate_web_url(url: str | None) -> str | None:
     """Return an optional HTTP(S) URL. It is rendered as a link, so ``javascript:`` must be rejected."""
-    url = optional("url", url, 2_000)
+    url = validate_optional_text("url", url, 2_000)
     if url is not None:
         try:
             parts = urlsplit(url)
         except ValueError:
             parts = urlsplit("")
         if parts.scheme not in {"http", "https"} or not parts.hostname:
-            raise _invalid("url", msg("Give an address that begins with https:// or http://."))
+            raise _build_field_error("url", msg("Give an address that begins with https:// or http://."))
     return url

@@ -10,27 +10,27 @@ from portal.campaigns import service as campaigns
 from portal.core.actor import Actor, require_permission
 from portal.core.errors import NotFound
 from portal.core.permissions import Permission
-from portal.correspondence.models import MemberAccess, MembersSight
+from portal.correspondence.models import MemberAccess, MemberAccessSetting
 
 
-def require_part(session: Session, act: Actor, campaign_id: str) -> None:
+def require_participant(session: Session, act: Actor, campaign_id: str) -> None:
     """Raise `NotFound` unless the actor is staff or a member that currently takes part in the campaign."""
-    campaigns.get(session, act, campaign_id)
+    campaigns.get_campaign(session, act, campaign_id)
     if act.member_id is not None:
-        participation = campaigns.participation(session, campaign_id, act.member_id)
+        participation = campaigns.get_participant(session, campaign_id, act.member_id)
         if participation.state != "joined":
             raise NotFound
 
 
-def members_sight(session: Session, campaign_id: str) -> MemberAccess:
+def get_member_access(session: Session, campaign_id: str) -> MemberAccess:
     """Return how much of the correspondence the campaign's members may see."""
-    row = db.row(session, MembersSight, campaign_id)
+    row = db.get_row(session, MemberAccessSetting, campaign_id)
     return row.sight if row else MemberAccess.files
 
 
-def set_sight(session: Session, act: Actor, *, campaign_id: str, sight: MemberAccess) -> None:
+def set_member_access(session: Session, act: Actor, *, campaign_id: str, sight: MemberAccess) -> None:
     """Set what members may see, including of earlier correspondence. May raise `NotFound`."""
     require_permission(act, Permission.campaign_edit)
     campaigns.lock_campaign(session, campaign_id)
-    session.merge(MembersSight(campaign_id=campaign_id, sight=sight))
+    session.merge(MemberAccessSetting(campaign_id=campaign_id, sight=sight))
     log.append(session, act, "correspondence:sight:set", campaign_id, {"sight": sight.value})

@@ -14,18 +14,27 @@ from portal.core.actor import Actor, require_permission
 from portal.core.i18n.messages import msg, msg_plural
 from portal.core.permissions import Permission
 from portal.dashboard import progress
-from portal.dashboard.last_contact import Contact, contacts
-from portal.dashboard.progress import MemberLine
+from portal.dashboard.last_contact import LastContact, get_last_contacts
+from portal.dashboard.progress import BoardRow
 from portal.evidence import service as evidence
 from portal.letters.bundles import archive
 from portal.members import service as members
 from portal.tasks import service as tasks
-from portal.tasks.service import File, Files, NextLink, Progress, Step, TaskResult, Unit, Work
+from portal.tasks.service import (
+    NextLink,
+    ProgressUnit,
+    TaskFile,
+    TaskHandler,
+    TaskProgress,
+    TaskResult,
+    TaskStep,
+    TempFileStore,
+)
 from portal.works import service as works
-from portal.works.formats import spreadsheet as works_tables
+from portal.works.formats import spreadsheet
 
-TABLES: Final = "desk.tables"
-BOARD: Final = (
+CAMPAIGN_EXPORT_TASK: Final = "desk.tables"
+BOARD_COLUMNS: Final = (
     "name_en",
     "name_ja",
     "category",
@@ -39,7 +48,7 @@ BOARD: Final = (
     "reminders",
     "reminded_at",
 )
-EXHIBITS: Final = (
+EXHIBIT_COLUMNS: Final = (
     "number",
     "title_en",
     "title_ja",
@@ -53,7 +62,7 @@ EXHIBITS: Final = (
 )
 
 
-def board_csv(lines: Iterable[MemberLine], heard: Mapping[str, Contact]) -> bytes:
+def write_board_csv(lines: Iterable[BoardRow], heard: Mapping[str, LastContact]) -> bytes:
     """Return the board's *lines* as CSV, with each member's progress and last contact."""
     rows: list[list[str | int]] = []
     for line in lines:
@@ -66,23 +75,23 @@ def board_csv(lines: Iterable[MemberLine], heard: Mapping[str, Contact]) -> byte
                 line.category,
                 line.progress.value,
                 line.works,
-                _time(line.read_at),
-                _time(line.answered_at),
-                _time(contact.at),
+                _format_time(line.read_at),
+                _format_time(line.answered_at),
+                _format_time(contact.at),
                 contact.code,
                 " ".join(contact.lost),
                 len(contact.reminders),
-                _time(reminded),
+                _format_time(reminded),
             ]
         )
-    return works_tables.csv_file([BOARD, *rows])
+    return spreadsheet.write_safe_csv([BOARD_COLUMNS, *rows])
 
 
-def _time(at: datetime | None) -> str:
+def _format_time(at: datetime | None) -> str:
     return at.isoformat(timespec="seconds") if at else ""
 
 
-def exhibits_csv(found: Iterable[evidence.ExhibitView]) -> bytes:
+def write_exhibits_csv(found: Iterable[evidence.ExhibitView]) -> bytes:
     """Return the exhibits' details as CSV, without their files."""
     lines: list[list[str | int]] = [
         [
@@ -99,64 +108,73 @@ def exhibits_csv(found: Iterable[evidence.ExhibitView]) -> bytes:
         ]
         for exhibit in found
     ]
-    return works_tables.csv_file([EXHIBITS, *lines])
+    return spreadsheet.write_safe_csv([EXHIBIT_COLUMNS, *lines])
 
 
 # --- ZIP export ---
 
 
-def ask(session: Session, act: Actor, *, campaign_id: str) -> str:
+def request_campaign_export(session: Session, act: Actor, *, campaign_id: str) -> str:
     """Enqueue a background task that exports all of a campaign's tables as a ZIP. Return the task's id."""
     require_permission(act, Permission.board_read)
-    board = progress.board(session, act, campaign_id)
+    board = progress.get_campaign_board(session, act, campaign_id)
     title = board.campaign.title
     name = title.get(act.language) or next((text for text in title.values() if text), "")
-    return tasks.ask(
+    return tasks.enqueue_task(
         session,
         act,
-        kind=TABLES,
-        key=f"{TABLES}:{campaign_id}:{act.language}",
+        kind=CAMPAIGN_EXPORT_TASK,
+        key=f"{CAMPAIGN_EXPORT_TASK}:{campaign_id}:{act.language}",
         title=msg("All tables of “%(name)s” (.zip)", name=name),
-        steps=(Step(msg("Collect the tables"), 1), Step(msg("Write the files"), 6, Unit.files)),
+        steps=(
+            TaskStep(msg("Collect the tables"), 1),
+            TaskStep(msg("Write the files"), 6, ProgressUnit.files),
+        ),
         payload={"campaign_id": campaign_id},
         onward=NextLink(f"/campaigns/{campaign_id}/board", msg("Back to the board")),
     )
 
 
-def tabler(files: Files) -> Work:
+def make_campaign_export_handler(files: TempFileStore) -> TaskHandler:
     """Return the export task's handler. It uses the requester's rights and loads one works list at a time."""
 
-    def make(act: Actor, payload: Mapping[str, Any], progress: Progress) -> TaskResult:
+    def make(act: Actor, payload: Mapping[str, Any], progress: TaskProgress) -> TaskResult:
         progress.step(0)
-        paths = db.read(_collect, act, campaign_id=payload["campaign_id"])
+        paths = db.read(_collect_files, act, campaign_id=payload["campaign_id"])
         progress.step(1)
-        data = archive.zipped(paths, act.at, progress)
+        data = archive.build_zip(paths, act.at, progress)
         progress(len(paths), len(paths))
-        file = File(files.put(data), "campaign-tables.zip", "application/zip", len(data))
+        file = TaskFile(files.put(data), "campaign-tables.zip", "application/zip", len(data))
         summary = msg_plural("The bundle has %(n)s file.", "The bundle has %(n)s files.", len(paths))
         return TaskResult(lambda _session, _act: summary, file)
 
     return make
 
 
-def _collect(session: Session, act: Actor, *, campaign_id: str) -> dict[str, Callable[[], bytes]]:
-    board = progress.board(session, act, campaign_id)
+def _collect_files(session: Session, act: Actor, *, campaign_id: str) -> dict[str, Callable[[], bytes]]:
+    board = progress.get_campaign_board(session, act, campaign_id)
     paths: dict[str, Callable[[], bytes]] = {
-        "members.csv": partial(board_csv, board.lines, contacts(session, act, board)),
-        "exhibits.csv": partial(exhibits_csv, evidence.list_exhibits(session, act, campaign_id=campaign_id)),
+        "members.csv": partial(write_board_csv, board.lines, get_last_contacts(session, act, board)),
+        "exhibits.csv": partial(
+            write_exhibits_csv, evidence.list_exhibits(session, act, campaign_id=campaign_id)
+        ),
     }
-    submissions = works.submissions(session, campaign_id)
+    submissions = works.get_latest_submissions(session, campaign_id)
     names = members.member_names(session, list(submissions))
     for number, (member_id, submission) in enumerate(sorted(submissions.items()), start=1):
-        name = archive.safe_name(f"{number:03d}-{names.get(member_id, {}).get('en', '')}")
+        name = archive.sanitize_file_name(f"{number:03d}-{names.get(member_id, {}).get('en', '')}")
         paths[f"works/{name}.csv"] = partial(
-            _works, act, campaign_id=campaign_id, member_id=member_id, submission_id=submission.id
+            _write_works_csv, act, campaign_id=campaign_id, member_id=member_id, submission_id=submission.id
         )
     return paths
 
 
-def _works(act: Actor, *, campaign_id: str, member_id: str, submission_id: str) -> bytes:
+def _write_works_csv(act: Actor, *, campaign_id: str, member_id: str, submission_id: str) -> bytes:
     rows = db.read(
-        works.submitted_rows, act, campaign_id=campaign_id, member_id=member_id, submission_id=submission_id
+        works.get_submitted_rows,
+        act,
+        campaign_id=campaign_id,
+        member_id=member_id,
+        submission_id=submission_id,
     )
-    return works_tables.write_csv(rows, act.language)
+    return spreadsheet.write_csv(rows, act.language)

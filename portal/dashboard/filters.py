@@ -6,14 +6,22 @@ from collections.abc import Callable, Mapping
 from typing import Any, Final
 
 from portal.core import normalization
-from portal.core.i18n.categories import category_words
+from portal.core.i18n.categories import get_category_label
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.dashboard.last_contact import PROGRESS_WORDS, Contact
-from portal.dashboard.progress import Board, MemberLine, MemberProgress
-from portal.web.components.tables import Choice, Column, Slice, Spec, TableQuery, arranged, paged
+from portal.dashboard.last_contact import PROGRESS_LABELS, LastContact
+from portal.dashboard.progress import BoardRow, CampaignBoard, MemberProgress
+from portal.web.components.tables import (
+    TableColumn,
+    TableFilter,
+    TablePage,
+    TableQuery,
+    TableSpec,
+    paginate_rows,
+    sort_and_paginate,
+)
 
-_FAR: Final = {progress: number for number, progress in enumerate(MemberProgress)}
-ANSWERS: Final[Mapping[str, LazyMessage]] = {
+_PROGRESS_RANK: Final = {progress: number for number, progress in enumerate(MemberProgress)}
+VOTE_FILTER_LABELS: Final[Mapping[str, LazyMessage]] = {
     "missing": msg("has not answered"),
     "answered": msg("has answered"),
     "lost": msg("mail came back"),
@@ -21,26 +29,26 @@ ANSWERS: Final[Mapping[str, LazyMessage]] = {
 """The options of the vote filter."""
 
 
-def spec(board: Board, language: str) -> Spec:
+def build_board_spec(board: CampaignBoard, language: str) -> TableSpec:
     """Return the board table's columns and filters. Each progress option includes its member count."""
     states = tuple(
         (value.value, f"{label.render(language)} ({board.sums.progress[value]})")
-        for value, (label, _tone) in PROGRESS_WORDS.items()
+        for value, (label, _tone) in PROGRESS_LABELS.items()
     )
-    categories = tuple((value, category_words(value)) for value in board.sums.categories)
-    return Spec(
+    categories = tuple((value, get_category_label(value)) for value in board.sums.categories)
+    return TableSpec(
         columns=(
-            Column("name", msg("Member")),
-            Column("state", msg("How far")),
-            Column("last", msg("Last contact"), falls=True),
-            Column("works", msg("Works"), numeric=True, falls=True),
-            Column("category", msg("Category")),
+            TableColumn("name", msg("Member")),
+            TableColumn("state", msg("How far")),
+            TableColumn("last", msg("Last contact"), falls=True),
+            TableColumn("works", msg("Works"), numeric=True, falls=True),
+            TableColumn("category", msg("Category")),
         ),
         sort="name",
         choices=(
-            Choice("state", msg("How far"), states),
-            Choice("category", msg("Category"), categories),
-            Choice("vote", msg("Vote"), tuple(ANSWERS.items())),
+            TableFilter("state", msg("How far"), states),
+            TableFilter("category", msg("Category"), categories),
+            TableFilter("vote", msg("Vote"), tuple(VOTE_FILTER_LABELS.items())),
         ),
         text=msg("Search names and readings"),
     )
@@ -51,42 +59,44 @@ def needs_contacts(wanted: TableQuery) -> bool:
     return wanted.sort == "last" or wanted.of("vote") == "lost"
 
 
-def shown(
-    table: Spec, wanted: TableQuery, board: Board, contacts: Mapping[str, Contact]
-) -> Slice[MemberLine]:
+def select_board_page(
+    table: TableSpec, wanted: TableQuery, board: CampaignBoard, contacts: Mapping[str, LastContact]
+) -> TablePage[BoardRow]:
     """Filter and sort the board's rows, and return the requested page."""
     if wanted.sort == "name" and not (wanted.filtered or wanted.descending):
-        return paged(table, wanted, board.lines)
-    words = normalization.asked(wanted.text) or ((),)
+        return paginate_rows(table, wanted, board.lines)
+    words = normalization.parse_search_query(wanted.text) or ((),)
     lines = [
         line
         for line in board.lines
         if wanted.of("state") in {"", line.progress.value}
         and wanted.of("category") in {"", line.category}
-        and _answers(wanted.of("vote"), line, contacts)
+        and _matches_vote_filter(wanted.of("vote"), line, contacts)
         and (
             not wanted.text
-            or normalization.contains(normalization.kept((*line.names.values(), line.reading)), words)
+            or normalization.matches_search(
+                normalization.build_search_text_cached((*line.names.values(), line.reading)), words
+            )
         )
     ]
     positions = {line.member_id: number for number, line in enumerate(lines)}
-    keys: dict[str, Callable[[MemberLine], Any]] = {
+    keys: dict[str, Callable[[BoardRow], Any]] = {
         "name": lambda line: positions[line.member_id],
         "category": lambda line: normalization.fold_latin(line.category) or line.category,
-        "state": lambda line: _FAR[line.progress],
+        "state": lambda line: _PROGRESS_RANK[line.progress],
         "works": lambda line: line.works if line.submitted else None,
         "last": lambda line: contacts[line.member_id].at,
     }
-    return arranged(table, wanted, lines, keys)
+    return sort_and_paginate(table, wanted, lines, keys)
 
 
-def _answers(selected: str, line: MemberLine, contacts: Mapping[str, Contact]) -> bool:
+def _matches_vote_filter(selected: str, line: BoardRow, contacts: Mapping[str, LastContact]) -> bool:
     if selected == "lost":
         return bool(contacts[line.member_id].lost)
     return not selected or (line.on_roll and (line.answered_at is None) == (selected == "missing"))
 
 
-def rungs(line: MemberLine) -> tuple[tuple[LazyMessage, str], ...]:
+def list_progress_steps(line: BoardRow) -> tuple[tuple[LazyMessage, str], ...]:
     """Return a member's five progress steps, each with its state: ``done``, ``part``, ``no`` or ``open``."""
     part = dict.fromkeys((MemberProgress.waiting, MemberProgress.reserved, MemberProgress.abstained), "part")
     answer = {MemberProgress.approved: "done", **part}

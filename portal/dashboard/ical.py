@@ -13,23 +13,25 @@ from portal.campaigns import service as campaigns
 from portal.core.actor import Actor
 from portal.correspondence import service as correspondence
 from portal.signoffs import service as signoffs
-from portal.signoffs.service import Extension, RoundView
-from portal.web.context import language
-from portal.web.jinja.filters import in_language, plain
+from portal.signoffs.service import DeadlineExtension, RoundView
+from portal.web.context import current_language
+from portal.web.jinja.filters import format_deadline_text, select_translation
 
 
-def deadlines(session: Session, act: Actor) -> str:
+def build_deadline_calendar(session: Session, act: Actor) -> str:
     """Return the actor's calendar: when open rounds close, and when the demands of its letters are due."""
     events: list[Sequence[str]] = []
-    for campaign in campaigns.list_for(session, act):
-        rounds = signoffs.rounds_of_campaign(session, act, campaign_id=campaign.id)
-        extensions = signoffs.extensions(session, [round_.id for round_ in rounds])
+    for campaign in campaigns.list_campaigns(session, act):
+        rounds = signoffs.list_campaign_rounds(session, act, campaign_id=campaign.id)
+        extensions = signoffs.get_deadline_extensions(session, [round_.id for round_ in rounds])
         events += [
-            event(round_, extensions.get(round_.id, ())) for round_ in rounds if round_.state == "open"
+            build_round_event(round_, extensions.get(round_.id, ()))
+            for round_ in rounds
+            if round_.state == "open"
         ]
         if act.is_staff or campaigns.has_joined(session, campaign.id, act.member_id):
             events += _build_demand_events(session, act, campaign.id)
-    return written(events)
+    return serialize_calendar(events)
 
 
 def _build_demand_events(session: Session, act: Actor, campaign_id: str) -> Iterator[tuple[str, ...]]:
@@ -37,7 +39,7 @@ def _build_demand_events(session: Session, act: Actor, campaign_id: str) -> Iter
 
     A demand's text is omitted, because third parties host calendars.
     """
-    overview = correspondence.correspondence(session, act, campaign_id=campaign_id, today=act.at.date())
+    overview = correspondence.get_correspondence(session, act, campaign_id=campaign_id, today=act.at.date())
     for letter in overview.issues:
         issue = letter.issue
         for demand in (status.demand for status in letter.demands):
@@ -53,16 +55,17 @@ def _build_demand_events(session: Session, act: Actor, campaign_id: str) -> Iter
                 )
 
 
-def event(round_: RoundView, moved: Sequence[Extension]) -> tuple[str, ...]:
+def build_round_event(round_: RoundView, moved: Sequence[DeadlineExtension]) -> tuple[str, ...]:
     """Return the event for an open round's deadline, as unfolded content lines.
 
     Each extension in *moved* raises the sequence number, which makes calendar applications move the event.
     """
+    subject = select_translation(round_.subject, current_language()) or ""
     history = [
         gettext(
             "Moved from %(earlier)s to %(later)s: %(reason)s",
-            earlier=plain(extension.earlier),
-            later=plain(extension.later),
+            earlier=format_deadline_text(extension.earlier),
+            later=format_deadline_text(extension.later),
             reason=extension.reason,
         )
         for extension in moved
@@ -72,12 +75,12 @@ def event(round_: RoundView, moved: Sequence[Extension]) -> tuple[str, ...]:
         dtstamp=moved[-1].at if moved else round_.opened_at,
         sequence=len(moved),
         dtstart=round_.deadline,
-        summary=f"{gettext('Sign-off closes')}: {in_language(round_.subject, language()) or ''}",
+        summary=f"{gettext('Sign-off closes')}: {subject}",
         description="\n".join(history) or None,
     )
 
 
-def written(events: Iterable[Sequence[str]]) -> str:
+def serialize_calendar(events: Iterable[Sequence[str]]) -> str:
     """Return the text of a calendar file with these events."""
     calendar = Calendar()
     calendar.add("version", "2.0")

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from portal.dashboard import exports
 from portal.lib.storage.store import FileStore
-from portal.tasks.runner import Work
+from portal.tasks.runner import TaskHandler
 
 
-def get_task_handlers(temp_files: FileStore) -> dict[str, Work]:
-    return {exports.TABLES: exports.tabler(temp_files)}
+def get_task_handlers(temp_files: FileStore) -> dict[str, TaskHandler]:
+    return {exports.CAMPAIGN_EXPORT_TASK: exports.make_campaign_export_handler(temp_files)}

@@ -12,13 +12,13 @@ from sqlalchemy.orm import Session
 from portal.core.actor import Actor, require_permission
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
-from portal.dashboard.progress import Board, MemberLine, MemberProgress
+from portal.dashboard.progress import BoardRow, CampaignBoard, MemberProgress
 from portal.members import service as members
 from portal.notifications import outbox
-from portal.notifications.views import KIND_WORDS
+from portal.notifications.views import KIND_LABELS
 from portal.signoffs import service as signoffs
 
-PROGRESS_WORDS: Final[Mapping[MemberProgress, tuple[LazyMessage, str]]] = {
+PROGRESS_LABELS: Final[Mapping[MemberProgress, tuple[LazyMessage, str]]] = {
     MemberProgress.invited: (msg("asked"), "plain"),
     MemberProgress.declined_part: (msg("does not take part"), "plain"),
     MemberProgress.left: (msg("has left"), "plain"),
@@ -31,12 +31,12 @@ PROGRESS_WORDS: Final[Mapping[MemberProgress, tuple[LazyMessage, str]]] = {
     MemberProgress.abstained: (msg("abstains"), "plain"),
     MemberProgress.declined: (msg("declines"), "bad"),
 }
-LOST: Final = frozenset({"bounced", "failed"})
+UNDELIVERED_STATES: Final = frozenset({"bounced", "failed"})
 """The states of an email that was not delivered."""
 
 
 @dataclass(frozen=True)
-class Contact:
+class LastContact:
     """The latest email to a member's users, or the member's latest action. ``at`` is None if neither exists.
 
     ``lost`` lists the email addresses whose latest message was not delivered. ``reminders`` are those sent
@@ -51,17 +51,17 @@ class Contact:
     reminders: tuple[signoffs.ReminderView, ...] = ()
 
 
-def contacts(
-    session: Session, act: Actor, board: Board, lines: Sequence[MemberLine] | None = None
-) -> Mapping[str, Contact]:
+def get_last_contacts(
+    session: Session, act: Actor, board: CampaignBoard, lines: Sequence[BoardRow] | None = None
+) -> Mapping[str, LastContact]:
     """Return the last contact by member id, for *lines* or the whole board, in a fixed number of queries."""
     require_permission(act, Permission.board_read)
     lines = board.lines if lines is None else lines
-    sent = outbox.latest_of_campaign(session, board.campaign.id, since=board.campaign.created_at)
-    seats = members.live_seats_of(session, [line.member_id for line in lines])
-    reminded = signoffs.reminders(session, board.round.id) if board.round else {}
+    sent = outbox.get_latest_campaign_messages(session, board.campaign.id, since=board.campaign.created_at)
+    seats = members.get_active_seats_by_member(session, [line.member_id for line in lines])
+    reminded = signoffs.get_reminder_history(session, board.round.id) if board.round else {}
     return {
-        line.member_id: _contact(
+        line.member_id: _build_contact(
             line,
             {seat.email: sent[seat.id] for seat in seats.get(line.member_id, ()) if seat.id in sent},
             reminded.get(line.member_id, ()),
@@ -70,13 +70,13 @@ def contacts(
     }
 
 
-def _contact(
-    line: MemberLine, mails: Mapping[str, outbox.Latest], reminders: tuple[signoffs.ReminderView, ...]
-) -> Contact:
-    lost = tuple(sorted(email for email, mail in mails.items() if mail.state in LOST))
+def _build_contact(
+    line: BoardRow, mails: Mapping[str, outbox.LatestMessage], reminders: tuple[signoffs.ReminderView, ...]
+) -> LastContact:
+    lost = tuple(sorted(email for email, mail in mails.items() if mail.state in UNDELIVERED_STATES))
     newest = max(mails.values(), key=lambda mail: mail.at, default=None)
     # A receipt is sent at the same time as the action; the action is more informative.
     if newest is not None and (line.last is None or newest.at > line.last):
-        label = KIND_WORDS.get(newest.template, msg("Message"))
-        return Contact(newest.at, label, newest.template, lost, reminders)
-    return Contact(line.last, PROGRESS_WORDS[line.did][0], line.did.value, lost, reminders)
+        label = KIND_LABELS.get(newest.template, msg("Message"))
+        return LastContact(newest.at, label, newest.template, lost, reminders)
+    return LastContact(line.last, PROGRESS_LABELS[line.did][0], line.did.value, lost, reminders)

@@ -24,13 +24,13 @@ from portal.drafting.discussion import policy
 from portal.identity import service as identity
 from portal.members import member_merge as members_member_merge
 from portal.members import service as registry
-from portal.members.merge_plan import MergePlan, together
+from portal.members.merge_plan import MergePlan, combine_merge_plans
 from portal.signoffs import member_merge as signoffs_member_merge
 from portal.works import member_merge as works_member_merge
 
 
 @dataclass(frozen=True)
-class Plan:
+class MergePreview:
     """The effect of merging the duplicate entry ``twin`` into ``kept``."""
 
     kept: registry.MemberView
@@ -46,54 +46,54 @@ class Plan:
         )
 
 
-def plan(session: Session, act: Actor, *, kept_id: str, twin_id: str) -> Plan:
+def preview_member_merge(session: Session, act: Actor, *, kept_id: str, twin_id: str) -> MergePreview:
     """Return the preview of a merge. Requires the permission to merge. Raises `NotFound`."""
     require_permission(act, Permission.member_merge, to_look=True)
-    return _plan(session, act, kept_id, twin_id)
+    return _build_preview(session, act, kept_id, twin_id)
 
 
-def _plan(session: Session, act: Actor, kept_id: str, twin_id: str) -> Plan:
-    survivor, twin = registry.member(session, kept_id), registry.member(session, twin_id)
+def _build_preview(session: Session, act: Actor, kept_id: str, twin_id: str) -> MergePreview:
+    survivor, twin = registry.load_member(session, kept_id), registry.load_member(session, twin_id)
     ids = {"twin_id": twin_id, "kept_id": kept_id}
-    pair = members_member_merge.moving(session, **ids)
+    pair = members_member_merge.plan_registry_merge(session, **ids)
     if kept_id == twin_id:
-        return Plan(survivor, twin, pair)
-    return Plan(
+        return MergePreview(survivor, twin, pair)
+    return MergePreview(
         survivor,
         twin,
-        together(
+        combine_merge_plans(
             (
                 pair,
-                MergePlan(moves=tuple(_sign_in(session, twin_id))),
-                member_merge.moving(session, **ids),
-                works_member_merge.moving(session, act, **ids),
-                signoffs_member_merge.moving(session, twin_id=twin_id),
-                MergePlan(moves=tuple(_inquiries(session, twin_id))),
-                MergePlan(moves=tuple(_said(session, twin_id))),
+                MergePlan(moves=tuple(_describe_sso_providers(session, twin_id))),
+                member_merge.plan_participation_merge(session, **ids),
+                works_member_merge.plan_works_merge(session, act, **ids),
+                signoffs_member_merge.plan_signoff_merge(session, twin_id=twin_id),
+                MergePlan(moves=tuple(_describe_inquiries(session, twin_id))),
+                MergePlan(moves=tuple(_describe_discussion(session, twin_id))),
             )
         ),
     )
 
 
-def _sign_in(session: Session, twin_id: str) -> Iterator[LazyMessage]:
-    for provider in identity.providers_of(session, twin_id):
+def _describe_sso_providers(session: Session, twin_id: str) -> Iterator[LazyMessage]:
+    for provider in identity.list_member_providers(session, twin_id):
         yield msg("Sign-in with the company’s own accounts: %(name)s", name=provider.name)
 
 
-def _inquiries(session: Session, twin_id: str) -> Iterator[LazyMessage]:
+def _describe_inquiries(session: Session, twin_id: str) -> Iterator[LazyMessage]:
     count = correspondence.count_inquiries(session, twin_id)
     if count:
         yield msg_plural("%(n)s inquiry about an output", "%(n)s inquiries about outputs", count)
 
 
-def _said(session: Session, twin_id: str) -> Iterator[LazyMessage]:
-    if count := policy.count_said(session, twin_id):
+def _describe_discussion(session: Session, twin_id: str) -> Iterator[LazyMessage]:
+    if count := policy.count_member_contributions(session, twin_id):
         yield msg_plural(
             "%(n)s comment or proposal on a draft", "%(n)s comments and proposals on drafts", count
         )
 
 
-def merge(session: Session, act: Actor, *, kept_id: str, twin_id: str, shown: str) -> None:
+def merge_members(session: Session, act: Actor, *, kept_id: str, twin_id: str, shown: str) -> None:
     """Merge the entry *twin_id* into *kept_id*. This cannot be undone.
 
     *shown* is the digest of the reviewed preview. Concurrent attempts to open a vote, invite or merge wait on
@@ -103,9 +103,9 @@ def merge(session: Session, act: Actor, *, kept_id: str, twin_id: str, shown: st
     require_permission(act, Permission.member_merge, about=step_up_binding(kept_id, twin_id, shown))
     if kept_id == twin_id:
         raise NotFound
-    member_merge.hold_all(session, member_ids=(kept_id, twin_id))
-    members_member_merge.hold_both(session, twin_id=twin_id, kept_id=kept_id)
-    preview = _plan(session, act, kept_id, twin_id)
+    member_merge.lock_member_campaigns(session, member_ids=(kept_id, twin_id))
+    members_member_merge.lock_merge_entries(session, twin_id=twin_id, kept_id=kept_id)
+    preview = _build_preview(session, act, kept_id, twin_id)
     if preview.digest != shown:
         raise StaleDataError(
             msg("Something about the two entries changed meanwhile. Read again what will happen.")
@@ -115,7 +115,7 @@ def merge(session: Session, act: Actor, *, kept_id: str, twin_id: str, shown: st
     ids = {"twin_id": twin_id, "kept_id": kept_id}
     member_merge.move_member(session, act, **ids)
     works_member_merge.move_member(session, act, **ids)
-    correspondence.move_member(session, act, **ids)
-    policy.move_member(session, act, **ids)
+    correspondence.reassign_inquiries(session, act, **ids)
+    policy.reassign_contributions(session, act, **ids)
     identity.move_providers(session, act, member_id=twin_id, into_id=kept_id)
     members_member_merge.merge_entry(session, act, **ids)

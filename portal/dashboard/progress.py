@@ -19,7 +19,7 @@ from portal.drafting import service as drafting
 from portal.drafting.discussion import comments
 from portal.letters import service as letters
 from portal.members import service as members
-from portal.members.names import OrderRule, looked_up_in, ordered
+from portal.members.names import OrderRule, get_order_rule_for_language, sort_members
 from portal.signoffs import service as signoffs
 from portal.signoffs import tally
 from portal.signoffs.quorum.evaluation import Verdict, VoteChoice
@@ -43,7 +43,7 @@ class MemberProgress(StrEnum):
 
 
 @dataclass(frozen=True)
-class MemberLine:
+class BoardRow:
     """A member's row on the board.
 
     ``works`` is the size of its latest submission. ``last`` is the time of its latest action and ``did`` is
@@ -72,7 +72,7 @@ class MemberLine:
 
 
 @dataclass(frozen=True)
-class Situation:
+class CampaignStatus:
     """The overall status of a campaign, for staff. ``asked`` is the number of invited members."""
 
     campaign: campaigns.CampaignView
@@ -85,7 +85,7 @@ class Situation:
 
 
 @dataclass(frozen=True)
-class Sums:
+class BoardTotals:
     """The totals of the board's rows. ``on_roll`` and ``missing`` are by category."""
 
     progress: Counter[MemberProgress]
@@ -97,7 +97,7 @@ class Sums:
     works: int
 
     @classmethod
-    def of(cls, lines: Sequence[MemberLine]) -> Sums:
+    def of(cls, lines: Sequence[BoardRow]) -> BoardTotals:
         """Compute the totals of *lines*."""
         return cls(
             progress=Counter(line.progress for line in lines),
@@ -111,16 +111,16 @@ class Sums:
 
 
 @dataclass(frozen=True)
-class Board(Situation):
+class CampaignBoard(CampaignStatus):
     """A campaign's status with one row per member, in the name order of the user's language."""
 
-    lines: tuple[MemberLine, ...]
-    sums: Sums
+    lines: tuple[BoardRow, ...]
+    sums: BoardTotals
     approvals: tuple[tuple[datetime, int], ...]
 
 
 @dataclass(frozen=True)
-class Steps:
+class MemberChecklist:
     """A member's status in a campaign. ``answered`` counts its comments that have received an answer."""
 
     campaign: campaigns.CampaignView
@@ -137,7 +137,7 @@ class Steps:
     """The id of the revision that the member approved most recently."""
 
 
-_VOICES: Mapping[VoteChoice, MemberProgress] = {
+_PROGRESS_BY_CHOICE: Mapping[VoteChoice, MemberProgress] = {
     VoteChoice.approve: MemberProgress.approved,
     VoteChoice.reserve: MemberProgress.reserved,
     VoteChoice.abstain: MemberProgress.abstained,
@@ -145,14 +145,14 @@ _VOICES: Mapping[VoteChoice, MemberProgress] = {
 }
 
 
-def current_letter(session: Session, act: Actor, campaign_id: str) -> drafting.LetterView | None:
+def get_current_letter(session: Session, act: Actor, campaign_id: str) -> drafting.LetterView | None:
     """Return the campaign's current letter: the one with a vote in progress, else the newest.
 
     Abandoned letters are ignored. Preferring the vote keeps it visible when the next letter is started.
     """
     candidates = [
         letter
-        for letter in drafting.letters_of(session, act, campaign_id=campaign_id)
+        for letter in drafting.list_letters(session, act, campaign_id=campaign_id)
         # Skip supplements for members that already signed.
         if not (letter.supplements and act.member_id in letter.supplements.signed)
     ]
@@ -160,65 +160,72 @@ def current_letter(session: Session, act: Actor, campaign_id: str) -> drafting.L
         (letter for letter in candidates if letter.abandoned_at is None), key=lambda letter: -letter.number
     )
     return next(
-        (letter for letter in active if _is_under_way(session, letter.id)), active[0] if active else None
+        (letter for letter in active if _is_vote_in_progress(session, letter.id)),
+        active[0] if active else None,
     )
 
 
-def _is_under_way(session: Session, letter_id: str) -> bool:
+def _is_vote_in_progress(session: Session, letter_id: str) -> bool:
     """Return True if the letter's vote is open, or carried but the letter is not yet issued."""
-    last = max(signoffs.rounds_of(session, letter_id), key=lambda round_: round_.number, default=None)
-    if last is None or letters.issue_of_letter(session, letter_id) is not None:
+    last = max(
+        signoffs.list_letter_rounds(session, letter_id), key=lambda round_: round_.number, default=None
+    )
+    if last is None or letters.find_letter_issue(session, letter_id) is not None:
         return False
     officers = last.countersigning
     return last.state == "open" or (officers is not None and officers.state != "refused")
 
 
-def situation(session: Session, act: Actor, campaign_id: str) -> Situation:
+def get_campaign_status(session: Session, act: Actor, campaign_id: str) -> CampaignStatus:
     """Return a campaign's overall status, from which staff determine the next step."""
     require_permission(act, Permission.board_read)
-    campaign = campaigns.get(session, act, campaign_id)
-    letter = current_letter(session, act, campaign_id)
-    rounds = signoffs.rounds_of(session, letter.id) if letter else ()
+    campaign = campaigns.get_campaign(session, act, campaign_id)
+    letter = get_current_letter(session, act, campaign_id)
+    rounds = signoffs.list_letter_rounds(session, letter.id) if letter else ()
     round_ = max(rounds, key=lambda view: view.number, default=None)
-    return Situation(
+    return CampaignStatus(
         campaign=campaign,
         letter=letter,
         round=round_,
-        verdict=signoffs.verdict(session, round_.id, round_.counted_at(act.at)) if round_ else None,
-        issue=letters.issue_of_letter(session, letter.id) if letter else None,
+        verdict=signoffs.get_verdict(session, round_.id, round_.counted_at(act.at)) if round_ else None,
+        issue=letters.find_letter_issue(session, letter.id) if letter else None,
         asked=campaigns.count_participants(session, campaign_id),
-        claims=works.open_claims(session, campaign_id),
+        claims=works.count_open_claims(session, campaign_id),
     )
 
 
-def board(session: Session, act: Actor, campaign_id: str) -> Board:
+def get_campaign_board(session: Session, act: Actor, campaign_id: str) -> CampaignBoard:
     """Return the data of the campaign board."""
-    status = situation(session, act, campaign_id)
+    status = get_campaign_status(session, act, campaign_id)
     round_, latest = status.round, status.letter.latest if status.letter else None
-    vote = (round_.id, tally.turned(session, round_.id, round_.counted_at(act.at))) if round_ else None
-    lines, sums = _lines(
-        session, campaign_id, latest.id if latest else None, vote, looked_up_in(act.language)
+    vote = (
+        (round_.id, tally.get_tally_cache_time(session, round_.id, round_.counted_at(act.at)))
+        if round_
+        else None
     )
-    approvals = tally.course(session, round_.id, act.at) if round_ else ()
-    return Board(**vars(status), lines=lines, sums=sums, approvals=approvals)
+    lines, sums = _build_rows(
+        session, campaign_id, latest.id if latest else None, vote, get_order_rule_for_language(act.language)
+    )
+    approvals = tally.get_approval_timeline(session, round_.id, act.at) if round_ else ()
+    return CampaignBoard(**vars(status), lines=lines, sums=sums, approvals=approvals)
 
 
 @db.cached_query
-def _lines(
+def _build_rows(
     session: Session,
     campaign_id: str,
     revision_id: str | None,
     vote: tuple[str, datetime] | None,
     order: OrderRule,
-) -> tuple[tuple[MemberLine, ...], Sums]:
+) -> tuple[tuple[BoardRow, ...], BoardTotals]:
     """Build the board's rows and totals. *vote* is the round's id and the time at which to count it."""
-    participants = campaigns.participants(session, campaign_id)
-    registry = members.members(session, [participant.member_id for participant in participants])
-    submissions = works.submissions(session, campaign_id)
-    readers = drafting.readers(session, revision_id) if revision_id else {}
+    participants = campaigns.list_participants(session, campaign_id)
+    registry = members.load_members(session, [participant.member_id for participant in participants])
+    submissions = works.get_latest_submissions(session, campaign_id)
+    readers = drafting.list_revision_readers(session, revision_id) if revision_id else {}
     current = signoffs.current_signoffs(session, *vote) if vote else {}
-    waiting = signoffs.waiting(session, *vote) if vote else {}
-    on_roll = {line.member_id for line in signoffs.roll(session, vote[0])} if vote else set()
+    waiting = signoffs.get_pending_approvals(session, *vote) if vote else {}
+    on_roll = {line.member_id for line in signoffs.get_roll(session, vote[0])} if vote else set()
     lines = []
     for participant in participants:
         submission, read_at, signoff = (
@@ -230,11 +237,11 @@ def _lines(
         progress = (
             MemberProgress.waiting
             if waits
-            else _progress(participant, submission is not None, read_at, signoff)
+            else _get_progress(participant, submission is not None, read_at, signoff)
         )
-        last, did = _last_act(participant, submission, read_at, signoff)
+        last, did = _get_last_action(participant, submission, read_at, signoff)
         lines.append(
-            MemberLine(
+            BoardRow(
                 member_id=participant.member_id,
                 names=registry[participant.member_id].names,
                 reading=registry[participant.member_id].reading,
@@ -251,38 +258,38 @@ def _lines(
                 takes_part=None if participant.state == "invited" else participant.state == "joined",
             )
         )
-    return ordered(lines, order), Sums.of(lines)
+    return sort_members(lines, order), BoardTotals.of(lines)
 
 
-def _last_act(
+def _get_last_action(
     participant: campaigns.Participant,
     submission: works.SubmissionView | None,
     read_at: datetime | None,
     signoff: signoffs.SignoffView | None,
 ) -> tuple[datetime | None, MemberProgress]:
     """Return the time and type of the member's latest action in the campaign."""
-    participation = _progress(participant, False, None, None)
+    participation = _get_progress(participant, False, None, None)
     acts = [
         (participant.answered_at, participation),
         (submission.submitted_at if submission else None, MemberProgress.works),
         (read_at, MemberProgress.read),
         (
             signoff.at if signoff else None,
-            _VOICES[signoff.voice] if signoff and signoff.voice else participation,
+            _PROGRESS_BY_CHOICE[signoff.voice] if signoff and signoff.voice else participation,
         ),
     ]
     timed = [(at, did) for at, did in reversed(acts) if at is not None]  # On a tie, prefer the later step.
     return max(timed, key=lambda act: act[0]) if timed else (None, participation)
 
 
-def _progress(
+def _get_progress(
     participant: campaigns.Participant,
     submitted: bool,
     read_at: datetime | None,
     signoff: signoffs.SignoffView | None,
 ) -> MemberProgress:
     if signoff is not None and signoff.voice is not None:
-        return _VOICES[signoff.voice]
+        return _PROGRESS_BY_CHOICE[signoff.voice]
     if participant.state != "joined":
         return {"invited": MemberProgress.invited, "declined": MemberProgress.declined_part}.get(
             participant.state, MemberProgress.left
@@ -292,16 +299,16 @@ def _progress(
     return MemberProgress.works if submitted else MemberProgress.joined
 
 
-def steps(session: Session, act: Actor, campaign_id: str) -> Steps:
+def get_member_checklist(session: Session, act: Actor, campaign_id: str) -> MemberChecklist:
     """Return the acting member's status in a campaign. Raises `NotFound` if it was not invited."""
     require_permission(act, Permission.steps_read)
     if act.member_id is None:
         raise NotFound
-    campaign = campaigns.get(session, act, campaign_id)
-    participant = campaigns.participation(session, campaign_id, act.member_id)
-    letter = current_letter(session, act, campaign_id)
-    revision = drafting.latest_revision(session, letter.id) if letter else None
-    rounds = signoffs.rounds_of_campaign(session, act, campaign_id=campaign_id)
+    campaign = campaigns.get_campaign(session, act, campaign_id)
+    participant = campaigns.get_participant(session, campaign_id, act.member_id)
+    letter = get_current_letter(session, act, campaign_id)
+    revision = drafting.load_latest_revision(session, letter.id) if letter else None
+    rounds = signoffs.list_campaign_rounds(session, act, campaign_id=campaign_id)
     # A member that has left no longer sees letters, but still sees the votes that it was part of.
     letter_ids = (
         {round_.letter_id for round_ in rounds}
@@ -311,17 +318,17 @@ def steps(session: Session, act: Actor, campaign_id: str) -> Steps:
         else set()
     )
     current = next((round_ for round_ in rounds if round_.letter_id in letter_ids), None)
-    ballot = signoffs.ballot(session, act, round_id=current.id) if current else None
-    return Steps(
+    ballot = signoffs.get_ballot(session, act, round_id=current.id) if current else None
+    return MemberChecklist(
         campaign=campaign,
         own=participant,
-        submission=works.latest_submission(session, campaign_id, act.member_id),
+        submission=works.get_latest_submission(session, campaign_id, act.member_id),
         letter=letter,
         revision=revision,
-        read_at=drafting.has_read(session, act, revision_id=revision.id) if revision else None,
+        read_at=drafting.get_read_time(session, act, revision_id=revision.id) if revision else None,
         ballot=ballot,
-        issue=letters.issue_of_letter(session, current.letter_id) if current else None,
-        claims=works.open_claims(session, campaign_id, act.member_id),
-        answered=comments.answered(session, act, letter_id=letter.id) if letter else 0,
-        signed=signoffs.signed_revision(session, act, letter_id=letter.id) if letter else None,
+        issue=letters.find_letter_issue(session, current.letter_id) if current else None,
+        claims=works.count_open_claims(session, campaign_id, act.member_id),
+        answered=comments.count_answered_threads(session, act, letter_id=letter.id) if letter else 0,
+        signed=signoffs.get_last_approved_revision(session, act, letter_id=letter.id) if letter else None,
     )

@@ -19,17 +19,17 @@ from portal.dashboard import progress
 from portal.drafting import service as drafting
 from portal.letters import service as letters
 from portal.letters import timeline
-from portal.letters.timeline import Happening
+from portal.letters.timeline import CampaignEvent
 from portal.members import service as members
 from portal.signoffs import service as signoffs
 from portal.signoffs import tally
 from portal.signoffs.quorum.evaluation import Verdict
 from portal.works import stats
-from portal.works.stats import WorksFigures
+from portal.works.stats import WorksStatistics
 
 
 @dataclass(frozen=True)
-class CategoryLine:
+class CategoryCounts:
     """A category's member counts: approved, answered otherwise, unanswered and not taking part."""
 
     category: str
@@ -44,7 +44,7 @@ class CategoryLine:
 
 
 @dataclass(frozen=True)
-class Vote:
+class VoteStats:
     """The campaign's current round and its tally. ``best`` assumes that all remaining members approve."""
 
     round: signoffs.RoundView
@@ -54,7 +54,7 @@ class Vote:
 
 
 @dataclass(frozen=True)
-class Figures:
+class CampaignStats:
     """The statistics of a campaign.
 
     ``bases`` counts the participating members by country. ``reached`` holds the start time of each stage that
@@ -63,22 +63,22 @@ class Figures:
 
     campaign: CampaignView
     letter: drafting.LetterView | None
-    vote: Vote | None
-    categories: tuple[CategoryLine, ...]
-    works: WorksFigures
+    vote: VoteStats | None
+    categories: tuple[CategoryCounts, ...]
+    works: WorksStatistics
     bases: Mapping[str, int]
     reached: Mapping[str, datetime]
-    happenings: tuple[Happening, ...]
+    happenings: tuple[CampaignEvent, ...]
 
 
-def gather(session: Session, act: Actor, campaign_id: str) -> Figures:
+def collect_campaign_stats(session: Session, act: Actor, campaign_id: str) -> CampaignStats:
     """Return the data for all of a campaign's charts, for staff. Raises `NotFound`."""
     require_permission(act, Permission.board_read)
-    campaign = campaigns.get(session, act, campaign_id)
-    letter = progress.current_letter(session, act, campaign_id)
-    rounds = signoffs.rounds_of_campaign(session, act, campaign_id=campaign_id)
+    campaign = campaigns.get_campaign(session, act, campaign_id)
+    letter = progress.get_current_letter(session, act, campaign_id)
+    rounds = signoffs.list_campaign_rounds(session, act, campaign_id=campaign_id)
     current = next((round_ for round_ in rounds if letter and round_.letter_id == letter.id), None)
-    participants = campaigns.participants(session, campaign_id)
+    participants = campaigns.list_participants(session, campaign_id)
     registry = {
         member.member_id: member
         for member in members.roll_members(session, [member.member_id for member in participants])
@@ -88,35 +88,37 @@ def gather(session: Session, act: Actor, campaign_id: str) -> Figures:
         for participant in participants
         if participant.state == "joined"
     )
-    reached = timeline.reached(session, act, campaign)
-    return Figures(
+    reached = timeline.get_stage_start_times(session, act, campaign)
+    return CampaignStats(
         campaign=campaign,
         letter=letter,
-        vote=vote(session, act, current) if current else None,
-        categories=_categories(session, act, participants, registry, current),
-        works=stats.of_campaign(session, campaign_id),
+        vote=get_vote_stats(session, act, current) if current else None,
+        categories=_count_by_category(session, act, participants, registry, current),
+        works=stats.campaign_works_stats(session, campaign_id),
         bases={country: n for country, n in bases.items() if country},
         reached=reached,
-        happenings=_happenings(session, act, campaign, participants, rounds),
+        happenings=_list_events(session, act, campaign, participants, rounds),
     )
 
 
-def vote(session: Session, act: Actor, round_: signoffs.RoundView) -> Vote:
+def get_vote_stats(session: Session, act: Actor, round_: signoffs.RoundView) -> VoteStats:
     """Return a round's tally and its approvals over time. The caller must check access."""
-    verdict, best = tally.prospects(session, round_.id, act.at)
-    return Vote(round_, verdict, best, tally.course(session, round_.id, act.at))
+    verdict, best = tally.evaluate_prospects(session, round_.id, act.at)
+    return VoteStats(round_, verdict, best, tally.get_approval_timeline(session, round_.id, act.at))
 
 
-def _categories(
+def _count_by_category(
     session: Session,
     act: Actor,
     participants: Iterable[Participant],
     registry: Mapping[str, members.RollMember],
     round_: signoffs.RoundView | None,
-) -> tuple[CategoryLine, ...]:
+) -> tuple[CategoryCounts, ...]:
     """Count the invited members by their category on the roll, else in the registry. Largest first."""
     current = tally.current_signoffs(session, round_.id, act.at) if round_ else {}
-    frozen = {line.member_id: line.category for line in signoffs.roll(session, round_.id)} if round_ else {}
+    frozen = (
+        {line.member_id: line.category for line in signoffs.get_roll(session, round_.id)} if round_ else {}
+    )
     counts: dict[str, Counter[str]] = {}
     for participant in participants:
         category = frozen.get(participant.member_id) or registry[participant.member_id].category
@@ -128,7 +130,7 @@ def _categories(
             part = "unanswered" if asked_now and participant.state not in {"declined", "left"} else "out"
         counts.setdefault(category, Counter())[part] += 1
     lines = [
-        CategoryLine(category, counter["approved"], counter["other"], counter["unanswered"], counter["out"])
+        CategoryCounts(category, counter["approved"], counter["other"], counter["unanswered"], counter["out"])
         for category, counter in counts.items()
     ]
     return tuple(sorted(lines, key=lambda line: (-sum(line.parts), line.category)))
@@ -137,35 +139,35 @@ def _categories(
 # --- Timeline ---
 
 
-def _happenings(
+def _list_events(
     session: Session,
     act: Actor,
     campaign: CampaignView,
     participants: Iterable[Participant],
     rounds: Iterable[signoffs.RoundView],
-) -> tuple[Happening, ...]:
-    events = timeline.happenings(session, act, campaign, participants, rounds)
-    for issue in letters.issues_of_campaign(session, campaign.id):
-        events += _of_issue(issue)
+) -> tuple[CampaignEvent, ...]:
+    events = timeline.list_campaign_events(session, act, campaign, participants, rounds)
+    for issue in letters.list_campaign_issues(session, campaign.id):
+        events += _list_issue_events(issue)
     today = act.at.date()  # The time zone is irrelevant: only responses are used, not overdue deadlines.
-    for entry in correspondence.correspondence(session, act, campaign_id=campaign.id, today=today).issues:
-        events += _of_correspondence(entry)
+    for entry in correspondence.get_correspondence(session, act, campaign_id=campaign.id, today=today).issues:
+        events += _list_correspondence_events(entry)
     return tuple(sorted(events, key=lambda event: event.at))
 
 
-def _of_issue(issue: letters.IssueView) -> Iterator[Happening]:
+def _list_issue_events(issue: letters.IssueView) -> Iterator[CampaignEvent]:
     if issue.sealed_at:
-        yield Happening(issue.sealed_at, msg("%(reference)s issued", reference=issue.reference))
+        yield CampaignEvent(issue.sealed_at, msg("%(reference)s issued", reference=issue.reference))
     if issue.published_at:
-        yield Happening(issue.published_at, msg("%(reference)s published", reference=issue.reference))
+        yield CampaignEvent(issue.published_at, msg("%(reference)s published", reference=issue.reference))
 
 
-def _of_correspondence(entry: correspondence.IssueCorrespondence) -> Iterator[Happening]:
+def _list_correspondence_events(entry: correspondence.IssueCorrespondence) -> Iterator[CampaignEvent]:
     reference = entry.issue.reference
     for delivery in entry.deliveries:
         if delivery.dispatched_at:
-            yield Happening(delivery.dispatched_at, msg("%(reference)s sent", reference=reference))
+            yield CampaignEvent(delivery.dispatched_at, msg("%(reference)s sent", reference=reference))
         if delivery.confirmed_at:
-            yield Happening(delivery.confirmed_at, msg("%(reference)s delivered", reference=reference))
+            yield CampaignEvent(delivery.confirmed_at, msg("%(reference)s delivered", reference=reference))
     for response in entry.responses:
-        yield Happening(response.received_at, msg("%(reference)s answered", reference=reference))
+        yield CampaignEvent(response.received_at, msg("%(reference)s answered", reference=reference))

@@ -12,7 +12,7 @@ from portal.core.actor import Actor
 from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 from portal.core.permissions import Permission
 from portal.correspondence import service as correspondence
-from portal.dashboard.progress import Situation
+from portal.dashboard.progress import CampaignStatus
 from portal.drafting.antitrust import holds
 from portal.drafting.discussion import policy
 from portal.letters import supplements
@@ -39,10 +39,10 @@ class TodoItem:
 
 
 @dataclass(frozen=True)
-class Today:
+class CampaignTodos:
     """A campaign's pending tasks. ``until`` is the deadline of its open vote, if there is one."""
 
-    board: Situation
+    board: CampaignStatus
     next: TodoItem | None
     beside: tuple[TodoItem, ...]
     until: datetime | None
@@ -54,13 +54,13 @@ class Today:
         return ((self.next,) if self.next else ()) + self.beside
 
 
-def today(session: Session, act: Actor, board: Situation) -> Today:
+def get_campaign_todos(session: Session, act: Actor, board: CampaignStatus) -> CampaignTodos:
     """Return the pending tasks of the campaign *board*. ``mine`` is True if the actor can do any of them."""
-    step = next_step(board)
-    others = tuple(_beside(session, act, board))
+    step = get_next_step(board)
+    others = tuple(_list_other_todos(session, act, board))
     everything = ((step,) if step else ()) + others
     open_ = board.round is not None and board.round.state == "open"
-    return Today(
+    return CampaignTodos(
         board=board,
         next=step,
         beside=others,
@@ -69,10 +69,10 @@ def today(session: Session, act: Actor, board: Situation) -> Today:
     )
 
 
-def elsewhere(session: Session, act: Actor) -> tuple[TodoItem, ...]:
+def list_general_todos(session: Session, act: Actor) -> tuple[TodoItem, ...]:
     """Return the actor's pending tasks outside campaigns: claims of authority to verify."""
     items = []
-    if waiting := members.count_waiting(session, act):
+    if waiting := members.count_pending_claims(session, act):
         sentence = msg_plural(
             "%(n)s claim of authority waits to be verified.",
             "%(n)s claims of authority wait to be verified.",
@@ -83,7 +83,7 @@ def elsewhere(session: Session, act: Actor) -> tuple[TodoItem, ...]:
     return tuple(items)
 
 
-def pressing_first(lines: Iterable[Today]) -> list[Today]:
+def sort_by_urgency(lines: Iterable[CampaignTodos]) -> list[CampaignTodos]:
     """Sort campaigns: overdue tasks first, then tasks that the actor can do, then the nearest deadline."""
     far = datetime.max.replace(tzinfo=UTC)
     return sorted(
@@ -96,23 +96,23 @@ def pressing_first(lines: Iterable[Today]) -> list[Today]:
     )
 
 
-def next_step(board: Situation) -> TodoItem | None:
+def get_next_step(board: CampaignStatus) -> TodoItem | None:
     """Return the step that advances the campaign, or None if the association can only wait."""
     if not board.asked:
-        return _to(
+        return _build_campaign_todo(
             board,
             msg("Ask members to take part."),
             "campaigns.invite",
             msg("Ask members"),
             Permission.campaign_invite,
         )
-    return _drafting_step(board) or _letter_step(board)
+    return _get_drafting_step(board) or _get_letter_step(board)
 
 
-def _drafting_step(board: Situation) -> TodoItem | None:
+def _get_drafting_step(board: CampaignStatus) -> TodoItem | None:
     letter = board.letter
     if letter is None:
-        return _to(
+        return _build_campaign_todo(
             board,
             msg("Write the letter’s first draft."),
             "drafting.brief",
@@ -130,7 +130,7 @@ def _drafting_step(board: Situation) -> TodoItem | None:
     return None
 
 
-def _letter_step(board: Situation) -> TodoItem | None:
+def _get_letter_step(board: CampaignStatus) -> TodoItem | None:
     """Return the next step for a letter with a revision: open or close the vote, countersign or issue."""
     letter, round_ = board.letter, board.round
     assert letter is not None
@@ -173,17 +173,17 @@ def _letter_step(board: Situation) -> TodoItem | None:
     )
 
 
-def _to(
-    board: Situation, sentence: LazyMessage, endpoint: str, label: LazyMessage, permission: Permission
+def _build_campaign_todo(
+    board: CampaignStatus, sentence: LazyMessage, endpoint: str, label: LazyMessage, permission: Permission
 ) -> TodoItem:
     return TodoItem(sentence, endpoint, {"campaign_id": board.campaign.id}, label, permission)
 
 
-def _beside(session: Session, act: Actor, board: Situation) -> Iterable[TodoItem]:
+def _list_other_todos(session: Session, act: Actor, board: CampaignStatus) -> Iterable[TodoItem]:
     """Yield the other tasks: works lists, claims, comments, legal review, reservations, correspondence."""
     campaign_id = board.campaign.id
     if waiting := works.count_unreviewed(session, campaign_id):
-        yield _to(
+        yield _build_campaign_todo(
             board,
             msg_plural(
                 "%(n)s works list waits to be accepted.", "%(n)s works lists wait to be accepted.", waiting
@@ -193,7 +193,7 @@ def _beside(session: Session, act: Actor, board: Situation) -> Iterable[TodoItem
             Permission.works_accept,
         )
     if board.claims:
-        yield _to(
+        yield _build_campaign_todo(
             board,
             msg_plural(
                 "%(n)s title stands in two lists and is not settled.",
@@ -205,9 +205,11 @@ def _beside(session: Session, act: Actor, board: Situation) -> Iterable[TodoItem
             Permission.claim_settle,
         )
     if board.letter is not None and board.letter.latest is not None and board.issue is None:
-        yield from _said(session, act, board.letter.id)
-    if act.may(Permission.comment_moderate) and (held_count := holds.count_waiting(session, campaign_id)):
-        yield _to(
+        yield from _list_discussion_todos(session, act, board.letter.id)
+    if act.may(Permission.comment_moderate) and (
+        held_count := holds.count_pending_holds(session, campaign_id)
+    ):
+        yield _build_campaign_todo(
             board,
             msg_plural("%(n)s text waits for counsel.", "%(n)s texts wait for counsel.", held_count),
             "drafting.wording",
@@ -230,13 +232,15 @@ def _beside(session: Session, act: Actor, board: Situation) -> Iterable[TodoItem
                 msg("To the vote"),
                 Permission.reservation_answer,
             )
-        yield from _recorded(session, act, board.round)
-    yield from _after_the_letter(session, act, board)
+        yield from _list_offline_answer_todos(session, act, board.round)
+    yield from _list_correspondence_todos(session, act, board)
 
 
-def _said(session: Session, act: Actor, letter_id: str) -> Iterable[TodoItem]:
+def _list_discussion_todos(session: Session, act: Actor, letter_id: str) -> Iterable[TodoItem]:
     """Yield a task for the unresolved comments and proposals on the draft."""
-    if act.may(Permission.comment_moderate) and (open_ := policy.to_do(session, act, letter_id=letter_id)):
+    if act.may(Permission.comment_moderate) and (
+        open_ := policy.count_open_contributions(session, act, letter_id=letter_id)
+    ):
         yield TodoItem(
             msg_plural(
                 "%(n)s comment or proposal on the draft is open.",
@@ -250,9 +254,11 @@ def _said(session: Session, act: Actor, letter_id: str) -> Iterable[TodoItem]:
         )
 
 
-def _recorded(session: Session, act: Actor, round_: signoffs.RoundView) -> Iterable[TodoItem]:
+def _list_offline_answer_todos(
+    session: Session, act: Actor, round_: signoffs.RoundView
+) -> Iterable[TodoItem]:
     """Yield a task for offline answers that a colleague recorded and a second person must confirm."""
-    answers = offline.of_round(session, act, round_id=round_.id)
+    answers = offline.list_offline_answers(session, act, round_id=round_.id)
     waiting = sum(answer.state == "waiting" and answer.person_id != act.person_id for answer in answers)
     if waiting and round_.takes_acts(act.at):
         yield TodoItem(
@@ -268,12 +274,14 @@ def _recorded(session: Session, act: Actor, round_: signoffs.RoundView) -> Itera
         )
 
 
-def _after_the_letter(session: Session, act: Actor, board: Situation) -> Iterable[TodoItem]:
-    overview = correspondence.correspondence(session, act, campaign_id=board.campaign.id, today=act.at.date())
+def _list_correspondence_todos(session: Session, act: Actor, board: CampaignStatus) -> Iterable[TodoItem]:
+    overview = correspondence.get_correspondence(
+        session, act, campaign_id=board.campaign.id, today=act.at.date()
+    )
     endpoint, label = "correspondence.index", msg("To the correspondence")
     raised = sum(inquiry.state == "open" for inquiry in overview.inquiries)
     if raised:
-        yield _to(
+        yield _build_campaign_todo(
             board,
             msg_plural(
                 "%(n)s inquiry of a member is to be forwarded.",
@@ -290,8 +298,8 @@ def _after_the_letter(session: Session, act: Actor, board: Situation) -> Iterabl
         reference = entry.issue.reference
         if entry.issue.state in {"sealed", "published"} and not entry.deliveries:
             sentence = msg("%(reference)s is sealed and not delivered yet.", reference=reference)
-            yield _to(board, sentence, endpoint, label, Permission.delivery_record)
-        yield from _left(session, entry.issue)
+            yield _build_campaign_todo(board, sentence, endpoint, label, Permission.delivery_record)
+        yield from _list_withdrawal_todos(session, entry.issue)
         if overdue := sum(standing.overdue for standing in entry.demands):
             sentence = msg_plural(
                 "%(n)s demand of %(reference)s is past its deadline.",
@@ -299,12 +307,15 @@ def _after_the_letter(session: Session, act: Actor, board: Situation) -> Iterabl
                 overdue,
                 reference=reference,
             )
-            yield replace(_to(board, sentence, endpoint, label, Permission.response_record), overdue=True)
+            yield replace(
+                _build_campaign_todo(board, sentence, endpoint, label, Permission.response_record),
+                overdue=True,
+            )
 
 
-def _left(session: Session, issue: IssueView) -> Iterable[TodoItem]:
+def _list_withdrawal_todos(session: Session, issue: IssueView) -> Iterable[TodoItem]:
     """Yield a task for members that withdrew from the issued letter, until a supplement records it."""
-    if gone := supplements.unentered(session, issue):
+    if gone := supplements.list_unrecorded_withdrawals(session, issue):
         yield TodoItem(
             msg_plural(
                 "%(n)s member has withdrawn from %(reference)s since it got its number.",

@@ -24,45 +24,45 @@ from portal.members import service as members
 from portal.signoffs import service as signoffs
 from portal.signoffs.offline import service as offline
 
-Parts = Mapping[str, Any]
+UrlArguments = Mapping[str, Any]
 
 
-def _own_reservation(session: Session, act: Actor, parts: Parts) -> None:
-    ballot = signoffs.ballot(session, act, round_id=parts["round_id"])
+def _require_own_reservation(session: Session, act: Actor, parts: UrlArguments) -> None:
+    ballot = signoffs.get_ballot(session, act, round_id=parts["round_id"])
     own_ids = [signoff.reservation.id for signoff in ballot.acts if signoff.reservation is not None]
     if parts["reservation_id"] not in own_ids:
         raise NotFound
 
 
-_LOOKS: Final[Mapping[str, Callable[[Session, Actor, Parts], object]]] = {
-    "campaign_id": lambda s, act, at: campaigns.get(s, act, at["campaign_id"]),
+_LOOKUPS: Final[Mapping[str, Callable[[Session, Actor, UrlArguments], object]]] = {
+    "campaign_id": lambda s, act, at: campaigns.get_campaign(s, act, at["campaign_id"]),
     "member_id": lambda s, act, at: members.get_member(s, act, member_id=at["member_id"]),
     "seat_id": lambda s, act, at: members.get_seat(s, act, seat_id=at["seat_id"]),
     "authority_id": lambda s, act, at: members.get_claim(s, act, claim_id=at["authority_id"]),
-    "provider_id": lambda s, act, at: identity.provider(s, act, provider_id=at["provider_id"]),
-    "letter_id": lambda s, act, at: drafting.letter(s, act, letter_id=at["letter_id"]),
-    "revision_id": lambda s, act, at: drafting.revision(s, act, revision_id=at["revision_id"]),
+    "provider_id": lambda s, act, at: identity.get_provider(s, act, provider_id=at["provider_id"]),
+    "letter_id": lambda s, act, at: drafting.get_letter(s, act, letter_id=at["letter_id"]),
+    "revision_id": lambda s, act, at: drafting.get_revision(s, act, revision_id=at["revision_id"]),
     "round_id": lambda s, act, at: signoffs.get_round(s, act, round_id=at["round_id"]),
-    "reservation_id": _own_reservation,
-    "signoff_id": lambda s, act, at: signoffs.receipt(s, act, signoff_id=at["signoff_id"]),
-    "heard_id": lambda s, act, at: offline.get(s, act, heard_id=at["heard_id"]),
-    "exhibit_id": lambda s, act, at: evidence.exhibit(s, act, exhibit_id=at["exhibit_id"]),
-    "issue_id": lambda s, act, at: letters.issue(s, act, at["issue_id"]),
-    "delivery_id": lambda s, act, at: correspondence.delivery(s, act, delivery_id=at["delivery_id"]),
-    "response_id": lambda s, act, at: correspondence.response(s, act, response_id=at["response_id"]),
-    "inquiry_id": lambda s, act, at: correspondence.inquiry(s, act, inquiry_id=at["inquiry_id"]),
+    "reservation_id": _require_own_reservation,
+    "signoff_id": lambda s, act, at: signoffs.get_receipt(s, act, signoff_id=at["signoff_id"]),
+    "heard_id": lambda s, act, at: offline.get_offline_answer(s, act, heard_id=at["heard_id"]),
+    "exhibit_id": lambda s, act, at: evidence.get_exhibit(s, act, exhibit_id=at["exhibit_id"]),
+    "issue_id": lambda s, act, at: letters.get_issue(s, act, at["issue_id"]),
+    "delivery_id": lambda s, act, at: correspondence.get_delivery(s, act, delivery_id=at["delivery_id"]),
+    "response_id": lambda s, act, at: correspondence.get_response(s, act, response_id=at["response_id"]),
+    "inquiry_id": lambda s, act, at: correspondence.get_inquiry(s, act, inquiry_id=at["inquiry_id"]),
 }
 """The permission-checked lookup for each URL argument. An id that is not listed is visible to nobody."""
 
 
-def sees(session: Session, act: Actor, *, parts: Parts) -> bool:
+def can_see_objects(session: Session, act: Actor, *, parts: UrlArguments) -> bool:
     """Return True if the actor may view every object that the URL arguments *parts* refer to."""
     named = [name for name in parts if name.endswith("_id")]
     try:
         for name in named:
-            if name not in _LOOKS:
+            if name not in _LOOKUPS:
                 return False
-            _LOOKS[name](session, act, parts)
+            _LOOKUPS[name](session, act, parts)
     except (NotFound, Forbidden):
         return False
     return True

@@ -14,7 +14,7 @@ from sqlalchemy.engine import Dialect
 from sqlalchemy.ext.compiler import compiles
 from sqlalchemy.orm import DeclarativeBase
 
-from portal.core.digest import canonical
+from portal.core.digest import canonical_json
 from portal.core.parsing import YEARS
 from portal.db.triggers import append_only_sql, kept_sql, untruncated_sql
 
@@ -79,7 +79,7 @@ class Json(types.TypeDecorator[Any]):
     cache_ok = True
 
     def process_bind_param(self, value: Any, dialect: Dialect) -> str | None:  # noqa: ARG002
-        return None if value is None else canonical(value).decode()
+        return None if value is None else canonical_json(value).decode()
 
     def process_result_value(self, value: Any, dialect: Dialect) -> Any:  # noqa: ARG002
         return None if value is None else json.loads(value)
@@ -91,8 +91,8 @@ Digest = types.String(71)
 """``sha256:`` and 64 hexadecimal digits."""
 
 
-KEPT: Final = {"files": "files"}
-PASSING: Final = {"files": "passing"}
+PERMANENT_FILES: Final = {"files": "files"}
+TEMPORARY_FILES: Final = {"files": "passing"}
 """The ``info`` for a column that refers to stored files by digest, directly or inside JSON.
 
 `PERMANENT_FILES` marks files that are retained, and `TEMPORARY_FILES` those that last a few days. A file that
@@ -100,7 +100,7 @@ no such column refers to is eventually garbage-collected and is not backed up.
 """
 
 
-def choice(enum: type[StrEnum], name: str) -> types.Enum:
+def enum_type(enum: type[StrEnum], name: str) -> types.Enum:
     """Return a column type that stores *enum* values as text, with a CHECK constraint named *name*."""
     return types.Enum(
         enum,

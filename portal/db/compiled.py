@@ -17,11 +17,11 @@ from sqlalchemy.engine import Dialect
 from sqlalchemy.exc import DBAPIError
 from sqlalchemy.pool import PoolProxiedConnection
 
-_KEPT_ROWS: Final = 50
+_MAX_ROWS_FOR_CURSOR_REUSE: Final = 50
 """A cursor retains its last result, so it is not reused after returning more rows than this."""
 
 
-class Compiled:
+class CompiledStatement:
     """A statement compiled for one dialect, with constants inlined and placeholders for the rest.
 
     When it can see a ``LIMIT 1`` or the state being filtered on, PostgreSQL uses one plan for all executions.
@@ -49,7 +49,7 @@ class Compiled:
         try:
             return self._rows(connection, connection.connection, given)
         except connection.dialect.loaded_dbapi.Error as error:
-            raise failure(connection, self._sql, error) from error
+            raise wrap_driver_error(connection, self._sql, error) from error
 
     def rows_alone(self, engine: sa.Engine, given: Mapping[str, Any]) -> list[Any]:
         """Execute like `rows`, but in autocommit mode on PostgreSQL: one round trip instead of three."""
@@ -61,11 +61,11 @@ class Compiled:
                     rows = self._rows(engine, pooled, given)
                     driver.autocommit = False
                 except BaseException as error:
-                    if not _gave_up(engine, pooled, error):
+                    if not _invalidate_pool_on_disconnect(engine, pooled, error):
                         pooled.invalidate(error)  # Never return an autocommit connection to the pool.
                     raise
         except engine.dialect.loaded_dbapi.Error as error:
-            raise _as_sqlalchemys(self._sql, error, engine.dialect) from error
+            raise _to_dbapi_error(self._sql, error, engine.dialect) from error
         return rows
 
     def _rows(
@@ -79,7 +79,7 @@ class Compiled:
             listener(bind, cursor, self._sql, values, None, False)
         dialect.do_execute(cursor, self._sql, values)
         rows = cursor.fetchall() if self._types else []
-        if len(rows) <= _KEPT_ROWS:
+        if len(rows) <= _MAX_ROWS_FOR_CURSOR_REUSE:
             pooled.info[self] = cursor
         if not rows:
             return []
@@ -103,18 +103,18 @@ class Compiled:
         return make
 
 
-def failure(connection: sa.Connection, sql: str, error: Exception) -> Exception:
+def wrap_driver_error(connection: sa.Connection, sql: str, error: Exception) -> Exception:
     """Wrap a driver *error* from directly executed *sql* in a `DBAPIError`. Internal to `portal.db`."""
-    if _gave_up(connection.engine, connection.connection, error):
+    if _invalidate_pool_on_disconnect(connection.engine, connection.connection, error):
         connection.invalidate(error)
-    return _as_sqlalchemys(sql, error, connection.dialect)
+    return _to_dbapi_error(sql, error, connection.dialect)
 
 
-def _as_sqlalchemys(sql: str, error: Exception, dialect: Dialect) -> Exception:
+def _to_dbapi_error(sql: str, error: Exception, dialect: Dialect) -> Exception:
     return DBAPIError.instance(sql, None, error, dialect.loaded_dbapi.Error, dialect=dialect)
 
 
-def _gave_up(engine: sa.Engine, pooled: PoolProxiedConnection, error: Any) -> bool:
+def _invalidate_pool_on_disconnect(engine: sa.Engine, pooled: PoolProxiedConnection, error: Any) -> bool:
     """Return whether *error* is a disconnect, and invalidate the whole pool if so.
 
     Otherwise every pooled connection would wait for the same timeout.

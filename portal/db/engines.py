@@ -22,7 +22,7 @@ from sqlalchemy.orm import sessionmaker
 from sqlalchemy.pool import ConnectionPoolEntry
 
 from portal.core.extras import POSTGRES
-from portal.db.sessions import Reading
+from portal.db.sessions import ReadOnlySession
 
 SQLITE_PRAGMAS: tuple[str, ...] = (
     "journal_mode=WAL",
@@ -30,12 +30,12 @@ SQLITE_PRAGMAS: tuple[str, ...] = (
     "foreign_keys=ON",
     "recursive_triggers=ON",  # Otherwise INSERT OR REPLACE bypasses the triggers that forbid DELETE.
 )
-_PATIENCE = 30.0
+_SQLITE_BUSY_TIMEOUT = 30.0
 """The number of seconds that an SQLite connection waits for a lock."""
 
 
 @dataclass(frozen=True)
-class Limits:
+class DatabaseTimeouts:
     """PostgreSQL timeouts for the portal's connections, in seconds. 0 disables a timeout.
 
     *statement* limits one statement, and *lock* its wait for a lock. *idle* limits an idle transaction, so
@@ -48,17 +48,19 @@ class Limits:
 
     def sql(self) -> str:
         """Return the SQL that applies these timeouts to a connection."""
-        keepalives = (f"SET tcp_{name.removeprefix('tcp_')} = {value}" for name, value in _LOST_LINE.items())
+        keepalives = (
+            f"SET tcp_{name.removeprefix('tcp_')} = {value}" for name, value in _TCP_KEEPALIVE.items()
+        )
         return (
             f"SET statement_timeout = '{self.statement}s'; SET lock_timeout = '{self.lock}s'; "
             f"SET idle_in_transaction_session_timeout = '{self.idle}s'; {'; '.join(keepalives)}"
         )
 
 
-_POOL: Final[Mapping[str, Any]] = {"pool_size": 8, "max_overflow": 40, "pool_use_lifo": True}
+_POOL_OPTIONS: Final[Mapping[str, Any]] = {"pool_size": 8, "max_overflow": 40, "pool_use_lifo": True}
 """The pool is LIFO: the most recently used connection has the prepared plans and cached query results."""
 
-_LOST_LINE: Final = {
+_TCP_KEEPALIVE: Final = {
     "keepalives_idle": 3,
     "keepalives_interval": 1,
     "keepalives_count": 4,
@@ -72,7 +74,7 @@ hold the lock on the audit log's head, which blocks all writers.
 """
 
 
-_JUST_NOW: Final = 0.5
+_PRE_PING_INTERVAL: Final = 0.5
 """Pre-ping at checkout if the connection's idle time, or the time since any ping, exceeds this (s)."""
 
 
@@ -86,7 +88,7 @@ _LACKS_STANDBY: Final = """
 """Checks whether COMMIT would wait for a missing or silent standby. No PostgreSQL timeout ends that wait."""
 
 
-def _has_news(connection: Any) -> bool:
+def _has_pending_input(connection: Any) -> bool:
     """Return whether the socket has unsolicited data or EOF, as when the server ends a connection."""
     poller = select.poll()
     poller.register(connection.fileno(), select.POLLIN)
@@ -94,7 +96,7 @@ def _has_news(connection: Any) -> bool:
 
 
 @contextmanager
-def _in_turn(folder: Path, connection: Any) -> Iterator[None]:
+def _queue_for_write_lock(folder: Path, connection: Any) -> Iterator[None]:
     """Queue writers from all processes for SQLite's write lock (docs/decisions/0031).
 
     SQLite has no queue: a waiting writer polls less and less often, so the one that just wrote tends to win
@@ -110,9 +112,9 @@ def _in_turn(folder: Path, connection: Any) -> Iterator[None]:
             fcntl.flock(lock_fd, fcntl.LOCK_EX)
             # Unlock explicitly, or a process forked in the meantime would keep the lock.
             stack.callback(fcntl.flock, lock_fd, fcntl.LOCK_UN)
-        if (waited := time.monotonic() - started) > _PATIENCE / 100:
-            connection.execute(f"PRAGMA busy_timeout={1000 * max(0, _PATIENCE - waited):.0f}")
-            stack.callback(connection.execute, f"PRAGMA busy_timeout={1000 * _PATIENCE:.0f}")
+        if (waited := time.monotonic() - started) > _SQLITE_BUSY_TIMEOUT / 100:
+            connection.execute(f"PRAGMA busy_timeout={1000 * max(0, _SQLITE_BUSY_TIMEOUT - waited):.0f}")
+            stack.callback(connection.execute, f"PRAGMA busy_timeout={1000 * _SQLITE_BUSY_TIMEOUT:.0f}")
         yield
 
 
@@ -124,7 +126,7 @@ class Database:
 
     begin_write = "BEGIN IMMEDIATE"
 
-    def __init__(self, url: str, limits: Limits = Limits()) -> None:
+    def __init__(self, url: str, limits: DatabaseTimeouts = DatabaseTimeouts()) -> None:
         self.url = url
         self.is_sqlite = url.startswith("sqlite")
         self.lacks_standby = False
@@ -137,7 +139,9 @@ class Database:
             self.write = self._postgres_engine(limits)
             self.read = self.write.execution_options(postgresql_readonly=True)
         self.sessions = sessionmaker(self.write, expire_on_commit=False)
-        self.readers = sessionmaker(self.read, class_=Reading, expire_on_commit=False, autoflush=False)
+        self.readers = sessionmaker(
+            self.read, class_=ReadOnlySession, expire_on_commit=False, autoflush=False
+        )
 
     @property
     def location(self) -> str:
@@ -149,7 +153,7 @@ class Database:
         return unquote(url.difference_update_query(secrets).render_as_string(hide_password=True))
 
     def _sqlite_engine(self, *, read_only: bool) -> Engine:
-        engine = sa.create_engine(self.url, connect_args={"timeout": _PATIENCE}, **_POOL)
+        engine = sa.create_engine(self.url, connect_args={"timeout": _SQLITE_BUSY_TIMEOUT}, **_POOL_OPTIONS)
         folder = Path(engine.url.database or "").parent
 
         @event.listens_for(engine, "connect")
@@ -165,7 +169,7 @@ class Database:
             if read_only:
                 connection.exec_driver_sql("BEGIN")
                 return
-            with _in_turn(folder, connection.connection.driver_connection):
+            with _queue_for_write_lock(folder, connection.connection.driver_connection):
                 connection.exec_driver_sql(self.begin_write)
 
         @event.listens_for(engine, "checkin")
@@ -177,11 +181,11 @@ class Database:
 
         return engine
 
-    def _postgres_engine(self, limits: Limits) -> Engine:
+    def _postgres_engine(self, limits: DatabaseTimeouts) -> Engine:
         POSTGRES.require_installed()
         url_params = sa.make_url(self.url).query
-        keepalives = {name: value for name, value in _LOST_LINE.items() if name not in url_params}
-        engine = sa.create_engine(self.url, connect_args=keepalives, **_POOL)
+        keepalives = {name: value for name, value in _TCP_KEEPALIVE.items() if name not in url_params}
+        engine = sa.create_engine(self.url, connect_args=keepalives, **_POOL_OPTIONS)
 
         # Set the timeouts here, not in the URL, where a connection pooler would reject them.
         @event.listens_for(engine, "connect")
@@ -198,7 +202,7 @@ class Database:
             now = time.monotonic()
             since = min(record.info.get("idle since", now), self._tried_at)
             try:
-                if now - since > _JUST_NOW or _has_news(connection):
+                if now - since > _PRE_PING_INTERVAL or _has_pending_input(connection):
                     self._try_out(connection)
             except engine.dialect.loaded_dbapi.Error as error:
                 raise InvalidatePoolError from error  # The pool reconnects transparently.
@@ -219,13 +223,13 @@ class Database:
 _current: Database | None = None
 
 
-def use(database: Database | None) -> None:
+def set_database(database: Database | None) -> None:
     """Set the database that `run` and `read` use."""
     global _current  # noqa: PLW0603 - one installation per process
     _current = database
 
 
-def current() -> Database:
+def get_database() -> Database:
     """Return the database in use. Raises `RuntimeError` before `set_database` is called."""
     if _current is None:
         raise RuntimeError("no database is in use")

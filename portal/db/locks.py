@@ -10,59 +10,65 @@ from sqlalchemy.orm import Session
 from portal.core.errors import NotFound
 from portal.db.columns import Base
 from portal.db.sessions import is_sqlite
-from portal.db.statements import by_key, first, keyed, rows_of
+from portal.db.statements import execute_compiled, first_or_none, primary_key_params, select_by_primary_key
 
 M = TypeVar("M", bound=Base)
 
 
-def lock(session: Session, model: type[M], key: Any) -> M:
+def lock_row(session: Session, model: type[M], key: Any) -> M:
     """Lock the row with primary key *key* until the transaction ends, and return it freshly loaded.
 
     Raises `NotFound` if there is no such row.
     """
     if model.is_shared and not is_sqlite(session):
-        session.execute(sa.select(sa.func.pg_advisory_xact_lock(_queue(key))))
+        session.execute(sa.select(sa.func.pg_advisory_xact_lock(_advisory_lock_key(key))))
     row = session.get(model, key, with_for_update=True, populate_existing=True)
     if row is None:
         raise NotFound
     return row
 
 
-def hold(session: Session, model: type[M], *key: Any) -> M | None:
+def lock_row_readonly(session: Session, model: type[M], *key: Any) -> M | None:
     """Lock a row like `lock_row`, but return a read-only copy, or None if it does not exist.
 
     Other transactions can still insert foreign keys that refer to the row.
     """
-    return first(rows_of(session, _holding, (model.__table__,), keyed(model.__table__, key)))
+    return first_or_none(
+        execute_compiled(
+            session, _select_for_no_key_update, (model.__table__,), primary_key_params(model.__table__, key)
+        )
+    )
 
 
-def _holding(table: sa.FromClause) -> sa.Executable:
-    return by_key(table).with_for_update(key_share=True)  # FOR NO KEY UPDATE
+def _select_for_no_key_update(table: sa.FromClause) -> sa.Executable:
+    return select_by_primary_key(table).with_for_update(key_share=True)  # FOR NO KEY UPDATE
 
 
-def share(session: Session, model: type[M], key: str) -> M:
+def lock_row_shared(session: Session, model: type[M], key: str) -> M:
     """Take a shared lock on a row until the transaction ends, and return a read-only copy.
 
     Other shared locks are allowed, but `lock_row` waits. Do not call `lock_row` on the same row afterwards:
     two transactions that did so would deadlock. Raises `NotFound` if there is no such row.
     """
     assert model.is_shared
-    row: M | None = first(rows_of(session, _sharing, (model.__table__, is_sqlite(session)), {"id": key}))
+    row: M | None = first_or_none(
+        execute_compiled(session, _select_for_share, (model.__table__, is_sqlite(session)), {"id": key})
+    )
     if row is None:
         raise NotFound
     return row
 
 
-def _sharing(table: sa.FromClause, on_sqlite: bool) -> sa.Executable:
+def _select_for_share(table: sa.FromClause, on_sqlite: bool) -> sa.Executable:
     if on_sqlite:
-        return by_key(table)
+        return select_by_primary_key(table)
     advisory_lock = sa.select(
-        sa.func.pg_advisory_xact_lock_shared(_queue(sa.bindparam("id")))
+        sa.func.pg_advisory_xact_lock_shared(_advisory_lock_key(sa.bindparam("id")))
     ).scalar_subquery()
-    return by_key(table).where(advisory_lock.is_not(None)).with_for_update(read=True)
+    return select_by_primary_key(table).where(advisory_lock.is_not(None)).with_for_update(read=True)
 
 
-def _queue(name: Any) -> sa.ColumnElement[int]:
+def _advisory_lock_key(name: Any) -> sa.ColumnElement[int]:
     """Return the advisory lock key for *name*.
 
     Advisory locks are granted in request order, unlike row locks, where FOR SHARE overtakes a waiting FOR
@@ -71,7 +77,7 @@ def _queue(name: Any) -> sa.ColumnElement[int]:
     return sa.func.hashtextextended(name, 0)
 
 
-def in_turn(session: Session, what: str) -> None:
+def acquire_advisory_lock(session: Session, what: str) -> None:
     """Take an exclusive advisory lock named *what* until the transaction ends.
 
     Use it when there is no row to lock yet. It does nothing on SQLite, which has a single writer. The wait is
@@ -82,5 +88,5 @@ def in_turn(session: Session, what: str) -> None:
         return
     lock_timeout = session.scalar(sa.select(sa.func.current_setting("lock_timeout")))
     session.execute(sa.select(sa.func.set_config("lock_timeout", "0", True)))
-    session.execute(sa.select(sa.func.pg_advisory_xact_lock(_queue(what))))
+    session.execute(sa.select(sa.func.pg_advisory_xact_lock(_advisory_lock_key(what))))
     session.execute(sa.select(sa.func.set_config("lock_timeout", lock_timeout, True)))

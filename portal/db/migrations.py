@@ -18,21 +18,21 @@ if TYPE_CHECKING:
 
 
 _MIGRATION_LOCK = 7_205_759_403  # An arbitrary advisory lock key, the same on all nodes.
-_IN_USE: Final = {"55P03", "40P01"}  # lock not available, deadlock
-_PAUSE: Final = 10.0
-_AS_LONG_AS_IT_TAKES = (
+_LOCK_ERROR_STATES: Final = {"55P03", "40P01"}  # lock not available, deadlock
+_RETRY_DELAY: Final = 10.0
+_DISABLE_TIMEOUTS_SQL = (
     "SET LOCAL statement_timeout = 0; SET LOCAL lock_timeout = 0; "
     "SET LOCAL idle_in_transaction_session_timeout = 0; SET LOCAL tcp_user_timeout = 0"
 )
 
 
-def take_your_time(connection: sa.Connection) -> None:
+def disable_timeouts(connection: sa.Connection) -> None:
     """Disable `DatabaseTimeouts` for the current transaction, as a migration or backup requires."""
     if connection.dialect.name != "sqlite":
-        connection.exec_driver_sql(_AS_LONG_AS_IT_TAKES)
+        connection.exec_driver_sql(_DISABLE_TIMEOUTS_SQL)
 
 
-def _migrations() -> Config:
+def _build_alembic_config() -> Config:
     from alembic.config import Config
 
     config = Config()
@@ -41,35 +41,35 @@ def _migrations() -> Config:
 
 
 @cache
-def _numbers() -> frozenset[str]:
+def _list_revisions() -> frozenset[str]:
     """Return all revision numbers, read from file names to avoid importing Alembic (12 MB)."""
     return frozenset(path.name[:4] for path in MIGRATIONS_DIR.glob("versions/[0-9]*.py"))
 
 
-def _head() -> str:
-    return max(_numbers())
+def _get_head_revision() -> str:
+    return max(_list_revisions())
 
 
-def is_at_head(database: Database) -> bool:
+def is_schema_at_head(database: Database) -> bool:
     """Return whether the latest migration has been applied. False for an empty database."""
-    return revision_of(database) == _head()
+    return get_schema_revision(database) == _get_head_revision()
 
 
-def is_behind(database: Database) -> bool:
+def is_schema_behind(database: Database) -> bool:
     """Return whether any migration known to this version has not been applied.
 
     A newer schema is acceptable: each version runs on the next version's tables, which allows rolling
     upgrades. Revisions are four-digit numbers.
     """
-    return (revision_of(database) or "") < _head()
+    return (get_schema_revision(database) or "") < _get_head_revision()
 
 
-def is_known(revision: str) -> bool:
+def is_known_revision(revision: str) -> bool:
     """Return whether this version has a migration with that number."""
-    return revision in _numbers()
+    return revision in _list_revisions()
 
 
-def revision_of(database: Database) -> str | None:
+def get_schema_revision(database: Database) -> str | None:
     """Return the latest applied revision, or None for an empty database."""
     with database.read.connect() as connection:
         if not sa.inspect(connection).has_table("alembic_version"):
@@ -77,7 +77,7 @@ def revision_of(database: Database) -> str | None:
         return cast("str | None", connection.scalar(sa.text("SELECT version_num FROM alembic_version")))
 
 
-def migrate(database: Database, revision: str = "head", *, down: bool = False) -> None:
+def run_migrations(database: Database, revision: str = "head", *, down: bool = False) -> None:
     """Upgrade *database* to *revision* (or downgrade it, with *down*) in one transaction.
 
     On PostgreSQL, a migration that waits for a table lock blocks every query behind it. If a table stays
@@ -85,27 +85,27 @@ def migrate(database: Database, revision: str = "head", *, down: bool = False) -
     """
     while True:
         try:
-            return _migrate(database, revision, down=down)
+            return _attempt_migration(database, revision, down=down)
         except OperationalError as error:
-            if getattr(error.orig, "sqlstate", None) not in _IN_USE:
+            if getattr(error.orig, "sqlstate", None) not in _LOCK_ERROR_STATES:
                 raise
         logging.getLogger(__name__).warning("a table is in use, perhaps by a backup; the migration waits")
-        time.sleep(_PAUSE)
+        time.sleep(_RETRY_DELAY)
 
 
-def _migrate(database: Database, revision: str, *, down: bool) -> None:
+def _attempt_migration(database: Database, revision: str, *, down: bool) -> None:
     from alembic import command
 
-    config = _migrations()
+    config = _build_alembic_config()
     with database.write.connect() as connection:
         if database.is_sqlite:
             # Rebuilding a table drops it temporarily, which foreign keys would prevent. They can only be
             # disabled outside a transaction, and are all checked before the commit.
-            _sqlite_keys(connection, in_force=False)
+            _set_sqlite_foreign_keys(connection, in_force=False)
         try:
             with connection.begin():
                 if not database.is_sqlite:  # Serialize nodes that start at the same time.
-                    take_your_time(connection)
+                    disable_timeouts(connection)
                     connection.execute(sa.select(sa.func.pg_advisory_xact_lock(_MIGRATION_LOCK)))
                     # Longer than the one second after which autovacuum releases its lock.
                     connection.exec_driver_sql("SET LOCAL lock_timeout = '2s'")
@@ -115,10 +115,10 @@ def _migrate(database: Database, revision: str, *, down: bool) -> None:
                     raise RuntimeError("a migration left rows that refer to nothing")
         finally:
             if database.is_sqlite:
-                _sqlite_keys(connection, in_force=True)
+                _set_sqlite_foreign_keys(connection, in_force=True)
 
 
-def _sqlite_keys(connection: sa.Connection, *, in_force: bool) -> None:
+def _set_sqlite_foreign_keys(connection: sa.Connection, *, in_force: bool) -> None:
     driver = connection.connection.driver_connection
     assert driver is not None
     driver.execute(f"PRAGMA foreign_keys={'ON' if in_force else 'OFF'}")

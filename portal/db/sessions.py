@@ -14,7 +14,7 @@ P = ParamSpec("P")
 T = TypeVar("T")
 
 
-class Reading(Session):
+class ReadOnlySession(Session):
     """A read-only transaction that caches query results.
 
     Packages pass ids to each other, so each looks up the same campaign or round again. Write transactions
@@ -73,7 +73,7 @@ def cached_query(query: Callable[Concatenate[Session, P], T]) -> Callable[Concat
 
     @wraps(query)
     def remembered(session: Session, /, *args: P.args, **kw: P.kwargs) -> T:
-        if not isinstance(session, Reading):
+        if not isinstance(session, ReadOnlySession):
             return query(session, *args, **kw)
         key = (query, args, *kw.items())
         if key not in session.answers:
@@ -87,18 +87,18 @@ def cached_query(query: Callable[Concatenate[Session, P], T]) -> Callable[Concat
     return remembered
 
 
-TIME = "time of the act"
+ACTION_TIME_KEY = "time of the act"
 
 
-def time_of(session: Session) -> datetime:
+def get_action_time(session: Session) -> datetime:
     """Return the time of the transaction's actor, or the current time if it has none.
 
     Use it for time-dependent values, such as an expired authority, in queries that receive only a session.
     Raises `RuntimeError` inside a `cached_query`.
     """
-    if isinstance(session, Reading) and session.timeless:
+    if isinstance(session, ReadOnlySession) and session.timeless:
         raise RuntimeError("an answer that is remembered was about to depend on the time")
-    at: datetime = session.info.get(TIME) or datetime.now(UTC)
+    at: datetime = session.info.get(ACTION_TIME_KEY) or datetime.now(UTC)
     return at
 
 

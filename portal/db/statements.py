@@ -18,19 +18,19 @@ from sqlalchemy.sql.compiler import SQLCompiler
 from sqlalchemy.sql.functions import FunctionElement
 
 from portal.db.columns import Base
-from portal.db.compiled import Compiled, failure
-from portal.db.sessions import Reading, cached_query, is_sqlite
+from portal.db.compiled import CompiledStatement, wrap_driver_error
+from portal.db.sessions import ReadOnlySession, cached_query, is_sqlite
 
 P = ParamSpec("P")
 T = TypeVar("T")
 M = TypeVar("M", bound=Base)
 
-_FEW: Final = 8
+_MAX_PRECOMPILED_ITEMS: Final = 8
 """Up to this many ids in an IN list, or rows in an INSERT, each count gets its own compiled statement."""
-_compiled: dict[Hashable, Compiled] = {}
+_compiled: dict[Hashable, CompiledStatement] = {}
 
 
-def rows_of(
+def execute_compiled(
     session: Session,
     build: Callable[..., sa.Executable],
     shape: tuple[Hashable, ...],
@@ -43,26 +43,28 @@ def rows_of(
     bind = session.get_bind()
     key = bind.dialect.name, build, shape
     if (statement := _compiled.get(key)) is None:
-        statement = _compiled[key] = Compiled(build(*shape), bind.dialect)
+        statement = _compiled[key] = CompiledStatement(build(*shape), bind.dialect)
     # No transaction is needed: at READ COMMITTED each statement has its own snapshot, and plain reads hold no
     # locks.
-    is_alone = isinstance(session, Reading) and not session.in_transaction() and not is_sqlite(session)
+    is_alone = (
+        isinstance(session, ReadOnlySession) and not session.in_transaction() and not is_sqlite(session)
+    )
     if is_alone and statement.only_reads and isinstance(bind, sa.Engine):
         return statement.rows_alone(bind, given)
-    return statement.rows(_flushed(session), given)
+    return statement.rows(_flush_and_get_connection(session), given)
 
 
-def _flushed(session: Session) -> sa.Connection:
+def _flush_and_get_connection(session: Session) -> sa.Connection:
     if session.autoflush:
         session.flush()
     return session.connection()
 
 
 @overload
-def prepared(build: Callable[P, sa.Select[M]]) -> Callable[Concatenate[Session, P], Sequence[M]]: ...
+def prepared_query(build: Callable[P, sa.Select[M]]) -> Callable[Concatenate[Session, P], Sequence[M]]: ...
 @overload
-def prepared(build: Callable[P, sa.Executable]) -> Callable[Concatenate[Session, P], Sequence[Any]]: ...
-def prepared(build: Callable[..., Any]) -> Callable[..., Sequence[Any]]:
+def prepared_query(build: Callable[P, sa.Executable]) -> Callable[Concatenate[Session, P], Sequence[Any]]: ...
+def prepared_query(build: Callable[..., Any]) -> Callable[..., Sequence[Any]]:
     """Turn the statement builder *build* into a fast query function, for pages and sign-offs.
 
     Building a statement and tracking ORM objects takes several times longer than the query itself. So *build*
@@ -88,35 +90,37 @@ def prepared(build: Callable[..., Any]) -> Callable[..., Sequence[Any]]:
         param_names: list[str | tuple[str, ...]] = [*names]
         for number, arg in enumerate(args):
             if isinstance(arg, tuple):
-                if len(arg) > _FEW:
-                    return _flushed(session).execute(for_many(), values).all()
+                if len(arg) > _MAX_PRECOMPILED_ITEMS:
+                    return _flush_and_get_connection(session).execute(for_many(), values).all()
                 expanded = {f"{names[number]}__{index}": value for index, value in enumerate(arg)}
                 values, param_names[number] = values | expanded, tuple(expanded)
-        return rows_of(session, for_few, tuple(param_names), values)
+        return execute_compiled(session, for_few, tuple(param_names), values)
 
     remembered = cached_query(afresh)
 
     def ask(session: Session, *args: Any) -> Sequence[Any]:
         if () in args:
             return ()
-        is_cacheable = isinstance(session, Reading) and not any(isinstance(arg, datetime) for arg in args)
+        is_cacheable = isinstance(session, ReadOnlySession) and not any(
+            isinstance(arg, datetime) for arg in args
+        )
         return (remembered if is_cacheable else afresh)(session, *args)
 
     return ask
 
 
-def row(session: Session, model: type[M], *key: Any) -> M | None:
+def get_row(session: Session, model: type[M], *key: Any) -> M | None:
     """Return the row of *model* with this primary key as an immutable tuple, or None."""
-    return first(_with_key(session, model.__table__, key))
+    return first_or_none(_fetch_by_key(session, model.__table__, key))
 
 
-def rows(session: Session, model: type[M], keys: Sequence[tuple[Any, ...]]) -> Sequence[M]:
+def get_rows(session: Session, model: type[M], keys: Sequence[tuple[Any, ...]]) -> Sequence[M]:
     """Return the existing rows of *model* for a few dozen primary keys at most, in any order."""
     params = {f"key_{n}_{index}": part for n, key in enumerate(keys) for index, part in enumerate(key)}
-    return rows_of(session, _by_keys, (model.__table__, len(keys)), params) if keys else ()
+    return execute_compiled(session, _select_by_keys, (model.__table__, len(keys)), params) if keys else ()
 
 
-def _by_keys(table: sa.FromClause, count: int) -> sa.Executable:
+def _select_by_keys(table: sa.FromClause, count: int) -> sa.Executable:
     """Use UNION ALL: SQLite scans the whole table for ``(a, b) IN …``, and PostgreSQL may for OR."""
     parts = list(enumerate(table.primary_key))
     return sa.union_all(
@@ -127,27 +131,29 @@ def _by_keys(table: sa.FromClause, count: int) -> sa.Executable:
     )
 
 
-def first(rows: Sequence[T]) -> T | None:
+def first_or_none(rows: Sequence[T]) -> T | None:
     """Return the first of *rows*, or None if it is empty."""
     return rows[0] if rows else None
 
 
 @cached_query
-def _with_key(session: Session, table: sa.FromClause, key: tuple[Any, ...]) -> Sequence[Any]:
-    return rows_of(session, by_key, (table,), keyed(table, key))
+def _fetch_by_key(session: Session, table: sa.FromClause, key: tuple[Any, ...]) -> Sequence[Any]:
+    return execute_compiled(session, select_by_primary_key, (table,), primary_key_params(table, key))
 
 
-def by_key(table: sa.FromClause) -> sa.Select[Any]:
+def select_by_primary_key(table: sa.FromClause) -> sa.Select[Any]:
     """Build a SELECT by primary key, to be used with `primary_key_params`. Internal to `portal.db`."""
     return table.select().where(*(column == sa.bindparam(column.name) for column in table.primary_key))
 
 
-def keyed(table: sa.FromClause, key: tuple[Any, ...]) -> dict[str, Any]:
+def primary_key_params(table: sa.FromClause, key: tuple[Any, ...]) -> dict[str, Any]:
     """Map primary key column names to the values in *key*. Internal to `portal.db`."""
     return {column.name: part for column, part in zip(table.primary_key, key, strict=True)}
 
 
-def holds(column: sa.ColumnElement[str] | Any, words: Iterable[Iterable[str]]) -> sa.ColumnElement[bool]:
+def search_condition(
+    column: sa.ColumnElement[str] | Any, words: Iterable[Iterable[str]]
+) -> sa.ColumnElement[bool]:
     """Return an SQL condition that a search column matches a parsed query. Wildcards are escaped.
 
     See `build_search_text` and `parse_search_query` in `portal.core.normalization`.
@@ -179,7 +185,7 @@ def json_field(column: Any, name: str) -> sa.ColumnElement[Any]:
     return _JsonField(column, name)
 
 
-def clock(session: Session) -> datetime | None:
+def get_server_time(session: Session) -> datetime | None:
     """Return the database server's time in UTC, or None on SQLite, which has no server."""
     if is_sqlite(session):
         session.execute(sa.select(sa.literal(1)))
@@ -188,26 +194,30 @@ def clock(session: Session) -> datetime | None:
     return server_time.astimezone(UTC)
 
 
-def insert(session: Session, table: type[Base]) -> Any:
+def dialect_insert(session: Session, table: type[Base]) -> Any:
     """Return a dialect-specific INSERT that supports upserts (``on_conflict_do_…``)."""
     return (sqlite.insert if is_sqlite(session) else postgresql.insert)(table)
 
 
-def insert_new(session: Session, table: type[Base], key: str, /, **values: Any) -> bool:
+def insert_if_absent(session: Session, table: type[Base], key: str, /, **values: Any) -> bool:
     """Insert a row unless the unique column *key* conflicts, and return whether it was inserted.
 
     The statement is precompiled, for rows that every action writes.
     """
-    return bool(rows_of(session, _unless_taken, (is_sqlite(session), table.__table__, key, *values), values))
+    return bool(
+        execute_compiled(
+            session, _build_insert_if_absent, (is_sqlite(session), table.__table__, key, *values), values
+        )
+    )
 
 
-def _unless_taken(on_sqlite: bool, table: sa.Table, key: str, *names: str) -> Any:
+def _build_insert_if_absent(on_sqlite: bool, table: sa.Table, key: str, *names: str) -> Any:
     statement: Any = (sqlite.insert if on_sqlite else postgresql.insert)(table)
     statement = statement.values({name: sa.bindparam(name) for name in names})
     return statement.on_conflict_do_nothing(index_elements=[key]).returning(table.c[key])
 
 
-def _inserting(table: sa.Table, count: int, *names: str) -> sa.Insert:
+def _build_multirow_insert(table: sa.Table, count: int, *names: str) -> sa.Insert:
     return table.insert().values(
         [
             {name: sa.bindparam(f"{name}__{n}", type_=table.c[name].type) for name in names}
@@ -224,13 +234,15 @@ def bulk_insert(
     remaining, count = iter(rows), 0
     while chunk := list(islice(remaining, batch)):
         count += len(chunk)
-        if len(chunk) > _FEW or len(chunk[0]) < len(table.columns):  # Only SQLAlchemy can fill in defaults.
+        if len(chunk) > _MAX_PRECOMPILED_ITEMS or len(chunk[0]) < len(
+            table.columns
+        ):  # Only SQLAlchemy can fill in defaults.
             session.execute(table.insert(), chunk)
         else:
             params = {
                 f"{name}__{n}": value for n, record in enumerate(chunk) for name, value in record.items()
             }
-            rows_of(session, _inserting, (table, len(chunk), *chunk[0]), params)
+            execute_compiled(session, _build_multirow_insert, (table, len(chunk), *chunk[0]), params)
     return count
 
 
@@ -253,14 +265,14 @@ def bulk_copy(session: Session, table: sa.FromClause, columns: Mapping[str, Sequ
                 records,
             )
         return
-    _copy(session.connection(), f"COPY {table.name} ({names}) FROM STDIN", rows)
+    _copy_rows(session.connection(), f"COPY {table.name} ({names}) FROM STDIN", rows)
 
 
-def _copy(connection: sa.Connection, sql: str, rows: Iterable[Sequence[Any]]) -> None:
+def _copy_rows(connection: sa.Connection, sql: str, rows: Iterable[Sequence[Any]]) -> None:
     driver: Any = connection.connection.driver_connection
     try:
         with driver.cursor() as cursor, cursor.copy(sql) as copy:
             for row in rows:
                 copy.write_row(row)
     except connection.dialect.loaded_dbapi.Error as error:
-        raise failure(connection, sql, error) from error
+        raise wrap_driver_error(connection, sql, error) from error

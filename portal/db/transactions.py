@@ -13,10 +13,10 @@ from sqlalchemy.exc import DBAPIError, IntegrityError, InterfaceError, Operation
 from sqlalchemy.orm import Session
 
 from portal.core.actor import Actor
-from portal.core.errors import Busy, Conflict, PortalError, Unreachable
+from portal.core.errors import Conflict, DatabaseBusyError, DatabaseUnreachableError, PortalError
 from portal.core.i18n.messages import msg
-from portal.db.engines import Database, current
-from portal.db.sessions import TIME, Reading
+from portal.db.engines import Database, get_database
+from portal.db.sessions import ACTION_TIME_KEY, ReadOnlySession
 
 _log = logging.getLogger(__name__)
 
@@ -25,18 +25,18 @@ T = TypeVar("T")
 
 
 _HOOKS = "before_commit"
-_TAKEN_SQLITE = {"SQLITE_CONSTRAINT_UNIQUE", "SQLITE_CONSTRAINT_PRIMARYKEY"}
-_TAKEN_POSTGRES = "23505"  # unique_violation
+_SQLITE_UNIQUE_ERRORS = {"SQLITE_CONSTRAINT_UNIQUE", "SQLITE_CONSTRAINT_PRIMARYKEY"}
+_POSTGRES_UNIQUE_VIOLATION = "23505"  # unique_violation
 _LOST_RACE_STATES = {"40001", "40P01"}  # serialization failure, deadlock
 # Query canceled, lock not available, idle in transaction. These come from `DatabaseTimeouts`, as the portal
 # never uses NOWAIT.
-_OUT_OF_TIME = {"57014", "55P03", "25P03"}
+_TIMEOUT_STATES = {"57014", "55P03", "25P03"}
 # The server has shut down, crashed or is starting. A silent server gives no SQLSTATE.
-_GONE = {"57P01", "57P02", "57P03"}
-_DEMOTED = "25006"  # Read-only transaction: a failover if we were writing, otherwise a bug.
+_SERVER_DOWN_STATES = {"57P01", "57P02", "57P03"}
+_READ_ONLY_STATE = "25006"  # Read-only transaction: a failover if we were writing, otherwise a bug.
 _SQLITE_LOCKED = "database is locked"
 _DISK_FULL = "53100"
-_NO_ROOM = msg(
+_DISK_FULL_MESSAGE = msg(
     "The portal has no room to save anything at this moment. Nothing was changed and nothing is lost: "
     "please tell the association, and try again later."
 )
@@ -58,7 +58,7 @@ def _commit(session: Session) -> None:
 
 
 @contextmanager
-def _in_time(*, writing: bool) -> Iterator[None]:
+def _translate_errors(*, writing: bool) -> Iterator[None]:
     """Convert database failures to `DatabaseBusyError` or `DatabaseUnreachableError`.
 
     The former is for a timeout or a full disk, the latter for a lost server. This wraps the transaction from
@@ -68,15 +68,20 @@ def _in_time(*, writing: bool) -> Iterator[None]:
         yield
     except DBAPIError as error:
         state = getattr(error.orig, "sqlstate", "")
-        if state in _OUT_OF_TIME:
-            raise Busy from error
+        if state in _TIMEOUT_STATES:
+            raise DatabaseBusyError from error
         if state == _DISK_FULL or getattr(error.orig, "sqlite_errorname", "") == "SQLITE_FULL":
             _log.error("the database's disk is full")
-            raise Busy(_NO_ROOM) from error
+            raise DatabaseBusyError(_DISK_FULL_MESSAGE) from error
         silent = state is None and isinstance(error, OperationalError | InterfaceError)
-        if silent or (state or "")[:2] == "08" or state in _GONE or (writing and state == _DEMOTED):
+        if (
+            silent
+            or (state or "")[:2] == "08"
+            or state in _SERVER_DOWN_STATES
+            or (writing and state == _READ_ONLY_STATE)
+        ):
             _log.warning("the database does not answer: %s", error.orig)
-            raise Unreachable from error
+            raise DatabaseUnreachableError from error
         raise
 
 
@@ -87,22 +92,22 @@ def transaction(database: Database | None = None) -> Iterator[Session]:
     Raises `DatabaseBusyError` on a database timeout, a full disk or a missing standby, and
     `DatabaseUnreachableError` if the server is down.
     """
-    database = database or current()
+    database = database or get_database()
     try:
-        with _in_time(writing=True), database.sessions() as session:
+        with _translate_errors(writing=True), database.sessions() as session:
             if not database.is_sqlite:
                 _require_standby(session, database)
             yield session
             _commit(session)
     finally:
-        look_again()
+        refresh_snapshot()
 
 
 def _require_standby(session: Session, database: Database) -> None:
     """Fail fast without a standby: writers would block in COMMIT and leave no threads for readers."""
     session.connection()
     if database.lacks_standby:
-        raise Busy(
+        raise DatabaseBusyError(
             msg(
                 "The second copy of the portal’s database does not answer, so nothing can be saved safely. "
                 "Nothing was changed and nothing is lost: please try again later."
@@ -110,25 +115,28 @@ def _require_standby(session: Session, database: Database) -> None:
         )
 
 
-def _lost_a_race(error: DBAPIError) -> bool:
+def _is_race_error(error: DBAPIError) -> bool:
     """Return whether *error* comes from a race. NOT NULL and foreign key violations are bugs instead."""
     if isinstance(error, IntegrityError):
         name = getattr(error.orig, "sqlite_errorname", "")
-        return name in _TAKEN_SQLITE or getattr(error.orig, "sqlstate", None) == _TAKEN_POSTGRES
+        return (
+            name in _SQLITE_UNIQUE_ERRORS
+            or getattr(error.orig, "sqlstate", None) == _POSTGRES_UNIQUE_VIOLATION
+        )
     state = getattr(error.orig, "sqlstate", None)
     return state in _LOST_RACE_STATES or _SQLITE_LOCKED in str(error.orig)
 
 
-_told: Callable[[Callable[..., Any], str], None] | None = None
+_observer: Callable[[Callable[..., Any], str], None] | None = None
 
 
-def watch(told: Callable[[Callable[..., Any], str], None] | None) -> None:
+def set_use_case_observer(told: Callable[[Callable[..., Any], str], None] | None) -> None:
     """Register a callback that receives each finished use case and its outcome.
 
     The outcome is ``done``, the code of a `PortalError`, or ``error``.
     """
-    global _told  # noqa: PLW0603 - one installation per process
-    _told = told
+    global _observer  # noqa: PLW0603 - one installation per process
+    _observer = told
 
 
 _committed: ContextVar[str | None] = ContextVar("rensho_committed", default=None)
@@ -152,53 +160,53 @@ def run(
     """
     outcome = "error"
     try:
-        result = _run(use_case, act, *args, **kw)
+        result = _run_with_retry(use_case, act, *args, **kw)
         outcome = "done"
         _committed.set(act.request_id)
     except PortalError as error:
         outcome = error.code
         raise
     finally:
-        if _told is not None:
-            _told(use_case, outcome)
+        if _observer is not None:
+            _observer(use_case, outcome)
     return result
 
 
-def _run(
+def _run_with_retry(
     use_case: Callable[Concatenate[Session, Actor, P], T], act: Actor, /, *args: P.args, **kw: P.kwargs
 ) -> T:
     try:
         with transaction() as session:
-            session.info[TIME] = act.at
+            session.info[ACTION_TIME_KEY] = act.at
             return use_case(session, act, *args, **kw)
     except (IntegrityError, OperationalError) as error:
-        if not _lost_a_race(error):
+        if not _is_race_error(error):
             raise
     try:
         with transaction() as session:
-            session.info[TIME] = act.at
+            session.info[ACTION_TIME_KEY] = act.at
             return use_case(session, act, *args, **kw)
     except (IntegrityError, OperationalError) as error:
-        if not _lost_a_race(error):
+        if not _is_race_error(error):
             raise
         if _SQLITE_LOCKED in str(error.orig):
-            raise Busy from error
+            raise DatabaseBusyError from error
         raise Conflict(
             msg("Somebody else did something to the same thing at this moment. Load the page again.")
         ) from error
 
 
 @dataclass
-class _Page:
+class _SharedRead:
     """A page's idle read transaction, and the number of `refresh_snapshot` calls so far."""
 
-    waiting: Reading | None = None
+    waiting: ReadOnlySession | None = None
     looks: int = 0
 
     @contextmanager
-    def reading(self) -> Iterator[Reading]:
+    def reading(self) -> Iterator[ReadOnlySession]:
         # Detach the session while it is in use, so that a nested query gets its own.
-        session, refreshes, self.waiting = self.waiting or current().readers(), self.looks, None
+        session, refreshes, self.waiting = self.waiting or get_database().readers(), self.looks, None
         try:
             if not session.in_transaction():
                 session.recall()
@@ -218,24 +226,24 @@ class _Page:
                 session.end()
 
 
-_page: ContextVar[_Page | None] = ContextVar("rensho_page", default=None)
+_shared_read: ContextVar[_SharedRead | None] = ContextVar("rensho_page", default=None)
 
 
 @contextmanager
-def one_page() -> Iterator[None]:
+def shared_read_transaction() -> Iterator[None]:
     """Make every `read` in the block share one transaction and cache. A write starts a new one."""
-    page = _Page()
-    before = _page.set(page)
+    page = _SharedRead()
+    before = _shared_read.set(page)
     try:
         yield
     finally:
-        _page.reset(before)
+        _shared_read.reset(before)
         page.end()
 
 
-def look_again() -> None:
+def refresh_snapshot() -> None:
     """Make the next `read` in a `shared_read_transaction` see everything committed so far."""
-    if (page := _page.get()) is not None:
+    if (page := _shared_read.get()) is not None:
         page.looks += 1
         page.end()
 
@@ -244,14 +252,14 @@ def read(
     query: Callable[Concatenate[Session, Actor, P], T], act: Actor, /, *args: P.args, **kw: P.kwargs
 ) -> T:
     """Run *query* in a read-only transaction: its own, or that of `shared_read_transaction`."""
-    page = _page.get()
-    with _in_time(writing=False), page.reading() if page else _reading() as session:
-        session.info[TIME] = act.at
+    page = _shared_read.get()
+    with _translate_errors(writing=False), page.reading() if page else _open_read_session() as session:
+        session.info[ACTION_TIME_KEY] = act.at
         return query(session, act, *args, **kw)
 
 
 @contextmanager
-def _reading() -> Iterator[Reading]:
-    with current().readers() as session:
+def _open_read_session() -> Iterator[ReadOnlySession]:
+    with get_database().readers() as session:
         yield session
         session.end()

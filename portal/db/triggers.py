@@ -19,17 +19,17 @@ def append_only_sql(table: str, dialect: str, *, updatable: bool = False) -> lis
     """Return the statements that make *table* reject DELETE and, unless *updatable*, UPDATE."""
     verbs = ["DELETE"] if updatable else ["UPDATE", "DELETE"]
     if dialect == "sqlite":
-        return [_sqlite(table, f"no_{verb.lower()}", verb) for verb in verbs]
-    return [_FUNCTION, *(_postgres(table, f"no_{verb.lower()}", verb) for verb in verbs)]
+        return [_build_sqlite_trigger(table, f"no_{verb.lower()}", verb) for verb in verbs]
+    return [_FUNCTION, *(_build_postgres_trigger(table, f"no_{verb.lower()}", verb) for verb in verbs)]
 
 
 def kept_sql(table: str, dialect: str, columns: Iterable[str]) -> list[str]:
     """Return the statements that make *table* reject an UPDATE that changes any of *columns*."""
     if dialect == "sqlite":
         changed = " OR ".join(f"OLD.{name} IS NOT NEW.{name}" for name in columns)
-        return [_sqlite(table, "keeps", "UPDATE", changed)]
+        return [_build_sqlite_trigger(table, "keeps", "UPDATE", changed)]
     changed = " OR ".join(f"OLD.{name} IS DISTINCT FROM NEW.{name}" for name in columns)
-    return [_FUNCTION, _postgres(table, "keeps", "UPDATE", changed)]
+    return [_FUNCTION, _build_postgres_trigger(table, "keeps", "UPDATE", changed)]
 
 
 def untruncated_sql(table: str, dialect: str) -> list[str]:
@@ -52,7 +52,7 @@ def drop_sql(table: str, dialect: str, *names: str) -> list[str]:
     return [f"DROP TRIGGER {table}_{name}{where}" for name in names]
 
 
-def _sqlite(table: str, name: str, verb: str, changed: str = "") -> str:
+def _build_sqlite_trigger(table: str, name: str, verb: str, changed: str = "") -> str:
     when = f"WHEN {changed} " if changed else ""
     return (
         f"CREATE TRIGGER {table}_{name} BEFORE {verb} ON {table} {when}"
@@ -60,7 +60,7 @@ def _sqlite(table: str, name: str, verb: str, changed: str = "") -> str:
     )
 
 
-def _postgres(table: str, name: str, verb: str, changed: str = "") -> str:
+def _build_postgres_trigger(table: str, name: str, verb: str, changed: str = "") -> str:
     when = f"WHEN ({changed}) " if changed else ""
     return (
         f"CREATE TRIGGER {table}_{name} BEFORE {verb} ON {table} "

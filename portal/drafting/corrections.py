@@ -16,36 +16,36 @@ from portal.drafting import service
 from portal.drafting.antitrust import holds
 from portal.drafting.models import RevisionKind, WorkingText
 from portal.drafting.text import plain_text
-from portal.drafting.text.alignment import keep_ids
-from portal.drafting.text.document import Document, check
+from portal.drafting.text.alignment import preserve_block_ids
+from portal.drafting.text.document import Document, validate_document
 
 
-def editable(session: Session, revision_id: str) -> dict[str, str]:
+def load_revision_sources(session: Session, revision_id: str) -> dict[str, str]:
     """Return the revision in the editing format, keyed by language. No access check."""
-    document = service.revision_of(session, revision_id).document
-    return {language: plain_text.write(document, language) for language in document.languages}
+    document = service.load_revision(session, revision_id).document
+    return {language: plain_text.document_to_source(document, language) for language in document.languages}
 
 
-def corrected(session: Session, revision_id: str, texts: Mapping[str, str]) -> Document:
+def build_corrected_document(session: Session, revision_id: str, texts: Mapping[str, str]) -> Document:
     """Return the revision's document with *texts* substituted, preserving the ids of existing blocks.
 
     Raises `ValidationError` with every error that prevents publication.
     """
-    old = service.revision_of(session, revision_id).document
-    sources = {**editable(session, revision_id), **texts}
-    return _with_ids(old, {language: sources[language] for language in old.languages})
+    old = service.load_revision(session, revision_id).document
+    sources = {**load_revision_sources(session, revision_id), **texts}
+    return _parse_preserving_ids(old, {language: sources[language] for language in old.languages})
 
 
-def ask_counsel(session: Session, act: Actor, *, letter_id: str, document: Document) -> None:
+def screen_correction(session: Session, act: Actor, *, letter_id: str, document: Document) -> None:
     """Screen the corrected text under competition law, and hold flagged passages for counsel."""
-    letter = service.letter_of(session, letter_id)
-    service.require_own_text(letter)
+    letter = service.load_letter(session, letter_id)
+    service.require_editable_text(letter)
     campaign_id = letter.campaign_id
-    for language, text in holds.texts_of(document):
-        holds.hold(
+    for language, text in holds.iter_screened_texts(document):
+        holds.hold_if_flagged(
             session,
             act,
-            kind=holds.LETTER,
+            kind=holds.LETTER_KIND,
             thing_id=letter_id,
             campaign_id=campaign_id,
             text=text,
@@ -53,7 +53,7 @@ def ask_counsel(session: Session, act: Actor, *, letter_id: str, document: Docum
         )
 
 
-def publish(
+def publish_editorial_revision(
     session: Session, act: Actor, *, letter_id: str, document: Document, note: str
 ) -> service.RevisionView:
     """Publish the corrected text as an editorial revision.
@@ -61,27 +61,29 @@ def publish(
     The working copy is updated too, unless it has unpublished changes. Raises `Conflict` if counsel has not
     cleared the text. Called by the operation that adds the correction to a round.
     """
-    view = service.hold(session, letter_id)
-    holds.require_clear(session, letter_id, document)
-    latest = service.latest_revision(session, letter_id)
+    view = service.lock_letter(session, letter_id)
+    holds.require_cleared_text(session, letter_id, document)
+    latest = service.load_latest_revision(session, letter_id)
     if latest is not None:
-        _carry_over(session, act, letter_id, latest.document, document)
+        _update_working_copy(session, act, letter_id, latest.document, document)
     return service.add_revision(session, act, view, document, note=note, kind=RevisionKind.editorial)
 
 
-def _carry_over(session: Session, act: Actor, letter_id: str, old: Document, new: Document) -> None:
+def _update_working_copy(session: Session, act: Actor, letter_id: str, old: Document, new: Document) -> None:
     """Correct an unmodified working copy too; otherwise the next revision would restore the typo."""
     rows = session.scalars(sa.select(WorkingText).where(WorkingText.letter_id == letter_id)).all()
     try:
-        if _with_ids(old, {row.language: row.text for row in rows}).digest != old.digest:
+        if _parse_preserving_ids(old, {row.language: row.text for row in rows}).digest != old.digest:
             return
     except ValidationError:  # The working copy has unfinished edits.
         return
     for row in rows:
-        row.text, row.version = plain_text.write(new, row.language), row.version + 1
+        row.text, row.version = plain_text.document_to_source(new, row.language), row.version + 1
         row.saved_at, row.saved_by, row.saved_by_name = act.at, act.person_id, act.person_name
     session.flush()
 
 
-def _with_ids(old: Document, sources: dict[str, str]) -> Document:
-    return keep_ids(old, check(plain_text.document_of(old.languages, old.prevails, sources)), set())
+def _parse_preserving_ids(old: Document, sources: dict[str, str]) -> Document:
+    return preserve_block_ids(
+        old, validate_document(plain_text.parse_document(old.languages, old.prevails, sources)), set()
+    )

@@ -9,101 +9,113 @@ from typing import Any, Final
 from portal.core import normalization
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.drafting.composition.brief import Tone
-from portal.drafting.composition.clauses import JURISDICTIONS, Clause, Purpose, State
-from portal.drafting.composition.library import Entry
-from portal.web.components.tables import Choice, Column, Slice, Spec, TableQuery, arranged
+from portal.drafting.composition.clauses import JURISDICTIONS, Clause, ClausePurpose, ClauseStatus
+from portal.drafting.composition.library import ClauseEntry
+from portal.web.components.tables import (
+    TableColumn,
+    TableFilter,
+    TablePage,
+    TableQuery,
+    TableSpec,
+    sort_and_paginate,
+)
 
-PURPOSE_WORDS: Final[Mapping[Purpose, LazyMessage]] = {
-    Purpose.subject: msg("Subject of the letter"),
-    Purpose.standing: msg("Who writes"),
-    Purpose.trigger: msg("What was released"),
-    Purpose.capture: msg("About the exhibits"),
-    Purpose.belief: msg("What is only believed"),
-    Purpose.finding: msg("What follows from the facts"),
-    Purpose.law: msg("The legal position"),
-    Purpose.frame: msg("Answer to an argument"),
-    Purpose.demands: msg("Before the demands"),
-    Purpose.demand: msg("Demand"),
-    Purpose.talks: msg("Readiness to talk"),
-    Purpose.rights: msg("Reservation of rights"),
+PURPOSE_LABELS: Final[Mapping[ClausePurpose, LazyMessage]] = {
+    ClausePurpose.subject: msg("Subject of the letter"),
+    ClausePurpose.standing: msg("Who writes"),
+    ClausePurpose.trigger: msg("What was released"),
+    ClausePurpose.capture: msg("About the exhibits"),
+    ClausePurpose.belief: msg("What is only believed"),
+    ClausePurpose.finding: msg("What follows from the facts"),
+    ClausePurpose.law: msg("The legal position"),
+    ClausePurpose.frame: msg("Answer to an argument"),
+    ClausePurpose.demands: msg("Before the demands"),
+    ClausePurpose.demand: msg("Demand"),
+    ClausePurpose.talks: msg("Readiness to talk"),
+    ClausePurpose.rights: msg("Reservation of rights"),
 }
-JURISDICTION_WORDS: Final[Mapping[str, LazyMessage]] = {
+JURISDICTION_LABELS: Final[Mapping[str, LazyMessage]] = {
     "any": msg("any country"),
     "jp": msg("Japan"),
     "eu": msg("European Union"),
     "uk": msg("United Kingdom"),
     "us": msg("United States"),
 }
-STATE_WORDS: Final[Mapping[State, tuple[LazyMessage, str]]] = {
-    State.verified: (msg("verified"), "good"),
-    State.released: (msg("released by counsel"), "info"),
-    State.unverified: (msg("not verified"), "wait"),
+STATE_LABELS: Final[Mapping[ClauseStatus, tuple[LazyMessage, str]]] = {
+    ClauseStatus.verified: (msg("verified"), "good"),
+    ClauseStatus.released: (msg("released by counsel"), "info"),
+    ClauseStatus.unverified: (msg("not verified"), "wait"),
 }
-TONE_WORDS: Final[Mapping[Tone, LazyMessage]] = {
+TONE_LABELS: Final[Mapping[Tone, LazyMessage]] = {
     Tone.request: msg("Letter of request"),
     Tone.notice: msg("Formal notice"),
     Tone.warning: msg("Letter of warning"),
 }
-SPEC: Final = Spec(
+CLAUSE_TABLE: Final = TableSpec(
     columns=(
-        Column("clause", msg("Clause")),
-        Column("text", msg("Text"), sorts=False),
-        Column("purpose", msg("Purpose")),
-        Column("law", msg("Law of")),
-        Column("state", msg("State")),
-        Column("checked", msg("Checked"), falls=True),
+        TableColumn("clause", msg("Clause")),
+        TableColumn("text", msg("Text"), sorts=False),
+        TableColumn("purpose", msg("Purpose")),
+        TableColumn("law", msg("Law of")),
+        TableColumn("state", msg("State")),
+        TableColumn("checked", msg("Checked"), falls=True),
     ),
     sort="purpose",
     choices=(
-        Choice("under", msg("Law of"), tuple(JURISDICTION_WORDS.items())),
-        Choice(
+        TableFilter("under", msg("Law of"), tuple(JURISDICTION_LABELS.items())),
+        TableFilter(
             "purpose",
             msg("Purpose"),
-            tuple((purpose.value, label) for purpose, label in PURPOSE_WORDS.items()),
+            tuple((purpose.value, label) for purpose, label in PURPOSE_LABELS.items()),
         ),
-        Choice(
-            "state", msg("State"), tuple((state.value, label) for state, (label, _) in STATE_WORDS.items())
+        TableFilter(
+            "state", msg("State"), tuple((state.value, label) for state, (label, _) in STATE_LABELS.items())
         ),
     ),
     text=msg("Search texts and provisions"),
     size=100,
 )
-_PURPOSES: Final = tuple(Purpose)
-_STATES: Final = tuple(State)
+_PURPOSES: Final = tuple(ClausePurpose)
+_STATES: Final = tuple(ClauseStatus)
 
 
-def newest(entry: Entry) -> Clause:
+def get_newest_clause(entry: ClauseEntry) -> Clause:
     """Return the wording to display: the version awaiting counsel's release, if there is one."""
     return entry.waiting or entry.clause
 
 
-def beginning(text: str) -> str:
+def get_first_sentence(text: str) -> str:
     """Return the first sentence of a clause, ignoring full stops in abbreviations and brackets."""
     return re.split(r"(?<=。)(?!）)|(?<=[a-z]{2}\.|[a-z]\}\.) (?=[A-Z])", text, maxsplit=1)[0]
 
 
-def shown(wanted: TableQuery, entries: Sequence[Entry]) -> Slice[Entry]:
+def filter_clause_table(wanted: TableQuery, entries: Sequence[ClauseEntry]) -> TablePage[ClauseEntry]:
     """Filter, sort and paginate *entries*. Ties are listed in the order of the letter."""
-    terms = normalization.asked(wanted.text)
+    terms = normalization.parse_search_query(wanted.text)
     matches = [
         entry
-        for entry in sorted(entries, key=lambda item: _place(newest(item)))
-        if wanted.of("under") in {"", newest(entry).jurisdiction}
-        and wanted.of("purpose") in {"", newest(entry).purpose.value}
-        and wanted.of("state") in {"", newest(entry).state.value}
-        and (not terms or normalization.contains(normalization.kept(_searched(newest(entry))), terms))
+        for entry in sorted(entries, key=lambda item: _get_sort_key(get_newest_clause(item)))
+        if wanted.of("under") in {"", get_newest_clause(entry).jurisdiction}
+        and wanted.of("purpose") in {"", get_newest_clause(entry).purpose.value}
+        and wanted.of("state") in {"", get_newest_clause(entry).state.value}
+        and (
+            not terms
+            or normalization.matches_search(
+                normalization.build_search_text_cached(_get_searchable_texts(get_newest_clause(entry))), terms
+            )
+        )
     ]
-    keys: dict[str, Callable[[Entry], Any]] = {
+    keys: dict[str, Callable[[ClauseEntry], Any]] = {
         "clause": lambda item: item.clause.id,
-        "purpose": lambda item: _PURPOSES.index(newest(item).purpose),
-        "law": lambda item: JURISDICTIONS.index(newest(item).jurisdiction),
-        "state": lambda item: _STATES.index(newest(item).state),
-        "checked": lambda item: newest(item).verified_on or newest(item).released_on,
+        "purpose": lambda item: _PURPOSES.index(get_newest_clause(item).purpose),
+        "law": lambda item: JURISDICTIONS.index(get_newest_clause(item).jurisdiction),
+        "state": lambda item: _STATES.index(get_newest_clause(item).state),
+        "checked": lambda item: get_newest_clause(item).verified_on or get_newest_clause(item).released_on,
     }
-    return arranged(SPEC, wanted, matches, keys)
+    return sort_and_paginate(CLAUSE_TABLE, wanted, matches, keys)
 
 
-def _place(clause: Clause) -> tuple[int, int, int, str]:
+def _get_sort_key(clause: Clause) -> tuple[int, int, int, str]:
     """Return a key that sorts clauses in the order of the letter, grouping each purpose by jurisdiction."""
     return (
         _PURPOSES.index(clause.purpose),
@@ -113,6 +125,6 @@ def _place(clause: Clause) -> tuple[int, int, int, str]:
     )
 
 
-def _searched(clause: Clause) -> tuple[str, ...]:
+def _get_searchable_texts(clause: Clause) -> tuple[str, ...]:
     notes = (note for table in clause.notes.values() for note in table.values())
     return (clause.id, clause.citation, clause.source, *notes, *clause.text.values())

@@ -14,30 +14,30 @@ from portal.core.permissions import Permission
 from portal.drafting import service
 from portal.drafting.composition import brief as briefs
 from portal.drafting.models import Letter, RevisionKind
-from portal.drafting.service import LetterView, Supplemented
+from portal.drafting.service import LetterView, SupplementedLetter
 from portal.drafting.text.document import Document
 
 
-def supplement(
-    session: Session, act: Actor, *, letter_id: str, text: Document, of: Supplemented
+def create_supplement_letter(
+    session: Session, act: Actor, *, letter_id: str, text: Document, of: SupplementedLetter
 ) -> LetterView:
     """Create a supplement whose only revision is *text*, the text issued as letter *letter_id*.
 
     The revision therefore has the same digest as the original.
     """
     require_permission(act, Permission.letter_create)
-    original = service.letter_of(session, letter_id)
-    brief = replace(briefs.from_json(original.brief), coalition=briefs.Coalition())
+    original = service.load_letter(session, letter_id)
+    brief = replace(briefs.brief_from_json(original.brief), coalition=briefs.Coalition())
     new_letter = service.add_letter(
         session, act, original.campaign_id, brief, text, origins={}, supplements=of
     )
     note = msg("Supplement to %(reference)s", reference=of.reference)
     notes = " / ".join(note.render(language) for language in text.languages)
     service.add_revision(session, act, new_letter, text, note=notes, kind=RevisionKind.material)
-    return service.letter_of(session, new_letter.id)
+    return service.load_letter(session, new_letter.id)
 
 
-def supplements_of(session: Session, campaign_id: str, reference: str) -> list[str]:
+def list_supplement_ids(session: Session, campaign_id: str, reference: str) -> list[str]:
     """Return the ids of a letter's supplements, oldest first, except abandoned ones. No access check."""
     rows = session.execute(
         sa.select(Letter.id, Letter.supplements)
@@ -47,10 +47,10 @@ def supplements_of(session: Session, campaign_id: str, reference: str) -> list[s
     return [letter_id for letter_id, of in rows if of and of["reference"] == reference]
 
 
-def follow_up(session: Session, act: Actor, *, letter_id: str, text: Document) -> LetterView:
+def create_follow_up_letter(session: Session, act: Actor, *, letter_id: str, text: Document) -> LetterView:
     """Create a letter with the brief of *letter_id* and with *text* as its working copy."""
     require_permission(act, Permission.letter_create)
-    original = service.letter_of(session, letter_id)
+    original = service.load_letter(session, letter_id)
     campaigns.lock_campaign(session, original.campaign_id)
-    brief = replace(briefs.from_json(original.brief), title=text.subject)
+    brief = replace(briefs.brief_from_json(original.brief), title=text.subject)
     return service.add_letter(session, act, original.campaign_id, brief, text, origins={})

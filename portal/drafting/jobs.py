@@ -5,13 +5,13 @@ from __future__ import annotations
 from datetime import timedelta
 
 from portal.core.actor import Actor
-from portal.drafting.docx.staging import Waiting
+from portal.drafting.docx.staging import WordUploadStore
 from portal.jobs.registry import JobRegistry, Lane, throttle_check
 from portal.lib.storage.store import FileStore
 
 
 def register_jobs(jobs: JobRegistry, temp_files: FileStore) -> None:
-    uploads, hour = Waiting(temp_files), timedelta(hours=1)
+    uploads, hour = WordUploadStore(temp_files), timedelta(hours=1)
 
     def delete_expired(act: Actor) -> None:
         uploads.sweep(act)

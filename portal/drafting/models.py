@@ -9,8 +9,8 @@ from typing import Any, Final
 import sqlalchemy as sa
 from sqlalchemy.orm import Mapped, mapped_column
 
-from portal.db import Base, Digest, Id, Instant, Json, append_only, choice
-from portal.drafting.visibility import Audience, SharedWhen, Sharing
+from portal.db import Base, Digest, Id, Instant, Json, append_only, enum_type
+from portal.drafting.visibility import Audience, SharingMode, SharingState
 
 
 class RevisionKind(StrEnum):
@@ -27,7 +27,7 @@ class ThreadState(StrEnum):
     resolved = "resolved"
 
 
-THREAD: Final = {
+THREAD_TRANSITIONS: Final = {
     ThreadState.open: frozenset({ThreadState.resolved}),
     ThreadState.resolved: frozenset({ThreadState.open}),
 }
@@ -43,7 +43,7 @@ class ProposalState(StrEnum):
     withdrawn = "withdrawn"
 
 
-PROPOSAL: Final = {
+PROPOSAL_TRANSITIONS: Final = {
     **{state: frozenset[ProposalState]() for state in ProposalState},
     ProposalState.open: frozenset(ProposalState) - {ProposalState.open},
 }
@@ -120,7 +120,7 @@ class WorkingText(Base):
     __table_args__ = (sa.CheckConstraint("length(text) <= 200000", name="text_length"),)
 
 
-class Editor(Base):
+class EditorPresence(Base):
     """An editor's presence: when they last loaded or polled the working copy's page."""
 
     __tablename__ = "letter_editor"
@@ -144,7 +144,7 @@ class Revision(Base):
     )
     document: Mapped[Any] = mapped_column(Json, comment="languages, prevails, subject, sections")
     note: Mapped[str] = mapped_column(sa.Text, comment="what changed and why, for the members")
-    kind: Mapped[RevisionKind] = mapped_column(choice(RevisionKind, "revision_kind"))
+    kind: Mapped[RevisionKind] = mapped_column(enum_type(RevisionKind, "revision_kind"))
     published_at: Mapped[datetime] = mapped_column(Instant)
     published_by: Mapped[str | None] = mapped_column(Id, sa.ForeignKey("person.id"))
     subject: Mapped[Any] = mapped_column(
@@ -154,7 +154,7 @@ class Revision(Base):
     __table_args__ = (sa.UniqueConstraint("letter_id", "number"), sa.Index("ix_revision_digest", "digest"))
 
 
-class Reading(Base):
+class ReadConfirmation(Base):
     """A user's read confirmation for a member. Never created by a GET, as mail scanners open links."""
 
     __tablename__ = "revision_reading"
@@ -165,19 +165,19 @@ class Reading(Base):
     at: Mapped[datetime] = mapped_column(Instant)
 
 
-class Discussion(Base):
+class DiscussionSettings(Base):
     """A campaign's discussion settings. Without a row, only the secretariat reads what members write."""
 
     __tablename__ = "discussion"
 
     campaign_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("campaign.id"), primary_key=True)
-    shared: Mapped[SharedWhen] = mapped_column(
-        choice(SharedWhen, "shared"), comment="when participants read what another of them wrote for them"
+    shared: Mapped[SharingMode] = mapped_column(
+        enum_type(SharingMode, "shared"), comment="when participants read what another of them wrote for them"
     )
     named: Mapped[bool] = mapped_column(comment="whether they are told whose it is")
 
 
-class _Written:
+class _ContributionMixin:
     """Columns shared by comments and proposals: author, target passage and visibility."""
 
     id: Mapped[str] = mapped_column(Id, primary_key=True, comment="UUIDv7")
@@ -195,17 +195,17 @@ class _Written:
     written_by_name: Mapped[str] = mapped_column(sa.Text, comment="the person's name then")
     written_at: Mapped[datetime] = mapped_column(Instant)
     audience: Mapped[Audience] = mapped_column(
-        choice(Audience, "audience"), comment="for whom it was written"
+        enum_type(Audience, "audience"), comment="for whom it was written"
     )
-    sharing: Mapped[Sharing] = mapped_column(
-        choice(Sharing, "sharing"), comment="whether participants read it"
+    sharing: Mapped[SharingState] = mapped_column(
+        enum_type(SharingState, "sharing"), comment="whether participants read it"
     )
     sharing_reason: Mapped[str] = mapped_column(
         sa.Text, comment="why it was kept to the secretariat, as its author was told"
     )
 
 
-class Comment(_Written, Base):
+class Comment(_ContributionMixin, Base):
     """A comment on a passage. Its text is immutable, but the author may withdraw it."""
 
     __tablename__ = "letter_comment"
@@ -217,7 +217,7 @@ class Comment(_Written, Base):
     text: Mapped[str] = mapped_column(sa.Text)
     withdrawn_at: Mapped[datetime | None] = mapped_column(Instant)
     state: Mapped[ThreadState] = mapped_column(
-        choice(ThreadState, "thread_state"), comment="of the thread, where it begins one"
+        enum_type(ThreadState, "thread_state"), comment="of the thread, where it begins one"
     )
     settled_at: Mapped[datetime | None] = mapped_column(
         Instant, comment="when it was last resolved or reopened"
@@ -227,7 +227,7 @@ class Comment(_Written, Base):
     __table_args__ = (sa.Index("ix_letter_comment_letter_id", "letter_id"),)
 
 
-class Proposal(_Written, Base):
+class Proposal(_ContributionMixin, Base):
     """A proposed change to a passage of a revision, and the staff decision. The change is immutable."""
 
     __tablename__ = "letter_proposal"
@@ -235,7 +235,7 @@ class Proposal(_Written, Base):
     change: Mapped[Any] = mapped_column(Json, comment="portal.drafting.wording.Change")
     reason: Mapped[str] = mapped_column(sa.Text, comment="why, in the words of who proposes")
     source: Mapped[str] = mapped_column(sa.Text, comment="the file it was read from; empty: a page")
-    state: Mapped[ProposalState] = mapped_column(choice(ProposalState, "proposal_state"))
+    state: Mapped[ProposalState] = mapped_column(enum_type(ProposalState, "proposal_state"))
     decided_at: Mapped[datetime | None] = mapped_column(
         Instant, comment="accepted, adapted, declined or withdrawn at"
     )
@@ -275,7 +275,7 @@ class WordingHold(Base):
     )
     asked_by_name: Mapped[str] = mapped_column(sa.Text, comment="the name as it was then")
     decision: Mapped[WordingDecision | None] = mapped_column(
-        choice(WordingDecision, "wording_decision"), comment="null: it waits"
+        enum_type(WordingDecision, "wording_decision"), comment="null: it waits"
     )
     decided_at: Mapped[datetime | None] = mapped_column(Instant)
     decided_by: Mapped[str | None] = mapped_column(Id, sa.ForeignKey("person.id"))
@@ -312,7 +312,7 @@ class ClauseRelease(Base):
     number: Mapped[int] = mapped_column(
         primary_key=True, autoincrement=False, comment="1, 2, 3 … about these words"
     )
-    kind: Mapped[ReleaseKind] = mapped_column(choice(ReleaseKind, "clause_release_kind"))
+    kind: Mapped[ReleaseKind] = mapped_column(enum_type(ReleaseKind, "clause_release_kind"))
     reason: Mapped[str] = mapped_column(sa.Text)
     decided_at: Mapped[datetime] = mapped_column(Instant)
     decided_by: Mapped[str | None] = mapped_column(Id, sa.ForeignKey("person.id"))
@@ -322,4 +322,4 @@ class ClauseRelease(Base):
 append_only(ClauseVersion.__table__)
 append_only(ClauseRelease.__table__)
 append_only(Revision.__table__)
-append_only(Reading.__table__)
+append_only(ReadConfirmation.__table__)

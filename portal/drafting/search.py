@@ -28,7 +28,7 @@ class LetterTitle:
     abandoned: bool
 
 
-def titles(session: Session, act: Actor) -> tuple[LetterTitle, ...]:
+def list_letter_titles(session: Session, act: Actor) -> tuple[LetterTitle, ...]:
     """Return the letters that the actor may see in all campaigns, newest first, in at most two queries.
 
     Access rules are those of `list_letters`. Revision texts are not loaded, because there may be hundreds,
@@ -56,7 +56,7 @@ def titles(session: Session, act: Actor) -> tuple[LetterTitle, ...]:
         .order_by(Letter.id.desc())
     )
     if not act.is_staff:
-        joined = campaigns.joined_campaigns(session, act.member_id or "")
+        joined = campaigns.get_joined_campaign_ids(session, act.member_id or "")
         query = query.where(Letter.campaign_id.in_(joined), Revision.number.is_not(None))
     return tuple(
         LetterTitle(

@@ -20,21 +20,21 @@ from portal.core.ids import new_id
 from portal.core.permissions import Permission
 from portal.drafting.antitrust import holds
 from portal.drafting.composition import brief as briefs
-from portal.drafting.composition.composer import compose
-from portal.drafting.composition.library import clauses_now
-from portal.drafting.models import Letter, Reading, Revision, RevisionKind, WorkingText
+from portal.drafting.composition.composer import compose_draft
+from portal.drafting.composition.library import load_current_clauses
+from portal.drafting.models import Letter, ReadConfirmation, Revision, RevisionKind, WorkingText
 from portal.drafting.text import plain_text, redline
-from portal.drafting.text.alignment import Place, keep_ids
-from portal.drafting.text.document import Document, check, from_json
+from portal.drafting.text.alignment import PassageLocation, preserve_block_ids
+from portal.drafting.text.document import Document, document_from_json, validate_document
 from portal.members import service as members
 
 MAX_NOTE: Final = 2_000
 """Maximum length of a revision's note, in characters."""
 
-Text = Mapping[str, str]
+LocalizedText = Mapping[str, str]
 
 
-class StaleText(StaleDataError):
+class StaleTextError(StaleDataError):
     """An edit conflict: another user saved the same language first. Both texts are attached."""
 
     def __init__(self, language: str, theirs: WorkingCopyText, yours: str) -> None:
@@ -56,7 +56,7 @@ class RevisionSummary:
     letter_id: str
     number: int
     digest: str
-    subject: Text
+    subject: LocalizedText
     note: str
     kind: RevisionKind
     published_at: datetime
@@ -70,7 +70,7 @@ class RevisionView(RevisionSummary):
 
 
 @dataclass(frozen=True)
-class Supplemented:
+class SupplementedLetter:
     """The issued letter that a supplement extends: its reference, date (ISO 8601) and round.
 
     ``signed`` lists the ids of members that signed it or an earlier supplement.
@@ -99,16 +99,16 @@ class LetterView:
     created_at: datetime
     abandoned_at: datetime | None
     revisions: tuple[RevisionSummary, ...]
-    supplements: Supplemented | None = None
+    supplements: SupplementedLetter | None = None
 
     @property
     def latest(self) -> RevisionSummary | None:
         return self.revisions[0] if self.revisions else None
 
     @property
-    def title(self) -> Text:
+    def title(self) -> LocalizedText:
         """The subject of the latest revision, or the brief's title if there is none."""
-        title: Text = self.revisions[0].subject if self.revisions else self.brief["title"]
+        title: LocalizedText = self.revisions[0].subject if self.revisions else self.brief["title"]
         return title
 
 
@@ -134,11 +134,11 @@ def create_letter(
     Raises `ValidationError` if the brief is invalid or the clause library cannot satisfy it.
     """
     require_permission(act, Permission.letter_create)
-    campaigns.get(session, act, campaign_id)
+    campaigns.get_campaign(session, act, campaign_id)
     if not isinstance(brief, briefs.Brief):
-        brief = briefs.from_json(brief)
-    names = members.association(session).names
-    composition = compose(brief, names, clauses_now(session), on=act.at.date())
+        brief = briefs.brief_from_json(brief)
+    names = members.get_association(session).names
+    composition = compose_draft(brief, names, load_current_clauses(session), on=act.at.date())
     return add_letter(session, act, campaign_id, brief, composition.document, origins=composition.origins)
 
 
@@ -150,7 +150,7 @@ def add_letter(
     document: Document,
     *,
     origins: Mapping[str, str],
-    supplements: Supplemented | None = None,
+    supplements: SupplementedLetter | None = None,
 ) -> LetterView:
     """Add a letter with *document* as its working copy. Internal to drafting; no access check."""
     number = session.scalar(sa.select(sa.func.max(Letter.number)).where(Letter.campaign_id == campaign_id))
@@ -173,7 +173,7 @@ def add_letter(
             WorkingText(
                 letter_id=letter.id,
                 language=language,
-                text=plain_text.write(document, language),
+                text=plain_text.document_to_source(document, language),
                 version=1,
                 saved_at=act.at,
                 saved_by=act.person_id,
@@ -181,72 +181,72 @@ def add_letter(
             )
         )
     log.append(session, act, "drafting:letter:created", letter.id, {"campaign": campaign_id})
-    return _view(session, letter)
+    return _to_letter_view(session, letter)
 
 
-def letters_of(session: Session, act: Actor, *, campaign_id: str) -> tuple[LetterView, ...]:
+def list_letters(session: Session, act: Actor, *, campaign_id: str) -> tuple[LetterView, ...]:
     """Return the campaign's letters, newest first.
 
     A member sees only letters that have a revision, and only after joining the campaign.
     """
     require_permission(act, Permission.letter_read)
-    campaigns.get(session, act, campaign_id)
+    campaigns.get_campaign(session, act, campaign_id)
     if not act.is_staff and not campaigns.has_joined(session, campaign_id, act.member_id):
         return ()
-    views = tuple(_view(session, row) for row in _of_campaign(session, campaign_id))
+    views = tuple(_to_letter_view(session, row) for row in _select_campaign_letters(session, campaign_id))
     return views if act.is_staff else tuple(view for view in views if view.revisions)
 
 
-@db.prepared
-def _of_campaign(campaign_id: str) -> sa.Select[Letter]:
+@db.prepared_query
+def _select_campaign_letters(campaign_id: str) -> sa.Select[Letter]:
     return sa.select(Letter).where(Letter.campaign_id == campaign_id).order_by(Letter.number.desc())
 
 
-def letter(session: Session, act: Actor, *, letter_id: str) -> LetterView:
+def get_letter(session: Session, act: Actor, *, letter_id: str) -> LetterView:
     """Return a letter, or raise `NotFound`.
 
     A member sees it only after joining the campaign, and only if it has a revision.
     """
     require_permission(act, Permission.letter_read)
-    row = db.row(session, Letter, letter_id)
+    row = db.get_row(session, Letter, letter_id)
     if row is None:
         raise NotFound
     _require_participant(session, act, row.campaign_id)
-    view = _view(session, row)
+    view = _to_letter_view(session, row)
     if not act.is_staff and not view.revisions:
         raise NotFound
     return view
 
 
-def abandon(session: Session, act: Actor, *, letter_id: str) -> None:
+def mark_letter_abandoned(session: Session, act: Actor, *, letter_id: str) -> None:
     """Mark the letter as abandoned, so that it can no longer be put to a vote or issued.
 
     This package cannot tell whether the letter is already issued, so views must call
     `portal.signoffs.service.abandon_letter` instead.
     """
     require_permission(act, Permission.letter_abandon)
-    row = db.lock(session, Letter, letter_id)
+    row = db.lock_row(session, Letter, letter_id)
     if row.abandoned_at is None:
         row.abandoned_at = act.at
         log.append(session, act, "drafting:letter:abandoned", letter_id, {})
 
 
-def hold(session: Session, letter_id: str) -> LetterView:
+def lock_letter(session: Session, letter_id: str) -> LetterView:
     """Lock and return the letter. No other transaction can publish a revision until this one ends."""
-    return _view(session, db.lock(session, Letter, letter_id))
+    return _to_letter_view(session, db.lock_row(session, Letter, letter_id))
 
 
 @db.cached_query
-def letter_of(session: Session, letter_id: str) -> LetterView:
+def load_letter(session: Session, letter_id: str) -> LetterView:
     """Return a letter without an access check, for use by other packages. Raises `NotFound`."""
-    row = db.row(session, Letter, letter_id)
+    row = db.get_row(session, Letter, letter_id)
     if row is None:
         raise NotFound
-    return _view(session, row)
+    return _to_letter_view(session, row)
 
 
 @dataclass(frozen=True)
-class Published:
+class RevisionStatus:
     """A revision and its campaign. ``superseded``: a newer revision exists or the letter is abandoned."""
 
     revision: RevisionSummary
@@ -254,21 +254,23 @@ class Published:
     superseded: bool
 
 
-def published(session: Session, letter_id: str, revision_id: str) -> Published:
+def load_revision_status(session: Session, letter_id: str, revision_id: str) -> RevisionStatus:
     """Return a revision's status without an access check, for use by other packages. Raises `NotFound`."""
-    for newer, row in enumerate(_without_texts(session, letter_id)):
+    for newer, row in enumerate(_select_summaries(session, letter_id)):
         if row.id == revision_id:
-            return Published(_summary(letter_id, row), row.campaign_id, bool(newer or row.abandoned_at))
+            return RevisionStatus(
+                _to_summary(letter_id, row), row.campaign_id, bool(newer or row.abandoned_at)
+            )
     raise NotFound
 
 
 # --- Working copy ---
 
 
-def working_copy(session: Session, act: Actor, *, letter_id: str) -> dict[str, WorkingCopyText]:
+def get_working_copy(session: Session, act: Actor, *, letter_id: str) -> dict[str, WorkingCopyText]:
     """Return the working copy, keyed by language in the letter's order."""
     require_permission(act, Permission.text_edit)
-    return _working_copy(session, letter_of(session, letter_id))
+    return _load_working_copy(session, load_letter(session, letter_id))
 
 
 def save_texts(
@@ -279,16 +281,16 @@ def save_texts(
     Raises `StaleTextError`, and saves nothing, if another user has saved one of those languages since.
     """
     require_permission(act, Permission.text_edit)
-    row = db.lock(session, Letter, letter_id)
-    view = _view(session, row)
-    require_alive(view)
-    require_own_text(view)
-    for language, current in _working_copy(session, view).items():
-        submitted = _normal(texts.get(language, current.text))
+    row = db.lock_row(session, Letter, letter_id)
+    view = _to_letter_view(session, row)
+    require_not_abandoned(view)
+    require_editable_text(view)
+    for language, current in _load_working_copy(session, view).items():
+        submitted = _normalize_newlines(texts.get(language, current.text))
         if submitted == current.text:
             continue
         if versions.get(language) != current.version:
-            raise StaleText(language, current, submitted)
+            raise StaleTextError(language, current, submitted)
         if len(submitted) > plain_text.MAX_SOURCE:
             raise ValidationError(
                 [
@@ -302,31 +304,34 @@ def save_texts(
         stored.text, stored.version = submitted, current.version + 1
         stored.saved_at, stored.saved_by, stored.saved_by_name = act.at, act.person_id, act.person_name
     session.flush()
-    return _working_copy(session, view)
+    return _load_working_copy(session, view)
 
 
-def draft(session: Session, act: Actor, *, letter_id: str) -> Document:
+def parse_working_copy(session: Session, act: Actor, *, letter_id: str) -> Document:
     """Parse the working copy. Raises `ValidationError` with every error that prevents publication."""
     require_permission(act, Permission.text_edit)
-    view = letter_of(session, letter_id)
-    return _document(session, view, _working_copy(session, view))
+    view = load_letter(session, letter_id)
+    return _build_document(session, view, _load_working_copy(session, view))
 
 
-def draft_changes(
+def compare_working_copy(
     session: Session, act: Actor, *, letter_id: str
-) -> dict[str, tuple[redline.Line, ...]] | None:
+) -> dict[str, tuple[redline.RedlineRow, ...]] | None:
     """Return the redline from the latest revision to the working copy, keyed by language.
 
     Return None if there is no revision yet. Raises `ValidationError` if the working copy is invalid.
     """
-    document = draft(session, act, letter_id=letter_id)
-    latest = latest_revision(session, letter_id)
+    document = parse_working_copy(session, act, letter_id=letter_id)
+    latest = load_latest_revision(session, letter_id)
     if latest is None:
         return None
-    return {language: redline.compare(latest.document, document, language) for language in document.languages}
+    return {
+        language: redline.compare_documents(latest.document, document, language)
+        for language in document.languages
+    }
 
 
-def publish(
+def publish_revision(
     session: Session,
     act: Actor,
     *,
@@ -341,9 +346,9 @@ def publish(
     or note. Raises `Conflict` if the text equals the latest revision or counsel has not cleared it.
     """
     require_permission(act, Permission.revision_publish)
-    view = hold(session, letter_id)
-    require_alive(view)
-    texts = _working_copy(session, view)
+    view = lock_letter(session, letter_id)
+    require_not_abandoned(view)
+    texts = _load_working_copy(session, view)
     if {language: text.version for language, text in texts.items()} != dict(versions):
         raise StaleDataError(
             msg("The working copy was saved again after you opened this page. Read it again.")
@@ -357,10 +362,10 @@ def publish(
                 )
             ]
         )
-    document = _document(session, view, texts)
+    document = _build_document(session, view, texts)
     if view.latest is not None and view.latest.digest == document.digest:
         raise Conflict(msg("Nothing has changed since revision %(n)s.", n=view.latest.number))
-    holds.require_clear(session, letter_id, document)
+    holds.require_cleared_text(session, letter_id, document)
     return add_revision(session, act, view, document, note=note, kind=kind)
 
 
@@ -368,7 +373,7 @@ def add_revision(
     session: Session, act: Actor, view: LetterView, document: Document, *, note: str, kind: RevisionKind
 ) -> RevisionView:
     """Add the next revision. Internal to drafting: the caller locks the letter and checks access and text."""
-    require_own_text(view)
+    require_editable_text(view)
     row = Revision(
         id=new_id(),
         letter_id=view.id,
@@ -385,50 +390,50 @@ def add_revision(
     session.flush()
     payload = {"letter": view.id, "number": row.number, "digest": row.digest, "kind": kind.value}
     log.append(session, act, "drafting:revision:published", row.id, payload)
-    return _revision(row)
+    return _to_revision_view(row)
 
 
 # --- Revisions ---
 
 
-def published_by(session: Session, revision_id: str) -> str | None:
+def load_publisher_id(session: Session, revision_id: str) -> str | None:
     """Return the publisher's person id, or None if the portal published it. No access check."""
     return session.scalar(sa.select(Revision.published_by).where(Revision.id == revision_id))
 
 
-def revision(session: Session, act: Actor, *, revision_id: str) -> RevisionView:
+def get_revision(session: Session, act: Actor, *, revision_id: str) -> RevisionView:
     """Return a revision with its text. Raises `NotFound`, also if the member has not joined the campaign."""
     require_permission(act, Permission.revision_read)
-    view = revision_of(session, revision_id)
-    _require_participant(session, act, letter_of(session, view.letter_id).campaign_id)
+    view = load_revision(session, revision_id)
+    _require_participant(session, act, load_letter(session, view.letter_id).campaign_id)
     return view
 
 
 @db.cached_query
-def revision_of(session: Session, revision_id: str) -> RevisionView:
+def load_revision(session: Session, revision_id: str) -> RevisionView:
     """Return a revision without an access check, for use by other packages. Raises `NotFound`."""
-    row = db.row(session, Revision, revision_id)
+    row = db.get_row(session, Revision, revision_id)
     if row is None:
         raise NotFound
-    return _revision(row)
+    return _to_revision_view(row)
 
 
 @db.cached_query
-def latest_revision(session: Session, letter_id: str) -> RevisionView | None:
+def load_latest_revision(session: Session, letter_id: str) -> RevisionView | None:
     """Return the letter's latest revision, or None. No access check."""
     row = session.scalars(
         sa.select(Revision).where(Revision.letter_id == letter_id).order_by(Revision.number.desc()).limit(1)
     ).first()
-    return None if row is None else _revision(row)
+    return None if row is None else _to_revision_view(row)
 
 
-def changes(
+def compare_revisions(
     session: Session, act: Actor, *, old_id: str, new_id: str
-) -> tuple[RevisionView, RevisionView, dict[str, tuple[redline.Line, ...]]]:
+) -> tuple[RevisionView, RevisionView, dict[str, tuple[redline.RedlineRow, ...]]]:
     """Return two revisions of the same letter and their redline, keyed by language."""
     old, new = (
-        revision(session, act, revision_id=old_id),
-        revision(session, act, revision_id=new_id),
+        get_revision(session, act, revision_id=old_id),
+        get_revision(session, act, revision_id=new_id),
     )
     if old.letter_id != new.letter_id:
         raise NotFound
@@ -436,59 +441,61 @@ def changes(
     return (
         old,
         new,
-        {language: redline.compare(old.document, new.document, language) for language in languages},
+        {language: redline.compare_documents(old.document, new.document, language) for language in languages},
     )
 
 
 def confirm_read(session: Session, act: Actor, *, revision_id: str) -> None:
     """Record that the actor has read the revision on behalf of their member. Idempotent."""
     require_permission(act, Permission.reading_confirm)
-    view = revision(session, act, revision_id=revision_id)
+    view = get_revision(session, act, revision_id=revision_id)
     if act.member_id is None or act.person_id is None:
         raise NotFound
     added = session.execute(
-        db.insert(session, Reading)
+        db.dialect_insert(session, ReadConfirmation)
         .values(revision_id=view.id, member_id=act.member_id, person_id=act.person_id, at=act.at)
         .on_conflict_do_nothing()
-        .returning(Reading.at)
+        .returning(ReadConfirmation.at)
     ).first()
     if added is not None:
         log.append(session, act, "drafting:revision:read", view.id, {"digest": view.digest})
 
 
-def readers(session: Session, revision_id: str) -> dict[str, datetime]:
+def list_revision_readers(session: Session, revision_id: str) -> dict[str, datetime]:
     """Map the id of each member that has read the revision to the time of its first confirmation."""
     rows = session.execute(
-        sa.select(Reading.member_id, sa.func.min(Reading.at))
-        .where(Reading.revision_id == revision_id)
-        .group_by(Reading.member_id)
+        sa.select(ReadConfirmation.member_id, sa.func.min(ReadConfirmation.at))
+        .where(ReadConfirmation.revision_id == revision_id)
+        .group_by(ReadConfirmation.member_id)
     )
     return {member_id: at for member_id, at in rows}  # noqa: C416 - a SQLAlchemy result is not a mapping
 
 
-def has_read(session: Session, act: Actor, *, revision_id: str) -> datetime | None:
+def get_read_time(session: Session, act: Actor, *, revision_id: str) -> datetime | None:
     """Return when the actor confirmed reading the revision for their member, or None."""
     if act.member_id is None or act.person_id is None:
         return None
-    row = db.row(session, Reading, revision_id, act.member_id, act.person_id)
+    row = db.get_row(session, ReadConfirmation, revision_id, act.member_id, act.person_id)
     return None if row is None else row.at
 
 
-def last_read(session: Session, act: Actor, *, letter_id: str) -> tuple[str, datetime] | None:
+def get_last_read_revision(session: Session, act: Actor, *, letter_id: str) -> tuple[str, datetime] | None:
     """Return the id of the latest revision that the actor confirmed reading for their member, and when."""
     if act.member_id is None or act.person_id is None:
         return None
-    row = db.first(_last_read(session, letter_id, act.member_id, act.person_id))
+    row = db.first_or_none(_select_last_read(session, letter_id, act.member_id, act.person_id))
     return None if row is None else (row.revision_id, row.at)
 
 
-@db.prepared
-def _last_read(letter_id: str, member_id: str, person_id: str) -> sa.Select[Reading]:
+@db.prepared_query
+def _select_last_read(letter_id: str, member_id: str, person_id: str) -> sa.Select[ReadConfirmation]:
     return (
-        sa.select(Reading)
-        .join(Revision, Revision.id == Reading.revision_id)
+        sa.select(ReadConfirmation)
+        .join(Revision, Revision.id == ReadConfirmation.revision_id)
         .where(
-            Revision.letter_id == letter_id, Reading.member_id == member_id, Reading.person_id == person_id
+            Revision.letter_id == letter_id,
+            ReadConfirmation.member_id == member_id,
+            ReadConfirmation.person_id == person_id,
         )
         .order_by(Revision.number.desc())
         .limit(1)
@@ -504,13 +511,13 @@ def _require_participant(session: Session, act: Actor, campaign_id: str) -> None
         raise NotFound
 
 
-def require_alive(view: LetterView) -> None:
+def require_not_abandoned(view: LetterView) -> None:
     """Raise `Conflict` if the letter is abandoned."""
     if view.abandoned_at is not None:
         raise Conflict(msg("This letter was given up; nothing in it can be changed any more."))
 
 
-def require_own_text(view: LetterView) -> None:
+def require_editable_text(view: LetterView) -> None:
     """Raise `Conflict` for a published supplement: later signatories must sign the original text."""
     if view.supplements and view.revisions:
         raise Conflict(
@@ -521,12 +528,12 @@ def require_own_text(view: LetterView) -> None:
         )
 
 
-def _normal(text: str) -> str:
+def _normalize_newlines(text: str) -> str:
     """Convert line endings to LF; browsers send CR LF."""
     return text.replace("\r\n", "\n").replace("\r", "\n")
 
 
-def _working_copy(session: Session, view: LetterView) -> dict[str, WorkingCopyText]:
+def _load_working_copy(session: Session, view: LetterView) -> dict[str, WorkingCopyText]:
     rows = {
         row.language: row
         for row in session.scalars(sa.select(WorkingText).where(WorkingText.letter_id == view.id))
@@ -543,18 +550,20 @@ def _working_copy(session: Session, view: LetterView) -> dict[str, WorkingCopyTe
     }
 
 
-def _document(session: Session, view: LetterView, texts: Mapping[str, WorkingCopyText]) -> Document:
+def _build_document(session: Session, view: LetterView, texts: Mapping[str, WorkingCopyText]) -> Document:
     """Build the document that the next revision would contain, preserving the ids of existing blocks.
 
     The same text therefore has the same digest, however the editing format numbers its paragraphs.
     """
     sources = {language: text.text for language, text in texts.items()}
-    document = check(plain_text.document_of(view.languages, view.prevails, sources))
-    latest = latest_revision(session, view.id)
-    return keep_ids(latest.document if latest else None, document, _places(session, view))
+    document = validate_document(plain_text.parse_document(view.languages, view.prevails, sources))
+    latest = load_latest_revision(session, view.id)
+    return preserve_block_ids(
+        latest.document if latest else None, document, _list_used_locations(session, view)
+    )
 
 
-def _places(session: Session, view: LetterView) -> set[Place]:
+def _list_used_locations(session: Session, view: LetterView) -> set[PassageLocation]:
     """Return the block locations of all revisions. Comments may refer to them, so they are never reused."""
     stored = session.scalars(sa.select(Revision.document).where(Revision.letter_id == view.id))
     return {
@@ -566,7 +575,7 @@ def _places(session: Session, view: LetterView) -> set[Place]:
     }
 
 
-def _view(session: Session, row: Letter) -> LetterView:
+def _to_letter_view(session: Session, row: Letter) -> LetterView:
     return LetterView(
         id=row.id,
         campaign_id=row.campaign_id,
@@ -577,30 +586,32 @@ def _view(session: Session, row: Letter) -> LetterView:
         origins=row.origins,
         created_at=row.created_at,
         abandoned_at=row.abandoned_at,
-        revisions=_summaries(session, row.id),
-        supplements=_supplemented(session, row.supplements) if row.supplements else None,
+        revisions=_load_summaries(session, row.id),
+        supplements=_load_supplemented(session, row.supplements) if row.supplements else None,
     )
 
 
-def _supplemented(session: Session, stored: Mapping[str, Any]) -> Supplemented:
+def _load_supplemented(session: Session, stored: Mapping[str, Any]) -> SupplementedLetter:
     """Load the supplement data. Members that were merged after signing still count as having signed."""
-    return Supplemented(**{**stored, "signed": sorted(members.with_merged(session, stored["signed"]))})
+    return SupplementedLetter(
+        **{**stored, "signed": sorted(members.include_merge_targets(session, stored["signed"]))}
+    )
 
 
 @db.cached_query
-def _summaries(session: Session, letter_id: str) -> tuple[RevisionSummary, ...]:
+def _load_summaries(session: Session, letter_id: str) -> tuple[RevisionSummary, ...]:
     """Return the letter's revisions, newest first, without loading their long texts."""
-    return tuple(_summary(letter_id, row) for row in _without_texts(session, letter_id))
+    return tuple(_to_summary(letter_id, row) for row in _select_summaries(session, letter_id))
 
 
-def _summary(letter_id: str, row: Any) -> RevisionSummary:
+def _to_summary(letter_id: str, row: Any) -> RevisionSummary:
     return RevisionSummary(
         row.id, letter_id, row.number, row.digest, row.subject, row.note, row.kind, row.published_at
     )
 
 
-@db.prepared
-def _without_texts(letter_id: str) -> sa.Executable:
+@db.prepared_query
+def _select_summaries(letter_id: str) -> sa.Executable:
     subject = sa.func.coalesce(Revision.subject, db.json_field(Revision.document, "subject"))
     query = sa.select(
         Revision.id,
@@ -617,7 +628,7 @@ def _without_texts(letter_id: str) -> sa.Executable:
     return query.order_by(Revision.number.desc())
 
 
-def _revision(row: Revision) -> RevisionView:
+def _to_revision_view(row: Revision) -> RevisionView:
     return RevisionView(
         row.id,
         row.letter_id,
@@ -627,10 +638,10 @@ def _revision(row: Revision) -> RevisionView:
         row.note,
         row.kind,
         row.published_at,
-        from_json(row.document),
+        document_from_json(row.document),
     )
 
 
-def languages_first(languages: Sequence[str], wanted: str) -> tuple[str, ...]:
+def order_languages(languages: Sequence[str], wanted: str) -> tuple[str, ...]:
     """Sort the letter's languages so that the reader's language, *wanted*, comes first."""
     return tuple(sorted(languages, key=lambda language: language != wanted))

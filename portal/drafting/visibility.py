@@ -23,7 +23,7 @@ class Audience(StrEnum):
     participants = "participants"
 
 
-class SharedWhen(StrEnum):
+class SharingMode(StrEnum):
     """A campaign's setting for when participants can read each other's contributions."""
 
     nobody = "nobody"
@@ -31,7 +31,7 @@ class SharedWhen(StrEnum):
     at_once = "at_once"
 
 
-class Sharing(StrEnum):
+class SharingState(StrEnum):
     """The moderation state: staff only, awaiting moderation, shared, or withheld by staff (``kept``)."""
 
     staff = "staff"
@@ -40,17 +40,17 @@ class Sharing(StrEnum):
     kept = "kept"
 
 
-SHARING: Final = {
-    Sharing.staff: frozenset[Sharing](),
-    Sharing.waiting: frozenset({Sharing.shared, Sharing.kept}),
-    Sharing.shared: frozenset({Sharing.kept}),
-    Sharing.kept: frozenset({Sharing.shared}),
+SHARING_TRANSITIONS: Final = {
+    SharingState.staff: frozenset[SharingState](),
+    SharingState.waiting: frozenset({SharingState.shared, SharingState.kept}),
+    SharingState.shared: frozenset({SharingState.kept}),
+    SharingState.kept: frozenset({SharingState.shared}),
 }
 """Allowed transitions. A contribution addressed to the secretariat can never be shared, even by staff."""
 
 
 @dataclass(frozen=True)
-class Written:
+class ContributionVisibility:
     """The fields of a comment or proposal that determine its visibility.
 
     ``answers`` is the parent's id and ``member_id`` the authoring member (None for the association). ``held``
@@ -60,38 +60,40 @@ class Written:
     id: str
     answers: str | None
     member_id: str | None
-    sharing: Sharing
+    sharing: SharingState
     held: bool
 
 
-def at_first(audience: Audience, when: SharedWhen, *, by_staff: bool) -> Sharing:
+def get_initial_sharing(audience: Audience, when: SharingMode, *, by_staff: bool) -> SharingState:
     """Return the sharing state of a new contribution.
 
     Raises `ValidationError` if a member addresses the participants and the campaign does not allow that.
     """
     if audience is Audience.staff:
-        return Sharing.staff
-    if by_staff or when is SharedWhen.at_once:
-        return Sharing.shared
-    if when is SharedWhen.moderated:
-        return Sharing.waiting
+        return SharingState.staff
+    if by_staff or when is SharingMode.at_once:
+        return SharingState.shared
+    if when is SharingMode.moderated:
+        return SharingState.waiting
     raise ValidationError(
         [FieldError("audience", msg("In this campaign only the secretariat reads what members write."))]
     )
 
 
-def readable(written: Iterable[Written], reader: str, when: SharedWhen) -> frozenset[str]:
+def filter_readable_ids(
+    written: Iterable[ContributionVisibility], reader: str, when: SharingMode
+) -> frozenset[str]:
     """Return the ids of the contributions that the member *reader* may read.
 
     Members can always read their own. Any other reply is visible only if its parent is.
     """
     by_id = {item.id: item for item in written}
 
-    def may(item: Written) -> bool:
+    def may(item: ContributionVisibility) -> bool:
         while item.member_id != reader:
-            if item.sharing is not Sharing.shared or item.held:
+            if item.sharing is not SharingState.shared or item.held:
                 return False
-            if when is SharedWhen.nobody and (item.member_id is not None or item.answers is None):
+            if when is SharingMode.nobody and (item.member_id is not None or item.answers is None):
                 return False
             if item.answers is None:
                 return True

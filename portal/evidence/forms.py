@@ -10,10 +10,10 @@ from flask_wtf.file import FileField, FileRequired
 from wtforms import BooleanField, DateTimeLocalField, StringField, TextAreaField
 from wtforms.validators import InputRequired, Length, Optional
 
-from portal.evidence.service import Described
+from portal.evidence.service import ExpectedExhibit
 from portal.web.forms import Form, validate_year
-from portal.web.jinja.filters import reader_zone
-from portal.web.parameters import name_sent
+from portal.web.jinja.filters import get_user_timezone
+from portal.web.parameters import get_upload_name
 
 _WITH_SECONDS = "%Y-%m-%dT%H:%M:%S"
 
@@ -43,9 +43,9 @@ class ExhibitForm(Form):
         return {
             "title": {"en": self.title_en.data or "", "ja": self.title_ja.data or ""},
             "note": {"en": self.note_en.data or "", "ja": self.note_ja.data or ""},
-            "captured_at": self.captured_at.data.replace(tzinfo=reader_zone()).astimezone(UTC),
+            "captured_at": self.captured_at.data.replace(tzinfo=get_user_timezone()).astimezone(UTC),
             "data": self.file.data.read(),
-            "file_name": name_sent(self.file.data),
+            "file_name": get_upload_name(self.file.data),
             "still": self.still.data.read() if self.still.data else None,
             "pictured": bool(self.pictured.data),
             "url": self.url.data,
@@ -54,7 +54,7 @@ class ExhibitForm(Form):
         }
 
 
-class RowForm(ExhibitForm):
+class BulkExhibitForm(ExhibitForm):
     """One exhibit on the bulk upload page. The page's form carries the only CSRF token."""
 
     class Meta(ExhibitForm.Meta):
@@ -80,7 +80,7 @@ class RowForm(ExhibitForm):
         return self.is_given or any(field.data for field in self if field.name not in not_typed)
 
     @classmethod
-    def of(cls, prefix: str, described: Described | None) -> RowForm:
+    def of(cls, prefix: str, described: ExpectedExhibit | None) -> BulkExhibitForm:
         """Build the form with *prefix*, prefilled from *described* unless it was submitted."""
         if described is None:
             return cls(prefix=prefix)
@@ -89,7 +89,9 @@ class RowForm(ExhibitForm):
             prefix=prefix,
             title_en=title.get("en", ""),
             title_ja=title.get("ja", ""),
-            captured_at=described.captured_at.astimezone(reader_zone()).replace(tzinfo=None, microsecond=0),
+            captured_at=described.captured_at.astimezone(get_user_timezone()).replace(
+                tzinfo=None, microsecond=0
+            ),
             url=described.url or "",
             product=described.product or "",
             prompt=described.prompt or "",

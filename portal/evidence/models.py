@@ -8,7 +8,7 @@ from typing import Any
 import sqlalchemy as sa
 from sqlalchemy.orm import Mapped, mapped_column
 
-from portal.db import KEPT, Base, Digest, Id, Instant, Json, append_only
+from portal.db import PERMANENT_FILES, Base, Digest, Id, Instant, Json, append_only
 
 
 class Exhibit(Base):
@@ -26,14 +26,14 @@ class Exhibit(Base):
     product: Mapped[str | None] = mapped_column(sa.Text, comment="product and version")
     captured_at: Mapped[datetime] = mapped_column(Instant, comment="when it was captured")
     sha256: Mapped[str] = mapped_column(
-        Digest, comment="of the file's bytes, which are in the file store", info=KEPT
+        Digest, comment="of the file's bytes, which are in the file store", info=PERMANENT_FILES
     )
     file_name: Mapped[str] = mapped_column(sa.Text, comment="as uploaded")
     size: Mapped[int] = mapped_column(comment="bytes")
     picture: Mapped[Any | None] = mapped_column(
         Json,
         comment="what a letter prints of it: file, drawn, width, height; in the file store too",
-        info=KEPT,
+        info=PERMANENT_FILES,
     )
     added_at: Mapped[datetime] = mapped_column(Instant)
     added_by: Mapped[str | None] = mapped_column(Id, sa.ForeignKey("person.id"))

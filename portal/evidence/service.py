@@ -20,12 +20,12 @@ from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
 from portal.evidence.models import Exhibit
-from portal.lib.pdf.image_resize import photograph
-from portal.lib.pdf.images import Unusable, described
+from portal.lib.pdf.image_resize import resize_to_jpeg
+from portal.lib.pdf.images import UnusableImageError, describe_image
 from portal.lib.storage.store import FileStore
 
-MAX_BYTES = 50 << 20
-PRINTED = (900, 600)
+MAX_EXHIBIT_BYTES = 50 << 20
+MAX_PRINT_SIZE = (900, 600)
 """Maximum pixel size of an exhibit's image in a letter, where it is printed 95 mm wide."""
 
 
@@ -49,7 +49,7 @@ class ExhibitView:
 
 
 @dataclass(frozen=True)
-class Described:
+class ExpectedExhibit:
     """An exhibit that a letter's brief describes but nobody has added yet. ``sha256`` is optional."""
 
     number: int
@@ -62,7 +62,7 @@ class Described:
     sha256: str | None = None
 
 
-def add(
+def add_exhibit(
     session: Session,
     act: Actor,
     *,
@@ -90,12 +90,12 @@ def add(
     Raise `ValidationError` for invalid input, including a file that does not match *sha256*.
     """
     require_permission(act, Permission.exhibit_add)
-    campaigns.get(session, act, campaign_id)
+    campaigns.get_campaign(session, act, campaign_id)
     digest = digest_bytes(data)
     problems = [
-        *_wrong(title, captured_at, data, act.at),
-        *_another_file(digest, sha256),
-        *(_no_picture() if pictured and still and reduced(still) is None else ()),
+        *_validate_fields(title, captured_at, data, act.at),
+        *_validate_digest(digest, sha256),
+        *(_invalid_image_errors() if pictured and still and scale_for_print(still) is None else ()),
     ]
     if problems:
         raise ValidationError(problems)
@@ -104,7 +104,7 @@ def add(
     existing = session.scalars(sa.select(Exhibit).where(Exhibit.campaign_id == campaign_id)).all()
     for other in existing:
         if (other.sha256, other.captured_at, other.title) == (digest, captured_at, title):
-            return _view(other)
+            return _to_view(other)
     used_numbers = {other.number for other in existing}
     if number in used_numbers:
         raise ValidationError(
@@ -112,7 +112,7 @@ def add(
         )
     if number is None:
         number = max(used_numbers, default=0) + 1
-    printed = reduced(still or data) if pictured else None
+    printed = scale_for_print(still or data) if pictured else None
     row = Exhibit(
         id=new_id(),
         campaign_id=campaign_id,
@@ -126,7 +126,7 @@ def add(
         sha256=files.put(data),
         file_name=file_name[:200],
         size=len(data),
-        picture=_kept(files, printed),
+        picture=_store_image(files, printed),
         added_at=act.at,
         added_by=act.person_id,
     )
@@ -139,61 +139,63 @@ def add(
         row.id,
         {"campaign": campaign_id, "number": number, "file": row.sha256},
     )
-    return _view(row)
+    return _to_view(row)
 
 
-def _wrong(
+def _validate_fields(
     title: Mapping[str, str], captured_at: datetime, data: bytes, now: datetime
 ) -> Iterator[FieldError]:
     if not any(text.strip() for text in title.values()):
         yield FieldError("title_en", msg("Give the exhibit a title."))
-    if not 0 < len(data) <= MAX_BYTES:
+    if not 0 < len(data) <= MAX_EXHIBIT_BYTES:
         yield FieldError("file", msg("Choose a file of at most 50 MB."))
     if captured_at > now:
         yield FieldError("captured_at", msg("The capture cannot lie in the future."))
 
 
-def _another_file(digest: str, described: str | None) -> Iterator[FieldError]:
+def _validate_digest(digest: str, described: str | None) -> Iterator[FieldError]:
     if described is not None and digest != described:
         yield FieldError("file", msg("This is another file than the one that the brief describes."))
 
 
-def _no_picture() -> Iterator[FieldError]:
+def _invalid_image_errors() -> Iterator[FieldError]:
     yield FieldError("still", msg("This file is no picture. Choose a PNG, JPEG, WebP or GIF file."))
 
 
-def reduced(data: bytes) -> bytes | None:
+def scale_for_print(data: bytes) -> bytes | None:
     """Return the image scaled down for printing in a letter, or None if *data* is not an image."""
     try:
-        return photograph(data, PRINTED)
-    except Unusable:
+        return resize_to_jpeg(data, MAX_PRINT_SIZE)
+    except UnusableImageError:
         return None
 
 
-def _kept(files: FileStore, picture: bytes | None) -> dict[str, Any] | None:
+def _store_image(files: FileStore, picture: bytes | None) -> dict[str, Any] | None:
     """Store the image and return its metadata for the letter's record."""
     if picture is None:
         return None
     files.put(picture)
-    return described(picture)
+    return describe_image(picture)
 
 
-def exhibits(session: Session, campaign_id: str) -> tuple[ExhibitView, ...]:
+def load_exhibits(session: Session, campaign_id: str) -> tuple[ExhibitView, ...]:
     """Return all exhibits of a campaign, ordered by number. The caller checks access."""
     rows = session.scalars(
         sa.select(Exhibit).where(Exhibit.campaign_id == campaign_id).order_by(Exhibit.number)
     )
-    return tuple(_view(row) for row in rows)
+    return tuple(_to_view(row) for row in rows)
 
 
 def list_exhibits(session: Session, act: Actor, *, campaign_id: str) -> tuple[ExhibitView, ...]:
     """Return a campaign's exhibits. Raise `NotFound` unless the actor is staff or a participant."""
     require_permission(act, Permission.exhibit_read)
-    _require_part(session, act, campaign_id)
-    return exhibits(session, campaign_id)
+    _require_participant(session, act, campaign_id)
+    return load_exhibits(session, campaign_id)
 
 
-def find(session: Session, act: Actor, *, words: normalization.Words) -> tuple[ExhibitView, ...]:
+def search_exhibits(
+    session: Session, act: Actor, *, words: normalization.SearchTerms
+) -> tuple[ExhibitView, ...]:
     """Search exhibits for *words* in the title, note, product and file name.
 
     Staff search all campaigns; a member searches those it has joined.
@@ -201,36 +203,40 @@ def find(session: Session, act: Actor, *, words: normalization.Words) -> tuple[E
     require_permission(act, Permission.exhibit_read)
     query = sa.select(Exhibit).order_by(Exhibit.id.desc())
     if not act.is_staff:
-        joined = campaigns.joined_campaigns(session, act.member_id or "")
+        joined = campaigns.get_joined_campaign_ids(session, act.member_id or "")
         query = query.where(Exhibit.campaign_id.in_(joined))
     return tuple(
-        _view(row) for row in session.scalars(query) if normalization.contains(kept_of(_view(row)), words)
+        _to_view(row)
+        for row in session.scalars(query)
+        if normalization.matches_search(exhibit_search_text(_to_view(row)), words)
     )
 
 
-def kept_of(view: ExhibitView) -> str:
+def exhibit_search_text(view: ExhibitView) -> str:
     """Return an exhibit's search text. It is not stored: exhibits are few, and append-only."""
-    return normalization.kept((*view.title.values(), *view.note.values(), view.product or "", view.file_name))
+    return normalization.build_search_text_cached(
+        (*view.title.values(), *view.note.values(), view.product or "", view.file_name)
+    )
 
 
-def exhibit(session: Session, act: Actor, *, exhibit_id: str) -> ExhibitView:
+def get_exhibit(session: Session, act: Actor, *, exhibit_id: str) -> ExhibitView:
     """Return an exhibit. Raise `NotFound` unless the actor is staff or a participant."""
     require_permission(act, Permission.exhibit_read)
     row = session.get(Exhibit, exhibit_id)
     if row is None:
         raise NotFound
-    _require_part(session, act, row.campaign_id)
-    return _view(row)
+    _require_participant(session, act, row.campaign_id)
+    return _to_view(row)
 
 
-def _require_part(session: Session, act: Actor, campaign_id: str) -> None:
+def _require_participant(session: Session, act: Actor, campaign_id: str) -> None:
     """Hide the evidence from members that were only invited, have declined or have left."""
-    campaigns.get(session, act, campaign_id)
+    campaigns.get_campaign(session, act, campaign_id)
     if not act.is_staff and not campaigns.has_joined(session, campaign_id, act.member_id):
         raise NotFound
 
 
-def _view(row: Exhibit) -> ExhibitView:
+def _to_view(row: Exhibit) -> ExhibitView:
     return ExhibitView(
         row.id,
         row.campaign_id,

@@ -13,12 +13,12 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.works.fields.work import KIND_WORDS, WorkRow
-from portal.works.formats.tdmrep import zipped
+from portal.works.fields.work import KIND_LABELS, WorkRow
+from portal.works.formats.tdmrep import build_reproducible_zip
 
-MOST_BYTES: Final = 1_000_000
+GOOGLE_MAX_BYTES: Final = 1_000_000
 """Google accepts files of at most 1 MB."""
-LEFT_OPEN: Final[Mapping[str, tuple[LazyMessage, ...]]] = {
+SENDER_FIELDS: Final[Mapping[str, tuple[LazyMessage, ...]]] = {
     "lumen": (
         msg("Title and subject of the notice"),
         msg("What type of notice it is"),
@@ -31,7 +31,7 @@ LEFT_OPEN: Final[Mapping[str, tuple[LazyMessage, ...]]] = {
 
 
 @dataclass(frozen=True)
-class Shown:
+class InfringedWork:
     """A work and the URLs of the outputs that show it."""
 
     work: WorkRow
@@ -39,7 +39,7 @@ class Shown:
 
 
 @dataclass(frozen=True)
-class Notice:
+class TakedownNotice:
     """A takedown notice as a file to download."""
 
     name: str
@@ -47,32 +47,36 @@ class Notice:
     data: bytes
 
 
-def written(form: str, shown: Sequence[Shown], holder: str, country: str) -> Notice:
+def write_takedown_notice(
+    form: str, shown: Sequence[InfringedWork], holder: str, country: str
+) -> TakedownNotice:
     """Write a notice in Google's format if *form* is ``google``, otherwise in Lumen's.
 
     A Google notice that needs several files is zipped. *holder* is the owner of the works and *country* is
     its ISO 3166-1 code.
     """
     if form != "google":
-        return Notice("notice-lumen.json", "application/json", lumen(shown, holder, country))
-    files = google(shown)
+        return TakedownNotice(
+            "notice-lumen.json", "application/json", write_lumen_notice(shown, holder, country)
+        )
+    files = write_google_notices(shown)
     if len(files) == 1:
-        return Notice("notice-google.txt", "text/plain", files[0])
+        return TakedownNotice("notice-google.txt", "text/plain", files[0])
     parts = {f"notice-google-{number}.txt": file for number, file in enumerate(files, start=1)}
-    return Notice("notice-google.zip", "application/zip", zipped(parts))
+    return TakedownNotice("notice-google.zip", "application/zip", build_reproducible_zip(parts))
 
 
-def described(work: WorkRow) -> str:
+def describe_work(work: WorkRow) -> str:
     """Describe a work in one line: its titles, kind and year."""
     others = dict.fromkeys(
         title for title in (work.title_ja, work.title_en, work.romanised) if title != work.title
     )
     named = [f"{work.title} ({' / '.join(filter(None, others))})" if any(others) else work.title]
     year = [str(work.year)] if work.year else []
-    return " ".join(", ".join([*named, KIND_WORDS[work.kind].render("en"), *year]).split())
+    return " ".join(", ".join([*named, KIND_LABELS[work.kind].render("en"), *year]).split())
 
 
-def lumen(shown: Sequence[Shown], holder: str, country: str) -> bytes:
+def write_lumen_notice(shown: Sequence[InfringedWork], holder: str, country: str) -> bytes:
     """Write a notice as a request body for the Lumen API, without the sender's token.
 
     The fields follow ``notices_controller.rb`` in github.com/berkmancenter/lumendatabase.
@@ -85,8 +89,8 @@ def lumen(shown: Sequence[Shown], holder: str, country: str) -> bytes:
         "date_sent": "",
         "works_attributes": [
             {
-                "kind": KIND_WORDS[infringed.work.kind].render("en"),
-                "description": described(infringed.work),
+                "kind": KIND_LABELS[infringed.work.kind].render("en"),
+                "description": describe_work(infringed.work),
                 "copyrighted_urls_attributes": [{"url": infringed.work.url}] if infringed.work.url else [],
                 "infringing_urls_attributes": [{"url": address} for address in infringed.addresses],
             }
@@ -104,7 +108,7 @@ def lumen(shown: Sequence[Shown], holder: str, country: str) -> bytes:
     return (json.dumps({"notice": notice}, ensure_ascii=False, indent=2) + "\n").encode()
 
 
-def google(shown: Sequence[Shown], most: int = MOST_BYTES) -> list[bytes]:
+def write_google_notices(shown: Sequence[InfringedWork], most: int = GOOGLE_MAX_BYTES) -> list[bytes]:
     """Write text files for Google's Trusted Copyright Removal Program, each of at most *most* bytes.
 
     Each work has description lines that start with ``#``, the last giving its URL, followed by the infringing
@@ -114,7 +118,11 @@ def google(shown: Sequence[Shown], most: int = MOST_BYTES) -> list[bytes]:
     files = [b""]
     for infringed in shown:
         numbers = [str(number) for number in infringed.work.identifiers]
-        about = [described(infringed.work), *numbers, *([infringed.work.url] if infringed.work.url else [])]
+        about = [
+            describe_work(infringed.work),
+            *numbers,
+            *([infringed.work.url] if infringed.work.url else []),
+        ]
         header = "".join(f"# {line}\n" for line in about).encode()
         header_written = False
         for address in infringed.addresses:
@@ -127,7 +135,7 @@ def google(shown: Sequence[Shown], most: int = MOST_BYTES) -> list[bytes]:
     return [file for file in files if file]
 
 
-def quoted(texts: Sequence[str]) -> tuple[str, ...]:
+def extract_quoted(texts: Sequence[str]) -> tuple[str, ...]:
     """Return the quoted phrases in *texts*. In descriptions of an output these are mostly titles."""
     matches = (match for text in texts for match in _QUOTED.findall(text))
     return tuple(dict.fromkeys(next(filter(None, groups)).strip() for groups in matches))

@@ -18,45 +18,50 @@ from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.evidence import service
 from portal.evidence.service import ExhibitView
-from portal.evidence.takedown_formats import Notice, Shown, quoted, written
+from portal.evidence.takedown_formats import (
+    InfringedWork,
+    TakedownNotice,
+    extract_quoted,
+    write_takedown_notice,
+)
 from portal.members import service as members
 from portal.members.dto import original_language
 from portal.works import service as works
-from portal.works.service import Listing, NumberedRow, WorkRow
+from portal.works.service import NumberedRow, WorkListing, WorkRow
 
-_ADDRESS: Final = re.compile(r"https?://\S+")
+_WEB_URL: Final = re.compile(r"https?://\S+")
 
 
 @dataclass(frozen=True)
-class Suggested:
+class ExhibitSuggestion:
     """An exhibit that has a URL, with the submitted titles that its texts quote."""
 
     exhibit: ExhibitView
     titles: tuple[str, ...]
 
 
-def suggested(
+def suggest_exhibits(
     session: Session, act: Actor, *, campaign_id: str, member_id: str, submission_id: str
-) -> tuple[Suggested, ...]:
+) -> tuple[ExhibitSuggestion, ...]:
     """Return the exhibits that a notice can cite (those with a web URL), with suggested titles."""
     require_permission(act, Permission.exhibit_read)
     exhibits = service.list_exhibits(session, act, campaign_id=campaign_id)
     quoted_titles = [
-        (exhibit, quoted([*exhibit.title.values(), *exhibit.note.values(), exhibit.prompt or ""]))
+        (exhibit, extract_quoted([*exhibit.title.values(), *exhibit.note.values(), exhibit.prompt or ""]))
         for exhibit in exhibits
-        if _ADDRESS.fullmatch(exhibit.url or "")
+        if _WEB_URL.fullmatch(exhibit.url or "")
     ]
     scope = {"campaign_id": campaign_id, "member_id": member_id, "submission_id": submission_id}
-    matches = works.called(
+    matches = works.find_works_by_name(
         session, act, **scope, names={title for _, titles in quoted_titles for title in titles}
     )
     return tuple(
-        Suggested(exhibit, tuple(title for title in titles if matches[title]))
+        ExhibitSuggestion(exhibit, tuple(title for title in titles if matches[title]))
         for exhibit, titles in quoted_titles
     )
 
 
-def notice(
+def build_takedown_notice(
     session: Session,
     act: Actor,
     *,
@@ -65,7 +70,7 @@ def notice(
     submission_id: str,
     named: Mapping[str, str],
     form: str,
-) -> Notice:
+) -> TakedownNotice:
     """Build a notice asserting that the works shown in the exhibits belong to the member.
 
     *named* maps an exhibit ID to titles or numbers of submitted works, one per line. *form* is as for
@@ -88,29 +93,31 @@ def notice(
     if not lines:
         raise ValidationError([FieldError("", msg("Name at least one work that an exhibit shows."))])
     scope = {"campaign_id": campaign_id, "member_id": member_id, "submission_id": submission_id}
-    matches = works.called(session, act, **scope, names={line for _, line in lines})
-    not_owned = works.not_owned(session, campaign_id, member_id, submission_id)
-    rejections = [(exhibit.id, _why_not(act, line, matches[line], not_owned)) for exhibit, line in lines]
+    matches = works.find_works_by_name(session, act, **scope, names={line for _, line in lines})
+    not_owned = works.find_unowned_works(session, campaign_id, member_id, submission_id)
+    rejections = [
+        (exhibit.id, _get_rejection_reason(act, line, matches[line], not_owned)) for exhibit, line in lines
+    ]
     if problems := [FieldError(where, why) for where, why in rejections if why is not None]:
         raise ValidationError(problems)
-    member = members.members(session, [member_id])[member_id]
+    member = members.load_members(session, [member_id])[member_id]
     name = member.names[original_language(member.names, member.country)]
-    return written(
-        form, _together((matches[line][0], exhibit) for exhibit, line in lines), name, member.country
+    return write_takedown_notice(
+        form, _group_by_work((matches[line][0], exhibit) for exhibit, line in lines), name, member.country
     )
 
 
-def _together(pairs: Iterable[tuple[NumberedRow, ExhibitView]]) -> tuple[Shown, ...]:
+def _group_by_work(pairs: Iterable[tuple[NumberedRow, ExhibitView]]) -> tuple[InfringedWork, ...]:
     """Return each work once, in list order, with the URLs of all exhibits that show it."""
     rows: dict[int, WorkRow] = {}
     addresses: dict[int, dict[str, None]] = {}
     for work, exhibit in pairs:
         rows[work.number] = work.row
         addresses.setdefault(work.number, {})[exhibit.url or ""] = None
-    return tuple(Shown(rows[number], tuple(addresses[number])) for number in sorted(rows))
+    return tuple(InfringedWork(rows[number], tuple(addresses[number])) for number in sorted(rows))
 
 
-def _why_not(
+def _get_rejection_reason(
     act: Actor, line: str, matches: tuple[NumberedRow, ...], not_owned: Mapping[int, bool]
 ) -> LazyMessage | None:
     if not matches:
@@ -135,7 +142,7 @@ def _why_not(
             "“%(title)s” is not listed under this company. A notice names only works that are its own.",
             title=line,
         )
-    if act.is_staff and matches[0].row.consent is not Listing.public:
+    if act.is_staff and matches[0].row.consent is not WorkListing.public:
         return msg(
             "“%(title)s” may not be listed publicly, and notices are published. Only the member can name it.",
             title=line,

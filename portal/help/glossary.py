@@ -10,16 +10,16 @@ from pathlib import Path
 from typing import Final
 
 from portal.core.normalization import fold_kana, fold_latin
-from portal.help.markdown import TEXTS
+from portal.help.markdown import HELP_TEXTS_DIR
 
-_ROWS: Final = (
+_KANA_ROWS: Final = (
     *("アイウエオ", "カキクケコ", "サシスセソ", "タチツテト", "ナニヌネノ"),
     *("ハヒフヘホ", "マミムメモ", "ヤユヨ", "ラリルレロ", "ワヰヱヲン"),
 )
 
 
 @dataclass(frozen=True)
-class Word:
+class GlossaryEntry:
     """A term as it appears on pages. ``reading`` is its sort key and ``text`` its definition."""
 
     id: str
@@ -31,12 +31,12 @@ class Word:
     def heading(self) -> str:
         """The index heading: the term's initial letter, or its row of the kana table (五十音)."""
         first = fold_kana(self.reading)[:1]
-        row = next((row for row in _ROWS if first in row), "")
+        row = next((row for row in _KANA_ROWS if first in row), "")
         return f"{row[0]}行" if row else fold_latin(self.reading)[:1].upper()
 
 
 @lru_cache(maxsize=8)
-def words(language: str, folder: Path = TEXTS) -> tuple[Word, ...]:
+def load_glossary(language: str, folder: Path = HELP_TEXTS_DIR) -> tuple[GlossaryEntry, ...]:
     """Return all entries, sorted alphabetically or by reading (五十音順). Falls back to English.
 
     Raises KeyError for an entry without ``word`` or ``text``.
@@ -44,7 +44,7 @@ def words(language: str, folder: Path = TEXTS) -> tuple[Word, ...]:
     path = folder / f"words.{language}.toml"
     entries = tomllib.loads((path if path.exists() else folder / "words.en.toml").read_text("utf-8"))
     terms = [
-        Word(
+        GlossaryEntry(
             id_,
             entry["word"],
             entry.get("reading", entry["word"]),
@@ -52,21 +52,21 @@ def words(language: str, folder: Path = TEXTS) -> tuple[Word, ...]:
         )
         for id_, entry in entries.items()
     ]
-    return tuple(sorted(terms, key=_order))
+    return tuple(sorted(terms, key=_get_sort_key))
 
 
-def word(id_: str, language: str) -> Word:
+def get_glossary_entry(id_: str, language: str) -> GlossaryEntry:
     """Return the entry *id_*. Raises KeyError if there is none."""
-    return {entry.id: entry for entry in words(language)}[id_]
+    return {entry.id: entry for entry in load_glossary(language)}[id_]
 
 
-def grouped(found: Sequence[Word]) -> list[tuple[str, list[Word]]]:
+def group_by_heading(found: Sequence[GlossaryEntry]) -> list[tuple[str, list[GlossaryEntry]]]:
     """Group entries by their index heading, preserving their order."""
-    groups: dict[str, list[Word]] = {}
+    groups: dict[str, list[GlossaryEntry]] = {}
     for entry in found:
         groups.setdefault(entry.heading, []).append(entry)
     return list(groups.items())
 
 
-def _order(entry: Word) -> tuple[str, str, str]:
+def _get_sort_key(entry: GlossaryEntry) -> tuple[str, str, str]:
     return fold_kana(entry.reading).casefold(), entry.reading, entry.id

@@ -9,10 +9,10 @@ from typing import Final
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import POLICY, Permission, Role
 
-MEMBERS: Final = (Role.viewer, Role.contributor, Role.signatory, Role.manager)
-STAFF: Final = (Role.case_manager, Role.counsel, Role.officer, Role.auditor, Role.administrator)
+HELP_MEMBER_ROLES: Final = (Role.viewer, Role.contributor, Role.signatory, Role.manager)
+HELP_STAFF_ROLES: Final = (Role.case_manager, Role.counsel, Role.officer, Role.auditor, Role.administrator)
 
-ROOMS: Final[Mapping[str, LazyMessage]] = {
+FEATURE_LABELS: Final[Mapping[str, LazyMessage]] = {
     "desk": msg("Home, board, search"),
     "campaigns": msg("Campaigns"),
     "works": msg("Works"),
@@ -30,7 +30,7 @@ ROOMS: Final[Mapping[str, LazyMessage]] = {
 }
 """The heading of each permission prefix, in workflow order."""
 
-POWERS: Final[Mapping[Permission, LazyMessage]] = {
+PERMISSION_LABELS: Final[Mapping[Permission, LazyMessage]] = {
     Permission.own_account_use: msg("change one’s own name, language and password"),
     Permission.session_end: msg("sign one’s other browsers out"),
     Permission.email_change: msg("change one’s own e-mail address"),
@@ -138,7 +138,7 @@ POWERS: Final[Mapping[Permission, LazyMessage]] = {
 
 
 @dataclass(frozen=True)
-class Power:
+class PermissionInfo:
     """A permission's description, its roles and whether it requires step-up authentication."""
 
     sentence: LazyMessage
@@ -146,13 +146,13 @@ class Power:
     proof: bool
 
 
-def powers(of: Sequence[Role]) -> list[tuple[LazyMessage, list[Power]]]:
+def list_role_permissions(of: Sequence[Role]) -> list[tuple[LazyMessage, list[PermissionInfo]]]:
     """Return the permissions that at least one of the roles *of* has, grouped by feature."""
-    groups: list[tuple[LazyMessage, list[Power]]] = []
-    for feature, heading in ROOMS.items():
+    groups: list[tuple[LazyMessage, list[PermissionInfo]]] = []
+    for feature, heading in FEATURE_LABELS.items():
         lines = [
-            Power(sentence, POLICY[permission].roles, POLICY[permission].proof is not None)
-            for permission, sentence in POWERS.items()
+            PermissionInfo(sentence, POLICY[permission].roles, POLICY[permission].proof is not None)
+            for permission, sentence in PERMISSION_LABELS.items()
             if permission.split(":")[0] == feature and POLICY[permission].roles & set(of)
         ]
         if lines:

@@ -11,7 +11,7 @@ from flask_babel import gettext
 from portal.help import glossary, guide_builder, markdown, permission_labels
 from portal.members import service as members
 from portal.web.access import public
-from portal.web.context import language
+from portal.web.context import current_language
 
 bp = Blueprint("help", __name__)
 
@@ -19,15 +19,17 @@ bp = Blueprint("help", __name__)
 @public(bp, "/help")
 def index() -> ResponseReturnValue:
     """Show the instructions for each type of user and the frequently asked questions."""
-    text = markdown.load("help", language())
+    text = markdown.load_help_text("help", current_language())
     numbered = [(f"{n}. {section.title}", section) for n, section in enumerate(text.sections, 1)]
-    return render_template("desk/help.html", sections=numbered, guides=_guides())
+    return render_template("desk/help.html", sections=numbered, guides=_list_guides())
 
 
 @public(bp, "/help/words")
 def words() -> ResponseReturnValue:
     """Show the glossary, sorted for the user's language."""
-    return render_template("desk/words.html", groups=glossary.grouped(glossary.words(language())))
+    return render_template(
+        "desk/words.html", groups=glossary.group_by_heading(glossary.load_glossary(current_language()))
+    )
 
 
 @public(bp, "/help/roles")
@@ -37,28 +39,28 @@ def roles() -> ResponseReturnValue:
         (
             "members",
             gettext("In a member company"),
-            permission_labels.MEMBERS,
-            permission_labels.powers(permission_labels.MEMBERS),
+            permission_labels.HELP_MEMBER_ROLES,
+            permission_labels.list_role_permissions(permission_labels.HELP_MEMBER_ROLES),
         ),
         (
             "staff",
             gettext("In the association"),
-            permission_labels.STAFF,
-            permission_labels.powers(permission_labels.STAFF),
+            permission_labels.HELP_STAFF_ROLES,
+            permission_labels.list_role_permissions(permission_labels.HELP_STAFF_ROLES),
         ),
     ]
-    return render_template("desk/roles.html", parts=parts, names=members.ROLE_WORDS)
+    return render_template("desk/roles.html", parts=parts, names=members.ROLE_LABELS)
 
 
-def _guides() -> list[dict[str, Any]]:
+def _list_guides() -> list[dict[str, Any]]:
     """Return the guides in the user's language, with title, file and size in kilobytes."""
     guides = []
     for guide in guide_builder.GUIDES:
-        available = markdown.languages(f"guide-{guide}")
-        code = language() if language() in available else available[0]
-        name = guide_builder.file_name(guide, code)
-        size = (guide_builder.FOLDER / name).stat().st_size
-        title = markdown.load(f"guide-{guide}", code).title
+        available = markdown.list_help_languages(f"guide-{guide}")
+        code = current_language() if current_language() in available else available[0]
+        name = guide_builder.get_guide_file_name(guide, code)
+        size = (guide_builder.GUIDES_DIR / name).stat().st_size
+        title = markdown.load_help_text(f"guide-{guide}", code).title
         guides.append(
             {"title": title, "file": f"guides/{name}", "kilobytes": round(size / 1000), "id": guide}
         )
@@ -66,12 +68,12 @@ def _guides() -> list[dict[str, Any]]:
 
 
 @bp.app_template_global()
-def glossary_word(id_: str) -> glossary.Word:
+def glossary_word(id_: str) -> glossary.GlossaryEntry:
     """Return a glossary entry in the page's language, for the ``ui.word`` macro."""
-    return glossary.word(id_, language())
+    return glossary.get_glossary_entry(id_, current_language())
 
 
 @bp.app_template_global()
 def guide_file(guide: str) -> str:
     """Return the static file name of a guide in the page's language."""
-    return str(next(entry["file"] for entry in _guides() if entry["id"] == guide))
+    return str(next(entry["file"] for entry in _list_guides() if entry["id"] == guide))

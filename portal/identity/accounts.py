@@ -21,51 +21,51 @@ from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
 from portal.identity import challenges, rate_limits
-from portal.identity.login.service import RESET
+from portal.identity.login.service import RESET_CHALLENGE
 from portal.identity.mfa import service as mfa
 from portal.identity.models import Person, RecoveryCode, SignInSession, Totp
 from portal.identity.people import activity, emails
 from portal.identity.people.activity import EventKind
-from portal.identity.people.email_addresses import address_key, address_problem
+from portal.identity.people.email_addresses import address_key, get_email_error
 from portal.identity.people.service import current_person, search_key
-from portal.identity.sessions import SessionGrant, renew, revoke
+from portal.identity.sessions import SessionGrant, revoke_matching_sessions, rotate_session
 from portal.notifications import outbox
 
-VALID_FOR: Final = timedelta(hours=1)
+EMAIL_LINK_LIFETIME: Final = timedelta(hours=1)
 """Lifetime of the link that confirms a new email address."""
-EMAIL: Final = "email"
+EMAIL_CHALLENGE: Final = "email"
 
 
-def disable(session: Session, act: Actor, *, person_id: str) -> None:
+def disable_account(session: Session, act: Actor, *, person_id: str) -> None:
     """Disable an account. Idempotent. The caller must check permissions."""
-    person = db.lock(session, Person, person_id)
+    person = db.lock_row(session, Person, person_id)
     if person.disabled_at is not None:
         return
     person.disabled_at = act.at
-    revoke(session, act, SignInSession.person_id == person_id)
-    challenges.drop_all(session, act, person_id=person_id)
-    activity.note(session, act, person_id, EventKind.disabled)
+    revoke_matching_sessions(session, act, SignInSession.person_id == person_id)
+    challenges.invalidate_all_challenges(session, act, person_id=person_id)
+    activity.record_account_event(session, act, person_id, EventKind.disabled)
     log.append(session, act, "identity:account:disabled", "account", {})
 
 
-def enable(session: Session, act: Actor, *, person_id: str) -> None:
+def enable_account(session: Session, act: Actor, *, person_id: str) -> None:
     """Re-enable an account. Idempotent. The caller must check permissions."""
-    person = db.lock(session, Person, person_id)
+    person = db.lock_row(session, Person, person_id)
     if person.disabled_at is None:
         return
     person.disabled_at = None
     session.flush()
-    activity.note(session, act, person_id, EventKind.enabled)
+    activity.record_account_event(session, act, person_id, EventKind.enabled)
     log.append(session, act, "identity:account:enabled", "account", {})
 
 
-def empty_account(session: Session, *, person_id: str, name: str, instead: str) -> None:
+def anonymize_account(session: Session, *, person_id: str, name: str, instead: str) -> None:
     """Erase the personal data in an account's row.
 
     *name* and *instead* are placeholders for the name and the email address. The caller must check
     permissions and call `disable_account` first.
     """
-    person = db.lock(session, Person, person_id)
+    person = db.lock_row(session, Person, person_id)
     person.name, person.email, person.email_key = name, instead, address_key(instead)
     person.search_key, person.password_hash = "", None
     person.calendar = person.timezone = person.appearance = None
@@ -80,116 +80,134 @@ def has_second_factor(session: Session, person_id: str) -> bool:
     return mfa.enrolled_factors(session, person_id).has_second
 
 
-def forget_factors(session: Session, act: Actor, *, person_id: str) -> None:
+def reset_second_factors(session: Session, act: Actor, *, person_id: str) -> None:
     """Remove all of a person's second factors, revoke their sessions and notify them.
 
     The caller must check permissions, and that the account is not the actor's own. Raises `Conflict` if the
     person has no second factor.
     """
-    db.lock(session, Person, person_id)
+    db.lock_row(session, Person, person_id)
     if not mfa.enrolled_factors(session, person_id).has_second:
         raise Conflict(msg("This person has no second factor."))
-    for row in mfa.live_passkeys(session, person_id):
+    for row in mfa.list_active_passkeys(session, person_id):
         row.revoked_at = act.at
     session.execute(sa.delete(Totp).where(Totp.person_id == person_id))
     session.execute(sa.delete(RecoveryCode).where(RecoveryCode.person_id == person_id))
-    revoke(session, act, SignInSession.person_id == person_id)
-    challenges.drop_all(session, act, person_id=person_id)
+    revoke_matching_sessions(session, act, SignInSession.person_id == person_id)
+    challenges.invalidate_all_challenges(session, act, person_id=person_id)
     session.flush()
-    activity.note(session, act, person_id, EventKind.factors_forgotten)
+    activity.record_account_event(session, act, person_id, EventKind.factors_forgotten)
     log.append(session, act, "identity:factor:forgotten", new_id(), {})
-    mfa.tell(session, act, person_id=person_id, what="forgotten")
+    mfa.notify_factor_event(session, act, person_id=person_id, what="forgotten")
 
 
 # --- Email address changes ---
 
 
-def ask_for_address(session: Session, act: Actor, *, email: str) -> None:
+def request_email_change(session: Session, act: Actor, *, email: str) -> None:
     """Send a confirmation link to the new address *email* and notify the current address.
 
     If another account uses *email*, only that mailbox is told, which prevents account enumeration. Raises
     `ValidationError` for an invalid or unchanged address and `RateLimitExceeded` after too many requests.
     """
-    person = db.lock(session, Person, current_person(act))
+    person = db.lock_row(session, Person, current_person(act))
     require_permission(act, Permission.email_change, about=step_up_binding(person.id))
-    problem = address_problem(email)
+    problem = get_email_error(email)
     if problem is None and address_key(email) == person.email_key:
         problem = msg("This is your address already.")
     if problem is not None:
         raise ValidationError([FieldError("email", problem)])
-    rate_limits.enter(session, act, limits=rate_limits.limits("email", act, account=person.id))
-    challenges.drop(session, act, kind=EMAIL, person_id=person.id)
-    new_email = email.strip()
-    token = challenges.issue(
-        session, act, kind=EMAIL, valid_for=VALID_FOR, person_id=person.id, data={"email": new_email}
+    rate_limits.count_attempt(
+        session, act, limits=rate_limits.get_rate_limits("email", act, account=person.id)
     )
-    if _of_another(session, new_email, person.id):
-        emails.tell(session, act, person, "email_taken", to=new_email)
+    challenges.invalidate_challenges(session, act, kind=EMAIL_CHALLENGE, person_id=person.id)
+    new_email = email.strip()
+    token = challenges.issue_challenge(
+        session,
+        act,
+        kind=EMAIL_CHALLENGE,
+        valid_for=EMAIL_LINK_LIFETIME,
+        person_id=person.id,
+        data={"email": new_email},
+    )
+    if _is_email_taken(session, new_email, person.id):
+        emails.send_account_email(session, act, person, "email_taken", to=new_email)
     else:
-        emails.tell(
+        emails.send_account_email(
             session,
             act,
             person,
             "email_confirm",
             to=new_email,
             secret={"path": f"/account/email/{token}"},
-            expires_at=(act.at + VALID_FOR).isoformat(),
+            expires_at=(act.at + EMAIL_LINK_LIFETIME).isoformat(),
         )
-    emails.tell(session, act, person, "email_asked", **emails.place(act, person.language))
-    activity.note(session, act, person.id, EventKind.email_asked)
+    emails.send_account_email(
+        session, act, person, "email_asked", **emails.describe_request_origin(act, person.language)
+    )
+    activity.record_account_event(session, act, person.id, EventKind.email_asked)
     log.append(session, act, "identity:email:asked", "account", {})
 
 
-def _of_another(session: Session, email: str, person_id: str) -> bool:
+def _is_email_taken(session: Session, email: str, person_id: str) -> bool:
     query = sa.select(Person.id).where(Person.email_key == address_key(email), Person.id != person_id)
     return session.scalar(query) is not None
 
 
-def _refusal() -> NotFound:
+def _invalid_link_error() -> NotFound:
     return NotFound(
         msg("This link is not (or no longer) valid: it works once, for an hour, for whoever asked for it.")
     )
 
 
-def read_new_address(session: Session, act: Actor, *, token: str) -> str:
+def read_pending_email(session: Session, act: Actor, *, token: str) -> str:
     """Return the email address that the link would set for the actor. Read-only. Raises `NotFound`."""
-    challenge = challenges.look(session, act, kind=EMAIL, token=token)
+    challenge = challenges.peek_challenge(session, act, kind=EMAIL_CHALLENGE, token=token)
     if challenge is None or challenge.person_id != current_person(act):
-        raise _refusal()
+        raise _invalid_link_error()
     return str(challenge.data["email"])
 
 
-def change_address(session: Session, act: Actor, *, token: str, session_token: str) -> SessionGrant:
+def confirm_email_change(session: Session, act: Actor, *, token: str, session_token: str) -> SessionGrant:
     """Apply an email change, renew the current session and revoke the others.
 
     The actor must be the person who requested the change. Raises `NotFound` for an invalid link and
     `Conflict` if another account uses the address.
     """
-    read_new_address(session, act, token=token)
-    challenge = challenges.take(session, act, kind=EMAIL, token=token, refusal=_refusal())
-    person = db.lock(session, Person, current_person(act))
+    read_pending_email(session, act, token=token)
+    challenge = challenges.consume_challenge(
+        session, act, kind=EMAIL_CHALLENGE, token=token, refusal=_invalid_link_error()
+    )
+    person = db.lock_row(session, Person, current_person(act))
     new_email = str(challenge.data["email"])
-    if _of_another(session, new_email, person.id):
+    if _is_email_taken(session, new_email, person.id):
         raise Conflict(msg("Another account has this address. Nothing was changed."))
     # `list_previous_emails` uses the person_id in this message to find the old address.
-    emails.tell(
-        session, act, person, "email_changed", person_id=person.id, **emails.place(act, person.language)
+    emails.send_account_email(
+        session,
+        act,
+        person,
+        "email_changed",
+        person_id=person.id,
+        **emails.describe_request_origin(act, person.language),
     )
     person.email, person.email_key = new_email, address_key(new_email)
     person.search_key = search_key(person.name, new_email)
-    challenges.drop(session, act, kind=RESET, person_id=person.id)
-    grant = renew(session, act, token=session_token)
-    revoke(session, act, SignInSession.person_id == person.id, SignInSession.id != grant.session_id)
-    activity.note(session, act, person.id, EventKind.email_changed)
+    challenges.invalidate_challenges(session, act, kind=RESET_CHALLENGE, person_id=person.id)
+    grant = rotate_session(session, act, token=session_token)
+    revoke_matching_sessions(
+        session, act, SignInSession.person_id == person.id, SignInSession.id != grant.session_id
+    )
+    activity.record_account_event(session, act, person.id, EventKind.email_changed)
     log.append(session, act, "identity:email:changed", "account", {})
     return grant
 
 
-def earlier_addresses(session: Session, person_id: str) -> frozenset[str]:
+def list_previous_emails(session: Session, person_id: str) -> frozenset[str]:
     """Return the account's former email addresses, except those that another account now uses.
 
     They are read from the change notifications in the outbox, which are retained as long as the other
     messages sent to those addresses.
     """
-    previous = outbox.given_up(session, person_id)
-    return frozenset(email for email in previous if not _of_another(session, email, person_id))
+    previous = outbox.list_former_addresses(session, person_id)
+    return frozenset(email for email in previous if not _is_email_taken(session, email, person_id))

@@ -10,23 +10,23 @@ import secrets
 from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import datetime, timedelta
-from hashlib import sha256
 from typing import Any, Final
 
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal.core.actor import Actor
+from portal.core.digest import hash_token
 from portal.core.errors import PortalError
 from portal.core.ids import new_id
 from portal.identity.models import Challenge
 
-KEPT: Final = timedelta(days=1)
+EXPIRED_RETENTION: Final = timedelta(days=1)
 """How long rows are retained after they expire."""
 
 
 @dataclass(frozen=True)
-class Asked:
+class IssuedChallenge:
     """An issued challenge. ``data`` is the JSON payload stored with it."""
 
     id: str
@@ -38,11 +38,7 @@ class Asked:
     expires_at: datetime
 
 
-def _hash(token: str) -> str:
-    return sha256(token.encode()).hexdigest()
-
-
-def issue(
+def issue_challenge(
     session: Session,
     act: Actor,
     *,
@@ -54,11 +50,11 @@ def issue(
     token: str | None = None,
 ) -> str:
     """Create a challenge and return its token: *token* if given, otherwise 256 random bits."""
-    session.execute(sa.delete(Challenge).where(Challenge.expires_at < act.at - KEPT))
+    session.execute(sa.delete(Challenge).where(Challenge.expires_at < act.at - EXPIRED_RETENTION))
     token = token or secrets.token_urlsafe(32)
     row = Challenge(
         id=new_id(),
-        token_hash=_hash(token),
+        token_hash=hash_token(token),
         kind=kind,
         person_id=person_id,
         session_id=session_id,
@@ -71,38 +67,42 @@ def issue(
     return token
 
 
-def _asked(row: Challenge) -> Asked:
-    return Asked(row.id, row.kind, row.person_id, row.session_id, row.data, row.created_at, row.expires_at)
+def _to_issued_challenge(row: Challenge) -> IssuedChallenge:
+    return IssuedChallenge(
+        row.id, row.kind, row.person_id, row.session_id, row.data, row.created_at, row.expires_at
+    )
 
 
-def _find(session: Session, act: Actor, kind: str, token: str, *, lock: bool) -> Challenge | None:
-    query = sa.select(Challenge).where(Challenge.token_hash == _hash(token), Challenge.kind == kind)
+def _find_valid_row(session: Session, act: Actor, kind: str, token: str, *, lock: bool) -> Challenge | None:
+    query = sa.select(Challenge).where(Challenge.token_hash == hash_token(token), Challenge.kind == kind)
     if lock:
         query = query.with_for_update().execution_options(populate_existing=True)
     row = session.scalars(query).first()
     return row if row is not None and row.used_at is None and act.at < row.expires_at else None
 
 
-def look(session: Session, act: Actor, *, kind: str, token: str) -> Asked | None:
+def peek_challenge(session: Session, act: Actor, *, kind: str, token: str) -> IssuedChallenge | None:
     """Return the challenge if it is unused and unexpired, otherwise None. Read-only."""
-    row = _find(session, act, kind, token, lock=False)
-    return None if row is None else _asked(row)
+    row = _find_valid_row(session, act, kind, token, lock=False)
+    return None if row is None else _to_issued_challenge(row)
 
 
-def take(session: Session, act: Actor, *, kind: str, token: str, refusal: PortalError) -> Asked:
+def consume_challenge(
+    session: Session, act: Actor, *, kind: str, token: str, refusal: PortalError
+) -> IssuedChallenge:
     """Mark a challenge as used. Raise *refusal* if it is unknown, already used or expired.
 
     Concurrent calls serialize on the row lock, so only one succeeds.
     """
-    row = _find(session, act, kind, token, lock=True)
+    row = _find_valid_row(session, act, kind, token, lock=True)
     if row is None:
         raise refusal
     row.used_at = act.at
     session.flush()
-    return _asked(row)
+    return _to_issued_challenge(row)
 
 
-def drop(session: Session, act: Actor, *, kind: str, person_id: str) -> int:
+def invalidate_challenges(session: Session, act: Actor, *, kind: str, person_id: str) -> int:
     """Invalidate a person's pending challenges of one kind and return their count."""
     return len(
         session.scalars(
@@ -114,7 +114,7 @@ def drop(session: Session, act: Actor, *, kind: str, person_id: str) -> int:
     )
 
 
-def drop_all(session: Session, act: Actor, *, person_id: str) -> None:
+def invalidate_all_challenges(session: Session, act: Actor, *, person_id: str) -> None:
     """Invalidate all of a person's pending challenges, such as emailed links and unfinished sign-ins."""
     session.execute(
         sa.update(Challenge)

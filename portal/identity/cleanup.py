@@ -13,12 +13,12 @@ from portal.identity.models import AccountEvent, SignInSession, Throttle
 from portal.identity.people import activity
 
 
-def is_past(session: Session, act: Actor, *, sessions_kept: timedelta) -> bool:
+def has_expired_identity_data(session: Session, act: Actor, *, sessions_kept: timedelta) -> bool:
     """Return whether any rows may be due for purging. Cheap enough for an idle worker to call."""
     oldest = (
         (SignInSession.last_seen_at, sessions_kept),
-        (AccountEvent.at, activity.KEPT_OF_NOBODY),
-        (Throttle.window_start, rate_limits.LONGEST_WINDOW + timedelta(hours=1)),
+        (AccountEvent.at, activity.UNKNOWN_ACCOUNT_RETENTION),
+        (Throttle.window_start, rate_limits.MAX_WINDOW + timedelta(hours=1)),
     )
     return any(
         session.scalar(sa.select(column).where(column < act.at - retention).limit(1)) is not None
@@ -26,12 +26,12 @@ def is_past(session: Session, act: Actor, *, sessions_kept: timedelta) -> bool:
     )
 
 
-def sweep(
+def purge_identity_data(
     session: Session, act: Actor, *, sessions_kept: timedelta, events_kept: timedelta
 ) -> dict[str, int]:
     """Purge expired rows and return the numbers of sessions and account events deleted."""
-    rate_limits.sweep(session, act)
+    rate_limits.purge_rate_limits(session, act)
     return {
-        "sessions": sessions.sweep(session, act, kept=sessions_kept),
-        "account_events": activity.sweep(session, act, kept=events_kept),
+        "sessions": sessions.purge_sessions(session, act, kept=sessions_kept),
+        "account_events": activity.purge_account_events(session, act, kept=events_kept),
     }

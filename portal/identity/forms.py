@@ -10,15 +10,15 @@ from wtforms import HiddenField, PasswordField, SelectField, StringField
 from wtforms.validators import InputRequired, Length
 
 from portal.config import Settings
-from portal.core.i18n.dates import zones
+from portal.core.i18n.dates import list_time_zones
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
-from portal.identity.mfa.passkeys import LONGEST_ANSWER
-from portal.web.context import language, signed_in
+from portal.identity.mfa.passkeys import MAX_RESPONSE_LENGTH
+from portal.web.context import current_language, get_signed_in_user
 from portal.web.forms import Form, StepUpForm
 from portal.web.layout import CALENDAR_CHOICES, LANGUAGE_NAMES
 
-_CODE = {"autocomplete": "one-time-code", "inputmode": "numeric"}
+_CODE_INPUT_ATTRS = {"autocomplete": "one-time-code", "inputmode": "numeric"}
 
 
 class SignInForm(Form):
@@ -55,13 +55,15 @@ class AccountForm(Form):
     def __init__(self, *args: Any, **values: Any) -> None:
         super().__init__(*args, **values)
         settings: Settings = current_app.extensions["rensho-settings"]
-        default_label = msg("As the association has it (%(zone)s)", zone=settings.timezone).render(language())
-        self.timezone.choices = [("", default_label), *((name, name) for name in zones())]
+        default_label = msg("As the association has it (%(zone)s)", zone=settings.timezone).render(
+            current_language()
+        )
+        self.timezone.choices = [("", default_label), *((name, name) for name in list_time_zones())]
 
     @classmethod
     def showing(cls, **given: Any) -> AccountForm:
         """Return the form prefilled with the signed-in user's settings."""
-        user = signed_in()
+        user = get_signed_in_user()
         return cls(
             name=user.person_name,
             language=user.language,
@@ -93,27 +95,29 @@ class PasswordForm(Form):
 class PasskeyForm(Form):
     """Sign-in with a passkey."""
 
-    passkey = HiddenField(_l("Passkey"), [Length(max=LONGEST_ANSWER)])
+    passkey = HiddenField(_l("Passkey"), [Length(max=MAX_RESPONSE_LENGTH)])
     next = HiddenField()
     kept = HiddenField()
 
 
-class SecondForm(PasskeyForm):
+class SecondFactorForm(PasskeyForm):
     """The second step of sign-in. ``step`` is the token issued by the first step."""
 
-    code = StringField(_l("Code from your authenticator app"), [Length(max=100)], render_kw=_CODE)
+    code = StringField(_l("Code from your authenticator app"), [Length(max=100)], render_kw=_CODE_INPUT_ATTRS)
     recovery = StringField(
         _l("Recovery code"), [Length(max=100)], render_kw={"autocomplete": "off", "spellcheck": "false"}
     )
     step = HiddenField()
 
 
-class SetUpForm(StepUpForm):
+class FactorSetupForm(StepUpForm):
     """Second-factor enrolment with a passkey, or a TOTP code for the encrypted secret in ``sealed``."""
 
     permission = Permission.factor_change
-    new_code = StringField(_l("The 6 digits that the app shows"), [Length(max=100)], render_kw=_CODE)
-    new_passkey = HiddenField(_l("Passkey"), [Length(max=LONGEST_ANSWER)])
+    new_code = StringField(
+        _l("The 6 digits that the app shows"), [Length(max=100)], render_kw=_CODE_INPUT_ATTRS
+    )
+    new_passkey = HiddenField(_l("Passkey"), [Length(max=MAX_RESPONSE_LENGTH)])
     sealed = HiddenField()
     next = HiddenField()
     kept = HiddenField()
@@ -125,7 +129,7 @@ class FactorForm(StepUpForm):
     permission = Permission.factor_change
 
 
-class RenameForm(Form):
+class RenamePasskeyForm(Form):
     """A new name for a passkey."""
 
     name = StringField(_l("Name"), [InputRequired(), Length(max=100)], render_kw={"autocomplete": "off"})

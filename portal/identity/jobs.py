@@ -7,4 +7,4 @@ from portal.jobs.registry import JobRegistry, Lane
 
 
 def register_jobs(jobs: JobRegistry) -> None:
-    jobs.add_handler(Lane.fast, identity.RESET_JOB, identity.mail_link)
+    jobs.add_handler(Lane.fast, identity.RESET_JOB, identity.send_reset_link)

@@ -26,7 +26,7 @@ from portal.core.i18n.messages import msg_plural
 from portal.identity.models import Throttle
 
 WINDOW: Final = timedelta(hours=1)
-LONGEST_WAIT: Final = timedelta(minutes=15)
+MAX_BACKOFF: Final = timedelta(minutes=15)
 
 
 @dataclass(frozen=True)
@@ -41,7 +41,7 @@ class RateLimitBucket:
     by: tuple[str, ...]
     free: int
     window: timedelta = WINDOW
-    longest: timedelta = LONGEST_WAIT
+    longest: timedelta = MAX_BACKOFF
     strangers: bool = False
 
 
@@ -88,18 +88,18 @@ LIMITS: Final[Mapping[str, tuple[RateLimitBucket, ...]]] = {
 }
 """Rate-limit rules by operation. The key parts ``corner`` (subnet) and ``site`` come from the IP address."""
 
-LONGEST_WINDOW: Final = max(count.window for counts in LIMITS.values() for count in counts)
+MAX_WINDOW: Final = max(count.window for counts in LIMITS.values() for count in counts)
 
 
 @dataclass(frozen=True)
-class Limit:
+class RateLimit:
     """A rate-limit rule applied to one request. *kind* and the hash of *parts* identify the counter."""
 
     kind: str
     parts: tuple[str, ...]
     free: int
     window: timedelta = WINDOW
-    longest: timedelta = LONGEST_WAIT
+    longest: timedelta = MAX_BACKOFF
 
     @property
     def key(self) -> str:
@@ -107,15 +107,15 @@ class Limit:
         return f"{self.kind}:{sha256(chr(31).join(self.parts).encode()).hexdigest()}"
 
 
-def limits(name: str, act: Actor, *, known: bool = False, **parts: str) -> tuple[Limit, ...]:
+def get_rate_limits(name: str, act: Actor, *, known: bool = False, **parts: str) -> tuple[RateLimit, ...]:
     """Return the limits that ``LIMITS[name]`` defines for this request, narrowest first.
 
     *parts* supplies the key parts that the rules name. *known* means that the account's owner has signed in
     from this subnet before.
     """
-    key_parts = {**parts, "corner": network(act.address), "site": site(act.address)}
+    key_parts = {**parts, "corner": get_subnet(act.address), "site": get_site_prefix(act.address)}
     return tuple(
-        Limit(
+        RateLimit(
             bucket.kind,
             tuple(key_parts[part] for part in bucket.by),
             bucket.free,
@@ -127,20 +127,20 @@ def limits(name: str, act: Actor, *, known: bool = False, **parts: str) -> tuple
     )
 
 
-def network(address: str | None) -> str:
+def get_subnet(address: str | None) -> str:
     """Return the subnet of an IP address: an IPv4 address itself, or the /64 of an IPv6 address."""
-    return _prefix(address, 64)
+    return _get_ip_prefix(address, 64)
 
 
-def site(address: str | None) -> str:
+def get_site_prefix(address: str | None) -> str:
     """Return an IPv4 address itself, or the /48 of an IPv6 address.
 
     One customer may control all 65,536 /64 subnets of a /48.
     """
-    return _prefix(address, 48)
+    return _get_ip_prefix(address, 48)
 
 
-def _prefix(address: str | None, bits: int) -> str:
+def _get_ip_prefix(address: str | None, bits: int) -> str:
     try:
         parsed = ipaddress.ip_address(address or "")
     except ValueError:
@@ -152,14 +152,14 @@ def _prefix(address: str | None, bits: int) -> str:
     return str(parsed)
 
 
-def wait_after(count: int, free: int, longest: timedelta = LONGEST_WAIT) -> timedelta | None:
+def compute_backoff(count: int, free: int, longest: timedelta = MAX_BACKOFF) -> timedelta | None:
     """Return the delay after *count* attempts: None, then 1, 2, 4, ... seconds, up to *longest*."""
     if count < free:
         return None
     return min(longest, timedelta(seconds=2.0 ** min(count - free, 20)))
 
 
-def _left(row: Throttle, limit: Limit, at: datetime) -> timedelta | None:
+def _get_remaining_delay(row: Throttle, limit: RateLimit, at: datetime) -> timedelta | None:
     """Return the counter's remaining delay at *at*, or None.
 
     A delay above the limit's maximum means that the clock was set back, and is ignored.
@@ -169,7 +169,7 @@ def _left(row: Throttle, limit: Limit, at: datetime) -> timedelta | None:
     return row.until - at
 
 
-def _refuse(left: timedelta) -> RateLimitExceeded:
+def _rate_limit_error(left: timedelta) -> RateLimitExceeded:
     seconds = max(1, -(-left // timedelta(seconds=1)))
     return RateLimitExceeded(
         msg_plural(
@@ -181,33 +181,33 @@ def _refuse(left: timedelta) -> RateLimitExceeded:
     )
 
 
-def check(session: Session, act: Actor, *, limits: Iterable[Limit]) -> None:
+def check_rate_limits(session: Session, act: Actor, *, limits: Iterable[RateLimit]) -> None:
     """Raise `RateLimitExceeded` if any limit imposes a delay. Does not count an attempt."""
     for limit in limits:
         row = session.get(Throttle, limit.key)
-        if row is not None and (left := _left(row, limit, act.at)) is not None:
-            raise _refuse(left)
+        if row is not None and (left := _get_remaining_delay(row, limit, act.at)) is not None:
+            raise _rate_limit_error(left)
 
 
-def enter(session: Session, act: Actor, *, limits: Iterable[Limit]) -> None:
+def count_attempt(session: Session, act: Actor, *, limits: Iterable[RateLimit]) -> None:
     """Count an attempt against each limit. During a delay, raise `RateLimitExceeded` instead."""
     for limit in limits:
         row = session.get(Throttle, limit.key, with_for_update=True, populate_existing=True)
         if row is None:
             row = Throttle(key=limit.key, window_start=act.at, count=0, until=None)
             session.add(row)
-        if (left := _left(row, limit, act.at)) is not None:
-            raise _refuse(left)
+        if (left := _get_remaining_delay(row, limit, act.at)) is not None:
+            raise _rate_limit_error(left)
         # A window that starts in the future means that the clock was set back.
         if not timedelta() <= act.at - row.window_start <= limit.window:
             row.window_start, row.count = act.at, 0
         row.count += 1
-        wait = wait_after(row.count, limit.free, limit.longest)
+        wait = compute_backoff(row.count, limit.free, limit.longest)
         row.until = None if wait is None else act.at + wait
         session.flush()
 
 
-def succeeded(session: Session, _act: Actor, *, limits: Iterable[Limit]) -> None:
+def refund_attempt(session: Session, _act: Actor, *, limits: Iterable[RateLimit]) -> None:
     """Refund a successful attempt: reset the first (narrowest) limit and decrement the others."""
     for number, limit in enumerate(limits):
         row = session.get(Throttle, limit.key, with_for_update=True, populate_existing=True)
@@ -220,9 +220,9 @@ def succeeded(session: Session, _act: Actor, *, limits: Iterable[Limit]) -> None
     session.flush()
 
 
-def sweep(session: Session, act: Actor) -> int:
+def purge_rate_limits(session: Session, act: Actor) -> int:
     """Delete expired counters and return their count. Runs hourly."""
-    cutoff = act.at - LONGEST_WINDOW - LONGEST_WAIT
+    cutoff = act.at - MAX_WINDOW - MAX_BACKOFF
     deleted = session.scalars(
         sa.delete(Throttle).where(Throttle.window_start < cutoff).returning(Throttle.key)
     ).all()

@@ -11,7 +11,6 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from enum import StrEnum
-from hashlib import sha256
 from typing import Any, Final
 
 import sqlalchemy as sa
@@ -29,7 +28,8 @@ from portal.core.actor import (
     step_up_binding,
     system_actor,
 )
-from portal.core.errors import Busy, NotFound
+from portal.core.digest import hash_token
+from portal.core.errors import DatabaseBusyError, NotFound
 from portal.core.i18n.messages import LazyMessage
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
@@ -37,16 +37,16 @@ from portal.identity.models import Person, SignInSession
 from portal.identity.people import activity, emails
 from portal.identity.people.activity import EventKind
 from portal.identity.people.service import current_person
-from portal.identity.people.user_agents import device
+from portal.identity.people.user_agents import describe_device
 
-IDLE: Final = timedelta(minutes=30)
+IDLE_TIMEOUT: Final = timedelta(minutes=30)
 """A session expires after this much inactivity."""
-ABSOLUTE: Final = timedelta(hours=12)
+ABSOLUTE_TIMEOUT: Final = timedelta(hours=12)
 """A session expires at this age, regardless of activity."""
-_TOUCH: Final = timedelta(minutes=1)
-_UNDER_WAY: Final = timedelta(minutes=1)
+_TOUCH_INTERVAL: Final = timedelta(minutes=1)
+_ROTATION_GRACE: Final = timedelta(minutes=1)
 """How long after a token rotation a request with the old token may still be in flight."""
-OTHERS: Final = "others"
+OTHER_SESSIONS_BINDING: Final = "others"
 """Step-up binding for revoking all other sessions."""
 
 
@@ -72,7 +72,7 @@ class SessionView:
     @property
     def device(self) -> LazyMessage:
         """A user-friendly description of the browser."""
-        return device(self.user_agent)
+        return describe_device(self.user_agent)
 
     @property
     def is_strong(self) -> bool:
@@ -90,11 +90,6 @@ class SessionGrant:
     language: str
 
 
-def token_hash(token: str) -> str:
-    """Return the SHA-256 under which a 256-bit token is stored, so that the table holds no credentials."""
-    return sha256(token.encode()).hexdigest()
-
-
 def factors_json(factors: Sequence[Factor]) -> list[dict[str, Any]]:
     """Serialize factors for a JSON column."""
     return [
@@ -103,7 +98,7 @@ def factors_json(factors: Sequence[Factor]) -> list[dict[str, Any]]:
     ]
 
 
-def factors_of(stored: Sequence[Mapping[str, Any]]) -> tuple[Factor, ...]:
+def parse_factors(stored: Sequence[Mapping[str, Any]]) -> tuple[Factor, ...]:
     """Deserialize the output of `factors_json`."""
     return tuple(
         Factor(FactorKind(entry["kind"]), datetime.fromisoformat(entry["at"]), entry["detail"])
@@ -126,7 +121,7 @@ def open_session(
     token = secrets.token_urlsafe(32)
     row = SignInSession(
         id=new_id(),
-        token_hash=token_hash(token),
+        token_hash=hash_token(token),
         person_id=person_id,
         seat_id=seat_id,
         created_at=act.at,
@@ -138,31 +133,35 @@ def open_session(
     session.add(row)
     session.flush()
     owner = replace(act, person_id=person_id)
-    if activity.is_new_place(session, owner, person_id):
-        emails.new_place(session, owner, person)
-    activity.note(session, owner, person_id, EventKind.signed_in)
+    if activity.is_unfamiliar_sign_in(session, owner, person_id):
+        emails.notify_unfamiliar_sign_in(session, owner, person)
+    activity.record_account_event(session, owner, person_id, EventKind.signed_in)
     log.append(session, owner, "identity:session:begun", row.id, {})
     return SessionGrant(token, row.id, person_id, person.language)
 
 
-def renew(session: Session, act: Actor, *, token: str, factors: Sequence[Factor] = ()) -> SessionGrant:
+def rotate_session(
+    session: Session, act: Actor, *, token: str, factors: Sequence[Factor] = ()
+) -> SessionGrant:
     """Rotate an active session's token and add *factors* to it. The old token stops working.
 
     The session's age is unchanged. Raises `NotFound` if the session has ended.
     """
-    query = sa.select(SignInSession).where(is_live(*alive_with(token, act.at)))
+    query = sa.select(SignInSession).where(
+        build_active_session_filter(*get_active_session_args(token, act.at))
+    )
     row = session.scalar(query.with_for_update(of=SignInSession).execution_options(populate_existing=True))
     if row is None:
         raise NotFound
     kinds = {factor.kind for factor in factors}
-    retained = [factor for factor in factors_of(row.factors) if factor.kind not in kinds]
+    retained = [factor for factor in parse_factors(row.factors) if factor.kind not in kinds]
     row.factors = factors_json([*retained, *factors])
-    return _with_another_token(session, act, row)
+    return _rotate_token(session, act, row)
 
 
-def _with_another_token(session: Session, act: Actor, row: SignInSession) -> SessionGrant:
+def _rotate_token(session: Session, act: Actor, row: SignInSession) -> SessionGrant:
     token = secrets.token_urlsafe(32)
-    row.former_hash, row.token_hash, row.renewed_at = row.token_hash, token_hash(token), act.at
+    row.former_hash, row.token_hash, row.renewed_at = row.token_hash, hash_token(token), act.at
     session.flush()
     return SessionGrant(token, row.id, row.person_id, session.get_one(Person, row.person_id).language)
 
@@ -182,24 +181,26 @@ def token_state(session: Session, act: Actor, *, token: str) -> TokenState:
     another tab received the new token, so the response must leave the cookie alone (`portal.web.cookies`).
     For a dead token the cookie may be overwritten.
     """
-    if _live(session, *alive_with(token, act.at)):
+    if _select_active_session(session, *get_active_session_args(token, act.at)):
         return TokenState.live
     row = session.scalar(
         sa.select(SignInSession.id).where(
-            SignInSession.former_hash == token_hash(token),
+            SignInSession.former_hash == hash_token(token),
             SignInSession.revoked_at.is_(None),
-            SignInSession.renewed_at > act.at - _UNDER_WAY,
+            SignInSession.renewed_at > act.at - _ROTATION_GRACE,
         )
     )
     return TokenState.dead if row is None else TokenState.superseded
 
 
-def alive_with(token: str, at: datetime) -> tuple[str, datetime, datetime]:
+def get_active_session_args(token: str, at: datetime) -> tuple[str, datetime, datetime]:
     """Return the arguments of `build_active_session_filter` for this token at the time *at*."""
-    return token_hash(token), at - IDLE, at - ABSOLUTE
+    return hash_token(token), at - IDLE_TIMEOUT, at - ABSOLUTE_TIMEOUT
 
 
-def is_live(hashed: str, seen_since: datetime, begun_since: datetime) -> sa.ColumnElement[bool]:
+def build_active_session_filter(
+    hashed: str, seen_since: datetime, begun_since: datetime
+) -> sa.ColumnElement[bool]:
     """Return the SQL condition for an active session of an enabled person. Private to this package."""
     return sa.and_(
         SignInSession.token_hash == hashed,
@@ -213,14 +214,16 @@ def is_live(hashed: str, seen_since: datetime, begun_since: datetime) -> sa.Colu
 
 def sign_out(session: Session, act: Actor, *, token: str) -> None:
     """End a session. Idempotent."""
-    revoke(session, act, SignInSession.token_hash == token_hash(token))
+    revoke_matching_sessions(session, act, SignInSession.token_hash == hash_token(token))
 
 
-@db.prepared
-def _live(hashed: str, seen_since: datetime, begun_since: datetime) -> sa.Executable:
+@db.prepared_query
+def _select_active_session(hashed: str, seen_since: datetime, begun_since: datetime) -> sa.Executable:
     """Select an active session with the person's columns that pages need."""
     person = Person.name, Person.email, Person.language, Person.calendar, Person.timezone, Person.appearance
-    return sa.select(SignInSession, *person).where(is_live(hashed, seen_since, begun_since))
+    return sa.select(SignInSession, *person).where(
+        build_active_session_filter(hashed, seen_since, begun_since)
+    )
 
 
 def load_session(session: Session, token: str, at: datetime, *, touch: bool = True) -> SessionView | None:
@@ -232,13 +235,13 @@ def load_session(session: Session, token: str, at: datetime, *, touch: bool = Tr
     transaction, which invariant 9 allows for a GET. If that write fails, for example on a full disk, pages
     remain readable and the session expires earlier.
     """
-    row = db.first(_live(session, *alive_with(token, at)))
+    row = db.first_or_none(_select_active_session(session, *get_active_session_args(token, at)))
     if row is None:
         return None
-    if touch and at - row.last_seen_at >= _TOUCH:
+    if touch and at - row.last_seen_at >= _TOUCH_INTERVAL:
         try:
             db.run(_touch, system_actor(at), session_id=row.id)
-        except (DBAPIError, Busy):
+        except (DBAPIError, DatabaseBusyError):
             logging.getLogger(__name__).exception("it is not written down that a session was used")
     return _session_view(row, person=row)
 
@@ -253,7 +256,7 @@ def _session_view(row: SignInSession, person: Person) -> SessionView:
         row.seat_id,
         row.created_at,
         row.last_seen_at,
-        factors_of(row.factors),
+        parse_factors(row.factors),
         row.address,
         row.user_agent,
         person.calendar,
@@ -275,7 +278,7 @@ def _touch(session: Session, act: Actor, *, session_id: str) -> None:
     )
 
 
-def revoke(session: Session, act: Actor, *where: sa.ColumnElement[bool]) -> int:
+def revoke_matching_sessions(session: Session, act: Actor, *where: sa.ColumnElement[bool]) -> int:
     """Revoke the matching sessions and return their count. Private to this package."""
     ended = session.scalars(
         sa.update(SignInSession)
@@ -288,12 +291,12 @@ def revoke(session: Session, act: Actor, *where: sa.ColumnElement[bool]) -> int:
     return len(ended)
 
 
-def _alive(at: datetime) -> tuple[sa.ColumnElement[bool], ...]:
+def _build_unexpired_filter(at: datetime) -> tuple[sa.ColumnElement[bool], ...]:
     """Return the SQL conditions for a session that is neither revoked nor expired at *at*."""
     return (
         SignInSession.revoked_at.is_(None),
-        SignInSession.last_seen_at >= at - IDLE,
-        SignInSession.created_at >= at - ABSOLUTE,
+        SignInSession.last_seen_at >= at - IDLE_TIMEOUT,
+        SignInSession.created_at >= at - ABSOLUTE_TIMEOUT,
     )
 
 
@@ -302,7 +305,7 @@ def list_sessions(session: Session, act: Actor) -> tuple[SessionView, ...]:
     current_person(act)
     rows = session.scalars(
         sa.select(SignInSession)
-        .where(SignInSession.person_id == act.person_id, *_alive(act.at))
+        .where(SignInSession.person_id == act.person_id, *_build_unexpired_filter(act.at))
         .order_by(SignInSession.created_at.desc())
     )
     person = session.get_one(Person, act.person_id)
@@ -313,31 +316,35 @@ def revoke_session(session: Session, act: Actor, *, session_id: str) -> None:
     """Revoke one of the actor's sessions. Raises `NotFound` for another person's."""
     current_person(act)
     require_permission(act, Permission.session_end, about=step_up_binding(session_id))
-    if not revoke(session, act, SignInSession.id == session_id, SignInSession.person_id == act.person_id):
+    if not revoke_matching_sessions(
+        session, act, SignInSession.id == session_id, SignInSession.person_id == act.person_id
+    ):
         raise NotFound
 
 
-def revoke_others(session: Session, act: Actor, *, but: str | None) -> int:
+def revoke_other_sessions(session: Session, act: Actor, *, but: str | None) -> int:
     """Revoke all of the actor's sessions except *but*, which may be None, and return their count."""
     person_id = current_person(act)
-    require_permission(act, Permission.session_end, about=step_up_binding(OTHERS))
-    ended = revoke(session, act, SignInSession.person_id == person_id, SignInSession.id != (but or ""))
+    require_permission(act, Permission.session_end, about=step_up_binding(OTHER_SESSIONS_BINDING))
+    ended = revoke_matching_sessions(
+        session, act, SignInSession.person_id == person_id, SignInSession.id != (but or "")
+    )
     if ended:
-        activity.note(session, act, person_id, EventKind.sessions_ended)
+        activity.record_account_event(session, act, person_id, EventKind.sessions_ended)
     return ended
 
 
-def revoke_all_of(session: Session, act: Actor, *, person_id: str) -> int:
+def revoke_all_sessions(session: Session, act: Actor, *, person_id: str) -> int:
     """Revoke all of a person's sessions and return their count. The caller must check permissions."""
-    ended = revoke(session, act, SignInSession.person_id == person_id)
+    ended = revoke_matching_sessions(session, act, SignInSession.person_id == person_id)
     if ended:
-        activity.note(session, act, person_id, EventKind.sessions_ended)
+        activity.record_account_event(session, act, person_id, EventKind.sessions_ended)
     return ended
 
 
 def count_sessions(session: Session, act: Actor, *, person_id: str) -> int:
     """Count a person's active sessions. The caller must check permissions."""
-    query = sa.select(sa.func.count()).select_from(SignInSession).where(*_alive(act.at))
+    query = sa.select(sa.func.count()).select_from(SignInSession).where(*_build_unexpired_filter(act.at))
     return session.scalar(query.where(SignInSession.person_id == person_id)) or 0
 
 
@@ -351,22 +358,22 @@ def revoke_sessions_of_seat(
     """
     chosen = SignInSession.seat_id == seat_id
     unchosen = sa.and_(SignInSession.person_id == person_id, SignInSession.seat_id.is_(None))
-    return revoke(session, act, sa.or_(chosen, unchosen) if person_id else chosen)
+    return revoke_matching_sessions(session, act, sa.or_(chosen, unchosen) if person_id else chosen)
 
 
 def set_seat(session: Session, act: Actor, *, session_id: str, seat_id: str) -> SessionGrant:
     """Switch the actor's session to *seat_id* and rotate its token. `portal.members` checks ownership."""
-    row = db.lock(session, SignInSession, session_id)
+    row = db.lock_row(session, SignInSession, session_id)
     if row.person_id != act.person_id or row.revoked_at is not None:
         raise NotFound
     row.seat_id = seat_id
-    return _with_another_token(session, act, row)
+    return _rotate_token(session, act, row)
 
 
-def sweep(session: Session, act: Actor, *, kept: timedelta) -> int:
+def purge_sessions(session: Session, act: Actor, *, kept: timedelta) -> int:
     """Delete sessions that ended more than *kept* ago, with their step-up proofs, and return their count."""
     cutoff = act.at - kept
     delete_ended = sa.delete(SignInSession).where(
-        sa.or_(SignInSession.revoked_at < cutoff, SignInSession.last_seen_at < cutoff - IDLE)
+        sa.or_(SignInSession.revoked_at < cutoff, SignInSession.last_seen_at < cutoff - IDLE_TIMEOUT)
     )
     return len(session.scalars(delete_ended.returning(SignInSession.id)).all())

@@ -10,7 +10,7 @@ from typing import Any
 import sqlalchemy as sa
 from sqlalchemy.orm import Mapped, mapped_column
 
-from portal.db import Base, Id, Instant, Json, choice
+from portal.db import Base, Id, Instant, Json, enum_type
 
 
 class JobState(StrEnum):
@@ -22,7 +22,7 @@ class JobState(StrEnum):
     dead = "dead"
 
 
-JOB_MOVES: Mapping[JobState, frozenset[JobState]] = {
+JOB_TRANSITIONS: Mapping[JobState, frozenset[JobState]] = {
     JobState.ready: frozenset({JobState.running}),
     JobState.running: frozenset({JobState.done, JobState.ready, JobState.dead, JobState.running}),
     JobState.done: frozenset(),
@@ -39,7 +39,7 @@ class Job(Base):
     kind: Mapped[str] = mapped_column(sa.String(64), comment="which handler does it, room.verb")
     key: Mapped[str] = mapped_column(sa.String(160), unique=True, comment="the same work has the same key")
     payload: Mapped[Any] = mapped_column(Json, comment="what the handler is given, a JSON object")
-    state: Mapped[JobState] = mapped_column(choice(JobState, "state"), comment="how far it is")
+    state: Mapped[JobState] = mapped_column(enum_type(JobState, "state"), comment="how far it is")
     run_at: Mapped[datetime] = mapped_column(Instant, comment="not before this")
     attempts: Mapped[int] = mapped_column(sa.Integer, comment="how often it was begun")
     lease_owner: Mapped[str | None] = mapped_column(sa.String(64), comment="the worker that has it")

@@ -17,23 +17,23 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.core.actor import Actor, require_permission
-from portal.core.correlation import cause
+from portal.core.correlation import get_correlation_id
 from portal.core.errors import StaleDataError
 from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
 from portal.core.state_machine import transition
-from portal.jobs.models import JOB_MOVES, Job, JobState
+from portal.jobs.models import JOB_TRANSITIONS, Job, JobState
 
 LEASE: Final = timedelta(seconds=60)
 """How long a job stays leased to a worker without a heartbeat."""
-ATTEMPTS: Final = 10
+MAX_JOB_ATTEMPTS: Final = 10
 """The number of attempts before a job is dead-lettered. With the backoff below, about 20 minutes."""
-LONGEST_DELAY: Final = timedelta(hours=1)
+MAX_RETRY_DELAY: Final = timedelta(hours=1)
 
 
 @dataclass(frozen=True)
-class Taken:
+class LeasedJob:
     """A job leased to a worker. ``request_id`` identifies the request that caused it."""
 
     id: str
@@ -44,45 +44,45 @@ class Taken:
     request_id: str
 
 
-def add(session: Session, kind: str, key: str, payload: Mapping[str, Any], run_at: datetime) -> None:
+def enqueue_job(session: Session, kind: str, key: str, payload: Mapping[str, Any], run_at: datetime) -> None:
     """Schedule the handler of *kind* to run with *payload* at or after *run_at*, once per *key*.
 
     Workers see the job when the caller's transaction commits. A duplicate key is silently ignored, whatever
     the state of its job.
     """
     # Read the result: SQLite cannot commit while a statement has unread rows.
-    session.scalar(_insert(session, kind, key, payload, run_at))
+    session.scalar(_build_insert(session, kind, key, payload, run_at))
 
 
-def _insert(
+def _build_insert(
     session: Session, kind: str, key: str, payload: Mapping[str, Any], run_at: datetime, **overrides: Any
 ) -> Any:
-    values = {"state": JobState.ready, "attempts": 0, "request_id": cause(), **overrides}
+    values = {"state": JobState.ready, "attempts": 0, "request_id": get_correlation_id(), **overrides}
     return (
-        db.insert(session, Job)
+        db.dialect_insert(session, Job)
         .values(id=new_id(), kind=kind, key=key, payload=dict(payload), run_at=run_at, **values)
         .on_conflict_do_nothing(index_elements=[Job.key])
         .returning(Job.id)
     )
 
 
-def requeue(session: Session, kind: str, key: str, payload: Mapping[str, Any], run_at: datetime) -> None:
+def requeue_job(session: Session, kind: str, key: str, payload: Mapping[str, Any], run_at: datetime) -> None:
     """Enqueue like `enqueue_job`, but restart an existing job that is dead or waiting to run.
 
     A running or finished job is left unchanged.
     """
-    add(session, kind, key, payload, run_at)
+    enqueue_job(session, kind, key, payload, run_at)
     job = session.scalars(
         sa.select(Job).where(Job.key == key).with_for_update().execution_options(populate_existing=True)
     ).one()
     if job.state is JobState.dead:
-        job.state = transition(JOB_MOVES, job.state, JobState.ready, msg("The job"))
+        job.state = transition(JOB_TRANSITIONS, job.state, JobState.ready, msg("The job"))
     if job.state is JobState.ready:
         job.attempts, job.run_at = 0, run_at
         session.flush()
 
 
-def _due(at: datetime, kinds: Collection[str]) -> sa.ColumnElement[bool]:
+def _is_due(at: datetime, kinds: Collection[str]) -> sa.ColumnElement[bool]:
     return sa.and_(
         Job.kind.in_(kinds),
         sa.or_(
@@ -92,46 +92,52 @@ def _due(at: datetime, kinds: Collection[str]) -> sa.ColumnElement[bool]:
     )
 
 
-def is_waiting(session: Session, act: Actor, *, kinds: Collection[str]) -> bool:
+def has_due_job(session: Session, act: Actor, *, kinds: Collection[str]) -> bool:
     """Return whether `claim_job` would find a job. Read-only, so it is cheap enough for polling."""
-    return bool(_waiting(session, act.at, tuple(kinds)))
+    return bool(_select_due_job(session, act.at, tuple(kinds)))
 
 
-@db.prepared
-def _waiting(at: datetime, kinds: tuple[str, ...]) -> sa.Executable:
-    return sa.select(Job.id).where(_due(at, kinds)).limit(1)
+@db.prepared_query
+def _select_due_job(at: datetime, kinds: tuple[str, ...]) -> sa.Executable:
+    return sa.select(Job.id).where(_is_due(at, kinds)).limit(1)
 
 
-def claim(
+def claim_job(
     session: Session, act: Actor, *, owner: str, kinds: Collection[str], endless: Collection[str] = ()
-) -> Taken | None:
+) -> LeasedJob | None:
     """Lease the oldest due job among *kinds* to *owner*, or return None if none is due.
 
     SKIP LOCKED stops workers from blocking each other; SQLite has a single writer anyway. A job whose lease
     expires after `MAX_JOB_ATTEMPTS` attempts may be crashing its workers, so it is dead-lettered. If its kind
     is in *endless*, it is rescheduled with a delay instead.
     """
-    query = sa.select(Job).where(_due(act.at, kinds)).order_by(Job.run_at, Job.id).limit(1)
+    query = sa.select(Job).where(_is_due(act.at, kinds)).order_by(Job.run_at, Job.id).limit(1)
     while (job := session.scalars(query.with_for_update(skip_locked=True)).first()) is not None:
-        if job.state is JobState.running and job.attempts >= ATTEMPTS:
-            _put_down(job, act, endless=job.kind in endless)
+        if job.state is JobState.running and job.attempts >= MAX_JOB_ATTEMPTS:
+            _release_crashed_job(job, act, endless=job.kind in endless)
             session.flush()
             continue
-        job.state = transition(JOB_MOVES, job.state, JobState.running, msg("The job"))
+        job.state = transition(JOB_TRANSITIONS, job.state, JobState.running, msg("The job"))
         job.attempts += 1
         job.lease_owner, job.lease_until = owner, act.at + LEASE
-        return Taken(job.id, job.kind, job.key, job.payload, job.attempts, job.request_id or act.request_id)
+        return LeasedJob(
+            job.id, job.kind, job.key, job.payload, job.attempts, job.request_id or act.request_id
+        )
     return None
 
 
-def _put_down(job: Job, act: Actor, *, endless: bool) -> None:
-    job.state = transition(JOB_MOVES, job.state, JobState.ready if endless else JobState.dead, msg("The job"))
-    job.run_at = act.at + delay(job.attempts)
+def _release_crashed_job(job: Job, act: Actor, *, endless: bool) -> None:
+    job.state = transition(
+        JOB_TRANSITIONS, job.state, JobState.ready if endless else JobState.dead, msg("The job")
+    )
+    job.run_at = act.at + get_retry_delay(job.attempts)
     job.lease_owner, job.lease_until = None, None
     job.last_error = "the worker that had it fell silent, again and again"
 
 
-def begin_slot(session: Session, act: Actor, *, kind: str, slot: datetime, owner: str) -> Taken | None:
+def claim_periodic_slot(
+    session: Session, act: Actor, *, kind: str, slot: datetime, owner: str
+) -> LeasedJob | None:
     """Lease the periodic job *kind* for the time *slot* to *owner*.
 
     Returns None if another worker has claimed the slot, or an earlier slot is still running. Old slots are
@@ -149,14 +155,14 @@ def begin_slot(session: Session, act: Actor, *, kind: str, slot: datetime, owner
         "lease_until": act.at + LEASE,
         "request_id": act.request_id,
     }
-    job_id = session.scalar(_insert(session, kind, key, {}, slot, **lease))
+    job_id = session.scalar(_build_insert(session, kind, key, {}, slot, **lease))
     if job_id is None:
         return None
     session.execute(sa.delete(Job).where(of_kind, Job.run_at < slot - timedelta(minutes=2)))
-    return Taken(job_id, kind, key, {}, 1, act.request_id)
+    return LeasedJob(job_id, kind, key, {}, 1, act.request_id)
 
 
-def _held(job: Taken, owner: str) -> sa.ColumnElement[bool]:
+def _is_leased_to(job: LeasedJob, owner: str) -> sa.ColumnElement[bool]:
     # Compare attempts too: a worker that lost its lease and claimed the job again holds a new lease.
     return sa.and_(
         Job.id == job.id,
@@ -166,46 +172,50 @@ def _held(job: Taken, owner: str) -> sa.ColumnElement[bool]:
     )
 
 
-def heartbeat(session: Session, act: Actor, *, taken: Taken, owner: str) -> bool:
+def extend_lease(session: Session, act: Actor, *, taken: LeasedJob, owner: str) -> bool:
     """Extend the lease. Return False if it has been lost."""
-    update = sa.update(Job).where(_held(taken, owner)).values(lease_until=act.at + LEASE).returning(Job.id)
+    update = (
+        sa.update(Job).where(_is_leased_to(taken, owner)).values(lease_until=act.at + LEASE).returning(Job.id)
+    )
     return session.scalar(update) is not None
 
 
-def finish(session: Session, _act: Actor, *, taken: Taken, owner: str) -> bool:
+def finish_job(session: Session, _act: Actor, *, taken: LeasedJob, owner: str) -> bool:
     """Mark the job as done. Return False if the lease was lost, so another worker repeats the job."""
     values = {"state": JobState.done, "lease_owner": None, "lease_until": None, "last_error": None}
     return (
-        session.scalar(sa.update(Job).where(_held(taken, owner)).values(values).returning(Job.id)) is not None
+        session.scalar(sa.update(Job).where(_is_leased_to(taken, owner)).values(values).returning(Job.id))
+        is not None
     )
 
 
-def fail(
-    session: Session, act: Actor, *, taken: Taken, owner: str, error: str, endless: bool = False
+def fail_job(
+    session: Session, act: Actor, *, taken: LeasedJob, owner: str, error: str, endless: bool = False
 ) -> bool:
     """Record a failed attempt and retry with backoff, or dead-letter after `MAX_JOB_ATTEMPTS`.
 
     An *endless* job is always retried. Returns False if the lease was lost.
     """
-    state = JobState.ready if endless or taken.attempts < ATTEMPTS else JobState.dead
+    state = JobState.ready if endless or taken.attempts < MAX_JOB_ATTEMPTS else JobState.dead
     values = {
         "state": state,
-        "run_at": act.at + delay(taken.attempts),
+        "run_at": act.at + get_retry_delay(taken.attempts),
         "lease_owner": None,
         "lease_until": None,
         "last_error": error[:500],
     }
     return (
-        session.scalar(sa.update(Job).where(_held(taken, owner)).values(values).returning(Job.id)) is not None
+        session.scalar(sa.update(Job).where(_is_leased_to(taken, owner)).values(values).returning(Job.id))
+        is not None
     )
 
 
-def delay(attempts: int) -> timedelta:
+def get_retry_delay(attempts: int) -> timedelta:
     """Return the backoff after *attempts* failures: doubling from 2 s up to an hour, ± 50 % jitter.
 
     The jitter spreads out the retries of jobs that failed together, as in a mail server outage.
     """
-    seconds = min(LONGEST_DELAY.total_seconds(), 2.0 ** min(attempts, 12))
+    seconds = min(MAX_RETRY_DELAY.total_seconds(), 2.0 ** min(attempts, 12))
     return timedelta(seconds=seconds * random.uniform(0.5, 1.5))  # noqa: S311 - not used for security
 
 
@@ -218,7 +228,7 @@ class Backlog:
     given_up: int
 
 
-def backlog(session: Session, act: Actor) -> Backlog:
+def get_job_backlog(session: Session, act: Actor) -> Backlog:
     """Return the queue's backlog at the actor's time. Jobs scheduled for later are not counted."""
     due = sa.or_(
         sa.and_(Job.state == JobState.ready, Job.run_at <= act.at),
@@ -229,21 +239,21 @@ def backlog(session: Session, act: Actor) -> Backlog:
     return Backlog(waiting, act.at - first if first else timedelta(0), dead)
 
 
-def given_up(session: Session, act: Actor) -> Mapping[str, int]:
+def count_dead_jobs(session: Session, act: Actor) -> Mapping[str, int]:
     """Count dead jobs by kind. Their errors are omitted because they may contain anyone's data."""
     require_permission(act, Permission.messages_read)
     query = sa.select(Job.kind, sa.func.count()).where(Job.state == JobState.dead).group_by(Job.kind)
     return dict(session.execute(query.order_by(Job.kind)).tuples().all())
 
 
-def try_again(session: Session, act: Actor) -> int:
+def retry_dead_jobs(session: Session, act: Actor) -> int:
     """Requeue all dead jobs with their attempts reset, and return how many there were."""
     require_permission(act, Permission.messages_repeat)
     dead = sa.update(Job).where(Job.state == JobState.dead).returning(Job.id)
     return len(session.scalars(dead.values(state=JobState.ready, attempts=0, run_at=act.at)).all())
 
 
-def dismiss(session: Session, act: Actor, *, shown: int | None = None) -> Sequence[str]:
+def delete_dead_jobs(session: Session, act: Actor, *, shown: int | None = None) -> Sequence[str]:
     """Delete all dead jobs and their errors, which may contain anyone's data. Return their kinds.
 
     *shown* is the number that the user saw on the page, if any. Raises `StaleDataError` if there are more
@@ -258,9 +268,11 @@ def dismiss(session: Session, act: Actor, *, shown: int | None = None) -> Sequen
     return kinds
 
 
-def in_trouble(session: Session, _act: Actor) -> tuple[str, ...]:
+def list_failing_jobs(session: Session, _act: Actor) -> tuple[str, ...]:
     """List dead and persistently failing jobs as ``key: reason``, for ``doctor``."""
-    keeps_failing = sa.and_(Job.state != JobState.done, Job.attempts >= ATTEMPTS, Job.last_error.is_not(None))
+    keeps_failing = sa.and_(
+        Job.state != JobState.done, Job.attempts >= MAX_JOB_ATTEMPTS, Job.last_error.is_not(None)
+    )
     rows = session.execute(
         sa.select(Job.key, Job.last_error)
         .where(sa.or_(Job.state == JobState.dead, keeps_failing))

@@ -8,7 +8,7 @@ from datetime import datetime, timedelta
 from enum import Enum, auto
 
 from portal.core.actor import Actor
-from portal.jobs.worker import Due, Handler, Periodic, Worker
+from portal.jobs.worker import DueCheck, JobHandler, PeriodicJob, Worker
 
 
 class Lane(Enum):
@@ -26,21 +26,21 @@ class JobRegistry:
     """Job handlers and periodic jobs. Job kinds are stored in the database: never rename one."""
 
     def __init__(self) -> None:
-        self._handlers: dict[Lane, dict[str, Handler]] = defaultdict(dict)
-        self._schedule: dict[Lane, list[Periodic]] = defaultdict(list)
+        self._handlers: dict[Lane, dict[str, JobHandler]] = defaultdict(dict)
+        self._schedule: dict[Lane, list[PeriodicJob]] = defaultdict(list)
         self._retry_forever: set[str] = set()
 
-    def add_handler(self, lane: Lane, kind: str, handler: Handler, *, retry_forever: bool = False) -> None:
+    def add_handler(self, lane: Lane, kind: str, handler: JobHandler, *, retry_forever: bool = False) -> None:
         """Register the handler of queued jobs of this *kind*."""
         self._handlers[lane][kind] = handler
         if retry_forever:
             self._retry_forever.add(kind)
 
     def add_periodic(
-        self, lane: Lane, kind: str, *, every: timedelta, run: Callable[[Actor], bool | None], due: Due
+        self, lane: Lane, kind: str, *, every: timedelta, run: Callable[[Actor], bool | None], due: DueCheck
     ) -> None:
         """Call *run* once per period if *due* finds work. *run* returns True if more work may be left."""
-        self._schedule[lane].append(Periodic(kind, every, lambda act, _payload: run(act), due))
+        self._schedule[lane].append(PeriodicJob(kind, every, lambda act, _payload: run(act), due))
 
     def create_worker(self, *lanes: Lane) -> Worker:
         """Return a worker for *lanes*. Periodic jobs run in lane order, then in registration order."""
@@ -49,7 +49,7 @@ class JobRegistry:
         return Worker(handlers, schedule, endless=self._retry_forever)
 
 
-def throttle_check(interval: timedelta, due: Due) -> Due:
+def throttle_check(interval: timedelta, due: DueCheck) -> DueCheck:
     """Call *due* at most once per *interval*. For checks that list files, which may be in remote storage."""
     last_checked: datetime | None = None
 

@@ -21,27 +21,27 @@ from sqlalchemy.exc import SQLAlchemyError
 
 from portal import db
 from portal.core.actor import Actor, system_actor
-from portal.core.correlation import caused_by
+from portal.core.correlation import correlation_scope
 from portal.core.errors import PortalError
 from portal.core.ids import new_id
 from portal.jobs import queue
-from portal.jobs.queue import Taken
+from portal.jobs.queue import LeasedJob
 
 log = logging.getLogger(__name__)
 
-Handler = Callable[[Actor, Mapping[str, Any]], object]
+JobHandler = Callable[[Actor, Mapping[str, Any]], object]
 """A job handler, called with the system actor and the payload.
 
 It calls `db.run` itself and must be idempotent. A periodic handler returns a true value if it did some work,
 in which case there may be more.
 """
-Due = Callable[[Actor], bool]
+DueCheck = Callable[[Actor], bool]
 """A read-only check of whether a periodic job has any work to do."""
 Clock = Callable[[], datetime]
 
-PAUSE: Final = 0.5
+POLL_INTERVAL: Final = 0.5
 """The polling interval in seconds, which is the longest that a new job waits for an idle worker."""
-SOON: Final = 200
+DUE_CHECKS_PER_PERIOD: Final = 200
 """The maximum number of times that a periodic job's `DueCheck` runs per period.
 
 A job that runs every second is checked on every poll, and an hourly one every 18 seconds. Running every check
@@ -51,7 +51,7 @@ _EPOCH: Final = datetime(2000, 1, 1, tzinfo=UTC)
 
 
 @dataclass(frozen=True)
-class Periodic:
+class PeriodicJob:
     """A job that one worker runs at every multiple of *every* since 2000-01-01 UTC.
 
     If *due* finds no work, the job is not started and the check is repeated soon, so an idle worker never
@@ -60,8 +60,8 @@ class Periodic:
 
     kind: str
     every: timedelta
-    handler: Handler
-    due: Due | None = None
+    handler: JobHandler
+    due: DueCheck | None = None
 
     def slot(self, at: datetime) -> datetime:
         """Return the start of the period containing *at*. Workers with correct clocks agree on it."""
@@ -76,8 +76,8 @@ class Worker:
 
     def __init__(
         self,
-        handlers: Mapping[str, Handler],
-        schedule: Sequence[Periodic] = (),
+        handlers: Mapping[str, JobHandler],
+        schedule: Sequence[PeriodicJob] = (),
         endless: Collection[str] = (),
     ) -> None:
         self._schedule = tuple(schedule)
@@ -93,7 +93,7 @@ class Worker:
         Every step uses the time *at* if given, otherwise the time at which it starts. A failed job is
         rescheduled with a delay; only database errors are raised.
         """
-        clock = _clock(at)
+        clock = _make_clock(at)
         for periodic in self._schedule:
             if at is not None or self._is_its_turn(periodic):
                 self._begin(periodic, clock)
@@ -103,32 +103,32 @@ class Worker:
         self._do(job, clock())
         return True
 
-    def _is_its_turn(self, periodic: Periodic) -> bool:
+    def _is_its_turn(self, periodic: PeriodicJob) -> bool:
         now, last = datetime.now(UTC), self._asked.get(periodic.kind)
         # abs(), as the clock may be set back
-        if last is not None and abs(now - last) < periodic.every / SOON:
+        if last is not None and abs(now - last) < periodic.every / DUE_CHECKS_PER_PERIOD:
             return False
         self._asked[periodic.kind] = now
         return True
 
-    def _begin(self, periodic: Periodic, clock: Clock) -> None:
+    def _begin(self, periodic: PeriodicJob, clock: Clock) -> None:
         act = system_actor(clock())
         slot = periodic.slot(act.at)
         if self._slots.get(periodic.kind) == slot:
             return
         if periodic.due is not None and not periodic.due(act):
             return
-        job = db.run(queue.begin_slot, act, kind=periodic.kind, slot=slot, owner=self.owner)
+        job = db.run(queue.claim_periodic_slot, act, kind=periodic.kind, slot=slot, owner=self.owner)
         self._slots[periodic.kind] = slot
         if job is not None:
             self._do(job, clock())
 
-    def _claim(self, at: datetime) -> Taken | None:
+    def _claim(self, at: datetime) -> LeasedJob | None:
         """Claim the next job. Check with a read first, since a write costs a lock and a disk sync."""
         act, kinds = system_actor(at), tuple(self._handlers)
-        if not db.read(queue.is_waiting, act, kinds=kinds):
+        if not db.read(queue.has_due_job, act, kinds=kinds):
             return None
-        return db.run(queue.claim, act, owner=self.owner, kinds=kinds, endless=self._endless)
+        return db.run(queue.claim_job, act, owner=self.owner, kinds=kinds, endless=self._endless)
 
     def drain(self, at: datetime | None = None) -> int:
         """Run jobs, including any they enqueue, until none is left. Return the number of queued jobs run.
@@ -136,7 +136,7 @@ class Worker:
         Used by rehearsals, tests and ``worker --once``. Periodic jobs run on every iteration. For *at*, see
         `run_once`.
         """
-        clock, count = _clock(at), 0
+        clock, count = _make_clock(at), 0
         while True:
             before = count
             more = [bool(periodic.handler(system_actor(clock()), {})) for periodic in self._schedule]
@@ -159,13 +159,13 @@ class Worker:
                 stop.wait(min(failures, 5))  # Keep it short: letters and receipts are waiting.
                 continue
             if not busy:
-                stop.wait(PAUSE)
+                stop.wait(POLL_INTERVAL)
 
-    def _do(self, taken: Taken, at: datetime) -> None:
-        with caused_by(taken.request_id):
+    def _do(self, taken: LeasedJob, at: datetime) -> None:
+        with correlation_scope(taken.request_id):
             self._do_and_tell(taken, at)
 
-    def _do_and_tell(self, taken: Taken, at: datetime) -> None:
+    def _do_and_tell(self, taken: LeasedJob, at: datetime) -> None:
         started = time.monotonic()
 
         def now() -> datetime:
@@ -180,10 +180,10 @@ class Worker:
                 log.exception("job %s (%s) failed, attempt %s", taken.id, taken.kind, taken.attempts)
                 error = f"{type(exc).__name__}: {exc}"
         if error is None:
-            still_leased = db.run(queue.finish, system_actor(now()), taken=taken, owner=self.owner)
+            still_leased = db.run(queue.finish_job, system_actor(now()), taken=taken, owner=self.owner)
         else:
             still_leased = db.run(
-                queue.fail,
+                queue.fail_job,
                 system_actor(now()),
                 taken=taken,
                 owner=self.owner,
@@ -203,14 +203,14 @@ class Worker:
         log.info("job", extra={"facts": facts})
 
     @contextmanager
-    def _heartbeats(self, taken: Taken, now: Callable[[], datetime]) -> Iterator[None]:
+    def _heartbeats(self, taken: LeasedJob, now: Callable[[], datetime]) -> Iterator[None]:
         """Extend the lease from a background thread while a job runs. This stops if the process dies."""
         finished = threading.Event()
 
         def beat() -> None:
             while not finished.wait(queue.LEASE.total_seconds() / 3):
                 try:
-                    db.run(queue.heartbeat, system_actor(now()), taken=taken, owner=self.owner)
+                    db.run(queue.extend_lease, system_actor(now()), taken=taken, owner=self.owner)
                 except (SQLAlchemyError, PortalError):
                     log.exception("no heartbeat for job %s (%s)", taken.id, taken.kind)
 
@@ -223,6 +223,6 @@ class Worker:
             thread.join()
 
 
-def _clock(at: datetime | None) -> Clock:
+def _make_clock(at: datetime | None) -> Clock:
     """Return a clock frozen at *at*, or the real clock if *at* is None."""
     return (lambda: datetime.now(UTC)) if at is None else lambda: at

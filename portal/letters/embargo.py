@@ -19,47 +19,47 @@ from portal.jobs import queue
 from portal.letters import service
 from portal.letters.models import Embargo, Issue, IssueState
 
-PUBLISH: Final = "letters.publish"
+PUBLISH_JOB: Final = "letters.publish"
 """The job kind that publishes a letter when its embargo ends."""
 
 
-def impose(session: Session, act: Actor, *, issue_id: str, until: datetime) -> None:
+def set_embargo(session: Session, act: Actor, *, issue_id: str, until: datetime) -> None:
     """Schedule publication for *until* (timezone-aware), replacing any earlier embargo.
 
     Raise `ValidationError` if the time has passed, and `Conflict` if the letter cannot be published.
     """
     require_permission(act, Permission.letter_publish)
-    service.require_first_published(session, _unpublished(session, issue_id))
+    service.require_predecessors_published(session, _lock_unpublished_issue(session, issue_id))
     if until <= act.at:
         raise ValidationError([FieldError("until", msg("Choose a time that is still to come."))])
     session.merge(Embargo(issue_id=issue_id, until=until))
-    queue.add(session, PUBLISH, f"{PUBLISH}:{new_id()}", {"issue_id": issue_id}, until)
+    queue.enqueue_job(session, PUBLISH_JOB, f"{PUBLISH_JOB}:{new_id()}", {"issue_id": issue_id}, until)
     log.append(session, act, "letters:embargo:set", issue_id, {"until": until.isoformat()})
 
 
-def cancel(session: Session, act: Actor, *, issue_id: str) -> None:
+def cancel_embargo(session: Session, act: Actor, *, issue_id: str) -> None:
     """Cancel the embargo, leaving the letter unpublished. Raise `Conflict` if it is too late."""
     require_permission(act, Permission.letter_publish)
-    _unpublished(session, issue_id)
+    _lock_unpublished_issue(session, issue_id)
     if (embargo := session.get(Embargo, issue_id)) is not None:
         session.delete(embargo)
         log.append(session, act, "letters:embargo:cancelled", issue_id, {})
 
 
-def publisher(act: Actor, payload: Mapping[str, Any]) -> None:
+def run_publish_job(act: Actor, payload: Mapping[str, Any]) -> None:
     """Run the publish job. Do nothing if the embargo was extended or cancelled, or the letter withdrawn."""
     db.run(_publish_if_due, act, issue_id=payload["issue_id"])
 
 
 def _publish_if_due(session: Session, act: Actor, *, issue_id: str) -> None:
-    db.lock(session, Issue, issue_id)
-    until = service.embargo_of(session, issue_id)
+    db.lock_row(session, Issue, issue_id)
+    until = service.get_embargo_end(session, issue_id)
     if until is not None and until <= act.at:
-        service.publish(session, act, issue_id=issue_id)
+        service.publish_issue(session, act, issue_id=issue_id)
 
 
-def _unpublished(session: Session, issue_id: str) -> Issue:
-    row = db.lock(session, Issue, issue_id)
+def _lock_unpublished_issue(session: Session, issue_id: str) -> Issue:
+    row = db.lock_row(session, Issue, issue_id)
     if row.state is not IssueState.sealed:
         raise Conflict(msg("An embargo is for a letter that is sealed, stands, and is not published yet."))
     return row

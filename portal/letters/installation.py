@@ -8,11 +8,11 @@ from functools import partial
 from urllib.parse import urlsplit
 
 from portal.audit import attestation
-from portal.audit.keys import LogKey, load_or_make_signer, settled_origin
+from portal.audit.keys import LogKey, load_or_make_signer, resolve_log_origin
 from portal.config import Settings
 from portal.core.extras import PKCS11
 from portal.letters.seal.signer import Sealer, change_passphrase, load_sealer, make_self_made_ca
-from portal.lib.storage.factory import open_files
+from portal.lib.storage.factory import open_file_store
 from portal.lib.storage.store import FileStore
 
 
@@ -44,7 +44,7 @@ class Installation:
         return {"origin": self.log_key.origin, "vkey": self.log_key.vkey}
 
 
-def open_house(settings: Settings) -> Installation:
+def open_installation(settings: Settings) -> Installation:
     """Load the keys and open the file stores, generating any missing keys that can be self-made.
 
     Raise `portal.letters.seal.signer.SealKeyError` if the seal's key is unusable, and
@@ -56,32 +56,36 @@ def open_house(settings: Settings) -> Installation:
         settings=settings,
         log_key=load_or_make_signer(
             keys / "log.seed",
-            settled_origin(keys / "log.seed", settings.origin, insisted=bool(settings.log_origin)),
+            resolve_log_origin(keys / "log.seed", settings.origin, insisted=bool(settings.log_origin)),
         ),
-        sealer=_sealer(settings),
-        files=open_files(settings, settings.files_dir),
-        passing=open_files(settings, settings.passing_dir),
+        sealer=_load_configured_sealer(settings),
+        files=open_file_store(settings, settings.files_dir),
+        passing=open_file_store(settings, settings.passing_dir),
         attesters=(
-            *(attestation.witness(key, url) for key, url in settings.witnesses),
-            *(_anchor(url) for url in settings.anchor_urls),
+            *(attestation.create_witness(key, url) for key, url in settings.witnesses),
+            *(_build_anchor(url) for url in settings.anchor_urls),
         ),
     )
 
 
-def _anchor(url: str) -> attestation.Attester:
-    from portal.letters.seal.timestamps import stamp
+def _build_anchor(url: str) -> attestation.Attester:
+    from portal.letters.seal.timestamps import request_timestamp
 
     # Use only the host as the name: the name is public, and the rest of the URL may contain a secret.
-    return attestation.anchor(urlsplit(url).hostname or "", partial(stamp, url))
+    return attestation.create_timestamp_attester(
+        urlsplit(url).hostname or "", partial(request_timestamp, url)
+    )
 
 
-def _sealer(settings: Settings) -> Sealer:
+def _load_configured_sealer(settings: Settings) -> Sealer:
     """Load the seal's key from the configured token or file, or fall back to a self-made key."""
     if settings.seal_module:
         PKCS11.require_installed()
-        from portal.letters.seal.pkcs11_signer import Token, load_token_sealer
+        from portal.letters.seal.pkcs11_signer import Pkcs11Token, load_token_sealer
 
-        token = Token(settings.seal_module, settings.seal_passphrase, settings.seal_token, settings.seal_key)
+        token = Pkcs11Token(
+            settings.seal_module, settings.seal_passphrase, settings.seal_token, settings.seal_key
+        )
         return load_token_sealer(token, settings.seal_certificates)
     if settings.seal_p12:
         return load_sealer(settings.seal_p12, settings.seal_passphrase)

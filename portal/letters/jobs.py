@@ -12,21 +12,24 @@ from portal.letters.bundles import tasks as bundles
 from portal.letters.installation import Installation
 from portal.letters.issuance import archive, preview
 from portal.letters.issuance import service as issuance
-from portal.tasks.runner import Work
+from portal.tasks.runner import TaskHandler
 
 
 def register_jobs(jobs: JobRegistry, installation: Installation) -> None:
     def seal(act: Actor, payload: Mapping[str, Any]) -> None:
-        issuance.seal(act, issue_id=payload["issue_id"], house=installation)
+        issuance.seal_issue(act, issue_id=payload["issue_id"], house=installation)
 
     def add_archival_copy(act: Actor, payload: Mapping[str, Any]) -> None:
-        archive.archive(act, issue_id=payload["issue_id"], number=payload["number"], house=installation)
+        archive.archive_issue(act, issue_id=payload["issue_id"], number=payload["number"], house=installation)
 
     # A letter that has its reference number must be completed, however many attempts that takes.
     jobs.add_handler(Lane.fast, "letters.seal", seal, retry_forever=True)
-    jobs.add_handler(Lane.slow, archive.ARCHIVE, add_archival_copy, retry_forever=True)
-    jobs.add_handler(Lane.slow, embargo.PUBLISH, embargo.publisher)
+    jobs.add_handler(Lane.slow, archive.ARCHIVE_JOB, add_archival_copy, retry_forever=True)
+    jobs.add_handler(Lane.slow, embargo.PUBLISH_JOB, embargo.run_publish_job)
 
 
-def get_task_handlers(installation: Installation) -> dict[str, Work]:
-    return {bundles.BUNDLE: bundles.bundler(installation), preview.DRAFT: preview.drafter(installation)}
+def get_task_handlers(installation: Installation) -> dict[str, TaskHandler]:
+    return {
+        bundles.BUNDLE_TASK: bundles.make_bundle_handler(installation),
+        preview.DRAFT_TASK: preview.make_draft_handler(installation),
+    }

@@ -17,19 +17,19 @@ from portal.core.digest import digest_of
 from portal.core.errors import FieldError, NotFound, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
-from portal.lib.pdf.image_resize import drawing, in_a_row, row_width
-from portal.lib.pdf.images import Unusable, described
+from portal.lib.pdf.image_resize import get_image_row_width, join_images, resize_to_png
+from portal.lib.pdf.images import UnusableImageError, describe_image
 from portal.lib.storage.store import FileStore
 from portal.members import service as members
 
 SIZES: Final[Mapping[str, tuple[int, int]]] = {"logo": (1200, 400), "stamp": (600, 600)}
 """Maximum sizes in pixels. A logo is printed 13 mm high and a stamp 22 mm."""
 _HEIGHT: Final = 96
-_APART: Final = 32
+_GAP: Final = 32
 """The height of the preview image and the gap within it, in pixels."""
 
 
-def change(
+def update_letterhead(
     session: Session, act: Actor, *, given: Mapping[str, bytes], removed: frozenset[str], files: FileStore
 ) -> None:
     """Store the images in *given*, keyed as in `SIZES`, and clear those in *removed*.
@@ -37,18 +37,18 @@ def change(
     The files are written before the change is committed. Raise `ValidationError` if a file is not an image.
     """
     require_permission(act, Permission.association_edit)
-    association = members.association(session)
+    association = members.get_association(session)
     choices: dict[str, Any] = dict.fromkeys(removed)
     problems = []
     for part, data in given.items():
         try:
-            picture = drawing(data, SIZES[part])
-        except Unusable:
+            picture = resize_to_png(data, SIZES[part])
+        except UnusableImageError:
             message = msg("This file is no picture. Choose a PNG, JPEG, WebP or GIF file.")
             problems.append(FieldError(part, message))
             continue
         files.put(picture)
-        choices[part] = described(picture)
+        choices[part] = describe_image(picture)
     if problems:
         raise ValidationError(problems)
     members.set_association(
@@ -65,7 +65,7 @@ def change(
 
 
 @dataclass(frozen=True)
-class Shown:
+class LetterheadPreview:
     """The preview image's size in pixels, and a short digest of its source images."""
 
     width: int
@@ -73,19 +73,19 @@ class Shown:
     of: str
 
 
-def shown(pictures: Mapping[str, Mapping[str, Any]]) -> Shown | None:
+def describe_letterhead_preview(pictures: Mapping[str, Mapping[str, Any]]) -> LetterheadPreview | None:
     """Describe the image that `render_letterhead_preview` returns, or return None if there is none."""
     if not pictures:
         return None
     sizes = [(image["width"], image["height"]) for image in pictures.values()]
     digest = digest_of([image["drawn"] for image in pictures.values()])
-    return Shown(row_width(sizes, _HEIGHT, _APART), _HEIGHT, digest[7:19])
+    return LetterheadPreview(get_image_row_width(sizes, _HEIGHT, _GAP), _HEIGHT, digest[7:19])
 
 
-def picture(session: Session, act: Actor, *, files: FileStore) -> bytes:
+def render_letterhead_preview(session: Session, act: Actor, *, files: FileStore) -> bytes:
     """Return the logo and stamp side by side as a PNG. Raise `NotFound` if there is neither."""
     require_permission(act, Permission.member_read)
-    images = members.association(session).pictures
+    images = members.get_association(session).pictures
     if not images:
         raise NotFound
-    return in_a_row([files.get(image["file"]) for image in images.values()], _HEIGHT, _APART)
+    return join_images([files.get(image["file"]) for image in images.values()], _HEIGHT, _GAP)

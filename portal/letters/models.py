@@ -9,7 +9,7 @@ from typing import Any, Final
 import sqlalchemy as sa
 from sqlalchemy.orm import Mapped, mapped_column
 
-from portal.db import KEPT, Base, Digest, Id, Instant, Json, append_only, choice
+from portal.db import PERMANENT_FILES, Base, Digest, Id, Instant, Json, append_only, enum_type
 
 
 class IssueState(StrEnum):
@@ -31,7 +31,7 @@ TRANSITIONS: Final = {
 }
 
 
-STANDING: Final = frozenset({IssueState.sealed, IssueState.published})
+IN_FORCE_STATES: Final = frozenset({IssueState.sealed, IssueState.published})
 """The states in which a letter is in force."""
 
 
@@ -68,10 +68,13 @@ class Issue(Base):
     campaign_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("campaign.id"), index=True)
     round_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("round.id"), comment="the carried round")
     reference: Mapped[str] = mapped_column(sa.String(40), comment="as printed, e.g. FCA-2026-0001")
-    state: Mapped[IssueState] = mapped_column(choice(IssueState, "issue_state"))
+    state: Mapped[IssueState] = mapped_column(enum_type(IssueState, "issue_state"))
     # Deferred, because both can be megabytes in size and most queries need only the state.
     record: Mapped[Any] = mapped_column(
-        Json, comment="the full record, with its salt; never leaves the association", info=KEPT, deferred=True
+        Json,
+        comment="the full record, with its salt; never leaves the association",
+        info=PERMANENT_FILES,
+        deferred=True,
     )
     works: Mapped[Any] = mapped_column(
         Json, comment="the schedule's rows with owners and listing consents, as frozen", deferred=True
@@ -106,13 +109,13 @@ class Edition(Base):
     issue_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("letter_issue.id"), primary_key=True)
     edition: Mapped[str] = mapped_column(sa.String(16), primary_key=True, comment="addressee or public")
     file_digest: Mapped[str] = mapped_column(
-        Digest, unique=True, comment="of the sealed PDF's bytes", info=KEPT
+        Digest, unique=True, comment="of the sealed PDF's bytes", info=PERMANENT_FILES
     )
     size: Mapped[int] = mapped_column(comment="bytes")
     projection: Mapped[Any] = mapped_column(Json, comment="the edition's projection of the record")
     projection_digest: Mapped[str] = mapped_column(Digest)
     schedule_digest: Mapped[str] = mapped_column(
-        Digest, comment="of the schedule CSV's bytes in the file store", info=KEPT
+        Digest, comment="of the schedule CSV's bytes in the file store", info=PERMANENT_FILES
     )
     registered_at: Mapped[datetime] = mapped_column(Instant)
 
@@ -135,7 +138,7 @@ class ArchivalCopy(Base):
         primary_key=True, autoincrement=False, comment="from 1; each begins with the one before it"
     )
     file_digest: Mapped[str] = mapped_column(
-        Digest, unique=True, comment="of the copy's bytes, in the file store", info=KEPT
+        Digest, unique=True, comment="of the copy's bytes, in the file store", info=PERMANENT_FILES
     )
     size: Mapped[int] = mapped_column(comment="bytes")
     stamped_at: Mapped[datetime] = mapped_column(Instant, comment="the time that the authority certified")
@@ -163,7 +166,7 @@ class Notice(Base):
 
     issue_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("letter_issue.id"), primary_key=True)
     number: Mapped[int] = mapped_column(primary_key=True, autoincrement=False, comment="from 1")
-    kind: Mapped[NoticeKind] = mapped_column(choice(NoticeKind, "notice_kind"))
+    kind: Mapped[NoticeKind] = mapped_column(enum_type(NoticeKind, "notice_kind"))
     text: Mapped[Any] = mapped_column(Json, comment="staff's words by language; shown to whoever verifies")
     members: Mapped[Any] = mapped_column(Json, comment="ids of those it is about, as in the full record")
     at: Mapped[datetime] = mapped_column(Instant)

@@ -15,14 +15,22 @@ from portal import db
 from portal.audit import log
 from portal.core.actor import Actor, require_permission, step_up_binding
 from portal.core.errors import Conflict, NotFound
-from portal.core.i18n.dates import on
+from portal.core.i18n.dates import lazy_date
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.core.state_machine import transition
-from portal.letters.models import STANDING, TRANSITIONS, ArchivalCopy, Edition, Embargo, Issue, IssueState
+from portal.letters.models import (
+    IN_FORCE_STATES,
+    TRANSITIONS,
+    ArchivalCopy,
+    Edition,
+    Embargo,
+    Issue,
+    IssueState,
+)
 from portal.letters.register import queries
-from portal.letters.register.addenda import Sequel
-from portal.letters.register.withdrawals import Withdrawn, of_edition
+from portal.letters.register.addenda import LetterAddenda
+from portal.letters.register.withdrawals import WithdrawalSummary, get_edition_withdrawals
 from portal.members import service as members
 from portal.signoffs import tally
 
@@ -45,7 +53,7 @@ class CopyView:
     @property
     def sentence(self) -> LazyMessage:
         """A description of the copy for the reader."""
-        day = on(self.stamped_at.date())
+        day = lazy_date(self.stamped_at.date())
         if self.revocation:
             return msg(
                 "This is an archival copy: the letter as issued, and behind it what its seal can be checked "
@@ -94,7 +102,7 @@ class IssueView:
     @property
     def stands(self) -> bool:
         """Whether the letter is in force: sealed, and neither withdrawn nor superseded."""
-        return self.state in STANDING
+        return self.state in IN_FORCE_STATES
 
     @property
     def supplements(self) -> str | None:
@@ -115,12 +123,12 @@ class RegisterEntry:
     projection: Mapping[str, Any]
     date: str
     is_published: bool
-    withdrawn: Withdrawn
+    withdrawn: WithdrawalSummary
     copy: CopyView | None = None
     """The archival copy that the file is, or None for the original."""
     successor: str | None = None
     """The reference of the letter that superseded this one."""
-    sequel: Sequel = field(default_factory=Sequel)
+    sequel: LetterAddenda = field(default_factory=LetterAddenda)
 
 
 @dataclass(frozen=True)
@@ -143,8 +151,8 @@ class PublicLetterPage:
 
     projection: Mapping[str, Any]
     issue: IssueView
-    withdrawn: Withdrawn
-    sequel: Sequel
+    withdrawn: WithdrawalSummary
+    sequel: LetterAddenda
     embargo: datetime | None = None
     """The scheduled publication time. Staff can preview the page before then."""
 
@@ -157,34 +165,36 @@ class PublicLetterPage:
 # --- Publishing and withdrawing ---
 
 
-def publish(session: Session, act: Actor, *, issue_id: str) -> IssueView:
+def publish_issue(session: Session, act: Actor, *, issue_id: str) -> IssueView:
     """Publish the public edition. Raise `Conflict` if it is under embargo or cannot be published."""
     require_permission(act, Permission.letter_publish)
-    require_first_published(session, db.lock(session, Issue, issue_id))
-    if (until := embargo_of(session, issue_id)) is not None and act.at < until:
+    require_predecessors_published(session, db.lock_row(session, Issue, issue_id))
+    if (until := get_embargo_end(session, issue_id)) is not None and act.at < until:
         raise Conflict(msg("The letter is under embargo. To publish it now, cancel the embargo first."))
-    return _step(session, act, issue_id, IssueState.published)
+    return _transition_issue(session, act, issue_id, IssueState.published)
 
 
-def embargo_of(session: Session, issue_id: str) -> datetime | None:
+def get_embargo_end(session: Session, issue_id: str) -> datetime | None:
     """Return the scheduled publication time (UTC) of an unpublished letter. The caller checks access."""
     waits = sa.select(Embargo.until).join(Issue).where(Issue.id == issue_id, Issue.state == IssueState.sealed)
     return session.scalar(waits)
 
 
-def require_first_published(session: Session, row: Issue) -> None:
+def require_predecessors_published(session: Session, row: Issue) -> None:
     """Raise `Conflict` if publishing a supplement would disclose an unpublished letter.
 
     A supplement repeats the text of its letter and counts the members of earlier supplements. Internal to
     this package.
     """
-    reference = view_of(session, row).supplements
+    reference = build_issue_view(session, row).supplements
     if reference is None:
         return
-    first = queries.numbered(session, reference)
+    first = queries.get_issue_by_reference(session, reference)
     if first.published_at is None:
         raise Conflict(msg("Publish %(reference)s first: this supplement has its text.", reference=reference))
-    for earlier in takewhile(lambda earlier: earlier.id != row.id, queries.supplements(session, first)):
+    for earlier in takewhile(
+        lambda earlier: earlier.id != row.id, queries.list_sealed_supplements(session, first)
+    ):
         if earlier.state is IssueState.sealed:
             raise Conflict(
                 msg(
@@ -194,7 +204,7 @@ def require_first_published(session: Session, row: Issue) -> None:
             )
 
 
-def require_standing(view: IssueView) -> None:
+def require_in_force(view: IssueView) -> None:
     """Raise `Conflict` if the letter is not sealed yet or is no longer in force."""
     if view.state == IssueState.reserved:
         raise Conflict(msg("The letter is not sealed yet; ask again in a minute."))
@@ -202,7 +212,9 @@ def require_standing(view: IssueView) -> None:
         raise Conflict(msg("%(reference)s no longer stands.", reference=view.reference))
 
 
-def withdraw(session: Session, act: Actor, *, issue_id: str, reason: str, successor: str = "") -> IssueView:
+def withdraw_issue(
+    session: Session, act: Actor, *, issue_id: str, reason: str, successor: str = ""
+) -> IssueView:
     """Mark the letter as withdrawn in the register, with a reason. Nothing is deleted.
 
     With a *successor* from `list_successors`, mark it as superseded instead. Raise `Conflict` if the reason,
@@ -212,13 +224,13 @@ def withdraw(session: Session, act: Actor, *, issue_id: str, reason: str, succes
     if not reason.strip():
         raise Conflict(msg("Say why the letter is withdrawn; whoever checks it will read this."))
     if not successor:
-        return _step(session, act, issue_id, IssueState.withdrawn, reason.strip())
-    if successor not in successors(session, act, issue_id=issue_id):
+        return _transition_issue(session, act, issue_id, IssueState.withdrawn, reason.strip())
+    if successor not in list_successors(session, act, issue_id=issue_id):
         raise Conflict(msg("Only a later letter of this campaign that still stands can take its place."))
-    return _step(session, act, issue_id, IssueState.superseded, reason.strip(), successor)
+    return _transition_issue(session, act, issue_id, IssueState.superseded, reason.strip(), successor)
 
 
-def successors(session: Session, act: Actor, *, issue_id: str) -> tuple[str, ...]:
+def list_successors(session: Session, act: Actor, *, issue_id: str) -> tuple[str, ...]:
     """Return the references of the campaign's later letters that are in force and can supersede this one."""
     require_permission(act, Permission.letter_withdraw, to_look=True)
     old = session.get(Issue, issue_id)
@@ -227,14 +239,14 @@ def successors(session: Session, act: Actor, *, issue_id: str) -> tuple[str, ...
     later = sa.select(Issue).where(
         Issue.campaign_id == old.campaign_id,
         Issue.reserved_at > old.reserved_at,
-        Issue.state.in_(STANDING),
+        Issue.state.in_(IN_FORCE_STATES),
     )
     rows = session.scalars(later.order_by(Issue.reserved_at)).all()
     # A supplement speaks only for the members that joined through it.
-    return tuple(row.reference for row in rows if not view_of(session, row).supplements)
+    return tuple(row.reference for row in rows if not build_issue_view(session, row).supplements)
 
 
-def _step(
+def _transition_issue(
     session: Session,
     act: Actor,
     issue_id: str,
@@ -242,7 +254,7 @@ def _step(
     reason: str = "",
     successor: str | None = None,
 ) -> IssueView:
-    issue = db.lock(session, Issue, issue_id)
+    issue = db.lock_row(session, Issue, issue_id)
     description = msg("The letter %(reference)s", reference=issue.reference)
     issue.state = transition(TRANSITIONS, issue.state, new, description)
     if new == IssueState.published:
@@ -257,23 +269,23 @@ def _step(
         {"reference": issue.reference, **({"successor": successor} if successor else {})},
     )
     session.flush()
-    return view_of(session, issue)
+    return build_issue_view(session, issue)
 
 
 # --- Queries ---
 
 
-def issue(session: Session, act: Actor, issue_id: str) -> IssueView:
+def get_issue(session: Session, act: Actor, issue_id: str) -> IssueView:
     """Return an issue for staff or a member on its roll. Raise `NotFound` for anyone else."""
     row = session.get(Issue, issue_id)
     if row is None:
         raise NotFound
     _require_reader(session, act, row)
-    return view_of(session, row)
+    return build_issue_view(session, row)
 
 
 @dataclass(frozen=True)
-class Reference:
+class IssueReference:
     """An issue's reference and state, for lists that span campaigns."""
 
     issue_id: str
@@ -282,35 +294,35 @@ class Reference:
     state: str
 
 
-def references(session: Session, act: Actor) -> tuple[Reference, ...]:
+def list_issue_references(session: Session, act: Actor) -> tuple[IssueReference, ...]:
     """Return the issues that the actor may see: all for staff, or those whose roll includes the member."""
     require_permission(act, Permission.issue_read)
     query = sa.select(Issue.id, Issue.letter_id, Issue.reference, Issue.state)
     if not act.is_staff:
-        query = query.where(Issue.round_id.in_(tally.rounds_on_roll(session, act.member_id or "")))
+        query = query.where(Issue.round_id.in_(tally.get_member_round_ids(session, act.member_id or "")))
     return tuple(
-        Reference(issue_id, letter_id, text, state.value)
+        IssueReference(issue_id, letter_id, text, state.value)
         for issue_id, letter_id, text, state in session.execute(query)
     )
 
 
 @db.cached_query
-def issue_of_letter(session: Session, letter_id: str) -> IssueView | None:
+def find_letter_issue(session: Session, letter_id: str) -> IssueView | None:
     """Return a letter's issue, or None if it is not reserved yet. The caller checks access."""
     row = session.scalars(sa.select(Issue).where(Issue.letter_id == letter_id)).one_or_none()
-    return view_of(session, row) if row else None
+    return build_issue_view(session, row) if row else None
 
 
 @db.cached_query
-def issues_of_campaign(session: Session, campaign_id: str) -> tuple[IssueView, ...]:
+def list_campaign_issues(session: Session, campaign_id: str) -> tuple[IssueView, ...]:
     """Return the campaign's issues, oldest first. The caller checks access."""
     rows = session.scalars(
         sa.select(Issue).where(Issue.campaign_id == campaign_id).order_by(Issue.reserved_at)
     )
-    return tuple(view_of(session, row) for row in rows)
+    return tuple(build_issue_view(session, row) for row in rows)
 
 
-def full_record_of(session: Session, act: Actor, issue_id: str) -> Mapping[str, Any]:
+def get_full_record(session: Session, act: Actor, issue_id: str) -> Mapping[str, Any]:
     """Return the full record, which must never leave the association."""
     require_permission(act, Permission.record_read)
     row = session.get(Issue, issue_id)
@@ -319,7 +331,7 @@ def full_record_of(session: Session, act: Actor, issue_id: str) -> Mapping[str, 
     return dict(row.record)
 
 
-def edition(
+def get_edition(
     session: Session, act: Actor, *, issue_id: str, name: str
 ) -> tuple[EditionView, Mapping[str, Any]]:
     """Return a registered edition and its projection. Raise `NotFound` if the actor may not read it.
@@ -331,28 +343,30 @@ def edition(
     if row is None:
         raise NotFound
     _require_reader(session, act, row)
-    if not may_read(session, act, issue_id, name):
+    if not may_read_edition(session, act, issue_id, name):
         raise NotFound
     edition_row = session.get(Edition, (issue_id, name))
     if edition_row is None:
         raise NotFound
-    return _edition_view(edition_row, latest_copies(session, issue_id).get(name)), edition_row.projection
+    return _build_edition_view(
+        edition_row, get_latest_copies(session, issue_id).get(name)
+    ), edition_row.projection
 
 
-def may_read(session: Session, act: Actor, issue_id: str, name: str) -> bool:
+def may_read_edition(session: Session, act: Actor, issue_id: str, name: str) -> bool:
     """Return True if the actor may read this edition of an issue that it can already see.
 
     The addressee edition names companies that want no publicity, so members that did not sign never get it.
     """
     if act.is_staff or name == "public":
         return True
-    if not members.association(session).settings.get("members_get_addressee_edition"):
+    if not members.get_association(session).settings.get("members_get_addressee_edition"):
         return False
     signed = session.get_one(Issue, issue_id).record["signatories"]["named"]
     return any(signatory["member"] == act.member_id for signatory in signed)
 
 
-def register_lookup(session: Session, digest: str) -> RegisterEntry | None:
+def find_by_digest(session: Session, digest: str) -> RegisterEntry | None:
     """Return the register entry for a file's digest, or None if the file was never registered."""
     edition_row = session.scalars(sa.select(Edition).where(Edition.file_digest == digest)).one_or_none()
     copy = None
@@ -363,17 +377,17 @@ def register_lookup(session: Session, digest: str) -> RegisterEntry | None:
         if copy is None:
             return None
         edition_row = session.get_one(Edition, (copy.issue_id, copy.edition))
-    entry = _register_entry(session, session.get_one(Issue, edition_row.issue_id), edition_row)
-    return replace(entry, copy=_copy_view(copy, edition_row)) if copy else entry
+    entry = _build_register_entry(session, session.get_one(Issue, edition_row.issue_id), edition_row)
+    return replace(entry, copy=_build_copy_view(copy, edition_row)) if copy else entry
 
 
-def log_key_of(session: Session, issue_id: str) -> str | None:
+def get_issue_log_key(session: Session, issue_id: str) -> str | None:
     """Return the log verifier key named in the letter's record, or None before it is sealed."""
     projection = session.scalar(sa.select(Edition.projection).where(Edition.issue_id == issue_id).limit(1))
     return None if projection is None else str(projection["log"]["vkey"])
 
 
-def latest_copies(session: Session, issue_id: str) -> dict[str, ArchivalCopy]:
+def get_latest_copies(session: Session, issue_id: str) -> dict[str, ArchivalCopy]:
     """Return the latest archival copy of each edition that has one. Internal to this package."""
     rows = session.scalars(
         sa.select(ArchivalCopy).where(ArchivalCopy.issue_id == issue_id).order_by(ArchivalCopy.number)
@@ -381,14 +395,16 @@ def latest_copies(session: Session, issue_id: str) -> dict[str, ArchivalCopy]:
     return {row.edition: row for row in rows}
 
 
-def archived_subject(issue_id: str, number: int) -> str:
+def format_archive_subject(issue_id: str, number: int) -> str:
     """Return the subject of the log entry for an issue's archival copies with this *number*."""
     return f"{issue_id}.{number}"
 
 
-def _register_entry(session: Session, row: Issue, edition_row: Edition) -> RegisterEntry:
-    addenda = queries.sequel_of(session, row, edition_row.edition)
-    withdrawn = of_edition(session, row, edition_row.edition) if addenda.gone else Withdrawn()
+def _build_register_entry(session: Session, row: Issue, edition_row: Edition) -> RegisterEntry:
+    addenda = queries.build_addenda(session, row, edition_row.edition)
+    withdrawn = (
+        get_edition_withdrawals(session, row, edition_row.edition) if addenda.gone else WithdrawalSummary()
+    )
     return RegisterEntry(
         row.id,
         row.reference,
@@ -404,7 +420,7 @@ def _register_entry(session: Session, row: Issue, edition_row: Edition) -> Regis
     )
 
 
-def by_reference(session: Session, reference: str) -> RegisterEntry | None:
+def find_by_reference(session: Session, reference: str) -> RegisterEntry | None:
     """Return the public edition's register entry for a reference, or None if no sealed letter has it.
 
     References are sequential and easy to guess. For an unpublished letter, the entry therefore reveals only
@@ -414,14 +430,16 @@ def by_reference(session: Session, reference: str) -> RegisterEntry | None:
     edition_row = session.get(Edition, (row.id, "public")) if row else None
     if row is None or edition_row is None:
         return None
-    entry = _register_entry(session, row, edition_row)
+    entry = _build_register_entry(session, row, edition_row)
     if entry.is_published:
         return entry
-    return replace(entry, end_reason=None, projection={}, withdrawn=Withdrawn(), sequel=Sequel())
+    return replace(
+        entry, end_reason=None, projection={}, withdrawn=WithdrawalSummary(), sequel=LetterAddenda()
+    )
 
 
 @db.cached_query
-def public_letters(session: Session) -> tuple[PublicLetter, ...]:
+def list_public_letters(session: Session) -> tuple[PublicLetter, ...]:
     """Return all published letters, newest first, including those withdrawn since."""
     rows = session.execute(
         sa.select(Issue, Edition)
@@ -429,10 +447,10 @@ def public_letters(session: Session) -> tuple[PublicLetter, ...]:
         .where(Issue.published_at.is_not(None))
         .order_by(Issue.published_at.desc())
     )
-    return tuple(_public(row, edition_row.projection) for row, edition_row in rows)
+    return tuple(_build_public_letter(row, edition_row.projection) for row, edition_row in rows)
 
 
-def public_letter(session: Session, reference: str) -> PublicLetterPage:
+def get_public_letter(session: Session, reference: str) -> PublicLetterPage:
     """Return a published letter by its reference. Raise `NotFound` if there is none."""
     row = session.scalars(
         sa.select(Issue).where(Issue.reference == reference, Issue.published_at.is_not(None))
@@ -440,36 +458,39 @@ def public_letter(session: Session, reference: str) -> PublicLetterPage:
     edition_row = session.get(Edition, (row.id, "public")) if row else None
     if row is None or edition_row is None:
         raise NotFound
-    return _page(session, row, edition_row.projection)
+    return _build_public_page(session, row, edition_row.projection)
 
 
-def as_if_published(session: Session, act: Actor, *, issue_id: str) -> PublicLetterPage:
+def preview_public_letter(session: Session, act: Actor, *, issue_id: str) -> PublicLetterPage:
     """Preview the public page for anyone who can see the issue. Raise `NotFound` until it is sealed."""
-    _, projection = edition(session, act, issue_id=issue_id, name="public")
-    page = _page(session, session.get_one(Issue, issue_id), projection)
-    return replace(page, embargo=embargo_of(session, issue_id))
+    _, projection = get_edition(session, act, issue_id=issue_id, name="public")
+    page = _build_public_page(session, session.get_one(Issue, issue_id), projection)
+    return replace(page, embargo=get_embargo_end(session, issue_id))
 
 
-def sequel(session: Session, act: Actor, *, issue_id: str, name: str) -> Sequel:
+def get_addenda(session: Session, act: Actor, *, issue_id: str, name: str) -> LetterAddenda:
     """Return an edition's addenda, for staff. Raise `NotFound` until the letter is sealed."""
     require_permission(act, Permission.record_read)
-    edition(session, act, issue_id=issue_id, name=name)
-    return queries.sequel_of(session, session.get_one(Issue, issue_id), name)
+    get_edition(session, act, issue_id=issue_id, name=name)
+    return queries.build_addenda(session, session.get_one(Issue, issue_id), name)
 
 
-def _page(session: Session, row: Issue, projection: Mapping[str, Any]) -> PublicLetterPage:
-    withdrawn, after = of_edition(session, row, "public"), queries.sequel_of(session, row, "public")
-    return PublicLetterPage(projection, view_of(session, row), withdrawn, after)
+def _build_public_page(session: Session, row: Issue, projection: Mapping[str, Any]) -> PublicLetterPage:
+    withdrawn, after = (
+        get_edition_withdrawals(session, row, "public"),
+        queries.build_addenda(session, row, "public"),
+    )
+    return PublicLetterPage(projection, build_issue_view(session, row), withdrawn, after)
 
 
-def registered_files(session: Session) -> tuple[str, ...]:
+def list_registered_digests(session: Session) -> tuple[str, ...]:
     """Return the digests of all registered PDFs, schedules and archival copies."""
     rows = session.execute(sa.select(Edition.file_digest, Edition.schedule_digest))
     copies = session.scalars(sa.select(ArchivalCopy.file_digest))
     return (*(digest for row in rows for digest in row), *copies)
 
 
-def _public(row: Issue, projection: Mapping[str, Any]) -> PublicLetter:
+def _build_public_letter(row: Issue, projection: Mapping[str, Any]) -> PublicLetter:
     return PublicLetter(
         reference=row.reference,
         date=projection["date"],
@@ -485,12 +506,12 @@ def _public(row: Issue, projection: Mapping[str, Any]) -> PublicLetter:
 def _require_reader(session: Session, act: Actor, row: Issue) -> None:
     require_permission(act, Permission.issue_read)
     if not act.is_staff and act.member_id not in {
-        line.member_id for line in tally.roll(session, row.round_id)
+        line.member_id for line in tally.get_roll(session, row.round_id)
     }:
         raise NotFound
 
 
-def _edition_view(row: Edition, copy: ArchivalCopy | None) -> EditionView:
+def _build_edition_view(row: Edition, copy: ArchivalCopy | None) -> EditionView:
     return EditionView(
         row.edition,
         row.file_digest,
@@ -498,20 +519,20 @@ def _edition_view(row: Edition, copy: ArchivalCopy | None) -> EditionView:
         row.projection_digest,
         row.schedule_digest,
         row.projection,
-        _copy_view(copy, row) if copy else None,
+        _build_copy_view(copy, row) if copy else None,
     )
 
 
-def _copy_view(copy: ArchivalCopy, original: Edition) -> CopyView:
+def _build_copy_view(copy: ArchivalCopy, original: Edition) -> CopyView:
     return CopyView(copy.number, copy.file_digest, copy.size, copy.stamped_at, copy.revocation, original.size)
 
 
-def view_of(session: Session, row: Issue) -> IssueView:
+def build_issue_view(session: Session, row: Issue) -> IssueView:
     """Convert an `Issue` row to an `IssueView`."""
     editions = session.scalars(
         sa.select(Edition).where(Edition.issue_id == row.id).order_by(Edition.edition)
     ).all()
-    copies = latest_copies(session, row.id) if editions else {}
+    copies = get_latest_copies(session, row.id) if editions else {}
     return IssueView(
         id=row.id,
         letter_id=row.letter_id,
@@ -525,6 +546,6 @@ def view_of(session: Session, row: Issue) -> IssueView:
         end_reason=row.end_reason,
         successor=row.successor,
         editions=tuple(
-            _edition_view(edition_row, copies.get(edition_row.edition)) for edition_row in editions
+            _build_edition_view(edition_row, copies.get(edition_row.edition)) for edition_row in editions
         ),
     )

@@ -21,13 +21,13 @@ from portal.core.errors import Conflict, FieldError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.drafting import follow_ups
-from portal.drafting.service import Supplemented, revision_of
+from portal.drafting.service import SupplementedLetter, load_revision
 from portal.drafting.text import document
 from portal.letters import service
-from portal.letters.models import STANDING, Issue, Notice, NoticeKind
-from portal.letters.record.redaction import mentioned
+from portal.letters.models import IN_FORCE_STATES, Issue, Notice, NoticeKind
+from portal.letters.record.redaction import find_hidden_names
 from portal.letters.register import queries
-from portal.letters.register.addenda import Sequel
+from portal.letters.register.addenda import LetterAddenda
 from portal.members import service as members
 from portal.signoffs import tally
 
@@ -36,7 +36,7 @@ MAX_TEXT: Final = 2_000
 
 
 @dataclass(frozen=True)
-class Outlook:
+class SupplementOptions:
     """The additions that are possible for an issued letter.
 
     ``unsigned`` holds the names of participants that have not signed. ``pending`` is the ID of the supplement
@@ -44,63 +44,79 @@ class Outlook:
     """
 
     issue: service.IssueView
-    sequel: Sequel
+    sequel: LetterAddenda
     unsigned: tuple[Mapping[str, str], ...]
     pending: str | None
     unentered: int
 
 
-def outlook(session: Session, act: Actor, *, issue_id: str) -> Outlook:
+def get_supplement_options(session: Session, act: Actor, *, issue_id: str) -> SupplementOptions:
     """Return the possible additions, for staff. Raise `NotFound` until the letter is sealed."""
-    sequel = service.sequel(session, act, issue_id=issue_id, name="addressee")
+    sequel = service.get_addenda(session, act, issue_id=issue_id, name="addressee")
     row = session.get_one(Issue, issue_id)
-    names = tuple(member.names for member in members.roll_members(session, _unsigned(session, row)))
-    view = service.view_of(session, row)
-    return Outlook(view, sequel, names, _pending(session, row), len(unentered(session, view)))
+    names = tuple(member.names for member in members.roll_members(session, _list_unsigned_ids(session, row)))
+    view = service.build_issue_view(session, row)
+    return SupplementOptions(
+        view,
+        sequel,
+        names,
+        _find_pending_supplement(session, row),
+        len(list_unrecorded_withdrawals(session, view)),
+    )
 
 
 # --- Supplement letters ---
 
 
-def begin(session: Session, act: Actor, *, issue_id: str) -> str:
+def start_supplement(session: Session, act: Actor, *, issue_id: str) -> str:
     """Return the ID of the supplement letter in progress, creating one if there is none.
 
     Only one is open at a time, so that no company is on two rolls. Raise `Conflict` if the letter is not in
     force, is itself a supplement, or has nobody left to join it.
     """
     require_permission(act, Permission.letter_create)
-    view = service.issue(session, act, issue_id)
-    service.require_standing(view)
+    view = service.get_issue(session, act, issue_id)
+    service.require_in_force(view)
     if view.supplements:
         raise Conflict(msg("Members join the letter itself, %(reference)s.", reference=view.supplements))
     campaigns.lock_campaign(session, view.campaign_id)
     row = session.get_one(Issue, issue_id)
-    if pending := _pending(session, row):
+    if pending := _find_pending_supplement(session, row):
         return pending
-    if not _unsigned(session, row):
+    if not _list_unsigned_ids(session, row):
         raise Conflict(msg("All who take part have signed. Ask further members to take part first."))
-    of = Supplemented(row.reference, row.record["date"], row.round_id, sorted(_signed(session, row)))
-    text = revision_of(session, tally.text_of(session, row.letter_id, row.record["revision"]["digest"]).id)
-    return follow_ups.supplement(session, act, letter_id=row.letter_id, text=text.document, of=of).id
+    of = SupplementedLetter(
+        row.reference, row.record["date"], row.round_id, sorted(_get_signatory_ids(session, row))
+    )
+    text = load_revision(
+        session, tally.get_revision_by_digest(session, row.letter_id, row.record["revision"]["digest"]).id
+    )
+    return follow_ups.create_supplement_letter(
+        session, act, letter_id=row.letter_id, text=text.document, of=of
+    ).id
 
 
-def _pending(session: Session, row: Issue) -> str | None:
-    sealed = {supplement.letter_id for supplement in queries.supplements(session, row)}
-    letter_ids = follow_ups.supplements_of(session, row.campaign_id, row.reference)
+def _find_pending_supplement(session: Session, row: Issue) -> str | None:
+    sealed = {supplement.letter_id for supplement in queries.list_sealed_supplements(session, row)}
+    letter_ids = follow_ups.list_supplement_ids(session, row.campaign_id, row.reference)
     return next((letter_id for letter_id in letter_ids if letter_id not in sealed), None)
 
 
-def _signed(session: Session, row: Issue) -> set[str]:
+def _get_signatory_ids(session: Session, row: Issue) -> set[str]:
     letters = [
         row,
-        *(supplement for supplement in queries.supplements(session, row) if supplement.state in STANDING),
+        *(
+            supplement
+            for supplement in queries.list_sealed_supplements(session, row)
+            if supplement.state in IN_FORCE_STATES
+        ),
     ]
     return {signatory["member"] for letter in letters for signatory in letter.record["signatories"]["named"]}
 
 
-def _unsigned(session: Session, row: Issue) -> list[str]:
-    signed = members.with_merged(session, _signed(session, row))
-    participants = campaigns.participants(session, row.campaign_id)
+def _list_unsigned_ids(session: Session, row: Issue) -> list[str]:
+    signed = members.include_merge_targets(session, _get_signatory_ids(session, row))
+    participants = campaigns.list_participants(session, row.campaign_id)
     return [
         participant.member_id
         for participant in participants
@@ -111,48 +127,49 @@ def _unsigned(session: Session, row: Issue) -> list[str]:
 # --- Register notices ---
 
 
-def unentered(session: Session, issue: service.IssueView) -> list[str]:
+def list_unrecorded_withdrawals(session: Session, issue: service.IssueView) -> list[str]:
     """Return the IDs of members whose withdrawal has no notice yet. The caller checks access."""
-    withdrawn = [signoff.member_id for signoff in tally.withdrawn_since(session, issue.round_id)]
-    entered = queries.notices(session, issue.id) if withdrawn else ()
+    withdrawn = [signoff.member_id for signoff in tally.list_late_withdrawals(session, issue.round_id)]
+    entered = queries.list_notices(session, issue.id) if withdrawn else ()
     recorded = {
         member for notice in entered if notice.kind is NoticeKind.withdrawal for member in notice.members
     }
     return [member for member in withdrawn if member not in recorded]
 
 
-def enter(session: Session, act: Actor, *, issue_id: str, kind: str, text: Mapping[str, str]) -> None:
+def add_notice(session: Session, act: Actor, *, issue_id: str, kind: str, text: Mapping[str, str]) -> None:
     """Add a ``correction`` notice, or a ``withdrawal`` notice for all unrecorded withdrawals.
 
     *text* is keyed by language. Raise `ValidationError` for the field ``text_<language>`` or ``kind``, and
     `Conflict` if the letter is not in force or the notice already exists.
     """
     require_permission(act, Permission.letter_withdraw, about=step_up_binding(issue_id))
-    row = db.lock(session, Issue, issue_id)
-    view = service.view_of(session, row)
-    service.require_standing(view)
+    row = db.lock_row(session, Issue, issue_id)
+    view = service.build_issue_view(session, row)
+    service.require_in_force(view)
     texts = {language: " ".join(value.split()) for language, value in text.items() if value.strip()}
-    _check_words(session, row, texts)
+    _validate_notice_text(session, row, texts)
     if kind == NoticeKind.withdrawal:
-        if not (withdrawn := unentered(session, view)):
+        if not (withdrawn := list_unrecorded_withdrawals(session, view)):
             raise Conflict(msg("No withdrawal waits for its entry. Only a member itself withdraws."))
-        _add(session, act, row, NoticeKind.withdrawal, texts, withdrawn)
+        _append_notice(session, act, row, NoticeKind.withdrawal, texts, withdrawn)
     elif kind != NoticeKind.correction or not texts:
         raise ValidationError(
             [FieldError("kind", msg("Say what is to be corrected, in one language at least."))]
         )
-    elif any(notice.text == texts for notice in queries.notices(session, issue_id)):
+    elif any(notice.text == texts for notice in queries.list_notices(session, issue_id)):
         raise Conflict(msg("The register has this entry already."))
     else:
-        _add(session, act, row, NoticeKind.correction, texts, ())
+        _append_notice(session, act, row, NoticeKind.correction, texts, ())
 
 
-def _check_words(session: Session, row: Issue, texts: Mapping[str, str]) -> None:
+def _validate_notice_text(session: Session, row: Issue, texts: Mapping[str, str]) -> None:
     """Validate a notice's text. It is public, so it may name only companies that the public page names."""
-    sequel = queries.sequel_of(session, row, "public")
+    sequel = queries.build_addenda(session, row, "public")
     visible = [vars(name) for part in (sequel, *sequel.joined.values()) for name in part.names if name.names]
     invited = members.roll_members(
-        session, [participant.member_id for participant in campaigns.participants(session, row.campaign_id)]
+        session,
+        [participant.member_id for participant in campaigns.list_participants(session, row.campaign_id)],
     )
     everyone = [
         *row.record["signatories"]["named"],
@@ -160,17 +177,17 @@ def _check_words(session: Session, row: Issue, texts: Mapping[str, str]) -> None
     ]
     for language, text in texts.items():
         error = document.check_text(text, MAX_TEXT)
-        if error is None and (names := mentioned(text, visible, everyone)):
+        if error is None and (names := find_hidden_names(text, visible, everyone)):
             error = msg("%(name)s may not be named in public. Take the name out.", name=names[0])
         if error is not None:
             raise ValidationError([FieldError(f"text_{language}", error)])
 
 
-def is_named(session: Session, act: Actor, *, issue_id: str) -> bool:
+def is_named_publicly(session: Session, act: Actor, *, issue_id: str) -> bool:
     """Return True if the letter's public page names the actor's member. May raise `NotFound`."""
-    if service.issue(session, act, issue_id).sealed_at is None:
+    if service.get_issue(session, act, issue_id).sealed_at is None:
         return False
-    removed = queries.unnamed(queries.notices(session, issue_id), "public")
+    removed = queries.get_name_removals(queries.list_notices(session, issue_id), "public")
     named = session.get_one(Issue, issue_id).record["signatories"]["named"]
     return (
         act.member_id
@@ -184,17 +201,17 @@ def withdraw_name(session: Session, act: Actor, *, issue_id: str) -> None:
     The page notes that a name was removed. Raise `Conflict` if it does not name the member.
     """
     require_permission(act, Permission.name_withdraw, about=step_up_binding(issue_id))
-    row = db.lock(session, Issue, issue_id)
-    if not is_named(session, act, issue_id=issue_id):
+    row = db.lock_row(session, Issue, issue_id)
+    if not is_named_publicly(session, act, issue_id=issue_id):
         raise Conflict(msg("The public page of this letter does not name your company."))
-    _add(session, act, row, NoticeKind.unnaming, {}, [act.member_id or ""])
+    _append_notice(session, act, row, NoticeKind.unnaming, {}, [act.member_id or ""])
 
 
-def _add(
+def _append_notice(
     session: Session, act: Actor, row: Issue, kind: NoticeKind, text: Mapping[str, str], about: Sequence[str]
 ) -> None:
     """Append the next notice. The caller must hold the lock on the issue."""
-    number = len(queries.notices(session, row.id)) + 1
+    number = len(queries.list_notices(session, row.id)) + 1
     session.add(
         Notice(
             issue_id=row.id,

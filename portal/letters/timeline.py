@@ -18,45 +18,45 @@ from portal.signoffs import service as signoffs
 
 
 @dataclass(frozen=True)
-class Happening:
+class CampaignEvent:
     """An event in a campaign's timeline."""
 
     at: datetime
     what: LazyMessage
 
 
-def _moves(session: Session, act: Actor, campaign_id: str) -> list[tuple[datetime, str]]:
+def _list_stage_changes(session: Session, act: Actor, campaign_id: str) -> list[tuple[datetime, str]]:
     """Return the time and new stage of each stage change in the log, oldest first."""
-    entries = log.entries(session, act, kind="campaigns:stage:moved", subject=campaign_id, limit=50)
+    entries = log.list_log_entries(session, act, kind="campaigns:stage:moved", subject=campaign_id, limit=50)
     return [(entry.at, str(entry.content["payload"]["to"])) for entry in reversed(entries) if entry.content]
 
 
-def reached(session: Session, act: Actor, campaign: CampaignView) -> dict[str, datetime]:
+def get_stage_start_times(session: Session, act: Actor, campaign: CampaignView) -> dict[str, datetime]:
     """Return the start time of each stage that the campaign has reached. For staff only."""
     first = {"outreach": campaign.created_at}
-    return first | {stage: at for at, stage in _moves(session, act, campaign.id)}
+    return first | {stage: at for at, stage in _list_stage_changes(session, act, campaign.id)}
 
 
-def happenings(
+def list_campaign_events(
     session: Session,
     act: Actor,
     campaign: CampaignView,
     asked: Iterable[Participant],
     rounds: Iterable[signoffs.RoundView],
-) -> list[Happening]:
+) -> list[CampaignEvent]:
     """Return the campaign's creation, invitations, revisions, votes and countersignatures, oldest first."""
-    events = [Happening(campaign.created_at, msg("Campaign set up"))]
+    events = [CampaignEvent(campaign.created_at, msg("Campaign set up"))]
     events += [
-        Happening(at, msg_plural("%(n)s member asked", "%(n)s members asked", n))
+        CampaignEvent(at, msg_plural("%(n)s member asked", "%(n)s members asked", n))
         for at, n in Counter(participant.invited_at for participant in asked).items()
     ]
-    for letter in drafting.letters_of(session, act, campaign_id=campaign.id):
+    for letter in drafting.list_letters(session, act, campaign_id=campaign.id):
         events += [
-            Happening(revision.published_at, msg("Revision %(n)s published", n=revision.number))
+            CampaignEvent(revision.published_at, msg("Revision %(n)s published", n=revision.number))
             for revision in letter.revisions
         ]
     for round_ in rounds:
-        events += _of_round(round_)
+        events += _iter_round_events(round_)
     return sorted(events, key=lambda event: event.at)
 
 
@@ -67,15 +67,15 @@ _CLOSED: Mapping[str, LazyMessage] = {
 }
 
 
-def _of_round(round_: signoffs.RoundView) -> Iterator[Happening]:
-    yield Happening(round_.opened_at, msg("Vote %(n)s opened", n=round_.number))
+def _iter_round_events(round_: signoffs.RoundView) -> Iterator[CampaignEvent]:
+    yield CampaignEvent(round_.opened_at, msg("Vote %(n)s opened", n=round_.number))
     if round_.closed_at:
         closed = _CLOSED[round_.state.value]
-        yield Happening(round_.closed_at, msg(closed.msgid, n=round_.number))
+        yield CampaignEvent(round_.closed_at, msg(closed.msgid, n=round_.number))
     part = round_.countersigning
     if part and part.signatures:
         last = max(signature.at for signature in part.signatures)
         n = len(part.signatures)
-        yield Happening(
+        yield CampaignEvent(
             last, msg_plural("Countersigned by %(n)s officer", "Countersigned by %(n)s officers", n)
         )

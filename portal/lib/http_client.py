@@ -45,30 +45,30 @@ class EgressPolicy:
 
 
 PUBLIC_ONLY: Final = EgressPolicy()
-_PRIVATE: Final = tuple(
+_PRIVATE_NETWORKS: Final = tuple(
     ipaddress.ip_network(cidr) for cidr in ("10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "fc00::/7")
 )
 
 
 @dataclass(frozen=True)
-class Answer:
+class OutboundResponse:
     """An HTTP response. ``body`` is empty unless the caller asked for it."""
 
     status: int
     body: bytes
 
 
-class TooLarge(OSError):  # noqa: N818
+class ResponseTooLargeError(OSError):
     """The response body exceeds the size limit."""
 
 
-def is_public(address: str) -> bool:
+def is_public_ip(address: str) -> bool:
     """Return whether an IP address is on the public internet, in whatever notation."""
-    ip = _inner(address)
+    ip = _unwrap_ip(address)
     return ip.is_global and not ip.is_multicast
 
 
-def _inner(address: str) -> ipaddress.IPv4Address | ipaddress.IPv6Address:
+def _unwrap_ip(address: str) -> ipaddress.IPv4Address | ipaddress.IPv6Address:
     """Parse an IP address, returning the embedded IPv4 address if it is an IPv6 address with one.
 
     Such an address could otherwise reach 127.0.0.1 in disguise.
@@ -82,17 +82,17 @@ def _inner(address: str) -> ipaddress.IPv4Address | ipaddress.IPv6Address:
     return ip
 
 
-def is_allowed(address: str, reach: EgressPolicy = PUBLIC_ONLY) -> bool:
+def is_ip_allowed(address: str, reach: EgressPolicy = PUBLIC_ONLY) -> bool:
     """Return whether the policy *reach* allows requests to this IP address."""
-    ip = _inner(address)
+    ip = _unwrap_ip(address)
     if reach.loopback and ip.is_loopback:
         return True
-    if reach.private and any(ip in net for net in _PRIVATE if net.version == ip.version):
+    if reach.private and any(ip in net for net in _PRIVATE_NETWORKS if net.version == ip.version):
         return True
-    return is_public(address)
+    return is_public_ip(address)
 
 
-def checked_url(url: str, *, loopback: bool = False, plain: bool = False) -> SplitResult:
+def validate_url(url: str, *, loopback: bool = False, plain: bool = False) -> SplitResult:
     """Validate and split a URL. *loopback* allows HTTP to this machine, and *plain* to any host.
 
     Otherwise, raises `ValidationError` unless it is an HTTPS URL with a host and no user name.
@@ -110,7 +110,7 @@ def checked_url(url: str, *, loopback: bool = False, plain: bool = False) -> Spl
     return parts
 
 
-def call(
+def send_request(
     method: str,
     url: str,
     *,
@@ -119,19 +119,19 @@ def call(
     reach: EgressPolicy = PUBLIC_ONLY,
     seconds: float,
     most_bytes: int = 0,
-) -> Answer:
+) -> OutboundResponse:
     """Send one request and read at most *most_bytes* of the response body (none if 0).
 
     *seconds* limits the total time, from connecting to the last byte. Raises `ValidationError` for an
     unacceptable URL. Raises `OSError` (including `TimeoutError` and `ResponseTooLargeError`), `HTTPException`
     or `ValueError` if no complete response arrives.
     """
-    parts = checked_url(url, loopback=reach.loopback, plain=reach.plain)
+    parts = validate_url(url, loopback=reach.loopback, plain=reach.plain)
     deadline = time.monotonic() + seconds
-    address, port = _resolved(parts, reach)
+    address, port = _resolve_host(parts, reach)
     connection = _connect(parts, address, port, deadline)
     timed_out: list[bool] = []
-    timer = Timer(max(0.0, deadline - time.monotonic()), _cut, (connection.sock, timed_out))
+    timer = Timer(max(0.0, deadline - time.monotonic()), _abort_read, (connection.sock, timed_out))
     timer.daemon = True
     timer.start()
     try:
@@ -149,29 +149,29 @@ def call(
     if timed_out:  # An aborted body can look like a complete one.
         raise TimeoutError("the answer took too long")
     if len(data) > most_bytes:
-        raise TooLarge("the answer is too large")
-    return Answer(response.status, data)
+        raise ResponseTooLargeError("the answer is too large")
+    return OutboundResponse(response.status, data)
 
 
-def _cut(sock: socket.socket, timed_out: list[bool]) -> None:
+def _abort_read(sock: socket.socket, timed_out: list[bool]) -> None:
     """Abort a read at the deadline. A server that drips bytes never triggers the socket timeout."""
     timed_out.append(True)
     with suppress(OSError):
         socket.socket.shutdown(sock, socket.SHUT_RDWR)
 
 
-def _resolved(parts: SplitResult, reach: EgressPolicy) -> tuple[str, int]:
+def _resolve_host(parts: SplitResult, reach: EgressPolicy) -> tuple[str, int]:
     assert parts.hostname is not None  # Checked by validate_url.
     port = parts.port or (443 if parts.scheme == "https" else 80)
     address_info = socket.getaddrinfo(parts.hostname, port, type=socket.SOCK_STREAM)
     addresses = [str(entry[4][0]).partition("%")[0] for entry in address_info]
     for address in addresses:
-        if not is_allowed(address, reach):
+        if not is_ip_allowed(address, reach):
             raise OSError("the name leads to an address that is not public")
     return addresses[0], port
 
 
-def _left(until: float) -> float:
+def _time_remaining(until: float) -> float:
     """Return the seconds until the deadline, or raise `TimeoutError`: a timeout of 0 is non-blocking."""
     remaining = until - time.monotonic()
     if remaining <= 0:
@@ -185,13 +185,13 @@ def _connect(parts: SplitResult, address: str, port: int, until: float) -> HTTPC
     All steps share the deadline *until*, on the monotonic clock.
     """
     host = parts.hostname or ""
-    plain = socket.create_connection((address, port), timeout=_left(until))
+    plain = socket.create_connection((address, port), timeout=_time_remaining(until))
     if parts.scheme == "http":
         connection = HTTPConnection(host, port)
         connection.sock = plain
         return connection
     try:
-        plain.settimeout(_left(until))
+        plain.settimeout(_time_remaining(until))
         tls = ssl.create_default_context().wrap_socket(plain, server_hostname=host)
     except OSError:
         plain.close()

@@ -14,7 +14,7 @@ from portal.core.permissions import Permission, Role
 from portal.identity import service as identity
 from portal.members.dto import SeatView
 from portal.members.models import Seat
-from portal.members.seats.service import seats_of
+from portal.members.seats.service import list_person_seats
 
 
 @dataclass(frozen=True)
@@ -27,26 +27,26 @@ class AccountView:
     has_second: bool
 
 
-def _require(act: Actor, person_id: str, *, to_look: bool = False) -> None:
+def _require_person_manage(act: Actor, person_id: str, *, to_look: bool = False) -> None:
     require_permission(act, Permission.person_manage, about=step_up_binding(person_id), to_look=to_look)
 
 
 def get_account(session: Session, act: Actor, *, person_id: str) -> AccountView:
     """Return a person's account for an administrator. Raises `NotFound`."""
-    _require(act, person_id, to_look=True)
-    person = identity.people(session, [person_id]).get(person_id)
+    _require_person_manage(act, person_id, to_look=True)
+    person = identity.get_people(session, [person_id]).get(person_id)
     if person is None:
         raise NotFound
     sessions = identity.count_sessions(session, act, person_id=person_id)
     has_second_factor = identity.has_second_factor(session, person_id)
-    return AccountView(person, seats_of(session, person_id), sessions, has_second_factor)
+    return AccountView(person, list_person_seats(session, person_id), sessions, has_second_factor)
 
 
-def end_sessions(session: Session, act: Actor, *, person_id: str) -> int:
+def revoke_person_sessions(session: Session, act: Actor, *, person_id: str) -> int:
     """Revoke all of a person's sessions and return their count."""
-    _require(act, person_id)
+    _require_person_manage(act, person_id)
     get_account(session, act, person_id=person_id)
-    return identity.revoke_all_of(session, act, person_id=person_id)
+    return identity.revoke_all_sessions(session, act, person_id=person_id)
 
 
 def disable_person(session: Session, act: Actor, *, person_id: str) -> None:
@@ -54,43 +54,43 @@ def disable_person(session: Session, act: Actor, *, person_id: str) -> None:
 
     Raises `Forbidden` for the actor's own account and `Conflict` for the last administrator's.
     """
-    _require(act, person_id)
+    _require_person_manage(act, person_id)
     if person_id == act.person_id:
         raise Forbidden(msg("Nobody disables their own account. Ask another administrator."))
     get_account(session, act, person_id=person_id)
-    if not _administrators(session, but=person_id):
+    if not _has_other_administrator(session, but=person_id):
         raise Conflict(msg("The association needs an administrator: make somebody else one first."))
-    identity.disable(session, act, person_id=person_id)
+    identity.disable_account(session, act, person_id=person_id)
 
 
 def enable_person(session: Session, act: Actor, *, person_id: str) -> None:
     """Re-enable an account. Its seats are unchanged."""
-    _require(act, person_id)
+    _require_person_manage(act, person_id)
     get_account(session, act, person_id=person_id)
-    identity.enable(session, act, person_id=person_id)
+    identity.enable_account(session, act, person_id=person_id)
 
 
-def forget_factors(session: Session, act: Actor, *, person_id: str) -> None:
+def reset_person_factors(session: Session, act: Actor, *, person_id: str) -> None:
     """Remove the second factors of a person who has lost them all, so that they can enrol new ones.
 
     The administrator must first confirm the requester's identity, as for an invitation (OWASP ASVS 5.0,
     6.4.4). Not allowed for the actor's own account. Verified signing authority is unaffected.
     """
-    _require(act, person_id)
+    _require_person_manage(act, person_id)
     if person_id == act.person_id:
         raise Forbidden(msg("Ask another administrator, or change them on your account page."))
     get_account(session, act, person_id=person_id)
-    identity.forget_factors(session, act, person_id=person_id)
+    identity.reset_second_factors(session, act, person_id=person_id)
 
 
-def _administrators(session: Session, *, but: str) -> bool:
+def _has_other_administrator(session: Session, *, but: str) -> bool:
     """Return whether the association has an enabled administrator other than *but*.
 
     Locks the seats, so that two administrators cannot disable each other concurrently.
     """
     query = sa.select(Seat).where(Seat.member_id.is_(None), Seat.ended_at.is_(None)).with_for_update()
     seats = [seat for seat in session.scalars(query) if Role.administrator.value in seat.roles]
-    people = identity.people(session, {seat.person_id for seat in seats})
+    people = identity.get_people(session, {seat.person_id for seat in seats})
     if not seats:
         return True  # Command-line use, before the first administrator exists.
     return any(not person.disabled for person in people.values() if person.id != but)

@@ -13,19 +13,19 @@ from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
 from portal.members.dto import MemberView, SeatView
-from portal.members.invitations.service import refuse_left
+from portal.members.invitations.service import require_current_member
 from portal.members.models import Member, Sister
 from portal.members.registry import service as registry
 from portal.members.seats import service as seats
 
 
-def sisters(session: Session, act: Actor, *, member_id: str) -> tuple[MemberView, ...]:
+def list_affiliates(session: Session, act: Actor, *, member_id: str) -> tuple[MemberView, ...]:
     """Return the other members of a member's group, ordered by reading.
 
     Available to staff and to the member's own users. Raises `NotFound` for anyone else.
     """
     registry.get_member(session, act, member_id=member_id)
-    group = _group(session, member_id)
+    group = _get_group_id(session, member_id)
     if group is None:
         return ()
     query = sa.select(Member).join(Sister, Sister.member_id == Member.id)
@@ -33,7 +33,7 @@ def sisters(session: Session, act: Actor, *, member_id: str) -> tuple[MemberView
     return tuple(registry.member_view(row) for row in rows if row.id != member_id)
 
 
-def sister_people(session: Session, act: Actor, *, member_id: str) -> tuple[SeatView, ...]:
+def list_affiliate_people(session: Session, act: Actor, *, member_id: str) -> tuple[SeatView, ...]:
     """Return one seat per person who acts for an affiliate but not this member, for staff to invite.
 
     Returns nothing to a member's manager, because these are another company's people.
@@ -41,16 +41,16 @@ def sister_people(session: Session, act: Actor, *, member_id: str) -> tuple[Seat
     if not act.is_staff:
         return ()
     require_permission(act, Permission.seat_read)
-    seated = {seat.person_id for seat in seats.live_seats(session, member_id)}
+    seated = {seat.person_id for seat in seats.list_active_seats(session, member_id)}
     candidates: dict[str, SeatView] = {}
-    for affiliate in sisters(session, act, member_id=member_id):
-        for seat in seats.live_seats(session, affiliate.id):
+    for affiliate in list_affiliates(session, act, member_id=member_id):
+        for seat in seats.list_active_seats(session, affiliate.id):
             if seat.person_id not in seated:
                 candidates.setdefault(seat.person_id, seat)
     return tuple(candidates.values())
 
 
-def add_sister(session: Session, act: Actor, *, member_id: str, sister_id: str) -> None:
+def add_affiliate(session: Session, act: Actor, *, member_id: str, sister_id: str) -> None:
     """Record that two members belong to one group. If both already have groups, merge the groups.
 
     Raises `Conflict` if the two are the same or one has left the association, and `NotFound` for an unknown
@@ -60,8 +60,8 @@ def add_sister(session: Session, act: Actor, *, member_id: str, sister_id: str) 
     if member_id == sister_id:
         raise Conflict(msg("Choose another company: no company is its own sister."))
     for company_id in sorted({member_id, sister_id}):
-        refuse_left(db.lock(session, Member, company_id))
-    member_group, affiliate_group = _group(session, member_id), _group(session, sister_id)
+        require_current_member(db.lock_row(session, Member, company_id))
+    member_group, affiliate_group = _get_group_id(session, member_id), _get_group_id(session, sister_id)
     if member_group is not None and member_group == affiliate_group:
         raise Conflict(msg("These two are sister companies already."))
     group = member_group or affiliate_group or new_id()
@@ -76,33 +76,33 @@ def add_sister(session: Session, act: Actor, *, member_id: str, sister_id: str) 
     log.append(session, act, "members:sister:added", member_id, {"sister": sister_id})
 
 
-def remove_sister(session: Session, act: Actor, *, member_id: str) -> None:
+def remove_affiliate(session: Session, act: Actor, *, member_id: str) -> None:
     """Remove a member from its group. Raises `NotFound` if it has none."""
     require_permission(act, Permission.member_edit)
-    db.lock(session, Member, member_id)
-    group = _group(session, member_id)
+    db.lock_row(session, Member, member_id)
+    group = _get_group_id(session, member_id)
     if group is None:
         raise NotFound
-    _leave(session, member_id, group)
+    _leave_group(session, member_id, group)
     log.append(session, act, "members:sister:removed", member_id, {})
 
 
-def take_over(session: Session, twin_id: str, kept_id: str) -> None:
+def transfer_affiliation(session: Session, twin_id: str, kept_id: str) -> None:
     """Pass a merged duplicate's group to the surviving member, unless that member has its own."""
-    group = _group(session, twin_id)
+    group = _get_group_id(session, twin_id)
     if group is None:
         return
-    if _group(session, kept_id) is None:
+    if _get_group_id(session, kept_id) is None:
         session.add(Sister(member_id=kept_id, group_id=group))
         session.flush()
-    _leave(session, twin_id, group)
+    _leave_group(session, twin_id, group)
 
 
-def _group(session: Session, member_id: str) -> str | None:
+def _get_group_id(session: Session, member_id: str) -> str | None:
     return session.scalar(sa.select(Sister.group_id).where(Sister.member_id == member_id))
 
 
-def _leave(session: Session, member_id: str, group: str) -> None:
+def _leave_group(session: Session, member_id: str, group: str) -> None:
     """Remove a member from its group, and dissolve the group if only one member remains."""
     session.execute(sa.delete(Sister).where(Sister.member_id == member_id))
     remaining = session.scalars(sa.select(Sister.member_id).where(Sister.group_id == group)).all()

@@ -13,9 +13,9 @@ from portal.core.errors import FieldError
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Role
 
-BINDING: Final = frozenset({Role.signatory, Role.officer})
+BINDING_ROLES: Final = frozenset({Role.signatory, Role.officer})
 """Roles whose holders sign in their own name, and therefore need verified authority."""
-MAX_WORDS: Final = 500
+MAX_BASIS_LENGTH: Final = 500
 MAX_REASON: Final = 2_000
 """Maximum lengths in characters: of a basis description, and of a reason, question or answer."""
 MAX_BYTES: Final = 10 << 20
@@ -37,21 +37,21 @@ class AuthorityKind(StrEnum):
     stated = "stated"
 
 
-KIND_WORDS: Final[Mapping[AuthorityKind, LazyMessage]] = {
+KIND_LABELS: Final[Mapping[AuthorityKind, LazyMessage]] = {
     AuthorityKind.representative: msg("Representative director, by the registry extract"),
     AuthorityKind.power_of_attorney: msg("Power of attorney"),
     AuthorityKind.internal_rule: msg("Delegated by an internal rule"),
     AuthorityKind.office: msg("Office held at the association"),
     AuthorityKind.stated: msg("Stated by whoever invited"),
 }
-DOCUMENTED: Final = frozenset(
+DOCUMENTED_KINDS: Final = frozenset(
     {AuthorityKind.representative, AuthorityKind.power_of_attorney, AuthorityKind.internal_rule}
 )
 """Kinds that require a supporting document and its date."""
 
 
 @dataclass(frozen=True)
-class Basis:
+class AuthorityBasis:
     """The claimed basis of an authority. ``valid_until`` (UTC) is the last instant at which it is valid."""
 
     kind: AuthorityKind
@@ -61,14 +61,14 @@ class Basis:
 
 
 @dataclass(frozen=True)
-class Standing:
+class VerifiedAuthority:
     """A verified authority: its basis, who verified it and when, and the name it was verified for.
 
     ``verified_by`` is the verifier's name, or empty if the system vouched for it.
     """
 
     id: str
-    basis: Basis
+    basis: AuthorityBasis
     verified_at: datetime
     verified_name: str
     verified_by: str
@@ -78,61 +78,67 @@ class Standing:
 
         The name must match because users can rename themselves, and could otherwise sign as someone else.
         """
-        return same_name(name, self.verified_name) and not is_past(self.basis.valid_until, at)
+        return is_same_person_name(name, self.verified_name) and not is_authority_expired(
+            self.basis.valid_until, at
+        )
 
 
-def is_past(valid_until: datetime | None, at: datetime) -> bool:
+def is_authority_expired(valid_until: datetime | None, at: datetime) -> bool:
     """Return whether *valid_until* has passed. None never expires."""
     return valid_until is not None and at > valid_until
 
 
 def days_left(valid_until: datetime | None, at: datetime) -> int | None:
     """Return the whole days until expiry, or None if the authority has no end date or has expired."""
-    if valid_until is None or is_past(valid_until, at):
+    if valid_until is None or is_authority_expired(valid_until, at):
         return None
     return (valid_until - at).days
 
 
-def effective(
-    granted: Collection[Role], standing: Standing | None, *, name: str, at: datetime
+def get_effective_roles(
+    granted: Collection[Role], standing: VerifiedAuthority | None, *, name: str, at: datetime
 ) -> frozenset[Role]:
     """Return the roles in effect. Binding roles require a verified authority that is currently valid."""
     binds = standing is not None and standing.holds(name, at)
-    return frozenset(role for role in granted if binds or role not in BINDING)
+    return frozenset(role for role in granted if binds or role not in BINDING_ROLES)
 
 
-def same_name(one: str, other: str) -> bool:
+def is_same_person_name(one: str, other: str) -> bool:
     """Return whether two names are equal, ignoring character width, case and whitespace."""
-    return _key(one) == _key(other)
+    return _normalize_name(one) == _normalize_name(other)
 
 
-def _key(name: str) -> str:
+def _normalize_name(name: str) -> str:
     return "".join(unicodedata.normalize("NFKC", name).casefold().split())
 
 
-def kinds_for(*, staff: bool) -> tuple[AuthorityKind, ...]:
+def list_authority_kinds(*, staff: bool) -> tuple[AuthorityKind, ...]:
     """Return the kinds of basis that can be claimed for staff (*staff*) or for a member's users."""
-    return (AuthorityKind.office,) if staff else tuple(kind for kind in AuthorityKind if kind in DOCUMENTED)
+    return (
+        (AuthorityKind.office,)
+        if staff
+        else tuple(kind for kind in AuthorityKind if kind in DOCUMENTED_KINDS)
+    )
 
 
-def basis_problems(basis: Basis, *, staff: bool, files: int, at: datetime) -> list[FieldError]:
+def get_basis_errors(basis: AuthorityBasis, *, staff: bool, files: int, at: datetime) -> list[FieldError]:
     """Validate a claimed basis and return the errors. *files* is the number of evidence files."""
     problems = []
-    if basis.kind not in kinds_for(staff=staff):
+    if basis.kind not in list_authority_kinds(staff=staff):
         problems.append(FieldError("kind", msg("Choose what the authority rests on.")))
     if not basis.words.strip():
         problems.append(
             FieldError("words", msg("Give the title held, or who gave the power, in a few words."))
         )
-    elif len(basis.words) > MAX_WORDS:
-        problems.append(FieldError("words", msg("At most %(n)s characters.", n=MAX_WORDS)))
-    if basis.kind in DOCUMENTED and basis.document_date is None:
+    elif len(basis.words) > MAX_BASIS_LENGTH:
+        problems.append(FieldError("words", msg("At most %(n)s characters.", n=MAX_BASIS_LENGTH)))
+    if basis.kind in DOCUMENTED_KINDS and basis.document_date is None:
         problems.append(FieldError("document_date", msg("Give the date of the document.")))
     if basis.document_date is not None and basis.document_date > (at + timedelta(days=1)).date():
         problems.append(FieldError("document_date", msg("The document cannot be of a day in the future.")))
-    if is_past(basis.valid_until, at):
+    if is_authority_expired(basis.valid_until, at):
         problems.append(FieldError("valid_until", msg("This day has passed: nobody could sign on it.")))
-    if basis.kind in DOCUMENTED and not files:
+    if basis.kind in DOCUMENTED_KINDS and not files:
         problems.append(FieldError("files", msg("Add the document: as PDF, PNG or JPEG.")))
     return problems
 
@@ -147,7 +153,7 @@ SUFFIXES: Final[Mapping[str, str]] = {
 """Accepted media types for evidence, and the file extension used for each download."""
 
 
-def media_type(data: bytes) -> str | None:
+def detect_document_type(data: bytes) -> str | None:
     """Detect a complete PDF, PNG or JPEG from its content and return its media type.
 
     Return None for anything else, including a truncated file or an image of more than `MAX_PIXELS`.
@@ -155,27 +161,27 @@ def media_type(data: bytes) -> str | None:
     if data.startswith((b"%PDF-1.", b"%PDF-2.")):
         return "application/pdf" if b"%%EOF" in data[-2048:] else None
     if data.startswith(b"\x89PNG\r\n\x1a\n"):
-        return "image/png" if _whole_png(data) else None
+        return "image/png" if _is_valid_png(data) else None
     if data.startswith(b"\xff\xd8\xff"):
-        return "image/jpeg" if _whole_jpeg(data) else None
+        return "image/jpeg" if _is_valid_jpeg(data) else None
     return None
 
 
-def _whole_png(data: bytes) -> bool:
+def _is_valid_png(data: bytes) -> bool:
     """Check that the first chunk is IHDR with an acceptable size and the last is IEND (PNG §5)."""
     if data[8:16] != b"\0\0\0\rIHDR" or not data.endswith(b"\0\0\0\0IEND\xaeB`\x82"):
         return False
-    return _few_pixels(int.from_bytes(data[16:20]), int.from_bytes(data[20:24]))
+    return _is_size_allowed(int.from_bytes(data[16:20]), int.from_bytes(data[20:24]))
 
 
-def _whole_jpeg(data: bytes) -> bool:
+def _is_valid_jpeg(data: bytes) -> bool:
     """Check for a frame header with an acceptable size and for the end marker (ITU-T T.81 annex B)."""
     if not data.rstrip(b"\0").endswith(b"\xff\xd9"):
         return False
-    return any(_few_pixels(width, height) for width, height in _frames(data))
+    return any(_is_size_allowed(width, height) for width, height in _read_frame_sizes(data))
 
 
-def _frames(data: bytes) -> Iterator[tuple[int, int]]:
+def _read_frame_sizes(data: bytes) -> Iterator[tuple[int, int]]:
     """Yield the width and height from the first frame header, if one precedes the scan."""
     offset = 2
     while offset + 9 <= len(data) and data[offset] == 0xFF:
@@ -188,22 +194,22 @@ def _frames(data: bytes) -> Iterator[tuple[int, int]]:
         offset += 2 + length
 
 
-def _few_pixels(width: int, height: int) -> bool:
+def _is_size_allowed(width: int, height: int) -> bool:
     return width > 0 and height > 0 and width * height <= MAX_PIXELS
 
 
-def file_problem(name: str, data: bytes) -> LazyMessage | None:
+def get_evidence_file_error(name: str, data: bytes) -> LazyMessage | None:
     """Return an error message for an invalid evidence file, or None."""
     if not data:
         return msg("%(name)s is empty.", name=name)
     if len(data) > MAX_BYTES:
         return msg("%(name)s is larger than %(n)s MB.", name=name, n=MAX_BYTES >> 20)
-    if media_type(data) is None:
+    if detect_document_type(data) is None:
         return msg("%(name)s is not a whole PDF, PNG or JPEG file, whatever its name says.", name=name)
     return None
 
 
-def kept_name(name: str, kind: str) -> str:
+def sanitize_evidence_name(name: str, kind: str) -> str:
     """Return a sanitized download filename with the extension of the media type *kind*."""
     stem = name.replace("\\", "/").rpartition("/")[2]
     stem = "".join(c for c in stem if c.isprintable() and unicodedata.category(c) != "Cf")

@@ -11,9 +11,16 @@ from portal.core.digest import digest_of
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Role
 from portal.identity.service import SessionGrant
-from portal.members.authority_rules import WARN_BEFORE, Basis, Standing, days_left, is_past, same_name
+from portal.members.authority_rules import (
+    WARN_BEFORE,
+    AuthorityBasis,
+    VerifiedAuthority,
+    days_left,
+    is_authority_expired,
+    is_same_person_name,
+)
 
-ROLE_WORDS: Final[Mapping[Role, tuple[LazyMessage, LazyMessage]]] = {
+ROLE_LABELS: Final[Mapping[Role, tuple[LazyMessage, LazyMessage]]] = {
     Role.viewer: (msg("Reader"), msg("reads the draft and the letter")),
     Role.contributor: (msg("Contributor"), msg("edits the works list and comments")),
     Role.signatory: (msg("Signatory"), msg("commits the company by signing off")),
@@ -157,9 +164,9 @@ class SeatView:
     roles: frozenset[Role]
     granted: frozenset[Role]
     title: Mapping[str, str]
-    standing: Standing | None
+    standing: VerifiedAuthority | None
     claim_id: str | None
-    claimed: Basis | None
+    claimed: AuthorityBasis | None
     ended_at: datetime | None
     rests: bool
     """Whether the person's account is disabled."""
@@ -183,11 +190,13 @@ class SeatView:
     @property
     def renamed(self) -> bool:
         """Whether the person's current name differs from the verified one."""
-        return self.standing is not None and not same_name(self.person_name, self.standing.verified_name)
+        return self.standing is not None and not is_same_person_name(
+            self.person_name, self.standing.verified_name
+        )
 
     def expired(self, at: datetime) -> bool:
         """Return whether the verified authority has expired."""
-        return self.standing is not None and is_past(self.standing.basis.valid_until, at)
+        return self.standing is not None and is_authority_expired(self.standing.basis.valid_until, at)
 
     def days_left(self, at: datetime) -> int | None:
         """Return the whole days until the verified authority expires, or None outside the warning period."""
@@ -213,7 +222,7 @@ class ClaimView:
 
     id: str
     seat: SeatView
-    basis: Basis
+    basis: AuthorityBasis
     state: str
     vouched: bool
     claimed_by: str | None
@@ -253,7 +262,7 @@ class ClaimView:
 
     def expired(self, at: datetime) -> bool:
         """Return whether the claim was verified and has since expired."""
-        return self.state == "verified" and is_past(self.basis.valid_until, at)
+        return self.state == "verified" and is_authority_expired(self.basis.valid_until, at)
 
 
 @dataclass(frozen=True)
@@ -302,7 +311,7 @@ class InvitationView:
 
 
 @dataclass(frozen=True)
-class Accepted:
+class AcceptedInvitation:
     """The result of accepting an invitation: the person, the seat, and the new session if there is one."""
 
     person_id: str

@@ -6,45 +6,45 @@ from collections.abc import Callable, Collection, Iterable, Mapping
 from typing import Any, Final
 
 from portal.core import normalization
-from portal.core.i18n.categories import category_words
+from portal.core.i18n.categories import get_category_label
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.members.dto import MemberView
-from portal.members.names import OrderRule, ordered
-from portal.web.components.tables import Choice, Column, Spec, TableQuery, in_order
+from portal.members.names import OrderRule, sort_members
+from portal.web.components.tables import TableColumn, TableFilter, TableQuery, TableSpec, sort_rows
 
-SIGNATORY_WORDS: Final[Mapping[str, LazyMessage]] = {
+SIGNATORY_LABELS: Final[Mapping[str, LazyMessage]] = {
     "yes": msg("can sign off"),
     "no": msg("nobody can sign off yet"),
 }
 
 
-def spec(categories: Collection[str], countries: Collection[str]) -> Spec:
+def build_member_table_spec(categories: Collection[str], countries: Collection[str]) -> TableSpec:
     """Return the table specification for the member list."""
-    return Spec(
+    return TableSpec(
         columns=(
-            Column("name", msg("Name")),
-            Column("reading", msg("Reading")),
-            Column("category", msg("Category")),
-            Column("country", msg("Country")),
-            Column("weight", msg("Weight"), numeric=True, falls=True),
-            Column("signatory", msg("Signatory"), sorts=False),
+            TableColumn("name", msg("Name")),
+            TableColumn("reading", msg("Reading")),
+            TableColumn("category", msg("Category")),
+            TableColumn("country", msg("Country")),
+            TableColumn("weight", msg("Weight"), numeric=True, falls=True),
+            TableColumn("signatory", msg("Signatory"), sorts=False),
         ),
         sort="name",
         choices=(
-            Choice(
+            TableFilter(
                 "category",
                 msg("Category"),
-                tuple((category, category_words(category)) for category in categories),
+                tuple((category, get_category_label(category)) for category in categories),
             ),
-            Choice("country", msg("Country"), tuple((country, country) for country in countries)),
-            Choice("signatory", msg("Signatory"), tuple(SIGNATORY_WORDS.items())),
+            TableFilter("country", msg("Country"), tuple((country, country) for country in countries)),
+            TableFilter("signatory", msg("Signatory"), tuple(SIGNATORY_LABELS.items())),
         ),
         text=msg("Search names, readings, codes"),
         text_name="search",
     )
 
 
-def arranged(
+def filter_and_sort_members(
     wanted: TableQuery, found: Iterable[MemberView], *, can_sign: Collection[str] | None
 ) -> tuple[MemberView, ...]:
     """Filter and sort the members in *found*, which must be in name order, as the query specifies.
@@ -59,7 +59,7 @@ def arranged(
         views = tuple(member for member in views if (member.id in (can_sign or ())) == (signatory == "yes"))
     if wanted.sort == "name":
         return views[::-1] if wanted.descending else views
-    by_reading = ordered(views, OrderRule.gojuon) if wanted.sort == "reading" else ()
+    by_reading = sort_members(views, OrderRule.gojuon) if wanted.sort == "reading" else ()
     positions = {member.id: position for position, member in enumerate(by_reading)}
     keys: dict[str, Callable[[MemberView], Any]] = {
         "reading": lambda member: positions[member.id] if member.reading else None,
@@ -67,4 +67,4 @@ def arranged(
         "country": lambda member: member.country,
         "weight": lambda member: member.weight,
     }
-    return tuple(in_order(views, keys[wanted.sort], descending=wanted.descending))
+    return tuple(sort_rows(views, keys[wanted.sort], descending=wanted.descending))

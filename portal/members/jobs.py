@@ -17,16 +17,16 @@ def register_jobs(jobs: JobRegistry) -> None:
         "members.warn",
         every=timedelta(hours=1),
         run=_warn_of_expiry,
-        due=partial(db.read, members.is_ending),
+        due=partial(db.read, members.has_expiring_authority),
     )
     jobs.add_periodic(
         Lane.slow,
         "members.remind",
         every=timedelta(minutes=10),
-        run=lambda act: members.remind_due(act) > 0,
-        due=lambda act: bool(db.read(members.due_reminders, act)),
+        run=lambda act: members.send_due_invitation_reminders(act) > 0,
+        due=lambda act: bool(db.read(members.list_due_invitation_reminders, act)),
     )
 
 
 def _warn_of_expiry(act: Actor) -> None:
-    db.run(members.warn, act)
+    db.run(members.send_expiry_warnings, act)

@@ -22,20 +22,20 @@ from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 from portal.core.permissions import Permission, Role
 from portal.identity import service as identity
 from portal.members import affiliates
-from portal.members.authority_rules import BINDING
+from portal.members.authority_rules import BINDING_ROLES
 from portal.members.dto import MemberView
-from portal.members.invitations.service import take_back
+from portal.members.invitations.service import revoke_locked_invitation
 from portal.members.merge_plan import MergePlan
 from portal.members.models import Invitation, InvitationState, Member, Merged, Seat
 from portal.members.registry import service as registry
-from portal.members.seats.service import end_row, make_seat
+from portal.members.seats.service import end_locked_seat, make_seat
 
-_SINGLE: Final = ("slug", "corporate_number", "lei")
+_UNIQUE_COLUMNS: Final = ("slug", "corporate_number", "lei")
 """Unique columns. Each moves to the surviving entry if that has no value."""
 
 
 @dataclass(frozen=True)
-class Earlier:
+class MergedEntry:
     """An entry that was merged into another. ``by`` names who merged it, or is None for the system."""
 
     member: MemberView
@@ -46,7 +46,7 @@ class Earlier:
 # --- Queries ---
 
 
-def where_now(session: Session, _act: Actor, *, member_id: str) -> str:
+def resolve_merged_member(session: Session, _act: Actor, *, member_id: str) -> str:
     """Return a member's current ID: its own, or that of the entry it was merged into."""
     seen = {member_id}
     while (row := session.get(Merged, member_id)) is not None and row.into_id not in seen:
@@ -55,13 +55,15 @@ def where_now(session: Session, _act: Actor, *, member_id: str) -> str:
     return member_id
 
 
-def earlier_entries(session: Session, act: Actor, *, member_id: str) -> tuple[Earlier, ...]:
+def list_merged_entries(session: Session, act: Actor, *, member_id: str) -> tuple[MergedEntry, ...]:
     """Return the entries that were merged into this one, oldest first. Staff only."""
     require_permission(act, Permission.member_read)
     rows = session.scalars(sa.select(Merged).where(Merged.into_id == member_id).order_by(Merged.at)).all()
-    people = identity.people(session, {row.by for row in rows if row.by})
+    people = identity.get_people(session, {row.by for row in rows if row.by})
     return tuple(
-        Earlier(registry.member(session, row.member_id), row.at, people[row.by].name if row.by else None)
+        MergedEntry(
+            registry.load_member(session, row.member_id), row.at, people[row.by].name if row.by else None
+        )
         for row in rows
     )
 
@@ -69,19 +71,19 @@ def earlier_entries(session: Session, act: Actor, *, member_id: str) -> tuple[Ea
 # --- Preview ---
 
 
-def moving(session: Session, *, twin_id: str, kept_id: str) -> MergePlan:
+def plan_registry_merge(session: Session, *, twin_id: str, kept_id: str) -> MergePlan:
     """Return what a merge would do with the duplicate *twin_id* and its people. Raises `NotFound`."""
     duplicate, survivor = session.get(Member, twin_id), session.get(Member, kept_id)
     if duplicate is None or survivor is None:
         raise NotFound
     return MergePlan(
-        tuple(_refusals(session, duplicate, survivor)),
-        (*_entry_moves(duplicate, survivor), *_people_move(session, duplicate, survivor)),
-        tuple(_people_stay(session, duplicate)),
+        tuple(_find_blockers(session, duplicate, survivor)),
+        (*_describe_field_moves(duplicate, survivor), *_describe_people_moves(session, duplicate, survivor)),
+        tuple(_describe_ended_seats(session, duplicate)),
     )
 
 
-def _refusals(session: Session, duplicate: Member, survivor: Member) -> list[LazyMessage]:
+def _find_blockers(session: Session, duplicate: Member, survivor: Member) -> list[LazyMessage]:
     blockers = []
     if duplicate.id == survivor.id:
         return [msg("Choose another entry than this one.")]
@@ -108,7 +110,7 @@ def _refusals(session: Session, duplicate: Member, survivor: Member) -> list[Laz
     return blockers
 
 
-def _entry_moves(duplicate: Member, survivor: Member) -> list[LazyMessage]:
+def _describe_field_moves(duplicate: Member, survivor: Member) -> list[LazyMessage]:
     labels = {
         "slug": msg("your own code for it"),
         "corporate_number": msg("corporate number (法人番号)"),
@@ -128,10 +130,11 @@ def _entry_moves(duplicate: Member, survivor: Member) -> list[LazyMessage]:
     ]
 
 
-def _people_move(session: Session, duplicate: Member, survivor: Member) -> list[LazyMessage]:
-    rows = _live(session, duplicate.id)
+def _describe_people_moves(session: Session, duplicate: Member, survivor: Member) -> list[LazyMessage]:
+    rows = _list_active_seats(session, duplicate.id)
     names = {
-        key: person.name for key, person in identity.people(session, {row.person_id for row in rows}).items()
+        key: person.name
+        for key, person in identity.get_people(session, {row.person_id for row in rows}).items()
     }
     messages = [
         msg("%(name)s has a seat, with the same roles; signed in anew", name=names[row.person_id])
@@ -140,27 +143,27 @@ def _people_move(session: Session, duplicate: Member, survivor: Member) -> list[
     messages += [
         msg("The authority of %(name)s has to be claimed and verified anew.", name=names[row.person_id])
         for row in rows
-        if {Role(role) for role in row.roles} & BINDING
+        if {Role(role) for role in row.roles} & BINDING_ROLES
     ]
-    obsolete = _superfluous(session, duplicate.id, survivor.id)
+    obsolete = _find_obsolete_invitations(session, duplicate.id, survivor.id)
     return messages + [
         msg("The invitation of %(email)s is withdrawn.", email=invitation.email)
         if invitation.id in obsolete
         else msg("The invitation of %(email)s", email=invitation.email)
-        for invitation in _open(session, duplicate.id)
+        for invitation in _list_pending_invitations(session, duplicate.id)
     ]
 
 
-def _superfluous(session: Session, twin_id: str, kept_id: str) -> set[str]:
+def _find_obsolete_invitations(session: Session, twin_id: str, kept_id: str) -> set[str]:
     """Return the IDs of the duplicate's invitations that the merge makes obsolete.
 
     These are handovers, and invitations to people who already have a seat or are invited to the surviving
     entry.
     """
-    invited = {invitation.email_key for invitation in _open(session, kept_id)}
-    seated = {seat.person_id for entry in (twin_id, kept_id) for seat in _live(session, entry)}
+    invited = {invitation.email_key for invitation in _list_pending_invitations(session, kept_id)}
+    seated = {seat.person_id for entry in (twin_id, kept_id) for seat in _list_active_seats(session, entry)}
     obsolete = set()
-    for invitation in _open(session, twin_id):
+    for invitation in _list_pending_invitations(session, twin_id):
         person = identity.find_person(session, invitation.email)
         if (
             invitation.instead_of
@@ -171,7 +174,7 @@ def _superfluous(session: Session, twin_id: str, kept_id: str) -> set[str]:
     return obsolete
 
 
-def _people_stay(session: Session, duplicate: Member) -> list[LazyMessage]:
+def _describe_ended_seats(session: Session, duplicate: Member) -> list[LazyMessage]:
     ended = session.scalar(
         sa.select(sa.func.count())
         .select_from(Seat)
@@ -180,12 +183,12 @@ def _people_stay(session: Session, duplicate: Member) -> list[LazyMessage]:
     return [msg_plural("%(n)s seat that has ended", "%(n)s seats that have ended", ended)] if ended else []
 
 
-def _live(session: Session, member_id: str) -> list[Seat]:
+def _list_active_seats(session: Session, member_id: str) -> list[Seat]:
     query = sa.select(Seat).where(Seat.member_id == member_id, Seat.ended_at.is_(None)).order_by(Seat.id)
     return list(session.scalars(query))
 
 
-def _open(session: Session, member_id: str) -> list[Invitation]:
+def _list_pending_invitations(session: Session, member_id: str) -> list[Invitation]:
     return list(
         session.scalars(
             sa.select(Invitation)
@@ -198,10 +201,10 @@ def _open(session: Session, member_id: str) -> list[Invitation]:
 # --- Merging ---
 
 
-def hold_both(session: Session, *, twin_id: str, kept_id: str) -> None:
+def lock_merge_entries(session: Session, *, twin_id: str, kept_id: str) -> None:
     """Lock both entries in a fixed order, so that concurrent merges cannot deadlock."""
     for member_id in sorted({twin_id, kept_id}):
-        db.lock(session, Member, member_id)
+        db.lock_row(session, Member, member_id)
 
 
 def merge_entry(session: Session, act: Actor, *, twin_id: str, kept_id: str) -> None:
@@ -210,12 +213,12 @@ def merge_entry(session: Session, act: Actor, *, twin_id: str, kept_id: str) -> 
     Called by `portal.dashboard.member_merge`, which must have checked permissions, locked both entries and
     found nothing that blocks the merge.
     """
-    duplicate, survivor = db.lock(session, Member, twin_id), db.lock(session, Member, kept_id)
+    duplicate, survivor = db.lock_row(session, Member, twin_id), db.lock_row(session, Member, kept_id)
     _move_identifiers(session, duplicate, survivor)
-    for row in _live(session, twin_id):
+    for row in _list_active_seats(session, twin_id):
         _move_seat(session, act, row, kept_id)
     _move_invitations(session, act, twin_id, kept_id)
-    affiliates.take_over(session, twin_id, kept_id)
+    affiliates.transfer_affiliation(session, twin_id, kept_id)
     duplicate.left_at = duplicate.left_at or act.at
     session.add(Merged(member_id=twin_id, into_id=kept_id, at=act.at, by=act.person_id))
     session.flush()
@@ -223,7 +226,7 @@ def merge_entry(session: Session, act: Actor, *, twin_id: str, kept_id: str) -> 
 
 
 def _move_identifiers(session: Session, duplicate: Member, survivor: Member) -> None:
-    moved = {name: getattr(duplicate, name) for name in _SINGLE if not getattr(survivor, name)}
+    moved = {name: getattr(duplicate, name) for name in _UNIQUE_COLUMNS if not getattr(survivor, name)}
     for name in moved:
         setattr(duplicate, name, None)
     session.flush()  # Clear the unique values before assigning them to the other row.
@@ -233,11 +236,11 @@ def _move_identifiers(session: Session, duplicate: Member, survivor: Member) -> 
     survivor.reading = survivor.reading or duplicate.reading
     survivor.contact_email = survivor.contact_email or duplicate.contact_email
     for member in (duplicate, survivor):
-        member.search_key = registry.search_key_of(member)
+        member.search_key = registry.build_member_search_key(member)
 
 
 def _move_seat(session: Session, act: Actor, row: Seat, kept_id: str) -> None:
-    end_row(session, act, row, tell=False)
+    end_locked_seat(session, act, row, tell=False)
     make_seat(
         session,
         act,
@@ -253,9 +256,9 @@ def _move_seat(session: Session, act: Actor, row: Seat, kept_id: str) -> None:
 
 
 def _move_invitations(session: Session, act: Actor, twin_id: str, kept_id: str) -> None:
-    superfluous = _superfluous(session, twin_id, kept_id)
-    for row in _open(session, twin_id):
+    superfluous = _find_obsolete_invitations(session, twin_id, kept_id)
+    for row in _list_pending_invitations(session, twin_id):
         if row.id in superfluous:
-            take_back(session, act, row)
+            revoke_locked_invitation(session, act, row)
         else:
             row.member_id = kept_id

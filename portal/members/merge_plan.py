@@ -17,7 +17,7 @@ class MergePlan:
     stays: tuple[LazyMessage, ...] = ()
 
 
-def together(parts: Iterable[MergePlan]) -> MergePlan:
+def combine_merge_plans(parts: Iterable[MergePlan]) -> MergePlan:
     """Concatenate several packages' plans in order."""
     plans = list(parts)
     return MergePlan(

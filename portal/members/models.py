@@ -10,7 +10,7 @@ from typing import Any
 import sqlalchemy as sa
 from sqlalchemy.orm import Mapped, mapped_column
 
-from portal.db import KEPT, Base, Digest, Id, Instant, Json, append_only, choice
+from portal.db import PERMANENT_FILES, Base, Digest, Id, Instant, Json, append_only, enum_type
 from portal.members.authority_rules import AuthorityKind
 
 
@@ -80,7 +80,7 @@ class Association(Base):
     order_rule: Mapped[str] = mapped_column(
         sa.String(32), comment="order of signatories unless a letter says otherwise"
     )
-    settings: Mapped[Any] = mapped_column(Json, comment="further choices, by name", info=KEPT)
+    settings: Mapped[Any] = mapped_column(Json, comment="further choices, by name", info=PERMANENT_FILES)
 
     __table_args__ = (sa.CheckConstraint("id = 1", name="one_row"),)
 
@@ -91,7 +91,7 @@ class Member(Base):
     __tablename__ = "member"
 
     id: Mapped[str] = mapped_column(Id, primary_key=True, comment="UUIDv7")
-    kind: Mapped[MemberKind] = mapped_column(choice(MemberKind, "kind"), comment="company or association")
+    kind: Mapped[MemberKind] = mapped_column(enum_type(MemberKind, "kind"), comment="company or association")
     slug: Mapped[str | None] = mapped_column(
         sa.String(64), unique=True, comment="the association's own code for it"
     )
@@ -159,7 +159,7 @@ class Authority(Base):
 
     id: Mapped[str] = mapped_column(Id, primary_key=True, comment="UUIDv7")
     seat_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("seat.id"), index=True, comment="whose")
-    kind: Mapped[AuthorityKind] = mapped_column(choice(AuthorityKind, "kind"), comment="what it rests on")
+    kind: Mapped[AuthorityKind] = mapped_column(enum_type(AuthorityKind, "kind"), comment="what it rests on")
     basis: Mapped[str] = mapped_column(sa.Text, comment="title or source of the power, in words")
     document_date: Mapped[date | None] = mapped_column(sa.Date, comment="of the document that shows it")
     valid_until: Mapped[datetime | None] = mapped_column(
@@ -172,7 +172,7 @@ class Authority(Base):
     vouched: Mapped[bool] = mapped_column(
         comment="whether the association named and verified the person in one act, by inviting"
     )
-    state: Mapped[AuthorityState] = mapped_column(choice(AuthorityState, "state"), comment="how it stands")
+    state: Mapped[AuthorityState] = mapped_column(enum_type(AuthorityState, "state"), comment="how it stands")
     verified_by: Mapped[str | None] = mapped_column(
         Id, sa.ForeignKey("person.id"), comment="who of the association checked it; null: the installation"
     )
@@ -227,7 +227,7 @@ class AuthorityFile(Base):
     authority_id: Mapped[str] = mapped_column(
         Id, sa.ForeignKey("authority.id"), index=True, comment="what it backs"
     )
-    sha256: Mapped[str] = mapped_column(Digest, comment="of its bytes", info=KEPT)
+    sha256: Mapped[str] = mapped_column(Digest, comment="of its bytes", info=PERMANENT_FILES)
     name: Mapped[str] = mapped_column(sa.String(200), comment="it is downloaded under")
     media_type: Mapped[str] = mapped_column(sa.String(40), comment="found from its content")
     size: Mapped[int] = mapped_column(sa.Integer, comment="bytes")
@@ -260,7 +260,7 @@ class Invitation(Base):
         sa.String(64), unique=True, comment="SHA-256 of the token, hexadecimal"
     )
     state: Mapped[InvitationState] = mapped_column(
-        choice(InvitationState, "state"), comment="what became of it"
+        enum_type(InvitationState, "state"), comment="what became of it"
     )
     created_at: Mapped[datetime] = mapped_column(Instant, comment="first sent")
     sent_at: Mapped[datetime] = mapped_column(Instant, comment="last sent by a person; reminders aside")

@@ -14,7 +14,7 @@ from functools import lru_cache
 from typing import Any, Final, Protocol, TypeVar
 
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.core.normalization import fold_latin, is_kana, katakana, signs
+from portal.core.normalization import fold_latin, is_kana, iter_kana_sort_keys, to_katakana
 
 
 class OrderRule(StrEnum):
@@ -55,12 +55,12 @@ _LEGAL_FORMS: Final = (
 @lru_cache(maxsize=8_192)
 def _reading_key(reading: str) -> tuple[str, tuple[int, ...], tuple[int, ...]]:
     text = "".join(
-        c for c in katakana(reading) if c.isalnum() or is_kana(c) or unicodedata.category(c) == "Mn"
+        c for c in to_katakana(reading) if c.isalnum() or is_kana(c) or unicodedata.category(c) == "Mn"
     )
     for form in _LEGAL_FORMS:
         if text != form and (text.startswith(form) or text.endswith(form)):
             text = text.removeprefix(form).removesuffix(form)
-    compared = list(signs(text))
+    compared = list(iter_kana_sort_keys(text))
     # JIS X 4061: break ties by voicing marks first, then by small kana.
     return (
         "".join(s[0] for s in compared).casefold(),
@@ -69,11 +69,11 @@ def _reading_key(reading: str) -> tuple[str, tuple[int, ...], tuple[int, ...]]:
     )
 
 
-def _script(char: str) -> int:
+def _get_script_rank(char: str) -> int:
     """Return the sort rank of a character's script: Latin and digits, other alphabets, kana, the rest."""
     if char < "\u0250":
         return 0
-    if is_kana(katakana(char)):
+    if is_kana(to_katakana(char)):
         return 2
     return 3 if "\u2e80" <= char <= "\uffff" or char > "\U0001ffff" else 1
 
@@ -95,7 +95,9 @@ def printed_names(names: Mapping[str, str], first: str) -> tuple[str, ...]:
 # --- Sorting ---
 
 
-def ordered(members: Iterable[M], rule: OrderRule | str, *, categories: Sequence[str] = ()) -> tuple[M, ...]:
+def sort_members(
+    members: Iterable[M], rule: OrderRule | str, *, categories: Sequence[str] = ()
+) -> tuple[M, ...]:
     """Return *members* sorted by *rule*. The sort is stable.
 
     *categories* gives the category order for the ``category`` rule; other categories follow alphabetically.
@@ -120,7 +122,7 @@ def ordered(members: Iterable[M], rule: OrderRule | str, *, categories: Sequence
     return tuple(sorted(members, key=key))
 
 
-def looked_up_in(language: str) -> OrderRule:
+def get_order_rule_for_language(language: str) -> OrderRule:
     """Return the sort order that readers of *language* expect: gojūon for Japanese, else alphabetical."""
     return OrderRule.gojuon if language == "ja" else OrderRule.alphabetical
 
@@ -135,7 +137,7 @@ def _gojuon_key(member: Nameable) -> tuple[Any, ...]:
 def _kana_reading(member: Nameable) -> str:
     """Return the reading if it starts with kana, else the Japanese name if it is all kana, else ""."""
     for text in (member.reading, member.names.get("ja", "")):
-        letters = [c for c in katakana(text) if c.isalnum() or is_kana(c)]
+        letters = [c for c in to_katakana(text) if c.isalnum() or is_kana(c)]
         if letters and all(is_kana(c) for c in (letters[:1] if text == member.reading else letters)):
             return text
     return ""
@@ -149,10 +151,10 @@ def _alphabetical_key(member: Nameable) -> tuple[Any, ...]:
 @lru_cache(maxsize=8_192)
 def _latin_key(name: str) -> tuple[int, str]:
     folded = fold_latin(name)
-    return (_script(folded[0]) if folded else 4, folded)
+    return (_get_script_rank(folded[0]) if folded else 4, folded)
 
 
-def place_sentence(member: Nameable, rule: OrderRule | str) -> LazyMessage:
+def describe_list_position(member: Nameable, rule: OrderRule | str) -> LazyMessage:
     """Describe where *member* appears in a list sorted by *rule*, using only its own name.
 
     A position number would reveal how many members precede it.
@@ -172,7 +174,7 @@ def place_sentence(member: Nameable, rule: OrderRule | str) -> LazyMessage:
     return msg("Listed under %(sign)s, by the reading %(reading)s.", sign=initial, reading=reading)
 
 
-def rule_sentence(rule: OrderRule | str) -> LazyMessage:
+def describe_order_rule(rule: OrderRule | str) -> LazyMessage:
     """Return the description of *rule* printed in the letter. Raises `ValueError` for an unknown rule."""
     return {
         OrderRule.gojuon: msg(

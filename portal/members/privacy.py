@@ -12,7 +12,7 @@ from portal.identity.people.email_addresses import address_key
 from portal.members.models import Authority, Invitation, Member, Seat
 
 
-def _over(before: datetime) -> tuple[sa.ColumnElement[bool], ...]:
+def _build_closed_filter(before: datetime) -> tuple[sa.ColumnElement[bool], ...]:
     followed = sa.select(Invitation.follows_id).where(Invitation.follows_id.is_not(None))
     return (
         sa.func.coalesce(Invitation.answered_at, Invitation.expires_at) < before,
@@ -20,20 +20,24 @@ def _over(before: datetime) -> tuple[sa.ColumnElement[bool], ...]:
     )
 
 
-def has_over(session: Session, *, before: datetime) -> bool:
+def has_closed_invitations(session: Session, *, before: datetime) -> bool:
     """Return whether any invitation was answered or expired before *before*."""
-    return session.scalar(sa.select(Invitation.id).where(*_over(before)).limit(1)) is not None
+    return session.scalar(sa.select(Invitation.id).where(*_build_closed_filter(before)).limit(1)) is not None
 
 
-def forget_over(session: Session, *, before: datetime) -> int:
+def purge_closed_invitations(session: Session, *, before: datetime) -> int:
     """Delete invitations that were answered or expired before *before*, and return their count.
 
     The seat and the audit log still show that an invitation was accepted.
     """
-    return len(session.scalars(sa.delete(Invitation).where(*_over(before)).returning(Invitation.id)).all())
+    return len(
+        session.scalars(
+            sa.delete(Invitation).where(*_build_closed_filter(before)).returning(Invitation.id)
+        ).all()
+    )
 
 
-def _invitations_to(session: Session, emails: Collection[str]) -> list[Invitation]:
+def _find_invitations(session: Session, emails: Collection[str]) -> list[Invitation]:
     """Return the invitations sent or referred to any of these email addresses."""
     is_recipient = Invitation.email_key.in_([address_key(email) for email in emails])
     is_referral = sa.func.lower(Invitation.named_email).in_([email.lower() for email in emails])
@@ -42,7 +46,7 @@ def _invitations_to(session: Session, emails: Collection[str]) -> list[Invitatio
 
 def count_invitations(session: Session, emails: Collection[str]) -> int:
     """Count the invitations that mention these email addresses. The caller must check permissions."""
-    return len(_invitations_to(session, emails))
+    return len(_find_invitations(session, emails))
 
 
 def erase_person(
@@ -55,20 +59,20 @@ def erase_person(
     and the person must have no active seats.
     """
     keys, lower = {address_key(email) for email in emails}, {email.lower() for email in emails}
-    for row in _invitations_to(session, emails):
+    for row in _find_invitations(session, emails):
         if row.email_key in keys:
             row.email, row.email_key, row.name = instead, instead, name
         if (row.named_email or "").lower() in lower:
             row.named_email, row.named_name = instead, name
     if not signed:
-        _empty_seats(session, person_id, name)
+        _anonymize_seats(session, person_id, name)
     session.execute(
         sa.update(Member).where(sa.func.lower(Member.contact_email).in_(lower)).values(contact_email="")
     )
     session.flush()
 
 
-def _empty_seats(session: Session, person_id: str, name: str) -> None:
+def _anonymize_seats(session: Session, person_id: str, name: str) -> None:
     session.execute(sa.update(Seat).where(Seat.person_id == person_id).values(title={}))
     seats = sa.select(Seat.id).where(Seat.person_id == person_id)
     session.execute(

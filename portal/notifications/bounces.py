@@ -17,13 +17,13 @@ from portal.core.i18n.messages import msg
 from portal.core.permissions import Role
 from portal.core.state_machine import transition
 from portal.notifications import dsn
-from portal.notifications.models import MESSAGE_MOVES, Message, MessageState
+from portal.notifications.models import MESSAGE_TRANSITIONS, Message, MessageState
 
 _ID: Final = re.compile(r"[0-9a-f]{32}")
 
 
 @dataclass
-class Counts:
+class BounceCounts:
     """Totals for a mailbox: reports read, and messages newly marked, already marked or not found."""
 
     reports: int = 0
@@ -32,43 +32,45 @@ class Counts:
     unknown: int = 0
 
 
-def take_bounces(act: Actor, data: bytes) -> Counts:
+def process_bounces(act: Actor, data: bytes) -> BounceCounts:
     """Mark the messages reported as bounced in *data* (one message or an mbox). Idempotent.
 
     Each report runs in its own transaction. Raises `PortalError` if *data* exceeds `dsn.MAX_MAILBOX_BYTES`.
     """
-    if len(data) > dsn.MAX_BYTES:
-        raise PortalError(msg("The mailbox is larger than %(most)s MB. Divide it.", most=dsn.MAX_BYTES >> 20))
-    counts = Counts()
-    for message in dsn.split(data):
-        for bounce in dsn.read(message):
+    if len(data) > dsn.MAX_MAILBOX_BYTES:
+        raise PortalError(
+            msg("The mailbox is larger than %(most)s MB. Divide it.", most=dsn.MAX_MAILBOX_BYTES >> 20)
+        )
+    counts = BounceCounts()
+    for message in dsn.split_mailbox(data):
+        for bounce in dsn.parse_bounces(message):
             counts.reports += 1
-            outcome = db.run(mark_returned, act, returned=bounce)
+            outcome = db.run(mark_bounced, act, returned=bounce)
             setattr(counts, outcome, getattr(counts, outcome) + 1)
     return counts
 
 
-def mark_returned(session: Session, act: Actor, *, returned: dsn.Returned) -> str:
+def mark_bounced(session: Session, act: Actor, *, returned: dsn.Bounce) -> str:
     """Mark a message as bounced. Return ``marked``, ``known`` (already marked) or ``unknown``."""
     if Role.system not in act.roles:
         raise NotFound
-    message_id = _found(session, returned)
+    message_id = _find_bounced_message(session, returned)
     if message_id is None:
         return "unknown"
-    row = db.lock(session, Message, message_id)
+    row = db.lock_row(session, Message, message_id)
     if row.state in {MessageState.bounced, MessageState.failed}:
         return "known"
     if row.state is MessageState.queued:  # It was sent, but the worker died before recording that.
-        row.state = transition(MESSAGE_MOVES, row.state, MessageState.sent, msg("The message"))
+        row.state = transition(MESSAGE_TRANSITIONS, row.state, MessageState.sent, msg("The message"))
         row.sent_at = act.at
-    row.state = transition(MESSAGE_MOVES, row.state, MessageState.bounced, msg("The message"))
+    row.state = transition(MESSAGE_TRANSITIONS, row.state, MessageState.bounced, msg("The message"))
     row.secret, row.last_error = None, returned.reason
     session.flush()
     log.append(session, act, "notifications:message:bounced", row.id, {})
     return "marked"
 
 
-def _found(session: Session, returned: dsn.Returned) -> str | None:
+def _find_bounced_message(session: Session, returned: dsn.Bounce) -> str | None:
     """Find the message by its id, or else the newest one that was sent to the recipient."""
     if returned.name is not None and _ID.fullmatch(returned.name):
         message_id = session.scalar(sa.select(Message.id).where(Message.id == returned.name))

@@ -30,42 +30,49 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.config import LOOPBACK, Settings
 from portal.core.actor import Actor, system_actor
-from portal.core.i18n.dates import Style, write_instant
-from portal.core.i18n.messages import msg, msg_plural, text_in
-from portal.core.i18n.salutations import salutation
+from portal.core.i18n.dates import DateStyle, format_instant
+from portal.core.i18n.messages import get_localized_text, msg, msg_plural
+from portal.core.i18n.salutations import build_salutation
 from portal.core.paths import TEMPLATES_DIR
 from portal.core.state_machine import transition
-from portal.jobs.queue import delay
+from portal.jobs.queue import get_retry_delay
 from portal.notifications import headers, mailer
-from portal.notifications.dsn import without_secrets
-from portal.notifications.mailer import Backend, Mailer, NotNow, Reader, Rejected, configure
-from portal.notifications.models import MESSAGE_MOVES, Message, MessageState
+from portal.notifications.dsn import redact_server_text
+from portal.notifications.mailer import (
+    MailBackend,
+    Mailer,
+    PermanentMailError,
+    RecipientPreferences,
+    TemporaryMailError,
+    configure_mailer,
+)
+from portal.notifications.models import MESSAGE_TRANSITIONS, Message, MessageState
 
 __all__ = [
     "InboxMailer",
     "Mailer",
     "SmtpMailer",
-    "configure",
+    "configure_mailer",
+    "create_mailer",
     "deliver_due",
-    "is_waiting",
-    "mailer_for",
-    "written",
+    "has_due_message",
+    "render_email",
 ]
 
 log = logging.getLogger(__name__)
 
 LEASE: Final = timedelta(minutes=4)
 """Longer than one attempt can take within the timeouts of `SmtpMailer`."""
-ATTEMPTS: Final = 12
+MAX_SEND_ATTEMPTS: Final = 12
 """A message fails permanently after this many attempts, which take about 2 hours."""
-BATCH: Final = 20
+MIN_BATCH_SIZE: Final = 20
 """The number of messages that one call of `deliver_due` attempts, unless it exceeds `HARD_TIME_LIMIT`."""
-SLICE: Final = 0.4
+SOFT_TIME_LIMIT: Final = 0.4
 """After `MIN_BATCH_SIZE` messages, sending continues only until this many seconds have elapsed.
 
 The job runs every second, and the rest of that second is left for web requests.
 """
-SECONDS: Final = 5.0
+HARD_TIME_LIMIT: Final = 5.0
 """No new message is started after this many seconds."""
 TEMPLATES: Final = TEMPLATES_DIR / "mail"
 
@@ -74,7 +81,7 @@ TEMPLATES: Final = TEMPLATES_DIR / "mail"
 
 
 @lru_cache(maxsize=64)
-def _environment(style: Style) -> jinja2.Environment:
+def _get_environment(style: DateStyle) -> jinja2.Environment:
     """Return the Jinja environment for one date style. Nothing is escaped; undefined values raise."""
     environment = jinja2.Environment(
         loader=jinja2.FileSystemLoader(TEMPLATES),
@@ -95,52 +102,58 @@ def _environment(style: Style) -> jinja2.Environment:
         return msg_plural(singular, plural, n, **params).render(language)
 
     def in_language(texts: Mapping[str, str] | None) -> str:
-        return str(text_in(texts, language))
+        return str(get_localized_text(texts, language))
 
     def greeting(company: Mapping[str, str] | None = None, person: str = "") -> str:
         """Return the salutation followed by a blank line, or "" if there is no name."""
-        opening = salutation(in_language(company), person)
+        opening = build_salutation(in_language(company), person)
         return f"{opening.render(language)}\n\n" if opening else ""
 
     environment.globals.update(
         _=translate, gettext=translate, ngettext=translate_n, language=language, greeting=greeting
     )
-    environment.filters.update(in_language=in_language, when=lambda iso: _when(iso, style))
+    environment.filters.update(in_language=in_language, when=lambda iso: _format_time(iso, style))
     return environment
 
 
-def _when(iso: str, style: Style) -> str:
+def _format_time(iso: str, style: DateStyle) -> str:
     """Format an ISO 8601 time with offset in the reader's style, including the weekday and zone."""
-    return " ".join(write_instant(datetime.fromisoformat(iso), style, weekday=True))
+    return " ".join(format_instant(datetime.fromisoformat(iso), style, weekday=True))
 
 
-def written(
-    template: str, language: str, values: Mapping[str, Any], mail: Mailer, to: Reader | None = None
+def render_email(
+    template: str,
+    language: str,
+    values: Mapping[str, Any],
+    mail: Mailer,
+    to: RecipientPreferences | None = None,
 ) -> tuple[str, str]:
     """Render a message's subject and body, formatting dates as *to* prefers.
 
     The template receives *values* and ``base_url``. Raises `PermanentMailError` if the template is missing,
     fails to render, or has no subject or body.
     """
-    style = Style(language, (to and to.zone) or mail.timezone, era=bool(to and to.era))
+    style = DateStyle(language, (to and to.zone) or mail.timezone, era=bool(to and to.era))
     try:
-        text = _environment(style).get_template(f"{template}.txt").render(**values, base_url=mail.base_url)
+        text = (
+            _get_environment(style).get_template(f"{template}.txt").render(**values, base_url=mail.base_url)
+        )
     except (jinja2.TemplateError, KeyError, TypeError, ValueError) as error:
-        raise Rejected(f"{template}.txt: {type(error).__name__}: {error}") from error
+        raise PermanentMailError(f"{template}.txt: {type(error).__name__}: {error}") from error
     first, _, body = text.partition("\n")
     if not first.startswith("Subject: ") or not body.strip():
-        raise Rejected(f"{template}.txt must begin with a line “Subject: …” and have a text")
+        raise PermanentMailError(f"{template}.txt must begin with a line “Subject: …” and have a text")
     # Collapse whitespace, so that a line break in a name cannot inject a header.
     return " ".join(first.removeprefix("Subject: ").split()), body.strip() + "\n"
 
 
-def _composed(due: Message, at: datetime, mail: Mailer) -> EmailMessage:
+def _compose_email(due: Message, at: datetime, mail: Mailer) -> EmailMessage:
     values = {**due.context, **(mail.decrypt(due.secret) if due.secret else {})}
     if due.template in mail.later:
         values |= mail.later[due.template](values)
-    subject, text = written(due.template, due.language, values, mail, mail.reader(due.recipient))
+    subject, text = render_email(due.template, due.language, values, mail, mail.reader(due.recipient))
     ascii_only = due.recipient.isascii() and mail.sender.isascii()
-    message = EmailMessage(policy=headers.ASCII if ascii_only else headers.UTF8)
+    message = EmailMessage(policy=headers.ASCII_POLICY if ascii_only else headers.UTF8_POLICY)
     local, _, domain = due.recipient.rpartition("@")
     message["From"] = mail.sender
     message["To"] = Address(username=local, domain=domain)
@@ -267,26 +280,26 @@ def _smtp_errors() -> Iterator[None]:
         yield
     except smtplib.SMTPRecipientsRefused as error:
         code, reason = next(iter(error.recipients.values()))
-        raise _refusal(code, reason) from error
+        raise _error_for_reply(code, reason) from error
     except smtplib.SMTPAuthenticationError as error:
         raise OSError(f"{error.smtp_code} the mail server did not accept user and password") from error
     except smtplib.SMTPResponseException as error:
-        raise _refusal(error.smtp_code, error.smtp_error) from error
+        raise _error_for_reply(error.smtp_code, error.smtp_error) from error
     except smtplib.SMTPNotSupportedError as error:
-        raise Rejected("the mail server cannot take this address (no SMTPUTF8)") from error
+        raise PermanentMailError("the mail server cannot take this address (no SMTPUTF8)") from error
 
 
-def _refusal(code: int, reason: object) -> Exception:
+def _error_for_reply(code: int, reason: object) -> Exception:
     text = reason.decode("utf-8", "replace") if isinstance(reason, bytes) else str(reason)
     if code == 421:  # RFC 5321 §3.8: the server is shutting down, whatever the command was.
         return OSError(f"{code} {text}")
-    return (Rejected if code >= 500 else NotNow)(f"{code} {text}")
+    return (PermanentMailError if code >= 500 else TemporaryMailError)(f"{code} {text}")
 
 
-def mailer_for(settings: Settings, reader: Callable[[str], Reader] | None = None) -> Mailer:
+def create_mailer(settings: Settings, reader: Callable[[str], RecipientPreferences] | None = None) -> Mailer:
     """Build the mailer for *settings*, to pass to `configure_mailer`. For *reader*, see `Mailer`."""
     inbox = settings.mail == "inbox"
-    backend: Backend = InboxMailer(settings.outbox_dir) if inbox else SmtpMailer(settings.mail)
+    backend: MailBackend = InboxMailer(settings.outbox_dir) if inbox else SmtpMailer(settings.mail)
     instance = Mailer(backend, settings.mail_from, settings.base_url, settings.secrets, settings.timezone)
     return replace(instance, reader=reader) if reader else instance
 
@@ -294,19 +307,19 @@ def mailer_for(settings: Settings, reader: Callable[[str], Reader] | None = None
 # --- Sending ---
 
 
-@db.prepared
-def _leased(at: datetime, until: datetime) -> sa.Executable:
+@db.prepared_query
+def _lease_statement(at: datetime, until: datetime) -> sa.Executable:
     due = sa.select(Message.id).where(Message.state == MessageState.queued, Message.next_at <= at)
     first = due.order_by(Message.next_at, Message.id).limit(1).with_for_update(skip_locked=True)
     update = sa.update(Message).where(Message.id == first.correlate(None).scalar_subquery())
     return update.values(attempts=Message.attempts + 1, next_at=until).returning(*Message.__table__.columns)
 
 
-def _lease(session: Session, act: Actor) -> Message | None:
-    return db.first(_leased(session, act.at, act.at + LEASE))
+def _lease_next(session: Session, act: Actor) -> Message | None:
+    return db.first_or_none(_lease_statement(session, act.at, act.at + LEASE))
 
 
-def is_waiting(session: Session, act: Actor) -> bool:
+def has_due_message(session: Session, act: Actor) -> bool:
     """Return whether a message is due. Read-only, so that an idle worker takes no write lock."""
     query = (
         sa.select(Message.id).where(Message.state == MessageState.queued, Message.next_at <= act.at).limit(1)
@@ -314,36 +327,36 @@ def is_waiting(session: Session, act: Actor) -> bool:
     return session.scalar(query) is not None
 
 
-@db.prepared
-def _sent(message_id: str, at: datetime) -> sa.Executable:
+@db.prepared_query
+def _mark_sent(message_id: str, at: datetime) -> sa.Executable:
     # Avoid "=": PostgreSQL's statistics show the queue as empty, so it would scan all queued messages.
     is_queued = Message.state.is_not_distinct_from(MessageState.queued)
     queued = sa.update(Message).where(Message.id == message_id, is_queued)
     return queued.values(state=MessageState.sent, sent_at=at, secret=sa.null(), last_error=sa.null())
 
 
-def _settle(
+def _record_outcome(
     session: Session, act: Actor, *, due: Message, trouble: Exception | None, more: bool
 ) -> Message | None:
     """Record the outcome of an attempt. With *more*, lease the next message in the same commit."""
     if trouble is None:
-        _sent(session, due.id, act.at)
+        _mark_sent(session, due.id, act.at)
     else:
-        _not_sent(session, act, due, trouble)
-    return _lease(session, act) if more else None
+        _record_failure(session, act, due, trouble)
+    return _lease_next(session, act) if more else None
 
 
-def _not_sent(session: Session, act: Actor, due: Message, trouble: Exception) -> None:
-    row = db.lock(session, Message, due.id)
+def _record_failure(session: Session, act: Actor, due: Message, trouble: Exception) -> None:
+    row = db.lock_row(session, Message, due.id)
     if row.state is not MessageState.queued or row.attempts != due.attempts:
         return  # Our lease expired, and another worker has taken over.
-    final = isinstance(trouble, Rejected)
-    row.last_error = without_secrets(str(trouble) if final else f"{type(trouble).__name__}: {trouble}")
-    if final or row.attempts >= ATTEMPTS:
-        row.state = transition(MESSAGE_MOVES, row.state, MessageState.failed, msg("The message"))
+    final = isinstance(trouble, PermanentMailError)
+    row.last_error = redact_server_text(str(trouble) if final else f"{type(trouble).__name__}: {trouble}")
+    if final or row.attempts >= MAX_SEND_ATTEMPTS:
+        row.state = transition(MESSAGE_TRANSITIONS, row.state, MessageState.failed, msg("The message"))
         row.secret = None
     else:
-        row.next_at = act.at + delay(row.attempts)
+        row.next_at = act.at + get_retry_delay(row.attempts)
 
 
 def deliver_due(at: datetime, *, clock: Callable[[], datetime] | None = None) -> int:
@@ -359,25 +372,27 @@ def deliver_due(at: datetime, *, clock: Callable[[], datetime] | None = None) ->
 
     # Lease one message at a time, so that no lease expires while its message is waiting.
     started, tried, sent = time.monotonic(), 0, 0
-    due = db.run(_lease, system_actor(now())) if db.read(is_waiting, system_actor(now())) else None
+    due = db.run(_lease_next, system_actor(now())) if db.read(has_due_message, system_actor(now())) else None
     while due is not None:
-        error = _send(due, now())
+        error = _try_send(due, now())
         tried, sent = tried + 1, sent + (error is None)
-        in_time = time.monotonic() - started < (SECONDS if tried < BATCH else SLICE)
+        in_time = time.monotonic() - started < (
+            HARD_TIME_LIMIT if tried < MIN_BATCH_SIZE else SOFT_TIME_LIMIT
+        )
         more = in_time and not isinstance(error, OSError)
-        due = db.run(_settle, system_actor(now()), due=due, trouble=error, more=more)
+        due = db.run(_record_outcome, system_actor(now()), due=due, trouble=error, more=more)
     return sent
 
 
-def _send(due: Message, at: datetime) -> Exception | None:
+def _try_send(due: Message, at: datetime) -> Exception | None:
     """Send one message. Return the exception if it fails, otherwise None."""
-    mail = mailer.current()
+    mail = mailer.get_mailer()
     error: Exception | None = None
     try:
-        mail.backend.send(due.id, _composed(due, at, mail))
+        mail.backend.send(due.id, _compose_email(due, at, mail))
     except Exception as exc:  # noqa: BLE001 - one bad message must not block the others
         error = exc
-    outcome = "sent" if error is None else "refused" if isinstance(error, Rejected) else "not yet"
+    outcome = "sent" if error is None else "refused" if isinstance(error, PermanentMailError) else "not yet"
     facts = {
         "event": "mail",
         "message": due.id,

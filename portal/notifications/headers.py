@@ -9,7 +9,7 @@ from functools import lru_cache
 from typing import Any, Final
 
 
-class _Headers(HeaderRegistry):
+class _CachingHeaderRegistry(HeaderRegistry):
     """A header registry with caches. The standard one creates a class and reparses for every header."""
 
     __getitem__ = lru_cache(maxsize=64)(HeaderRegistry.__getitem__)
@@ -20,13 +20,13 @@ class _Headers(HeaderRegistry):
 
 
 @lru_cache(maxsize=256)
-def _encoded(subject: str, linesep: str) -> str:
+def _encode_subject(subject: str, linesep: str) -> str:
     """Encode and fold a subject. Cached, because that is slow and many recipients share a subject."""
     charset = "us-ascii" if subject.isascii() else "utf-8"
     return Header(subject, charset, maxlinelen=76, header_name="Subject").encode(linesep=linesep)
 
 
-class _WholeSubjects(EmailPolicy):
+class _ExactSubjectPolicy(EmailPolicy):
     """An `EmailPolicy` that preserves the subject exactly.
 
     The standard library encodes only the words that need it and folds the line next to them, so the reader
@@ -37,7 +37,7 @@ class _WholeSubjects(EmailPolicy):
         """Fold the header *name* into lines of at most 76 characters where possible."""
         if name.lower() != "subject":
             return str(super().fold(name, value))
-        return f"{name}: {_encoded(str(value), self.linesep)}{self.linesep}"
+        return f"{name}: {_encode_subject(str(value), self.linesep)}{self.linesep}"
 
     def fold_binary(self, name: str, value: Any) -> bytes:
         """Fold the header like `fold`, returning bytes."""
@@ -46,7 +46,9 @@ class _WholeSubjects(EmailPolicy):
         return self.fold(name, value).encode("ascii")
 
 
-ASCII: Final = _WholeSubjects(header_factory=_Headers(), linesep=SMTP.linesep)
+ASCII_POLICY: Final = _ExactSubjectPolicy(header_factory=_CachingHeaderRegistry(), linesep=SMTP.linesep)
 """The policy for ASCII email addresses."""
-UTF8: Final = _WholeSubjects(header_factory=_Headers(), linesep=SMTP.linesep, utf8=True)
+UTF8_POLICY: Final = _ExactSubjectPolicy(
+    header_factory=_CachingHeaderRegistry(), linesep=SMTP.linesep, utf8=True
+)
 """The policy for non-ASCII email addresses. The mail server must support SMTPUTF8."""

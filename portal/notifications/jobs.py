@@ -16,5 +16,5 @@ def register_jobs(jobs: JobRegistry) -> None:
         "notifications.deliver",
         every=timedelta(seconds=1),
         run=lambda act: delivery.deliver_due(act.at, clock=lambda: datetime.now(UTC)) > 0,
-        due=partial(db.read, delivery.is_waiting),
+        due=partial(db.read, delivery.has_due_message),
     )

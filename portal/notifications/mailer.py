@@ -13,10 +13,10 @@ from typing import Any, Protocol
 
 from cryptography.fernet import InvalidToken
 
-from portal.core.encryption import Secrets, box
+from portal.core.encryption import Secrets, create_cipher
 
 
-class Backend(Protocol):
+class MailBackend(Protocol):
     """A transport that sends one message at a time."""
 
     def send(self, name: str, message: EmailMessage) -> None:
@@ -26,24 +26,24 @@ class Backend(Protocol):
         """
 
 
-class Rejected(Exception):  # noqa: N818
+class PermanentMailError(Exception):
     """The mail server will never accept this message, so it must not be retried."""
 
 
-class NotNow(Exception):  # noqa: N818
+class TemporaryMailError(Exception):
     """The mail server cannot accept this message now, but may accept others."""
 
 
 @dataclass(frozen=True)
-class Reader:
+class RecipientPreferences:
     """A recipient's date preferences: an IANA zone (None for the association's) and Japanese eras."""
 
     zone: str | None = None
     era: bool = False
 
 
-def _anybody(_email: str) -> Reader:
-    return Reader()
+def _default_preferences(_email: str) -> RecipientPreferences:
+    return RecipientPreferences()
 
 
 @dataclass(frozen=True)
@@ -55,12 +55,12 @@ class Mailer:
     users.
     """
 
-    backend: Backend
+    backend: MailBackend
     sender: str
     base_url: str
     secret_key: Secrets = field(repr=False)
     timezone: str = "Asia/Tokyo"
-    reader: Callable[[str], Reader] = _anybody
+    reader: Callable[[str], RecipientPreferences] = _default_preferences
     later: Mapping[str, Callable[[Mapping[str, Any]], Mapping[str, Any]]] = field(default_factory=dict)
     """Per template, a function that supplies the values that exist only after the transaction commits."""
 
@@ -71,14 +71,14 @@ class Mailer:
 
     def encrypt(self, secret: Mapping[str, str]) -> bytes:
         """Encrypt *secret* with the installation's key (Fernet: AES-128-CBC and HMAC)."""
-        return box(self.secret_key, "outbox").encrypt(json.dumps(dict(secret)).encode())
+        return create_cipher(self.secret_key, "outbox").encrypt(json.dumps(dict(secret)).encode())
 
     def decrypt(self, token: bytes) -> Mapping[str, str]:
         """Decrypt *token*. Raises `PermanentMailError` if the secret key has changed."""
         try:
-            secret: Mapping[str, str] = json.loads(box(self.secret_key, "outbox").decrypt(token))
+            secret: Mapping[str, str] = json.loads(create_cipher(self.secret_key, "outbox").decrypt(token))
         except InvalidToken as error:
-            raise Rejected(
+            raise PermanentMailError(
                 "the secret of this message was encrypted with another RENSHO_SECRET_KEY"
             ) from error
         return secret
@@ -87,13 +87,13 @@ class Mailer:
 _mailer: Mailer | None = None
 
 
-def configure(mailer: Mailer | None) -> None:
+def configure_mailer(mailer: Mailer | None) -> None:
     """Set the mailer that `outbox.enqueue_message` and `delivery.deliver_due` use."""
     global _mailer  # noqa: PLW0603 - one installation per process
     _mailer = mailer
 
 
-def current() -> Mailer:
+def get_mailer() -> Mailer:
     """Return the current mailer. Raises `RuntimeError` before `configure_mailer` is called."""
     if _mailer is None:
         raise RuntimeError("no mailer is configured")

@@ -10,7 +10,7 @@ from typing import Any
 import sqlalchemy as sa
 from sqlalchemy.orm import Mapped, mapped_column
 
-from portal.db import Base, Id, Instant, Json, choice
+from portal.db import Base, Id, Instant, Json, enum_type
 
 
 class MessageState(StrEnum):
@@ -22,7 +22,7 @@ class MessageState(StrEnum):
     failed = "failed"
 
 
-MESSAGE_MOVES: Mapping[MessageState, frozenset[MessageState]] = {
+MESSAGE_TRANSITIONS: Mapping[MessageState, frozenset[MessageState]] = {
     MessageState.queued: frozenset({MessageState.sent, MessageState.failed}),
     MessageState.sent: frozenset({MessageState.bounced}),
     MessageState.bounced: frozenset(),
@@ -44,7 +44,7 @@ class Message(Base):
     secret: Mapped[bytes | None] = mapped_column(
         sa.LargeBinary, comment="secrets of the template (links), encrypted; wiped once sent or given up"
     )
-    state: Mapped[MessageState] = mapped_column(choice(MessageState, "state"), comment="what became of it")
+    state: Mapped[MessageState] = mapped_column(enum_type(MessageState, "state"), comment="what became of it")
     created_at: Mapped[datetime] = mapped_column(Instant, comment="when it was queued")
     next_at: Mapped[datetime] = mapped_column(
         Instant, comment="next attempt, or end of the lease of the present one"

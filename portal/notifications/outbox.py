@@ -22,18 +22,20 @@ from portal.core.permissions import Permission
 from portal.core.state_machine import transition
 from portal.jobs.queue import Backlog
 from portal.notifications import mailer
-from portal.notifications.models import MESSAGE_MOVES, Message, MessageState
+from portal.notifications.models import MESSAGE_TRANSITIONS, Message, MessageState
 
-PAGE = 100
+MESSAGES_PER_PAGE = 100
 """The page size of the staff's message list."""
 ADDRESS_CHANGED: Final = "identity/email_changed"
 """The template of the last message to a person's former email address. Its context has ``person_id``."""
 
-PERSONAL: Final = frozenset({"invitation", "invitation_reminder", "identity/reset", "identity/email_confirm"})
+SECRET_LINK_TEMPLATES: Final = frozenset(
+    {"invitation", "invitation_reminder", "identity/reset", "identity/email_confirm"}
+)
 """Templates with a secret link. The link is erased once sent, so they must be reissued, not resent."""
 
 
-def add(
+def enqueue_message(
     session: Session,
     act: Actor,
     *,
@@ -50,10 +52,10 @@ def add(
     holds links that grant access; it is stored encrypted and erased once sent. If two transactions queue the
     same key concurrently, the later one waits for the earlier.
     """
-    if secret and template not in PERSONAL:
+    if secret and template not in SECRET_LINK_TEMPLATES:
         raise ValueError(f"{template} is given a secret and is not among PERSONAL")
     message_id = new_id()
-    is_new = db.insert_new(
+    is_new = db.insert_if_absent(
         session,
         Message,
         "key",
@@ -63,7 +65,7 @@ def add(
         language=language,
         template=template,
         context=dict(context),
-        secret=mailer.current().encrypt(secret) if secret else None,
+        secret=mailer.get_mailer().encrypt(secret) if secret else None,
         state=MessageState.queued,
         created_at=act.at,
         next_at=act.at,
@@ -73,7 +75,7 @@ def add(
     return message_id if is_new else session.scalars(sa.select(Message.id).where(Message.key == key)).one()
 
 
-def withdraw(session: Session, _act: Actor, *, key: str) -> bool:
+def cancel_message(session: Session, _act: Actor, *, key: str) -> bool:
     """Cancel a queued message whose link is no longer valid. Return False if it is not queued.
 
     If the worker is sending it at that moment, it is still delivered, with a dead link.
@@ -82,16 +84,16 @@ def withdraw(session: Session, _act: Actor, *, key: str) -> bool:
     message = session.scalars(query.execution_options(populate_existing=True)).first()
     if message is None or message.state is not MessageState.queued:
         return False
-    message.state = transition(MESSAGE_MOVES, message.state, MessageState.failed, msg("The message"))
+    message.state = transition(MESSAGE_TRANSITIONS, message.state, MessageState.failed, msg("The message"))
     message.secret, message.last_error = None, "withdrawn before it was sent"
     session.flush()
     return True
 
 
-_LOST: Final = (MessageState.bounced, MessageState.failed)
+_UNDELIVERED: Final = (MessageState.bounced, MessageState.failed)
 
 
-def repeat(session: Session, act: Actor, *, message_id: str) -> str:
+def resend_message(session: Session, act: Actor, *, message_id: str) -> str:
     """Queue a copy of a bounced or failed message and return the copy's id. Idempotent.
 
     The original keeps its outcome, and a late bounce for it is not attributed to the copy. Raises `Conflict`
@@ -99,10 +101,10 @@ def repeat(session: Session, act: Actor, *, message_id: str) -> str:
     person no longer uses.
     """
     require_permission(act, Permission.messages_repeat)
-    row = db.lock(session, Message, message_id)
-    if row.state not in _LOST:
+    row = db.lock_row(session, Message, message_id)
+    if row.state not in _UNDELIVERED:
         raise Conflict(msg("This message is out, and nobody has said that it did not arrive."))
-    if row.template in PERSONAL:
+    if row.template in SECRET_LINK_TEMPLATES:
         raise Conflict(
             msg("This message had a personal link, which is spent. Send a new one from where it came from.")
         )
@@ -111,10 +113,10 @@ def repeat(session: Session, act: Actor, *, message_id: str) -> str:
     )
     if session.scalar(moved.limit(1)) is not None:
         raise Conflict(msg("The person has another address by now. Nothing is sent to the old one."))
-    return add(
+    return enqueue_message(
         session,
         act,
-        key=_again(row),
+        key=_resend_key(row),
         to=row.recipient,
         language=row.language,
         template=row.template,
@@ -122,21 +124,21 @@ def repeat(session: Session, act: Actor, *, message_id: str) -> str:
     )
 
 
-def _again(row: Message) -> str:
+def _resend_key(row: Message) -> str:
     """Return the key for this message's copy. Like the original key, it ends with the seat id."""
     return f"again:{row.id}:{row.key[-32:]}"
 
 
-def _out(before: datetime) -> tuple[sa.ColumnElement[bool], ...]:
+def _is_expired(before: datetime) -> tuple[sa.ColumnElement[bool], ...]:
     return Message.state != MessageState.queued, Message.created_at < before
 
 
-def has_past(session: Session, *, before: datetime) -> bool:
+def has_expired_messages(session: Session, *, before: datetime) -> bool:
     """Return whether any unqueued message predates *before*, even one that a campaign still needs."""
-    return session.scalar(sa.select(Message.id).where(*_out(before)).limit(1)) is not None
+    return session.scalar(sa.select(Message.id).where(*_is_expired(before)).limit(1)) is not None
 
 
-def forget(session: Session, *, before: datetime) -> int:
+def purge_expired_messages(session: Session, *, before: datetime) -> int:
     """Delete unqueued messages that predate *before*, and return their number.
 
     A campaign's messages are retained until its newest one predates *before*, so the evidence that a company
@@ -152,26 +154,29 @@ def forget(session: Session, *, before: datetime) -> int:
         (Message.template != ADDRESS_CHANGED, sa.or_(campaign.is_(None), campaign.not_in(active_campaigns))),
         (Message.template == ADDRESS_CHANGED, ~sent_before),
     ):
-        delete = sa.delete(Message).where(*_out(before), *conditions).returning(Message.id)
+        delete = sa.delete(Message).where(*_is_expired(before), *conditions).returning(Message.id)
         count += len(session.scalars(delete, execution_options={"synchronize_session": False}).all())
     return count
 
 
-def _to(addresses: Iterable[str]) -> sa.ColumnElement[bool]:
+def _is_addressed_to(addresses: Iterable[str]) -> sa.ColumnElement[bool]:
     return sa.func.lower(Message.recipient).in_([address.lower() for address in addresses])
 
 
-def count_to(session: Session, addresses: Iterable[str]) -> int:
+def count_messages_to(session: Session, addresses: Iterable[str]) -> int:
     """Count the stored messages to these email addresses. The caller must check permissions."""
-    return session.scalar(sa.select(sa.func.count()).select_from(Message).where(_to(addresses))) or 0
+    return (
+        session.scalar(sa.select(sa.func.count()).select_from(Message).where(_is_addressed_to(addresses)))
+        or 0
+    )
 
 
-def forget_to(session: Session, addresses: Iterable[str]) -> None:
+def delete_messages_to(session: Session, addresses: Iterable[str]) -> None:
     """Delete all messages to these email addresses, sent or not. The caller must check permissions."""
-    session.execute(sa.delete(Message).where(_to(addresses)))
+    session.execute(sa.delete(Message).where(_is_addressed_to(addresses)))
 
 
-def given_up(session: Session, person_id: str) -> frozenset[str]:
+def list_former_addresses(session: Session, person_id: str) -> frozenset[str]:
     """Return a person's former email addresses, from their `ADDRESS_CHANGED` notices."""
     is_about_person = db.json_field(Message.context, "person_id").in_([person_id, f'"{person_id}"'])
     query = sa.select(Message.recipient).where(Message.template == ADDRESS_CHANGED, is_about_person)
@@ -195,7 +200,7 @@ class MessageView:
     """Whether `resend_message` can send it again."""
 
 
-ORDERS: Final[Mapping[str, Any]] = {
+MESSAGE_SORT_COLUMNS: Final[Mapping[str, Any]] = {
     "to": sa.func.lower(Message.recipient),
     "message": Message.template,
     "queued": Message.id,
@@ -206,7 +211,7 @@ ORDERS: Final[Mapping[str, Any]] = {
 """The columns by which messages can be sorted."""
 
 
-def messages(
+def list_messages(
     session: Session,
     act: Actor,
     *,
@@ -229,26 +234,26 @@ def messages(
     if text:
         where.append(Message.recipient.icontains(text, autoescape=True))
     count = session.scalar(sa.select(sa.func.count()).select_from(Message).where(*where)) or 0
-    order = ORDERS[sort]
+    order = MESSAGE_SORT_COLUMNS[sort]
     rows = session.scalars(
         sa.select(Message)
         .where(*where)
         .order_by(sa.nulls_last(order.desc() if descending else order.asc()), Message.id.desc())
-        .limit(PAGE)
-        .offset((max(page, 1) - 1) * PAGE)
+        .limit(MESSAGES_PER_PAGE)
+        .offset((max(page, 1) - 1) * MESSAGES_PER_PAGE)
     )
-    return _views(session, rows.all()), count
+    return _to_views(session, rows.all()), count
 
 
-def messages_after(session: Session, act: Actor, *, after: str, limit: int) -> tuple[MessageView, ...]:
+def list_messages_after(session: Session, act: Actor, *, after: str, limit: int) -> tuple[MessageView, ...]:
     """Return up to *limit* messages with ids greater than *after*, oldest first."""
     require_permission(act, Permission.messages_read)
     query = sa.select(Message).where(Message.id > after).order_by(Message.id).limit(limit)
-    return _views(session, session.scalars(query).all())
+    return _to_views(session, session.scalars(query).all())
 
 
-def _views(session: Session, rows: Sequence[Message]) -> tuple[MessageView, ...]:
-    resend_keys = [_again(row) for row in rows if row.state in _LOST]
+def _to_views(session: Session, rows: Sequence[Message]) -> tuple[MessageView, ...]:
+    resend_keys = [_resend_key(row) for row in rows if row.state in _UNDELIVERED]
     repeated = (
         set(session.scalars(sa.select(Message.key).where(Message.key.in_(resend_keys))))
         if resend_keys
@@ -265,13 +270,15 @@ def _views(session: Session, rows: Sequence[Message]) -> tuple[MessageView, ...]
             row.sent_at,
             row.attempts,
             row.last_error,
-            row.state in _LOST and row.template not in PERSONAL and _again(row) not in repeated,
+            row.state in _UNDELIVERED
+            and row.template not in SECRET_LINK_TEMPLATES
+            and _resend_key(row) not in repeated,
         )
         for row in rows
     )
 
 
-def backlog(session: Session, act: Actor) -> Backlog:
+def get_mail_backlog(session: Session, act: Actor) -> Backlog:
     """Return the outbox's backlog at the actor's time. Age counts from creation, not the last retry."""
     queued, failed = (Message.state == state for state in (MessageState.queued, MessageState.failed))
     query = sa.select(sa.func.count(), sa.func.min(Message.created_at)).where(queued)
@@ -281,26 +288,26 @@ def backlog(session: Session, act: Actor) -> Backlog:
 
 
 @dataclass(frozen=True)
-class Outcome:
+class MessageStatus:
     """A message's delivery state, and the error if it was not delivered."""
 
     state: str
     error: str | None
 
 
-def outcomes(session: Session, *, keys: Iterable[str]) -> Mapping[str, Outcome]:
+def get_message_statuses(session: Session, *, keys: Iterable[str]) -> Mapping[str, MessageStatus]:
     """Return the delivery status of the messages with these keys. Unknown keys are omitted."""
     key_list = list(keys)
-    statuses: dict[str, Outcome] = {}
+    statuses: dict[str, MessageStatus] = {}
     for start in range(0, len(key_list), 500):  # Query in chunks to limit the number of SQL parameters.
         query = sa.select(Message.key, Message.state, Message.last_error)
         for key, state, error in session.execute(query.where(Message.key.in_(key_list[start : start + 500]))):
-            statuses[key] = Outcome(state.value, error)
+            statuses[key] = MessageStatus(state.value, error)
     return statuses
 
 
 @dataclass(frozen=True)
-class Latest:
+class LatestMessage:
     """The template, queue time and state of a campaign's newest message to one seat."""
 
     template: str
@@ -309,7 +316,9 @@ class Latest:
 
 
 @db.cached_query
-def latest_of_campaign(session: Session, campaign_id: str, *, since: datetime) -> Mapping[str, Latest]:
+def get_latest_campaign_messages(
+    session: Session, campaign_id: str, *, since: datetime
+) -> Mapping[str, LatestMessage]:
     """Return the campaign's newest message to each seat, keyed by seat id, in one query.
 
     This relies on callers ending a message's key with the seat id and putting ``campaign_id`` in its context.
@@ -328,4 +337,4 @@ def latest_of_campaign(session: Session, campaign_id: str, *, since: datetime) -
             newest, newest.c.id == Message.id
         )
     )
-    return {key: Latest(template, at, state.value) for key, template, at, state in rows}
+    return {key: LatestMessage(template, at, state.value) for key, template, at, state in rows}

@@ -25,21 +25,21 @@ from portal.notifications import failed_jobs, outbox
 from portal.notifications.models import MessageState
 from portal.web.access import public, route
 from portal.web.components import tables
-from portal.web.components.table_view import listing
-from portal.web.components.tables import Choice, Column, Spec
+from portal.web.components.table_view import get_table_listing
+from portal.web.components.tables import TableColumn, TableFilter, TableSpec
 from portal.web.context import current_actor
 from portal.web.local_access import is_inbox_available
 from portal.web.responses import flash_and_redirect
 
 bp = Blueprint("notifications", __name__)
 
-STATE_WORDS: dict[str, tuple[LazyMessage, str]] = {
+STATE_LABELS: dict[str, tuple[LazyMessage, str]] = {
     MessageState.queued: (msg("queued"), "wait"),
     MessageState.sent: (msg("sent"), "good"),
     MessageState.bounced: (msg("bounced"), "bad"),
     MessageState.failed: (msg("failed"), "bad"),
 }
-KIND_WORDS: dict[str, LazyMessage] = {
+KIND_LABELS: dict[str, LazyMessage] = {
     "invitation": msg("Invitation"),
     "members/authority": msg("Authority to sign"),
     "invitation_reminder": msg("Reminder of an invitation"),
@@ -84,7 +84,7 @@ KIND_WORDS: dict[str, LazyMessage] = {
     "identity/seat": msg("Seat given, changed or ended"),
     "identity/factor": msg("Change of how somebody signs in"),
 }
-JOB_WORDS: dict[str, LazyMessage] = {
+JOB_LABELS: dict[str, LazyMessage] = {
     "api.webhook": msg("Calling a webhook"),
     "errands.do": msg("Reading or making a large file"),
     "errands.tell": msg("Telling somebody that their file is ready"),
@@ -93,25 +93,27 @@ JOB_WORDS: dict[str, LazyMessage] = {
     "works.index": msg("Making works searchable"),
     "works.tell_of_claims": msg("Telling companies of titles in two lists"),
 }
-SPEC = Spec(
+MESSAGE_TABLE = TableSpec(
     columns=(
-        Column("to", msg("To")),
-        Column("message", msg("Message")),
-        Column("queued", msg("Queued"), falls=True),
-        Column("state", msg("State")),
-        Column("sent", msg("Sent"), falls=True),
-        Column("attempts", msg("Attempts"), numeric=True, falls=True),
+        TableColumn("to", msg("To")),
+        TableColumn("message", msg("Message")),
+        TableColumn("queued", msg("Queued"), falls=True),
+        TableColumn("state", msg("State")),
+        TableColumn("sent", msg("Sent"), falls=True),
+        TableColumn("attempts", msg("Attempts"), numeric=True, falls=True),
     ),
     sort="queued",
     choices=(
-        Choice("state", msg("State"), tuple((key, words) for key, (words, _tone) in STATE_WORDS.items())),
-        Choice("kind", msg("Message"), tuple(KIND_WORDS.items())),
+        TableFilter(
+            "state", msg("State"), tuple((key, words) for key, (words, _tone) in STATE_LABELS.items())
+        ),
+        TableFilter("kind", msg("Message"), tuple(KIND_LABELS.items())),
     ),
     text=msg("Search addresses"),
-    size=outbox.PAGE,
+    size=outbox.MESSAGES_PER_PAGE,
 )
 
-_NEWEST = 200
+_INBOX_LIMIT = 200
 _ID = re.compile(r"[0-9a-f]{32}")
 _LINK = re.compile(r"https?://[^\s<>\"']*[^\s<>\"'.,;:!?)\]}」』。、]")
 
@@ -119,7 +121,7 @@ _LINK = re.compile(r"https?://[^\s<>\"']*[^\s<>\"'.,;:!?)\]}」』。、]")
 @route(bp, "/messages", Permission.messages_read)
 def index() -> ResponseReturnValue:
     """List messages and their delivery state. Bodies are omitted, as they may contain secret links."""
-    table = listing(SPEC)
+    table = get_table_listing(MESSAGE_TABLE)
     query = table.wanted
     filters: dict[str, Any] = {
         "state": query.of("state"),
@@ -128,39 +130,39 @@ def index() -> ResponseReturnValue:
         "sort": query.sort,
         "descending": query.descending,
     }
-    messages, count = db.read(outbox.messages, current_actor(), **filters, page=query.page)
-    page, pages, _first = tables.cut(count, query.page, SPEC.size)
+    messages, count = db.read(outbox.list_messages, current_actor(), **filters, page=query.page)
+    page, pages, _first = tables.get_page_bounds(count, query.page, MESSAGE_TABLE.size)
     if page != query.page:  # The requested page is out of range.
-        messages, count = db.read(outbox.messages, current_actor(), **filters, page=page)
+        messages, count = db.read(outbox.list_messages, current_actor(), **filters, page=page)
     return render_template(
         "notifications/index.html",
         messages=messages,
-        kinds=KIND_WORDS,
-        states=STATE_WORDS,
-        table=table.of(tables.Slice(messages, page, pages, count)),
-        given_up=db.read(queue.given_up, current_actor()),
-        jobs=JOB_WORDS,
+        kinds=KIND_LABELS,
+        states=STATE_LABELS,
+        table=table.of(tables.TablePage(messages, page, pages, count)),
+        given_up=db.read(queue.count_dead_jobs, current_actor()),
+        jobs=JOB_LABELS,
     )
 
 
 @route(bp, "/messages/<outgoing_id>/repeat", Permission.messages_repeat, methods=("POST",))
 def repeat(outgoing_id: str) -> ResponseReturnValue:
     """Resend an undelivered message."""
-    db.run(outbox.repeat, current_actor(), message_id=outgoing_id)
+    db.run(outbox.resend_message, current_actor(), message_id=outgoing_id)
     return flash_and_redirect(msg("The message is sent again."), "notifications.index")
 
 
 @route(bp, "/messages/jobs/repeat", Permission.messages_repeat, methods=("POST",))
 def repeat_jobs() -> ResponseReturnValue:
     """Retry all permanently failed jobs."""
-    db.run(queue.try_again, current_actor())
+    db.run(queue.retry_dead_jobs, current_actor())
     return flash_and_redirect(msg("What was given up is tried again."), "notifications.index")
 
 
 @route(bp, "/messages/jobs/dismiss", Permission.messages_repeat, methods=("POST",))
 def dismiss_jobs() -> ResponseReturnValue:
     """Discard all permanently failed jobs."""
-    db.run(failed_jobs.drop, current_actor(), shown=request.form.get("shown", 0, type=int))
+    db.run(failed_jobs.discard_failed_jobs, current_actor(), shown=request.form.get("shown", 0, type=int))
     return flash_and_redirect(msg("What was given up is dropped."), "notifications.index")
 
 
@@ -168,7 +170,7 @@ def dismiss_jobs() -> ResponseReturnValue:
 
 
 @dataclass(frozen=True)
-class Mail:
+class InboxMessage:
     """A message in the local inbox."""
 
     id: str
@@ -184,7 +186,7 @@ class Mail:
         return "" if body is None else str(body.get_content())
 
 
-def for_this_machine() -> Settings:
+def require_inbox_access() -> Settings:
     """Return the settings if this request may read the inbox; raise `NotFound` otherwise."""
     if not is_inbox_available():
         raise NotFound
@@ -192,18 +194,18 @@ def for_this_machine() -> Settings:
     return settings
 
 
-def _mail(path: Path) -> Mail:
+def _read_inbox_message(path: Path) -> InboxMessage:
     message = BytesParser(policy=policy.default).parsebytes(path.read_bytes(), headersonly=True)
-    return Mail(path.stem, str(message["To"]), str(message["Subject"]), _sent(message), path)
+    return InboxMessage(path.stem, str(message["To"]), str(message["Subject"]), _get_sent_time(message), path)
 
 
-def _sent(message: EmailMessage) -> datetime | None:
+def _get_sent_time(message: EmailMessage) -> datetime | None:
     """Return the time in the Date header, or None if it is missing or invalid."""
     at: datetime | None = getattr(message["Date"], "datetime", None)
     return at
 
 
-def linked(text: str) -> Markup:
+def linkify_text(text: str) -> Markup:
     """Escape *text* as HTML, turning URLs into links and preserving line breaks."""
     html, end = Markup(""), 0
     for match in _LINK.finditer(text):
@@ -216,18 +218,18 @@ def linked(text: str) -> Markup:
 @public(bp, "/inbox")
 def inbox() -> ResponseReturnValue:
     """List the newest messages in the local inbox."""
-    settings = for_this_machine()
+    settings = require_inbox_access()
     folder = settings.outbox_dir
-    paths = sorted(folder.glob("*.eml"), reverse=True)[:_NEWEST] if folder.is_dir() else []
-    mails = [_mail(path) for path in paths]
+    paths = sorted(folder.glob("*.eml"), reverse=True)[:_INBOX_LIMIT] if folder.is_dir() else []
+    mails = [_read_inbox_message(path) for path in paths]
     return render_template("notifications/inbox.html", mails=mails, has_mail_server=settings.mail != "inbox")
 
 
 @public(bp, "/inbox/<message_id>")
 def mail(message_id: str) -> ResponseReturnValue:
     """Show one message from the local inbox."""
-    path = for_this_machine().outbox_dir / f"{message_id}.eml"
+    path = require_inbox_access().outbox_dir / f"{message_id}.eml"
     if not _ID.fullmatch(message_id) or not path.is_file():
         raise NotFound
-    message = _mail(path)
-    return render_template("notifications/mail.html", mail=message, text=linked(message.text))
+    message = _read_inbox_message(path)
+    return render_template("notifications/mail.html", mail=message, text=linkify_text(message.text))

@@ -9,8 +9,8 @@ from portal import db
 from portal.core.actor import Actor
 from portal.jobs.registry import JobRegistry, Lane, throttle_check
 from portal.letters.installation import Installation
-from portal.ops.backup.file_refs import named
-from portal.ops.backup.ownership import may_sweep
+from portal.ops.backup.file_refs import list_referenced_digests
+from portal.ops.backup.ownership import owns_file_stores
 
 
 def register_jobs(jobs: JobRegistry, installation: Installation) -> None:
@@ -24,6 +24,10 @@ def register_jobs(jobs: JobRegistry, installation: Installation) -> None:
 
 
 def _delete_orphans(installation: Installation, act: Actor) -> None:
-    if may_sweep(act, house=installation):
-        installation.files.sweep(partial(db.read, named, act, where=db.KEPT), act.at)
-        installation.passing.sweep(partial(db.read, named, act, where=db.PASSING), act.at)
+    if owns_file_stores(act, house=installation):
+        installation.files.sweep(
+            partial(db.read, list_referenced_digests, act, where=db.PERMANENT_FILES), act.at
+        )
+        installation.passing.sweep(
+            partial(db.read, list_referenced_digests, act, where=db.TEMPORARY_FILES), act.at
+        )

@@ -19,20 +19,22 @@ from portal.core.permissions import Permission
 from portal.db import Base, Instant
 from portal.identity import service as identity
 from portal.members import service as members
-from portal.privacy.inventory import OWN
+from portal.privacy.inventory import PERSONAL_TABLES
 
 
-def gather(session: Session, act: Actor) -> Mapping[str, Any]:
+def export_personal_data(session: Session, act: Actor) -> Mapping[str, Any]:
     """Return the actor's personal data as JSON: account, seats, sign-ins, email and past actions.
 
     Texts that a company wrote belong to the company and are not included. For a sign-off, the export has the
     evidence (who, when, from where and how authenticated) but not the company's vote.
     """
     require_permission(act, Permission.own_account_use)
-    person = identity.people(session, [act.person_id or ""]).get(act.person_id or "")
+    person = identity.get_people(session, [act.person_id or ""]).get(act.person_id or "")
     if person is None:
         raise NotFound
-    addresses = {email.lower() for email in (person.email, *identity.earlier_addresses(session, person.id))}
+    addresses = {
+        email.lower() for email in (person.email, *identity.list_previous_emails(session, person.id))
+    }
     return {
         "format": "rensho/person/1",
         "made_at": act.at.isoformat(),
@@ -50,62 +52,68 @@ def gather(session: Session, act: Actor) -> Mapping[str, Any]:
                 "title": dict(seat.title),
                 "roles": sorted(role.value for role in seat.granted),
             }
-            for seat in members.seats_of(session, person.id)
+            for seat in members.list_person_seats(session, person.id)
         ],
-        **{table: list(_own(session, table, person.id)) for table, columns in OWN.items() if columns},
-        "mail": list(_mail(session, addresses)),
-        "invitations": list(_invitations(session, addresses)),
-        "signed": list(_signed(session, person.id)),
-        "done": list(_done(session, person.id)),
+        **{
+            table: list(_list_own_rows(session, table, person.id))
+            for table, columns in PERSONAL_TABLES.items()
+            if columns
+        },
+        "mail": list(_list_emails(session, addresses)),
+        "invitations": list(_list_invitations(session, addresses)),
+        "signed": list(_list_signoff_evidence(session, person.id)),
+        "done": list(_list_references(session, person.id)),
     }
 
 
-def _plain(row: sa.RowMapping) -> dict[str, Any]:
+def _serialize_row(row: sa.RowMapping) -> dict[str, Any]:
     return {
         key: value.isoformat() if isinstance(value, datetime | date) else value for key, value in row.items()
     }
 
 
-def _rows(session: Session, table: str, columns: tuple[str, ...], where: Any) -> Iterator[dict[str, Any]]:
+def _select_rows(
+    session: Session, table: str, columns: tuple[str, ...], where: Any
+) -> Iterator[dict[str, Any]]:
     definition = Base.metadata.tables[table]
     query = sa.select(*(definition.c[name] for name in columns)).where(where(definition.c))
-    return (_plain(row) for row in session.execute(query).mappings())
+    return (_serialize_row(row) for row in session.execute(query).mappings())
 
 
-def _own(session: Session, table: str, person_id: str) -> Iterator[dict[str, Any]]:
-    return _rows(session, table, OWN[table], lambda c: c.person_id == person_id)
+def _list_own_rows(session: Session, table: str, person_id: str) -> Iterator[dict[str, Any]]:
+    return _select_rows(session, table, PERSONAL_TABLES[table], lambda c: c.person_id == person_id)
 
 
-def _mail(session: Session, addresses: Collection[str]) -> Iterator[dict[str, Any]]:
+def _list_emails(session: Session, addresses: Collection[str]) -> Iterator[dict[str, Any]]:
     columns = ("template", "language", "created_at", "sent_at", "state")
-    return _rows(session, "message", columns, lambda c: sa.func.lower(c.recipient).in_(addresses))
+    return _select_rows(session, "message", columns, lambda c: sa.func.lower(c.recipient).in_(addresses))
 
 
-def _invitations(session: Session, addresses: Collection[str]) -> Iterator[dict[str, Any]]:
+def _list_invitations(session: Session, addresses: Collection[str]) -> Iterator[dict[str, Any]]:
     columns = ("email", "name", "title", "roles", "state", "created_at", "answered_at", "reason")
-    return _rows(session, "invitation", columns, lambda c: sa.func.lower(c.email).in_(addresses))
+    return _select_rows(session, "invitation", columns, lambda c: sa.func.lower(c.email).in_(addresses))
 
 
-def _signed(session: Session, person_id: str) -> Iterator[dict[str, Any]]:
-    for row in _rows(session, "signoff", ("id", "at", "act"), lambda c: c.person_id == person_id):
+def _list_signoff_evidence(session: Session, person_id: str) -> Iterator[dict[str, Any]]:
+    for row in _select_rows(session, "signoff", ("id", "at", "act"), lambda c: c.person_id == person_id):
         yield {"id": row["id"], "at": row["at"], "evidence": row["act"].get("evidence")}
 
 
-def _done(session: Session, person_id: str) -> Iterator[dict[str, Any]]:
+def _list_references(session: Session, person_id: str) -> Iterator[dict[str, Any]]:
     """Yield the table, column, primary key and time of every other reference to the person."""
     for name, table in sorted(Base.metadata.tables.items()):
-        if name in OWN:
+        if name in PERSONAL_TABLES:
             continue
         for column in table.columns:
             if not any(key.column.table.name == "person" for key in column.foreign_keys):
                 continue
-            time_column = _when(table, column.name)
+            time_column = _find_time_column(table, column.name)
             selected = [*table.primary_key.columns, *([time_column] if time_column is not None else [])]
             for row in session.execute(sa.select(*selected).where(column == person_id)).mappings():
-                yield {"where": name, "as": column.name, **_plain(row)}
+                yield {"where": name, "as": column.name, **_serialize_row(row)}
 
 
-def _when(table: sa.Table, who: str) -> sa.Column[Any] | None:
+def _find_time_column(table: sa.Table, who: str) -> sa.Column[Any] | None:
     """Return the time column of a person column: ``written_at`` for ``written_by``, else a generic one."""
     for name in (who.replace("_by", "_at"), "at", "created_at"):
         if name in table.columns and isinstance(table.columns[name].type, Instant):

@@ -23,14 +23,20 @@ from portal.core.ids import new_id
 from portal.core.permissions import Permission, Role
 from portal.db import Base
 from portal.identity import service as identity
-from portal.members import privacy as registry
+from portal.members import privacy
 from portal.members import service as members
 from portal.notifications import outbox
-from portal.privacy.inventory import BY_NAME, NAMES, NOBODY, OWN, SIGNED
+from portal.privacy.inventory import (
+    ERASED_NAME,
+    EVIDENCE_COLUMNS,
+    NAME_COLUMNS,
+    PERSONAL_TABLES,
+    UNLINKED_NAME_COLUMNS,
+)
 
 
 @dataclass(frozen=True)
-class Plan:
+class ErasurePreview:
     """The effect of erasing ``person``: what blocks it (``refusals``), what goes and what stays."""
 
     person: identity.PersonView
@@ -45,61 +51,65 @@ class Plan:
         return digest_of([self.person.id, *([message.as_json() for message in part] for part in parts)])
 
 
-def plan(session: Session, act: Actor, *, person_id: str) -> Plan:
+def preview_erasure(session: Session, act: Actor, *, person_id: str) -> ErasurePreview:
     """Return the preview of an erasure. Raises `NotFound` if the account is missing or already erased."""
     require_permission(act, Permission.person_manage, to_look=True)
-    person = identity.people(session, [person_id]).get(person_id)
-    if person is None or person.email == _instead(person_id):
+    person = identity.get_people(session, [person_id]).get(person_id)
+    if person is None or person.email == _get_placeholder_email(person_id):
         raise NotFound
-    return Plan(
+    return ErasurePreview(
         person,
-        tuple(_refusals(session, act, person)),
-        tuple(_goes(session, person)),
-        tuple(_stays(session, person)),
+        tuple(_list_blockers(session, act, person)),
+        tuple(_describe_deleted_data(session, person)),
+        tuple(_describe_retained_data(session, person)),
     )
 
 
-def _instead(person_id: str) -> str:
+def _get_placeholder_email(person_id: str) -> str:
     """Return the placeholder email address of an erased account, in a reserved domain (RFC 2606 §2)."""
     return f"{person_id}@erased.invalid"
 
 
-def _count(session: Session, table: str, column: str, person_id: str) -> int:
+def _count_rows(session: Session, table: str, column: str, person_id: str) -> int:
     rows = Base.metadata.tables[table]
     query = sa.select(sa.func.count()).select_from(rows).where(rows.c[column] == person_id)
     return session.scalar(query) or 0
 
 
-def _addresses(session: Session, person: identity.PersonView) -> frozenset[str]:
-    return identity.earlier_addresses(session, person.id) | {person.email}
+def _list_email_addresses(session: Session, person: identity.PersonView) -> frozenset[str]:
+    return identity.list_previous_emails(session, person.id) | {person.email}
 
 
 def _has_signed(session: Session, person_id: str) -> bool:
     """Return True if the person has signed off or countersigned, so their title and authority must stay."""
-    return any(_count(session, table, "person_id", person_id) for table in ("signoff", "countersignature"))
+    return any(
+        _count_rows(session, table, "person_id", person_id) for table in ("signoff", "countersignature")
+    )
 
 
-def _refusals(session: Session, act: Actor, person: identity.PersonView) -> Iterator[LazyMessage]:
+def _list_blockers(session: Session, act: Actor, person: identity.PersonView) -> Iterator[LazyMessage]:
     if person.id == act.person_id:
         yield msg("Nobody erases their own account. Ask another administrator.")
-    elif members.seats_of(session, person.id):
+    elif members.list_person_seats(session, person.id):
         yield msg("The person still has a seat. End it first, so that somebody else can take it over.")
 
 
-def _goes(session: Session, person: identity.PersonView) -> Iterator[LazyMessage]:
+def _describe_deleted_data(session: Session, person: identity.PersonView) -> Iterator[LazyMessage]:
     yield msg("The account: name, e-mail address, password, second factors and preferences")
-    if count := sum(_count(session, table, "person_id", person.id) for table in ("session", "account_event")):
+    if count := sum(
+        _count_rows(session, table, "person_id", person.id) for table in ("session", "account_event")
+    ):
         yield msg_plural(
             "%(n)s sign-in or change of the account", "%(n)s sign-ins and changes of the account", count
         )
-    addresses = _addresses(session, person)
-    if count := outbox.count_to(session, addresses):
+    addresses = _list_email_addresses(session, person)
+    if count := outbox.count_messages_to(session, addresses):
         yield msg_plural("%(n)s mail to the person", "%(n)s mails to the person", count)
-    if count := registry.count_invitations(session, addresses):
+    if count := privacy.count_invitations(session, addresses):
         yield msg_plural(
             "Name and address in %(n)s invitation", "Name and address in %(n)s invitations", count
         )
-    if count := sum(_count(session, table, column, person.id) for table, column, _name in NAMES):
+    if count := sum(_count_rows(session, table, column, person.id) for table, column, _name in NAME_COLUMNS):
         yield msg_plural(
             "The name beside %(n)s comment, proposal or draft; its text stays",
             "The name beside %(n)s comments, proposals and drafts; their texts stay",
@@ -107,8 +117,8 @@ def _goes(session: Session, person: identity.PersonView) -> Iterator[LazyMessage
         )
 
 
-def _stays(session: Session, person: identity.PersonView) -> Iterator[LazyMessage]:
-    if count := sum(_count(session, table, column, person.id) for table, column in SIGNED):
+def _describe_retained_data(session: Session, person: identity.PersonView) -> Iterator[LazyMessage]:
+    if count := sum(_count_rows(session, table, column, person.id) for table, column in EVIDENCE_COLUMNS):
         yield msg_plural(
             "%(n)s act with the name as it was signed: evidence of a letter or its clauses",
             "%(n)s acts with the name as it was signed: evidence of letters and their clauses",
@@ -120,64 +130,68 @@ def _stays(session: Session, person: identity.PersonView) -> Iterator[LazyMessag
     yield msg("The log, which names nobody")
 
 
-def erase(session: Session, act: Actor, *, person_id: str, shown: str) -> None:
+def erase_account(session: Session, act: Actor, *, person_id: str, shown: str) -> None:
     """Erase the account. This cannot be undone.
 
     *shown* is the digest of the reviewed preview. Raises `StaleDataError` if the preview has changed,
     `Conflict` if something blocks the erasure, or `NotFound`.
     """
     require_permission(act, Permission.person_manage, about=step_up_binding(person_id, shown))
-    preview = plan(session, act, person_id=person_id)
+    preview = preview_erasure(session, act, person_id=person_id)
     if preview.digest != shown:
         raise StaleDataError(
             msg("Something about this account changed meanwhile. Read again what will happen.")
         )
     if preview.refusals:
         raise Conflict(preview.refusals[0])
-    identity.disable(session, act, person_id=person_id)
-    addresses = _addresses(session, preview.person)
-    registry.erase_person(
+    identity.disable_account(session, act, person_id=person_id)
+    addresses = _list_email_addresses(session, preview.person)
+    privacy.erase_person(
         session,
         person_id=person_id,
         emails=addresses,
-        name=NOBODY,
-        instead=_instead(person_id),
+        name=ERASED_NAME,
+        instead=_get_placeholder_email(person_id),
         signed=_has_signed(session, person_id),
     )
-    outbox.forget_to(session, addresses)
-    _forget_answers(session, addresses)
-    for table, person_column, name in NAMES:
+    outbox.delete_messages_to(session, addresses)
+    _delete_stored_responses(session, addresses)
+    for table, person_column, name in NAME_COLUMNS:
         rows = Base.metadata.tables[table]
-        session.execute(sa.update(rows).where(rows.c[person_column] == person_id).values({name: NOBODY}))
-    for table, name in BY_NAME:
+        session.execute(sa.update(rows).where(rows.c[person_column] == person_id).values({name: ERASED_NAME}))
+    for table, name in UNLINKED_NAME_COLUMNS:
         rows = Base.metadata.tables[table]
-        session.execute(sa.update(rows).where(rows.c[name] == preview.person.name).values({name: NOBODY}))
-    for table in OWN:
+        session.execute(
+            sa.update(rows).where(rows.c[name] == preview.person.name).values({name: ERASED_NAME})
+        )
+    for table in PERSONAL_TABLES:
         rows = Base.metadata.tables[table]
         session.execute(sa.delete(rows).where(rows.c.person_id == person_id))
-    identity.empty_account(session, person_id=person_id, name=NOBODY, instead=_instead(person_id))
+    identity.anonymize_account(
+        session, person_id=person_id, name=ERASED_NAME, instead=_get_placeholder_email(person_id)
+    )
     log.append(session, act, "desk:person:erased", person_id, {})
 
 
-def _forget_answers(session: Session, addresses: frozenset[str]) -> None:
+def _delete_stored_responses(session: Session, addresses: frozenset[str]) -> None:
     """Delete stored API responses that contain one of the email addresses, such as an invitation."""
     rows = Base.metadata.tables["api_answer"]
     for address in addresses:
         session.execute(sa.delete(rows).where(rows.c.answer.icontains(f'"{address}"', autoescape=True)))
 
 
-def ask(session: Session, act: Actor) -> None:
+def request_erasure(session: Session, act: Actor) -> None:
     """Email the association's administrators a request to erase the actor's account.
 
     Each gets at most one such message a day per user. They decide, because a seat may have to be handed over
     first.
     """
     require_permission(act, Permission.own_account_use)
-    person = identity.people(session, [act.person_id or ""]).get(act.person_id or "")
+    person = identity.get_people(session, [act.person_id or ""]).get(act.person_id or "")
     if person is None:
         raise NotFound
-    for seat in members.live_seats(session, None, Role.administrator):
-        outbox.add(
+    for seat in members.list_active_seats(session, None, Role.administrator):
+        outbox.enqueue_message(
             session,
             act,
             key=f"desk:erasure:{person.id}:{act.at.date()}:{seat.id}",

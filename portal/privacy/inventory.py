@@ -9,10 +9,10 @@ from __future__ import annotations
 
 from typing import Final
 
-NOBODY: Final = "—"
+ERASED_NAME: Final = "—"
 """The placeholder for an erased person's name."""
 
-OWN: Final = {
+PERSONAL_TABLES: Final = {
     "challenge": (),
     "recovery_code": (),
     "letter_editor": (),
@@ -27,7 +27,7 @@ OWN: Final = {
 The values are the columns included in a data export. They never include a secret or its hash.
 """
 
-NAMES: Final = (
+NAME_COLUMNS: Final = (
     ("brief_draft", "saved_by", "saved_by_name"),
     ("letter_text", "saved_by", "saved_by_name"),
     ("letter_comment", "written_by", "written_by_name"),
@@ -38,10 +38,10 @@ NAMES: Final = (
 )
 """Copies of a person's name, as (table, person column, name column). Erasure replaces only the name."""
 
-BY_NAME: Final = (("letter_comment", "settled_by_name"),)
+UNLINKED_NAME_COLUMNS: Final = (("letter_comment", "settled_by_name"),)
 """Name columns with no person id. Erasure also clears a namesake's name, which is the lesser harm."""
 
-SIGNED: Final = (
+EVIDENCE_COLUMNS: Final = (
     ("signoff", "person_id"),
     ("countersignature", "person_id"),
     ("objection", "person_id"),

@@ -20,21 +20,21 @@ def register_jobs(jobs: JobRegistry, temp_files: FileStore) -> None:
         "errands.sweep",
         every=timedelta(hours=1),
         run=partial(_delete_temporary_data, temp_files),
-        due=lambda act: db.read(tasks.is_past, act, kept=purge.read_retention_period("files")),
+        due=lambda act: db.read(tasks.has_expired_tasks, act, kept=purge.read_retention_period("files")),
     )
     jobs.add_periodic(
         Lane.slow,
         "desk.forget",
         every=timedelta(hours=1),
         run=_purge_personal_data,
-        due=partial(db.read, purge.is_due),
+        due=partial(db.read, purge.has_expired_data),
     )
 
 
 def _delete_temporary_data(temp_files: FileStore, act: Actor) -> None:
-    tasks.sweep(act, temp_files, kept=purge.read_retention_period("files"))
-    db.run(works.sweep, act)
+    tasks.clean_up_tasks(act, temp_files, kept=purge.read_retention_period("files"))
+    db.run(works.clean_up_staged_rows, act)
 
 
 def _purge_personal_data(act: Actor) -> None:
-    db.run(purge.forget, act)
+    db.run(purge.purge_expired_data, act)

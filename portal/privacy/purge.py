@@ -11,37 +11,40 @@ from portal import db
 from portal.audit import log
 from portal.core.actor import Actor, system_actor
 from portal.identity import service as identity
-from portal.members import privacy as registry
+from portal.members import privacy
 from portal.members import service as members
 from portal.notifications import outbox
-from portal.privacy.retention import CHOSEN, kept_for
+from portal.privacy.retention import CONFIGURABLE_RULES, get_retention_period
 
 
-def periods(session: Session, act: Actor) -> Mapping[str, timedelta]:
+def get_retention_periods(session: Session, act: Actor) -> Mapping[str, timedelta]:
     """Return the association's retention periods, by the keys of `portal.privacy.retention`."""
     association = members.find_association(session, act)
-    return {rule.key: kept_for(rule.key, association.settings if association else {}) for rule in CHOSEN}
+    return {
+        rule.key: get_retention_period(rule.key, association.settings if association else {})
+        for rule in CONFIGURABLE_RULES
+    }
 
 
-def is_due(session: Session, act: Actor) -> bool:
+def has_expired_data(session: Session, act: Actor) -> bool:
     """Return True if there may be expired data. Cheap enough for an idle worker to poll."""
-    retention = periods(session, act)
+    retention = get_retention_periods(session, act)
     return (
-        identity.is_past(session, act, sessions_kept=retention["sessions"])
-        or outbox.has_past(session, before=act.at - retention["mails"])
-        or registry.has_over(session, before=act.at - retention["invitations"])
+        identity.has_expired_identity_data(session, act, sessions_kept=retention["sessions"])
+        or outbox.has_expired_messages(session, before=act.at - retention["mails"])
+        or privacy.has_closed_invitations(session, before=act.at - retention["invitations"])
     )
 
 
-def forget(session: Session, act: Actor) -> Mapping[str, int]:
+def purge_expired_data(session: Session, act: Actor) -> Mapping[str, int]:
     """Delete expired data. Log and return the number of deleted items by retention key."""
-    retention = periods(session, act)
+    retention = get_retention_periods(session, act)
     counts = {
-        **identity.sweep(
+        **identity.purge_identity_data(
             session, act, sessions_kept=retention["sessions"], events_kept=retention["account_events"]
         ),
-        "mails": outbox.forget(session, before=act.at - retention["mails"]),
-        "invitations": registry.forget_over(session, before=act.at - retention["invitations"]),
+        "mails": outbox.purge_expired_messages(session, before=act.at - retention["mails"]),
+        "invitations": privacy.purge_closed_invitations(session, before=act.at - retention["invitations"]),
     }
     deleted = {key: count for key, count in counts.items() if count}
     if deleted:
@@ -51,4 +54,4 @@ def forget(session: Session, act: Actor) -> Mapping[str, int]:
 
 def read_retention_period(key: str) -> timedelta:
     """Return how long the association retains one kind of data (see `portal.privacy.retention`)."""
-    return db.read(periods, system_actor(datetime.now(UTC)))[key]
+    return db.read(get_retention_periods, system_actor(datetime.now(UTC)))[key]

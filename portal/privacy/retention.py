@@ -17,7 +17,7 @@ from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 
 
 @dataclass(frozen=True)
-class Kind:
+class RetentionRule:
     """The retention rule for one category of personal data.
 
     ``days`` is the default retention period. If it is None, the data does not expire and ``until`` describes
@@ -37,8 +37,8 @@ class Kind:
         return f"kept_{self.key}"
 
 
-KINDS: Final = (
-    Kind(
+RETENTION_RULES: Final = (
+    RetentionRule(
         "evidence",
         msg(
             "Who answered for a company or countersigned: name, title, authority and its documents, time, "
@@ -47,53 +47,53 @@ KINDS: Final = (
         msg("Proof that a letter rests on real approvals, for legal claims about it"),
         until=msg("As long as the letter can be relied on; erasing an account does not reach it"),
     ),
-    Kind(
+    RetentionRule(
         "log",
         msg("The log of what was done"),
         msg("Proof that nothing was changed afterwards. It names nobody: people are in it as salted hashes"),
         until=msg("For good"),
     ),
-    Kind(
+    RetentionRule(
         "accounts",
         msg("Accounts: name, e-mail address, language, seats, a hash of the password, second factors"),
         msg("So that only the right people act for a company"),
         until=msg("Until the account is erased"),
     ),
-    Kind(
+    RetentionRule(
         "contributions",
         msg("The name beside comments, proposals and drafts"),
         msg("So that all who work on a text know who asked for what"),
         until=msg("Until the account is erased; the text itself stays with the campaign"),
     ),
-    Kind(
+    RetentionRule(
         "sessions",
         msg("Browsers that were signed in, with their network address"),
         msg("So that you can see and end them"),
         days=30,
         choice=(1, 365),
     ),
-    Kind(
+    RetentionRule(
         "account_events",
         msg("Sign-ins, failed ones too, and changes of an account, with the network address"),
         msg("So that you notice when somebody else uses your account"),
         days=90,
         choice=(30, 730),
     ),
-    Kind(
+    RetentionRule(
         "files",
         msg("Files that were made for you to download"),
         msg("So that you can fetch them again"),
         days=7,
         choice=(1, 30),
     ),
-    Kind(
+    RetentionRule(
         "mails",
         msg("Mail that the portal sent: address and text; of a campaign, counted from its last mail"),
         msg("So that staff can see whether a company was told in time"),
         days=365,
         choice=(90, 3650),
     ),
-    Kind(
+    RetentionRule(
         "invitations",
         msg("Invitations that were answered or expired: name and address"),
         msg("So that staff can see who was asked, and do not ask twice"),
@@ -103,18 +103,18 @@ KINDS: Final = (
 )
 """All retention rules, in the order of the privacy page."""
 
-CHOSEN: Final = tuple(kind for kind in KINDS if kind.choice is not None)
+CONFIGURABLE_RULES: Final = tuple(kind for kind in RETENTION_RULES if kind.choice is not None)
 """The rules whose period staff can configure."""
 
 
-def kind_of(key: str) -> Kind:
+def get_retention_rule(key: str) -> RetentionRule:
     """Return the retention rule called *key*."""
-    return next(kind for kind in KINDS if kind.key == key)
+    return next(kind for kind in RETENTION_RULES if kind.key == key)
 
 
-def kept_days(key: str, settings: Mapping[str, Any]) -> int:
+def get_retention_days(key: str, settings: Mapping[str, Any]) -> int:
     """Return the retention period in days from the association's *settings*, within the rule's limits."""
-    kind = kind_of(key)
+    kind = get_retention_rule(key)
     if kind.days is None or kind.choice is None:
         raise ValueError(f"{key} is not deleted after a time")
     chosen = settings.get(kind.setting)
@@ -124,13 +124,13 @@ def kept_days(key: str, settings: Mapping[str, Any]) -> int:
     return min(max(chosen, fewest), most)
 
 
-def kept_for(key: str, settings: Mapping[str, Any]) -> timedelta:
+def get_retention_period(key: str, settings: Mapping[str, Any]) -> timedelta:
     """Return the retention period as a timedelta."""
-    return timedelta(days=kept_days(key, settings))
+    return timedelta(days=get_retention_days(key, settings))
 
 
-def period(kind: Kind, settings: Mapping[str, Any]) -> LazyMessage:
+def describe_retention_period(kind: RetentionRule, settings: Mapping[str, Any]) -> LazyMessage:
     """Describe the retention period for display."""
     if kind.until is not None:
         return kind.until
-    return msg_plural("%(n)s day", "%(n)s days", kept_days(kind.key, settings))
+    return msg_plural("%(n)s day", "%(n)s days", get_retention_days(kind.key, settings))

@@ -12,17 +12,24 @@ from wtforms import HiddenField, IntegerField
 from wtforms.validators import InputRequired, NumberRange
 
 from portal import db
-from portal.core.errors import Conflict, FieldError, NotFound, ProofNeeded, RateLimitExceeded, ValidationError
+from portal.core.errors import (
+    Conflict,
+    FieldError,
+    NotFound,
+    RateLimitExceeded,
+    StepUpRequiredError,
+    ValidationError,
+)
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.dashboard.views.base import bp
-from portal.identity.views.base import keep_problems
+from portal.identity.views.base import attach_field_errors
 from portal.members import service as members
 from portal.privacy import data_export, erasure, retention
 from portal.web.access import public, route
-from portal.web.context import current_actor, language
+from portal.web.context import current_actor, current_language
 from portal.web.forms import Form, StepUpForm
-from portal.web.responses import as_file, flash_and_redirect
+from portal.web.responses import build_content_disposition, flash_and_redirect
 
 log = logging.getLogger(__name__)
 
@@ -35,19 +42,21 @@ def privacy() -> ResponseReturnValue:
     chosen = association.settings if association else {}
     return render_template(
         "desk/privacy.html",
-        kinds=retention.KINDS,
+        kinds=retention.RETENTION_RULES,
         association=association,
-        periods={rule.key: retention.period(rule, chosen) for rule in retention.KINDS},
+        periods={
+            rule.key: retention.describe_retention_period(rule, chosen) for rule in retention.RETENTION_RULES
+        },
         may_change=act.may(Permission.association_edit),
     )
 
 
 @cache
-def _periods_form() -> type[Form]:
+def _build_periods_form() -> type[Form]:
     """Build the form class with one field, in days, for each configurable retention period."""
     fields = {
         rule.setting: IntegerField(rule.key, [InputRequired(), NumberRange(*rule.choice)])
-        for rule in retention.CHOSEN
+        for rule in retention.CONFIGURABLE_RULES
         if rule.choice
     }
     return type("PeriodsForm", (Form,), {**fields, "shown": HiddenField()})
@@ -60,21 +69,29 @@ def periods() -> ResponseReturnValue:
     if association is None:
         raise NotFound(msg("The association’s name and address have not been entered yet."))
     current_days = {
-        rule.setting: retention.kept_days(rule.key, association.settings) for rule in retention.CHOSEN
+        rule.setting: retention.get_retention_days(rule.key, association.settings)
+        for rule in retention.CONFIGURABLE_RULES
     }
-    form = _periods_form()(shown=association.digest, **current_days)
-    for rule in retention.CHOSEN:
-        form[rule.setting].label.text = rule.what.render(language())
+    form = _build_periods_form()(shown=association.digest, **current_days)
+    for rule in retention.CONFIGURABLE_RULES:
+        form[rule.setting].label.text = rule.what.render(current_language())
     problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
         chosen = {name: form[name].data for name in current_days}
         try:
-            db.run(members.choose, current_actor(), choices=chosen, shown=form["shown"].data or "")
+            db.run(
+                members.update_association_settings,
+                current_actor(),
+                choices=chosen,
+                shown=form["shown"].data or "",
+            )
         except Conflict as error:
             problems = (FieldError("", error.sentence),)
         else:
             return flash_and_redirect(msg("The periods have been changed."), "desk.privacy")
-    page = render_template("desk/periods.html", form=form, kinds=retention.CHOSEN, problems=problems)
+    page = render_template(
+        "desk/periods.html", form=form, kinds=retention.CONFIGURABLE_RULES, problems=problems
+    )
     return page, 422 if request.method == "POST" else 200
 
 
@@ -87,23 +104,25 @@ def own() -> ResponseReturnValue:
 @route(bp, "/account/data.json", Permission.own_account_use)
 def own_file() -> ResponseReturnValue:
     """Download the user's personal data as JSON."""
-    data = db.read(data_export.gather, current_actor())
+    data = db.read(data_export.export_personal_data, current_actor())
     text = json.dumps(data, ensure_ascii=False, indent=2)
     return Response(
-        text, mimetype="application/json", headers={"Content-Disposition": as_file("my-data.json")}
+        text,
+        mimetype="application/json",
+        headers={"Content-Disposition": build_content_disposition("my-data.json")},
     )
 
 
 @route(bp, "/account/data/erasure", Permission.own_account_use, methods=["POST"])
 def ask_erasure() -> ResponseReturnValue:
     """Ask the association to erase the user's account."""
-    db.run(erasure.ask, current_actor())
+    db.run(erasure.request_erasure, current_actor())
     return flash_and_redirect(
         msg("The association has been asked to erase your account. It answers you by mail."), "desk.own"
     )
 
 
-class EraseForm(StepUpForm):
+class EraseAccountForm(StepUpForm):
     """Confirm an erasure, with the digest of the reviewed preview."""
 
     permission = Permission.person_manage
@@ -113,23 +132,23 @@ class EraseForm(StepUpForm):
 @route(bp, "/people/<person_id>/erase", Permission.person_manage, methods=["GET", "POST"])
 def erase(person_id: str) -> ResponseReturnValue:
     """Preview an account's erasure and confirm it."""
-    preview = db.read(erasure.plan, current_actor(), person_id=person_id)
-    form = EraseForm()
+    preview = db.read(erasure.preview_erasure, current_actor(), person_id=person_id)
+    form = EraseAccountForm()
     form.binds(person_id, form.shown.data or preview.digest)
     problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
         try:
-            db.run(erasure.erase, form.prove(), person_id=person_id, shown=form.shown.data or "")
+            db.run(erasure.erase_account, form.prove(), person_id=person_id, shown=form.shown.data or "")
         except ValidationError as error:
-            problems = keep_problems(form, error)
-        except (Conflict, ProofNeeded, RateLimitExceeded) as error:
+            problems = attach_field_errors(form, error)
+        except (Conflict, StepUpRequiredError, RateLimitExceeded) as error:
             problems = (FieldError("", error.sentence),)
         else:
             # Restoring a backup loses the database's record of the erasure; this log line survives it.
             facts = {"event": "erased", "person": person_id}
             log.warning("erased person %s", person_id, extra={"facts": facts})
             return flash_and_redirect(msg("The account has been erased."), "members.index")
-    preview = db.read(erasure.plan, current_actor(), person_id=person_id)
+    preview = db.read(erasure.preview_erasure, current_actor(), person_id=person_id)
     form.shown.data = preview.digest
     form.binds(person_id, preview.digest)
     page = render_template(

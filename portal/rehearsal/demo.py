@@ -15,7 +15,7 @@ from portal.campaigns import service as campaigns
 from portal.config import Settings
 from portal.core.actor import Actor, system_actor
 from portal.core.errors import PortalError
-from portal.core.i18n.messages import SOURCE, LazyMessage, msg
+from portal.core.i18n.messages import SOURCE_LANGUAGE, LazyMessage, msg
 from portal.core.ids import new_id
 from portal.core.permissions import Role
 from portal.drafting import service as drafting
@@ -28,28 +28,28 @@ from portal.identity import service as identity
 from portal.letters.installation import Installation
 from portal.members import service as members
 from portal.rehearsal import scenario
-from portal.rehearsal.inputs import example_association, example_stills
+from portal.rehearsal.inputs import load_example_association, load_example_screenshots
 from portal.signoffs import service as signoffs
 from portal.signoffs.quorum import evaluation
 
 STAFF_EMAIL: Final = "sakura@alliance.example"
 OFFICER_EMAIL: Final = "makoto@alliance.example"
-SHOWN: Final = ("naoko@takahashi-eizo.example", "shota@ginga-doga.example")
+FEATURED_EMAILS: Final = ("naoko@takahashi-eizo.example", "shota@ginga-doga.example")
 """A member user who has signed off, and one who has not."""
 
 _SIGN_IN_USERS: Final = {
     STAFF_EMAIL: msg("Association staff: runs the campaign and issues the letter"),
     OFFICER_EMAIL: msg("Association officer: countersigns the letter"),
-    SHOWN[0]: msg("Member company: has already approved the letter"),
+    FEATURED_EMAILS[0]: msg("Member company: has already approved the letter"),
     **dict.fromkeys(
-        (SHOWN[1], "aoi@midorinomori.example", "seun@northlight.example"),
+        (FEATURED_EMAILS[1], "aoi@midorinomori.example", "seun@northlight.example"),
         msg("Member company: has not answered yet"),
     ),
 }
 """Everyone a visitor needs to take the letter from the open vote to issue."""
 _ROLES: Final = [Role.signatory, Role.manager, Role.contributor]
-_TOOK_PART: Final = frozenset({"joined", "submitted", "signed", "declined"})
-_GAVE_WORKS: Final = frozenset({"submitted", "signed", "declined"})
+_JOINED_STATES: Final = frozenset({"joined", "submitted", "signed", "declined"})
+_SUBMITTED_STATES: Final = frozenset({"submitted", "signed", "declined"})
 _CONSENTS: Final = {"eclair": ("addressee", "addressee"), "kazahaya": ("unnamed", "withheld")}
 """Naming and listing consents of the members that do not make both public."""
 
@@ -64,13 +64,13 @@ class DemoUser:
     description: LazyMessage
 
 
-def ensure(at: datetime, house: Installation, *, language: str = SOURCE) -> list[str]:
+def ensure_demo_data(at: datetime, house: Installation, *, language: str = SOURCE_LANGUAGE) -> list[str]:
     """Add the demo data unless it is there already, and return sign-in instructions in *language*.
 
     Raises `PortalError`, without changing anything, if the installation is neither empty nor a demo.
     """
     if not db.read(_is_demo_installation, system_actor(at)):
-        fill(at, house)
+        create_demo_data(at, house)
     return [line.render(language) for line in _describe_sign_in(house.settings)]
 
 
@@ -130,32 +130,32 @@ def _is_demo_installation(session: Session, act: Actor) -> bool:
 def _is_empty_installation(session: Session, act: Actor) -> bool:
     return (
         members.find_association(session, act) is None
-        and session.scalar(sa.select(identity.directory("people").c.id).limit(1)) is None
+        and session.scalar(sa.select(identity.people_subquery("people").c.id).limit(1)) is None
         and not members.has_pending_invitations(session)
     )
 
 
 def _list_enabled_accounts(session: Session) -> list[tuple[str, str]]:
     """Return the ID and email address of each enabled account, oldest first."""
-    people = identity.directory("people").c
+    people = identity.people_subquery("people").c
     query = sa.select(people.id, people.email).where(~people.disabled).order_by(people.id)
     return list(session.execute(query).tuples())
 
 
 def _list_example_emails() -> set[str]:
-    example = example_association()
+    example = load_example_association()
     return {row["email"] for row in (*example["people"], *(member["person"] for member in example["member"]))}
 
 
 def _find_authenticator_emails(session: Session, act: Actor) -> set[str]:
-    return {entry.email for entry in identity.codes_of_now(session, act)}
+    return {entry.email for entry in identity.list_demo_codes(session, act)}
 
 
 def _has_demo_password(session: Session, person_id: str) -> bool:
     return identity.has_published_password(session, person_id, scenario.PASSWORD)
 
 
-def fill(at: datetime, house: Installation) -> str:
+def create_demo_data(at: datetime, house: Installation) -> str:
     """Play the fictional campaign up to the middle of its vote, at times before *at*, and return its ID.
 
     Raises `PortalError` if the installation has an association, a user or a pending invitation.
@@ -169,23 +169,25 @@ def fill(at: datetime, house: Installation) -> str:
                 folder=str(house.settings.data_dir),
             )
         )
-    example = example_association()
-    brief = briefs.read_toml(examples.example("brief.toml", at.date()).encode(), "brief.toml")
+    example = load_example_association()
+    brief = briefs.brief_from_toml(
+        examples.load_example_brief("brief.toml", at.date()).encode(), "brief.toml"
+    )
     system = system_actor(at - timedelta(days=20), "ja")
-    seats = _association(system, house, example)
-    staff = scenario.acting(seats["staff"], at - timedelta(days=19))
-    rows, people = _members(staff, example)
+    seats = _create_association(system, house, example)
+    staff = scenario.actor_for_seat(seats["staff"], at - timedelta(days=19))
+    rows, people = _create_members(staff, example)
     campaign = scenario.set_up_campaign(staff, brief, [row["id"] for row in rows], "gojuon")
-    scenario.add_exhibits(staff, house, campaign.id, brief, example_stills())
+    scenario.add_exhibits(staff, house, campaign.id, brief, load_example_screenshots())
     for number, row in enumerate(rows):
-        _join(people.get(row["slug"]), row, campaign.id, at - timedelta(days=15, hours=-7 * number))
-    staff = scenario.acting(seats["staff"], at - timedelta(days=8))
+        _join_campaign(people.get(row["slug"]), row, campaign.id, at - timedelta(days=15, hours=-7 * number))
+    staff = scenario.actor_for_seat(seats["staff"], at - timedelta(days=8))
     revision = scenario.publish_draft(
         staff, campaign.id, brief, "最初の版です。ご意見をお寄せください。/ First revision; please comment."
     )
-    _discuss(people, seats["staff"], revision, at)
-    round_ = _open(scenario.acting(seats["staff"], at - timedelta(days=6)), revision, at)
-    staff_at_vote = scenario.acting(seats["staff"], at - timedelta(days=6))
+    _add_discussion(people, seats["staff"], revision, at)
+    round_ = _open_round(scenario.actor_for_seat(seats["staff"], at - timedelta(days=6)), revision, at)
+    staff_at_vote = scenario.actor_for_seat(seats["staff"], at - timedelta(days=6))
     db.run(
         campaigns.move_stage,
         staff_at_vote,
@@ -193,28 +195,30 @@ def fill(at: datetime, house: Installation) -> str:
         stage=campaigns.Stage.letter,
         reason="個別の申入れに回答がないため。/ Single requests went unanswered.",
     )
-    _invite_the_rest(scenario.acting(seats["staff"], at - timedelta(days=2)), rows)
+    _invite_remaining_members(scenario.actor_for_seat(seats["staff"], at - timedelta(days=2)), rows)
     for number, row in enumerate(rows):
         if row["state"] in {"signed", "declined"}:
-            _answer(
-                scenario.acting(people[row["slug"]], at - timedelta(days=5, hours=-17 * number)),
+            _cast_vote(
+                scenario.actor_for_seat(people[row["slug"]], at - timedelta(days=5, hours=-17 * number)),
                 row,
                 round_.id,
             )
     return campaign.id
 
 
-def _association(
+def _create_association(
     system: Actor, house: Installation, example: Mapping[str, Any]
 ) -> dict[str, members.SeatView]:
     scenario.set_up_association(system, house, example["association"])
     return {
-        row["key"]: _seat(system, None, row, [Role(role) for role in row["roles"]])
+        row["key"]: _create_user(system, None, row, [Role(role) for role in row["roles"]])
         for row in example["people"]
     }
 
 
-def _seat(act: Actor, member_id: str | None, row: Mapping[str, Any], roles: list[Role]) -> members.SeatView:
+def _create_user(
+    act: Actor, member_id: str | None, row: Mapping[str, Any], roles: list[Role]
+) -> members.SeatView:
     """Create a user with the demo password and an authenticator app, and return their new seat."""
     language = "ja" if any(ord(char) > 0x2FFF for char in row["name"]) else "en"
     person = db.run(
@@ -225,7 +229,7 @@ def _seat(act: Actor, member_id: str | None, row: Mapping[str, Any], roles: list
         language=language,
         password=scenario.PASSWORD,
     )
-    db.run(identity.give_app, act, person_id=person.id)
+    db.run(identity.enrol_demo_authenticator, act, person_id=person.id)
     return db.run(
         members.add_seat,
         act,
@@ -237,7 +241,7 @@ def _seat(act: Actor, member_id: str | None, row: Mapping[str, Any], roles: list
     )
 
 
-def _members(
+def _create_members(
     staff: Actor, example: Mapping[str, Any]
 ) -> tuple[list[dict[str, Any]], dict[str, members.SeatView]]:
     rows, people = [], {}
@@ -254,16 +258,16 @@ def _members(
         member = db.run(members.create_member, staff, row=row)
         rows.append({**entry, "id": member.id})
         if entry["person"]["name"]:
-            people[entry["slug"]] = _seat(staff, member.id, entry["person"], _ROLES)
+            people[entry["slug"]] = _create_user(staff, member.id, entry["person"], _ROLES)
     return rows, people
 
 
-def _invite_the_rest(staff: Actor, rows: list[dict[str, Any]]) -> None:
+def _invite_remaining_members(staff: Actor, rows: list[dict[str, Any]]) -> None:
     """Invite the members that have no user yet, recently enough that no reminder is due at startup."""
     for row in rows:
         if not row["person"]["name"]:
             db.run(
-                members.invite,
+                members.invite_person,
                 staff,
                 email=row["person"]["email"],
                 name="",
@@ -273,18 +277,23 @@ def _invite_the_rest(staff: Actor, rows: list[dict[str, Any]]) -> None:
             )
 
 
-def _join(seat: members.SeatView | None, row: Mapping[str, Any], campaign_id: str, at: datetime) -> None:
-    if seat is None or row["state"] not in _TOOK_PART:
+def _join_campaign(
+    seat: members.SeatView | None, row: Mapping[str, Any], campaign_id: str, at: datetime
+) -> None:
+    if seat is None or row["state"] not in _JOINED_STATES:
         return
-    act = scenario.acting(seat, at)
-    db.run(campaigns.answer, act, campaign_id=campaign_id, member_id=row["id"], join=True)
-    if row["state"] in _GAVE_WORKS:
-        scenario.give_works(
-            scenario.acting(seat, at + timedelta(hours=20)), campaign_id, _list(row["works"]), "works.csv"
+    act = scenario.actor_for_seat(seat, at)
+    db.run(campaigns.answer_invitation, act, campaign_id=campaign_id, member_id=row["id"], join=True)
+    if row["state"] in _SUBMITTED_STATES:
+        scenario.submit_works_file(
+            scenario.actor_for_seat(seat, at + timedelta(hours=20)),
+            campaign_id,
+            _build_works_csv(row["works"]),
+            "works.csv",
         )
 
 
-def _list(rows: list[list[Any]]) -> bytes:
+def _build_works_csv(rows: list[list[Any]]) -> bytes:
     """Return *rows* as a CSV works list, as a company would upload it."""
     import csv
     import io
@@ -296,7 +305,7 @@ def _list(rows: list[list[Any]]) -> bytes:
     return text.getvalue().encode("utf-8-sig")
 
 
-def _discuss(
+def _add_discussion(
     people: Mapping[str, members.SeatView],
     staff: members.SeatView,
     revision: drafting.RevisionView,
@@ -304,8 +313,8 @@ def _discuss(
 ) -> None:
     """Add a member's comment with the staff's reply, and another member's undecided proposal."""
     comment = db.run(
-        comments.comment,
-        scenario.acting(people["takahashi"], at - timedelta(days=7)),
+        comments.add_comment,
+        scenario.actor_for_seat(people["takahashi"], at - timedelta(days=7)),
         revision_id=revision.id,
         language="ja",
         place=("facts", "p2"),
@@ -314,26 +323,26 @@ def _discuss(
         audience=Audience.staff,
     )
     db.run(
-        comments.answer,
-        scenario.acting(staff, at - timedelta(days=7, hours=-3)),
+        comments.reply_to_comment,
+        scenario.actor_for_seat(staff, at - timedelta(days=7, hours=-3)),
         comment_id=comment.id,
         text="証拠一覧に記載します。/ The list of exhibits will say so.",
         audience=Audience.participants,
     )
     place, old_text, new_text = ("finding", "p1"), "説明が困難", "合理的な説明が困難"
-    source = passages.passage(revision.document, "ja", place).source
+    source = passages.get_passage(revision.document, "ja", place).source
     db.run(
-        proposals.propose,
-        scenario.acting(people["ginga"], at - timedelta(days=1)),
+        proposals.create_proposals,
+        scenario.actor_for_seat(people["ginga"], at - timedelta(days=1)),
         revision_id=revision.id,
         language="ja",
-        changes=[edits.reworded(place, source, source.replace(old_text, new_text))],
+        changes=[edits.make_rewording(place, source, source.replace(old_text, new_text))],
         reason="断定を避けるため。/ So that it claims no more than we know.",
         audience=Audience.staff,
     )
 
 
-def _open(staff: Actor, revision: drafting.RevisionView, at: datetime) -> signoffs.RoundView:
+def _open_round(staff: Actor, revision: drafting.RevisionView, at: datetime) -> signoffs.RoundView:
     """Open a round that needs two thirds of the roll, including a publisher, and ends in eight days."""
     rule = evaluation.parse_rule(
         {
@@ -353,18 +362,18 @@ def _open(staff: Actor, revision: drafting.RevisionView, at: datetime) -> signof
     )
 
 
-def _answer(act: Actor, row: Mapping[str, Any], round_id: str) -> None:
+def _cast_vote(act: Actor, row: Mapping[str, Any], round_id: str) -> None:
     if row["state"] == "signed":
         naming, listing = _CONSENTS.get(row["slug"], ("public", "public"))
-        scenario.approve(act, round_id, naming=naming, listing=listing)
+        scenario.approve_round(act, round_id, naming=naming, listing=listing)
         return
-    ballot = db.read(signoffs.ballot, act, round_id=round_id)
+    ballot = db.read(signoffs.get_ballot, act, round_id=round_id)
     db.run(
-        signoffs.sign,
+        signoffs.submit_signoff,
         act,
         round_id=round_id,
         decision="decline",
-        shown=scenario.shown(ballot, act),
+        shown=scenario.get_displayed_digests(ballot, act),
         key=new_id(),
         reason="他の手続を優先するため。/ We pursue this in another way.",
     )

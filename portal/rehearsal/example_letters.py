@@ -19,27 +19,27 @@ from portal.config import ROOT
 from portal.core.digest import digest_bytes, digest_of
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.drafting.composition.brief import Brief, Coalition, Flagship, read_toml
-from portal.drafting.composition.composer import addressed, compose
+from portal.drafting.composition.brief import Brief, Coalition, Flagship, brief_from_toml
+from portal.drafting.composition.composer import compose_draft, format_address_with_agent
 from portal.drafting.text.document import Document
-from portal.drafting.wizard.steps import EXAMPLES
+from portal.drafting.wizard.steps import EXAMPLE_BRIEFS
 from portal.letters.letterhead import SIZES
-from portal.letters.pdf.letter import letter_pdf
+from portal.letters.pdf.letter import render_letter_pdf
 from portal.letters.record import images
 from portal.letters.record import schema as records
-from portal.lib.pdf.images import described
+from portal.lib.pdf.images import describe_image
 from portal.members import names
 from portal.members.names import OrderRule
 from portal.members.service import RollMember
-from portal.rehearsal.inputs import EXAMPLE, example_association, example_stills
-from portal.signoffs.consents import consent_texts
+from portal.rehearsal.inputs import EXAMPLE, load_example_association, load_example_screenshots
+from portal.signoffs.consents import get_consent_texts
 from portal.signoffs.quorum import rules
 from portal.signoffs.rounds import coalition
 
 FOLDER: Final = ROOT / "docs" / "examples"
 DAY: Final = date(2026, 11, 20)
 """The date of the letters."""
-WELL_KNOWN: Final = Coalition(flagships=(Flagship("髙橋映像株式会社", ("霧の灯台守",)),))
+DEFAULT_COALITION: Final = Coalition(flagships=(Flagship("髙橋映像株式会社", ("霧の灯台守",)),))
 """Flagship member and work for a brief that names none, such as the generic rehearsal brief."""
 SEAL: Final = {"subject": "CN=Example", "self_made": True, "timestamped": False}
 SIGNED_AT: Final = "2026-11-19T06:00:00Z"
@@ -50,54 +50,58 @@ UNANSWERED: Final = 3
 """Number of members on the roll that did not answer."""
 
 
-def brief_of(jurisdiction: str) -> Brief:
-    """Load the example brief for a jurisdiction in `EXAMPLES`."""
-    name = EXAMPLES[jurisdiction]
-    brief = read_toml((EXAMPLE / name).read_bytes(), name)
-    return brief if brief.coalition.flagships else replace(brief, coalition=WELL_KNOWN)
+def load_example_brief(jurisdiction: str) -> Brief:
+    """Load the example brief for a jurisdiction in `EXAMPLE_BRIEFS`."""
+    name = EXAMPLE_BRIEFS[jurisdiction]
+    brief = brief_from_toml((EXAMPLE / name).read_bytes(), name)
+    return brief if brief.coalition.flagships else replace(brief, coalition=DEFAULT_COALITION)
 
 
-def make(jurisdiction: str) -> bytes:
+def render_example_letter(jurisdiction: str) -> bytes:
     """Return the addressee edition of an example letter as a PDF.
 
     Raises `ValidationError` if the letter cannot be composed.
     """
-    brief, example = brief_of(jurisdiction), example_association()
-    document = compose(brief, example["association"]["names"], on=DAY).document
+    brief, example = load_example_brief(jurisdiction), load_example_association()
+    document = compose_draft(brief, example["association"]["names"], on=DAY).document
     signing = [member for member in example["member"] if member["works"]]
-    in_order = names.ordered([_member(member) for member in signing], OrderRule.alphabetical)
-    signatories = [_signatory(member) for member in in_order]
-    works = [_work(member["slug"], work) for member in signing for work in member["works"]]
-    letter = _letter(brief, document, example, len(signatories))
-    letter = replace(letter, coalition=_coalition(brief, in_order, works))
-    full = records.full_record(letter, signatories, works, salt="00" * 32)
-    projection, schedule = records.project(full, records.Edition.addressee, works)
-    return letter_pdf(projection, schedule, images.fetched(projection, _pictures().__getitem__))
+    in_order = names.sort_members([_build_roll_member(member) for member in signing], OrderRule.alphabetical)
+    signatories = [_build_signatory(member) for member in in_order]
+    works = [_build_work(member["slug"], work) for member in signing for work in member["works"]]
+    letter = _build_letter(brief, document, example, len(signatories))
+    letter = replace(letter, coalition=_bind_coalition(brief, in_order, works))
+    full = records.build_full_record(letter, signatories, works, salt="00" * 32)
+    projection, schedule = records.project_record(full, records.EditionKind.addressee, works)
+    return render_letter_pdf(
+        projection, schedule, images.load_record_images(projection, _load_images().__getitem__)
+    )
 
 
 @cache
-def _pictures() -> Mapping[str, bytes]:
+def _load_images() -> Mapping[str, bytes]:
     """Return the example's unmodified image files, keyed by digest."""
     files = [path.read_bytes() for path in sorted(EXAMPLE.glob("*.png"))]
     return {digest_bytes(data): data for data in files}
 
 
-def _picture(name: str) -> dict[str, Any]:
-    return described((EXAMPLE / name).read_bytes())
+def _describe_image(name: str) -> dict[str, Any]:
+    return describe_image((EXAMPLE / name).read_bytes())
 
 
-def _coalition(
+def _bind_coalition(
     brief: Brief, members: Sequence[RollMember], works: Sequence[records.ScheduledWork]
 ) -> Mapping[str, Any]:
     """Resolve the brief's flagship members and works, as a round does when it opens.
 
     Raises `ValidationError` for an unknown name.
     """
-    bound = coalition.bind(
+    bound = coalition.resolve_coalition(
         brief.as_json()["coalition"],
         {roll_member.member_id: roll_member.names for roll_member in members},
         lambda member: [
-            coalition.Work(work.owners, work.title, work.titles) for work in works if member in work.owners
+            coalition.CoalitionWork(work.owners, work.title, work.titles)
+            for work in works
+            if member in work.owners
         ],
     )
     if bound.unknown:
@@ -106,12 +110,14 @@ def _coalition(
     return bound.wanted
 
 
-def _letter(brief: Brief, document: Document, example: Mapping[str, Any], approved: int) -> records.Letter:
+def _build_letter(
+    brief: Brief, document: Document, example: Mapping[str, Any], approved: int
+) -> records.LetterContent:
     association, languages = example["association"], document.languages
     addressee = brief.as_json()["addressee"]
-    mandate = consent_texts()["texts"]["mandate"]
+    mandate = get_consent_texts()["texts"]["mandate"]
     reference = f"{association['code']}-{DAY.year}-0001"
-    return records.Letter(
+    return records.LetterContent(
         reference=reference,
         date=DAY.isoformat(),
         languages=languages,
@@ -119,7 +125,7 @@ def _letter(brief: Brief, document: Document, example: Mapping[str, Any], approv
         rehearsal=True,
         association={
             **{key: association[key] for key in ("names", "address", "contact")},
-            **{part: _picture(association[part]) for part in SIZES},
+            **{part: _describe_image(association[part]) for part in SIZES},
         },
         paper=brief.paper or "a4",
         annexed=brief.translation is not None,
@@ -127,24 +133,24 @@ def _letter(brief: Brief, document: Document, example: Mapping[str, Any], approv
             "names": addressee["names"],
             "office": addressee.get("office"),
             "person": addressee.get("person"),
-            "address": addressed(addressee["address"], addressee.get("agent")),
+            "address": format_address_with_agent(addressee["address"], addressee.get("agent")),
         },
         delivery=brief.delivery,
         subject=document.subject,
         revision={"number": 1, "digest": document.digest},
         sections=document.as_json()["sections"],
-        quorum=_quorum(approved, languages),
+        quorum=_build_quorum(approved, languages),
         order={
             "rule": OrderRule.alphabetical.value,
-            "sentence": _texts(names.rule_sentence(OrderRule.alphabetical), languages),
+            "sentence": _render_translations(names.describe_order_rule(OrderRule.alphabetical), languages),
         },
         mandate={"text": mandate, "digest": digest_of(mandate)},
         log={"origin": "log.alliance.example", "vkey": "log.alliance.example+00000000+example"},
         seal={**SEAL, "fingerprint": digest_of(SEAL)},
         verify_url=f"https://portal.alliance.example/verify/{reference}",
-        exhibits=_exhibits(brief),
+        exhibits=_build_exhibits(brief),
         countersignatures=tuple(
-            records.Countersignature(
+            records.CountersignatureRecord(
                 {"ja": person["name"]},
                 person["title"],
                 SIGNED_AT,
@@ -156,11 +162,11 @@ def _letter(brief: Brief, document: Document, example: Mapping[str, Any], approv
     )
 
 
-def _quorum(approved: int, languages: Sequence[str]) -> Mapping[str, Any]:
+def _build_quorum(approved: int, languages: Sequence[str]) -> Mapping[str, Any]:
     rule = rules.parse_rule(QUORUM)
     return {
         "rule": rule,
-        "sentence": _texts(rules.rule_sentence(rule), languages),
+        "sentence": _render_translations(rules.describe_quorum_rule(rule), languages),
         "verdict": "reached",
         "tally": {
             "roll": approved + UNANSWERED,
@@ -172,11 +178,11 @@ def _quorum(approved: int, languages: Sequence[str]) -> Mapping[str, Any]:
     }
 
 
-def _texts(sentence: LazyMessage, languages: Sequence[str]) -> dict[str, str]:
+def _render_translations(sentence: LazyMessage, languages: Sequence[str]) -> dict[str, str]:
     return {language: sentence.render(language) for language in languages}
 
 
-def _member(entry: Mapping[str, Any]) -> RollMember:
+def _build_roll_member(entry: Mapping[str, Any]) -> RollMember:
     """Convert a member entry of association.toml to a `RollMember`."""
     return RollMember(
         member_id=entry["slug"],
@@ -189,7 +195,7 @@ def _member(entry: Mapping[str, Any]) -> RollMember:
     )
 
 
-def _signatory(member: RollMember) -> records.Signatory:
+def _build_signatory(member: RollMember) -> records.Signatory:
     return records.Signatory(
         member_id=member.member_id,
         names=member.names,
@@ -200,26 +206,26 @@ def _signatory(member: RollMember) -> records.Signatory:
     )
 
 
-def _work(owner: str, work: Sequence[Any]) -> records.ScheduledWork:
+def _build_work(owner: str, work: Sequence[Any]) -> records.ScheduledWork:
     """Convert a work of association.toml: title, romanised, English title, kind, year, territories."""
     title, _romanised, english, kind, year, *_territories = work
     return records.ScheduledWork((owner,), title, {"ja": title, "en": english}, kind, year)
 
 
-def _exhibits(brief: Brief) -> tuple[records.Exhibit, ...]:
+def _build_exhibits(brief: Brief) -> tuple[records.ExhibitRecord, ...]:
     """Build the exhibits as a rehearsal does, with the brief's description in place of each file.
 
     Only the rehearsal brief (Japan) has screenshots.
     """
-    stills = example_stills() if brief.jurisdiction == "jp" else ()
+    stills = load_example_screenshots() if brief.jurisdiction == "jp" else ()
     return tuple(
-        records.Exhibit(
+        records.ExhibitRecord(
             exhibit["title"],
             exhibit["captured_at"],
             exhibit.get("sha256") or digest_of(exhibit),
             exhibit.get("url"),
             exhibit.get("note"),
-            picture=described(still) if still else None,
+            picture=describe_image(still) if still else None,
         )
         for exhibit, still in zip_longest(brief.as_json()["exhibits"], stills)
     )
@@ -228,12 +234,12 @@ def _exhibits(brief: Brief) -> tuple[records.Exhibit, ...]:
 def main() -> int:
     """Write all example letters and return the exit status."""
     FOLDER.mkdir(parents=True, exist_ok=True)
-    for jurisdiction in EXAMPLES:
+    for jurisdiction in EXAMPLE_BRIEFS:
         try:
-            data = make(jurisdiction)
+            data = render_example_letter(jurisdiction)
         except ValidationError as error:
             for problem in error.problems:
-                sys.stderr.write(f"{EXAMPLES[jurisdiction]}, {problem.place}: {problem.sentence}\n")
+                sys.stderr.write(f"{EXAMPLE_BRIEFS[jurisdiction]}, {problem.place}: {problem.sentence}\n")
             return 1
         path = FOLDER / f"{jurisdiction}.pdf"
         path.write_bytes(data)

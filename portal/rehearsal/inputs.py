@@ -14,12 +14,12 @@ from typing import Any, Final
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.drafting.composition import brief as briefs
-from portal.drafting.composition.composer import compose
+from portal.drafting.composition.composer import compose_draft
 from portal.drafting.wizard import examples
-from portal.lib.pdf.text.font_fallback import check_text
+from portal.lib.pdf.text.font_fallback import require_renderable
 from portal.members import service as members
 from portal.signoffs.quorum import evaluation
-from portal.works.fields.columns import TITLES, Column
+from portal.works.fields.columns import TITLE_FIELDS, WorkField
 from portal.works.formats import spreadsheet
 
 EXAMPLE: Final = Path(__file__).resolve().parent / "example"
@@ -27,7 +27,7 @@ SUFFIXES: Final = (".csv", ".xlsx", ".ods", ".tsv")
 
 
 @dataclass(frozen=True)
-class Input:
+class RehearsalInput:
     """The validated input of a rehearsal.
 
     ``facts`` is the brief. ``rule`` and ``lists`` (the works lists) refer to members by code. ``approve`` is
@@ -36,13 +36,13 @@ class Input:
 
     facts: briefs.Brief
     rule: dict[str, Any]
-    registry: members.MembersRead
+    registry: members.ParsedMembersFile
     lists: dict[str, Path]
     approve: int | None
     order: str
 
 
-def read_all(
+def read_rehearsal_input(
     members_file: Path,
     works_folder: Path,
     *,
@@ -50,67 +50,69 @@ def read_all(
     quorum_rule: str,
     approve: int | None,
     order: str,
-) -> Input:
+) -> RehearsalInput:
     """Read and validate all input.
 
     Raises `ValidationError`; each field error gives the file, line and column where possible.
     """
-    facts = _brief(brief)
-    registry = _members(members_file)
+    facts = _read_brief(brief)
+    registry = _read_members(members_file)
     codes = [row.slug or "" for row in registry.rows]
-    rule = _rule(quorum_rule, codes)
-    return Input(facts, rule, registry, _lists(works_folder, codes), approve, order)
+    rule = _read_quorum_rule(quorum_rule, codes)
+    return RehearsalInput(facts, rule, registry, _find_works_lists(works_folder, codes), approve, order)
 
 
 @cache
-def example_association() -> Mapping[str, Any]:
+def load_example_association() -> Mapping[str, Any]:
     """Return the example association of rehearsals and the demo, with its users and members."""
     return tomllib.loads((EXAMPLE / "association.toml").read_text(encoding="utf-8"))
 
 
-def example_stills() -> tuple[bytes, ...]:
+def load_example_screenshots() -> tuple[bytes, ...]:
     """Return the screenshots of the example's exhibits, in order."""
     return tuple(path.read_bytes() for path in sorted(EXAMPLE.glob("exhibit-*.png")))
 
 
-def check_folder(out: Path) -> None:
+def check_output_folder(out: Path) -> None:
     """Raise `ValidationError` unless files can be written to *out*. Creates nothing."""
     existing = out
     while not existing.exists() and existing != existing.parent:
         existing = existing.parent
     if not existing.is_dir():
-        raise _unusable(existing, msg("This is not a folder, so nothing can be written into it."))
+        raise _build_input_error(existing, msg("This is not a folder, so nothing can be written into it."))
     if not os.access(existing, os.W_OK | os.X_OK):
-        raise _unusable(existing, msg("Nothing may be written into this folder."))
+        raise _build_input_error(existing, msg("Nothing may be written into this folder."))
 
 
-def _unusable(path: Path, sentence: LazyMessage) -> ValidationError:
+def _build_input_error(path: Path, sentence: LazyMessage) -> ValidationError:
     return ValidationError(
         [FieldError(str(path), sentence)], msg("The input cannot be used; nothing was done.")
     )
 
 
-def _bytes(path: Path) -> bytes:
+def _read_bytes(path: Path) -> bytes:
     try:
         return path.read_bytes()
     except OSError as error:
         reason = error.strerror or type(error).__name__
-        raise _unusable(path, msg("The file cannot be read: %(reason)s.", reason=reason)) from error
+        raise _build_input_error(path, msg("The file cannot be read: %(reason)s.", reason=reason)) from error
 
 
 # --- Brief and quorum rule ---
 
 
-def _brief(path: Path | None) -> briefs.Brief:
+def _read_brief(path: Path | None) -> briefs.Brief:
     """Read a brief and check that a letter can be composed from it. None selects the bundled example."""
     unusable, today = msg("The brief cannot be used; nothing was done."), datetime.now(UTC).date()
     try:
-        data = examples.example("brief.toml", today).encode() if path is None else _bytes(path)
-        brief = briefs.read_toml(data, str(path or "brief.toml"))
+        data = (
+            examples.load_example_brief("brief.toml", today).encode() if path is None else _read_bytes(path)
+        )
+        brief = briefs.brief_from_toml(data, str(path or "brief.toml"))
     except ValidationError as error:
         raise ValidationError(error.problems, unusable) from error
     try:
-        compose(brief, example_association()["association"]["names"], on=today)
+        compose_draft(brief, load_example_association()["association"]["names"], on=today)
     except ValidationError as error:
         problems = [
             FieldError(f"{path or 'brief.toml'}, {problem.where}", problem.sentence)
@@ -120,12 +122,12 @@ def _brief(path: Path | None) -> briefs.Brief:
     return brief
 
 
-def _rule(text: str, codes: list[str]) -> dict[str, Any]:
+def _read_quorum_rule(text: str, codes: list[str]) -> dict[str, Any]:
     """Parse a quorum rule, given inline or as a file name, and check that its members are in *codes*."""
     path = Path(text)
     is_file = path.suffix in {".toml", ".json"}
     unusable = msg("The quorum rule cannot be used; nothing was done.")
-    data = _bytes(path) if is_file else b""
+    data = _read_bytes(path) if is_file else b""
     try:
         rule = evaluation.parse_rule_file(data, str(path)) if is_file else evaluation.parse_rule(text)
     except ValidationError as error:
@@ -144,8 +146,8 @@ def _rule(text: str, codes: list[str]) -> dict[str, Any]:
 # --- Members and works ---
 
 
-def _members(path: Path) -> members.MembersRead:
-    read = members.read_members_csv(_bytes(path))
+def _read_members(path: Path) -> members.ParsedMembersFile:
+    read = members.read_members_csv(_read_bytes(path))
     problems = [
         FieldError(f"{path or 'brief.toml'}, {problem.where}", problem.sentence) for problem in read.problems
     ]
@@ -153,7 +155,7 @@ def _members(path: Path) -> members.MembersRead:
         if not row.slug:
             message = msg("Give the member a code (slug): its works list is found by it.")
             problems.append(FieldError(f"{path}, line {line}", message))
-        problems += _not_on_paper(f"{path}, line {line}", *row.names.values())
+        problems += _check_printable(f"{path}, line {line}", *row.names.values())
     if not read.rows and not problems:
         problems = [FieldError(str(path), msg("There is no member in this file."))]
     if problems:
@@ -161,10 +163,10 @@ def _members(path: Path) -> members.MembersRead:
     return read
 
 
-def _lists(folder: Path, codes: list[str]) -> dict[str, Path]:
+def _find_works_lists(folder: Path, codes: list[str]) -> dict[str, Path]:
     """Find and validate each member's works list: ``<code>.csv``, ``.xlsx``, ``.ods`` or ``.tsv``."""
     if not folder.is_dir():
-        raise _unusable(folder, msg("There is no such folder."))
+        raise _build_input_error(folder, msg("There is no such folder."))
     lists, problems = {}, []
     for code in codes:
         paths = [folder / f"{code}{suffix}" for suffix in SUFFIXES]
@@ -173,15 +175,15 @@ def _lists(folder: Path, codes: list[str]) -> dict[str, Path]:
             problems.append(FieldError(str(paths[0]), msg("There is no works list of this member.")))
         else:
             lists[code] = path
-    problems += [problem for path in lists.values() for problem in _list_problems(path)]
+    problems += [problem for path in lists.values() for problem in _check_works_list(path)]
     if problems:
         raise ValidationError(problems, msg("The works lists cannot be used; nothing was done."))
     return lists
 
 
-def _list_problems(path: Path) -> list[FieldError]:
+def _check_works_list(path: Path) -> list[FieldError]:
     try:
-        read = spreadsheet.read(_bytes(path))
+        read = spreadsheet.read_works_file(_read_bytes(path))
     except spreadsheet.ReadError as error:
         where = f"{path}, line {error.line}, column {error.column}" if error.line else str(path)
         return [FieldError(where, error.sentence)]
@@ -193,24 +195,24 @@ def _list_problems(path: Path) -> list[FieldError]:
     ]
     headers = {column: name for name, column in read.mapping.taken}
     for row in read.rows:
-        for column in TITLES:
+        for column in TITLE_FIELDS:
             where = f"{path}, line {row.line}, column {headers.get(column, column.value)}"
             text = {
-                Column.title_main: row.title,
-                Column.title_ja: row.title_ja,
-                Column.title_en: row.title_en,
+                WorkField.title_main: row.title,
+                WorkField.title_ja: row.title_ja,
+                WorkField.title_en: row.title_en,
             }
             if column in headers:
-                problems += _not_on_paper(where, text[column])
+                problems += _check_printable(where, text[column])
     return problems
 
 
-def _not_on_paper(where: str, *texts: str) -> list[FieldError]:
+def _check_printable(where: str, *texts: str) -> list[FieldError]:
     """Return an error for each text with a character that no available font can print."""
     problems = []
     for text in texts:
         try:
-            check_text(text)
+            require_renderable(text)
         except ValueError as error:
             problems.append(FieldError(where, msg("This cannot be printed: %(reason)s", reason=str(error))))
     return problems

@@ -10,37 +10,37 @@ from typing import Final
 
 EDITIONS: Final = ("addressee", "public")
 PER_EDITION: Final = ("letter.{}.pdf", "record.{}.json", "schedule.{}.csv", "letter.{}.tlog-proof")
-OF_THE_RUN: Final = ("checkpoint", "log.vkey", "seal.pem")
+PER_RUN: Final = ("checkpoint", "log.vkey", "seal.pem")
 OUTBOX: Final = "outbox"
 
 
-def names() -> tuple[str, ...]:
+def list_output_names() -> tuple[str, ...]:
     """Return the names of the output files, excluding emails."""
-    return (*(name.format(edition) for edition in EDITIONS for name in PER_EDITION), *OF_THE_RUN)
+    return (*(name.format(edition) for edition in EDITIONS for name in PER_EDITION), *PER_RUN)
 
 
-def clear(out: Path) -> None:
+def clear_output(out: Path) -> None:
     """Delete the output of an earlier run from *out*, leaving any other files alone."""
-    for name in names():
+    for name in list_output_names():
         (out / name).unlink(missing_ok=True)
     for mail in (out / OUTBOX).glob("*.eml"):
         mail.unlink()
 
 
-def write(out: Path, files: Mapping[str, bytes], outbox: Path) -> None:
+def write_output(out: Path, files: Mapping[str, bytes], outbox: Path) -> None:
     """Replace the output in *out* with *files* (keyed by name) and the emails in the folder *outbox*.
 
     Everything is written to a temporary folder first, so a full disk leaves *out* unchanged and an
     interruption never leaves files from two runs. Raises `OSError`.
     """
-    assert set(files) == set(names())
+    assert set(files) == set(list_output_names())
     out.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(prefix=".rehearsal-", dir=out) as folder:
         staging = Path(folder)
         for name, data in files.items():
             (staging / name).write_bytes(data)
         shutil.copytree(outbox, staging / OUTBOX)
-        clear(out)
+        clear_output(out)
         (out / OUTBOX).mkdir(exist_ok=True)
         for path in [*(staging / name for name in files), *(staging / OUTBOX).glob("*.eml")]:
             path.replace(out / path.relative_to(staging))

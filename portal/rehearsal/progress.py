@@ -14,11 +14,11 @@ from rich.table import Table
 
 from portal.core.i18n.messages import LazyMessage, msg
 
-Step = Callable[..., None]
+ProgressCallback = Callable[..., None]
 """Callback that advances a phase by one step, or by the given count."""
 
 
-def _console() -> Console:
+def _create_console() -> Console:
     """Return a console for standard output. Files and pipes always get plain text."""
     # CI systems set FORCE_COLOR or similar, which would make rich write cursor movements to a file.
     return Console(
@@ -31,15 +31,15 @@ def _console() -> Console:
 
 
 @dataclass
-class Report:
+class ProgressReporter:
     """A progress reporter that records each phase's count and duration, and prints in *language*."""
 
     language: str
-    console: Console = field(default_factory=_console)
+    console: Console = field(default_factory=_create_console)
     phases: list[tuple[str, int, float]] = field(default_factory=list)
 
     @contextmanager
-    def phase(self, title: LazyMessage, total: int) -> Iterator[Step]:
+    def phase(self, title: LazyMessage, total: int) -> Iterator[ProgressCallback]:
         """Time a phase of about *total* steps, and yield the callback to call after each step.
 
         A terminal shows a progress bar. Otherwise one line is printed when the phase ends.

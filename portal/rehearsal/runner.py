@@ -21,20 +21,20 @@ from portal.audit import log
 from portal.campaigns import service as campaigns
 from portal.config import Settings
 from portal.core.actor import Actor, system_actor
-from portal.core.digest import canonical
+from portal.core.digest import canonical_json
 from portal.core.errors import Conflict, PortalError
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Role
 from portal.jobs.worker import Worker
 from portal.letters import service as letters
-from portal.letters.installation import Installation, open_house
+from portal.letters.installation import Installation, open_installation
 from portal.letters.service import IssueView
 from portal.letters.verification import service as verification
 from portal.members import service as members
 from portal.notifications import delivery, mailer
 from portal.rehearsal import inputs, output, scenario
-from portal.rehearsal.inputs import Input
-from portal.rehearsal.progress import Report
+from portal.rehearsal.inputs import RehearsalInput
+from portal.rehearsal.progress import ProgressReporter
 from portal.signoffs import service as signoffs
 from portal.signoffs.quorum import evaluation
 
@@ -43,28 +43,28 @@ T = TypeVar("T")
 
 
 @dataclass
-class _Stage:
+class _RehearsalContext:
     """The installation, worker and seats of a running rehearsal."""
 
     settings: Settings
     house: Installation
     worker: Worker
-    report: Report
+    report: ProgressReporter
     staff_seat: members.SeatView
     officer_seat: members.SeatView
     seats: dict[str, members.SeatView] = field(default_factory=dict)
 
     def staff(self) -> Actor:
-        return scenario.acting(self.staff_seat, datetime.now(UTC))
+        return scenario.actor_for_seat(self.staff_seat, datetime.now(UTC))
 
     def officer(self) -> Actor:
-        return scenario.acting(self.officer_seat, datetime.now(UTC))
+        return scenario.actor_for_seat(self.officer_seat, datetime.now(UTC))
 
     def member(self, member_id: str) -> Actor:
-        return scenario.acting(self.seats[member_id], datetime.now(UTC))
+        return scenario.actor_for_seat(self.seats[member_id], datetime.now(UTC))
 
 
-def rehearse(
+def run_rehearsal(
     members_file: Path,
     works_folder: Path,
     out: Path,
@@ -82,27 +82,29 @@ def rehearse(
     *out* unchanged. If no letter is issued, usually because the quorum is not met, `Conflict` is raised with
     what is missing, and the output of any earlier run is deleted from *out*.
     """
-    inputs.check_folder(out)
-    rehearsal_input = inputs.read_all(
+    inputs.check_output_folder(out)
+    rehearsal_input = inputs.read_rehearsal_input(
         members_file, works_folder, brief=brief, quorum_rule=quorum_rule, approve=approve, order=order
     )
-    report = Report(language)
-    with _throw_away_installation() as settings:
+    report = ProgressReporter(language)
+    with _use_temporary_installation() as settings:
         try:
             context = _open(settings, make_worker, report)
-            issue = _campaign(context, rehearsal_input, _enter_members(context, rehearsal_input.registry))
+            issue = _run_campaign(
+                context, rehearsal_input, _create_members(context, rehearsal_input.registry)
+            )
         except PortalError:
-            output.clear(out)
+            output.clear_output(out)
             raise
-        _write(context, out, issue)
-    return _verify(report, context.house, out)
+        _write_results(context, out, issue)
+    return _verify_editions(report, context.house, out)
 
 
 # --- Installation ---
 
 
 @dataclass(frozen=True)
-class _Folder:
+class _FolderMailBackend:
     """A mail backend that writes files without fsync, since the installation is temporary."""
 
     path: Path
@@ -113,9 +115,9 @@ class _Folder:
 
 
 @contextmanager
-def _throw_away_installation() -> Iterator[Settings]:
+def _use_temporary_installation() -> Iterator[Settings]:
     """Switch to a temporary database, keys and outbox, marked as a rehearsal, until the block exits."""
-    previous = _or_none(db.current), _or_none(mailer.current)
+    previous = _get_or_none(db.get_database), _get_or_none(mailer.get_mailer)
     with tempfile.TemporaryDirectory(prefix="rensho-rehearsal-") as folder:
         settings = Settings(
             data_dir=Path(folder),
@@ -125,60 +127,69 @@ def _throw_away_installation() -> Iterator[Settings]:
             rehearsal=True,
         )
         database = db.Database(settings.database_url)
-        event.listen(database.write, "connect", _without_waiting_for_the_disk)
+        event.listen(database.write, "connect", _disable_fsync)
         try:
-            db.use(database)
-            mailer.configure(replace(delivery.mailer_for(settings), backend=_Folder(settings.outbox_dir)))
-            db.migrate(database)
+            db.set_database(database)
+            mailer.configure_mailer(
+                replace(delivery.create_mailer(settings), backend=_FolderMailBackend(settings.outbox_dir))
+            )
+            db.run_migrations(database)
             yield settings
         finally:
             database.dispose()
-            db.use(previous[0])
-            mailer.configure(previous[1])
+            db.set_database(previous[0])
+            mailer.configure_mailer(previous[1])
 
 
-def _or_none(current: Callable[[], T]) -> T | None:
+def _get_or_none(current: Callable[[], T]) -> T | None:
     try:
         return current()
     except RuntimeError:
         return None
 
 
-def _without_waiting_for_the_disk(connection: Any, _record: object) -> None:
+def _disable_fsync(connection: Any, _record: object) -> None:
     connection.execute("PRAGMA synchronous=OFF")
 
 
-def _open(settings: Settings, make_worker: MakeWorker, report: Report) -> _Stage:
+def _open(settings: Settings, make_worker: MakeWorker, report: ProgressReporter) -> _RehearsalContext:
     """Open the installation and create its association, staff user and officer."""
-    house = open_house(settings)
+    house = open_installation(settings)
     worker = make_worker(house)
-    example = inputs.example_association()
+    example = inputs.load_example_association()
     system = system_actor(datetime.now(UTC))
     scenario.set_up_association(system, house, example["association"])
     people = [
-        (None, scenario.Person(row["name"], row["email"], frozenset(map(Role, row["roles"])), row["title"]))
+        (
+            None,
+            scenario.SimulatedUser(
+                row["name"], row["email"], frozenset(map(Role, row["roles"])), row["title"]
+            ),
+        )
         for row in example["people"]
         if row["key"] in {"staff", "officer"}
     ]
-    staff, officer = scenario.seats_for(settings.outbox_dir, worker, system, people)
-    return _Stage(settings, house, worker, report, staff, officer)
+    staff, officer = scenario.invite_and_accept(settings.outbox_dir, worker, system, people)
+    return _RehearsalContext(settings, house, worker, report, staff, officer)
 
 
-def _enter_members(context: _Stage, registry: members.MembersRead) -> dict[str, str]:
+def _create_members(context: _RehearsalContext, registry: members.ParsedMembersFile) -> dict[str, str]:
     """Create the members, each with a signatory who accepts an emailed invitation. Return IDs by code."""
     ids, people = {}, []
     with context.report.phase(msg("Members and invitations"), len(registry.rows)) as step:
         for number, row in enumerate(registry.rows, 1):
             code = row.slug or ""
             ids[code] = db.run(members.create_member, context.staff(), row=row).id
-            person = scenario.Person(
+            person = scenario.SimulatedUser(
                 name=f"Signatory of {code}",
                 email=row.contact_email or f"signatory-{number}@members.example",
                 roles=frozenset({Role.signatory, Role.manager, Role.contributor}),
                 title={"en": "Signatory (rehearsal)", "ja": "署名権者（予行）"},
             )
             people.append((ids[code], person))
-        seats = scenario.seats_for(context.settings.outbox_dir, context.worker, context.staff(), people, step)
+        seats = scenario.invite_and_accept(
+            context.settings.outbox_dir, context.worker, context.staff(), people, step
+        )
     context.seats |= dict(zip(ids.values(), seats, strict=True))
     return ids
 
@@ -186,7 +197,9 @@ def _enter_members(context: _Stage, registry: members.MembersRead) -> dict[str, 
 # --- Campaign ---
 
 
-def _campaign(context: _Stage, rehearsal_input: Input, member_ids: dict[str, str]) -> IssueView:
+def _run_campaign(
+    context: _RehearsalContext, rehearsal_input: RehearsalInput, member_ids: dict[str, str]
+) -> IssueView:
     report, brief, staff = context.report, rehearsal_input.facts, context.staff()
     with report.phase(msg("Campaign and draft"), 2) as step:
         campaign = scenario.set_up_campaign(staff, brief, member_ids.values(), rehearsal_input.order)
@@ -197,8 +210,14 @@ def _campaign(context: _Stage, rehearsal_input: Input, member_ids: dict[str, str
     with report.phase(msg("Works lists"), len(rehearsal_input.lists)) as step:
         for code, path in rehearsal_input.lists.items():
             act = context.member(member_ids[code])
-            db.run(campaigns.answer, act, campaign_id=campaign.id, member_id=member_ids[code], join=True)
-            scenario.give_works(act, campaign.id, path.read_bytes(), path.name)
+            db.run(
+                campaigns.answer_invitation,
+                act,
+                campaign_id=campaign.id,
+                member_id=member_ids[code],
+                join=True,
+            )
+            scenario.submit_works_file(act, campaign.id, path.read_bytes(), path.name)
             step()
     with report.phase(msg("Jointly owned works"), 0) as step:
         step(
@@ -217,20 +236,20 @@ def _campaign(context: _Stage, rehearsal_input: Input, member_ids: dict[str, str
     approving = list(member_ids.values())[: rehearsal_input.approve]
     with report.phase(msg("Sign-offs"), len(approving)) as step:
         for member_id in approving:
-            scenario.approve(context.member(member_id), round_.id)
+            scenario.approve_round(context.member(member_id), round_.id)
             step()
-    return _carry_and_issue(context, round_.id, revision.letter_id)
+    return _close_and_issue(context, round_.id, revision.letter_id)
 
 
-def _carry_and_issue(context: _Stage, round_id: str, letter_id: str) -> IssueView:
+def _close_and_issue(context: _RehearsalContext, round_id: str, letter_id: str) -> IssueView:
     """Close the round, then countersign and issue the letter.
 
     Raises `Conflict` if the quorum is not met or a text cannot be printed.
     """
-    verdict = db.read(lambda session, act: signoffs.verdict(session, round_id, act.at), context.staff())
+    verdict = db.read(lambda session, act: signoffs.get_verdict(session, round_id, act.at), context.staff())
     if not verdict.reached:
         context.report.table()
-        missing = _joined(verdict.missing)
+        missing = _join_messages(verdict.missing)
         raise Conflict(
             msg("The quorum is not reached, so there is no letter. Missing: %(what)s", what=missing)
         )
@@ -238,7 +257,7 @@ def _carry_and_issue(context: _Stage, round_id: str, letter_id: str) -> IssueVie
         round_ = db.run(signoffs.close_round, context.staff(), round_id=round_id)
         step()
         db.run(
-            signoffs.countersign,
+            signoffs.countersign_letter,
             context.officer(),
             round_id=round_id,
             revision_digest=round_.revision_digest,
@@ -246,14 +265,14 @@ def _carry_and_issue(context: _Stage, round_id: str, letter_id: str) -> IssueVie
         )
         step()
         try:
-            issue = scenario.issue(context.staff(), letter_id, context.house, context.worker)
+            issue = scenario.issue_letter(context.staff(), letter_id, context.house, context.worker)
         except ValueError as error:
             raise Conflict(msg("The letter cannot be made: %(reason)s", reason=str(error))) from error
         step()
     return issue
 
 
-def _joined(messages: tuple[LazyMessage, ...]) -> LazyMessage:
+def _join_messages(messages: tuple[LazyMessage, ...]) -> LazyMessage:
     result = messages[0]
     for message in messages[1:]:
         result = msg("%(first)s; %(second)s", first=result, second=message)
@@ -263,11 +282,11 @@ def _joined(messages: tuple[LazyMessage, ...]) -> LazyMessage:
 # --- Output ---
 
 
-def _write(context: _Stage, out: Path, issue: IssueView) -> None:
+def _write_results(context: _RehearsalContext, out: Path, issue: IssueView) -> None:
     """Write both editions, the log's checkpoint and key, the seal's certificate and the emails."""
     staff, files = context.staff(), context.house.files
-    proof = db.read(lambda session, _act: verification.proof_of(session, issue.id), staff)
-    checkpoint = db.read(lambda session, _act: log.latest_checkpoint(session), staff)
+    proof = db.read(lambda session, _act: verification.get_log_proof(session, issue.id), staff)
+    checkpoint = db.read(lambda session, _act: log.get_latest_checkpoint(session), staff)
     assert checkpoint is not None, "the worker signs one after every entry"
     written = {
         "checkpoint": checkpoint.text.encode(),
@@ -275,24 +294,24 @@ def _write(context: _Stage, out: Path, issue: IssueView) -> None:
         "seal.pem": context.house.sealer.pem().encode(),
     }
     for view in issue.editions:
-        _, projection = db.read(letters.edition, staff, issue_id=issue.id, name=view.edition)
+        _, projection = db.read(letters.get_edition, staff, issue_id=issue.id, name=view.edition)
         written |= {
             f"letter.{view.edition}.pdf": files.get(view.file_digest),
-            f"record.{view.edition}.json": canonical(projection),
+            f"record.{view.edition}.json": canonical_json(projection),
             f"schedule.{view.edition}.csv": files.get(view.schedule_digest),
             f"letter.{view.edition}.tlog-proof": proof.encode(),
         }
     try:
-        output.write(out, written, context.settings.outbox_dir)
+        output.write_output(out, written, context.settings.outbox_dir)
     except OSError as error:
         reason = error.strerror or type(error).__name__
         raise Conflict(msg("The files cannot be written: %(reason)s.", reason=reason)) from error
 
 
-def _verify(report: Report, house: Installation, out: Path) -> bool:
+def _verify_editions(report: ProgressReporter, house: Installation, out: Path) -> bool:
     """Verify each edition as a third party would: offline, from the output files alone."""
 
-    def verify_edition(edition: str) -> verification.Checked:
+    def verify_edition(edition: str) -> verification.VerificationResult:
         return verification.check_file(
             out / f"letter.{edition}.pdf",
             house=house,
@@ -314,14 +333,16 @@ def _verify(report: Report, house: Installation, out: Path) -> bool:
     report.table()
     for edition, result in verdicts.items():
         record = json.loads((out / f"record.{edition}.json").read_bytes())
-        report.say(_figures(edition, record, result))
+        report.say(_summarize_edition(edition, record, result))
         if not result.genuine:
             for line in result.lines(report.language):
                 report.say(line)
     return all(result.genuine for result in verdicts.values())
 
 
-def _figures(edition: str, record: Mapping[str, Any], result: verification.Checked) -> LazyMessage:
+def _summarize_edition(
+    edition: str, record: Mapping[str, Any], result: verification.VerificationResult
+) -> LazyMessage:
     return msg(
         "%(edition)s edition: %(reference)s, %(named)s of %(total)s members named, "
         "%(works)s works: %(verdict)s",

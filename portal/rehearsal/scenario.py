@@ -20,7 +20,7 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.core.actor import Actor, StepUpProof, system_actor
-from portal.core.digest import canonical
+from portal.core.digest import canonical_json
 from portal.core.ids import new_id
 from portal.core.permissions import Role
 from portal.drafting import service as drafting
@@ -38,11 +38,11 @@ from portal.signoffs import service as signoffs
 from portal.works import service as works
 
 PASSWORD = "lanterns over a quiet harbour"  # noqa: S105 - for fictional users in temporary installations
-AGENT = "Rensho rehearsal"
+USER_AGENT = "Rensho rehearsal"
 
 
 @dataclass(frozen=True)
-class Person:
+class SimulatedUser:
     """A simulated user who is to be given a seat. ``title`` is keyed by language."""
 
     name: str
@@ -52,7 +52,7 @@ class Person:
     language: str = "ja"
 
 
-def acting(seat: members.SeatView, at: datetime) -> Actor:
+def actor_for_seat(seat: members.SeatView, at: datetime) -> Actor:
     """Return an actor for the user in *seat*, with a step-up proof that is valid for any action."""
     return Actor(
         at=at,
@@ -62,7 +62,7 @@ def acting(seat: members.SeatView, at: datetime) -> Actor:
         roles=seat.roles,
         language=seat.language,
         address=None,
-        user_agent=AGENT,
+        user_agent=USER_AGENT,
         request_id=new_id(),
         authority=seat.authority,
         proof=StepUpProof(None, "", at),
@@ -72,11 +72,11 @@ def acting(seat: members.SeatView, at: datetime) -> Actor:
 # --- Users ---
 
 
-def seats_for(
+def invite_and_accept(
     outbox: Path,
     worker: Worker,
     inviter: Actor,
-    people: Sequence[tuple[str | None, Person]],
+    people: Sequence[tuple[str | None, SimulatedUser]],
     step: Callable[[], None] = lambda: None,
 ) -> list[members.SeatView]:
     """Invite users by email, accept each invitation, and return their seats in order.
@@ -87,7 +87,7 @@ def seats_for(
     names: dict[str, str] = {}
     for member_id, person in people:
         db.run(
-            members.invite,
+            members.invite_person,
             inviter,
             email=person.email,
             # An existing account keeps its name, and signing authority is verified for that name only.
@@ -99,7 +99,7 @@ def seats_for(
             authority=" / ".join(person.title.values()),
         )
     worker.drain(inviter.at)
-    tokens, person_ids, seats = _tokens_mailed(outbox), dict[str, str](), list[members.SeatView]()
+    tokens, person_ids, seats = _read_invitation_tokens(outbox), dict[str, str](), list[members.SeatView]()
     for _, person in people:
         address = person.email.casefold()
         act = replace(
@@ -107,7 +107,7 @@ def seats_for(
             roles=frozenset(),
             person_id=person_ids.get(address),
             person_name=person.name,
-            user_agent=AGENT,
+            user_agent=USER_AGENT,
         )
         accepted = db.run(
             members.accept_invitation,
@@ -117,25 +117,25 @@ def seats_for(
             password=PASSWORD,
         )
         person_ids[address] = accepted.person_id
-        seats.append(db.read(_seat, inviter, accepted.seat_id))
+        seats.append(db.read(_get_seat, inviter, accepted.seat_id))
         step()
     return seats
 
 
-def _seat(session: Session, _act: Actor, seat_id: str) -> members.SeatView:
-    return members.seat(session, seat_id)
+def _get_seat(session: Session, _act: Actor, seat_id: str) -> members.SeatView:
+    return members.load_seat(session, seat_id)
 
 
-def _tokens_mailed(outbox: Path) -> dict[str, list[str]]:
+def _read_invitation_tokens(outbox: Path) -> dict[str, list[str]]:
     """Return the invitation tokens in the outbox by case-folded email address, oldest first."""
     tokens: dict[str, list[str]] = {}
     for path in sorted(outbox.glob("*.eml")):  # File names sort by time.
-        if (invitation := mailed_invitation(path)) is not None:
+        if (invitation := parse_invitation_email(path)) is not None:
             tokens.setdefault(invitation[0], []).append(invitation[1])
     return tokens
 
 
-def mailed_invitation(path: Path) -> tuple[str, str] | None:
+def parse_invitation_email(path: Path) -> tuple[str, str] | None:
     """Return the case-folded recipient and the token of an invitation email, or None for other mail."""
     message = email.message_from_bytes(path.read_bytes(), policy=email.policy.default)
     body = message.get_body()
@@ -152,7 +152,7 @@ def set_up_campaign(
     """Create a campaign with the brief's title and addressee, and invite the members."""
     addressee = brief.as_json()["addressee"]
     campaign = db.run(
-        campaigns.create,
+        campaigns.create_campaign,
         staff,
         title=dict(brief.title),
         summary={},
@@ -179,7 +179,7 @@ def set_up_association(act: Actor, house: Installation, association: Mapping[str
         contact=association["contact"],
     )
     images = {part: (inputs.EXAMPLE / association[part]).read_bytes() for part in letterhead.SIZES}
-    db.run(letterhead.change, act, given=images, removed=frozenset(), files=house.files)
+    db.run(letterhead.update_letterhead, act, given=images, removed=frozenset(), files=house.files)
 
 
 def add_exhibits(
@@ -193,12 +193,12 @@ def add_exhibits(
     for exhibit, still in zip_longest(brief.exhibits, stills[: len(brief.exhibits)]):
         description = dict(brief.as_json()["exhibits"][exhibit.number - 1])
         db.run(
-            evidence.add,
+            evidence.add_exhibit,
             staff,
             campaign_id=campaign_id,
             title=dict(exhibit.title),
             captured_at=exhibit.captured_at,
-            data=canonical(description),
+            data=canonical_json(description),
             file_name=f"exhibit-{exhibit.number}.json",
             files=house.files,
             note=dict(exhibit.note or {}),
@@ -214,20 +214,21 @@ def publish_draft(staff: Actor, campaign_id: str, brief: briefs.Brief, note: str
     """Compose a letter from the brief and publish it as the first revision."""
     letter = db.run(drafting.create_letter, staff, campaign_id=campaign_id, brief=brief)
     versions = {
-        key: text.version for key, text in db.read(drafting.working_copy, staff, letter_id=letter.id).items()
+        key: text.version
+        for key, text in db.read(drafting.get_working_copy, staff, letter_id=letter.id).items()
     }
-    return db.run(drafting.publish, staff, letter_id=letter.id, versions=versions, note=note)
+    return db.run(drafting.publish_revision, staff, letter_id=letter.id, versions=versions, note=note)
 
 
-def give_works(act: Actor, campaign_id: str, data: bytes, file_name: str) -> works.SubmissionView:
+def submit_works_file(act: Actor, campaign_id: str, data: bytes, file_name: str) -> works.SubmissionView:
     """Upload a works list, confirm the preview and submit it.
 
     Raises `portal.works.formats.spreadsheet.ReadError`.
     """
     assert act.member_id is not None
-    member_id, result = act.member_id, works.read(data)
+    member_id, result = act.member_id, works.read_works_file(data)
     upload = db.run(
-        works.keep_upload,
+        works.save_upload,
         act,
         campaign_id=campaign_id,
         member_id=member_id,
@@ -236,7 +237,7 @@ def give_works(act: Actor, campaign_id: str, data: bytes, file_name: str) -> wor
         result=result,
     )
     db.run(works.confirm_upload, act, campaign_id=campaign_id, member_id=member_id, shown=upload.id)
-    return db.run(works.submit, act, campaign_id=campaign_id, member_id=member_id, consent="public")
+    return db.run(works.submit_list, act, campaign_id=campaign_id, member_id=member_id, consent="public")
 
 
 def settle_claims(acts: Iterable[Actor], campaign_id: str) -> int:
@@ -245,35 +246,35 @@ def settle_claims(acts: Iterable[Actor], campaign_id: str) -> int:
     for act in acts:
         assert act.member_id is not None
         scope = {"campaign_id": campaign_id, "member_id": act.member_id}
-        keys = [claim.key for claim in db.read(works.own_claims, act, **scope) if claim.asked]
+        keys = [claim.key for claim in db.read(works.list_own_claims, act, **scope) if claim.asked]
         if keys:
             db.run(works.mark_joint, act, **scope, keys=keys)
             titles.update(keys)
     return len(titles)
 
 
-def approve(
+def approve_round(
     act: Actor, round_id: str, *, naming: str = "public", listing: str = "public"
 ) -> signoffs.ReceiptView:
     """Mark the revision as read and sign it off, with the digests that the page would display."""
-    ballot = db.read(signoffs.ballot, act, round_id=round_id)
+    ballot = db.read(signoffs.get_ballot, act, round_id=round_id)
     db.run(drafting.confirm_read, act, revision_id=ballot.round.revision_id)
     consents = {"text": True, "mandate": True, "naming": naming, "listing": listing, "corrections": True}
     return db.run(
-        signoffs.sign,
+        signoffs.submit_signoff,
         act,
         round_id=round_id,
         decision="approve",
-        shown=shown(ballot, act),
+        shown=get_displayed_digests(ballot, act),
         key=new_id(),
         consents=consents,
     )
 
 
-def shown(ballot: signoffs.MemberBallot, act: Actor) -> signoffs.DisplayedDigests:
+def get_displayed_digests(ballot: signoffs.MemberBallot, act: Actor) -> signoffs.DisplayedDigests:
     """Return the digests that the sign-off page would display."""
     submission = db.read(
-        lambda session, _act: works.latest_submission(
+        lambda session, _act: works.get_latest_submission(
             session, ballot.round.campaign_id, ballot.line.member_id
         ),
         act,
@@ -286,14 +287,14 @@ def shown(ballot: signoffs.MemberBallot, act: Actor) -> signoffs.DisplayedDigest
     )
 
 
-def issue(staff: Actor, letter_id: str, house: Installation, worker: Worker) -> IssueView:
+def issue_letter(staff: Actor, letter_id: str, house: Installation, worker: Worker) -> IssueView:
     """Reserve and seal the letter, then run the worker to sign a checkpoint and deliver the messages.
 
     Raises `ValueError`, naming the text at fault, if the letter cannot be printed.
     """
-    view = db.run(issuance.reserve, staff, letter_id=letter_id, house=house)
+    view = db.run(issuance.reserve_issue, staff, letter_id=letter_id, house=house)
     at = staff.at + timedelta(seconds=1)
     # Seal directly: the worker's job would swallow any error and retry later.
-    issuance.seal(system_actor(at), issue_id=view.id, house=house)
+    issuance.seal_issue(system_actor(at), issue_id=view.id, house=house)
     worker.drain(at)
-    return db.read(letters.issue, staff, view.id)
+    return db.read(letters.get_issue, staff, view.id)

@@ -17,10 +17,10 @@ from wtforms import HiddenField
 from portal import db
 from portal.core.errors import NotFound
 from portal.identity import service as identity
-from portal.identity.views.login import go_on
+from portal.identity.views.login import finish_sign_in
 from portal.rehearsal import demo, scenario
 from portal.web.access import public
-from portal.web.context import current_actor, signed_in
+from portal.web.context import current_actor, get_signed_in_user
 from portal.web.forms import Form
 from portal.web.local_access import is_demo_available
 
@@ -48,7 +48,7 @@ def get_demo_password() -> str | None:
     """Return the password to prefill in an identity check, or None if the user has to type it."""
     if not session.get(_SIGNED_IN_BY_BUTTON) or not current_user.is_authenticated:
         return None
-    is_demo_user = any(user.id == signed_in().person_id for user in list_demo_users())
+    is_demo_user = any(user.id == get_signed_in_user().person_id for user in list_demo_users())
     return scenario.PASSWORD if is_demo_user else None
 
 
@@ -62,9 +62,11 @@ def sign_in() -> ResponseReturnValue:
     result = identity.sign_in(act, email=user.email, password=scenario.PASSWORD)
     if isinstance(result, identity.SecondStep):
         code = db.run(identity.issue_demo_code, act, person_id=user.id)
-        result = identity.take_second_step(act, token=result.token, answer=identity.Answer(code=code))
+        result = identity.complete_second_step(
+            act, token=result.token, answer=identity.SubmittedCredentials(code=code)
+        )
     # Stay in the language of the sign-in page: the demo accounts are created with Japanese.
     db.run(identity.choose_language, replace(act, person_id=user.id), language=act.language)
-    response = go_on(replace(result, language=act.language), DemoSignInForm())
+    response = finish_sign_in(replace(result, language=act.language), DemoSignInForm())
     session[_SIGNED_IN_BY_BUTTON] = True  # Set last: the call above clears the cookie.
     return response

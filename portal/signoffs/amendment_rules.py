@@ -44,7 +44,7 @@ class AmendmentView:
 
 
 @dataclass(frozen=True)
-class Answer:
+class AnswerTerms:
     """The parts of an answer that determine its validity.
 
     ``text`` is the digest of the answered text. ``corrections`` is None for a decline or abstention.
@@ -56,7 +56,7 @@ class Answer:
     objected: Container[str] = ()
 
 
-def since(text: str, amendments: Sequence[AmendmentView]) -> tuple[AmendmentView, ...]:
+def list_amendments_since(text: str, amendments: Sequence[AmendmentView]) -> tuple[AmendmentView, ...]:
     """Return the amendments between the text with digest *text* and the current text, oldest first.
 
     If a later amendment restored that text, only the amendments after it are returned.
@@ -67,9 +67,11 @@ def since(text: str, amendments: Sequence[AmendmentView]) -> tuple[AmendmentView
     return tuple(amendments)
 
 
-def bearing(answer: Answer, amendments: Sequence[AmendmentView], at: datetime) -> AnswerValidity:
+def get_answer_validity(
+    answer: AnswerTerms, amendments: Sequence[AmendmentView], at: datetime
+) -> AnswerValidity:
     """Return the validity of *answer* at time *at*, given the round's *amendments* (oldest first)."""
-    later = since(answer.text, amendments)
+    later = list_amendments_since(answer.text, amendments)
     if not later or answer.corrections is None:
         return AnswerValidity.counts
     if not answer.corrections or any(amendment.id in answer.objected for amendment in later):
@@ -81,15 +83,17 @@ def bearing(answer: Answer, amendments: Sequence[AmendmentView], at: datetime) -
     )
 
 
-def course(
-    acts: Iterable[tuple[datetime, str, Answer | None]], amendments: Sequence[AmendmentView], until: datetime
+def compute_approval_timeline(
+    acts: Iterable[tuple[datetime, str, AnswerTerms | None]],
+    amendments: Sequence[AmendmentView],
+    until: datetime,
 ) -> tuple[tuple[datetime, int], ...]:
     """Return the number of valid approvals over time, as (time, count) points.
 
     There is a point for each answer, and for each amendment and end of an objection period up to *until*.
     *acts* holds (time, member id, answer) in any order; the answer is None unless it is an approval.
     """
-    latest_answers: dict[str, Answer | None] = {}
+    latest_answers: dict[str, AnswerTerms | None] = {}
     counting: set[str] = set()
     amendment_events = [
         (at, "", None)
@@ -105,7 +109,7 @@ def course(
         for member_id in [member] if member else latest_answers:
             latest = latest_answers[member_id]
             counting.discard(member_id)
-            if latest is not None and bearing(latest, applied, at) is AnswerValidity.counts:
+            if latest is not None and get_answer_validity(latest, applied, at) is AnswerValidity.counts:
                 counting.add(member_id)
         points.append((at, len(counting)))
     return tuple(points)

@@ -83,38 +83,38 @@ def parse_consents(value: Mapping[str, Any]) -> Consents:
     )
 
 
-def from_json(value: Mapping[str, Any] | None) -> Consents | None:
+def parse_stored_consents(value: Mapping[str, Any] | None) -> Consents | None:
     """Parse stored consents. Returns None for a decision that has none."""
     return None if value is None else parse_consents(value)
 
 
-CONSENTS: Final = ("text", "mandate", "naming", "listing", "corrections")
+CONSENT_KEYS: Final = ("text", "mandate", "naming", "listing", "corrections")
 
 
 @lru_cache(maxsize=1)
-def _words() -> Mapping[str, Any]:
+def _load_wording() -> Mapping[str, Any]:
     return tomllib.loads((Path(__file__).resolve().parent / "consents.toml").read_text(encoding="utf-8"))
 
 
-def consent_texts() -> dict[str, Any]:
+def get_consent_texts() -> dict[str, Any]:
     """Return the wording to freeze in a round: ``{"version": …, "texts": {consent: {language: text}}}``."""
-    value = _words()
+    value = _load_wording()
     texts = {
         key: {
             language: "".join(words.split("\n")) if language == "ja" else " ".join(words.split())
             for language, words in value[key].items()
         }
-        for key in CONSENTS
+        for key in CONSENT_KEYS
     }
     return {"version": value["version"], "texts": texts}
 
 
-def consent_digest(texts: Mapping[str, Any]) -> str:
+def digest_consent_texts(texts: Mapping[str, Any]) -> str:
     """Return the digest of a round's consent wording in all languages."""
     return digest_of(texts)
 
 
-def naming_sentence(naming: Naming) -> LazyMessage:
+def describe_naming(naming: Naming) -> LazyMessage:
     """Return a message that explains the effect of a naming choice on the letter."""
     return {
         Naming.public: msg("Named in the addressee’s edition and in the public one."),
@@ -123,7 +123,7 @@ def naming_sentence(naming: Naming) -> LazyMessage:
     }[naming]
 
 
-def listing_sentence(listing: Listing) -> LazyMessage:
+def describe_listing(listing: Listing) -> LazyMessage:
     """Return a message that explains the effect of a listing choice on the schedule of works."""
     return {
         Listing.public: msg("Listed in the schedule of both editions, where your company is named."),

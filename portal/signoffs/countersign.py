@@ -20,29 +20,29 @@ from portal.core.ids import new_id
 from portal.core.permissions import Permission, Role
 from portal.core.state_machine import transition
 from portal.drafting import service as drafting
-from portal.lib.pdf.text.font_fallback import shown, unprintable
+from portal.lib.pdf.text.font_fallback import escape_for_message, find_unprintable_char
 from portal.members import service as members
 from portal.signoffs import emails, tally
 from portal.signoffs.dto import CountersigningView, RoundView
 from portal.signoffs.models import (
-    COUNTERSIGNING_MOVES,
+    COUNTERSIGNING_TRANSITIONS,
     Countersignature,
     Countersigning,
     CountersigningState,
     Round,
 )
-from portal.signoffs.preconditions import MOVED
+from portal.signoffs.preconditions import STALE_CONTENT_MESSAGES
 from portal.signoffs.receipts import document as receipt_document
 from portal.signoffs.rounds import separation_of_duties
 from portal.signoffs.rounds.closing import refuse_countersigning
 from portal.signoffs.seat_check import require_live_seat
-from portal.signoffs.tally import round_row
+from portal.signoffs.tally import get_round_row
 
 MAX_REASON: Final = 2_000
 
 
 @dataclass(frozen=True)
-class Signing:
+class CountersignaturePreview:
     """An officer's printed name and title by language. ``objection`` is why they may not sign, if so."""
 
     names: Mapping[str, str]
@@ -50,7 +50,7 @@ class Signing:
     objection: LazyMessage | None
 
 
-def countersign(
+def countersign_letter(
     session: Session, act: Actor, *, round_id: str, revision_digest: str, frame_digest: str
 ) -> CountersigningView:
     """Record an officer's countersignature on a carried letter.
@@ -63,9 +63,9 @@ def countersign(
     """
     about = step_up_binding(round_id, revision_digest, frame_digest)
     require_permission(act, Permission.countersignature_place, about=about)
-    row = db.lock(session, Round, round_id)
-    letter = drafting.hold(session, row.letter_id)
-    countersigning = _part(session, row)
+    row = db.lock_row(session, Round, round_id)
+    letter = drafting.lock_letter(session, row.letter_id)
+    countersigning = _get_countersigning(session, row)
     if act.person_id is None:
         raise Forbidden(msg("A countersignature is a person’s act."))
     existing = session.scalars(
@@ -74,21 +74,21 @@ def countersign(
         )
     ).one_or_none()
     if existing is not None and countersigning.state is not CountersigningState.refused:
-        return _view(session, row)
+        return _to_countersigning_view(session, row)
     authority = require_live_seat(session, act, Permission.countersignature_place)
-    if (why := separation_of_duties.objection(session, act, row)) is not None:
+    if (why := separation_of_duties.find_duty_conflict(session, act, row)) is not None:
         raise Forbidden(why)
-    view = tally.round_view(session, row)
+    view = tally.build_round_view(session, row)
     if revision_digest != view.revision_digest:
-        raise StaleDataError(MOVED["revision"])
+        raise StaleDataError(STALE_CONTENT_MESSAGES["revision"])
     if frame_digest != row.frame_digest:
-        raise StaleDataError(MOVED["frame"])
-    _require_part(session, act, view, countersigning)
-    verdict = tally.verdict(session, round_id, act.at)
-    names, title = _printed(session, act, letter.languages)
-    _refuse_unprintable((*names.values(), *title.values()))
+        raise StaleDataError(STALE_CONTENT_MESSAGES["frame"])
+    _require_countersignable(session, act, view, countersigning)
+    verdict = tally.get_verdict(session, round_id, act.at)
+    names, title = _get_printed_name_and_title(session, act, letter.languages)
+    _require_printable((*names.values(), *title.values()))
     countersignature_id = new_id()
-    document = receipt_document.countersignature_act(
+    document = receipt_document.build_countersignature_document(
         act,
         countersignature_id=countersignature_id,
         salt=secrets.token_hex(16),
@@ -113,16 +113,18 @@ def countersign(
     session.flush()
     payload = {"round": round_id, "act": digest_of(document)}
     log.append(session, act, "signoffs:countersignature:placed", countersignature_id, payload)
-    _complete_if_all(session, act, row, countersigning)
-    return _view(session, row)
+    _complete_if_fully_signed(session, act, row, countersigning)
+    return _to_countersigning_view(session, row)
 
 
-def refuse(session: Session, act: Actor, *, round_id: str, reason: str) -> CountersigningView:
+def return_letter_to_drafting(
+    session: Session, act: Actor, *, round_id: str, reason: str
+) -> CountersigningView:
     """Return a carried letter to drafting, with a reason."""
     require_permission(act, Permission.countersignature_refuse, about=step_up_binding(round_id))
-    row = db.lock(session, Round, round_id)
+    row = db.lock_row(session, Round, round_id)
     require_live_seat(session, act, Permission.countersignature_refuse)
-    countersigning = _part(session, row)
+    countersigning = _get_countersigning(session, row)
     reason = reason.strip()
     if not reason or len(reason) > MAX_REASON:
         raise ValidationError(
@@ -131,63 +133,64 @@ def refuse(session: Session, act: Actor, *, round_id: str, reason: str) -> Count
     if row.frozen_at is not None or countersigning.state is not CountersigningState.open:
         raise Conflict(msg("The officers have finished with this letter; it cannot be sent back any more."))
     refuse_countersigning(session, act, row, reason=reason)
-    return _view(session, row)
+    return _to_countersigning_view(session, row)
 
 
-def signing_as(session: Session, act: Actor, *, round_id: str) -> Signing:
+def preview_countersignature(session: Session, act: Actor, *, round_id: str) -> CountersignaturePreview:
     """Return how the officer's countersignature would be printed, and any reason they may not sign."""
     require_permission(act, Permission.countersignature_place, to_look=True)
-    row = round_row(session, round_id)
-    letter = drafting.letter_of(session, row.letter_id)
-    return Signing(
-        *_printed(session, act, letter.languages), separation_of_duties.objection(session, act, row)
+    row = get_round_row(session, round_id)
+    letter = drafting.load_letter(session, row.letter_id)
+    return CountersignaturePreview(
+        *_get_printed_name_and_title(session, act, letter.languages),
+        separation_of_duties.find_duty_conflict(session, act, row),
     )
 
 
-def _part(session: Session, row: Round) -> Countersigning:
+def _get_countersigning(session: Session, row: Round) -> Countersigning:
     countersigning = session.get(Countersigning, row.id)
     if countersigning is None:
         raise Conflict(msg("The letter is not carried; there is nothing to countersign."))
     return countersigning
 
 
-def _require_part(session: Session, act: Actor, view: RoundView, part: Countersigning) -> None:
+def _require_countersignable(session: Session, act: Actor, view: RoundView, part: Countersigning) -> None:
     if part.state is CountersigningState.refused:
         raise Conflict(msg("The letter was sent back to drafting; there is nothing to countersign."))
     if part.state is CountersigningState.complete:
         raise Conflict(msg("All countersignatures that are needed are there."))
     if view.superseded:
         raise Conflict(msg("A newer revision was published after the vote; put that one to the vote."))
-    if not tally.verdict(session, view.id, act.at).reached:
+    if not tally.get_verdict(session, view.id, act.at).reached:
         raise Conflict(msg("The quorum no longer holds; the letter goes back to drafting."))
 
 
-def _refuse_unprintable(texts: Iterable[str]) -> None:
+def _require_printable(texts: Iterable[str]) -> None:
     """Raise `Conflict` for text that no font can print.
 
     This is checked at signing rather than at issuance because only the officer can change their name.
     """
     for text in texts:
         plain = text.isascii() and text.isprintable()
-        if not plain and (code := unprintable(text, "serif-bold")):
+        if not plain and (code := find_unprintable_char(text, "serif-bold")):
             raise Conflict(
                 msg(
                     "“%(text)s” cannot be printed in the letter: no typeface has the character %(code)s. "
                     "Change your name or title first, then sign.",
-                    text=shown(text),
+                    text=escape_for_message(text),
                     code=code,
                 )
             )
 
 
-def _printed(
+def _get_printed_name_and_title(
     session: Session, act: Actor, languages: tuple[str, ...]
 ) -> tuple[dict[str, str], dict[str, str]]:
     """Return the officer's printed name and title in each language of the letter."""
     seat = next(
         (
             candidate
-            for candidate in members.live_seats(session, None, Role.officer)
+            for candidate in members.list_active_seats(session, None, Role.officer)
             if candidate.person_id == act.person_id
         ),
         None,
@@ -200,22 +203,22 @@ def _printed(
     }
 
 
-def _complete_if_all(session: Session, act: Actor, row: Round, part: Countersigning) -> None:
+def _complete_if_fully_signed(session: Session, act: Actor, row: Round, part: Countersigning) -> None:
     query = sa.select(sa.func.count()).select_from(Countersignature)
     signed = session.scalar(query.where(Countersignature.round_id == row.id)) or 0
     if signed < row.officers_needed:
         return
     part.state = transition(
-        COUNTERSIGNING_MOVES, part.state, CountersigningState.complete, msg("The officers’ part")
+        COUNTERSIGNING_TRANSITIONS, part.state, CountersigningState.complete, msg("The officers’ part")
     )
     part.closed_at, part.closed_by = act.at, act.person_id
     session.flush()
-    view = tally.round_view(session, row)
+    view = tally.build_round_view(session, row)
     log.append(session, act, "signoffs:countersigning:completed", row.id, {"signatures": signed})
-    emails.to_staff(session, act, template="signoffs/complete", round_=view, roles=(Role.case_manager,))
+    emails.notify_staff(session, act, template="signoffs/complete", round_=view, roles=(Role.case_manager,))
 
 
-def _view(session: Session, row: Round) -> CountersigningView:
-    view = tally.countersigning(session, row)
+def _to_countersigning_view(session: Session, row: Round) -> CountersigningView:
+    view = tally.get_countersigning(session, row)
     assert view is not None
     return view

@@ -60,7 +60,7 @@ class ReservationView:
         return digest_of({"id": self.id, "text": self.text, "answer": self.answer})
 
 
-_VOICES: Final = {
+_VOTE_CHOICES: Final = {
     Decision.approve: VoteChoice.approve,
     Decision.abstain: VoteChoice.abstain,
     Decision.decline: VoteChoice.decline,
@@ -96,7 +96,7 @@ class SignoffView:
         if self.decision is Decision.approve_with_reservation:
             lifted = self.reservation is not None and self.reservation.state is ReservationState.lifted
             return VoteChoice.approve if lifted else VoteChoice.reserve
-        return _VOICES.get(self.decision)
+        return _VOTE_CHOICES.get(self.decision)
 
     @property
     def recorded(self) -> Mapping[str, Any] | None:
@@ -214,7 +214,7 @@ class RoundView:
 
 
 @dataclass(frozen=True)
-class Extension:
+class DeadlineExtension:
     """A deadline extension made at ``at``. Members can read ``reason``."""
 
     earlier: datetime
@@ -255,7 +255,7 @@ class ReceiptView:
 
 
 @dataclass(frozen=True)
-class Frozen:
+class IssuanceSnapshot:
     """Everything needed to issue a letter, recounted in the issuing transaction.
 
     ``signoffs`` holds the valid approvals in member id order. ``mandate`` has ``text`` (by language) and

@@ -12,10 +12,10 @@ from portal.core.permissions import Role
 from portal.members import service as members
 from portal.notifications import outbox
 from portal.signoffs.dto import RoundView
-from portal.signoffs.receipts.document import instant
+from portal.signoffs.receipts.document import format_evidence_time
 
 
-def to_members(
+def notify_members(
     session: Session,
     act: Actor,
     *,
@@ -30,20 +30,20 @@ def to_members(
 
     Emails are deduplicated per round, template and seat. Use *about* to distinguish repeated events.
     """
-    for seats in members.live_seats_of(session, member_ids, *roles).values():
+    for seats in members.get_active_seats_by_member(session, member_ids, *roles).values():
         for seat in seats:
-            outbox.add(
+            outbox.enqueue_message(
                 session,
                 act,
                 key=f"{template}:{round_.id}:{about}{seat.id}",
                 to=seat.email,
                 language=seat.language,
                 template=template,
-                context={**_to(seat, round_), **(context or {})},
+                context={**_build_recipient_context(seat, round_), **(context or {})},
             )
 
 
-def to_staff(
+def notify_staff(
     session: Session,
     act: Actor,
     *,
@@ -54,74 +54,78 @@ def to_staff(
     context: Mapping[str, Any] | None = None,
 ) -> None:
     """Queue an email to each staff user with one of *roles*. *about* distinguishes repeated events."""
-    for seat in members.live_seats(session, None, *roles):
-        outbox.add(
+    for seat in members.list_active_seats(session, None, *roles):
+        outbox.enqueue_message(
             session,
             act,
             key=f"{template}:{round_.id}:{about}:{seat.id}",
             to=seat.email,
             language=seat.language,
             template=template,
-            context={**_to(seat, round_), **(context or {})},
+            context={**_build_recipient_context(seat, round_), **(context or {})},
         )
 
 
-def prepared(
+def notify_answer_prepared(
     session: Session, act: Actor, *, round_: RoundView, prepared_id: str, seats: Iterable[members.SeatView]
 ) -> None:
     """Notify signatories that an answer has been prepared for them."""
     for seat in seats:
-        outbox.add(
+        outbox.enqueue_message(
             session,
             act,
             key=f"signoffs/prepared:{prepared_id}:{seat.id}",
             to=seat.email,
             language=seat.language,
             template="signoffs/prepared",
-            context={**_to(seat, round_), "person": act.person_name},
+            context={**_build_recipient_context(seat, round_), "person": act.person_name},
         )
 
 
-def reminder(
+def queue_reminder_emails(
     session: Session, act: Actor, *, round_: RoundView, number: int, seats: Iterable[members.SeatView]
 ) -> None:
     """Queue a member's *number*-th reminder to these users."""
     for seat in seats:
-        outbox.add(
+        outbox.enqueue_message(
             session,
             act,
             key=f"signoffs/reminder:{round_.id}:{number}:{seat.id}",
             to=seat.email,
             language=seat.language,
             template="signoffs/reminder",
-            context={**_to(seat, round_), "signs": Role.signatory in seat.roles},
+            context={**_build_recipient_context(seat, round_), "signs": Role.signatory in seat.roles},
         )
 
 
-def receipt(
+def queue_receipt_emails(
     session: Session, act: Actor, *, round_: RoundView, signoff_id: str, context: Mapping[str, Any]
 ) -> None:
     """Queue the receipt to every user of the acting member."""
     if act.member_id is None:
         return
-    for seat in members.recipients(session, act.member_id):
-        outbox.add(
+    for seat in members.list_member_recipients(session, act.member_id):
+        outbox.enqueue_message(
             session,
             act,
             key=f"signoffs/receipt:{signoff_id}:{seat.id}",
             to=seat.email,
             language=seat.language,
             template="signoffs/receipt",
-            context={**_to(seat, round_), **context},
+            context={**_build_recipient_context(seat, round_), **context},
         )
 
 
-def _to(seat: members.SeatView | members.Recipient, round_: RoundView) -> dict[str, Any]:
+def _build_recipient_context(seat: members.SeatView | members.Recipient, round_: RoundView) -> dict[str, Any]:
     """Return the template context for one recipient."""
-    return {**_context(round_), "reader": seat.person_name, "member": dict(seat.member_names or {})}
+    return {
+        **_build_round_context(round_),
+        "reader": seat.person_name,
+        "member": dict(seat.member_names or {}),
+    }
 
 
-def _context(round_: RoundView) -> dict[str, Any]:
+def _build_round_context(round_: RoundView) -> dict[str, Any]:
     return {
         "subject": dict(round_.subject),
         "round_id": round_.id,
@@ -129,5 +133,5 @@ def _context(round_: RoundView) -> dict[str, Any]:
         "letter_id": round_.letter_id,
         "revision": round_.revision_number,
         "revision_digest": round_.revision_digest,
-        "deadline": instant(round_.deadline),
+        "deadline": format_evidence_time(round_.deadline),
     }

@@ -16,14 +16,14 @@ def register_jobs(jobs: JobRegistry) -> None:
         "signoffs.close",
         every=timedelta(seconds=30),
         run=_close_rounds,
-        due=lambda act: bool(db.read(closing.due_rounds, act)),
+        due=lambda act: bool(db.read(closing.list_due_rounds, act)),
     )
     jobs.add_periodic(
         Lane.slow,
         "signoffs.remind",
         every=timedelta(minutes=10),
-        run=lambda act: reminders.remind_due(act) > 0,
-        due=lambda act: bool(db.read(reminders.due_reminders, act)),
+        run=lambda act: reminders.send_due_reminders(act) > 0,
+        due=lambda act: bool(db.read(reminders.list_rounds_to_remind, act)),
     )
 
 

@@ -12,7 +12,7 @@ from typing import Any, Final
 import sqlalchemy as sa
 from sqlalchemy.orm import Mapped, mapped_column
 
-from portal.db import KEPT, Base, Digest, Id, Instant, Json, append_only, choice
+from portal.db import PERMANENT_FILES, Base, Digest, Id, Instant, Json, append_only, enum_type
 
 
 class RoundState(StrEnum):
@@ -24,7 +24,7 @@ class RoundState(StrEnum):
     cancelled = "cancelled"
 
 
-ROUND_MOVES: Final = {
+ROUND_TRANSITIONS: Final = {
     RoundState.open: frozenset({RoundState.carried, RoundState.lapsed, RoundState.cancelled}),
     RoundState.carried: frozenset[RoundState](),
     RoundState.lapsed: frozenset[RoundState](),
@@ -65,7 +65,7 @@ class ReservationState(StrEnum):
     lifted = "lifted"
 
 
-RESERVATION_MOVES: Final = {
+RESERVATION_TRANSITIONS: Final = {
     ReservationState.open: frozenset({ReservationState.answered, ReservationState.lifted}),
     ReservationState.answered: frozenset({ReservationState.answered, ReservationState.lifted}),
     ReservationState.lifted: frozenset[ReservationState](),
@@ -80,7 +80,7 @@ class CountersigningState(StrEnum):
     refused = "refused"
 
 
-COUNTERSIGNING_MOVES: Final = {
+COUNTERSIGNING_TRANSITIONS: Final = {
     CountersigningState.open: frozenset({CountersigningState.complete, CountersigningState.refused}),
     # Happens only if a withdrawal breaks the quorum before the letter's number is reserved.
     CountersigningState.complete: frozenset({CountersigningState.refused}),
@@ -107,15 +107,15 @@ class Round(Base):
     frame: Mapped[Any] = mapped_column(
         Json,
         comment="rensho/frame/1: addressee, association, order, delivery, exhibits, frozen when it opened",
-        info=KEPT,
+        info=PERMANENT_FILES,
     )
     frame_digest: Mapped[str] = mapped_column(Digest)
-    visibility: Mapped[Visibility] = mapped_column(choice(Visibility, "visibility"))
+    visibility: Mapped[Visibility] = mapped_column(enum_type(Visibility, "visibility"))
     officers_needed: Mapped[int] = mapped_column(
         comment="countersignatures needed before the letter is issued"
     )
     deadline: Mapped[datetime] = mapped_column(Instant, comment="no act counts at or after this")
-    state: Mapped[RoundState] = mapped_column(choice(RoundState, "round_state"))
+    state: Mapped[RoundState] = mapped_column(enum_type(RoundState, "round_state"))
     opened_at: Mapped[datetime] = mapped_column(Instant)
     opened_by: Mapped[str | None] = mapped_column(
         Id, sa.ForeignKey("person.id"), comment="None: the portal itself"
@@ -128,7 +128,7 @@ class Round(Base):
         sa.Text, comment="why it was cancelled, in staff's words"
     )
     close_code: Mapped[CloseCode | None] = mapped_column(
-        choice(CloseCode, "close_code"), comment="why the portal cancelled it by itself"
+        enum_type(CloseCode, "close_code"), comment="why the portal cancelled it by itself"
     )
     frozen_at: Mapped[datetime | None] = mapped_column(
         Instant, comment="when the letter was reserved; nothing in the round changes after it"
@@ -184,7 +184,7 @@ class Reminder(Base):
     round_id: Mapped[str] = mapped_column(Id, primary_key=True)
     member_id: Mapped[str] = mapped_column(Id, primary_key=True)
     number: Mapped[int] = mapped_column(primary_key=True, comment="1, 2, 3 … within round and member")
-    stage: Mapped[ReminderStage] = mapped_column(choice(ReminderStage, "reminder_stage"))
+    stage: Mapped[ReminderStage] = mapped_column(enum_type(ReminderStage, "reminder_stage"))
     people: Mapped[int] = mapped_column(comment="how many people were written to")
     at: Mapped[datetime] = mapped_column(Instant)
     person_id: Mapped[str | None] = mapped_column(
@@ -233,7 +233,7 @@ class Signoff(Base):
     key: Mapped[str] = mapped_column(
         sa.String(64), comment="of the form that was sent: sent twice, it counts once"
     )
-    decision: Mapped[Decision] = mapped_column(choice(Decision, "decision"))
+    decision: Mapped[Decision] = mapped_column(enum_type(Decision, "decision"))
     consents: Mapped[Any] = mapped_column(Json, nullable=True, comment="of an approval; null for the rest")
     submission_id: Mapped[str | None] = mapped_column(
         Id, comment="the works submission that was on the screen"
@@ -373,7 +373,7 @@ class OfflineAnswer(Base):
     content: Mapped[Any] = mapped_column(Json, comment="decision, consents, reason, reservation")
     shown: Mapped[Any] = mapped_column(Json, comment="digests of what the answer is about")
     files: Mapped[Any] = mapped_column(
-        Json, comment="what shows it: name, media_type, size (bytes), sha256", info=KEPT
+        Json, comment="what shows it: name, media_type, size (bytes), sha256", info=PERMANENT_FILES
     )
     person_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("person.id"), comment="who entered it")
     person_name: Mapped[str] = mapped_column(sa.Text, comment="the name this person bore then")
@@ -389,7 +389,7 @@ class OfflineAnswer(Base):
     )
 
 
-class HeardOutcome(Base):
+class OfflineAnswerOutcome(Base):
     """The outcome of an offline answer: confirmed, which creates a sign-off, or rejected."""
 
     __tablename__ = "heard_outcome"
@@ -415,7 +415,7 @@ class Reservation(Base):
     signoff_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("signoff.id"), unique=True)
     section_id: Mapped[str] = mapped_column(sa.String(40), comment="the passage it is about")
     text: Mapped[str] = mapped_column(sa.Text, comment="in the member's words")
-    state: Mapped[ReservationState] = mapped_column(choice(ReservationState, "reservation_state"))
+    state: Mapped[ReservationState] = mapped_column(enum_type(ReservationState, "reservation_state"))
     answer: Mapped[str | None] = mapped_column(sa.Text, comment="in staff's words")
     answered_at: Mapped[datetime | None] = mapped_column(Instant)
     answered_by: Mapped[str | None] = mapped_column(Id, sa.ForeignKey("person.id"))
@@ -429,7 +429,7 @@ class Countersigning(Base):
     __tablename__ = "countersigning"
 
     round_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("round.id"), primary_key=True)
-    state: Mapped[CountersigningState] = mapped_column(choice(CountersigningState, "countersigning_state"))
+    state: Mapped[CountersigningState] = mapped_column(enum_type(CountersigningState, "countersigning_state"))
     quorum_lost: Mapped[bool] = mapped_column(comment="refused because a withdrawal broke the quorum")
     reason: Mapped[str | None] = mapped_column(sa.Text, comment="why it was refused, in the officer's words")
     opened_at: Mapped[datetime] = mapped_column(Instant)
@@ -462,7 +462,7 @@ append_only(PreparedAnswer.__table__)
 append_only(Amendment.__table__)
 append_only(Objection.__table__)
 append_only(OfflineAnswer.__table__)
-append_only(HeardOutcome.__table__)
+append_only(OfflineAnswerOutcome.__table__)
 append_only(Countersignature.__table__)
 # Only the listed columns may change. The rest record what people voted on, objected to or signed.
 append_only(

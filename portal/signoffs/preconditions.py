@@ -26,7 +26,7 @@ MAX_REASON: Final = 2_000
 """Maximum length of a reason, a reservation or its answer, in characters."""
 
 
-MOVED: Final = {
+STALE_CONTENT_MESSAGES: Final = {
     "revision": msg("The text is not the one that was on your screen. Read it again before you decide."),
     "submission": msg("Your works list changed after you opened this page. Read it again before you decide."),
     "consents": msg("The words of the consents are not those on your screen. Read them again."),
@@ -38,7 +38,7 @@ MOVED: Final = {
 """Error message for each field of `DisplayedDigests` that has changed since it was displayed."""
 
 
-class Withdrawing(StrEnum):
+class WithdrawalEffect(StrEnum):
     """The effect of withdrawing an answer. The page describes it and the form posts it back."""
 
     undoes = "undoes"
@@ -51,14 +51,14 @@ class Withdrawing(StrEnum):
     """The letter has its number and does not change. The register records the withdrawal."""
 
 
-WITHDRAWING_MOVED: Final = msg(
+WITHDRAWAL_CHANGED_MESSAGE: Final = msg(
     "The vote or the letter has moved on since you opened this page, and withdrawing means something else "
     "now. Read the page again before you withdraw."
 )
 
 
 @dataclass(frozen=True)
-class Submission:
+class SubmissionRef:
     """The works submission that an answer covers. ``id`` is None if there is none."""
 
     id: str | None
@@ -70,20 +70,20 @@ class Submission:
         return None if self.id is None else {"id": self.id, "digest": self.digest, "works": self.works}
 
 
-def roll_line_of(session: Session, act: Actor, row: Round) -> RollEntry:
+def lock_roll_entry(session: Session, act: Actor, row: Round) -> RollEntry:
     """Lock and return the acting member's roll entry, which serializes that member's actions.
 
     Raises `NotFound` if the member is not on the roll, and `Forbidden` for staff.
     """
     if act.member_id is None:
         raise Forbidden(msg("Sign-offs are the members’; the association cannot place one."))
-    line = db.hold(session, RollEntry, row.id, act.member_id)
+    line = db.lock_row_readonly(session, RollEntry, row.id, act.member_id)
     if line is None:
         raise NotFound(msg("Your company is not on the roll of this vote."))
     return line
 
 
-def decision_of(value: Decision | str) -> Decision:
+def parse_decision(value: Decision | str) -> Decision:
     """Parse a submitted decision. Raises `ValidationError` for an unknown value or ``withdraw``."""
     if value in set(Decision) - {Decision.withdraw}:
         return Decision(value)
@@ -98,37 +98,37 @@ def require_open(view: RoundView, act: Actor) -> None:
         raise Conflict(msg("This vote takes no answers any more."))
 
 
-def submission_now(session: Session, campaign_id: str, member_id: str) -> Submission:
+def get_current_submission(session: Session, campaign_id: str, member_id: str) -> SubmissionRef:
     """Return the member's current works submission, or an empty one if it is missing or returned."""
-    latest = works.latest_submission(session, campaign_id, member_id)
+    latest = works.get_latest_submission(session, campaign_id, member_id)
     if latest is None or latest.state == "returned":
-        return Submission(None, None, 0)
-    return Submission(latest.id, latest.digest, latest.count)
+        return SubmissionRef(None, None, 0)
+    return SubmissionRef(latest.id, latest.digest, latest.count)
 
 
-def require_current(view: RoundView, submission: Submission, shown: DisplayedDigests) -> None:
+def require_current(view: RoundView, submission: SubmissionRef, shown: DisplayedDigests) -> None:
     """Raise `StaleDataError` if any displayed content has changed (invariant 2)."""
-    now = shown_now(view, submission.digest).as_json()
+    now = get_current_digests(view, submission.digest).as_json()
     for name, digest in shown.as_json().items():
         if digest != now[name]:
-            raise StaleDataError(MOVED[name])
+            raise StaleDataError(STALE_CONTENT_MESSAGES[name])
 
 
-def withdrawing_now(view: RoundView, at: datetime) -> Withdrawing:
+def get_withdrawal_effect(view: RoundView, at: datetime) -> WithdrawalEffect:
     """Return the effect that withdrawing would have at this time."""
     if view.frozen_at is not None:
-        return Withdrawing.registered
+        return WithdrawalEffect.registered
     if view.takes_acts(at):
-        return Withdrawing.undoes
-    return Withdrawing.final if view.leads_to_letter else Withdrawing.idle
+        return WithdrawalEffect.undoes
+    return WithdrawalEffect.final if view.leads_to_letter else WithdrawalEffect.idle
 
 
-def shown_now(view: RoundView, submission: str | None) -> DisplayedDigests:
+def get_current_digests(view: RoundView, submission: str | None) -> DisplayedDigests:
     """Return the digests that a sign-off page would show now. *submission* is a submission's digest."""
     return DisplayedDigests(view.revision_digest, submission, view.consent_digest, view.frame_digest)
 
 
-def contents_of(
+def validate_answer_content(
     session: Session,
     view: RoundView,
     decision: Decision,
@@ -150,7 +150,7 @@ def contents_of(
         return parsed_consents, None
     section = (reservation or {}).get("section_id", "")
     text = " ".join((reservation or {}).get("text", "").split())
-    document = drafting.revision_of(session, view.revision_id).document
+    document = drafting.load_revision(session, view.revision_id).document
     section_ids = {candidate.id for candidate in document.sections[document.languages[0]]}
     problems = []
     if section not in section_ids:

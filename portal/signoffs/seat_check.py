@@ -12,7 +12,7 @@ from portal.core.errors import Forbidden
 from portal.core.i18n.messages import msg
 from portal.core.permissions import POLICY, Permission, Role
 from portal.members import service as members
-from portal.members.authority_rules import same_name
+from portal.members.authority_rules import is_same_person_name
 
 
 def require_live_seat(session: Session, act: Actor, permission: Permission) -> Mapping[str, Any] | None:
@@ -25,7 +25,7 @@ def require_live_seat(session: Session, act: Actor, permission: Permission) -> M
     """
     if act.person_id is None or Role.system in act.roles:
         return None
-    seat = members.hold_seat(session, act, *POLICY[permission].roles)
+    seat = members.lock_own_seat(session, act, *POLICY[permission].roles)
     if seat is None:
         raise Forbidden(
             msg("You may not do this any more: your seat has ended or its role is no longer in effect.")
@@ -38,4 +38,4 @@ def is_same_person(act: Actor, person_id: str, name: str) -> bool:
 
     Comparing names stops one person from using two accounts. Two people who share a name need a third.
     """
-    return act.person_id == person_id or same_name(act.person_name, name)
+    return act.person_id == person_id or is_same_person_name(act.person_name, name)

@@ -19,11 +19,34 @@ from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.signoffs import tally as signoff_tally
 from portal.signoffs.amendment_rules import AnswerValidity
-from portal.signoffs.answers.preparation import Prepared, prepare, two_people
-from portal.signoffs.answers.preparation import latest as latest_prepared
-from portal.signoffs.answers.service import answer_reservation, lift_reservation, receipt_of, sign, withdraw
-from portal.signoffs.countersign import Signing, countersign, refuse, signing_as
-from portal.signoffs.dto import Extension, Frozen, ReceiptView, ReminderView, RollLine, RoundView, SignoffView
+from portal.signoffs.answers.preparation import (
+    PreparedAnswerView,
+    get_latest_prepared_answer,
+    prepare_answer,
+    requires_two_people,
+)
+from portal.signoffs.answers.service import (
+    answer_reservation,
+    build_receipt_view,
+    lift_reservation,
+    submit_signoff,
+    withdraw_signoff,
+)
+from portal.signoffs.countersign import (
+    CountersignaturePreview,
+    countersign_letter,
+    preview_countersignature,
+    return_letter_to_drafting,
+)
+from portal.signoffs.dto import (
+    DeadlineExtension,
+    IssuanceSnapshot,
+    ReceiptView,
+    ReminderView,
+    RollLine,
+    RoundView,
+    SignoffView,
+)
 from portal.signoffs.models import Decision, RollEntry, Round, RoundState, Signoff, Visibility
 from portal.signoffs.quorum.evaluation import Tally, Verdict
 from portal.signoffs.receipts import document
@@ -31,95 +54,100 @@ from portal.signoffs.receipts.document import DisplayedDigests
 from portal.signoffs.rounds.closing import (
     abandon_letter,
     cancel_round,
-    close_due,
     close_due_rounds,
     close_round,
+    close_round_if_due,
     freeze_for_issue,
 )
-from portal.signoffs.rounds.extension import early_demands, extend_round, extensions, show_less
+from portal.signoffs.rounds.extension import (
+    extend_round,
+    find_demands_due_by,
+    get_deadline_extensions,
+    restrict_visibility,
+)
 from portal.signoffs.rounds.opening import open_round
-from portal.signoffs.rounds.preview import Outlook, Seen, Terms, outlook
-from portal.signoffs.rounds.reminders import reminders
-from portal.signoffs.rounds.what_if import suppose
+from portal.signoffs.rounds.preview import OpeningDigests, RoundPreview, RoundTerms, preview_round
+from portal.signoffs.rounds.reminders import get_reminder_history
+from portal.signoffs.rounds.what_if import simulate_approvals
 from portal.signoffs.tally import (
-    carried_round,
     current_signoffs,
-    history,
-    roll,
-    round_row,
-    rounds_of,
-    tally,
-    verdict,
-    waiting,
-    withdrawn_since,
+    find_carried_round,
+    get_pending_approvals,
+    get_roll,
+    get_round_row,
+    get_tally,
+    get_verdict,
+    list_late_withdrawals,
+    list_letter_rounds,
+    list_signoff_history,
 )
 
 __all__ = [
+    "CountersignaturePreview",
+    "DeadlineExtension",
     "Decision",
     "DisplayedDigests",
-    "Extension",
-    "Frozen",
+    "IssuanceSnapshot",
     "MemberBallot",
-    "Outlook",
-    "Prepared",
+    "OpeningDigests",
+    "PreparedAnswerView",
     "ReceiptView",
     "ReminderView",
     "RollLine",
+    "RoundPreview",
+    "RoundTerms",
     "RoundView",
-    "Seen",
-    "Signing",
     "SignoffView",
     "Tally",
-    "Terms",
     "Verdict",
     "Visibility",
     "abandon_letter",
     "answer_reservation",
-    "ballot",
     "cancel_round",
-    "carried_round",
-    "close_due",
     "close_due_rounds",
     "close_round",
-    "countersign",
+    "close_round_if_due",
+    "countersign_letter",
     "current_signoffs",
-    "early_demands",
     "extend_round",
-    "extensions",
+    "find_carried_round",
+    "find_demands_due_by",
+    "find_round_blocking_leave",
     "freeze_for_issue",
+    "get_ballot",
+    "get_deadline_extensions",
+    "get_latest_prepared_answer",
+    "get_log_proof_text",
+    "get_pending_approvals",
+    "get_proof_document",
+    "get_receipt",
+    "get_reminder_history",
+    "get_roll",
     "get_round",
-    "history",
-    "keeps_in",
-    "latest_prepared",
+    "get_round_unchecked",
+    "get_tally",
+    "get_verdict",
     "leave_campaign",
     "lift_reservation",
+    "list_campaign_rounds",
+    "list_late_withdrawals",
+    "list_letter_rounds",
+    "list_open_rounds",
+    "list_signoff_history",
     "open_round",
-    "open_rounds",
-    "outlook",
-    "prepare",
-    "proof_document",
-    "proof_text",
-    "receipt",
-    "refuse",
-    "reminders",
-    "roll",
-    "round_by_id",
-    "rounds_of",
-    "rounds_of_campaign",
-    "show_less",
-    "sign",
-    "signing_as",
-    "suppose",
-    "tally",
-    "two_people",
-    "verdict",
-    "waiting",
-    "withdraw",
-    "withdrawn_since",
+    "prepare_answer",
+    "preview_countersignature",
+    "preview_round",
+    "requires_two_people",
+    "restrict_visibility",
+    "return_letter_to_drafting",
+    "simulate_approvals",
+    "submit_signoff",
+    "withdraw_signoff",
 ]
 
 
-STAY: Final = {
+CANNOT_LEAVE_MESSAGES: Final = {
     RoundState.open: msg(
         "Your company is on the roll of an open vote. Decline there, and leave when it has ended."
     ),
@@ -159,18 +187,18 @@ class MemberBallot:
 def get_round(session: Session, act: Actor, *, round_id: str) -> RoundView:
     """Return a round. Raises `NotFound` unless the actor is staff or its member is on the roll."""
     require_permission(act, Permission.round_read)
-    row = round_row(session, round_id)
-    if not act.is_staff and db.row(session, RollEntry, round_id, act.member_id or "") is None:
+    row = get_round_row(session, round_id)
+    if not act.is_staff and db.get_row(session, RollEntry, round_id, act.member_id or "") is None:
         raise NotFound
-    return signoff_tally.round_view(session, row, reader=None if act.is_staff else act.member_id)
+    return signoff_tally.build_round_view(session, row, reader=None if act.is_staff else act.member_id)
 
 
-def round_by_id(session: Session, round_id: str) -> RoundView:
+def get_round_unchecked(session: Session, round_id: str) -> RoundView:
     """Return a round without checking access."""
-    return signoff_tally.round_view(session, round_row(session, round_id))
+    return signoff_tally.build_round_view(session, get_round_row(session, round_id))
 
 
-def rounds_of_campaign(session: Session, act: Actor, *, campaign_id: str) -> tuple[RoundView, ...]:
+def list_campaign_rounds(session: Session, act: Actor, *, campaign_id: str) -> tuple[RoundView, ...]:
     """Return the campaign's rounds that are visible to the actor, newest first.
 
     A member sees the rounds whose roll it is on, even after leaving the campaign.
@@ -178,55 +206,57 @@ def rounds_of_campaign(session: Session, act: Actor, *, campaign_id: str) -> tup
     require_permission(act, Permission.round_read)
     rounds: list[RoundView] = []
     if act.is_staff:
-        for letter in drafting.letters_of(session, act, campaign_id=campaign_id):
-            rounds += signoff_tally.rounds_of(session, letter.id)
+        for letter in drafting.list_letters(session, act, campaign_id=campaign_id):
+            rounds += signoff_tally.list_letter_rounds(session, letter.id)
     elif act.member_id is not None:
-        rounds = [view for view in _of_member(session, act.member_id) if view.campaign_id == campaign_id]
+        rounds = [
+            view for view in _list_member_rounds(session, act.member_id) if view.campaign_id == campaign_id
+        ]
     return tuple(sorted(rounds, key=lambda view: view.opened_at, reverse=True))
 
 
-def ballot(session: Session, act: Actor, *, round_id: str) -> MemberBallot:
+def get_ballot(session: Session, act: Actor, *, round_id: str) -> MemberBallot:
     """Return the acting member's view of a round. Raises `NotFound` if it is not on the roll."""
     view = get_round(session, act, round_id=round_id)
-    entry = db.row(session, RollEntry, round_id, act.member_id or "")
+    entry = db.get_row(session, RollEntry, round_id, act.member_id or "")
     if entry is None:
         raise NotFound
-    acts = signoff_tally.history(session, round_id, entry.member_id)
+    acts = signoff_tally.list_signoff_history(session, round_id, entry.member_id)
     current = acts[-1] if acts and acts[-1].voice is not None else None
     names: list[Mapping[str, str]] = []
     if view.visibility is Visibility.names:
         signoffs = signoff_tally.current_signoffs(session, round_id, act.at)
         named = {signoff.member_id for signoff in signoffs.values() if signoff.is_public}
-        names = [line.names for line in signoff_tally.roll(session, round_id) if line.member_id in named]
+        names = [line.names for line in signoff_tally.get_roll(session, round_id) if line.member_id in named]
     return MemberBallot(
         view,
-        signoff_tally.roll_line(entry),
+        signoff_tally.to_roll_line(entry),
         acts,
         current,
-        None if view.visibility is Visibility.nothing else signoff_tally.tally(session, round_id, act.at),
+        None if view.visibility is Visibility.nothing else signoff_tally.get_tally(session, round_id, act.at),
         tuple(names),
-        _signed_before(session, view.letter_id, entry.member_id, view.number),
+        _find_last_approved_revision(session, view.letter_id, entry.member_id, view.number),
         current is not None and _is_stale(session, act, view, current),
     )
 
 
 def _is_stale(session: Session, act: Actor, view: RoundView, stands: SignoffView) -> bool:
     validities = (
-        signoff_tally.bearings(session, view.id, {stands.member_id: stands}, act.at)
+        signoff_tally.get_answer_validities(session, view.id, {stands.member_id: stands}, act.at)
         if view.amendments
         else {}
     )
     return validities.get(stands.member_id) is AnswerValidity.stale
 
 
-def signed_revision(session: Session, act: Actor, *, letter_id: str) -> str | None:
+def get_last_approved_revision(session: Session, act: Actor, *, letter_id: str) -> str | None:
     """Return the id of the letter's last revision that the acting member approved, if any."""
     require_permission(act, Permission.signoff_read)
-    return None if act.member_id is None else _signed_before(session, letter_id, act.member_id)
+    return None if act.member_id is None else _find_last_approved_revision(session, letter_id, act.member_id)
 
 
 @db.cached_query
-def _signed_before(
+def _find_last_approved_revision(
     session: Session, letter_id: str, member_id: str, round_number: int | None = None
 ) -> str | None:
     """Return the id of the last revision that the member approved, before *round_number* if given."""
@@ -245,42 +275,46 @@ def _signed_before(
         .limit(1)
     )
     return (
-        None if signed is None else signoff_tally.text_of(session, letter_id, signed["shown"]["revision"]).id
+        None
+        if signed is None
+        else signoff_tally.get_revision_by_digest(session, letter_id, signed["shown"]["revision"]).id
     )
 
 
-def receipt(session: Session, act: Actor, *, signoff_id: str) -> ReceiptView:
+def get_receipt(session: Session, act: Actor, *, signoff_id: str) -> ReceiptView:
     """Return a sign-off's receipt. Raises `NotFound` unless the actor is staff or of that member."""
     require_permission(act, Permission.signoff_read)
     row = session.get(Signoff, signoff_id)
     if row is None or (not act.is_staff and act.member_id != row.member_id):
         raise NotFound
-    return receipt_of(session, row)
+    return build_receipt_view(session, row)
 
 
-def proof_text(session: Session, act: Actor, *, signoff_id: str) -> str | None:
+def get_log_proof_text(session: Session, act: Actor, *, signoff_id: str) -> str | None:
     """Return a sign-off's C2SP tlog-proof, or None for the few seconds until a checkpoint covers it."""
-    receipt(session, act, signoff_id=signoff_id)
-    proof = log.proof_for(session, document.LOGGED, signoff_id)
+    get_receipt(session, act, signoff_id=signoff_id)
+    proof = log.find_inclusion_proof(session, document.SIGNOFF_LOG_KIND, signoff_id)
     return None if proof is None else proof.text()
 
 
-def proof_document(session: Session, act: Actor, *, signoff_id: str, vkey: str) -> Mapping[str, Any] | None:
+def get_proof_document(
+    session: Session, act: Actor, *, signoff_id: str, vkey: str
+) -> Mapping[str, Any] | None:
     """Return the document for verifying a sign-off offline: receipt, text, log proof and opening.
 
     Returns None for the few seconds until a checkpoint covers the entry, or if the entry's salt has been
     erased.
     """
-    view = receipt(session, act, signoff_id=signoff_id)
-    proof = log.proof_for(session, document.LOGGED, signoff_id, vkey=vkey)
-    opening = log.opening(session, document.LOGGED, signoff_id)
+    view = get_receipt(session, act, signoff_id=signoff_id)
+    proof = log.find_inclusion_proof(session, document.SIGNOFF_LOG_KIND, signoff_id, vkey=vkey)
+    opening = log.find_opening(session, document.SIGNOFF_LOG_KIND, signoff_id)
     if proof is None or opening is None:
         return None
     letter_id = view.signoff.act["round"]["letter"]
-    text = drafting.revision_of(
-        session, signoff_tally.text_of(session, letter_id, view.signoff.text).id
+    text = drafting.load_revision(
+        session, signoff_tally.get_revision_by_digest(session, letter_id, view.signoff.text).id
     ).document
-    return document.proof_document(
+    return document.build_proof_document(
         view.document, text=text.as_json(), proof=proof.text(), opening=opening, vkey=vkey
     )
 
@@ -293,12 +327,14 @@ def leave_campaign(
     member_id = act.member_id or ""
     # Opening a round takes the same lock, so the member cannot leave while a roll is being built.
     campaigns.lock_campaign(session, campaign_id)
-    if (vote := keeps_in(session, act, campaign_id=campaign_id)) is not None:
-        raise Conflict(STAY[vote.state])
-    return campaigns.leave(session, act, campaign_id=campaign_id, member_id=member_id, reason=reason)
+    if (vote := find_round_blocking_leave(session, act, campaign_id=campaign_id)) is not None:
+        raise Conflict(CANNOT_LEAVE_MESSAGES[vote.state])
+    return campaigns.end_participation(
+        session, act, campaign_id=campaign_id, member_id=member_id, reason=reason
+    )
 
 
-def keeps_in(session: Session, act: Actor, *, campaign_id: str) -> RoundView | None:
+def find_round_blocking_leave(session: Session, act: Actor, *, campaign_id: str) -> RoundView | None:
     """Return the round that prevents the acting member from leaving the campaign, if any.
 
     An open round blocks every member on its roll, which should decline instead. A carried round blocks
@@ -308,15 +344,15 @@ def keeps_in(session: Session, act: Actor, *, campaign_id: str) -> RoundView | N
     member_id = act.member_id or ""
     # Check open rounds first, so that a round carried between the two queries is found by the second.
     for state in (RoundState.open, RoundState.carried):
-        for view in _on_roll(session, member_id, Round.state == state, Round.frozen_at.is_(None)):
+        for view in _query_member_rounds(session, member_id, Round.state == state, Round.frozen_at.is_(None)):
             if view.campaign_id == campaign_id and (
-                state is RoundState.open or _signs(session, act, view, member_id)
+                state is RoundState.open or _is_signatory(session, act, view, member_id)
             ):
                 return view
     return None
 
 
-def _signs(session: Session, act: Actor, view: RoundView, member_id: str) -> bool:
+def _is_signatory(session: Session, act: Actor, view: RoundView, member_id: str) -> bool:
     """Return True if the carried round's letter would be issued with this member's approval."""
     signoff = (
         signoff_tally.current_signoffs(session, view.id, act.at).get(member_id)
@@ -326,12 +362,14 @@ def _signs(session: Session, act: Actor, view: RoundView, member_id: str) -> boo
     return signoff is not None and signoff.approves
 
 
-def open_rounds(session: Session, member_id: str) -> tuple[RoundView, ...]:
+def list_open_rounds(session: Session, member_id: str) -> tuple[RoundView, ...]:
     """Return the open rounds with this member on the roll, earliest deadline first. No access check."""
-    return _on_roll(session, member_id, Round.state == RoundState.open)
+    return _query_member_rounds(session, member_id, Round.state == RoundState.open)
 
 
-def _on_roll(session: Session, member_id: str, *which: sa.ColumnElement[bool]) -> tuple[RoundView, ...]:
+def _query_member_rounds(
+    session: Session, member_id: str, *which: sa.ColumnElement[bool]
+) -> tuple[RoundView, ...]:
     """Return the member's view of the matching rounds whose roll it is on, earliest deadline first."""
     rows = session.scalars(
         sa.select(Round)
@@ -339,9 +377,9 @@ def _on_roll(session: Session, member_id: str, *which: sa.ColumnElement[bool]) -
         .where(RollEntry.member_id == member_id, *which)
         .order_by(Round.deadline)
     )
-    return tuple(signoff_tally.round_view(session, row, reader=member_id) for row in rows)
+    return tuple(signoff_tally.build_round_view(session, row, reader=member_id) for row in rows)
 
 
 @db.cached_query
-def _of_member(session: Session, member_id: str) -> tuple[RoundView, ...]:
-    return _on_roll(session, member_id)
+def _list_member_rounds(session: Session, member_id: str) -> tuple[RoundView, ...]:
+    return _query_member_rounds(session, member_id)

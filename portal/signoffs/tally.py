@@ -14,7 +14,7 @@ from portal import db
 from portal.core.errors import NotFound
 from portal.drafting import service as drafting
 from portal.signoffs import amendment_rules, consents
-from portal.signoffs.amendment_rules import AmendmentView, Answer, AnswerValidity, bearing
+from portal.signoffs.amendment_rules import AmendmentView, AnswerTerms, AnswerValidity, get_answer_validity
 from portal.signoffs.dto import (
     CountersignatureView,
     CountersigningView,
@@ -42,40 +42,40 @@ from portal.signoffs.quorum.evaluation import (
     Verdict,
     VoteChoice,
     Voter,
-    evaluate,
-    named_members,
-    rule_sentence,
+    describe_quorum_rule,
+    evaluate_quorum,
+    list_named_members,
 )
 
-_EVER: Final = datetime.min.replace(tzinfo=UTC)
+_MIN_TIME: Final = datetime.min.replace(tzinfo=UTC)
 
 
-@db.prepared
-def _roll(round_id: str) -> sa.Select[RollEntry]:
+@db.prepared_query
+def _query_roll(round_id: str) -> sa.Select[RollEntry]:
     return sa.select(RollEntry).where(RollEntry.round_id == round_id).order_by(RollEntry.member_id)
 
 
-@db.prepared
-def _amendments(round_id: str) -> sa.Executable:
+@db.prepared_query
+def _query_amendments(round_id: str) -> sa.Executable:
     query = sa.select(Amendment, Correction.reason).join(Correction, Correction.id == Amendment.correction_id)
     return query.where(Amendment.round_id == round_id).order_by(Amendment.number)
 
 
-@db.prepared
-def _acts(round_id: str) -> sa.Select[Signoff]:
+@db.prepared_query
+def _query_signoffs(round_id: str) -> sa.Select[Signoff]:
     return (
         sa.select(Signoff).where(Signoff.round_id == round_id).order_by(Signoff.member_id, Signoff.sequence)
     )
 
 
-@db.prepared
-def _acts_of(round_id: str, member_id: str) -> sa.Select[Signoff]:
+@db.prepared_query
+def _query_member_signoffs(round_id: str, member_id: str) -> sa.Select[Signoff]:
     query = sa.select(Signoff).where(Signoff.round_id == round_id, Signoff.member_id == member_id)
     return query.order_by(Signoff.sequence)
 
 
-@db.prepared
-def _latest_acts(round_id: str) -> sa.Select[Signoff]:
+@db.prepared_query
+def _query_latest_signoffs(round_id: str) -> sa.Select[Signoff]:
     """Select each member's latest sign-off by index lookup, even if the planner thinks the table is empty."""
     own = aliased(Signoff)
     acts = sa.select(own.id).where(own.round_id == RollEntry.round_id, own.member_id == RollEntry.member_id)
@@ -84,32 +84,32 @@ def _latest_acts(round_id: str) -> sa.Select[Signoff]:
     return query.where(RollEntry.round_id == round_id).order_by(RollEntry.member_id)
 
 
-@db.prepared
-def _rounds(letter_id: str) -> sa.Select[Round]:
+@db.prepared_query
+def _query_rounds(letter_id: str) -> sa.Select[Round]:
     return sa.select(Round).where(Round.letter_id == letter_id).order_by(Round.number.desc())
 
 
-def round_row(session: Session, round_id: str) -> Round:
+def get_round_row(session: Session, round_id: str) -> Round:
     """Return a round's row for reading only. Raises `NotFound`. Package-internal."""
-    row = db.row(session, Round, round_id)
+    row = db.get_row(session, Round, round_id)
     if row is None:
         raise NotFound
     return row
 
 
 @db.cached_query
-def roll(session: Session, round_id: str) -> tuple[RollLine, ...]:
+def get_roll(session: Session, round_id: str) -> tuple[RollLine, ...]:
     """Return the frozen roll, ordered by member id."""
-    return tuple(roll_line(row) for row in _roll(session, round_id))
+    return tuple(to_roll_line(row) for row in _query_roll(session, round_id))
 
 
-def rounds_on_roll(session: Session, member_id: str) -> frozenset[str]:
+def get_member_round_ids(session: Session, member_id: str) -> frozenset[str]:
     """Return the ids of the rounds whose roll includes the member."""
     query = sa.select(RollEntry.round_id).where(RollEntry.member_id == member_id)
     return frozenset(session.scalars(query))
 
 
-def roll_line(row: RollEntry) -> RollLine:
+def to_roll_line(row: RollEntry) -> RollLine:
     """Convert a `RollEntry` row to its DTO. Package-internal."""
     return RollLine(
         row.member_id,
@@ -127,20 +127,26 @@ def roll_line(row: RollEntry) -> RollLine:
 
 
 @db.cached_query
-def history(session: Session, round_id: str, member_id: str | None = None) -> tuple[SignoffView, ...]:
+def list_signoff_history(
+    session: Session, round_id: str, member_id: str | None = None
+) -> tuple[SignoffView, ...]:
     """Return all of a round's sign-offs, or one member's, ordered by member and sequence."""
-    rows = _acts(session, round_id) if member_id is None else _acts_of(session, round_id, member_id)
-    return signoff_views(session, rows)
+    rows = (
+        _query_signoffs(session, round_id)
+        if member_id is None
+        else _query_member_signoffs(session, round_id, member_id)
+    )
+    return to_signoff_views(session, rows)
 
 
-def signoff_views(session: Session, rows: Iterable[Signoff]) -> tuple[SignoffView, ...]:
+def to_signoff_views(session: Session, rows: Iterable[Signoff]) -> tuple[SignoffView, ...]:
     """Convert `Signoff` rows to DTOs, loading their reservations. Package-internal."""
     signoffs = list(rows)
     reservations: dict[str, ReservationView] = {}
     ids = [row.id for row in signoffs if row.decision is Decision.approve_with_reservation]
     for start in range(0, len(ids), 500):
         query = sa.select(Reservation).where(Reservation.signoff_id.in_(ids[start : start + 500]))
-        reservations.update((row.signoff_id, reservation_view(row)) for row in session.scalars(query))
+        reservations.update((row.signoff_id, to_reservation_view(row)) for row in session.scalars(query))
     return tuple(
         SignoffView(
             row.id,
@@ -148,7 +154,7 @@ def signoff_views(session: Session, rows: Iterable[Signoff]) -> tuple[SignoffVie
             row.member_id,
             row.sequence,
             row.decision,
-            consents.from_json(row.consents),
+            consents.parse_stored_consents(row.consents),
             reservations.get(row.id),
             row.submission_id,
             row.submission_digest,
@@ -161,7 +167,7 @@ def signoff_views(session: Session, rows: Iterable[Signoff]) -> tuple[SignoffVie
     )
 
 
-def reservation_view(row: Reservation) -> ReservationView:
+def to_reservation_view(row: Reservation) -> ReservationView:
     """Convert a `Reservation` row to its DTO. Package-internal."""
     return ReservationView(
         row.id, row.section_id, row.text, row.state, row.answer, row.answered_at, row.lifted_at
@@ -169,7 +175,7 @@ def reservation_view(row: Reservation) -> ReservationView:
 
 
 @db.cached_query
-def amendments(session: Session, round_id: str) -> tuple[AmendmentView, ...]:
+def list_amendments(session: Session, round_id: str) -> tuple[AmendmentView, ...]:
     """Return the round's confirmed corrections, oldest first."""
     return tuple(
         AmendmentView(
@@ -183,58 +189,60 @@ def amendments(session: Session, round_id: str) -> tuple[AmendmentView, ...]:
             row.at,
             row.object_until,
         )
-        for row in _amendments(session, round_id)
+        for row in _query_amendments(session, round_id)
     )
 
 
-def turned(session: Session, round_id: str, at: datetime) -> datetime:
+def get_tally_cache_time(session: Session, round_id: str, at: datetime) -> datetime:
     """Return the latest time up to *at* when an amendment was applied or its objection period ended.
 
     A tally at that time equals a tally at *at*. Using it as the key lets `db.cached_query` share results
     between requests made at different times.
     """
     turns = (
-        turn for amendment in amendments(session, round_id) for turn in (amendment.at, amendment.object_until)
+        turn
+        for amendment in list_amendments(session, round_id)
+        for turn in (amendment.at, amendment.object_until)
     )
-    return max((turn for turn in turns if turn <= at), default=_EVER)
+    return max((turn for turn in turns if turn <= at), default=_MIN_TIME)
 
 
-def text_of(session: Session, letter_id: str, digest: str) -> drafting.RevisionSummary:
+def get_revision_by_digest(session: Session, letter_id: str, digest: str) -> drafting.RevisionSummary:
     """Return the letter's newest revision with this digest. Raises `NotFound`."""
-    for revision in drafting.letter_of(session, letter_id).revisions:
+    for revision in drafting.load_letter(session, letter_id).revisions:
         if revision.digest == digest:
             return revision
     raise NotFound
 
 
 @db.cached_query
-def answers(session: Session, round_id: str) -> Mapping[str, SignoffView]:
+def get_latest_answers(session: Session, round_id: str) -> Mapping[str, SignoffView]:
     """Return each member's latest answer, omitting members that have withdrawn.
 
     Use `get_answer_validities` to find out whether each still counts. Withdrawals made after the letter
     received its number are ignored.
     """
-    rows = _latest_acts(session, round_id)
-    acts = [_counted(session, round_id, signoff) for signoff in signoff_views(session, rows)]
+    rows = _query_latest_signoffs(session, round_id)
+    acts = [_skip_late_withdrawal(session, round_id, signoff) for signoff in to_signoff_views(session, rows)]
     return {signoff.member_id: signoff for signoff in acts if signoff.voice is not None}
 
 
-def _counted(session: Session, round_id: str, latest: SignoffView) -> SignoffView:
+def _skip_late_withdrawal(session: Session, round_id: str, latest: SignoffView) -> SignoffView:
     """Return *latest*, or the sign-off before it if it is a withdrawal from a numbered letter."""
-    return history(session, round_id, latest.member_id)[-2] if latest.after_number else latest
+    return list_signoff_history(session, round_id, latest.member_id)[-2] if latest.after_number else latest
 
 
-def withdrawn_since(session: Session, round_id: str) -> tuple[SignoffView, ...]:
+def list_late_withdrawals(session: Session, round_id: str) -> tuple[SignoffView, ...]:
     """Return the withdrawals made after the letter received its number, oldest first."""
     rows = session.scalars(
         sa.select(Signoff)
         .where(Signoff.round_id == round_id, Signoff.decision == Decision.withdraw)
         .order_by(Signoff.at, Signoff.id)
     )
-    return tuple(signoff for signoff in signoff_views(session, rows) if signoff.after_number)
+    return tuple(signoff for signoff in to_signoff_views(session, rows) if signoff.after_number)
 
 
-def signed(rule: Mapping[str, Any], stand: Mapping[str, SignoffView]) -> tuple[SignoffView, ...]:
+def filter_approvals(rule: Mapping[str, Any], stand: Mapping[str, SignoffView]) -> tuple[SignoffView, ...]:
     """Return the current sign-offs that count as approvals under *rule*, ordered by member id."""
     holds_reservations = rule["reservations"] == "hold"
     return tuple(
@@ -245,7 +253,7 @@ def signed(rule: Mapping[str, Any], stand: Mapping[str, SignoffView]) -> tuple[S
     )
 
 
-def holds_without(session: Session, round_id: str, gone: Collection[str], at: datetime) -> bool:
+def is_quorum_met_without(session: Session, round_id: str, gone: Collection[str], at: datetime) -> bool:
     """Return True if the quorum would be met had the members in *gone* not answered."""
     row = session.get_one(Round, round_id)
     signoffs = {
@@ -254,44 +262,47 @@ def holds_without(session: Session, round_id: str, gone: Collection[str], at: da
         if member not in gone
     }
     votes = {member: signoff.voice for member, signoff in signoffs.items() if signoff.voice is not None}
-    return evaluate(row.rule, voters(roll(session, round_id), signoffs), votes).reached
+    return evaluate_quorum(row.rule, build_voters(get_roll(session, round_id), signoffs), votes).reached
 
 
-def bearings(
+def get_answer_validities(
     session: Session, round_id: str, given: Mapping[str, SignoffView], at: datetime
 ) -> dict[str, AnswerValidity]:
     """Return each answer's validity for the corrected text at time *at*.
 
     A closed round is evaluated as of its closing time.
     """
-    row = round_row(session, round_id)
-    applied = amendments(session, round_id)
-    objected = _objections(session, round_id) if applied else {}
+    row = get_round_row(session, round_id)
+    applied = list_amendments(session, round_id)
+    objected = _load_objections(session, round_id) if applied else {}
     until = at if row.closed_at is None else row.closed_at
     return {
-        member_id: bearing(_answer(signoff, objected), applied, until) for member_id, signoff in given.items()
+        member_id: get_answer_validity(_to_answer_terms(signoff, objected), applied, until)
+        for member_id, signoff in given.items()
     }
 
 
-def course(session: Session, round_id: str, at: datetime) -> tuple[tuple[datetime, int], ...]:
+def get_approval_timeline(session: Session, round_id: str, at: datetime) -> tuple[tuple[datetime, int], ...]:
     """Return the number of valid approvals over time, up to *at* or the round's closing time."""
-    return _course(session, round_id, turned(session, round_id, at))
+    return _load_approval_timeline(session, round_id, get_tally_cache_time(session, round_id, at))
 
 
 @db.cached_query
-def _course(session: Session, round_id: str, at: datetime) -> tuple[tuple[datetime, int], ...]:
-    row = round_row(session, round_id)
-    applied = amendments(session, round_id)
-    objected = _objections(session, round_id) if applied else {}
+def _load_approval_timeline(
+    session: Session, round_id: str, at: datetime
+) -> tuple[tuple[datetime, int], ...]:
+    row = get_round_row(session, round_id)
+    applied = list_amendments(session, round_id)
+    objected = _load_objections(session, round_id) if applied else {}
     acts = (
-        (signoff.at, signoff.member_id, _answer(signoff, objected) if signoff.approves else None)
-        for signoff in history(session, round_id)
+        (signoff.at, signoff.member_id, _to_answer_terms(signoff, objected) if signoff.approves else None)
+        for signoff in list_signoff_history(session, round_id)
         if not signoff.after_number
     )
-    return amendment_rules.course(acts, applied, row.closed_at or at)
+    return amendment_rules.compute_approval_timeline(acts, applied, row.closed_at or at)
 
 
-def _objections(session: Session, round_id: str) -> Mapping[str, set[str]]:
+def _load_objections(session: Session, round_id: str) -> Mapping[str, set[str]]:
     """Return the ids of the amendments that each member objected to."""
     by_member: dict[str, set[str]] = defaultdict(set)
     query = sa.select(Objection.member_id, Objection.amendment_id).where(Objection.round_id == round_id)
@@ -300,48 +311,58 @@ def _objections(session: Session, round_id: str) -> Mapping[str, set[str]]:
     return by_member
 
 
-def _answer(signoff: SignoffView, objected: Mapping[str, set[str]]) -> Answer:
+def _to_answer_terms(signoff: SignoffView, objected: Mapping[str, set[str]]) -> AnswerTerms:
     allowed = None if signoff.consents is None else signoff.consents.corrections
-    return Answer(signoff.text, allowed, objected.get(signoff.member_id, ()))
+    return AnswerTerms(signoff.text, allowed, objected.get(signoff.member_id, ()))
 
 
 def current_signoffs(session: Session, round_id: str, at: datetime) -> Mapping[str, SignoffView]:
     """Return each member's latest answer if it counts for the current text at time *at*."""
-    if not amendments(session, round_id):
-        return answers(session, round_id)
-    return _bearing(session, round_id, turned(session, round_id, at), AnswerValidity.counts)
+    if not list_amendments(session, round_id):
+        return get_latest_answers(session, round_id)
+    return _filter_by_validity(
+        session, round_id, get_tally_cache_time(session, round_id, at), AnswerValidity.counts
+    )
 
 
-def standing_of(session: Session, round_id: str, member_id: str, at: datetime) -> Mapping[str, SignoffView]:
+def get_member_signoff(
+    session: Session, round_id: str, member_id: str, at: datetime
+) -> Mapping[str, SignoffView]:
     """Return `current_signoffs` for one member, without loading the other members' answers."""
-    latest = [_counted(session, round_id, signoff) for signoff in history(session, round_id, member_id)[-1:]]
+    latest = [
+        _skip_late_withdrawal(session, round_id, signoff)
+        for signoff in list_signoff_history(session, round_id, member_id)[-1:]
+    ]
     member_answers = {signoff.member_id: signoff for signoff in latest if signoff.voice is not None}
     return (
         member_answers
-        if bearings(session, round_id, member_answers, at).get(member_id) is AnswerValidity.counts
+        if get_answer_validities(session, round_id, member_answers, at).get(member_id)
+        is AnswerValidity.counts
         else {}
     )
 
 
-def waiting(session: Session, round_id: str, at: datetime) -> Mapping[str, SignoffView]:
+def get_pending_approvals(session: Session, round_id: str, at: datetime) -> Mapping[str, SignoffView]:
     """Return the approvals, by member id, that will count when the objection period ends."""
-    if not amendments(session, round_id):
+    if not list_amendments(session, round_id):
         return {}
-    return _bearing(session, round_id, turned(session, round_id, at), AnswerValidity.waits)
+    return _filter_by_validity(
+        session, round_id, get_tally_cache_time(session, round_id, at), AnswerValidity.waits
+    )
 
 
 @db.cached_query
-def _bearing(
+def _filter_by_validity(
     session: Session, round_id: str, at: datetime, wanted: AnswerValidity
 ) -> Mapping[str, SignoffView]:
-    member_answers = answers(session, round_id)
-    validities = bearings(session, round_id, member_answers, at)
+    member_answers = get_latest_answers(session, round_id)
+    validities = get_answer_validities(session, round_id, member_answers, at)
     return {
         member_id: signoff for member_id, signoff in member_answers.items() if validities[member_id] is wanted
     }
 
 
-def voters(lines: Iterable[RollLine], stand: Mapping[str, SignoffView]) -> tuple[Voter, ...]:
+def build_voters(lines: Iterable[RollLine], stand: Mapping[str, SignoffView]) -> tuple[Voter, ...]:
     """Convert the roll to `Voter` objects, taking the number of works from a member's sign-off if any."""
     return tuple(
         Voter(
@@ -355,48 +376,50 @@ def voters(lines: Iterable[RollLine], stand: Mapping[str, SignoffView]) -> tuple
     )
 
 
-def verdict(session: Session, round_id: str, at: datetime) -> Verdict:
+def get_verdict(session: Session, round_id: str, at: datetime) -> Verdict:
     """Evaluate the quorum at time *at*. Lock the round's row before acting on the result."""
-    return _verdict(session, round_id, turned(session, round_id, at))
+    return _compute_verdict(session, round_id, get_tally_cache_time(session, round_id, at))
 
 
 @db.cached_query
-def _verdict(session: Session, round_id: str, at: datetime) -> Verdict:
-    row = round_row(session, round_id)
+def _compute_verdict(session: Session, round_id: str, at: datetime) -> Verdict:
+    row = get_round_row(session, round_id)
     signoffs = current_signoffs(session, round_id, at)
     votes = {member: signoff.voice for member, signoff in signoffs.items() if signoff.voice is not None}
-    return evaluate(row.rule, voters(roll(session, round_id), signoffs), votes)
+    return evaluate_quorum(row.rule, build_voters(get_roll(session, round_id), signoffs), votes)
 
 
-def prospects(session: Session, round_id: str, at: datetime) -> tuple[Verdict, Verdict]:
+def evaluate_prospects(session: Session, round_id: str, at: datetime) -> tuple[Verdict, Verdict]:
     """Return the current verdict and the best-case verdict.
 
     In the best case, every member that has not answered approves and every reservation is lifted. Declines
     and abstentions are treated as final.
     """
-    row = round_row(session, round_id)
-    signoffs, lines = current_signoffs(session, round_id, at), roll(session, round_id)
+    row = get_round_row(session, round_id)
+    signoffs, lines = current_signoffs(session, round_id, at), get_roll(session, round_id)
     votes = {member: signoff.voice for member, signoff in signoffs.items() if signoff.voice is not None}
     settled = {member: voice for member, voice in votes.items() if voice is not VoteChoice.reserve}
     best = {line.member_id: settled.get(line.member_id, VoteChoice.approve) for line in lines}
-    entitled = voters(lines, signoffs)
-    return evaluate(row.rule, entitled, votes), evaluate(row.rule, entitled, best)
+    entitled = build_voters(lines, signoffs)
+    return evaluate_quorum(row.rule, entitled, votes), evaluate_quorum(row.rule, entitled, best)
 
 
-def tally(session: Session, round_id: str, at: datetime) -> Tally:
+def get_tally(session: Session, round_id: str, at: datetime) -> Tally:
     """Return the vote counts at time *at*."""
-    return verdict(session, round_id, at).tally
+    return get_verdict(session, round_id, at).tally
 
 
-def round_view(session: Session, row: Round, *, reader: str | None = None) -> RoundView:
+def build_round_view(session: Session, row: Round, *, reader: str | None = None) -> RoundView:
     """Convert a `Round` row to its DTO. Package-internal.
 
     If *reader* (a member id) is given, the rule's description hides the names of other members.
     """
-    applied = amendments(session, row.id)
-    text = drafting.published(session, row.letter_id, applied[-1].revision_id if applied else row.revision_id)
+    applied = list_amendments(session, row.id)
+    text = drafting.load_revision_status(
+        session, row.letter_id, applied[-1].revision_id if applied else row.revision_id
+    )
     revision = text.revision
-    mentioned = named_members(row.rule)
+    mentioned = list_named_members(row.rule)
     names: dict[str, Mapping[str, str] | None] = dict(
         session.execute(
             sa.select(RollEntry.member_id, RollEntry.names).where(
@@ -425,7 +448,7 @@ def round_view(session: Session, row: Round, *, reader: str | None = None) -> Ro
         amendments=applied,
         subject=revision.subject,
         rule=row.rule,
-        rule_sentence=rule_sentence(row.rule, names),
+        rule_sentence=describe_quorum_rule(row.rule, names),
         rule_digest=row.rule_digest,
         consent_texts=row.consent_texts,
         consent_digest=row.consent_digest,
@@ -442,11 +465,11 @@ def round_view(session: Session, row: Round, *, reader: str | None = None) -> Ro
         close_code=row.close_code,
         frozen_at=row.frozen_at,
         superseded=text.superseded,
-        countersigning=countersigning(session, row),
+        countersigning=get_countersigning(session, row),
     )
 
 
-def countersigning(session: Session, row: Round) -> CountersigningView | None:
+def get_countersigning(session: Session, row: Round) -> CountersigningView | None:
     """Return a round's countersigning state, or None if it has not been carried."""
     part = None if row.state is RoundState.open else session.get(Countersigning, row.id)
     if part is None:
@@ -474,12 +497,14 @@ def countersigning(session: Session, row: Round) -> CountersigningView | None:
 
 
 @db.cached_query
-def rounds_of(session: Session, letter_id: str, *, reader: str | None = None) -> tuple[RoundView, ...]:
+def list_letter_rounds(
+    session: Session, letter_id: str, *, reader: str | None = None
+) -> tuple[RoundView, ...]:
     """Return the letter's rounds, newest first. See `build_round_view` for *reader*."""
-    return tuple(round_view(session, row, reader=reader) for row in _rounds(session, letter_id))
+    return tuple(build_round_view(session, row, reader=reader) for row in _query_rounds(session, letter_id))
 
 
-def carried_row(session: Session, letter_id: str) -> Round | None:
+def find_carried_row(session: Session, letter_id: str) -> Round | None:
     """Return the letter's latest carried round that has not been returned to drafting, if any."""
     return session.scalars(
         sa.select(Round)
@@ -494,10 +519,10 @@ def carried_row(session: Session, letter_id: str) -> Round | None:
     ).first()
 
 
-def carried_round(session: Session, letter_id: str) -> RoundView | None:
+def find_carried_round(session: Session, letter_id: str) -> RoundView | None:
     """Return the letter's carried round, unless it was returned to drafting or superseded before issuance."""
-    row = carried_row(session, letter_id)
+    row = find_carried_row(session, letter_id)
     if row is None:
         return None
-    view = round_view(session, row)
+    view = build_round_view(session, row)
     return None if view.superseded and view.frozen_at is None else view

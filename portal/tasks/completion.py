@@ -9,27 +9,27 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal.core.actor import Actor
-from portal.core.i18n.messages import LazyMessage, from_json, msg
+from portal.core.i18n.messages import LazyMessage, message_from_json, msg
 from portal.core.state_machine import transition
 from portal.identity import service as identity
 from portal.jobs import queue
 from portal.notifications import outbox
-from portal.tasks.dto import File
-from portal.tasks.models import ERRAND_MOVES, ErrandState, Task
+from portal.tasks.dto import TaskFile
+from portal.tasks.models import TASK_TRANSITIONS, Task, TaskState
 
-TELL: Final = "errands.tell"
+NOTIFY_JOB: Final = "errands.tell"
 """Job kind that emails the user who started the task."""
-LONG: Final = timedelta(seconds=10)
+LONG_TASK_THRESHOLD: Final = timedelta(seconds=10)
 """A task that took longer than this is reported by email immediately: nobody watches a page so long."""
-GRACE: Final = timedelta(seconds=20)
+NOTIFY_GRACE_PERIOD: Final = timedelta(seconds=20)
 """A shorter task is reported by email only if the user has not seen its result within this time."""
 
 
-def end(
-    session: Session, act: Actor, row: Task, state: ErrandState, said: LazyMessage, file: File | None = None
+def end_task(
+    session: Session, act: Actor, row: Task, state: TaskState, said: LazyMessage, file: TaskFile | None = None
 ) -> None:
     """Move the locked *row* to a final state and, if the task notifies, enqueue the email job."""
-    row.state = transition(ERRAND_MOVES, row.state, state, msg("The work"))
+    row.state = transition(TASK_TRANSITIONS, row.state, state, msg("The work"))
     row.said, row.ended_at, row.progressed_at = said.as_json(), act.at, act.at
     if file is not None:
         row.file_digest, row.file_name, row.file_type, row.file_size = (
@@ -39,31 +39,31 @@ def end(
             file.size,
         )
     if row.tells:
-        notify_at = act.at if act.at - row.asked_at > LONG else act.at + GRACE
-        queue.add(session, TELL, f"{TELL}:{row.id}", {"errand_id": row.id}, notify_at)
+        notify_at = act.at if act.at - row.asked_at > LONG_TASK_THRESHOLD else act.at + NOTIFY_GRACE_PERIOD
+        queue.enqueue_job(session, NOTIFY_JOB, f"{NOTIFY_JOB}:{row.id}", {"errand_id": row.id}, notify_at)
     session.flush()
 
 
-def finish(session: Session, act: Actor, *, key: str, said: LazyMessage) -> None:
+def finish_tracking(session: Session, act: Actor, *, key: str, said: LazyMessage) -> None:
     """End the tasks that track a job (see `service.track_job`). Call in the job's final transaction."""
     rows = session.scalars(sa.select(Task).where(Task.key == key, Task.ended_at.is_(None)).with_for_update())
     for row in rows:
-        if row.state is ErrandState.waiting:
-            row.state = transition(ERRAND_MOVES, row.state, ErrandState.running, msg("The work"))
-        end(session, act, row, ErrandState.done, said)
+        if row.state is TaskState.waiting:
+            row.state = transition(TASK_TRANSITIONS, row.state, TaskState.running, msg("The work"))
+        end_task(session, act, row, TaskState.done, said)
 
 
-def tell(session: Session, act: Actor, *, errand_id: str) -> None:
+def send_completion_email(session: Session, act: Actor, *, errand_id: str) -> None:
     """Email the user who started the task, unless it was short and they have seen the result."""
     row = session.get(Task, errand_id)
     if row is None or row.ended_at is None:
         return
-    if row.seen_at is not None and row.ended_at - row.asked_at <= LONG:
+    if row.seen_at is not None and row.ended_at - row.asked_at <= LONG_TASK_THRESHOLD:
         return
-    person = identity.people(session, [row.person_id]).get(row.person_id)
+    person = identity.get_people(session, [row.person_id]).get(row.person_id)
     if person is None or person.disabled:
         return
-    outbox.add(
+    outbox.enqueue_message(
         session,
         act,
         key=f"errands/ended:{row.id}",
@@ -72,9 +72,9 @@ def tell(session: Session, act: Actor, *, errand_id: str) -> None:
         template="errands/ended",
         context={
             "errand_id": row.id,
-            "title": from_json(row.title).render(person.language),
-            "said": from_json(row.said).render(person.language) if row.said else "",
-            "is_done": row.state is ErrandState.done,
+            "title": message_from_json(row.title).render(person.language),
+            "said": message_from_json(row.said).render(person.language) if row.said else "",
+            "is_done": row.state is TaskState.done,
             "has_file": row.file_digest is not None,
         },
     )

@@ -9,15 +9,15 @@ from enum import StrEnum
 from fractions import Fraction
 from typing import Any, Final
 
-from portal.core.i18n.messages import LazyMessage, from_json
+from portal.core.i18n.messages import LazyMessage, message_from_json
 from portal.tasks import progress
-from portal.tasks.models import ErrandState, Task
+from portal.tasks.models import Task, TaskState
 
-QUIET: Final = timedelta(seconds=90)
+HEARTBEAT_TIMEOUT: Final = timedelta(seconds=90)
 """A running task with no progress report for this long has lost its worker. Another will restart it."""
 
 
-class Unit(StrEnum):
+class ProgressUnit(StrEnum):
     """The unit in which a step counts its progress."""
 
     rows = "rows"
@@ -26,12 +26,12 @@ class Unit(StrEnum):
 
 
 @dataclass(frozen=True)
-class Step:
+class TaskStep:
     """One step of a task. ``weight`` is its approximate duration relative to the other steps."""
 
     words: LazyMessage
     weight: int = 1
-    unit: Unit | None = None
+    unit: ProgressUnit | None = None
 
     def as_json(self) -> list[Any]:
         return [self.words.as_json(), self.weight, self.unit.value if self.unit else None]
@@ -46,7 +46,7 @@ class NextLink:
 
 
 @dataclass(frozen=True)
-class File:
+class TaskFile:
     """A file produced by a task: its digest in the temporary file store, and ``size`` in bytes."""
 
     digest: str
@@ -56,7 +56,7 @@ class File:
 
 
 @dataclass(frozen=True)
-class ErrandView:
+class TaskView:
     """A background task and its progress.
 
     Times are UTC. ``step`` is zero-based; ``done`` and ``total`` (None if unknown) count within that step.
@@ -64,9 +64,9 @@ class ErrandView:
 
     id: str
     kind: str
-    state: ErrandState
+    state: TaskState
     title: LazyMessage
-    steps: tuple[Step, ...]
+    steps: tuple[TaskStep, ...]
     step: int
     done: int
     total: int | None
@@ -77,7 +77,7 @@ class ErrandView:
     seen_at: datetime | None
     said: LazyMessage | None
     onward: NextLink | None
-    file: File | None
+    file: TaskFile | None
     made_a_file: bool
     """Remains True after the file has expired and ``file`` is None."""
     can_cancel: bool
@@ -92,9 +92,11 @@ class ErrandView:
     @property
     def share(self) -> Fraction:
         """The completed fraction of the task, from 0 to 1."""
-        if self.state is ErrandState.done:
+        if self.state is TaskState.done:
             return Fraction(1)
-        return progress.share([step.weight for step in self.steps], self.step, self.done, self.total)
+        return progress.completed_fraction(
+            [step.weight for step in self.steps], self.step, self.done, self.total
+        )
 
     @property
     def percent(self) -> int:
@@ -102,38 +104,43 @@ class ErrandView:
         return int(self.share * 100)
 
     @property
-    def current(self) -> Step | None:
+    def current(self) -> TaskStep | None:
         """The current step, or None if the task is not running."""
-        running = self.state is ErrandState.running and self.step < len(self.steps)
+        running = self.state is TaskState.running and self.step < len(self.steps)
         return self.steps[self.step] if running else None
 
     @property
     def left(self) -> LazyMessage | None:
         """The estimated time left, based on the rate up to the last progress report, or None if unknown."""
-        if self.state is not ErrandState.running or self.begun_at is None or self.progressed_at is None:
+        if self.state is not TaskState.running or self.begun_at is None or self.progressed_at is None:
             return None
-        return progress.words(progress.time_left(self.share, self.progressed_at - self.begun_at))
+        return progress.format_time_left(
+            progress.estimate_time_left(self.share, self.progressed_at - self.begun_at)
+        )
 
     def is_quiet(self, now: datetime) -> bool:
         """Return True if the task's worker appears to have died."""
         return (
-            self.state is ErrandState.running
+            self.state is TaskState.running
             and self.progressed_at is not None
-            and now - self.progressed_at > QUIET
+            and now - self.progressed_at > HEARTBEAT_TIMEOUT
         )
 
 
-def view_of(row: Task) -> ErrandView:
-    onward = row.onward and NextLink(row.onward["path"], from_json(row.onward["label"]))
+def to_task_view(row: Task) -> TaskView:
+    onward = row.onward and NextLink(row.onward["path"], message_from_json(row.onward["label"]))
     file = None
     if row.file_digest is not None:
-        file = File(row.file_digest, row.file_name or "file", row.file_type or "", row.file_size or 0)
-    return ErrandView(
+        file = TaskFile(row.file_digest, row.file_name or "file", row.file_type or "", row.file_size or 0)
+    return TaskView(
         id=row.id,
         kind=row.kind,
         state=row.state,
-        title=from_json(row.title),
-        steps=tuple(Step(from_json(w), n, Unit(unit) if unit else None) for w, n, unit in row.steps),
+        title=message_from_json(row.title),
+        steps=tuple(
+            TaskStep(message_from_json(w), n, ProgressUnit(unit) if unit else None)
+            for w, n, unit in row.steps
+        ),
         step=row.step,
         done=row.done,
         total=row.total,
@@ -142,7 +149,7 @@ def view_of(row: Task) -> ErrandView:
         progressed_at=row.progressed_at,
         ended_at=row.ended_at,
         seen_at=row.seen_at,
-        said=from_json(row.said) if row.said else None,
+        said=message_from_json(row.said) if row.said else None,
         onward=onward or None,
         file=file,
         made_a_file=row.file_name is not None,

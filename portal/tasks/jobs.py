@@ -6,9 +6,9 @@ from collections.abc import Mapping
 
 from portal.jobs.registry import JobRegistry, Lane
 from portal.tasks import service as tasks
-from portal.tasks.runner import Work
+from portal.tasks.runner import TaskHandler
 
 
-def register_jobs(jobs: JobRegistry, task_handlers: Mapping[str, Work]) -> None:
-    jobs.add_handler(Lane.slow, tasks.DO, tasks.doer(task_handlers))
-    jobs.add_handler(Lane.fast, tasks.TELL, tasks.teller())
+def register_jobs(jobs: JobRegistry, task_handlers: Mapping[str, TaskHandler]) -> None:
+    jobs.add_handler(Lane.slow, tasks.RUN_JOB, tasks.make_run_handler(task_handlers))
+    jobs.add_handler(Lane.fast, tasks.NOTIFY_JOB, tasks.make_notify_handler())

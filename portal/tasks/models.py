@@ -10,12 +10,12 @@ from typing import Any, Final
 import sqlalchemy as sa
 from sqlalchemy.orm import Mapped, mapped_column
 
-from portal.db import PASSING, Base, Digest, Id, Instant, Json, choice
+from portal.db import TEMPORARY_FILES, Base, Digest, Id, Instant, Json, enum_type
 
-LONGEST_KEY: Final = 200
+MAX_TASK_KEY_LENGTH: Final = 200
 
 
-class ErrandState(StrEnum):
+class TaskState(StrEnum):
     """The lifecycle state of a task."""
 
     waiting = "waiting"
@@ -25,15 +25,13 @@ class ErrandState(StrEnum):
     cancelled = "cancelled"
 
 
-ERRAND_MOVES: Final[Mapping[ErrandState, frozenset[ErrandState]]] = {
-    ErrandState.waiting: frozenset({ErrandState.running, ErrandState.cancelled}),
+TASK_TRANSITIONS: Final[Mapping[TaskState, frozenset[TaskState]]] = {
+    TaskState.waiting: frozenset({TaskState.running, TaskState.cancelled}),
     # running -> running: the worker was killed and another one restarts the task.
-    ErrandState.running: frozenset(
-        {ErrandState.running, ErrandState.done, ErrandState.refused, ErrandState.cancelled}
-    ),
-    ErrandState.done: frozenset(),
-    ErrandState.refused: frozenset(),
-    ErrandState.cancelled: frozenset(),
+    TaskState.running: frozenset({TaskState.running, TaskState.done, TaskState.refused, TaskState.cancelled}),
+    TaskState.done: frozenset(),
+    TaskState.refused: frozenset(),
+    TaskState.cancelled: frozenset(),
 }
 
 
@@ -44,7 +42,7 @@ class Task(Base):
 
     id: Mapped[str] = mapped_column(Id, primary_key=True, comment="UUIDv7")
     kind: Mapped[str] = mapped_column(sa.String(64), comment="who does it, room.verb")
-    key: Mapped[str] = mapped_column(sa.String(LONGEST_KEY), comment="the same work has the same key")
+    key: Mapped[str] = mapped_column(sa.String(MAX_TASK_KEY_LENGTH), comment="the same work has the same key")
     person_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("person.id"), comment="who asked")
     member_id: Mapped[str | None] = mapped_column(
         Id, sa.ForeignKey("member.id"), comment="for whom; null: for the association"
@@ -55,11 +53,11 @@ class Task(Base):
     payload: Mapped[Any] = mapped_column(Json, comment="what the worker is given, a JSON object")
     onward: Mapped[Any] = mapped_column(Json, nullable=True, comment="path and label of where it leads")
     given: Mapped[str | None] = mapped_column(
-        Digest, comment="the file that it reads, among passing files", info=PASSING
+        Digest, comment="the file that it reads, among passing files", info=TEMPORARY_FILES
     )
     can_cancel: Mapped[bool] = mapped_column(comment="whether stopping it does no harm")
     tells: Mapped[bool] = mapped_column(comment="whether its end is told by mail")
-    state: Mapped[ErrandState] = mapped_column(choice(ErrandState, "state"))
+    state: Mapped[TaskState] = mapped_column(enum_type(TaskState, "state"))
     tries: Mapped[int] = mapped_column(comment="how often it was begun")
     step: Mapped[int] = mapped_column(comment="the step it is at, from 0")
     done: Mapped[int] = mapped_column(comment="how much of that step")
@@ -71,7 +69,7 @@ class Task(Base):
     seen_at: Mapped[datetime | None] = mapped_column(Instant, comment="when its end was on the screen")
     said: Mapped[Any] = mapped_column(Json, nullable=True, comment="what came of it, or why not, a sentence")
     file_digest: Mapped[str | None] = mapped_column(
-        Digest, comment="its file, among passing files", info=PASSING
+        Digest, comment="its file, among passing files", info=TEMPORARY_FILES
     )
     file_name: Mapped[str | None] = mapped_column(sa.String(200))
     file_type: Mapped[str | None] = mapped_column(sa.String(100), comment="MIME type")

@@ -13,15 +13,15 @@ from typing import Final
 
 from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 
-SOONEST: Final = timedelta(seconds=2)
+MIN_ELAPSED: Final = timedelta(seconds=2)
 """No estimate is made before this: the first moments are spent opening files."""
-LEAST: Final = Fraction(1, 50)
+MIN_FRACTION: Final = Fraction(1, 50)
 """The smallest completed fraction from which an estimate is made."""
-LONGEST: Final = timedelta(hours=24)
+MAX_ESTIMATE: Final = timedelta(hours=24)
 """Longer estimates are discarded: such a rate means that the machine is busy with other work."""
 
 
-def share(weights: Sequence[int], step: int, done: int, total: int | None) -> Fraction:
+def completed_fraction(weights: Sequence[int], step: int, done: int, total: int | None) -> Fraction:
     """Return the completed fraction of a task, from 0 to 1.
 
     This covers all steps before *step* (zero-based), plus *done* out of *total* for that step. A step with an
@@ -37,17 +37,17 @@ def share(weights: Sequence[int], step: int, done: int, total: int | None) -> Fr
     return completed / total_weight
 
 
-def time_left(done: Fraction, elapsed: timedelta) -> timedelta | None:
+def estimate_time_left(done: Fraction, elapsed: timedelta) -> timedelta | None:
     """Estimate the time left, given that the fraction *done* took *elapsed*. Return None if unknown."""
-    if elapsed < SOONEST or done < LEAST:
+    if elapsed < MIN_ELAPSED or done < MIN_FRACTION:
         return None
     if done >= 1:
         return timedelta(0)
     left = elapsed * float((1 - done) / done)
-    return left if left <= LONGEST else None
+    return left if left <= MAX_ESTIMATE else None
 
 
-def words(left: timedelta | None) -> LazyMessage | None:
+def format_time_left(left: timedelta | None) -> LazyMessage | None:
     """Return the time left as a message, or None if unknown. Round up: finishing early is harmless."""
     if left is None:
         return None

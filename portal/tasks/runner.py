@@ -20,28 +20,28 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.core.actor import Actor, system_actor
-from portal.core.errors import Busy, Conflict, PortalError
+from portal.core.errors import Conflict, DatabaseBusyError, PortalError
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Role
 from portal.core.state_machine import transition
-from portal.jobs.worker import Handler
+from portal.jobs.worker import JobHandler
 from portal.tasks import completion
-from portal.tasks.dto import File
-from portal.tasks.models import ERRAND_MOVES, ErrandState, Task
+from portal.tasks.dto import TaskFile
+from portal.tasks.models import TASK_TRANSITIONS, Task, TaskState
 
 log = logging.getLogger(__name__)
 
-TRIES: Final = 3
+MAX_TASK_ATTEMPTS: Final = 3
 """Attempts before a task fails permanently. The task itself may be what kills its workers."""
-SECOND: Final = 1.0
+PROGRESS_INTERVAL: Final = 1.0
 """Minimum seconds between progress writes, each of which is a transaction."""
-GIVEN_KEPT: Final = timedelta(days=7)
+INPUT_RETENTION: Final = timedelta(days=7)
 """How long a task's input file is retained after the task ends."""
-SWEPT: Final = timedelta(days=30)
+TASK_RETENTION: Final = timedelta(days=30)
 """How long after it ends a task is deleted."""
 
 
-class Files(Protocol):
+class TempFileStore(Protocol):
     """Storage for temporary files: task inputs, and results to download."""
 
     def put(self, data: bytes) -> str:
@@ -54,11 +54,11 @@ class Files(Protocol):
         """Delete the file stored under *digest*."""
 
 
-class Stopped(Exception):  # noqa: N818 - control flow, not an error
+class TaskStopped(Exception):
     """The task was cancelled or taken over by another worker. The caller must change nothing."""
 
 
-class Progress:
+class TaskProgress:
     """A progress callback. Call ``progress(done, total)`` as often as needed.
 
     Progress is saved about once a second in a short transaction of its own, so never call this inside a
@@ -81,21 +81,26 @@ class Progress:
         self(0, None)
 
     def __call__(self, done: int, total: int | None) -> None:
-        if time.monotonic() - self._written < SECOND:
+        if time.monotonic() - self._written < PROGRESS_INTERVAL:
             return
         try:
             still_owned = db.run(
-                _report, system_actor(self.now()), where=self._where, step=self._step, done=done, total=total
+                _save_progress,
+                system_actor(self.now()),
+                where=self._where,
+                step=self._step,
+                done=done,
+                total=total,
             )
-        except (SQLAlchemyError, Conflict, Busy):
+        except (SQLAlchemyError, Conflict, DatabaseBusyError):
             log.warning("progress could not be written", exc_info=True)  # Retry on the next call.
             still_owned = True
         self._written = time.monotonic()
         if not still_owned:
-            raise Stopped
+            raise TaskStopped
 
 
-class Doing(Progress):
+class JobProgress(TaskProgress):
     """Progress of a job, reported to the tasks that track its key (see `service.track_job`).
 
     Unlike `TaskProgress`, it never stops the job.
@@ -103,36 +108,36 @@ class Doing(Progress):
 
     def __init__(self, key: str, at: datetime) -> None:
         super().__init__({"key": key}, at)
-        db.run(_follow, system_actor(at), key=key)
+        db.run(_start_tracking_tasks, system_actor(at), key=key)
 
     def __call__(self, done: int, total: int | None) -> None:
         try:
             super().__call__(done, total)
-        except Stopped:
+        except TaskStopped:
             return
 
 
-def _follow(session: Session, act: Actor, *, key: str) -> None:
+def _start_tracking_tasks(session: Session, act: Actor, *, key: str) -> None:
     """Start or restart the tasks that track the job with this *key*."""
     rows = session.scalars(sa.select(Task).where(Task.key == key, Task.ended_at.is_(None)).with_for_update())
     for row in rows:
-        _begun(row, act)
+        _mark_started(row, act)
 
 
-def _begun(row: Task, act: Actor) -> None:
-    row.state = transition(ERRAND_MOVES, row.state, ErrandState.running, msg("The work"))
+def _mark_started(row: Task, act: Actor) -> None:
+    row.state = transition(TASK_TRANSITIONS, row.state, TaskState.running, msg("The work"))
     row.tries += 1
     row.step, row.done, row.total = 0, 0, None
     row.begun_at = row.progressed_at = act.at
 
 
-def _report(
+def _save_progress(
     session: Session, act: Actor, *, where: Mapping[str, Any], step: int, done: int, total: int | None
 ) -> bool:
     update = (
         sa.update(Task)
         .where(*(getattr(Task, name) == value for name, value in where.items()))
-        .where(Task.state == ErrandState.running)
+        .where(Task.state == TaskState.running)
         .values(step=step, done=done, total=total, progressed_at=act.at)
         .returning(Task.id)
     )
@@ -147,10 +152,10 @@ class TaskResult:
     """The outcome of a task. ``last`` makes all changes in one transaction and returns the message."""
 
     last: Callable[[Session, Actor], LazyMessage]
-    file: File | None = None
+    file: TaskFile | None = None
 
 
-Work = Callable[[Actor, Mapping[str, Any], Progress], TaskResult]
+TaskHandler = Callable[[Actor, Mapping[str, Any], TaskProgress], TaskResult]
 """Does the slow part of a task, outside any transaction, as the user who started it.
 
 It may be called more than once for the same task. It raises `PortalError` if the task cannot be done; the
@@ -159,7 +164,7 @@ user is shown that error's message.
 
 
 @dataclass(frozen=True)
-class _Begun:
+class _TaskAttempt:
     id: str
     kind: str
     tries: int
@@ -167,19 +172,19 @@ class _Begun:
     payload: Mapping[str, Any]
 
 
-def _begin(session: Session, act: Actor, *, errand_id: str) -> _Begun | None:
+def _claim_task(session: Session, act: Actor, *, errand_id: str) -> _TaskAttempt | None:
     """Claim the task. Return None if it has ended, or has run out of attempts (which ends it)."""
     row = session.get(Task, errand_id, with_for_update=True, populate_existing=True)
     if row is None or row.ended_at is not None:
         return None
-    if row.tries >= TRIES:
-        completion.end(session, act, row, ErrandState.refused, _WENT_WRONG)
+    if row.tries >= MAX_TASK_ATTEMPTS:
+        completion.end_task(session, act, row, TaskState.refused, _INTERNAL_ERROR)
         return None
-    _begun(row, act)
-    return _Begun(row.id, row.kind, row.tries, _asker(row, act), row.payload)
+    _mark_started(row, act)
+    return _TaskAttempt(row.id, row.kind, row.tries, _restore_actor(row, act), row.payload)
 
 
-def _asker(row: Task, act: Actor) -> Actor:
+def _restore_actor(row: Task, act: Actor) -> Actor:
     """Rebuild the actor who started the task, at the time of *act*.
 
     Step-up authentication is not carried over: it was valid for the original request only.
@@ -199,64 +204,64 @@ def _asker(row: Task, act: Actor) -> Actor:
     )
 
 
-_WENT_WRONG: Final = msg("Something went wrong on our side, and nothing was changed. Please try again.")
+_INTERNAL_ERROR: Final = msg("Something went wrong on our side, and nothing was changed. Please try again.")
 
 
-def _end(session: Session, act: Actor, *, begun: _Begun, done: TaskResult) -> None:
-    row = _held(session, begun)
+def _commit_result(session: Session, act: Actor, *, begun: _TaskAttempt, done: TaskResult) -> None:
+    row = _lock_owned_task(session, begun)
     message = done.last(session, act)
-    completion.end(session, act, row, ErrandState.done, message, done.file)
+    completion.end_task(session, act, row, TaskState.done, message, done.file)
 
 
-def _refuse(session: Session, act: Actor, *, begun: _Begun, said: LazyMessage) -> None:
-    completion.end(session, act, _held(session, begun), ErrandState.refused, said)
+def _mark_failed(session: Session, act: Actor, *, begun: _TaskAttempt, said: LazyMessage) -> None:
+    completion.end_task(session, act, _lock_owned_task(session, begun), TaskState.refused, said)
 
 
-def _held(session: Session, begun: _Begun) -> Task:
-    row = db.lock(session, Task, begun.id)
-    if row.state is not ErrandState.running or row.tries != begun.tries:
-        raise Stopped
+def _lock_owned_task(session: Session, begun: _TaskAttempt) -> Task:
+    row = db.lock_row(session, Task, begun.id)
+    if row.state is not TaskState.running or row.tries != begun.tries:
+        raise TaskStopped
     return row
 
 
-def doer(works: Mapping[str, Work]) -> Handler:
+def make_run_handler(works: Mapping[str, TaskHandler]) -> JobHandler:
     """Return the job handler that runs tasks. *works* maps each task kind to its handler."""
 
     def do(act: Actor, payload: Mapping[str, Any]) -> None:
-        begun = db.run(_begin, act, errand_id=payload["errand_id"])
+        begun = db.run(_claim_task, act, errand_id=payload["errand_id"])
         if begun is None:
             return
-        progress = Progress({"id": begun.id, "tries": begun.tries}, act.at)
+        progress = TaskProgress({"id": begun.id, "tries": begun.tries}, act.at)
         try:
             done = works[begun.kind](begun.act, begun.payload, progress)
-            db.run(_end, replace(begun.act, at=progress.now()), begun=begun, done=done)
-        except Stopped:
+            db.run(_commit_result, replace(begun.act, at=progress.now()), begun=begun, done=done)
+        except TaskStopped:
             return
         except PortalError as error:
-            if isinstance(error, Busy) and begun.tries < TRIES:
+            if isinstance(error, DatabaseBusyError) and begun.tries < MAX_TASK_ATTEMPTS:
                 raise  # A transient error: the queue retries the job.
-            _give_up(begun, progress.now(), error.sentence)
+            _fail_task(begun, progress.now(), error.sentence)
         except Exception:
-            if begun.tries < TRIES:
+            if begun.tries < MAX_TASK_ATTEMPTS:
                 raise  # The queue retries the job.
             log.exception("errand %s (%s) is given up", begun.id, begun.kind)
-            _give_up(begun, progress.now(), _WENT_WRONG)
+            _fail_task(begun, progress.now(), _INTERNAL_ERROR)
 
     return do
 
 
-def _give_up(begun: _Begun, now: datetime, said: LazyMessage) -> None:
+def _fail_task(begun: _TaskAttempt, now: datetime, said: LazyMessage) -> None:
     try:
-        db.run(_refuse, system_actor(now), begun=begun, said=said)
-    except Stopped:
+        db.run(_mark_failed, system_actor(now), begun=begun, said=said)
+    except TaskStopped:
         return
 
 
-def teller() -> Handler:
+def make_notify_handler() -> JobHandler:
     """Return the job handler that sends completion emails."""
 
     def tell(act: Actor, payload: Mapping[str, Any]) -> None:
-        db.run(completion.tell, act, errand_id=payload["errand_id"])
+        db.run(completion.send_completion_email, act, errand_id=payload["errand_id"])
 
     return tell
 
@@ -264,33 +269,33 @@ def teller() -> Handler:
 # --- Cleanup ---
 
 
-def sweep(act: Actor, files: Files, *, kept: timedelta) -> None:
+def clean_up_tasks(act: Actor, files: TempFileStore, *, kept: timedelta) -> None:
     """Delete expired temporary files, then tasks that ended long ago.
 
     *kept* is how long a result file can be downloaded, at most `TASK_RETENTION`.
     """
-    for digest in db.read(_over, act, kept):
+    for digest in db.read(_list_expired_files, act, kept):
         files.remove(digest)
-    db.run(_forget, act, kept)
+    db.run(_purge_tasks, act, kept)
 
 
-def is_past(session: Session, act: Actor, *, kept: timedelta) -> bool:
+def has_expired_tasks(session: Session, act: Actor, *, kept: timedelta) -> bool:
     """Return True if `clean_up_tasks` may have something to delete. This is a read-only probe."""
-    past = Task.ended_at < act.at - min(kept, GIVEN_KEPT)
+    past = Task.ended_at < act.at - min(kept, INPUT_RETENTION)
     return session.scalar(sa.select(Task.id).where(past).limit(1)) is not None
 
 
-def _over(session: Session, act: Actor, kept: timedelta) -> tuple[str, ...]:
+def _list_expired_files(session: Session, act: Actor, kept: timedelta) -> tuple[str, ...]:
     """Return the digests of files that have expired for every task that refers to them."""
     expired, needed = set[str | None](), set[str | None]()
-    for column, period in ((Task.given, GIVEN_KEPT), (Task.file_digest, kept)):
+    for column, period in ((Task.given, INPUT_RETENTION), (Task.file_digest, kept)):
         for digest, ended_at in session.execute(sa.select(column, Task.ended_at).where(column.is_not(None))):
             (expired if ended_at is not None and ended_at < act.at - period else needed).add(digest)
     return tuple(sorted(digest for digest in expired - needed if digest))
 
 
-def _forget(session: Session, act: Actor, kept: timedelta) -> None:
-    session.execute(sa.delete(Task).where(Task.ended_at < act.at - SWEPT))
+def _purge_tasks(session: Session, act: Actor, kept: timedelta) -> None:
+    session.execute(sa.delete(Task).where(Task.ended_at < act.at - TASK_RETENTION))
     # Clear the reference, or the deleted file would be offered again if the retention period were extended.
     removed = Task.ended_at < act.at - kept, Task.file_digest.is_not(None)
     session.execute(sa.update(Task).where(*removed).values(file_digest=None))

@@ -17,71 +17,71 @@ from portal.core.ids import new_id
 from portal.core.permissions import Permission
 from portal.core.state_machine import transition
 from portal.jobs import queue
-from portal.tasks.completion import TELL, finish
-from portal.tasks.dto import ErrandView, File, NextLink, Step, Unit, view_of
-from portal.tasks.models import ERRAND_MOVES, LONGEST_KEY, ErrandState, Task
+from portal.tasks.completion import NOTIFY_JOB, finish_tracking
+from portal.tasks.dto import NextLink, ProgressUnit, TaskFile, TaskStep, TaskView, to_task_view
+from portal.tasks.models import MAX_TASK_KEY_LENGTH, TASK_TRANSITIONS, Task, TaskState
 from portal.tasks.runner import (
-    Doing,
-    Files,
-    Progress,
-    Stopped,
+    JobProgress,
+    TaskHandler,
+    TaskProgress,
     TaskResult,
-    Work,
-    doer,
-    is_past,
-    sweep,
-    teller,
+    TaskStopped,
+    TempFileStore,
+    clean_up_tasks,
+    has_expired_tasks,
+    make_notify_handler,
+    make_run_handler,
 )
 
 __all__ = [
-    "DO",
-    "TELL",
-    "Doing",
-    "ErrandState",
-    "ErrandView",
-    "File",
-    "Files",
+    "NOTIFY_JOB",
+    "RUN_JOB",
+    "JobProgress",
     "NextLink",
-    "Progress",
-    "Step",
-    "Stopped",
+    "ProgressUnit",
+    "TaskFile",
+    "TaskHandler",
+    "TaskProgress",
     "TaskResult",
-    "Unit",
-    "Work",
-    "ask",
-    "by_key",
-    "cancel",
-    "doer",
-    "errand",
-    "file_of",
-    "finish",
-    "follow",
-    "is_past",
-    "mine",
-    "seen",
-    "sweep",
-    "teller",
-    "unseen",
+    "TaskState",
+    "TaskStep",
+    "TaskStopped",
+    "TaskView",
+    "TempFileStore",
+    "cancel_task",
+    "clean_up_tasks",
+    "enqueue_task",
+    "find_task_by_key",
+    "finish_tracking",
+    "get_task",
+    "get_task_file",
+    "has_expired_tasks",
+    "list_own_tasks",
+    "list_unseen_tasks",
+    "make_notify_handler",
+    "make_run_handler",
+    "mark_task_seen",
+    "track_job",
 ]
 
-DO: Final = "errands.do"
+RUN_JOB: Final = "errands.do"
 """Job kind that runs a task."""
-MOST: Final = 100
+MAX_LISTED_TASKS: Final = 100
 """Maximum number of tasks in a user's task list."""
-_SHOWN: Final = 20
+_MAX_UNSEEN: Final = 20
 
 
 # --- Creating tasks ---
 
 
-def ask(
+def enqueue_task(
     session: Session,
     act: Actor,
     *,
     kind: str,
     key: str,
     title: LazyMessage,
-    steps: Sequence[Step],
+    steps: Sequence[TaskStep],
     payload: Mapping[str, Any],
     onward: NextLink | None = None,
     given: str | None = None,
@@ -92,26 +92,26 @@ def ask(
     The caller must check permissions. The call is idempotent: if this person has an unfinished task with the
     same *key*, its ID is returned. *given* is the digest of the temporary file that the task reads.
     """
-    key = key if len(key) <= LONGEST_KEY else digest_of(key)
-    existing = _open(session, act, key)
+    key = key if len(key) <= MAX_TASK_KEY_LENGTH else digest_of(key)
+    existing = _find_open_task(session, act, key)
     if existing is not None:
         return existing
-    row = _row(act, kind=kind, key=key, title=title, steps=steps, payload=payload, onward=onward)
+    row = _build_task(act, kind=kind, key=key, title=title, steps=steps, payload=payload, onward=onward)
     row.given, row.can_cancel, row.tells = given, can_cancel, True
     session.add(row)
     session.flush()
-    queue.add(session, DO, f"{DO}:{row.id}", {"errand_id": row.id}, act.at)
+    queue.enqueue_job(session, RUN_JOB, f"{RUN_JOB}:{row.id}", {"errand_id": row.id}, act.at)
     return row.id
 
 
-def follow(
+def track_job(
     session: Session,
     act: Actor,
     *,
     kind: str,
     key: str,
     title: LazyMessage,
-    steps: Sequence[Step],
+    steps: Sequence[TaskStep],
     onward: NextLink,
 ) -> str | None:
     """Create a task that shows the acting person the progress of another package's job.
@@ -121,29 +121,29 @@ def follow(
     """
     if act.person_id is None:
         return None
-    existing = _open(session, act, key)
+    existing = _find_open_task(session, act, key)
     if existing is not None:
         return existing
-    row = _row(act, kind=kind, key=key, title=title, steps=steps, payload={}, onward=onward)
+    row = _build_task(act, kind=kind, key=key, title=title, steps=steps, payload={}, onward=onward)
     row.can_cancel, row.tells = False, False
     session.add(row)
     session.flush()
     return row.id
 
 
-def _open(session: Session, act: Actor, key: str) -> str | None:
+def _find_open_task(session: Session, act: Actor, key: str) -> str | None:
     return session.scalar(
         sa.select(Task.id).where(Task.person_id == act.person_id, Task.key == key, Task.ended_at.is_(None))
     )
 
 
-def _row(
+def _build_task(
     act: Actor,
     *,
     kind: str,
     key: str,
     title: LazyMessage,
-    steps: Sequence[Step],
+    steps: Sequence[TaskStep],
     payload: Mapping[str, Any],
     onward: NextLink | None,
 ) -> Task:
@@ -167,7 +167,7 @@ def _row(
         steps=[step.as_json() for step in steps],
         payload=dict(payload),
         onward={"path": onward.path, "label": onward.label.as_json()} if onward else None,
-        state=ErrandState.waiting,
+        state=TaskState.waiting,
         tries=0,
         step=0,
         done=0,
@@ -178,38 +178,41 @@ def _row(
 # --- The user's own tasks ---
 
 
-def _own(session: Session, act: Actor, errand_id: str, *, lock: bool = False) -> Task:
+def _get_own_row(session: Session, act: Actor, errand_id: str, *, lock: bool = False) -> Task:
     """Return the task if this person started it for the same company. Staff have no wider access."""
     require_permission(act, Permission.errand_use)
-    row = db.lock(session, Task, errand_id) if lock else session.get(Task, errand_id)
+    row = db.lock_row(session, Task, errand_id) if lock else session.get(Task, errand_id)
     owner = None if row is None else (row.person_id, row.member_id)
     if row is None or act.person_id is None or owner != (act.person_id, act.member_id):
         raise NotFound
     return row
 
 
-def errand(session: Session, act: Actor, *, errand_id: str) -> ErrandView:
+def get_task(session: Session, act: Actor, *, errand_id: str) -> TaskView:
     """Return one of the actor's tasks. Raise `NotFound` for anyone else's."""
-    return view_of(_own(session, act, errand_id))
+    return to_task_view(_get_own_row(session, act, errand_id))
 
 
-def mine(session: Session, act: Actor) -> tuple[ErrandView, ...]:
+def list_own_tasks(session: Session, act: Actor) -> tuple[TaskView, ...]:
     """Return the tasks this person started for the current seat's company, newest first."""
     require_permission(act, Permission.errand_use)
-    return tuple(view_of(row) for row in session.scalars(_of(act.person_id, act.member_id).limit(MOST)))
+    return tuple(
+        to_task_view(row)
+        for row in session.scalars(_select_tasks(act.person_id, act.member_id).limit(MAX_LISTED_TASKS))
+    )
 
 
-def unseen(session: Session, act: Actor) -> tuple[ErrandView, ...]:
+def list_unseen_tasks(session: Session, act: Actor) -> tuple[TaskView, ...]:
     """Return the person's tasks that are unfinished or whose result is unseen, in one index lookup."""
-    return tuple(view_of(row) for row in _unseen(session, act.person_id, act.member_id))
+    return tuple(to_task_view(row) for row in _unseen_query(session, act.person_id, act.member_id))
 
 
-@db.prepared
-def _unseen(person_id: str | None, member_id: str | None) -> sa.Select[Task]:
-    return _of(person_id, member_id).where(Task.seen_at.is_(None)).limit(_SHOWN)
+@db.prepared_query
+def _unseen_query(person_id: str | None, member_id: str | None) -> sa.Select[Task]:
+    return _select_tasks(person_id, member_id).where(Task.seen_at.is_(None)).limit(_MAX_UNSEEN)
 
 
-def _of(person_id: str | None, member_id: str | None) -> sa.Select[Task]:
+def _select_tasks(person_id: str | None, member_id: str | None) -> sa.Select[Task]:
     return (
         sa.select(Task)
         .where(Task.person_id == person_id, Task.member_id.is_not_distinct_from(member_id))
@@ -217,15 +220,15 @@ def _of(person_id: str | None, member_id: str | None) -> sa.Select[Task]:
     )
 
 
-def by_key(session: Session, key: str) -> ErrandView | None:
+def find_task_by_key(session: Session, key: str) -> TaskView | None:
     """Return the latest task with this key, for the package that owns it. The caller checks access."""
     row = session.scalars(sa.select(Task).where(Task.key == key).order_by(Task.id.desc()).limit(1)).first()
-    return None if row is None else view_of(row)
+    return None if row is None else to_task_view(row)
 
 
-def file_of(session: Session, act: Actor, *, errand_id: str) -> File:
+def get_task_file(session: Session, act: Actor, *, errand_id: str) -> TaskFile:
     """Return the task's result file. Raise `NotFound` if there is none or it has expired."""
-    task = view_of(_own(session, act, errand_id))
+    task = to_task_view(_get_own_row(session, act, errand_id))
     if not task.made_a_file:
         raise NotFound
     if task.file is None:
@@ -233,25 +236,25 @@ def file_of(session: Session, act: Actor, *, errand_id: str) -> File:
     return task.file
 
 
-def seen(session: Session, act: Actor, *, errand_id: str) -> None:
+def mark_task_seen(session: Session, act: Actor, *, errand_id: str) -> None:
     """Record that the user has seen the task's result, so that it is not reported again."""
-    row = _own(session, act, errand_id, lock=True)
+    row = _get_own_row(session, act, errand_id, lock=True)
     if row.ended_at is not None and row.seen_at is None:
         row.seen_at = act.at
 
 
-def cancel(session: Session, act: Actor, *, errand_id: str) -> ErrandView:
+def cancel_task(session: Session, act: Actor, *, errand_id: str) -> TaskView:
     """Cancel a task. Raise `Conflict` if it has ended or cannot be cancelled.
 
     A worker running the task notices at its next progress report, or at the latest when it tries to commit.
     """
-    row = _own(session, act, errand_id, lock=True)
+    row = _get_own_row(session, act, errand_id, lock=True)
     if row.ended_at is not None:
         raise Conflict(msg("This is over already."))
     if not row.can_cancel:
         raise Conflict(msg("This cannot be stopped any more."))
-    row.state = transition(ERRAND_MOVES, row.state, ErrandState.cancelled, msg("The work"))
+    row.state = transition(TASK_TRANSITIONS, row.state, TaskState.cancelled, msg("The work"))
     row.ended_at = row.seen_at = act.at
     row.said = msg("You stopped this. Nothing was changed.").as_json()
     session.flush()
-    return view_of(row)
+    return to_task_view(row)

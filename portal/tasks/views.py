@@ -15,34 +15,34 @@ from portal import db
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.tasks import service
-from portal.tasks.service import ErrandState, ErrandView, Files, Unit
+from portal.tasks.service import ProgressUnit, TaskState, TaskView, TempFileStore
 from portal.web.access import route
-from portal.web.context import current_actor, signed_in
+from portal.web.context import current_actor, get_signed_in_user
 from portal.web.hooks import get_hooks
 from portal.web.responses import flash_and_redirect
 
 bp = Blueprint("errands", __name__)
 
-STATE_WORDS: Mapping[ErrandState, tuple[LazyMessage, str]] = {
-    ErrandState.waiting: (msg("waits its turn"), "wait"),
-    ErrandState.running: (msg("in progress"), "info"),
-    ErrandState.done: (msg("done"), "good"),
-    ErrandState.refused: (msg("could not be done"), "bad"),
-    ErrandState.cancelled: (msg("stopped"), "plain"),
+STATE_LABELS: Mapping[TaskState, tuple[LazyMessage, str]] = {
+    TaskState.waiting: (msg("waits its turn"), "wait"),
+    TaskState.running: (msg("in progress"), "info"),
+    TaskState.done: (msg("done"), "good"),
+    TaskState.refused: (msg("could not be done"), "bad"),
+    TaskState.cancelled: (msg("stopped"), "plain"),
 }
-_TOLD = "errands-told"
+_NOTIFIED_SESSION_KEY = "errands-told"
 
 
 @bp.app_template_global("errand_counts")
-def counts(errand: ErrandView) -> LazyMessage | None:
+def counts(errand: TaskView) -> LazyMessage | None:
     """Return the current step's progress in its unit, or None if the step has no count."""
     step = errand.current
     if step is None or step.unit is None or errand.total is None:
         return None
     done, total = format_decimal(errand.done), format_decimal(errand.total)
-    if step.unit == Unit.rows:
+    if step.unit == ProgressUnit.rows:
         return msg("%(done)s of %(total)s rows", done=done, total=total)
-    if step.unit == Unit.editions:
+    if step.unit == ProgressUnit.editions:
         return msg("%(done)s of %(total)s editions", done=done, total=total)
     return msg("%(done)s of %(total)s files", done=done, total=total)
 
@@ -54,7 +54,7 @@ def counts(errand: ErrandView) -> LazyMessage | None:
 def index() -> ResponseReturnValue:
     """List the user's recent tasks."""
     return render_template(
-        "errands/index.html", errands=db.read(service.mine, current_actor()), states=STATE_WORDS
+        "errands/index.html", errands=db.read(service.list_own_tasks, current_actor()), states=STATE_LABELS
     )
 
 
@@ -62,11 +62,11 @@ def index() -> ResponseReturnValue:
 def show(errand_id: str) -> ResponseReturnValue:
     """Show a task's progress or, once it has ended, its result and next link."""
     act = current_actor()
-    task = db.read(service.errand, act, errand_id=errand_id)
+    task = db.read(service.get_task, act, errand_id=errand_id)
     return render_template(
         "errands/show.html",
         errand=task,
-        states=STATE_WORDS,
+        states=STATE_LABELS,
         now=act.at,
         kept=get_hooks().read_retention_period("files"),
     )
@@ -75,8 +75,8 @@ def show(errand_id: str) -> ResponseReturnValue:
 @route(bp, "/work/<errand_id>/file", Permission.errand_use)
 def file(errand_id: str) -> ResponseReturnValue:
     """Download the task's result file."""
-    task_file = db.read(service.file_of, current_actor(), errand_id=errand_id)
-    data = cast("Files", current_app.extensions["rensho-passing"]).get(task_file.digest)
+    task_file = db.read(service.get_task_file, current_actor(), errand_id=errand_id)
+    data = cast("TempFileStore", current_app.extensions["rensho-passing"]).get(task_file.digest)
     return send_file(
         io.BytesIO(data),
         mimetype=task_file.mimetype,
@@ -89,37 +89,37 @@ def file(errand_id: str) -> ResponseReturnValue:
 @route(bp, "/work/<errand_id>/seen", Permission.errand_use, methods=("POST",))
 def seen(errand_id: str) -> ResponseReturnValue:
     """Record that the user has seen the task's result."""
-    db.run(service.seen, current_actor(), errand_id=errand_id)
+    db.run(service.mark_task_seen, current_actor(), errand_id=errand_id)
     return "", 204
 
 
 @route(bp, "/work/<errand_id>/stop", Permission.errand_use, methods=("POST",))
 def stop(errand_id: str) -> ResponseReturnValue:
     """Cancel the task, if it allows that."""
-    db.run(service.cancel, current_actor(), errand_id=errand_id)
+    db.run(service.cancel_task, current_actor(), errand_id=errand_id)
     return flash_and_redirect(msg("You stopped this. Nothing was changed."), ".show", errand_id=errand_id)
 
 
 # --- Base template ---
 
 
-def _unseen() -> tuple[ErrandView, ...]:
+def _get_unseen_tasks() -> tuple[TaskView, ...]:
     """Return the user's tasks that are unfinished or whose result is unseen, cached per request."""
-    if not current_user.is_authenticated or signed_in().seat_id is None:
+    if not current_user.is_authenticated or get_signed_in_user().seat_id is None:
         return ()
     if "errands_unseen" not in g:
-        g.errands_unseen = db.read(service.unseen, current_actor())
-    return cast("tuple[ErrandView, ...]", g.errands_unseen)
+        g.errands_unseen = db.read(service.list_unseen_tasks, current_actor())
+    return cast("tuple[TaskView, ...]", g.errands_unseen)
 
 
 @bp.app_template_global("work_in_progress")
-def work_in_progress() -> tuple[ErrandView, ...]:
+def work_in_progress() -> tuple[TaskView, ...]:
     """Return the user's waiting and running tasks, for the base template."""
-    return tuple(task for task in _unseen() if task.is_open)
+    return tuple(task for task in _get_unseen_tasks() if task.is_open)
 
 
 @bp.app_template_global("work_notices")
-def work_notices() -> tuple[ErrandView, ...]:
+def work_notices() -> tuple[TaskView, ...]:
     """Return the tasks that have ended since the last page view, each once per browser.
 
     As with other notices, the session cookie records which were shown, so a GET changes nothing on the
@@ -127,10 +127,10 @@ def work_notices() -> tuple[ErrandView, ...]:
     """
     if "X-Looks-Again" in request.headers:  # A polling request, which displays only the progress.
         return ()
-    ended = [task for task in _unseen() if not task.is_open]
-    notified = set(session.get(_TOLD, []))
+    ended = [task for task in _get_unseen_tasks() if not task.is_open]
+    notified = set(session.get(_NOTIFIED_SESSION_KEY, []))
     new = [task for task in ended if task.id[:12] + task.id[-6:] not in notified]
     if new:
-        session[_TOLD] = [task.id[:12] + task.id[-6:] for task in ended]
+        session[_NOTIFIED_SESSION_KEY] = [task.id[:12] + task.id[-6:] for task in ended]
     current_task_id = (request.view_args or {}).get("errand_id")
     return tuple(task for task in new if task.id != current_task_id)

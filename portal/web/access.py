@@ -13,15 +13,15 @@ from werkzeug.exceptions import BadRequest
 
 from portal.config import Settings
 from portal.core.errors import Forbidden, NotFound, PortalError, StaleDataError
-from portal.core.i18n.messages import LazyMessage, msg, text_in
-from portal.core.permissions import OWN, POLICY, Permission
+from portal.core.i18n.messages import LazyMessage, get_localized_text, msg
+from portal.core.permissions import POLICY, SELF_SERVICE_PERMISSIONS, Permission
 from portal.web.context import (
     SAFE_METHODS,
-    SecondFactorNeeded,
-    SignInNeeded,
+    SecondFactorRequiredError,
+    SignInRequiredError,
     current_actor,
-    language,
-    signed_in,
+    current_language,
+    get_signed_in_user,
 )
 from portal.web.forms import (
     SEAT_FIELD,
@@ -30,7 +30,7 @@ from portal.web.hooks import get_hooks
 
 View = TypeVar("View", bound=Callable[..., ResponseReturnValue])
 PUBLIC = "public"
-PROBES = frozenset({"healthz", "readyz", "metrics"})
+PROBE_ENDPOINTS = frozenset({"healthz", "readyz", "metrics"})
 """Monitoring endpoints. They are exempt from the Host check because probes address each node directly."""
 
 
@@ -38,17 +38,17 @@ def route(
     bp: Blueprint, rule: str, permission: Permission, methods: Sequence[str] = ("GET",)
 ) -> Callable[[View], View]:
     """Register a view that requires a seat with *permission*. `check_access` enforces it."""
-    return _declared(bp, rule, permission, methods)
+    return _make_route_decorator(bp, rule, permission, methods)
 
 
 def public(
     bp: Blueprint, rule: str, methods: Sequence[str] = ("GET",), *, most_bytes: int | None = None
 ) -> Callable[[View], View]:
     """Register a view that requires no sign-in. *most_bytes* lowers its request body size limit."""
-    return _declared(bp, rule, PUBLIC, methods, most_bytes)
+    return _make_route_decorator(bp, rule, PUBLIC, methods, most_bytes)
 
 
-def _declared(
+def _make_route_decorator(
     bp: Blueprint,
     rule: str,
     access: Permission | str,
@@ -64,7 +64,7 @@ def _declared(
     return register
 
 
-def access_of(endpoint: str) -> Permission | str | None:
+def get_endpoint_access(endpoint: str) -> Permission | str | None:
     """Return the endpoint's declared access: a permission, ``public``, or None if it declares nothing."""
     if endpoint == "static":
         return PUBLIC
@@ -76,31 +76,31 @@ def check_access() -> ResponseReturnValue | None:
     """Enforce the route's declared access before each request. A route that declares none is denied."""
     if request.endpoint is None:
         return None  # Flask responds with 404 or 405.
-    access = access_of(request.endpoint)
+    access = get_endpoint_access(request.endpoint)
     if access == PUBLIC:
         return None
     if access is None:
         abort(500)
     if not current_user.is_authenticated:
         if _is_superseded():
-            return _meanwhile()
+            return _respond_to_superseded_token()
         if request.method not in SAFE_METHODS:
-            raise SignInNeeded
+            raise SignInRequiredError
         return redirect(url_for("identity.sign_in", next=request.full_path.rstrip("?")), 303)
-    return None if access in OWN else _check_seat(Permission(access))
+    return None if access in SELF_SERVICE_PERMISSIONS else _check_seat(Permission(access))
 
 
 def _check_seat(permission: Permission) -> ResponseReturnValue | None:
     """Require a selected seat, a second factor if the seat needs one, and a role with *permission*."""
-    _same_seat()
-    if signed_in().seat_id is None:
+    _require_same_seat()
+    if get_signed_in_user().seat_id is None:
         return redirect(url_for("members.seats", next=request.full_path.rstrip("?")), 303)
-    if signed_in().lacks_factor:
+    if get_signed_in_user().lacks_factor:
         if request.method not in SAFE_METHODS:
-            raise SecondFactorNeeded
+            raise SecondFactorRequiredError
         return redirect(url_for("identity.second_factor", next=request.full_path.rstrip("?")), 303)
-    if not POLICY[permission].roles & signed_in().roles:
-        raise _refusal()
+    if not POLICY[permission].roles & get_signed_in_user().roles:
+        raise _build_access_error()
     return None
 
 
@@ -110,7 +110,7 @@ def _is_superseded() -> bool:
     return token is not None and get_hooks().get_token_state(token) == "superseded"
 
 
-def _meanwhile() -> ResponseReturnValue:
+def _respond_to_superseded_token() -> ResponseReturnValue:
     """Respond to a request that was in flight while the session token was rotated.
 
     The request may come from a stolen cookie, so nothing is shown or changed. The browser is not signed out
@@ -127,13 +127,13 @@ def _meanwhile() -> ResponseReturnValue:
     return redirect(url_for("identity.sign_in", next=request.full_path.rstrip("?")), 303)
 
 
-def _refusal() -> PortalError:
+def _build_access_error() -> PortalError:
     """Return `Forbidden`, or `NotFound` if the actor may not know that the object exists."""
     act = current_actor()
     return Forbidden() if act.is_staff or get_hooks().can_see(act, request.view_args or {}) else NotFound()
 
 
-def _same_seat() -> None:
+def _require_same_seat() -> None:
     """Raise `StaleDataError` unless the form was opened under the currently selected seat.
 
     All tabs of a browser share one session and therefore one seat. Without this check, switching seats in one
@@ -141,13 +141,16 @@ def _same_seat() -> None:
     """
     if request.method in SAFE_METHODS:
         return
-    user, form_seat_id = signed_in(), request.form.get(SEAT_FIELD)
+    user, form_seat_id = get_signed_in_user(), request.form.get(SEAT_FIELD)
     if user.seat_id is None:
         raise StaleDataError(
             msg("Choose first for whom you act; the seat you acted from has ended, or none is chosen yet.")
         )
     if form_seat_id is not None and form_seat_id != user.seat_id:
-        current_label, form_label = seat_words(user.member_names, user.seat_id), _words_of(form_seat_id)
+        current_label, form_label = (
+            describe_seat(user.member_names, user.seat_id),
+            _describe_form_seat(form_seat_id),
+        )
         raise StaleDataError(
             msg(
                 "You now act for %(now)s in this browser; this page was opened for %(then)s. "
@@ -158,24 +161,24 @@ def _same_seat() -> None:
         )
 
 
-def seat_words(names: Mapping[str, str] | None, seat_id: str | None) -> LazyMessage | str:
+def describe_seat(names: Mapping[str, str] | None, seat_id: str | None) -> LazyMessage | str:
     """Return the name of the party that a seat acts for, for use inside a message."""
     if seat_id is None:
         return msg("nobody")
     if not names:
         return msg("the association")
-    return str(text_in(names, language()))
+    return str(get_localized_text(names, current_language()))
 
 
-def _words_of(seat_id: str) -> LazyMessage | str:
+def _describe_form_seat(seat_id: str) -> LazyMessage | str:
     """Describe the seat that a form was opened under, naming only the user's own (active or ended) seats."""
     is_own_seat, names = (
-        get_hooks().find_seat_names(seat_id, signed_in().person_id) if seat_id else (False, None)
+        get_hooks().find_seat_names(seat_id, get_signed_in_user().person_id) if seat_id else (False, None)
     )
-    return seat_words(names, seat_id) if is_own_seat else msg("somebody else")
+    return describe_seat(names, seat_id) if is_own_seat else msg("somebody else")
 
 
-def read_head_as_get() -> None:
+def treat_head_as_get() -> None:
     """Treat HEAD as GET, so that views need not handle it. Must run before the access checks.
 
     The server still omits the body, because it uses the original request method.
@@ -184,14 +187,14 @@ def read_head_as_get() -> None:
         request.method = "GET"
 
 
-def refuse_nonsense() -> None:
+def reject_malformed_request() -> None:
     """Reject requests that none of the portal's pages would send, before anything else reads them.
 
     This covers an unknown Host header, a body over the route's size limit, NUL characters (which the database
     cannot store) and integers in the URL that exceed 64 bits.
     """
     settings: Settings = current_app.extensions["rensho-settings"]
-    if request.endpoint not in PROBES and _host() not in settings.hosts:
+    if request.endpoint not in PROBE_ENDPOINTS and _get_host_name() not in settings.hosts:
         raise PortalError(msg("This portal is reached at %(address)s only.", address=settings.base_url))
     if any(isinstance(value, int) and abs(value) >> 63 for value in (request.view_args or {}).values()):
         raise NotFound
@@ -205,7 +208,7 @@ def refuse_nonsense() -> None:
         raise BadRequest
 
 
-def _host() -> str:
+def _get_host_name() -> str:
     """Return the Host header's name in lowercase and without port, or an empty string if it is invalid."""
     try:
         return urlsplit(f"//{request.host}").hostname or ""

@@ -20,14 +20,14 @@ from portal.core.errors import NotFound
 from portal.web.access import public
 
 bp = Blueprint("assets", __name__)
-_VERSION = re.compile(r"rensho-[0-9a-f]{20}\.(css|js)")
+_BUNDLE_NAME = re.compile(r"rensho-[0-9a-f]{20}\.(css|js)")
 
 TOKENS: Final = "vendor/design-tokens/tokens.css"
 HTMX: Final = "vendor/htmx/htmx.min.js"
 
 _COMMENT: Final = re.compile(r"/\*.*?\*/\s*", re.DOTALL)
 _TOKEN: Final = re.compile(r"^ *(--[\w-]+):(.*);$", re.MULTILINE)
-_USE: Final = re.compile(r"var\((--[\w-]+)")
+_TOKEN_REFERENCE: Final = re.compile(r"var\((--[\w-]+)")
 
 
 @dataclass(frozen=True)
@@ -40,29 +40,29 @@ class Asset:
     compressed: bytes
 
 
-def style_sheet(static: Path) -> str:
+def bundle_css(static: Path) -> str:
     """Concatenate the design tokens in use and ``css/*.css``, in file name order."""
     css = "\n".join(path.read_text("utf-8") for path in sorted((static / "css").glob("*.css")))
     css = _COMMENT.sub("", css)
     tokens = dict(_TOKEN.findall((static / TOKENS).read_text("utf-8")))
     used: dict[str, str] = {}
-    pending = _USE.findall(css)
+    pending = _TOKEN_REFERENCE.findall(css)
     while pending:
         name = pending.pop()
         if name in tokens and name not in used:
             used[name] = tokens[name]
-            pending.extend(_USE.findall(tokens[name]))
+            pending.extend(_TOKEN_REFERENCE.findall(tokens[name]))
     declarations = "".join(f"{name}:{value};" for name, value in sorted(used.items()))
     return f":root{{{declarations}}}\n{css}"
 
 
-def script(static: Path) -> str:
+def bundle_js(static: Path) -> str:
     """Concatenate htmx and ``js/*.js``, in file name order and each in its own scope."""
     sources = (path.read_text("utf-8") for path in sorted((static / "js").glob("*.js")))
     return "\n".join([(static / HTMX).read_text("utf-8"), *(f"(() => {{\n{text}}})();" for text in sources)])
 
 
-def make(stem: str, kind: str, text: str) -> Asset:
+def build_asset(stem: str, kind: str, text: str) -> Asset:
     """Create an asset from *text*. Its name includes the first 80 bits of the content's SHA-256."""
     body = text.encode()
     mimetype = {"css": "text/css", "js": "text/javascript"}[kind]
@@ -76,7 +76,7 @@ def file(name: str) -> ResponseReturnValue:
     assets: dict[str, Asset] = current_app.extensions["rensho-assets"]
     asset, is_current = assets.get(name), name in assets
     # The page came from a node with another version; ours is better than none.
-    if not is_current and _VERSION.fullmatch(name):
+    if not is_current and _BUNDLE_NAME.fullmatch(name):
         asset = next(
             candidate for candidate in assets.values() if candidate.name.endswith(name.rpartition(".")[2])
         )
@@ -94,8 +94,8 @@ def file(name: str) -> ResponseReturnValue:
 def init(app: Flask) -> None:
     """Build the bundles and register the template globals ``style_address()`` and ``script_address()``."""
     static = Path(str(app.static_folder))
-    style = make("rensho", "css", style_sheet(static))
-    code = make("rensho", "js", script(static))
+    style = build_asset("rensho", "css", bundle_css(static))
+    code = build_asset("rensho", "js", bundle_js(static))
     app.extensions["rensho-assets"] = {asset.name: asset for asset in (style, code)}
     app.register_blueprint(bp)
     app.jinja_env.globals.update(

@@ -14,15 +14,15 @@ from flask_login import UserMixin, current_user, login_user
 
 from portal.core.actor import SECOND_FACTORS, Actor, Factor
 from portal.core.errors import PortalError
-from portal.core.i18n.messages import SOURCE, msg
+from portal.core.i18n.messages import SOURCE_LANGUAGE, msg
 from portal.core.ids import new_id
-from portal.core.permissions import STRONG_ROLES, Role
+from portal.core.permissions import TWO_FACTOR_ROLES, Role
 
 SAFE_METHODS = frozenset({"GET", "HEAD", "OPTIONS"})
-ID_IN_ENVIRON = "rensho.request_id"
+REQUEST_ID_KEY = "rensho.request_id"
 
 
-class SignInNeeded(PortalError):
+class SignInRequiredError(PortalError):
     """A form was submitted after the session ended. The error page preserves the input."""
 
     status = 401
@@ -32,7 +32,7 @@ class SignInNeeded(PortalError):
         super().__init__(msg("You are not signed in any more. Nothing was done, and nothing is lost."))
 
 
-class SecondFactorNeeded(PortalError):
+class SecondFactorRequiredError(PortalError):
     """A form that requires two factors was submitted in a single-factor session."""
 
     status = 403
@@ -43,7 +43,7 @@ class SecondFactorNeeded(PortalError):
 
 
 @dataclass
-class SignedIn(UserMixin):  # type: ignore[misc]  # flask-login ships no types
+class SignedInUser(UserMixin):  # type: ignore[misc]  # flask-login ships no types
     """The signed-in user, loaded from the session table once per request."""
 
     token: str
@@ -72,7 +72,7 @@ class SignedIn(UserMixin):  # type: ignore[misc]  # flask-login ships no types
     @property
     def lacks_factor(self) -> bool:
         """Whether the seat's roles or the association require a second factor that the session lacks."""
-        is_required = bool(self.roles & STRONG_ROLES) or (
+        is_required = bool(self.roles & TWO_FACTOR_ROLES) or (
             self.two_factors_for_all and self.seat_id is not None
         )
         return is_required and not self.is_strong
@@ -82,7 +82,7 @@ class SignedIn(UserMixin):  # type: ignore[misc]  # flask-login ships no types
         return self.token
 
 
-def is_by_itself() -> bool:
+def is_polling_request() -> bool:
     """Return True for automatic refreshes, which must not extend the idle timeout.
 
     A client can omit or forge the header, but can only shorten its own session by doing so.
@@ -90,23 +90,23 @@ def is_by_itself() -> bool:
     return request.headers.get("Rensho-Look") == "live"
 
 
-def signed_in() -> SignedIn:
+def get_signed_in_user() -> SignedInUser:
     """Return the signed-in user. Use only on routes that require sign-in."""
     # Unwrap the proxy, which would otherwise be resolved on every attribute access.
-    return cast("SignedIn", current_user._get_current_object())  # noqa: SLF001 - Werkzeug's documented way
+    return cast("SignedInUser", current_user._get_current_object())  # noqa: SLF001 - Werkzeug's documented way
 
 
-def language() -> str:
+def current_language() -> str:
     """Return the page's language as a BCP 47 tag."""
     if not has_app_context():
-        return SOURCE
+        return SOURCE_LANGUAGE
     request_globals: dict[str, str] = g.__dict__  # Fast path: this is called hundreds of times per page.
     if "language" not in request_globals:
-        request_globals["language"] = str(get_locale() or SOURCE).replace("_", "-")
+        request_globals["language"] = str(get_locale() or SOURCE_LANGUAGE).replace("_", "-")
     return request_globals["language"]
 
 
-def forget_language() -> None:
+def reset_language() -> None:
     """Clear the cached language and date style after the user has changed."""
     refresh()
     g.pop("language", None)
@@ -114,9 +114,9 @@ def forget_language() -> None:
 
 
 @contextmanager
-def speaking(tag: str) -> Iterator[None]:
+def override_language(tag: str) -> Iterator[None]:
     """Override the page's language with *tag* inside the ``with`` block."""
-    before, g.language = language(), tag
+    before, g.language = current_language(), tag
     try:
         with force_locale(tag.replace("-", "_")):
             yield
@@ -126,7 +126,7 @@ def speaking(tag: str) -> Iterator[None]:
 
 def current_actor() -> Actor:
     """Return the actor of the current request. An anonymous user has no roles."""
-    user = signed_in() if current_user.is_authenticated else None
+    user = get_signed_in_user() if current_user.is_authenticated else None
     return Actor(
         at=datetime.now(UTC),
         person_id=user.person_id if user else None,
@@ -134,25 +134,25 @@ def current_actor() -> Actor:
         member_id=user.member_id if user else None,
         # Until the second factor is given, the user has no roles, even on public pages.
         roles=user.roles if user and not user.lacks_factor else frozenset(),
-        language=language(),
+        language=current_language(),
         address=request.remote_addr,
         user_agent=(request.user_agent.string or "")[:300] or None,
-        request_id=request_id(),
+        request_id=current_request_id(),
         authority=user.authority if user else "",
         factors=user.factors if user else (),
     )
 
 
-def request_id() -> str:
+def current_request_id() -> str:
     """Return the request id, which is shared by every log record, job and email that the request causes."""
     if "request_id" not in g:
-        g.request_id = request.environ.get(ID_IN_ENVIRON) or new_id()
+        g.request_id = request.environ.get(REQUEST_ID_KEY) or new_id()
     return cast("str", g.request_id)
 
 
-def keep_token(token: str) -> None:
+def store_session_token(token: str) -> None:
     """Store a rotated session token in the browser's cookie."""
     # Pass the real object: the proxy would make Flask-Login recurse forever.
-    user = signed_in()
+    user = get_signed_in_user()
     user.token = token
     login_user(user)

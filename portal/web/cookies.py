@@ -21,7 +21,7 @@ from portal.web.hooks import get_hooks
 
 log = logging.getLogger(__name__)
 
-_TOKEN = "_user_id"  # noqa: S105 - Flask-Login's session key
+_TOKEN_KEY = "_user_id"  # noqa: S105 - Flask-Login's session key
 
 
 class SessionCookie(SecureCookieSessionInterface):
@@ -31,22 +31,22 @@ class SessionCookie(SecureCookieSessionInterface):
         """Open the session and record the token that it arrived with."""
         session = super().open_session(app, request)
         if session is not None:
-            session.came_with = session.get(_TOKEN)  # type: ignore[attr-defined]  # read by save_session
+            session.came_with = session.get(_TOKEN_KEY)  # type: ignore[attr-defined]  # read by save_session
         return session
 
     def save_session(self, app: Flask, session: SessionMixin, response: Response) -> None:
         """Write the cookie, unless its token is superseded or cannot be checked. Remove a dead token."""
-        token = session.get(_TOKEN)
+        token = session.get(_TOKEN_KEY)
         if session.modified and token is not None and token == getattr(session, "came_with", None):
-            state = _state_of(token)
+            state = _get_token_state(token)
             if state in {"superseded", "unknown"}:
                 return
             if state == "dead":
-                del session[_TOKEN]
+                del session[_TOKEN_KEY]
         super().save_session(app, session, response)
 
 
-def _state_of(token: str) -> str:
+def _get_token_state(token: str) -> str:
     """Return the state of *token*, or ``unknown`` if the database query fails.
 
     The request has already been processed, so losing a flashed message is better than an error page that

@@ -17,13 +17,13 @@ from flask import Request
 from werkzeug.exceptions import BadRequest, RequestEntityTooLarge
 from werkzeug.formparser import FormDataParser
 
-MOST_FIELDS: Final = 10_000
-_ENCODED: Final = "application/x-www-form-urlencoded"
-_STRAY: Final = re.compile(rb"%(?![0-9A-Fa-f]{2})")
-_SHORT: Final = 100_000
+MAX_FORM_FIELDS: Final = 10_000
+_URLENCODED: Final = "application/x-www-form-urlencoded"
+_STRAY_PERCENT: Final = re.compile(rb"%(?![0-9A-Fa-f]{2})")
+_MAX_LENIENT_BYTES: Final = 100_000
 
 
-class _Parser(FormDataParser):
+class _LimitedFormParser(FormDataParser):
     """Werkzeug's form parser, with faster and limited parsing of URL-encoded forms."""
 
     def parse(
@@ -34,7 +34,7 @@ class _Parser(FormDataParser):
         options: dict[str, str] | None = None,
     ) -> Any:
         """Return the stream, the fields and the files. Raises `RequestEntityTooLarge` or `BadRequest`."""
-        if mimetype != _ENCODED:
+        if mimetype != _URLENCODED:
             rest, form, files = super().parse(stream, mimetype, content_length, options)
             # RFC 7578 §4.2: every part has a name.
             if not all(isinstance(name, str) for name in (*form, *files)):
@@ -45,43 +45,43 @@ class _Parser(FormDataParser):
             max_bytes is not None and (content_length or 0) > 3 * max_bytes
         ):  # Percent-encoding can triple the size.
             raise RequestEntityTooLarge
-        return stream, self.cls(fields(stream.read(), max_bytes)), self.cls()
+        return stream, self.cls(parse_urlencoded(stream.read(), max_bytes)), self.cls()
 
 
-class SentRequest(Request):
+class LimitedFormRequest(Request):
     """A request that parses forms with `_LimitedFormParser`."""
 
-    form_data_parser_class = _Parser
+    form_data_parser_class = _LimitedFormParser
 
 
-def fields(data: bytes, most_bytes: int | None = None) -> Iterator[tuple[str, str]]:
+def parse_urlencoded(data: bytes, most_bytes: int | None = None) -> Iterator[tuple[str, str]]:
     """Yield the names and values of a URL-encoded form (WHATWG URL §5.1).
 
     Raises `RequestEntityTooLarge` for more than *most_bytes* of decoded data or more than `MAX_FORM_FIELDS`
     fields. Raises `BadRequest` for a long form with a stray ``%``, which a browser would have encoded as
     ``%25``.
     """
-    if data.count(b"&") >= MOST_FIELDS or (most_bytes is not None and len(data) > 3 * most_bytes):
+    if data.count(b"&") >= MAX_FORM_FIELDS or (most_bytes is not None and len(data) > 3 * most_bytes):
         raise RequestEntityTooLarge
-    if len(data) > _SHORT and _STRAY.search(data):
+    if len(data) > _MAX_LENIENT_BYTES and _STRAY_PERCENT.search(data):
         raise BadRequest
     size = 0
     for part in filter(None, data.split(b"&")):
         name, _, value = part.partition(b"=")
-        pair = _decoded(name), _decoded(value)
+        pair = _percent_decode(name), _percent_decode(value)
         size += sum(map(len, pair))
         if most_bytes is not None and size > most_bytes:
             raise RequestEntityTooLarge
         yield pair[0].decode("utf-8", "replace"), pair[1].decode("utf-8", "replace")
 
 
-def _decoded(text: bytes) -> bytes:
+def _percent_decode(text: bytes) -> bytes:
     """Decode ``%XX`` escapes, and ``+`` as a space.
 
     The input is converted to quoted-printable (``=XX``, RFC 2045), which Python decodes in C about five times
     faster.
     """
     text = text.replace(b"+", b" ")
-    if _STRAY.search(text):
+    if _STRAY_PERCENT.search(text):
         return unquote_to_bytes(text)
     return a2b_qp(text.replace(b"=", b"=3D").replace(b"%", b"="))

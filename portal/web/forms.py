@@ -20,15 +20,15 @@ from wtforms.i18n import messages_path
 from wtforms.validators import ValidationError
 from wtforms.widgets import HiddenInput
 
-from portal.core.actor import Actor, FactorKind, StepUpProof, about_typed, step_up_binding
+from portal.core.actor import Actor, FactorKind, StepUpProof, step_up_binding, step_up_binding_with_input
 from portal.core.permissions import Permission
 from portal.web.context import (
     SAFE_METHODS,
-    SecondFactorNeeded,
+    SecondFactorRequiredError,
     current_actor,
-    keep_token,
-    language,
-    signed_in,
+    current_language,
+    get_signed_in_user,
+    store_session_token,
 )
 from portal.web.hooks import get_hooks
 
@@ -40,16 +40,18 @@ _CONTROL = re.compile(r"[\x00-\x08\x0b\x0c\x0e-\x1f\x7f-\x9f]")
 """Unicode category Cc, except tab, line feed and carriage return."""
 
 
-def _no_control_characters(value: Any) -> Any:
+def _strip_control_characters(value: Any) -> Any:
     """Remove control characters from input: PostgreSQL cannot store NUL, and no name contains them."""
     return _CONTROL.sub("", value) if isinstance(value, str) else value
 
 
-def seat_field() -> Markup:
+def render_seat_field() -> Markup:
     """Render the hidden field with the current seat, or nothing if no seat is selected."""
-    if not current_user.is_authenticated or signed_in().seat_id is None:
+    if not current_user.is_authenticated or get_signed_in_user().seat_id is None:
         return Markup("")
-    return Markup('<input type="hidden" name="{}" value="{}">').format(SEAT_FIELD, signed_in().seat_id)
+    return Markup('<input type="hidden" name="{}" value="{}">').format(
+        SEAT_FIELD, get_signed_in_user().seat_id
+    )
 
 
 class _TokenAndSeat(HiddenInput):  # type: ignore[misc]  # wtforms ships no types
@@ -57,7 +59,7 @@ class _TokenAndSeat(HiddenInput):  # type: ignore[misc]  # wtforms ships no type
 
     def __call__(self, field: Field, **kwargs: Any) -> Markup:
         token: Markup = super().__call__(field, **kwargs)
-        return token + seat_field()
+        return token + render_seat_field()
 
 
 def validate_year(_form: Any, field: Field) -> None:
@@ -67,7 +69,7 @@ def validate_year(_form: Any, field: Field) -> None:
 
 
 @cache
-def _words_of_forms(tag: str) -> gettext.NullTranslations:
+def _load_wtforms_translations(tag: str) -> gettext.NullTranslations:
     return gettext.translation("wtforms", messages_path(), [tag.replace("-", "_")], fallback=True)
 
 
@@ -77,7 +79,7 @@ class Form(FlaskForm):  # type: ignore[misc]  # flask-wtf ships no types
     class Meta(FlaskForm.Meta):  # type: ignore[misc]
         def get_translations(self, _form: Any) -> Any:
             """Return WTForms' translations from a cache. Flask-WTF would reload them for every request."""
-            return _words_of_forms(language())
+            return _load_wtforms_translations(current_language())
 
         def wrap_formdata(self, form: Any, formdata: Any) -> Any:
             """Return the submitted form data, passing uploads to file fields only.
@@ -99,7 +101,7 @@ class Form(FlaskForm):  # type: ignore[misc]  # flask-wtf ships no types
                 return unbound.bind(form=form, **{**options, "widget": _TokenAndSeat()})
             filters = unbound.kwargs.get("filters", [])
             filters = (
-                [*filters, _no_control_characters] if unbound.field_class is not PasswordField else filters
+                [*filters, _strip_control_characters] if unbound.field_class is not PasswordField else filters
             )
             return unbound.bind(form=form, **{**options, **({"filters": filters} if filters else {})})
 
@@ -108,7 +110,7 @@ class Form(FlaskForm):  # type: ignore[misc]  # flask-wtf ships no types
         g.setdefault("forms", []).append(self)
 
 
-def field_named(name: str) -> Field | None:
+def find_form_field(name: str) -> Field | None:
     """Return the field called *name* from the first form of this request that has one, or None."""
     return next((field for form in g.get("forms", ()) for field in form if field.name == name), None)
 
@@ -130,7 +132,7 @@ class StepUpForm(Form):
     permission: Permission
     parts: tuple[str | None, ...] = ()
     typed: tuple[str, ...] = ()
-    """The names of this form's fields whose values are also bound to the proof (see `about_typed`)."""
+    """Fields whose values are also bound to the proof (see `step_up_binding_with_input`)."""
 
     def binds(self, *parts: str | None) -> Self:
         """Set the parts that identify the action's object, and return the form."""
@@ -147,7 +149,9 @@ class StepUpForm(Form):
         """The digest that the step-up proof is bound to."""
         if not self.typed:
             return self.settled
-        return about_typed(self.settled, *(_values(self[name].data) for name in self.typed))
+        return step_up_binding_with_input(
+            self.settled, *(_to_string_list(self[name].data) for name in self.typed)
+        )
 
     @property
     def asks_proof(self) -> bool:
@@ -157,7 +161,7 @@ class StepUpForm(Form):
     @property
     def ways(self) -> frozenset[FactorKind]:
         """The factors that the user can use for step-up authentication."""
-        return get_hooks().list_step_up_factors(signed_in().token, self.permission, current_actor())
+        return get_hooks().list_step_up_factors(get_signed_in_user().token, self.permission, current_actor())
 
     @property
     def leads_to_a_factor(self) -> bool:
@@ -167,13 +171,13 @@ class StepUpForm(Form):
     @property
     def sign_in_again(self) -> str | None:
         """The URL for re-authenticating through single sign-on, or None if the session did not use it."""
-        for factor in signed_in().factors:
+        for factor in get_signed_in_user().factors:
             if factor.kind is FactorKind.oidc:
                 return url_for("identity.oidc_again", provider_id=factor.detail["provider"])
         return None
 
     def _standing(self, act: Actor) -> StepUpProof | None:
-        return get_hooks().find_recent_step_up(signed_in().token, self.permission, self.about, act)
+        return get_hooks().find_recent_step_up(get_signed_in_user().token, self.permission, self.about, act)
 
     def prove(self) -> Actor:
         """Return the actor with a step-up proof, from the submitted credentials or a recent step-up.
@@ -194,15 +198,15 @@ class StepUpForm(Form):
         if not any(credentials.values()):
             recent_proof = self._standing(act)
             if recent_proof is None and self.leads_to_a_factor:
-                raise SecondFactorNeeded
+                raise SecondFactorRequiredError
             return replace(act, proof=recent_proof)
         proof, token = get_hooks().verify_step_up(
-            signed_in().token, self.permission, self.about, credentials, act
+            get_signed_in_user().token, self.permission, self.about, credentials, act
         )
-        keep_token(token)
+        store_session_token(token)
         return replace(act, proof=proof, at=max(act.at, proof.at))
 
 
-def _values(data: Any) -> list[str]:
+def _to_string_list(data: Any) -> list[str]:
     """Return a field's data as a list of strings: the checked values, or the single entered value."""
     return [str(value) for value in data] if isinstance(data, list | tuple) else [str(data or "")]

@@ -17,8 +17,8 @@ from portal.core.actor import Actor, FactorKind, StepUpProof
 from portal.core.permissions import Permission
 
 if TYPE_CHECKING:
-    from portal.evidence.service import Described
-    from portal.identity.service import Registry
+    from portal.evidence.service import ExpectedExhibit
+    from portal.identity.service import SsoRegistry
     from portal.signoffs.rounds.readiness import SealFacts
 
 EXTENSION_KEY: Final = "rensho-hooks"
@@ -34,7 +34,7 @@ class Hooks:
     find_recent_step_up: Callable[[str, Permission, str, Actor], StepUpProof | None]
     list_step_up_factors: Callable[[str, Permission, Actor], frozenset[FactorKind]]
     needs_second_factor: Callable[[str], bool]
-    sso_registry: Registry
+    sso_registry: SsoRegistry
 
     # Seats and visibility
     find_seat_names: Callable[[str, str], tuple[bool, Mapping[str, str] | None]]
@@ -47,7 +47,7 @@ class Hooks:
     read_retention_period: Callable[[str], timedelta]
 
     # Campaign data owned by a higher layer
-    list_missing_exhibits: Callable[[Session, Actor, str], Sequence[Described]]
+    list_missing_exhibits: Callable[[Session, Actor, str], Sequence[ExpectedExhibit]]
     describe_seal: Callable[[datetime], SealFacts]
 
 

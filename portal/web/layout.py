@@ -21,30 +21,30 @@ from portal.core.permissions import Permission
 from portal.web import assets
 from portal.web.access import public
 from portal.web.components import styleguide
-from portal.web.components.shortcuts import shortcuts
-from portal.web.context import current_actor, language, signed_in
-from portal.web.form_recovery import readable_path
-from portal.web.forms import seat_field
+from portal.web.components.shortcuts import list_shortcuts
+from portal.web.context import current_actor, current_language, get_signed_in_user
+from portal.web.form_recovery import get_return_path
+from portal.web.forms import render_seat_field
 from portal.web.hooks import get_hooks
 from portal.web.jinja import environment, filters
-from portal.web.jinja.filters import finalize, language_name
-from portal.web.jinja.highlight import company_marked, marked
+from portal.web.jinja.filters import finalize, get_native_language_name
+from portal.web.jinja.highlight import highlight_company_name, highlight_matches
 from portal.web.local_access import is_demo_available, is_inbox_available
-from portal.web.parameters import local_path
+from portal.web.parameters import validate_local_path
 
-__all__ = ["CALENDAR_CHOICES", "LANGUAGE_NAMES", "NAVIGATION", "Item", "finalize", "init"]
+__all__ = ["CALENDAR_CHOICES", "LANGUAGE_NAMES", "NAVIGATION", "NavigationItem", "finalize", "init"]
 
 bp = Blueprint("shell", __name__)
 
 
-LANGUAGE_NAMES: Mapping[str, str] = {tag: language_name(tag) for tag in LANGUAGES}
+LANGUAGE_NAMES: Mapping[str, str] = {tag: get_native_language_name(tag) for tag in LANGUAGES}
 """Each language's native name, by tag."""
 CALENDAR_CHOICES = [("western", _l("Western years (2026年)")), ("era", _l("Japanese eras (令和8年)"))]
 """The form choices for the calendar used in Japanese dates."""
 
 
 @dataclass(frozen=True)
-class Item:
+class NavigationItem:
     """A navigation link and the permission needed to see it."""
 
     label: Any
@@ -53,7 +53,7 @@ class Item:
     staff: bool | None = None  # True: staff only; False: members only; None: both.
 
 
-NAVIGATION: list[Item] = []
+NAVIGATION: list[NavigationItem] = []
 """The navigation links in display order, filled by `create_app`."""
 
 
@@ -65,7 +65,7 @@ def switch() -> ResponseReturnValue:
         get_hooks().save_language(current_actor(), chosen)
     elif chosen in LANGUAGES:
         session["language"] = chosen
-    return redirect(local_path(request.form.get("next")) or url_for("desk.home"), 303)
+    return redirect(validate_local_path(request.form.get("next")) or url_for("desk.home"), 303)
 
 
 def select_locale() -> str:
@@ -73,8 +73,8 @@ def select_locale() -> str:
 
     The order of preference is the user's setting, the session's choice, Accept-Language, then English.
     """
-    if current_user and current_user.is_authenticated and signed_in().language in LANGUAGES:
-        tag = signed_in().language
+    if current_user and current_user.is_authenticated and get_signed_in_user().language in LANGUAGES:
+        tag = get_signed_in_user().language
     elif session.get("language") in LANGUAGES:
         tag = str(session["language"])
     else:
@@ -82,11 +82,15 @@ def select_locale() -> str:
     return tag.replace("-", "_")
 
 
-def navigation() -> list[Item]:
+def list_navigation_items() -> list[NavigationItem]:
     """Return the navigation links that the current seat may open."""
-    if not current_user.is_authenticated or signed_in().seat_id is None or signed_in().lacks_factor:
+    if (
+        not current_user.is_authenticated
+        or get_signed_in_user().seat_id is None
+        or get_signed_in_user().lacks_factor
+    ):
         return []
-    user = signed_in()
+    user = get_signed_in_user()
     from portal.core.permissions import POLICY
 
     return [
@@ -96,20 +100,20 @@ def navigation() -> list[Item]:
     ]
 
 
-def at(prefixes: tuple[str, ...]) -> bool:
+def is_endpoint_under(prefixes: tuple[str, ...]) -> bool:
     """Return True if the current endpoint starts with one of *prefixes*, such as ``works.``."""
     return (request.endpoint or "").startswith(prefixes)
 
 
 @lru_cache(maxsize=64)
-def _fingerprint(path: str, _modified: float) -> str:
+def _hash_file(path: str, _modified: float) -> str:
     return sha256(Path(path).read_bytes()).hexdigest()[:10]
 
 
-def asset(filename: str) -> str:
+def get_static_url(filename: str) -> str:
     """Return a static file's URL with a content hash, so that it can be cached indefinitely."""
     path = f"{current_app.static_folder}/{filename}"
-    return url_for("static", filename=filename, v=_fingerprint(path, Path(path).stat().st_mtime))
+    return url_for("static", filename=filename, v=_hash_file(path, Path(path).stat().st_mtime))
 
 
 def init(app: Flask, settings: Settings) -> None:
@@ -122,19 +126,22 @@ def init(app: Flask, settings: Settings) -> None:
     assets.init(app)
     environment.init(app)
     app.jinja_env.filters.update(filters.FILTERS)
-    app.jinja_env.filters.update(marked=marked, company_marked=partial(company_marked, line=filters.company))
+    app.jinja_env.filters.update(
+        marked=highlight_matches,
+        company_marked=partial(highlight_company_name, line=filters.format_company_name),
+    )
     app.jinja_env.globals.update(
-        asset=asset,
-        at=at,
+        asset=get_static_url,
+        at=is_endpoint_under,
         current_user=current_user,  # Component macros are loaded once, without a page's context.
-        shortcuts=shortcuts,
-        navigation=navigation,
-        language=language,
-        direction=filters.direction,
-        theme=filters.theme,
-        zone=lambda: filters.style().zone,
-        readable_path=readable_path,
-        seat_field=seat_field,
+        shortcuts=list_shortcuts,
+        navigation=list_navigation_items,
+        language=current_language,
+        direction=filters.get_text_direction,
+        theme=filters.get_user_theme,
+        zone=lambda: filters.get_date_style().zone,
+        readable_path=get_return_path,
+        seat_field=render_seat_field,
         languages=LANGUAGE_NAMES,
         rehearsal=settings.rehearsal,
         demo=settings.demo,

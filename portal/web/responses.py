@@ -18,26 +18,32 @@ from sqlalchemy.exc import SQLAlchemyError
 from werkzeug.exceptions import BadHost, HTTPException, MethodNotAllowed
 
 from portal import db
-from portal.core.errors import Busy, PortalError, RateLimitExceeded, Unreachable, ValidationError
-from portal.core.i18n.messages import LANGUAGES, SOURCE, LazyMessage, msg
-from portal.lib.storage.backend import OutOfReach
+from portal.core.errors import (
+    DatabaseBusyError,
+    DatabaseUnreachableError,
+    PortalError,
+    RateLimitExceeded,
+    ValidationError,
+)
+from portal.core.i18n.messages import LANGUAGES, SOURCE_LANGUAGE, LazyMessage, msg
+from portal.lib.storage.backend import StorageUnavailableError
 from portal.web import security_log
-from portal.web.context import language, request_id
-from portal.web.form_recovery import kept
+from portal.web.context import current_language, current_request_id
+from portal.web.form_recovery import capture_form
 
 log = logging.getLogger(__name__)
 
-REPORTS: Final = "/policy-reports"
+CSP_REPORT_PATH: Final = "/policy-reports"
 """The path that receives Content Security Policy reports (`portal.ops.monitoring.csp_reports`)."""
 
 CONTENT_SECURITY_POLICY = (
     "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; font-src 'self'; "
     "connect-src 'self'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'; "
     # No report-to: with it, browsers ignore report-uri and delay reports by a minute (forever without HTTPS).
-    f"report-uri {REPORTS}"
+    f"report-uri {CSP_REPORT_PATH}"
 )
 
-SAFETY = {
+SECURITY_HEADERS = {
     "Content-Security-Policy": CONTENT_SECURITY_POLICY,
     "X-Content-Type-Options": "nosniff",
     "Referrer-Policy": "same-origin",
@@ -47,16 +53,16 @@ SAFETY = {
 }
 """Security headers for every response, from Flask or from the static file server."""
 
-STAY: Final = {"Strict-Transport-Security": "max-age=31536000; includeSubDomains"}
+HSTS_HEADER: Final = {"Strict-Transport-Security": "max-age=31536000; includeSubDomains"}
 """Added to every response over HTTPS (RFC 6797)."""
 
 
-def safety(*, secure: bool) -> Mapping[str, str]:
+def get_security_headers(*, secure: bool) -> Mapping[str, str]:
     """Return the security headers for every response, including HSTS if *secure*."""
-    return {**SAFETY, **STAY} if secure else SAFETY
+    return {**SECURITY_HEADERS, **HSTS_HEADER} if secure else SECURITY_HEADERS
 
 
-_HTTP_SENTENCES: dict[int, LazyMessage] = {
+_HTTP_ERROR_MESSAGES: dict[int, LazyMessage] = {
     400: msg("The request was not understood. Go back and try again."),
     404: msg("There is no such page, or it is not yours to see."),
     405: msg("This page cannot be used like that. Go back and try again."),
@@ -68,24 +74,24 @@ _HTTP_SENTENCES: dict[int, LazyMessage] = {
 
 def flash_and_redirect(sentence: LazyMessage, endpoint: str, **values: Any) -> ResponseReturnValue:
     """Flash a success message and redirect (303) to *endpoint*."""
-    flash(sentence.render(language()), "done")
+    flash(sentence.render(current_language()), "done")
     return redirect(url_for(endpoint, **values), 303)
 
 
-def done_for_now(
+def flash_undo_and_redirect(
     sentence: LazyMessage, way_back: str, fields: Mapping[str, str], endpoint: str, **values: Any
 ) -> ResponseReturnValue:
     """Flash a success message with an Undo button and redirect (303) to *endpoint*.
 
     The button submits *fields* to the URL *way_back*.
     """
-    undo = {"label": msg("Undo").render(language()), "action": way_back, "fields": dict(fields)}
+    undo = {"label": msg("Undo").render(current_language()), "action": way_back, "fields": dict(fields)}
     # The session stores this as JSON; the ui.flashed macro renders it.
-    flash({"text": sentence.render(language()), "undo": undo}, "done")  # type: ignore[arg-type]
+    flash({"text": sentence.render(current_language()), "undo": undo}, "done")  # type: ignore[arg-type]
     return redirect(url_for(endpoint, **values), 303)
 
 
-def as_file(name: str) -> str:
+def build_content_disposition(name: str) -> str:
     """Return the Content-Disposition header for a download called *name* (RFC 6266).
 
     Non-ASCII names are percent-encoded, because the server would reject the header and fail the response.
@@ -104,32 +110,42 @@ def wants_json() -> bool:
     return is_api_request or request.accept_mimetypes.best == "application/problem+json"
 
 
-def _answer(
+def _build_error_response(
     status: int, code: str, sentence: LazyMessage, problems: tuple[Any, ...] = ()
 ) -> ResponseReturnValue:
     # URLs cannot be built for an invalid host, so no page can be rendered.
     if isinstance(request.routing_exception, BadHost):
         return Response(str(sentence), status, mimetype="text/plain")
     try:
-        return _told(status, code, sentence, problems)
-    except (Busy, SQLAlchemyError):  # The page header queries the database for the signed-in user.
-        return _bare(_heading(status, code), sentence), status
+        return _render_error(status, code, sentence, problems)
+    except (
+        DatabaseBusyError,
+        SQLAlchemyError,
+    ):  # The page header queries the database for the signed-in user.
+        return _render_fallback_page(_get_error_heading(status, code), sentence), status
 
 
-def _heading(status: int, code: str) -> LazyMessage:
-    if code == Unreachable.code or (status == 500 and db.has_committed(request_id())):
+def _get_error_heading(status: int, code: str) -> LazyMessage:
+    if code == DatabaseUnreachableError.code or (status == 500 and db.has_committed(current_request_id())):
         return msg("Not confirmed")
     return msg("Page not found") if status == 404 else msg("Not done")
 
 
-def _told(status: int, code: str, sentence: LazyMessage, problems: tuple[Any, ...]) -> ResponseReturnValue:
-    text = sentence.render(language())
+def _render_error(
+    status: int, code: str, sentence: LazyMessage, problems: tuple[Any, ...]
+) -> ResponseReturnValue:
+    text = sentence.render(current_language())
     if wants_json():
         # RFC 9457
-        body = {"type": f"about:blank#{code}", "status": status, "title": text, "request": request_id()}
+        body = {
+            "type": f"about:blank#{code}",
+            "status": status,
+            "title": text,
+            "request": current_request_id(),
+        }
         if problems:
             body["problems"] = [
-                {"where": str(p.where), "what": p.sentence.render(language())} for p in problems
+                {"where": str(p.where), "what": p.sentence.render(current_language())} for p in problems
             ]
         response = jsonify(body)
         response.mimetype = "application/problem+json"
@@ -137,26 +153,26 @@ def _told(status: int, code: str, sentence: LazyMessage, problems: tuple[Any, ..
     page = render_template(
         "error.html",
         status=status,
-        what=_heading(status, code).render(language()),
+        what=_get_error_heading(status, code).render(current_language()),
         sentence=text,
         problems=problems,
-        request_id=request_id(),
-        kept=kept(),
+        request_id=current_request_id(),
+        kept=capture_form(),
     )
     return page, status
 
 
-def refused(error: PortalError) -> ResponseReturnValue:
+def handle_portal_error(error: PortalError) -> ResponseReturnValue:
     """Handle a `PortalError` with an error page or a problem+json response."""
     problems = error.problems if isinstance(error, ValidationError) else ()
-    return waiting(_answer(error.status, error.code, error.sentence, problems), error)
+    return add_retry_after(_build_error_response(error.status, error.code, error.sentence, problems), error)
 
 
-def _bare(heading: LazyMessage, sentence: LazyMessage) -> str:
+def _render_fallback_page(heading: LazyMessage, sentence: LazyMessage) -> str:
     """Render an error page, including the user's input, without using the database."""
     page_language, form = (
-        g.get("language") or request.accept_languages.best_match(LANGUAGES) or SOURCE,
-        kept(),
+        g.get("language") or request.accept_languages.best_match(LANGUAGES) or SOURCE_LANGUAGE,
+        capture_form(),
     )
     return current_app.jinja_env.get_template("bare.html").render(
         spoken=page_language,
@@ -170,9 +186,9 @@ def _bare(heading: LazyMessage, sentence: LazyMessage) -> str:
     )
 
 
-def waiting(answer: ResponseReturnValue, refusal: PortalError | None) -> ResponseReturnValue:
+def add_retry_after(answer: ResponseReturnValue, refusal: PortalError | None) -> ResponseReturnValue:
     """Add a Retry-After header to *answer* if *refusal* is a temporary error with a known wait."""
-    if not isinstance(refusal, RateLimitExceeded | Busy):
+    if not isinstance(refusal, RateLimitExceeded | DatabaseBusyError):
         return answer
     response = current_app.make_response(answer)
     if refusal.wait is not None:
@@ -180,54 +196,54 @@ def waiting(answer: ResponseReturnValue, refusal: PortalError | None) -> Respons
     return response
 
 
-def _http(error: HTTPException) -> ResponseReturnValue:
+def _handle_http_error(error: HTTPException) -> ResponseReturnValue:
     if isinstance(error, CSRFError):
         sentence = msg("This form was open for too long. Go back, load the page again and send it once more.")
-        return _answer(400, "form-expired", sentence)
+        return _build_error_response(400, "form-expired", sentence)
     status = error.code or 500
     if status < 400:
         return error.get_response()  # A redirect raised by Werkzeug.
     response = current_app.make_response(
-        _answer(status, "http", _HTTP_SENTENCES.get(status, _HTTP_SENTENCES[400]))
+        _build_error_response(status, "http", _HTTP_ERROR_MESSAGES.get(status, _HTTP_ERROR_MESSAGES[400]))
     )
     if isinstance(error, MethodNotAllowed):
         response.allow.update(error.valid_methods or ())  # RFC 9110 §15.5.6
     return response
 
 
-def _out_of_reach(error: OutOfReach) -> ResponseReturnValue:
-    log.error("no files, request %s: %s", request_id(), error)
-    return _answer(503, "files-out-of-reach", error.sentence)
+def _handle_storage_error(error: StorageUnavailableError) -> ResponseReturnValue:
+    log.error("no files, request %s: %s", current_request_id(), error)
+    return _build_error_response(503, "files-out-of-reach", error.sentence)
 
 
-def _unexpected(error: Exception) -> ResponseReturnValue:
+def _handle_unexpected_error(error: Exception) -> ResponseReturnValue:
     if current_app.testing or current_app.debug:
         raise error
-    log.error("unexpected error, request %s", request_id(), exc_info=error)
-    if db.has_committed(request_id()):
+    log.error("unexpected error, request %s", current_request_id(), exc_info=error)
+    if db.has_committed(current_request_id()):
         message = msg(
             "Something went wrong on our side. Look first whether it was done, before you try again."
         )
-        return _answer(500, "unexpected", message)
-    return _answer(500, "unexpected", _HTTP_SENTENCES[500])
+        return _build_error_response(500, "unexpected", message)
+    return _build_error_response(500, "unexpected", _HTTP_ERROR_MESSAGES[500])
 
 
-def _headers(response: Response) -> Response:
+def _add_default_headers(response: Response) -> Response:
     headers = response.headers
-    for name, value in safety(secure=current_app.config["SESSION_COOKIE_SECURE"]).items():
+    for name, value in get_security_headers(secure=current_app.config["SESSION_COOKIE_SECURE"]).items():
         headers.setdefault(name, value)
     if request.endpoint not in {"static", "assets.file"}:
         headers.setdefault("Cache-Control", "no-store")
     return response
 
 
-_WORTH_COMPRESSING: Final = frozenset(
+_COMPRESSIBLE_TYPES: Final = frozenset(
     {"text/html", "text/csv", "text/plain", "text/calendar", "application/json", "application/problem+json"}
 )
-_LEAST_BYTES: Final = 1_000
+_MIN_COMPRESS_BYTES: Final = 1_000
 
 
-def _compress(response: Response) -> Response:
+def _compress_response(response: Response) -> Response:
     """Compress a text response with gzip (RFC 1952) if the client accepts it.
 
     Pages contain a secret token and may reflect their URL, so an eavesdropper could recover the token from
@@ -236,7 +252,7 @@ def _compress(response: Response) -> Response:
     """
     response.vary.add("Accept-Encoding")
     if (
-        response.mimetype not in _WORTH_COMPRESSING
+        response.mimetype not in _COMPRESSIBLE_TYPES
         or response.is_streamed
         or response.direct_passthrough
         or "Content-Encoding" in response.headers
@@ -244,7 +260,7 @@ def _compress(response: Response) -> Response:
     ):
         return response
     body = response.get_data()
-    if len(body) < _LEAST_BYTES:
+    if len(body) < _MIN_COMPRESS_BYTES:
         return response
     padding = secrets.token_urlsafe(100)[: 1 + secrets.randbelow(100)]
     packed = io.BytesIO()
@@ -257,10 +273,10 @@ def _compress(response: Response) -> Response:
 
 def init(app: Flask) -> None:
     """Register the error handlers and response hooks on *app*."""
-    app.register_error_handler(PortalError, refused)
-    app.register_error_handler(OutOfReach, _out_of_reach)
-    app.register_error_handler(HTTPException, _http)
-    app.register_error_handler(Exception, _unexpected)
-    app.after_request(_headers)
-    app.after_request(_compress)
-    app.after_request(security_log.note)
+    app.register_error_handler(PortalError, handle_portal_error)
+    app.register_error_handler(StorageUnavailableError, _handle_storage_error)
+    app.register_error_handler(HTTPException, _handle_http_error)
+    app.register_error_handler(Exception, _handle_unexpected_error)
+    app.after_request(_add_default_headers)
+    app.after_request(_compress_response)
+    app.after_request(security_log.log_rejected_request)

@@ -16,36 +16,39 @@ from flask import Response, request
 from flask_login import current_user
 from sqlalchemy.exc import SQLAlchemyError
 
-from portal.core.errors import Busy
-from portal.web.context import request_id
+from portal.core.errors import DatabaseBusyError
+from portal.web.context import current_request_id
 
 log = logging.getLogger("portal.security")
 
-_ALWAYS: Final = frozenset({400, 401, 403, 413, 429})
-_SIGNING_IN: Final = frozenset({"identity", "oidc"})
+_LOGGED_STATUSES: Final = frozenset({400, 401, 403, 413, 429})
+_SIGN_IN_BLUEPRINTS: Final = frozenset({"identity", "oidc"})
 """Blueprints in which a rejected form (409 or 422) counts as a failed sign-in attempt."""
 
 
-def _tells(status: int) -> bool:
-    if status in _ALWAYS:
+def _should_log(status: int) -> bool:
+    if status in _LOGGED_STATUSES:
         return True
     if status == 404:  # The route exists, but the object is missing or hidden from the user.
         return bool(request.view_args) and current_user.is_authenticated
     blueprint = (request.endpoint or "").partition(".")[0]
-    return status in {409, 422} and request.method == "POST" and blueprint in _SIGNING_IN
+    return status in {409, 422} and request.method == "POST" and blueprint in _SIGN_IN_BLUEPRINTS
 
 
-def _is_known() -> bool:
+def _is_authenticated() -> bool:
     try:
         return bool(current_user.is_authenticated)
-    except (Busy, SQLAlchemyError):  # Do not replace the original error if the database is unavailable.
+    except (
+        DatabaseBusyError,
+        SQLAlchemyError,
+    ):  # Do not replace the original error if the database is unavailable.
         return False
 
 
-def note(response: Response) -> Response:
+def log_rejected_request(response: Response) -> Response:
     """Log the request if it was rejected. Runs after each request."""
-    if _tells(response.status_code):
-        is_authenticated = _is_known()
+    if _should_log(response.status_code):
+        is_authenticated = _is_authenticated()
         record = {
             "at": datetime.now(UTC).isoformat(timespec="milliseconds"),
             "event": "refused",
@@ -55,7 +58,7 @@ def note(response: Response) -> Response:
             "person": current_user.person_id if is_authenticated else None,
             "seat": current_user.seat_id if is_authenticated else None,
             "address": request.remote_addr,
-            "request": request_id(),
+            "request": current_request_id(),
         }
         log.warning(json.dumps(record, ensure_ascii=True), extra={"facts": record})
     return response

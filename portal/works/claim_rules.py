@@ -9,11 +9,11 @@ from fractions import Fraction
 from typing import Any, Final, Self
 
 from portal.works.fields.territories import WORLD
-from portal.works.fields.work import Right, WorkRow
+from portal.works.fields.work import WorkRight, WorkRow
 
 
 @dataclass(frozen=True, slots=True)
-class Answer:
+class ClaimAnswer:
     """A member's answer about a work that another member also lists. ``ours`` means it claims it.
 
     ``share`` is a fraction of 1, or None if unspecified. Empty ``rights`` or ``territories`` mean all.
@@ -22,7 +22,7 @@ class Answer:
 
     ours: bool
     share: Fraction | None = None
-    rights: tuple[Right, ...] = ()
+    rights: tuple[WorkRight, ...] = ()
     territories: tuple[str, ...] = ()
     since: str = ""
     until: str = ""
@@ -56,18 +56,18 @@ class Answer:
         return cls(
             ours=value["ours"],
             share=None if value["share"] is None else Fraction(value["share"]),
-            rights=tuple(Right(right) for right in value["rights"]),
+            rights=tuple(WorkRight(right) for right in value["rights"]),
             territories=tuple(value["territories"]),
             since=value["since"],
             until=value["until"],
         )
 
 
-NOT_OURS: Final = Answer(ours=False)
+NOT_OURS: Final = ClaimAnswer(ours=False)
 
 
 @dataclass(frozen=True, slots=True)
-class Ruling:
+class ClaimRuling:
     """A staff decision: the ``owners``, chosen ``among`` the members claiming the work at the time."""
 
     owners: frozenset[str]
@@ -75,17 +75,17 @@ class Ruling:
 
 
 @dataclass(frozen=True, slots=True)
-class Excess:
+class ShareExcess:
     """Rights and territories in every combination of which the declared shares exceed 100%.
 
     ``territories`` holds either country codes or only the code for the whole world.
     """
 
-    rights: tuple[Right, ...]
+    rights: tuple[WorkRight, ...]
     territories: tuple[str, ...]
 
 
-class State(StrEnum):
+class ClaimState(StrEnum):
     """The state of a work that several members list. The last three states are settled."""
 
     waits = "waits"
@@ -96,24 +96,26 @@ class State(StrEnum):
 
 
 @dataclass(frozen=True, slots=True)
-class Finding:
+class ClaimResolution:
     """The result of all answers and rulings.
 
     ``owners`` are the members under which the work is listed. It is empty until the claim is settled.
     """
 
-    state: State
+    state: ClaimState
     owners: frozenset[str] = frozenset()
-    excess: tuple[Excess, ...] = ()
+    excess: tuple[ShareExcess, ...] = ()
     ruled: bool = False
 
     @property
     def settled(self) -> bool:
         """Whether no further answer or ruling is needed."""
-        return self.state not in {State.waits, State.excess}
+        return self.state not in {ClaimState.waits, ClaimState.excess}
 
 
-def find(answers: Mapping[str, Answer | None], ruling: Ruling | None = None) -> Finding:
+def resolve_claim(
+    answers: Mapping[str, ClaimAnswer | None], ruling: ClaimRuling | None = None
+) -> ClaimResolution:
     """Resolve a claim from the *answers* of the members that list the work, and any staff *ruling*.
 
     *answers* is keyed by member ID, with None for no answer yet. A member that disclaims the work is not
@@ -122,68 +124,74 @@ def find(answers: Mapping[str, Answer | None], ruling: Ruling | None = None) -> 
     """
     claiming = frozenset(member_id for member_id, answer in answers.items() if answer is None or answer.ours)
     if ruling is not None and claiming <= ruling.among and (owners := ruling.owners & claiming):
-        return Finding(_owned(owners), owners, ruled=True)
+        return ClaimResolution(_state_for_owners(owners), owners, ruled=True)
     if len(claiming) < 2:
-        return Finding(_owned(claiming), claiming)
+        return ClaimResolution(_state_for_owners(claiming), claiming)
     claimant_answers = [
         answer for member_id, answer in answers.items() if member_id in claiming and answer is not None
     ]
-    excess = too_much(claimant_answers)
+    excess = find_share_excess(claimant_answers)
     if len(claimant_answers) < len(claiming):
-        return Finding(State.waits, excess=excess)
-    return Finding(State.excess, excess=excess) if excess else Finding(State.joint, claiming)
+        return ClaimResolution(ClaimState.waits, excess=excess)
+    return (
+        ClaimResolution(ClaimState.excess, excess=excess)
+        if excess
+        else ClaimResolution(ClaimState.joint, claiming)
+    )
 
 
-def _owned(owners: frozenset[str]) -> State:
-    return (State.nobodys, State.single)[len(owners)] if len(owners) < 2 else State.joint
+def _state_for_owners(owners: frozenset[str]) -> ClaimState:
+    return (ClaimState.nobodys, ClaimState.single)[len(owners)] if len(owners) < 2 else ClaimState.joint
 
 
 # --- Shares ---
 
 
-def too_much(answers: Iterable[Answer], part: Answer | None = None) -> tuple[Excess, ...]:
+def find_share_excess(
+    answers: Iterable[ClaimAnswer], part: ClaimAnswer | None = None
+) -> tuple[ShareExcess, ...]:
     """Return the rights and territories whose shares exceed 100% at any time, in exact arithmetic.
 
     An unspecified share counts as zero. If *part* (one of *answers*) is given, return only the excesses to
     which it contributes.
     """
     with_shares = [answer for answer in answers if answer.ours and answer.share is not None]
-    everywhere = part is None or _reaches(part, WORLD)
+    everywhere = part is None or _covers_territory(part, WORLD)
     named = {code for answer in with_shares for code in answer.territories}
     if part is not None and not everywhere:
         named &= set(part.territories)
-    rights_by_places: dict[tuple[str, ...], list[Right]] = {}
-    for right in Right:
+    rights_by_places: dict[tuple[str, ...], list[WorkRight]] = {}
+    for right in WorkRight:
         holders = [answer for answer in with_shares if not answer.rights or right in answer.rights]
         if part is not None and part not in holders:
             continue
         # "All but one country" cannot be expressed, so an excess in the rest of the world is an excess
         # everywhere.
-        places: tuple[str, ...] = (WORLD,) if everywhere and _beyond(holders, WORLD, part) else ()
-        places = places or tuple(code for code in sorted(named) if _beyond(holders, code, part))
+        places: tuple[str, ...] = (WORLD,) if everywhere and _exceeds_full_share(holders, WORLD, part) else ()
+        places = places or tuple(code for code in sorted(named) if _exceeds_full_share(holders, code, part))
         if places:
             rights_by_places.setdefault(places, []).append(right)
-    return tuple(Excess(tuple(rights), places) for places, rights in rights_by_places.items())
+    return tuple(ShareExcess(tuple(rights), places) for places, rights in rights_by_places.items())
 
 
-def _beyond(holders: list[Answer], territory: str, part: Answer | None) -> bool:
+def _exceeds_full_share(holders: list[ClaimAnswer], territory: str, part: ClaimAnswer | None) -> bool:
     """Return True if the shares in a territory exceed 1 on any day (within *part*'s term, if given).
 
     It is sufficient to check the first day of each term.
     """
-    applicable = [answer for answer in holders if _reaches(answer, territory)]
+    applicable = [answer for answer in holders if _covers_territory(answer, territory)]
     return any(
-        sum((answer.share or 0 for answer in applicable if _holds(answer, first)), Fraction(0)) > 1
+        sum((answer.share or 0 for answer in applicable if _covers_day(answer, first)), Fraction(0)) > 1
         for first in {answer.since for answer in applicable}
-        if part is None or _holds(part, first)
+        if part is None or _covers_day(part, first)
     )
 
 
-def _reaches(answer: Answer, territory: str) -> bool:
+def _covers_territory(answer: ClaimAnswer, territory: str) -> bool:
     return not answer.territories or not {WORLD, territory}.isdisjoint(answer.territories)
 
 
-def _holds(answer: Answer, day: str) -> bool:
+def _covers_day(answer: ClaimAnswer, day: str) -> bool:
     """Return True if the term includes *day*. A partial end date runs to the end of its year or month."""
     return answer.since <= day and (not answer.until or day[: len(answer.until)] <= answer.until)
 
@@ -203,7 +211,9 @@ class MemberClaimStatus(StrEnum):
     others = "others"
 
 
-def seen_by(member_id: str, answers: Mapping[str, Answer | None], finding: Finding) -> MemberClaimStatus:
+def claim_status_for_member(
+    member_id: str, answers: Mapping[str, ClaimAnswer | None], finding: ClaimResolution
+) -> MemberClaimStatus:
     """Return the status of a claim as one member may see it.
 
     A member never learns who else lists the work, how many do, or what they answered. An excess is reported
@@ -221,8 +231,8 @@ def seen_by(member_id: str, answers: Mapping[str, Answer | None], finding: Findi
         )
     if answer is None:
         return MemberClaimStatus.asked
-    if finding.state is State.excess:
+    if finding.state is ClaimState.excess:
         answered = [other for other in answers.values() if other is not None]
-        if too_much(answered, answer):
+        if find_share_excess(answered, answer):
             return MemberClaimStatus.excess
     return MemberClaimStatus.waits

@@ -8,9 +8,9 @@ from datetime import datetime
 
 from portal.core.digest import digest_of
 from portal.core.i18n.messages import LazyMessage
-from portal.works.claim_rules import Answer, Finding, MemberClaimStatus
-from portal.works.fields.columns import Column, ColumnMapping
-from portal.works.fields.work import Listing, WorkRow
+from portal.works.claim_rules import ClaimAnswer, ClaimResolution, MemberClaimStatus
+from portal.works.fields.columns import ColumnMapping, WorkField
+from portal.works.fields.work import WorkListing, WorkRow
 from portal.works.formats.spreadsheet import ReadOptions, RowProblem
 from portal.works.models import ListState
 
@@ -48,7 +48,7 @@ class UploadView:
 
 
 @dataclass(frozen=True)
-class Preview:
+class UploadPreview:
     """What confirming an upload would do.
 
     ``sample`` holds the first parsed rows, ``top`` the first raw rows of the file, and ``mapping`` its
@@ -73,7 +73,7 @@ class Preview:
 
 
 @dataclass(frozen=True)
-class ToMend:
+class InvalidRowView:
     """An imported row that must be fixed: its raw cells and their errors.
 
     ``target`` is the draft's work with the same member-assigned code, which this row will replace.
@@ -81,8 +81,8 @@ class ToMend:
 
     number: int
     line: int
-    cells: Mapping[Column, str]
-    problems: tuple[tuple[Column | None, LazyMessage], ...]
+    cells: Mapping[WorkField, str]
+    problems: tuple[tuple[WorkField | None, LazyMessage], ...]
     target: NumberedRow | None = None
 
 
@@ -98,7 +98,7 @@ class ListView:
     state: ListState
     version: int
     count: int
-    consent: Listing
+    consent: WorkListing
     reason: str | None
     changed_at: datetime | None
     upload: UploadView | None
@@ -131,7 +131,7 @@ class RowsPage:
 
 
 @dataclass(frozen=True)
-class Claim:
+class WorkClaim:
     """A work that several members list, as staff see it. Members get `OwnClaim`.
 
     ``rows`` (each member's first row), ``found_by`` (the fingerprints of all its rows) and ``answers`` (None
@@ -141,8 +141,8 @@ class Claim:
     key: str
     rows: Mapping[str, WorkRow]
     found_by: Mapping[str, tuple[str, ...]]
-    answers: Mapping[str, Answer | None]
-    finding: Finding
+    answers: Mapping[str, ClaimAnswer | None]
+    finding: ClaimResolution
     reason: str | None
 
     @property
@@ -173,7 +173,7 @@ class OwnClaim:
 
     key: str
     row: WorkRow
-    answer: Answer | None
+    answer: ClaimAnswer | None
     stands: MemberClaimStatus
     ruled: bool
 
@@ -198,4 +198,4 @@ class ScheduleRow:
     kind: str
     year: int | None
     identifiers: tuple[str, ...]
-    consent: Listing
+    consent: WorkListing

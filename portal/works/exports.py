@@ -21,19 +21,28 @@ from portal.core.permissions import Permission
 from portal.members import service as members
 from portal.members.dto import original_language
 from portal.tasks import service as tasks
-from portal.tasks.service import File, Files, NextLink, Progress, Step, TaskResult, Unit, Work
+from portal.tasks.service import (
+    NextLink,
+    ProgressUnit,
+    TaskFile,
+    TaskHandler,
+    TaskProgress,
+    TaskResult,
+    TaskStep,
+    TempFileStore,
+)
 from portal.works import models
 from portal.works.fields.validation import WorkColumns
 from portal.works.formats import spreadsheet, tdmrep
 from portal.works.lists import service as lists
-from portal.works.repository import columns_of, json_rows
+from portal.works.repository import iter_canonical_rows, to_stored_columns
 from portal.works.submissions import service as submissions
 
-EXPORT: Final = "works.export"
+EXPORT_TASK: Final = "works.export"
 
 
 @dataclass(frozen=True)
-class Format:
+class WorksExportFormat:
     """An export format: its display name, purpose, file name suffix and MIME type."""
 
     name: str
@@ -42,26 +51,26 @@ class Format:
     mimetype: str
 
 
-FORMATS: Final[Mapping[str, Format]] = {
-    "xlsx": Format(
+EXPORT_FORMATS: Final[Mapping[str, WorksExportFormat]] = {
+    "xlsx": WorksExportFormat(
         "XLSX",
         msg("For Excel and other spreadsheets. You can change it there and upload it again."),
         ".xlsx",
         "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet",
     ),
-    "csv": Format(
+    "csv": WorksExportFormat(
         "CSV",
         msg("For spreadsheets and other programs. You can change it there and upload it again."),
         ".csv",
         "text/csv",
     ),
-    "json": Format(
+    "json": WorksExportFormat(
         "JSON",
         msg("For your own programs, with all fields and a digest of the works."),
         ".json",
         "application/json",
     ),
-    "tdmrep": Format(
+    "tdmrep": WorksExportFormat(
         "TDMRep",
         msg(
             "For your web servers: it tells programs that text and data mining is reserved, and whom to ask."
@@ -73,7 +82,7 @@ FORMATS: Final[Mapping[str, Format]] = {
 
 
 @dataclass(frozen=True)
-class Offered:
+class WorksExportSummary:
     """The number of works, of those with mining reserved, and of the reserved ones that have a URL."""
 
     count: int
@@ -87,30 +96,35 @@ class Offered:
 
 
 @dataclass(frozen=True)
-class Content:
+class WorksExportContent:
     """The input of an export: the works and the member that lists them."""
 
     rows: WorkColumns
-    holder: tdmrep.Holder
+    holder: tdmrep.TdmRightsHolder
 
 
 # --- Queries ---
 
 
-def offered(
+def summarize_export(
     session: Session, act: Actor, *, campaign_id: str, member_id: str, submission_id: str | None
-) -> Offered:
+) -> WorksExportSummary:
     """Count the works that an export would contain. Raise `NotFound` for another member's list."""
     scope: dict[str, Any] = {"campaign_id": campaign_id, "member_id": member_id}
-    table: type[models.Work | models.SubmittedWork]
+    table: type[models.DraftWork | models.SubmittedWork]
     if submission_id is None:
-        lists.require_own(session, act, Permission.works_read, campaign_id, member_id)
+        lists.require_draft_owner(session, act, Permission.works_read, campaign_id, member_id)
         draft_list = lists.find_list(session, campaign_id, member_id)
         list_id = draft_list.id if draft_list else ""
-        table, owner, count = models.Work, models.Work.list_id == list_id, lists.count_rows(session, list_id)
+        table, owner, count = (
+            models.DraftWork,
+            models.DraftWork.list_id == list_id,
+            lists.count_rows(session, list_id),
+        )
     else:
         counts = {
-            submission.id: submission.count for submission in submissions.history(session, act, **scope)
+            submission.id: submission.count
+            for submission in submissions.list_submission_history(session, act, **scope)
         }
         if submission_id not in counts:
             raise NotFound
@@ -119,34 +133,39 @@ def offered(
     # A substring match is safe: canonical JSON has one spelling, and quotes inside strings are escaped.
     reserved = sa.type_coerce(table.details, sa.Text).contains('"reserved":true', autoescape=True)
     query = sa.select(sa.func.count(), sa.func.count(sa.func.nullif(table.url, ""))).where(owner, reserved)
-    return Offered(count, *session.execute(query).one())
+    return WorksExportSummary(count, *session.execute(query).one())
 
 
-def content(
+def load_export_content(
     session: Session, act: Actor, *, campaign_id: str, member_id: str, submission_id: str | None, kind: str
-) -> Content:
+) -> WorksExportContent:
     """Load the content of an export in format *kind*, with the permissions of *act*."""
     require_format(kind)
     scope: dict[str, Any] = {"campaign_id": campaign_id, "member_id": member_id}
     if submission_id is None:
-        rows = lists.all_rows(session, act, **scope)
+        rows = lists.get_draft_works(session, act, **scope)
     else:
-        rows = submissions.submitted_rows(session, act, **scope, submission_id=submission_id)
-    member = members.members(session, [member_id])[member_id]
+        rows = submissions.get_submitted_rows(session, act, **scope, submission_id=submission_id)
+    member = members.load_members(session, [member_id])[member_id]
     name = member.names[original_language(member.names, member.country)]
-    return Content(rows, tdmrep.Holder(name, member.contact_email))
+    return WorksExportContent(rows, tdmrep.TdmRightsHolder(name, member.contact_email))
 
 
 def require_format(kind: str) -> None:
     """Raise `NotFound` if *kind* is not an export format."""
-    if kind not in FORMATS:
+    if kind not in EXPORT_FORMATS:
         raise NotFound
 
 
 # --- Writing ---
 
 
-def written(given: Content, kind: str, language: str, told: spreadsheet.Told = spreadsheet.silent) -> bytes:
+def write_works_export(
+    given: WorksExportContent,
+    kind: str,
+    language: str,
+    told: spreadsheet.RowProgressCallback = spreadsheet.ignore_progress,
+) -> bytes:
     """Write a file in format *kind*, a key of `EXPORT_FORMATS`.
 
     Raise `Conflict` if a TDMRep archive would be empty.
@@ -170,34 +189,35 @@ def write_json(rows: WorkColumns) -> bytes:
     differs from it if any work has no consent of its own, because submitting fills in the default.
     """
     header = (
-        f'{{"format":"{submissions.FORMAT}","count":{len(rows)},"digest":"{submissions.rows_digest(rows)}"'
+        f'{{"format":"{submissions.SUBMISSION_FORMAT}","count":{len(rows)},'
+        f'"digest":"{submissions.rows_digest(rows)}"'
     )
-    lines = ",\n".join(json_rows(columns_of(rows)))
+    lines = ",\n".join(iter_canonical_rows(to_stored_columns(rows)))
     return f'{header},"rows":[\n{lines}\n]}}\n'.encode()
 
 
-def _write_reservations(export: Content, language: str) -> bytes:
+def _write_reservations(export: WorksExportContent, language: str) -> bytes:
     fields = export.rows.fields
     addresses = [
         url for url, is_reserved in zip(fields["url"], fields["reserved"], strict=True) if is_reserved and url
     ]
-    if not tdmrep.sites(addresses):
+    if not tdmrep.group_by_site(addresses):
         raise Conflict(
             msg("No work of this list has both a web address and a reservation of text and data mining.")
         )
-    return tdmrep.archive(addresses, export.holder, language)
+    return tdmrep.build_tdmrep_archive(addresses, export.holder, language)
 
 
-def file_name(submission_id: str | None, kind: str) -> str:
+def export_file_name(submission_id: str | None, kind: str) -> str:
     """Return the export's file name, which contains no user input."""
     suffix = "" if submission_id is None else f"-{submission_id[-6:]}"
-    return f"works{suffix}{FORMATS[kind].ending}"
+    return f"works{suffix}{EXPORT_FORMATS[kind].ending}"
 
 
 # --- Background task ---
 
 
-def ask_export(
+def enqueue_works_export(
     session: Session, act: Actor, *, campaign_id: str, member_id: str, submission_id: str | None, kind: str
 ) -> str:
     """Enqueue an export of the member's draft or of a submission, and return the task ID."""
@@ -207,34 +227,34 @@ def ask_export(
         "member_id": member_id,
         "submission_id": submission_id,
     }
-    offered(session, act, **scope)  # Raises if the actor has no access.
+    summarize_export(session, act, **scope)  # Raises if the actor has no access.
     back = f"/campaigns/{campaign_id}/works"
     if submission_id is not None:
         back += f"/members/{member_id}?submission={submission_id}"
-    return tasks.ask(
+    return tasks.enqueue_task(
         session,
         act,
-        kind=EXPORT,
-        key=f"{EXPORT}:{submission_id or f'{campaign_id}:{member_id}'}:{kind}:{act.language}",
-        title=msg("Works list as a file (%(kind)s)", kind=FORMATS[kind].name),
-        steps=(Step(msg("Fetch the works"), 1), Step(msg("Write the file"), 3, Unit.rows)),
+        kind=EXPORT_TASK,
+        key=f"{EXPORT_TASK}:{submission_id or f'{campaign_id}:{member_id}'}:{kind}:{act.language}",
+        title=msg("Works list as a file (%(kind)s)", kind=EXPORT_FORMATS[kind].name),
+        steps=(TaskStep(msg("Fetch the works"), 1), TaskStep(msg("Write the file"), 3, ProgressUnit.rows)),
         payload={**scope, "kind": kind},
         onward=NextLink(back, msg("Back to the works")),
     )
 
 
-def exporter(files: Files) -> Work:
+def make_works_export_handler(files: TempFileStore) -> TaskHandler:
     """Return the export task handler. It checks the user's access again when it runs."""
 
-    def export(act: Actor, payload: Mapping[str, Any], progress: Progress) -> TaskResult:
+    def export(act: Actor, payload: Mapping[str, Any], progress: TaskProgress) -> TaskResult:
         progress.step(0)
-        export_content = db.read(content, act, **payload)
+        export_content = db.read(load_export_content, act, **payload)
         progress.step(1)
         kind, count = payload["kind"], len(export_content.rows)
-        data = written(export_content, kind, act.language, progress)
+        data = write_works_export(export_content, kind, act.language, progress)
         progress(count, count)
-        name = file_name(payload["submission_id"], kind)
-        file = File(files.put(data), name, FORMATS[kind].mimetype, len(data))
+        name = export_file_name(payload["submission_id"], kind)
+        file = TaskFile(files.put(data), name, EXPORT_FORMATS[kind].mimetype, len(data))
         message = msg_plural("The file has %(n)s work.", "The file has %(n)s works.", count)
         return TaskResult(lambda _session, _act: message, file)
 

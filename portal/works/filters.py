@@ -8,54 +8,64 @@ from typing import Any, Final
 
 from portal.core import normalization
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.members.names import OrderRule, ordered
-from portal.web.components.tables import Choice, Column, Slice, Spec, TableQuery, arranged
+from portal.members.names import OrderRule, sort_members
+from portal.web.components.tables import (
+    TableColumn,
+    TableFilter,
+    TablePage,
+    TableQuery,
+    TableSpec,
+    sort_and_paginate,
+)
 from portal.works.dto import SubmissionView
-from portal.works.fields.work import KIND_WORDS
+from portal.works.fields.work import KIND_LABELS
 from portal.works.models import ListState
 
-STATE_WORDS: Final[Mapping[ListState, tuple[LazyMessage, str]]] = {
+STATE_LABELS: Final[Mapping[ListState, tuple[LazyMessage, str]]] = {
     ListState.draft: (msg("Draft"), "plain"),
     ListState.submitted: (msg("Submitted"), "info"),
     ListState.accepted: (msg("Accepted"), "good"),
     ListState.returned: (msg("Returned"), "bad"),
 }
-_FAR: Final = {state: number for number, state in enumerate(ListState)}
+_STATE_ORDER: Final = {state: number for number, state in enumerate(ListState)}
 
-WORKS: Final = Spec(
+WORKS_TABLE: Final = TableSpec(
     columns=(
-        Column("number", msg("No."), numeric=True),
-        Column("title", msg("Title of the work")),
-        Column("kind", msg("Kind")),
-        Column("year", msg("Year"), numeric=True, falls=True),
-        Column("identifiers", msg("Identifiers"), sorts=False),
-        Column("consent", msg("May be listed"), sorts=False),
+        TableColumn("number", msg("No."), numeric=True),
+        TableColumn("title", msg("Title of the work")),
+        TableColumn("kind", msg("Kind")),
+        TableColumn("year", msg("Year"), numeric=True, falls=True),
+        TableColumn("identifiers", msg("Identifiers"), sorts=False),
+        TableColumn("consent", msg("May be listed"), sorts=False),
     ),
     sort="number",
-    choices=(Choice("kind", msg("Kind"), tuple((kind.value, word) for kind, word in KIND_WORDS.items())),),
+    choices=(
+        TableFilter("kind", msg("Kind"), tuple((kind.value, word) for kind, word in KIND_LABELS.items())),
+    ),
     text=msg("Search titles, readings and codes"),
 )
-REMARKED: Final = replace(
-    WORKS, choices=(*WORKS.choices, Choice("remarks", msg("Remarks"), (("with", msg("With remarks")),)))
+REMARKED_WORKS_TABLE: Final = replace(
+    WORKS_TABLE,
+    choices=(*WORKS_TABLE.choices, TableFilter("remarks", msg("Remarks"), (("with", msg("With remarks")),))),
 )
 """The works table with an extra filter, used when some works have remarks."""
-LISTS: Final = Spec(
+MEMBER_LISTS_TABLE: Final = TableSpec(
     columns=(
-        Column("name", msg("Member")),
-        Column("state", msg("State")),
-        Column("works", msg("Works"), numeric=True, falls=True),
-        Column("submitted", msg("Submitted at"), falls=True),
+        TableColumn("name", msg("Member")),
+        TableColumn("state", msg("State")),
+        TableColumn("works", msg("Works"), numeric=True, falls=True),
+        TableColumn("submitted", msg("Submitted at"), falls=True),
     ),
     sort="name",
     choices=(
-        Choice(
+        TableFilter(
             "state",
             msg("State"),
             (
                 ("none", msg("Nothing submitted")),
                 *(
                     (state.value, word)
-                    for state, (word, _tone) in STATE_WORDS.items()
+                    for state, (word, _tone) in STATE_LABELS.items()
                     if state is not ListState.draft
                 ),
             ),
@@ -66,7 +76,7 @@ LISTS: Final = Spec(
 
 
 @dataclass(frozen=True)
-class MemberList:
+class MemberListRow:
     """A participating member and its latest submission."""
 
     member_id: str
@@ -82,7 +92,7 @@ class MemberList:
         return self.submission.state.value if self.submission else "none"
 
 
-def asked(wanted: TableQuery) -> dict[str, Any]:
+def works_query_args(wanted: TableQuery) -> dict[str, Any]:
     """Convert a table query to keyword arguments for the functions that page through works."""
     return {
         "search": wanted.text,
@@ -93,23 +103,27 @@ def asked(wanted: TableQuery) -> dict[str, Any]:
     }
 
 
-def shown(wanted: TableQuery, lists: Sequence[MemberList], language: str) -> Slice[MemberList]:
+def paginate_member_lists(
+    wanted: TableQuery, lists: Sequence[MemberListRow], language: str
+) -> TablePage[MemberListRow]:
     """Filter, sort and paginate the members' lists, collating names for *language*."""
-    words = normalization.asked(wanted.text) or ((),)
+    words = normalization.parse_search_query(wanted.text) or ((),)
     matches = [
         entry
-        for entry in ordered(lists, OrderRule.gojuon if language == "ja" else OrderRule.alphabetical)
+        for entry in sort_members(lists, OrderRule.gojuon if language == "ja" else OrderRule.alphabetical)
         if wanted.of("state") in {"", entry.state}
         and (
             not wanted.text
-            or normalization.contains(normalization.kept((*entry.names.values(), entry.reading)), words)
+            or normalization.matches_search(
+                normalization.build_search_text_cached((*entry.names.values(), entry.reading)), words
+            )
         )
     ]
     name_order = {entry.member_id: number for number, entry in enumerate(matches)}
-    keys: dict[str, Callable[[MemberList], Any]] = {
+    keys: dict[str, Callable[[MemberListRow], Any]] = {
         "name": lambda entry: name_order[entry.member_id],
-        "state": lambda entry: _FAR[entry.submission.state] if entry.submission else -1,
+        "state": lambda entry: _STATE_ORDER[entry.submission.state] if entry.submission else -1,
         "works": lambda entry: entry.submission.count if entry.submission else None,
         "submitted": lambda entry: entry.submission.submitted_at if entry.submission else None,
     }
-    return arranged(LISTS, wanted, matches, keys)
+    return sort_and_paginate(MEMBER_LISTS_TABLE, wanted, matches, keys)

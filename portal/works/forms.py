@@ -21,24 +21,24 @@ from wtforms import (
 from wtforms.validators import InputRequired, Length, Optional, ValidationError
 from wtforms.widgets import CheckboxInput, HiddenInput, ListWidget
 
-from portal.web.context import language
+from portal.lib.spreadsheets.formulas import escape_formula
+from portal.web.context import current_language
 from portal.web.forms import Form
-from portal.works.claim_rules import NOT_OURS, Answer
+from portal.works.claim_rules import NOT_OURS, ClaimAnswer
 from portal.works.dto import OwnClaim
 from portal.works.fields import cell_parsers, readings
-from portal.works.fields.columns import Column
-from portal.works.fields.territories import written
+from portal.works.fields.columns import WorkField
+from portal.works.fields.territories import format_territories
 from portal.works.fields.work import (
-    KIND_WORDS,
-    LISTING_WORDS,
-    RIGHT_WORDS,
-    ROLE_WORDS,
-    Right,
+    KIND_LABELS,
+    LISTING_LABELS,
+    RIGHT_LABELS,
+    ROLE_LABELS,
+    WorkRight,
     WorkRow,
-    in_cell,
-    percent,
+    escape_cell_entries,
+    format_share,
 )
-from portal.works.formats.spreadsheet import harmless
 
 
 class UploadForm(Form):
@@ -55,13 +55,13 @@ class PasteForm(Form):
     )
 
 
-class ConfirmForm(Form):
+class ConfirmUploadForm(Form):
     """The form for confirming an upload. ``shown`` is the ID of the previewed upload."""
 
     shown = HiddenField(validators=[InputRequired()])
 
 
-class RowForm(Form):
+class WorkForm(Form):
     """The form for one work. ``version`` is the list version that the user saw."""
 
     version = IntegerField(widget=HiddenInput(), validators=[InputRequired()])
@@ -93,18 +93,18 @@ class RowForm(Form):
     reserved = SelectField(_l("Data mining reserved"), default="")
     reservation = StringField(_l("Reserved where"), validators=[Optional(), Length(max=500)])
 
-    def prepare(self) -> RowForm:
+    def prepare(self) -> WorkForm:
         """Populate the choices in the current language."""
-        locale = language()
+        locale = current_language()
         self.role.choices = [
             ("", _l("Not said")),
-            *((role.value, label.render(locale)) for role, label in ROLE_WORDS.items()),
+            *((role.value, label.render(locale)) for role, label in ROLE_LABELS.items()),
         ]
-        self.rights.choices = [(right.value, label.render(locale)) for right, label in RIGHT_WORDS.items()]
+        self.rights.choices = [(right.value, label.render(locale)) for right, label in RIGHT_LABELS.items()]
         self.reserved.choices = [("", _l("Not said")), ("yes", _l("Yes")), ("no", _l("No"))]
-        self.kind.choices = [(kind.value, label.render(locale)) for kind, label in KIND_WORDS.items()]
+        self.kind.choices = [(kind.value, label.render(locale)) for kind, label in KIND_LABELS.items()]
         default = [("", _l("As chosen when the list is submitted"))]
-        listing = [(consent.value, label.render(locale)) for consent, label in LISTING_WORDS.items()]
+        listing = [(consent.value, label.render(locale)) for consent, label in LISTING_LABELS.items()]
         self.consent.choices = [*default, *listing]
         return self
 
@@ -120,14 +120,14 @@ class RowForm(Form):
             return None
         titles = (self.title.data or "", self.title_ja.data or "")
         japanese_title = next((title for title in titles if readings.is_japanese(title)), "")
-        reading = readings.suggest(japanese_title)
+        reading = readings.suggest_reading(japanese_title)
         return _("Probably %(reading)s. Look whether that is right.", reading=reading) if reading else None
 
-    def cells(self) -> dict[Column, str]:
+    def cells(self) -> dict[WorkField, str]:
         """Return the values as cell texts, as they would appear in a file."""
-        values = {column: self[column.value].data or "" for column in Column if column.value in self}
+        values = {column: self[column.value].data or "" for column in WorkField if column.value in self}
         return {
-            column: harmless(value if isinstance(value, str) else "|".join(value))
+            column: escape_formula(value if isinstance(value, str) else "|".join(value))
             for column, value in values.items()
         }
 
@@ -142,17 +142,17 @@ class RowForm(Form):
             "romanised": row.romanised,
             "kind": row.kind.value,
             "published": row.published,
-            "territories": written(row.territories),
+            "territories": format_territories(row.territories),
             "identifiers": "\n".join(str(identifier) for identifier in row.identifiers),
-            "co_owners": "\n".join(in_cell(row.co_owners)),
+            "co_owners": "\n".join(escape_cell_entries(row.co_owners)),
             "url": row.url,
             "code": row.code,
             "consent": row.consent.value if row.consent else "",
-            "other_titles": "\n".join(in_cell(row.other_titles)),
-            "origin": written(row.origin),
+            "other_titles": "\n".join(escape_cell_entries(row.other_titles)),
+            "origin": format_territories(row.origin),
             "role": row.role.value if row.role else "",
             "rights": [right.value for right in row.rights],
-            "share": percent(row.share) if row.share else "",
+            "share": format_share(row.share) if row.share else "",
             "since": row.since,
             "until": row.until,
             "notice": row.notice,
@@ -161,7 +161,7 @@ class RowForm(Form):
         }
 
 
-class SubmitForm(Form):
+class SubmitListForm(Form):
     """The form for submitting a list: the default consent, and the list version that the user saw."""
 
     version = IntegerField(widget=HiddenInput(), validators=[InputRequired()])
@@ -170,16 +170,16 @@ class SubmitForm(Form):
         validators=[InputRequired(_l("Choose where your works may be listed."))],
     )
 
-    def prepare(self) -> SubmitForm:
+    def prepare(self) -> SubmitListForm:
         """Populate the choices in the current language."""
-        locale = language()
+        locale = current_language()
         self.consent.choices = [
-            (consent.value, label.render(locale)) for consent, label in LISTING_WORDS.items()
+            (consent.value, label.render(locale)) for consent, label in LISTING_LABELS.items()
         ]
         return self
 
 
-class ReturnForm(Form):
+class ReturnListForm(Form):
     """The reason for returning a list. It is optional if individual works have remarks."""
 
     reason = TextAreaField(_l("What has to be mended"), validators=[Optional(), Length(max=2000)])
@@ -191,7 +191,7 @@ class RemarkForm(Form):
     text = TextAreaField(_l("Remark for the member"))
 
 
-class ClaimForm(Form):
+class ClaimAnswerForm(Form):
     """A member's answer about a work that another member also lists."""
 
     whose = RadioField(
@@ -205,49 +205,49 @@ class ClaimForm(Form):
     )
     territories = StringField(_l("Territories of your rights"), validators=[Optional(), Length(max=2000)])
 
-    def prepare(self) -> ClaimForm:
+    def prepare(self) -> ClaimAnswerForm:
         """Populate the choices in the current language."""
         self.rights.choices = [
-            (right.value, label.render(language())) for right, label in RIGHT_WORDS.items()
+            (right.value, label.render(current_language())) for right, label in RIGHT_LABELS.items()
         ]
         return self
 
     def validate_share(self, field: StringField) -> None:
         """Check that the share can be parsed."""
-        _understood(cell_parsers.share, field)
+        _validate_with(cell_parsers.parse_ownership_share, field)
 
     def validate_territories(self, field: StringField) -> None:
         """Check that the territories are known country names or codes."""
-        _understood(cell_parsers.territories, field)
+        _validate_with(cell_parsers.parse_territories, field)
 
-    def answer(self, row: WorkRow) -> Answer:
+    def answer(self, row: WorkRow) -> ClaimAnswer:
         """Return the answer from the validated form. The term comes from the member's list entry, *row*."""
         if self.whose.data == "none":
             return NOT_OURS
         return replace(
-            Answer.of(row),
-            share=cell_parsers.share(self.share.data or ""),
-            rights=tuple(right for right in Right if right.value in self.rights.data),
-            territories=cell_parsers.territories(self.territories.data or ""),
+            ClaimAnswer.of(row),
+            share=cell_parsers.parse_ownership_share(self.share.data or ""),
+            rights=tuple(right for right in WorkRight if right.value in self.rights.data),
+            territories=cell_parsers.parse_territories(self.territories.data or ""),
         )
 
     @staticmethod
     def of(claim: OwnClaim) -> dict[str, Any]:
         """Return the initial form data: the member's answer, or else the values from its list."""
-        initial = claim.answer if claim.answer and claim.answer.ours else Answer.of(claim.row)
+        initial = claim.answer if claim.answer and claim.answer.ours else ClaimAnswer.of(claim.row)
         return {
             "whose": None if claim.answer is None else "joint" if claim.answer.ours else "none",
-            "share": "" if initial.share is None else percent(initial.share),
+            "share": "" if initial.share is None else format_share(initial.share),
             "rights": [right.value for right in initial.rights],
-            "territories": written(initial.territories),
+            "territories": format_territories(initial.territories),
         }
 
 
-def _understood(rule: Callable[[str], Any], field: StringField) -> None:
+def _validate_with(rule: Callable[[str], Any], field: StringField) -> None:
     try:
         rule(field.data or "")
     except cell_parsers.CellError as error:
-        raise ValidationError(error.sentence.render(language())) from error
+        raise ValidationError(error.sentence.render(current_language())) from error
 
 
 class SettleForm(Form):

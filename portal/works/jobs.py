@@ -4,24 +4,24 @@ from __future__ import annotations
 
 from portal.jobs.registry import JobRegistry, Lane
 from portal.lib.storage.store import FileStore
-from portal.tasks.runner import Work
+from portal.tasks.runner import TaskHandler
 from portal.works import exports, tasks
 from portal.works import service as works
 from portal.works.submissions import changes
 
 
 def register_jobs(jobs: JobRegistry) -> None:
-    jobs.add_handler(Lane.slow, works.INDEX, works.indexer)
-    jobs.add_handler(Lane.slow, works.TELL, works.tell_of_claims)
+    jobs.add_handler(Lane.slow, works.INDEX_SUBMISSION_JOB, works.handle_index_submission)
+    jobs.add_handler(Lane.slow, works.NOTIFY_CLAIMS_JOB, works.notify_new_claims)
 
 
-def get_task_handlers(temp_files: FileStore) -> dict[str, Work]:
+def get_task_handlers(temp_files: FileStore) -> dict[str, TaskHandler]:
     return {
-        tasks.READ: tasks.reader(temp_files),
-        tasks.CONFIRM: tasks.confirm,
-        tasks.SUBMIT: tasks.submit,
-        tasks.LOOK: tasks.look,
-        tasks.REMARKS: tasks.remarker(temp_files),
-        exports.EXPORT: exports.exporter(temp_files),
-        changes.CHANGES: changes.writer(temp_files),
+        tasks.READ_UPLOAD_TASK: tasks.make_read_upload_handler(temp_files),
+        tasks.CONFIRM_UPLOAD_TASK: tasks.run_confirm_upload,
+        tasks.SUBMIT_LIST_TASK: tasks.run_submit_list,
+        tasks.DUPLICATE_SCAN_TASK: tasks.run_duplicate_scan,
+        tasks.ERROR_REPORT_TASK: tasks.make_error_report_handler(temp_files),
+        exports.EXPORT_TASK: exports.make_works_export_handler(temp_files),
+        changes.LIST_CHANGES_TASK: changes.make_changes_export_handler(temp_files),
     }

@@ -17,37 +17,43 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.audit import log
 from portal.campaigns import service as campaigns
-from portal.campaigns.member_merge import named
+from portal.campaigns.member_merge import format_campaign_title
 from portal.core.actor import Actor
 from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 from portal.members.merge_plan import MergePlan
-from portal.works.fields.validation import WorkColumns, with_consent
+from portal.works.fields.validation import WorkColumns, apply_default_consent
 from portal.works.formats.spreadsheet import MAX_ROWS
 from portal.works.lists import undo
-from portal.works.lists.service import count_rows, count_to_mend, draft, find_list, last_number
-from portal.works.matching.diff import differ
-from portal.works.matching.keys import OFTEN, keys_each
+from portal.works.lists.service import (
+    count_invalid_rows,
+    count_rows,
+    find_list,
+    load_draft_works,
+    max_row_number,
+)
+from portal.works.matching.diff import are_distinct_works
+from portal.works.matching.keys import MAX_ROWS_PER_TITLE, build_match_keys
 from portal.works.models import (
-    Doubles,
+    DraftWork,
+    DuplicateScan,
     InvalidRow,
     ListState,
     StagedWork,
     Submission,
     Upload,
-    Work,
     WorksList,
 )
-from portal.works.repository import put
+from portal.works.repository import insert_works
 
 
-def moving(session: Session, act: Actor, *, twin_id: str, kept_id: str) -> MergePlan:
+def plan_works_merge(session: Session, act: Actor, *, twin_id: str, kept_id: str) -> MergePlan:
     """Return what a merge would do with the duplicate entry's works lists."""
     refusals: list[LazyMessage] = []
     moves: list[LazyMessage] = []
-    for row in _lists(session, twin_id):
-        title = named(campaigns.get(session, act, row.campaign_id).title)
+    for row in _get_member_lists(session, twin_id):
+        title = format_campaign_title(campaigns.get_campaign(session, act, row.campaign_id).title)
         target = find_list(session, row.campaign_id, kept_id)
-        new = count_rows(session, row.id) if target is None else len(_new_rows(session, row, target))
+        new = count_rows(session, row.id) if target is None else len(_find_new_works(session, row, target))
         if target is not None and count_rows(session, target.id) + new > MAX_ROWS:
             refusals.append(msg("A list can have %(most)s rows at most.", most=MAX_ROWS))
         if new:
@@ -59,7 +65,7 @@ def moving(session: Session, act: Actor, *, twin_id: str, kept_id: str) -> Merge
                     title=title,
                 )
             )
-        if waiting := count_to_mend(session, row.id):
+        if waiting := count_invalid_rows(session, row.id):
             moves.append(
                 msg_plural(
                     "%(n)s row to mend for the campaign “%(title)s”; the list has to be submitted once more",
@@ -84,26 +90,29 @@ def move_member(session: Session, act: Actor, *, twin_id: str, kept_id: str) -> 
 
     If that entry already has a list for the campaign, add only the works that it lacks.
     """
-    for source in _lists(session, twin_id):
-        row, target = db.lock(session, WorksList, source.id), find_list(session, source.campaign_id, kept_id)
-        undo.forget(session, row)
+    for source in _get_member_lists(session, twin_id):
+        row, target = (
+            db.lock_row(session, WorksList, source.id),
+            find_list(session, source.campaign_id, kept_id),
+        )
+        undo.discard_undo_point(session, row)
         if target is None:
             row.member_id = kept_id
-            _reopen(session, act, row, count_rows(session, row.id))
+            _reopen_as_draft(session, act, row, count_rows(session, row.id))
             continue
-        target = db.lock(session, WorksList, target.id)
-        new = _new_rows(session, row, target)
-        if new or count_to_mend(session, row.id):
-            undo.forget(session, target)
-            first = last_number(session, target.id) + 1
-            put(session, Work.__table__, {"list_id": target.id}, new, first=first)
-            _keep_to_mend(session, row, target)
-            _reopen(session, act, target, len(new))
-        _remove(session, row)
+        target = db.lock_row(session, WorksList, target.id)
+        new = _find_new_works(session, row, target)
+        if new or count_invalid_rows(session, row.id):
+            undo.discard_undo_point(session, target)
+            first = max_row_number(session, target.id) + 1
+            insert_works(session, DraftWork.__table__, {"list_id": target.id}, new, first=first)
+            _move_invalid_rows(session, row, target)
+            _reopen_as_draft(session, act, target, len(new))
+        _delete_list(session, row)
     session.flush()
 
 
-def _keep_to_mend(session: Session, row: WorksList, target: WorksList) -> None:
+def _move_invalid_rows(session: Session, row: WorksList, target: WorksList) -> None:
     """Move the invalid rows of one list to the other."""
     last = (
         session.scalar(sa.select(sa.func.max(InvalidRow.number)).where(InvalidRow.list_id == target.id)) or 0
@@ -115,76 +124,76 @@ def _keep_to_mend(session: Session, row: WorksList, target: WorksList) -> None:
     )
 
 
-def _new_rows(session: Session, row: WorksList, target: WorksList) -> WorkColumns:
+def _find_new_works(session: Session, row: WorksList, target: WorksList) -> WorkColumns:
     """Return the works of *row* that the other list lacks.
 
     If the two lists have different default consents, make the consent of each work explicit.
     """
-    works = draft(session, row.id)[1]
-    new = works.only(_lacking(draft(session, target.id)[1], works))
-    return new if row.consent is target.consent else with_consent(new, row.consent)
+    works = load_draft_works(session, row.id)[1]
+    new = works.only(_flag_missing(load_draft_works(session, target.id)[1], works))
+    return new if row.consent is target.consent else apply_default_consent(new, row.consent)
 
 
-def _lacking(existing: WorkColumns, incoming: WorkColumns) -> list[bool]:
+def _flag_missing(existing: WorkColumns, incoming: WorkColumns) -> list[bool]:
     """Flag the incoming works that the target list lacks. Each target work matches at most once.
 
     In doubt a work counts as new: a duplicate can be found and removed, but a lost work would go unnoticed.
     """
     same: dict[Any, list[int]] = {}
-    for position, values in enumerate(_spelled(existing)):
+    for position, values in enumerate(_field_tuples(existing)):
         same.setdefault(values, []).append(position)
-    matches = [same[values].pop() if same.get(values) else None for values in _spelled(incoming)]
+    matches = [same[values].pop() if same.get(values) else None for values in _field_tuples(incoming)]
     matched = set(matches)
     positions: dict[str, list[int]] = {}
-    for position, keys in enumerate(_naming(existing)):
+    for position, keys in enumerate(_distinctive_keys(existing)):
         for key in keys if position not in matched else ():
             positions.setdefault(key, []).append(position)
     rows = list(existing)
-    for index, (row, keys) in enumerate(zip(incoming, _naming(incoming), strict=True)):
+    for index, (row, keys) in enumerate(zip(incoming, _distinctive_keys(incoming), strict=True)):
         if matches[index] is None:
             candidates = dict.fromkeys(
                 position for key in keys for position in positions.get(key, ()) if position not in matched
             )
             matches[index] = next(
-                (position for position in candidates if not differ(rows[position], row)), None
+                (position for position in candidates if not are_distinct_works(rows[position], row)), None
             )
             matched.add(matches[index])
     return [position is None for position in matches]
 
 
-def _spelled(works: WorkColumns) -> Iterator[tuple[Any, ...]]:
+def _field_tuples(works: WorkColumns) -> Iterator[tuple[Any, ...]]:
     """Return all field values of each work as a tuple."""
     return zip(*works.fields.values(), strict=True)
 
 
-def _naming(works: WorkColumns) -> list[list[str]]:
+def _distinctive_keys(works: WorkColumns) -> list[list[str]]:
     """Return each work's match keys, except those too common in the list to identify a work."""
-    keys_per_work = keys_each(works)
+    keys_per_work = build_match_keys(works)
     count = Counter(chain.from_iterable(keys_per_work))
     return [
-        [key for key in work_keys if count[key] <= (OFTEN if key.startswith("title:") else 1)]
+        [key for key in work_keys if count[key] <= (MAX_ROWS_PER_TITLE if key.startswith("title:") else 1)]
         for work_keys in keys_per_work
     ]
 
 
-def _reopen(session: Session, act: Actor, row: WorksList, rows: int) -> None:
+def _reopen_as_draft(session: Session, act: Actor, row: WorksList, rows: int) -> None:
     row.state, row.reason = ListState.draft, None
     row.version += 1
     row.changed_at = act.at
     log.append(session, act, "works:list:moved", row.id, {"rows": rows, "version": row.version})
 
 
-def _remove(session: Session, row: WorksList) -> None:
+def _delete_list(session: Session, row: WorksList) -> None:
     upload = session.get(Upload, row.id)
     if upload is not None:
         session.execute(sa.delete(StagedWork).where(StagedWork.upload_id == upload.upload_id))
         session.delete(upload)
-    session.execute(sa.delete(Work).where(Work.list_id == row.id))
-    session.execute(sa.delete(Doubles).where(Doubles.list_id == row.id))
+    session.execute(sa.delete(DraftWork).where(DraftWork.list_id == row.id))
+    session.execute(sa.delete(DuplicateScan).where(DuplicateScan.list_id == row.id))
     session.delete(row)
     session.flush()
 
 
-def _lists(session: Session, member_id: str) -> list[WorksList]:
+def _get_member_lists(session: Session, member_id: str) -> list[WorksList]:
     query = sa.select(WorksList).where(WorksList.member_id == member_id)
     return list(session.scalars(query.order_by(WorksList.campaign_id)))

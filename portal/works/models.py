@@ -10,8 +10,8 @@ from typing import Any, Final
 import sqlalchemy as sa
 from sqlalchemy.orm import Mapped, mapped_column
 
-from portal.db import PASSING, Base, Digest, Id, Instant, Json, append_only, choice
-from portal.works.fields.work import Kind, Listing
+from portal.db import TEMPORARY_FILES, Base, Digest, Id, Instant, Json, append_only, enum_type
+from portal.works.fields.work import WorkKind, WorkListing
 
 
 class ListState(StrEnum):
@@ -23,7 +23,7 @@ class ListState(StrEnum):
     returned = "returned"
 
 
-LIST_MOVES: Final[Mapping[ListState, frozenset[ListState]]] = {
+LIST_TRANSITIONS: Final[Mapping[ListState, frozenset[ListState]]] = {
     ListState.draft: frozenset({ListState.submitted}),
     ListState.submitted: frozenset({ListState.accepted, ListState.returned}),
     # An accepted list can still prove to be wrong. Staff then return it with a reason.
@@ -40,10 +40,10 @@ class WorksList(Base):
     id: Mapped[str] = mapped_column(Id, primary_key=True, comment="UUIDv7")
     campaign_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("campaign.id"))
     member_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("member.id"))
-    state: Mapped[ListState] = mapped_column(choice(ListState, "list_state"))
+    state: Mapped[ListState] = mapped_column(enum_type(ListState, "list_state"))
     version: Mapped[int] = mapped_column(comment="one more with every change; forms carry it")
-    consent: Mapped[Listing] = mapped_column(
-        choice(Listing, "list_consent"), comment="where works may be listed whose row does not say"
+    consent: Mapped[WorkListing] = mapped_column(
+        enum_type(WorkListing, "list_consent"), comment="where works may be listed whose row does not say"
     )
     reason: Mapped[str | None] = mapped_column(sa.Text, comment="why staff returned it")
     changed_at: Mapped[datetime] = mapped_column(Instant)
@@ -51,7 +51,7 @@ class WorksList(Base):
     __table_args__ = (sa.UniqueConstraint("campaign_id", "member_id"),)
 
 
-class _Work:
+class _WorkColumnsMixin:
     """The columns of a work, shared by draft, staged and submitted rows."""
 
     title: Mapped[str] = mapped_column(sa.Text, comment="as the member calls it")
@@ -78,7 +78,7 @@ class _Work:
     )
 
 
-class Work(_Work, Base):
+class DraftWork(_WorkColumnsMixin, Base):
     """A row of a draft. It has a natural key because rows are numerous and are read together."""
 
     __tablename__ = "works_row"
@@ -94,7 +94,7 @@ class Work(_Work, Base):
     )
 
     __table_args__ = (
-        sa.CheckConstraint(f"kind IN ({', '.join(repr(k.value) for k in Kind)})", name="kind"),
+        sa.CheckConstraint(f"kind IN ({', '.join(repr(k.value) for k in WorkKind)})", name="kind"),
         sa.Index("ix_works_row_sorted_by", "list_id", "sorted_by", "number"),
     )
 
@@ -106,7 +106,7 @@ class Upload(Base):
 
     list_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("works_list.id"), primary_key=True)
     file_name: Mapped[str] = mapped_column(sa.Text, comment="as uploaded")
-    file_digest: Mapped[str] = mapped_column(Digest, comment="of the file's bytes", info=PASSING)
+    file_digest: Mapped[str] = mapped_column(Digest, comment="of the file's bytes", info=TEMPORARY_FILES)
     size: Mapped[int] = mapped_column(comment="bytes of the file")
     rows: Mapped[int] = mapped_column(comment="good rows")
     left_out: Mapped[int] = mapped_column(comment="rows with problems")
@@ -124,7 +124,7 @@ class Upload(Base):
     uploaded_by: Mapped[str | None] = mapped_column(Id, sa.ForeignKey("person.id"))
 
 
-class StagedWork(_Work, Base):
+class StagedWork(_WorkColumnsMixin, Base):
     """A parsed row awaiting confirmation, in its final form and numbered from 1.
 
     Rows are staged in many short transactions, then copied into the list in a single one, within the
@@ -170,7 +170,7 @@ class MemberColumn(Base):
     holds: Mapped[str | None] = mapped_column(sa.String(32), comment="null: nothing that is read")
 
 
-class Doubles(Base):
+class DuplicateScan(Base):
     """Possible duplicates in a long list, found by a background task and rechecked when displayed."""
 
     __tablename__ = "works_doubles"
@@ -180,7 +180,7 @@ class Doubles(Base):
     found: Mapped[Any] = mapped_column(Json, comment="list of pairs of numbers of rows")
 
 
-class TwoWorks(Base):
+class DistinctPair(Base):
     """Two similar works that the member has marked as distinct, identified by content, not by row."""
 
     __tablename__ = "works_two"
@@ -189,7 +189,7 @@ class TwoWorks(Base):
     pair: Mapped[str] = mapped_column(Digest, primary_key=True, comment="portal.works.doubles.pair_digest")
 
 
-class Undo(Base):
+class UndoRecord(Base):
     """The data needed to undo a draft's last change once. Valid only until the list changes again."""
 
     __tablename__ = "works_undo"
@@ -221,7 +221,7 @@ class Submission(Base):
     __table_args__ = (sa.UniqueConstraint("campaign_id", "member_id", "number"),)
 
 
-class SubmittedWork(_Work, Base):
+class SubmittedWork(_WorkColumnsMixin, Base):
     """A row of a submission, numbered from 1 without gaps."""
 
     __tablename__ = "works_submitted_row"
@@ -291,7 +291,7 @@ class SubmittedText(Base):
     __table_args__ = (sa.Index("ix_works_text_sorted_by", "submission_id", "sorted_by", "number"),)
 
 
-class Gram(Base):
+class WorkBigram(Base):
     """The works in a member's latest submission that contain a bigram (see `search.bigram_index`)."""
 
     __tablename__ = "works_gram"

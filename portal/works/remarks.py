@@ -15,9 +15,9 @@ from sqlalchemy.orm import Session
 from portal.core.actor import Actor
 from portal.works.fields.validation import WorkColumns
 from portal.works.fields.work import WorkRow
-from portal.works.matching.diff import changed_fields, paired
-from portal.works.models import Submission, SubmittedWork, Work, WorkRemark, WorksList
-from portal.works.repository import row_of
+from portal.works.matching.diff import changed_fields, match_imported_works
+from portal.works.models import DraftWork, Submission, SubmittedWork, WorkRemark, WorksList
+from portal.works.repository import to_work_row
 
 
 @dataclass(frozen=True)
@@ -41,38 +41,44 @@ class Remark:
         return self.place is None or bool(self.changed)
 
 
-def at_works(session: Session, submission_id: str, *, unsent: bool) -> Mapping[int, Remark]:
+def get_remarks_by_number(session: Session, submission_id: str, *, unsent: bool) -> Mapping[int, Remark]:
     """Return a submission's remarks by work number. Set *unsent*, for staff, to include unsent ones."""
     return {
         remark.number: Remark(
             remark.number, row.title, remark.text, remark.sent_at is not None, remark.number
         )
-        for remark, row in _remarks(session, submission_id)
+        for remark, row in _load_remarks(session, submission_id)
         if unsent or remark.sent_at is not None
     }
 
 
-def in_draft(session: Session, row: WorksList) -> tuple[Remark, ...]:
+def list_draft_remarks(session: Session, row: WorksList) -> tuple[Remark, ...]:
     """Return the remarks sent for a reopened list's last submission, compared with the draft."""
-    last = _submission(session, row.campaign_id, row.member_id)
-    sent = [pair for pair in _remarks(session, last.id) if pair[0].sent_at is not None] if last else []
-    current = _found(session, row, sent)
-    return tuple(_followed(remark, original, current.get(remark.number)) for remark, original in sent)
+    last = _find_submission(session, row.campaign_id, row.member_id)
+    sent = [pair for pair in _load_remarks(session, last.id) if pair[0].sent_at is not None] if last else []
+    current = _locate_in_draft(session, row, sent)
+    return tuple(
+        _compare_remarked_work(remark, original, current.get(remark.number)) for remark, original in sent
+    )
 
 
-def before(session: Session, submission: Submission) -> tuple[Remark, ...]:
+def list_previous_remarks(session: Session, submission: Submission) -> tuple[Remark, ...]:
     """Return the remarks sent for the previous submission, compared with this one."""
-    last = _submission(session, submission.campaign_id, submission.member_id, submission.number - 1)
-    sent = [pair for pair in _remarks(session, last.id) if pair[0].sent_at is not None] if last else []
+    last = _find_submission(session, submission.campaign_id, submission.member_id, submission.number - 1)
+    sent = [pair for pair in _load_remarks(session, last.id) if pair[0].sent_at is not None] if last else []
     later = [remark.later for remark, _row in sent if remark.later is not None]
     query = sa.select(SubmittedWork).where(
         SubmittedWork.submission_id == submission.id, SubmittedWork.number.in_(later)
     )
-    current = {remark.number: (remark.number, row_of(remark)) for remark in session.scalars(query)}
-    return tuple(_followed(remark, original, current.get(remark.later or 0)) for remark, original in sent)
+    current = {remark.number: (remark.number, to_work_row(remark)) for remark in session.scalars(query)}
+    return tuple(
+        _compare_remarked_work(remark, original, current.get(remark.later or 0)) for remark, original in sent
+    )
 
 
-def _followed(remark: WorkRemark, original: WorkRow, current: tuple[int, WorkRow] | None) -> Remark:
+def _compare_remarked_work(
+    remark: WorkRemark, original: WorkRow, current: tuple[int, WorkRow] | None
+) -> Remark:
     place, changed = (None, ()) if current is None else (current[0], changed_fields(original, current[1]))
     return Remark(remark.number, original.title, remark.text, True, place, changed)
 
@@ -80,14 +86,14 @@ def _followed(remark: WorkRemark, original: WorkRow, current: tuple[int, WorkRow
 # --- Updates when the list changes ---
 
 
-def send(session: Session, act: Actor, row: WorksList, submission: Submission) -> int:
+def mark_remarks_sent(session: Session, act: Actor, row: WorksList, submission: Submission) -> int:
     """Mark all remarks as sent when the list is returned, and return their number.
 
     The draft cannot change between submission and return, so its rows are the submission's, in the same
     order.
     """
-    remarks = [remark for remark, _row in _remarks(session, submission.id)]
-    order = _order(row)
+    remarks = [remark for remark, _row in _load_remarks(session, submission.id)]
+    order = _row_positions(row)
     query = sa.select(order.c.place, order.c.number).where(
         order.c.place.in_([remark.number for remark in remarks])
     )
@@ -97,32 +103,32 @@ def send(session: Session, act: Actor, row: WorksList, submission: Submission) -
     return len(remarks)
 
 
-def renumbered(session: Session, row: WorksList) -> None:
+def clear_remark_positions(session: Session, row: WorksList) -> None:
     """Clear the remarks' positions after all draft rows were replaced, so they match by content."""
-    last = _submission(session, row.campaign_id, row.member_id)
+    last = _find_submission(session, row.campaign_id, row.member_id)
     if last is not None:
         session.execute(sa.update(WorkRemark).where(WorkRemark.submission_id == last.id).values(place=None))
 
 
-def last_place(session: Session, list_id: str) -> int:
+def max_remarked_row(session: Session, list_id: str) -> int:
     """Return the highest draft row number for which a remark was sent, or 0.
 
     The row may have been deleted. Its number must not be reused, or the remark would attach to another work.
     """
     row = session.get_one(WorksList, list_id)
-    last = _submission(session, row.campaign_id, row.member_id)
+    last = _find_submission(session, row.campaign_id, row.member_id)
     if last is None:
         return 0
     query = sa.select(sa.func.max(WorkRemark.place)).where(WorkRemark.submission_id == last.id)
     return session.scalar(query) or 0
 
 
-def carry(session: Session, row: WorksList, submission: Submission) -> None:
+def carry_remarks_forward(session: Session, row: WorksList, submission: Submission) -> None:
     """Record the position in the new *submission* of each work that has a remark."""
-    last = _submission(session, row.campaign_id, row.member_id, submission.number - 1)
-    remarks = _remarks(session, last.id) if last is not None else []
-    located = _found(session, row, remarks)
-    order = _order(row)
+    last = _find_submission(session, row.campaign_id, row.member_id, submission.number - 1)
+    remarks = _load_remarks(session, last.id) if last is not None else []
+    located = _locate_in_draft(session, row, remarks)
+    order = _row_positions(row)
     query = sa.select(order.c.number, order.c.place).where(
         order.c.number.in_([number for number, _now in located.values()])
     )
@@ -134,20 +140,20 @@ def carry(session: Session, row: WorksList, submission: Submission) -> None:
 # --- Locating works ---
 
 
-def _order(row: WorksList) -> sa.Subquery:
+def _row_positions(row: WorksList) -> sa.Subquery:
     """Return a subquery of the draft's row numbers and their consecutive, one-based positions."""
-    place = sa.func.row_number().over(order_by=Work.number).label("place")
-    return sa.select(Work.number, place).where(Work.list_id == row.id).subquery()
+    place = sa.func.row_number().over(order_by=DraftWork.number).label("place")
+    return sa.select(DraftWork.number, place).where(DraftWork.list_id == row.id).subquery()
 
 
-def _found(
+def _locate_in_draft(
     session: Session, row: WorksList, remarks: Sequence[tuple[WorkRemark, WorkRow]]
 ) -> Mapping[int, tuple[int, WorkRow]]:
     """Map each remark's number to its work's draft row number and values, with explicit consent."""
     remark_by_row = {remark.place: remark.number for remark, _was in remarks if remark.place is not None}
     located = {
         remark_by_row[number]: (number, current)
-        for number, current in _draft(session, row, Work.number.in_(remark_by_row))
+        for number, current in _load_draft_rows(session, row, DraftWork.number.in_(remark_by_row))
     }
     lost = [(remark.number, original) for remark, original in remarks if remark.place is None]
     if lost:
@@ -155,12 +161,14 @@ def _found(
             {original.title for _n, original in lost},
             {original.code for _n, original in lost if original.code},
         )
-        candidates = _draft(session, row, Work.title.in_(titles) | Work.code.in_(codes))
+        candidates = _load_draft_rows(session, row, DraftWork.title.in_(titles) | DraftWork.code.in_(codes))
         numbers, works = (
             [number for number, _now in candidates],
             WorkColumns.of(current for _number, current in candidates),
         )
-        targets = paired(works, numbers, WorkColumns.of(original for _n, original in lost)).targets
+        targets = match_imported_works(
+            works, numbers, WorkColumns.of(original for _n, original in lost)
+        ).targets
         current = dict(candidates)
         located |= {
             number: (target, current[target])
@@ -170,14 +178,14 @@ def _found(
     return located
 
 
-def _draft(
+def _load_draft_rows(
     session: Session, row: WorksList, condition: sa.ColumnElement[bool]
 ) -> Collection[tuple[int, WorkRow]]:
-    query = sa.select(Work).where(Work.list_id == row.id, condition).order_by(Work.number)
-    return [(work.number, row_of(work).with_consent(row.consent)) for work in session.scalars(query)]
+    query = sa.select(DraftWork).where(DraftWork.list_id == row.id, condition).order_by(DraftWork.number)
+    return [(work.number, to_work_row(work).with_consent(row.consent)) for work in session.scalars(query)]
 
 
-def _submission(
+def _find_submission(
     session: Session, campaign_id: str, member_id: str, number: int | None = None
 ) -> Submission | None:
     """Return the submission with this *number*, or the latest if *number* is None."""
@@ -189,11 +197,11 @@ def _submission(
     return session.scalars(query.order_by(Submission.number.desc()).limit(1)).first()
 
 
-def _remarks(session: Session, submission_id: str) -> Sequence[tuple[WorkRemark, WorkRow]]:
+def _load_remarks(session: Session, submission_id: str) -> Sequence[tuple[WorkRemark, WorkRow]]:
     """Return a submission's remarks, each with its work."""
     work = sa.and_(
         SubmittedWork.submission_id == WorkRemark.submission_id, SubmittedWork.number == WorkRemark.number
     )
     query = sa.select(WorkRemark, SubmittedWork).join(SubmittedWork, work)
     rows = session.execute(query.where(WorkRemark.submission_id == submission_id).order_by(WorkRemark.number))
-    return [(remark, row_of(original)) for remark, original in rows]
+    return [(remark, to_work_row(original)) for remark, original in rows]

@@ -14,21 +14,21 @@ from portal.campaigns import service as campaigns
 from portal.core.actor import Actor, require_permission
 from portal.core.errors import NotFound
 from portal.core.permissions import Permission
-from portal.works.claims.service import standing
+from portal.works.claims.service import get_current_submission_ids
 from portal.works.fields.territories import WORLD
-from portal.works.fields.work import Kind
-from portal.works.models import SubmittedWork, Work, WorksList
+from portal.works.fields.work import WorkKind
+from portal.works.models import DraftWork, SubmittedWork, WorksList
 
 
 @dataclass(frozen=True)
-class WorksFigures:
+class WorksStatistics:
     """Counts of works by kind and year of first publication (None if unknown), and by territory.
 
     A work counts in each territory that it names. ``worldwide`` counts works that name the whole world, and
     ``silent`` those that name no territory. A work listed by two members counts twice.
     """
 
-    kinds: Mapping[Kind, Mapping[int | None, int]]
+    kinds: Mapping[WorkKind, Mapping[int | None, int]]
     territories: Mapping[str, int]
     worldwide: int
     silent: int
@@ -39,35 +39,37 @@ class WorksFigures:
 
 
 @db.cached_query
-def of_campaign(session: Session, campaign_id: str) -> WorksFigures:
+def campaign_works_stats(session: Session, campaign_id: str) -> WorksStatistics:
     """Count the works in the participants' current submissions. The caller checks access."""
-    return of_submissions(session, list(standing(session, campaign_id).values()))
+    return submission_works_stats(session, list(get_current_submission_ids(session, campaign_id).values()))
 
 
-def of_submissions(session: Session, ids: Sequence[str]) -> WorksFigures:
+def submission_works_stats(session: Session, ids: Sequence[str]) -> WorksStatistics:
     """Count the works in these submissions. The caller checks access."""
-    return _counted(_rows(session, SubmittedWork, SubmittedWork.submission_id.in_(ids)) if ids else ())
+    return _build_stats(
+        _query_counts(session, SubmittedWork, SubmittedWork.submission_id.in_(ids)) if ids else ()
+    )
 
 
-def of_member(session: Session, act: Actor, *, campaign_id: str, member_id: str) -> WorksFigures:
+def draft_works_stats(session: Session, act: Actor, *, campaign_id: str, member_id: str) -> WorksStatistics:
     """Count the works in the member's own draft. Raise `NotFound` for anyone else, including staff."""
     require_permission(act, Permission.works_read, member_id=member_id)
     if act.member_id is None and act.person_id is not None:
         raise NotFound
-    campaigns.participation(session, campaign_id, member_id)
-    return _of_draft(session, campaign_id, member_id)
+    campaigns.get_participant(session, campaign_id, member_id)
+    return _count_draft(session, campaign_id, member_id)
 
 
 @db.cached_query
-def _of_draft(session: Session, campaign_id: str, member_id: str) -> WorksFigures:
+def _count_draft(session: Session, campaign_id: str, member_id: str) -> WorksStatistics:
     list_ids = sa.select(WorksList.id).where(
         WorksList.campaign_id == campaign_id, WorksList.member_id == member_id
     )
-    return _counted(_rows(session, Work, Work.list_id.in_(list_ids)))
+    return _build_stats(_query_counts(session, DraftWork, DraftWork.list_id.in_(list_ids)))
 
 
-def _rows(
-    session: Session, table: type[Work | SubmittedWork], where: sa.ColumnElement[bool]
+def _query_counts(
+    session: Session, table: type[DraftWork | SubmittedWork], where: sa.ColumnElement[bool]
 ) -> Iterable[tuple[str, int | None, str, int]]:
     """Return (kind, year, stored territories, count) rows from a single aggregate query."""
     columns = (table.kind, table.year, table.territories)
@@ -75,14 +77,16 @@ def _rows(
     return session.execute(query).tuples()
 
 
-def _counted(rows: Iterable[tuple[str, int | None, str, int]]) -> WorksFigures:
-    kinds: dict[Kind, Counter[int | None]] = defaultdict(Counter)
+def _build_stats(rows: Iterable[tuple[str, int | None, str, int]]) -> WorksStatistics:
+    kinds: dict[WorkKind, Counter[int | None]] = defaultdict(Counter)
     territories: Counter[str] = Counter()
     silent = 0
     for kind, year, codes, number in rows:
-        kinds[Kind(kind)][year] += number
+        kinds[WorkKind(kind)][year] += number
         territories.update(dict.fromkeys(codes.split(), number))
         silent += 0 if codes else number
     worldwide = territories.pop(WORLD, 0)
     # Use enum order, so that each kind has the same position in every chart.
-    return WorksFigures({kind: kinds[kind] for kind in Kind if kind in kinds}, territories, worldwide, silent)
+    return WorksStatistics(
+        {kind: kinds[kind] for kind in WorkKind if kind in kinds}, territories, worldwide, silent
+    )

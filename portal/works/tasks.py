@@ -20,32 +20,41 @@ from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
 from portal.tasks import service as tasks
-from portal.tasks.service import File, Files, NextLink, Progress, Step, TaskResult, Unit, Work
+from portal.tasks.service import (
+    NextLink,
+    ProgressUnit,
+    TaskFile,
+    TaskHandler,
+    TaskProgress,
+    TaskResult,
+    TaskStep,
+    TempFileStore,
+)
 from portal.works.dto import SubmissionView
 from portal.works.formats import error_report, spreadsheet
-from portal.works.formats.spreadsheet import Wanted
+from portal.works.formats.spreadsheet import WorksImportOptions
 from portal.works.lists import duplicates, uploads
 from portal.works.lists import service as lists
 from portal.works.submissions import service as submissions
 
-READ: Final = "works.read"
-CONFIRM: Final = "works.confirm"
-LOOK: Final = "works.look"
-REMARKS: Final = "works.remarks"
-SUBMIT: Final = "works.submit"
+READ_UPLOAD_TASK: Final = "works.read"
+CONFIRM_UPLOAD_TASK: Final = "works.confirm"
+DUPLICATE_SCAN_TASK: Final = "works.look"
+ERROR_REPORT_TASK: Final = "works.remarks"
+SUBMIT_LIST_TASK: Final = "works.submit"
 
-_READING: Final = (
-    Step(msg("Read the file"), 3),
-    Step(msg("Check every row"), 8, Unit.rows),
-    Step(msg("Compare them with your list and each other"), 3, Unit.rows),
-    Step(msg("Keep the rows for the preview"), 5, Unit.rows),
+_READ_STEPS: Final = (
+    TaskStep(msg("Read the file"), 3),
+    TaskStep(msg("Check every row"), 8, ProgressUnit.rows),
+    TaskStep(msg("Compare them with your list and each other"), 3, ProgressUnit.rows),
+    TaskStep(msg("Keep the rows for the preview"), 5, ProgressUnit.rows),
 )
 
 
 # --- Reading a file ---
 
 
-def ask_read(
+def enqueue_read_upload(
     session: Session,
     act: Actor,
     *,
@@ -53,7 +62,7 @@ def ask_read(
     member_id: str,
     file_name: str,
     given: str,
-    wanted: Wanted | None = None,
+    wanted: WorksImportOptions | None = None,
 ) -> str:
     """Enqueue reading the temporary file with digest *given*, and return the task ID.
 
@@ -61,14 +70,14 @@ def ask_read(
     """
     require_permission(act, Permission.works_upload, member_id=member_id)
     campaigns.require_joined(session, campaign_id, member_id)
-    options = (wanted or Wanted()).as_json()
-    return tasks.ask(
+    options = (wanted or WorksImportOptions()).as_json()
+    return tasks.enqueue_task(
         session,
         act,
-        kind=READ,
-        key=f"{READ}:{campaign_id}:{member_id}:{given}:{digest_of(options)}",
+        kind=READ_UPLOAD_TASK,
+        key=f"{READ_UPLOAD_TASK}:{campaign_id}:{member_id}:{given}:{digest_of(options)}",
         title=msg("Read “%(name)s”", name=file_name),
-        steps=_READING,
+        steps=_READ_STEPS,
         payload={
             "campaign_id": campaign_id,
             "member_id": member_id,
@@ -81,25 +90,25 @@ def ask_read(
     )
 
 
-def reader(files: Files) -> Work:
+def make_read_upload_handler(files: TempFileStore) -> TaskHandler:
     """Return the task handler that parses a file, stages its rows in batches and saves the preview."""
 
-    def read(act: Actor, payload: Mapping[str, Any], progress: Progress) -> TaskResult:
+    def read(act: Actor, payload: Mapping[str, Any], progress: TaskProgress) -> TaskResult:
         # Use a new ID for each attempt: a worker presumed dead may still be staging rows. Leftovers are
         # cleaned up later.
         upload_id = new_id()
         scope = {"campaign_id": payload["campaign_id"], "member_id": payload["member_id"]}
         data = files.get(payload["file"])
-        saved_columns = db.read(uploads.remembered, act, member_id=scope["member_id"])
+        saved_columns = db.read(uploads.get_column_choices, act, member_id=scope["member_id"])
         try:
-            options = spreadsheet.wanted_from(payload["wanted"], saved_columns)
-            result, compared = _read(act, scope, data, options, upload_id, progress)
-        except (PortalError, tasks.Stopped):
-            db.run(uploads.unstage, act, upload_id=upload_id)
+            options = spreadsheet.import_options_from_json(payload["wanted"], saved_columns)
+            result, compared = _read_and_stage(act, scope, data, options, upload_id, progress)
+        except (PortalError, tasks.TaskStopped):
+            db.run(uploads.delete_staged_rows, act, upload_id=upload_id)
             raise
 
         def last(session: Session, act: Actor) -> LazyMessage:
-            upload = uploads.keep_upload(
+            upload = uploads.save_upload(
                 session,
                 act,
                 **scope,
@@ -109,16 +118,21 @@ def reader(files: Files) -> Work:
                 compared=compared,
                 staged=upload_id,
             )
-            return _what_was_read(upload.rows, upload.left_out)
+            return _read_summary_message(upload.rows, upload.left_out)
 
         return TaskResult(last)
 
     return read
 
 
-def _read(
-    act: Actor, scope: Mapping[str, str], data: bytes, wanted: Wanted, upload_id: str, progress: Progress
-) -> tuple[spreadsheet.ReadResult, uploads.Compared]:
+def _read_and_stage(
+    act: Actor,
+    scope: Mapping[str, str],
+    data: bytes,
+    wanted: WorksImportOptions,
+    upload_id: str,
+    progress: TaskProgress,
+) -> tuple[spreadsheet.ReadResult, uploads.UploadComparison]:
     def checked(done: int, total: int) -> None:
         if done == 0:
             progress.step(1)
@@ -126,28 +140,28 @@ def _read(
 
     progress.step(0)
     try:
-        result = spreadsheet.read(data, checked, wanted)
+        result = spreadsheet.read_works_file(data, checked, wanted)
     except spreadsheet.ReadError as error:
-        raise _with_place(error) from error
+        raise _add_line_number(error) from error
     progress.step(2)
-    compared = db.read(uploads.compare, act, **scope, result=result, told=progress)
+    compared = db.read(uploads.compare_upload, act, **scope, result=result, told=progress)
     progress.step(3)
     count = len(result.rows)
-    for first in range(0, count, uploads.BATCH):
+    for first in range(0, count, uploads.STAGING_BATCH_SIZE):
         progress(first, count)
         db.run(
-            uploads.stage,
+            uploads.stage_upload_rows,
             act,
             upload_id=upload_id,
             pairs=compared.pairs,
             first=first,
-            last=min(first + uploads.BATCH, count),
+            last=min(first + uploads.STAGING_BATCH_SIZE, count),
         )
     progress(count, count)
     return result, compared
 
 
-def _with_place(error: spreadsheet.ReadError) -> PortalError:
+def _add_line_number(error: spreadsheet.ReadError) -> PortalError:
     """Add the line number to the error's message, as a task has no form to display it in."""
     if not error.line:
         return error
@@ -155,7 +169,7 @@ def _with_place(error: spreadsheet.ReadError) -> PortalError:
     return spreadsheet.ReadError(message, line=error.line, column=error.column)
 
 
-def _what_was_read(rows: int, left_out: int) -> LazyMessage:
+def _read_summary_message(rows: int, left_out: int) -> LazyMessage:
     read = msg_plural(
         "%(n)s work was read. Look at the preview, and confirm it.",
         "%(n)s works were read. Look at the preview, and confirm it.",
@@ -170,32 +184,36 @@ def _what_was_read(rows: int, left_out: int) -> LazyMessage:
 # --- Error report ---
 
 
-def ask_remarks(session: Session, act: Actor, *, campaign_id: str, member_id: str) -> str:
+def enqueue_error_report(session: Session, act: Actor, *, campaign_id: str, member_id: str) -> str:
     """Enqueue writing the pending upload with an extra column of errors, and return the task ID."""
-    upload = uploads.preview(session, act, campaign_id=campaign_id, member_id=member_id, most=0).upload
-    return tasks.ask(
+    upload = uploads.get_upload_preview(
+        session, act, campaign_id=campaign_id, member_id=member_id, most=0
+    ).upload
+    return tasks.enqueue_task(
         session,
         act,
-        kind=REMARKS,
-        key=f"{REMARKS}:{upload.id}:{act.language}",
+        kind=ERROR_REPORT_TASK,
+        key=f"{ERROR_REPORT_TASK}:{upload.id}:{act.language}",
         title=msg("“%(name)s” with a column that says what is wrong", name=upload.file_name),
-        steps=(Step(msg("Write the file")),),
+        steps=(TaskStep(msg("Write the file")),),
         payload={"campaign_id": campaign_id, "member_id": member_id},
         onward=NextLink(f"/campaigns/{campaign_id}/works/preview", msg("Look at the preview")),
     )
 
 
-def remarker(files: Files) -> Work:
+def make_error_report_handler(files: TempFileStore) -> TaskHandler:
     """Return the task handler that writes the error report for the currently pending upload."""
 
-    def remark(act: Actor, payload: Mapping[str, Any], progress: Progress) -> TaskResult:
+    def remark(act: Actor, payload: Mapping[str, Any], progress: TaskProgress) -> TaskResult:
         progress.step(0)
-        preview = db.read(uploads.preview, act, **payload)
-        _upload, data = db.read(uploads.file_of, act, **payload)
+        preview = db.read(uploads.get_upload_preview, act, **payload)
+        _upload, data = db.read(uploads.get_upload_file, act, **payload)
         if data is None:
             data = files.get(preview.upload.file_digest)
-        report = error_report.write(data, preview.how, preview.mapping.row, preview.problems, act.language)
-        file = File(
+        report = error_report.write_error_report(
+            data, preview.how, preview.mapping.row, preview.problems, act.language
+        )
+        file = TaskFile(
             files.put(report.data), report.named(preview.upload.file_name), report.mimetype, len(report.data)
         )
         message = msg_plural(
@@ -209,7 +227,7 @@ def remarker(files: Files) -> Work:
 # --- Confirming an upload ---
 
 
-def ask_confirm(
+def enqueue_confirm_upload(
     session: Session, act: Actor, *, campaign_id: str, member_id: str, shown: str, add: bool
 ) -> str | None:
     """Enqueue confirming a large upload and return the task ID. For a small one, just return None.
@@ -217,22 +235,22 @@ def ask_confirm(
     *shown* and *add* are as in `uploads.confirm_upload`, which repeats the checks.
     """
     require_permission(act, Permission.works_upload, member_id=member_id)
-    upload = uploads.preview(session, act, campaign_id=campaign_id, member_id=member_id).upload
+    upload = uploads.get_upload_preview(session, act, campaign_id=campaign_id, member_id=member_id).upload
     if upload.rows <= spreadsheet.SMALL_ROWS:
         return None
-    return tasks.ask(
+    return tasks.enqueue_task(
         session,
         act,
-        kind=CONFIRM,
-        key=f"{CONFIRM}:{campaign_id}:{member_id}:{shown}:{add}",
+        kind=CONFIRM_UPLOAD_TASK,
+        key=f"{CONFIRM_UPLOAD_TASK}:{campaign_id}:{member_id}:{shown}:{add}",
         title=msg("Put the works of “%(name)s” into your list", name=upload.file_name),
-        steps=(Step(msg("Put the works into your list")),),
+        steps=(TaskStep(msg("Put the works into your list")),),
         payload={"campaign_id": campaign_id, "member_id": member_id, "shown": shown, "add": add},
         onward=NextLink(f"/campaigns/{campaign_id}/works", msg("To your works")),
     )
 
 
-def confirm(_act: Actor, payload: Mapping[str, Any], progress: Progress) -> TaskResult:
+def run_confirm_upload(_act: Actor, payload: Mapping[str, Any], progress: TaskProgress) -> TaskResult:
     """Confirm an upload entirely in the final transaction, as its rows are already staged."""
     progress.step(0)
 
@@ -259,29 +277,29 @@ def confirm(_act: Actor, payload: Mapping[str, Any], progress: Progress) -> Task
 # --- Duplicate detection ---
 
 
-def ask_look(session: Session, act: Actor, *, campaign_id: str, member_id: str) -> str:
+def enqueue_duplicate_scan(session: Session, act: Actor, *, campaign_id: str, member_id: str) -> str:
     """Enqueue a scan of the member's long list for duplicates, and return the task ID."""
     require_permission(act, Permission.works_edit, member_id=member_id)
     campaigns.require_joined(session, campaign_id, member_id)
-    return tasks.ask(
+    return tasks.enqueue_task(
         session,
         act,
-        kind=LOOK,
-        key=f"{LOOK}:{campaign_id}:{member_id}",
+        kind=DUPLICATE_SCAN_TASK,
+        key=f"{DUPLICATE_SCAN_TASK}:{campaign_id}:{member_id}",
         title=msg("Look for works that may stand twice"),
-        steps=(Step(msg("Compare the works with each other")),),
+        steps=(TaskStep(msg("Compare the works with each other")),),
         payload={"campaign_id": campaign_id, "member_id": member_id},
         onward=NextLink(f"/campaigns/{campaign_id}/works/doubles", msg("See what was found")),
     )
 
 
-def look(act: Actor, payload: Mapping[str, Any], progress: Progress) -> TaskResult:
+def run_duplicate_scan(act: Actor, payload: Mapping[str, Any], progress: TaskProgress) -> TaskResult:
     """Scan a list for duplicates. The final transaction saves the results."""
     progress.step(0)
-    scan = db.read(duplicates.look_through, act, **payload)
+    scan = db.read(duplicates.scan_for_duplicates, act, **payload)
 
     def last(session: Session, _act: Actor) -> LazyMessage:
-        duplicates.keep_found(session, scan)
+        duplicates.save_duplicate_scan(session, scan)
         return msg_plural("%(n)s pair was found.", "%(n)s pairs were found.", len(scan.pairs))
 
     return TaskResult(last)
@@ -290,7 +308,7 @@ def look(act: Actor, payload: Mapping[str, Any], progress: Progress) -> TaskResu
 # --- Submitting ---
 
 
-def ask_submit(
+def enqueue_submit_list(
     session: Session, act: Actor, *, campaign_id: str, member_id: str, consent: str, shown: int
 ) -> str | None:
     """Enqueue submitting a long list and return the task ID. For a short one, just return None.
@@ -299,29 +317,31 @@ def ask_submit(
     """
     require_permission(act, Permission.works_submit, member_id=member_id)
     if (
-        lists.works_list(session, act, campaign_id=campaign_id, member_id=member_id).count
+        lists.get_works_list(session, act, campaign_id=campaign_id, member_id=member_id).count
         <= spreadsheet.SMALL_ROWS
     ):
         return None
-    return tasks.ask(
+    return tasks.enqueue_task(
         session,
         act,
-        kind=SUBMIT,
-        key=f"{SUBMIT}:{campaign_id}:{member_id}:{shown}:{consent}",
+        kind=SUBMIT_LIST_TASK,
+        key=f"{SUBMIT_LIST_TASK}:{campaign_id}:{member_id}:{shown}:{consent}",
         title=msg("Submit your works list"),
-        steps=(Step(msg("Fix the list and compare it with the others")),),
+        steps=(TaskStep(msg("Fix the list and compare it with the others")),),
         payload={"campaign_id": campaign_id, "member_id": member_id, "consent": consent, "shown": shown},
         onward=NextLink(f"/campaigns/{campaign_id}/works", msg("To your works")),
     )
 
 
-def submit(_act: Actor, payload: Mapping[str, Any], progress: Progress) -> TaskResult:
+def run_submit_list(_act: Actor, payload: Mapping[str, Any], progress: TaskProgress) -> TaskResult:
     """Submit a list entirely in the final transaction, so that the submission is atomic."""
     progress.step(0)
-    return TaskResult(lambda session, act: submitted(submissions.submit(session, act, **payload)))
+    return TaskResult(
+        lambda session, act: submission_message(submissions.submit_list(session, act, **payload))
+    )
 
 
-def submitted(found: SubmissionView) -> LazyMessage:
+def submission_message(found: SubmissionView) -> LazyMessage:
     """Return the confirmation message for a new submission."""
     return msg_plural(
         "%(n)s work is submitted, as submission %(number)s.",

@@ -21,7 +21,7 @@ from pathlib import Path
 from flask import Flask
 from werkzeug.exceptions import HTTPException
 
-from portal.api.rest.operations import KEY
+from portal.api.rest.operations import IDEMPOTENCY_KEY_PATTERN
 from portal.api.v1 import OPERATIONS
 from portal.core.ids import new_id
 from tests.api import scenario
@@ -67,7 +67,7 @@ def _counting(app: Flask, counts: Counts):
     def application(environ, start):
         number, name, begun = next(numbers), "", time.monotonic()
         environ["REMOTE_ADDR"] = f"127.1.{number // 250 % 250}.{1 + number % 250}"  # Avoids rate limits.
-        if number % 10 and re.fullmatch(KEY, environ.get("HTTP_IDEMPOTENCY_KEY", "")):
+        if number % 10 and re.fullmatch(IDEMPOTENCY_KEY_PATTERN, environ.get("HTTP_IDEMPOTENCY_KEY", "")):
             # Schemathesis reuses a few keys, which would only replay.
             environ["HTTP_IDEMPOTENCY_KEY"] = new_id()
         with suppress(HTTPException):
@@ -86,7 +86,7 @@ def _counting(app: Flask, counts: Counts):
 def _settings() -> str:
     """Return the Schemathesis configuration, which mixes real values with generated ones."""
     past, soon = scenario.now().at, scenario.now().at + timedelta(days=5)
-    dictionaries = {f"path.{part}": values for part, values in scenario.things().items()}
+    dictionaries = {f"path.{part}": values for part, values in scenario.list_path_values().items()}
     dictionaries |= {f"body.{name}": [past.isoformat()] for name in ("at", "captured_at", "received_at")}
     dictionaries |= {
         "header.If-Match": ["*"],
@@ -127,7 +127,7 @@ def main(cases: str = "20000", url: str = "") -> int:
     counts, failed, seeds = Counts(), 0, count(1)
     logging.getLogger("portal.security").setLevel(logging.ERROR)
     with tempfile.TemporaryDirectory() as folder:
-        app = scenario.filled(Path(folder), url)
+        app = scenario.create_api_app(Path(folder), url)
         while counts.cases < int(cases) and not failed:
             done = run(
                 app,

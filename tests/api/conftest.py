@@ -7,21 +7,21 @@ import pytest
 from portal import db
 from portal.notifications import mailer
 from tests.api import scenario
-from tests.application.html_checks import ProofingClient
+from tests.application.html_checks import ValidatingClient
 from tests.support import db_snapshots
-from tests.support.sessions import vouch
+from tests.support.sessions import bypass_step_up
 
 
 @pytest.fixture(scope="session")
 def made_once(tmp_path_factory):
     folder, before = tmp_path_factory.mktemp("api"), mailer._mailer
-    app = scenario.filled(folder)
-    app.testing, app.test_client_class = True, ProofingClient
-    vouch(app)
+    app = scenario.create_api_app(folder)
+    app.testing, app.test_client_class = True, ValidatingClient
+    bypass_step_up(app)
     shutil.copytree(folder / "keys", folder / "keys-then")  # The log key stores what it has signed.
-    state = app, folder, db.current(), mailer.current()
-    mailer.configure(before)
-    db.use(None)
+    state = app, folder, db.get_database(), mailer.get_mailer()
+    mailer.configure_mailer(before)
+    db.set_database(None)
     yield state
     state[2].dispose()
 
@@ -29,8 +29,8 @@ def made_once(tmp_path_factory):
 @pytest.fixture
 def portal(made_once, database):
     app, folder, source, its_mailer = made_once
-    mailer.configure(its_mailer)
-    db_snapshots.filled(source.url, lambda: db_snapshots.copy_all(source, database))
+    mailer.configure_mailer(its_mailer)
+    db_snapshots.fill_or_restore(source.url, lambda: db_snapshots.copy_all(source, database))
     yield app
     shutil.copytree(folder / "keys-then", folder / "keys", dirs_exist_ok=True)
 
@@ -38,7 +38,7 @@ def portal(made_once, database):
 @pytest.fixture
 def api(portal):
     """Return an API client with a case manager's token that has every scope."""
-    return scenario.program(portal)
+    return scenario.create_api_client(portal)
 
 
 @pytest.fixture

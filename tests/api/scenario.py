@@ -12,7 +12,7 @@ from flask import Flask
 
 from portal import db
 from portal.api.auth import tokens
-from portal.api.rest.operations import PREFIX, Operation
+from portal.api.rest.operations import API_PREFIX, Operation
 from portal.api.rest.scopes import Scope
 from portal.app import create_app
 from portal.config import Settings
@@ -39,19 +39,19 @@ def now() -> Actor:
 
 
 def brief() -> str:
-    return examples.example("brief.toml", now().at.date())
+    return examples.load_example_brief("brief.toml", now().at.date())
 
 
-def filled(folder: Path, url: str = "") -> Flask:
+def create_api_app(folder: Path, url: str = "") -> Flask:
     """Create the application with its data, on SQLite or the empty database at *url*, now current."""
     url = url or f"sqlite:///{folder / 'rensho.db'}"
     app = create_app(Settings(data_dir=folder, database_url=url, secret_key="s" * 40, demo=True))
-    db.migrate(db.current())
-    campaign_id = demo.fill(now().at, app.extensions["rensho-house"])
-    demo_after_issue.finish(app)
+    db.run_migrations(db.get_database())
+    campaign_id = demo.create_demo_data(now().at, app.extensions["rensho-house"])
+    demo_after_issue.finish_demo_campaign(app)
     act = demo_after_issue._staff(Role.case_manager)
     revision = scenario.publish_draft(
-        act, campaign_id, briefs.read_toml(brief().encode(), "brief"), "Once more."
+        act, campaign_id, briefs.brief_from_toml(brief().encode(), "brief"), "Once more."
     )
     db.run(
         signoffs.open_round, act, letter_id=revision.letter_id, rule="1", deadline=act.at + timedelta(days=3)
@@ -60,11 +60,11 @@ def filled(folder: Path, url: str = "") -> Flask:
 
 
 def column(query: str) -> list:
-    with db.current().read.connect() as connection:
+    with db.get_database().read.connect() as connection:
         return list(connection.scalars(sa.text(query)))
 
 
-def things() -> dict[str, list[str]]:
+def list_path_values() -> dict[str, list[str]]:
     """Return the existing values of each path parameter, oldest first."""
     ids = {part: column(f"SELECT id FROM {table} ORDER BY id") for part, table in TABLES.items()}
     return ids | {
@@ -74,7 +74,9 @@ def things() -> dict[str, list[str]]:
 
 
 def address(operation: Operation) -> str:
-    return PREFIX + operation.path.format(**{part: values[0] for part, values in things().items()})
+    return API_PREFIX + operation.path.format(
+        **{part: values[0] for part, values in list_path_values().items()}
+    )
 
 
 def colleague(*roles: Role, member_id: str | None = None) -> Actor:
@@ -85,16 +87,16 @@ def colleague(*roles: Role, member_id: str | None = None) -> Actor:
     seat = db.run(
         members.add_seat, now(), person_id=person.id, member_id=member_id, roles=roles or [Role.case_manager]
     )
-    return scenario.acting(seat, now().at)
+    return scenario.actor_for_seat(seat, now().at)
 
 
-def token(act: Actor | None = None, **kw) -> tokens.Made:
+def token(act: Actor | None = None, **kw) -> tokens.CreatedToken:
     """Create an API token, by default with every scope and for a new case manager."""
     given = {"name": "Statistics", "valid_for": timedelta(days=9), "scopes": list(Scope)} | kw
-    return db.run(tokens.create, act or colleague(), **given)
+    return db.run(tokens.create_token, act or colleague(), **given)
 
 
-def program(app: Flask, secret: str = ""):
+def create_api_client(app: Flask, secret: str = ""):
     client = app.test_client()
     client.environ_base["HTTP_AUTHORIZATION"] = f"Bearer {secret or token().secret}"
     return client

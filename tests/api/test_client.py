@@ -20,8 +20,8 @@ def run(portal):
 
 
 def test_a_list_is_whole_in_every_format(run, monkeypatch):
-    monkeypatch.setattr(client, "MOST", 5)
-    ids = scenario.things()["member_id"]
+    monkeypatch.setattr(client, "MAX_PAGE_SIZE", 5)
+    ids = scenario.list_path_values()["member_id"]
     assert run("list-members", "-Hc", "id").stdout.split() == ids
     assert [one["id"] for one in json.loads(run("list-members", "--format=json").stdout)] == ids
     book = CalamineWorkbook.from_filelike(io.BytesIO(run("list-members", "--format=xlsx").stdout_bytes))
@@ -39,7 +39,7 @@ def test_a_list_is_whole_in_every_format(run, monkeypatch):
 
 
 def test_an_edit_keeps_the_rest_and_an_item_is_one_line(run):
-    campaign = scenario.things()["campaign_id"][0]
+    campaign = scenario.list_path_values()["campaign_id"][0]
     before = run("get-campaign", campaign, "-Hc", "addressee").stdout
     assert (
         run("edit-campaign", campaign, "summary.en=a\tb\nc\\", "-Hc", "summary.en,addressee").stdout
@@ -53,14 +53,14 @@ def test_a_file_goes_there_and_back_for_an_oauth_client(run, tmp_path):
     clip.write_bytes(bytes(range(256)))
     fields = "title.ja=動画", "captured_at=2025-10-01T09:00:00+09:00", f"file=@{clip}", "pictured:=false"
     exhibit, at = run(
-        "add-exhibit", scenario.things()["campaign_id"][0], *fields, "-Hc", "id,captured_at", **env
+        "add-exhibit", scenario.list_path_values()["campaign_id"][0], *fields, "-Hc", "id,captured_at", **env
     ).stdout.split()
     assert at == "2025-10-01T00:00:00Z"
     assert run("download-exhibit", exhibit, **env).stdout_bytes == clip.read_bytes()
 
 
 def test_an_answer_that_is_lost_makes_nothing_twice(run, monkeypatch):
-    once, lost, before = client.Client._once, [], scenario.things()["member_id"]
+    once, lost, before = client.ApiClient._once, [], scenario.list_path_values()["member_id"]
 
     def lose_the_first(*given):
         lost.append(once(*given))
@@ -68,13 +68,13 @@ def test_an_answer_that_is_lost_makes_nothing_twice(run, monkeypatch):
             raise ConnectionResetError
         return lost[-1]
 
-    monkeypatch.setattr(client.Client, "_once", lose_the_first)
+    monkeypatch.setattr(client.ApiClient, "_once", lose_the_first)
     made = run("create-member", "names.en=Kumo", "category=games", "-Hc", "id").stdout.strip()
-    assert scenario.things()["member_id"] == [*before, made]
+    assert scenario.list_path_values()["member_id"] == [*before, made]
 
 
 def test_refusals_are_sentences_and_a_status(run, monkeypatch):
-    monkeypatch.setattr(client, "PAUSES", ())
+    monkeypatch.setattr(client, "RETRY_DELAYS", ())
     for result, said in (
         (run("create-member", "names.en=Kumo"), "category: Please fill this in."),
         (run("create-member", "weight:=x"), "cannot be read"),

@@ -22,14 +22,14 @@ from tests.support.sessions import client_for
 
 def test_every_list_is_a_table(portal, api):
     assert {name for name, one in OPERATIONS.items() if one.paging} == {
-        f"list_{name}" for name in (*exports.TABLES, "works")
+        f"list_{name}" for name in (*exports.EXPORT_TABLES, "works")
     }
     for submission in api.get(api_scenario.address(OPERATIONS["list_submissions"])).json["items"][:2]:
         api.post(f"/api/v1/submissions/{submission['id']}/return", json={"reason": "One is missing."})
         member = next(
             one for one in demo_after_issue._signatories() if one.member_id == submission["member_id"]
         )
-        scenario.give_works(
+        scenario.submit_works_file(
             member, submission["campaign_id"], b"title,kind,year\nHarbour Lights,film,2001\n", "works.csv"
         )
     api.post("/api/v1/members", json={"names": {"en": "=1+1"}, "category": "games"})
@@ -45,7 +45,7 @@ def test_every_list_is_a_table(portal, api):
 
     found = {
         name: list(csv.DictReader(io.StringIO(exported(name, "csv").decode("utf-8-sig"))))
-        for name in exports.TABLES
+        for name in exports.EXPORT_TABLES
     }
     assert [name for name, rows in found.items() if not rows] == []
     for name, table in (
@@ -70,7 +70,7 @@ def test_every_list_is_a_table(portal, api):
 
 def test_a_sheet_cuts_nothing_silently():
     with pytest.raises(Conflict):
-        tabular.file("xlsx", "log", ["content"], [["x" * 32_768]])
+        tabular.write_export_file("xlsx", "log", ["content"], [["x" * 32_768]])
 
 
 def subscribed(browser) -> str:
@@ -82,7 +82,7 @@ def test_a_calendar_has_the_deadlines_of_its_seat(portal, api):
         feed = portal.test_client().get(subscribed(client_for(portal, person_id)))
         return {one["UID"]: one for one in Calendar.from_ical(feed.data).events}
 
-    vote = api.get(f"/api/v1/rounds/{api_scenario.things()['round_id'][-1]}").json
+    vote = api.get(f"/api/v1/rounds/{api_scenario.list_path_values()['round_id'][-1]}").json
     demands = api.get(f"/api/v1/campaigns/{vote['campaign_id']}/demands").json["items"]
     found = events(next(demo_after_issue._signatories()).person_id)
     assert found.pop(f"{vote['id']}@rensho").start.isoformat()[:19] == vote["deadline"][:19]
@@ -103,7 +103,9 @@ def test_a_calendars_address_opens_nothing_else_and_can_be_ended(portal):
         stranger.get(one).status_code for one in (old, new, f"/calendar/{api_scenario.token().secret}.ics")
     ] == [404, 200, 404]
     assert (
-        api_scenario.program(portal, new[len("/calendar/") : -len(".ics")]).get("/api/v1/members").status_code
+        api_scenario.create_api_client(portal, new[len("/calendar/") : -len(".ics")])
+        .get("/api/v1/members")
+        .status_code
         == 401
     )
     submit(browser, "/calendar/end", on="/calendar")

@@ -90,8 +90,8 @@ def test_from_the_registry_to_the_response(portal, call):
     assert call("campaigns.download_exhibit", exhibit.id).payload.read() == b"clip"
 
     for one, title in zip(people, ("Harbour", "Lantern", "Snowfield"), strict=True):
-        db.run(campaigns.answer, one, campaign_id=campaign.id, member_id=one.member_id, join=True)
-        scenario.give_works(one, campaign.id, f"title,kind\n{title},film\n".encode(), "works.csv")
+        db.run(campaigns.answer_invitation, one, campaign_id=campaign.id, member_id=one.member_id, join=True)
+        scenario.submit_works_file(one, campaign.id, f"title,kind\n{title},film\n".encode(), "works.csv")
     for submission in call("works.list_submissions", campaign.id).items:
         assert call("works.accept_submission", submission.id).state == "accepted"
     assert [one.title for one in call("works.list_works", submission.id).items] == ["Snowfield"]
@@ -114,7 +114,7 @@ def test_from_the_registry_to_the_response(portal, call):
     assert not call("rounds.get_quorum", vote.id).reached
 
     for one in islice(demo_after_issue._signatories(), 2):
-        scenario.approve(one, vote.id)
+        scenario.approve_round(one, vote.id)
     assert [one.decision for one in call("rounds.list_signoffs", vote.id).items] == [
         "approve",
         "approve",
@@ -125,9 +125,13 @@ def test_from_the_registry_to_the_response(portal, call):
     officer = demo_after_issue._staff(Role.officer)
     frame = db.read(signoffs.get_round, officer, round_id=vote.id).frame_digest
     db.run(
-        signoffs.countersign, officer, round_id=vote.id, revision_digest=revision.digest, frame_digest=frame
+        signoffs.countersign_letter,
+        officer,
+        round_id=vote.id,
+        revision_digest=revision.digest,
+        frame_digest=frame,
     )
-    scenario.issue(
+    scenario.issue_letter(
         api_scenario.colleague(),
         draft.id,
         portal.extensions["rensho-house"],

@@ -6,17 +6,22 @@ from flask import Flask
 from portal import db
 from portal.api.auth import tokens
 from portal.core.digest import digest_bytes
-from tests.application.small_app import seated, submit
-from tests.correspondence.conftest import PROJECTION, SEALED, LetterOut, fill
+from tests.application.small_app import client_with_new_seat, submit
+from tests.correspondence.conftest import (
+    PROJECTION,
+    SEALED,
+    CorrespondenceFixture,
+    create_correspondence_fixture,
+)
 from tests.correspondence.test_views import publish
 
 
 @pytest.fixture
-def out(app: Flask) -> LetterOut:
-    return fill()
+def out(app: Flask) -> CorrespondenceFixture:
+    return create_correspondence_fixture()
 
 
-def test_published_letters(app: Flask, out: LetterOut) -> None:
+def test_published_letters(app: Flask, out: CorrespondenceFixture) -> None:
     client = app.test_client()
     assert client.get("/api/v1/letters").json == {"items": [], "next_cursor": None}
     assert client.get("/api/v1/letters/ABC-2026-0001").status_code == 404
@@ -29,7 +34,7 @@ def test_published_letters(app: Flask, out: LetterOut) -> None:
     assert whole["published_at"] == "2026-12-01T00:00:00Z"
 
 
-def test_verify(app: Flask, out: LetterOut) -> None:
+def test_verify(app: Flask, out: CorrespondenceFixture) -> None:
     client = app.test_client()
     digest = digest_bytes(SEALED["addressee"])
     unknown = client.post("/api/v1/verify", json={"sha256": "ab" * 32}).json
@@ -72,23 +77,23 @@ def test_the_page_lists_what_there_is(app: Flask) -> None:
 # --- the staff's pages ----------------------------------------------------------------------------
 
 
-def test_making_and_revoking_a_token(app: Flask, out: LetterOut) -> None:
-    admin, stranger = seated(app, out.staff), app.test_client()
+def test_making_and_revoking_a_token(app: Flask, out: CorrespondenceFixture) -> None:
+    admin, stranger = client_with_new_seat(app, out.staff), app.test_client()
     made = submit(admin, "/api/tokens", name="statistics", days="30", scopes="members:read")
     assert made.status_code == 200
     token = made.text.partition("rensho_")[2].partition("<")[0]
     headers = {"Authorization": f"Bearer rensho_{token}"}
     assert stranger.get("/api/v1/members", headers=headers).status_code == 200
     assert f"rensho_{token}" not in admin.get("/api/tokens").text  # shown once
-    (view,) = db.read(tokens.tokens, out.staff)
+    (view,) = db.read(tokens.list_tokens, out.staff)
     assert submit(admin, f"/api/tokens/{view.id}/revoke", on="/api/tokens").status_code == 303
     assert stranger.get("/api/v1/members", headers=headers).status_code == 401
     assert submit(admin, "/api/tokens", name="", days="30").status_code == 422
     assert submit(admin, "/api/tokens", name="x", days="999").status_code == 422
 
 
-def test_registering_a_webhook(app: Flask, out: LetterOut) -> None:
-    admin = seated(app, out.staff)
+def test_registering_a_webhook(app: Flask, out: CorrespondenceFixture) -> None:
+    admin = client_with_new_seat(app, out.staff)
     made = submit(
         admin, "/api/webhooks", url="https://hooks.example/rensho", kinds="letters:letter:\nsignoffs:"
     )
@@ -101,7 +106,7 @@ def test_registering_a_webhook(app: Flask, out: LetterOut) -> None:
         assert submit(admin, "/api/webhooks", url=url).status_code == 422
     from portal.api.webhooks import service as webhooks
 
-    (endpoint,) = db.read(webhooks.endpoints, out.staff)
+    (endpoint,) = db.read(webhooks.list_endpoints, out.staff)
     assert endpoint.kinds == ("letters:letter:", "signoffs:")
     page = f"/api/webhooks/{endpoint.id}"
     assert "whsec_" in submit(admin, page).text
@@ -111,7 +116,7 @@ def test_registering_a_webhook(app: Flask, out: LetterOut) -> None:
 
 
 @pytest.mark.asvs("2.4.1")
-def test_verifying_is_throttled_as_on_the_page(app: Flask, out: LetterOut) -> None:
+def test_verifying_is_throttled_as_on_the_page(app: Flask, out: CorrespondenceFixture) -> None:
     client = app.test_client()
     answers = [client.post("/api/v1/verify", json={"sha256": "ab" * 32}).status_code for _ in range(61)]
     assert answers[:60] == [200] * 60
@@ -121,7 +126,7 @@ def test_verifying_is_throttled_as_on_the_page(app: Flask, out: LetterOut) -> No
 
 
 @pytest.mark.parametrize("address", ["/api/tokens", "/api/webhooks"])
-def test_members_do_not_see_the_staffs_pages(app: Flask, out: LetterOut, address: str) -> None:
-    refused = seated(app, out.one).get(address)
+def test_members_do_not_see_the_staffs_pages(app: Flask, out: CorrespondenceFixture, address: str) -> None:
+    refused = client_with_new_seat(app, out.one).get(address)
     assert (refused.status_code, refused.mimetype) == (403, "text/html")
     assert app.test_client().get(address).status_code == 303

@@ -16,11 +16,11 @@ from portal.config import Settings
 from portal.db import Base
 from portal.notifications import mailer
 from portal.rehearsal import demo
-from tests.application.crawl import Reading, crawl, parameterless
-from tests.application.demo_after_issue import finish
-from tests.application.html_checks import ProofingClient
+from tests.application.crawl import CrawlResult, crawl, list_parameterless_urls
+from tests.application.demo_after_issue import finish_demo_campaign
+from tests.application.html_checks import ValidatingClient
 from tests.support.network import no_network  # noqa: F401 - autouse
-from tests.support.sessions import begin, vouch
+from tests.support.sessions import bypass_step_up, start_test_session
 
 
 @dataclass(frozen=True)
@@ -30,7 +30,7 @@ class Installation:
     app: Flask
     database: db.Database
     mailer: mailer.Mailer
-    readings: dict[str, Reading] = field(default_factory=dict)
+    readings: dict[str, CrawlResult] = field(default_factory=dict)
     """Cached crawl results, by persona name."""
 
 
@@ -62,7 +62,7 @@ def installation(
     """Return the demo as ``make run`` creates it, or after its letter has been issued and answered."""
     if request.param not in installations:
         installations[request.param] = _install(request.param, tmp_path_factory.mktemp("installation"))
-        mailer.configure(None)  # The `app` fixture configures it for each test.
+        mailer.configure_mailer(None)  # The `app` fixture configures it for each test.
     return installations[request.param]
 
 
@@ -72,23 +72,23 @@ def _install(state: str, folder: Path) -> Installation:
     )
     app = create_app(settings)
     app.testing = True  # Raise unexpected errors instead of rendering an error page.
-    app.test_client_class = ProofingClient
-    vouch(app)
-    database = db.current()
-    db.migrate(database)
-    demo.ensure(datetime.now(UTC), app.extensions["rensho-house"])
+    app.test_client_class = ValidatingClient
+    bypass_step_up(app)
+    database = db.get_database()
+    db.run_migrations(database)
+    demo.ensure_demo_data(datetime.now(UTC), app.extensions["rensho-house"])
     if state == "after the letter":
-        finish(app)
-    return Installation(app, database, mailer.current())
+        finish_demo_campaign(app)
+    return Installation(app, database, mailer.get_mailer())
 
 
 @pytest.fixture
 def app(installation: Installation) -> Iterator[Flask]:
     """Yield the application, with its own database and mailer made current."""
-    db.use(installation.database)
-    mailer.configure(installation.mailer)
+    db.set_database(installation.database)
+    mailer.configure_mailer(installation.mailer)
     yield installation.app
-    db.use(None)
+    db.set_database(None)
 
 
 _SEATS = """
@@ -118,33 +118,35 @@ def personas(app: Flask, installation: Installation) -> Mapping[str, Persona]:
 
 
 @pytest.fixture
-def reading(installation: Installation, personas: Mapping[str, Persona]) -> Callable[[str], Reading]:
+def reading(installation: Installation, personas: Mapping[str, Persona]) -> Callable[[str], CrawlResult]:
     """Return a function that crawls all pages a persona can reach, linked or not. Results are cached."""
 
-    def read(name: str) -> Reading:
+    def read(name: str) -> CrawlResult:
         if name not in installation.readings:
             client = sign_in(installation.app, personas[name])
             before = digests(installation)
-            result = installation.readings[name] = crawl(client, ["/", *parameterless(installation.app)])
+            result = installation.readings[name] = crawl(
+                client, ["/", *list_parameterless_urls(installation.app)]
+            )
             result.changed = [table for table, now in digests(installation).items() if now != before[table]]
         return installation.readings[name]
 
     return read
 
 
-def sign_in(app: Flask, persona: Persona) -> ProofingClient:
+def sign_in(app: Flask, persona: Persona) -> ValidatingClient:
     """Return a test client signed in as *persona*."""
-    client: ProofingClient = app.test_client()
+    client: ValidatingClient = app.test_client()
     if persona.person_id is not None:
-        entered = begin(persona.person_id, persona.seat_id)
+        entered = start_test_session(persona.person_id, persona.seat_id)
         with client.session_transaction() as cookie:
             cookie["_user_id"] = entered.token
             cookie["_fresh"] = True
     return client
 
 
-ALLOWED = {"session": {"last_seen_at"}}
-LEFT_OUT = {"throttle", "letter_editor"}
+COLUMNS_CHANGED_BY_GET = {"session": {"last_seen_at"}}
+TABLES_CHANGED_BY_GET = {"throttle", "letter_editor"}
 
 
 def digests(installation: Installation) -> dict[str, str]:
@@ -152,9 +154,13 @@ def digests(installation: Installation) -> dict[str, str]:
     result = {}
     with installation.database.read.connect() as connection:
         for table in Base.metadata.sorted_tables:
-            if table.name in LEFT_OUT:
+            if table.name in TABLES_CHANGED_BY_GET:
                 continue
-            columns = [column for column in table.columns if column.name not in ALLOWED.get(table.name, ())]
+            columns = [
+                column
+                for column in table.columns
+                if column.name not in COLUMNS_CHANGED_BY_GET.get(table.name, ())
+            ]
             rows = sorted(repr(tuple(row)) for row in connection.execute(sa.select(*columns)))
             result[table.name] = sha256("\n".join(rows).encode()).hexdigest()
     return result

@@ -9,23 +9,23 @@ from urllib.parse import urldefrag, urljoin, urlsplit
 from flask import Flask
 from werkzeug.test import TestResponse
 
-from tests.application.html_checks import Improper, ProofingClient, links, page
+from tests.application.html_checks import InvalidPage, ValidatingClient, links, page
 from tests.support.tiers import SOAK
 
 _IDS = re.compile(r"[0-9a-f]{32}|[0-9]+|[A-Z]{2,6}-(?:R-)?[0-9]{4}-[0-9]{4}|(?<=/invitation/)[^/?]+")
-MOST = 400
-ALIKE = 4
+MAX_PAGES = 400
+MAX_SIMILAR_PAGES = 4
 """Number of pages to fetch among those whose URLs differ only in IDs."""
 
 
-class Alike:
+class SimilarUrlFilter:
     """A URL filter that accepts only the first *most* of the URLs that differ only in IDs.
 
     Each single sort order or filter of a table is accepted once, and so is each combination of parameter
     names. Otherwise a board's columns times its filters would use up the whole crawl.
     """
 
-    def __init__(self, most: int = ALIKE) -> None:
+    def __init__(self, most: int = MAX_SIMILAR_PAGES) -> None:
         self.most = most
         self._seen: dict[tuple[str, ...], set[str]] = {}
 
@@ -41,7 +41,7 @@ class Alike:
         return True
 
 
-def parameterless(app: Flask) -> list[str]:
+def list_parameterless_urls(app: Flask) -> list[str]:
     """Return the URLs of all GET routes that have no parameters."""
     return sorted(
         rule.rule for rule in app.url_map.iter_rules() if "GET" in (rule.methods or ()) and not rule.arguments
@@ -49,7 +49,7 @@ def parameterless(app: Flask) -> list[str]:
 
 
 @dataclass
-class Reading:
+class CrawlResult:
     """The responses of a crawl by URL, and for each linked URL the first page that linked to it."""
 
     answers: dict[str, TestResponse] = field(default_factory=dict)
@@ -59,12 +59,12 @@ class Reading:
 
 
 def crawl(
-    client: ProofingClient,
+    client: ValidatingClient,
     starts: list[str],
     look: Callable[[str, TestResponse], object] | None = None,
     *,
     alike_pages: int = 2,
-) -> Reading:
+) -> CrawlResult:
     """Fetch *starts* and the pages they link to. *look* gets each response while its parse is cached.
 
     Of similar pages, *alike_pages* are fetched (`MAX_SIMILAR_PAGES` in the soak). Raises `InvalidPage` at the
@@ -72,17 +72,17 @@ def crawl(
     """
     improper: list[str] = []
     reading, alike, waiting = (
-        Reading(),
-        Alike(ALIKE if SOAK else alike_pages),
+        CrawlResult(),
+        SimilarUrlFilter(MAX_SIMILAR_PAGES if SOAK else alike_pages),
         deque(starts),
     )
-    while waiting and len(reading.answers) < MOST:
+    while waiting and len(reading.answers) < MAX_PAGES:
         address = waiting.popleft()
         if not alike.takes(address):
             continue
         try:
             response = client.get(address)
-        except Improper as error:
+        except InvalidPage as error:
             improper.append(str(error))
             continue
         reading.answers[address] = response
@@ -93,15 +93,15 @@ def crawl(
             leads = links(page(response.text, address))
         elif response.status_code in {302, 303}:
             leads = [response.headers["Location"]]
-        for target in filter(None, (local(address, href) for href in leads)):
+        for target in filter(None, (resolve_local_url(address, href) for href in leads)):
             reading.led_to.setdefault(target, address)
             waiting.append(target)
     if improper:
-        raise Improper("\n".join(improper))
+        raise InvalidPage("\n".join(improper))
     return reading
 
 
-def local(base: str, href: str) -> str:
+def resolve_local_url(base: str, href: str) -> str:
     """Resolve *href* against *base* to a path in the portal. Return an empty string if it is external."""
     parts = urlsplit(urljoin(f"http://localhost{base}", urldefrag(href).url))
     if parts.scheme != "http" or parts.netloc != "localhost":

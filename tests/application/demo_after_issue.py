@@ -12,7 +12,7 @@ from portal.core.errors import PortalError
 from portal.core.permissions import Role
 from portal.correspondence import service as correspondence
 from portal.correspondence.escalation import mandates
-from portal.correspondence.service import Assessment, Attachment, Channel
+from portal.correspondence.service import Assessment, Attachment, DeliveryChannel
 from portal.letters import service as letters
 from portal.letters import supplements
 from portal.members import service as members
@@ -20,47 +20,48 @@ from portal.rehearsal import scenario
 from portal.signoffs import service as signoffs
 
 
-def finish(app: Flask) -> None:
+def finish_demo_campaign(app: Flask) -> None:
     """Approve, countersign, issue and publish the demo's letter, and add its correspondence."""
     house, worker = app.extensions["rensho-house"], app.extensions["rensho-worker"]()
-    letter_id, voters = countersigned()
-    issue = scenario.issue(_staff(Role.case_manager), letter_id, house, worker)
-    db.run(letters.publish, _staff(Role.case_manager), issue_id=issue.id)
+    letter_id, voters = approve_and_countersign()
+    issue = scenario.issue_letter(_staff(Role.case_manager), letter_id, house, worker)
+    db.run(letters.publish_issue, _staff(Role.case_manager), issue_id=issue.id)
     _correspond(app, issue.id, voters[0])
     worker.drain(datetime.now(UTC))
 
 
-def countersigned() -> tuple[str, list[Actor]]:
+def approve_and_countersign() -> tuple[str, list[Actor]]:
     """Approve until the quorum is met, then countersign. Return the letter's ID and all signatories."""
-    with db.current().read.connect() as connection:
+    with db.get_database().read.connect() as connection:
         round_id, letter_id = connection.execute(
             sa.text("SELECT id, letter_id FROM round WHERE state = 'open'")
         ).one()
     voters = list(_signatories())
     for act in voters:
-        if not db.read(lambda session, act: signoffs.verdict(session, round_id, act.at), act).reached:
+        if not db.read(lambda session, act: signoffs.get_verdict(session, round_id, act.at), act).reached:
             _approve(act, round_id)
     staff, officer = _staff(Role.case_manager), _staff(Role.officer)
     round_ = db.run(signoffs.close_round, staff, round_id=round_id)
     shown = {"revision_digest": round_.revision_digest, "frame_digest": round_.frame_digest}
-    db.run(signoffs.countersign, officer, round_id=round_id, **shown)
+    db.run(signoffs.countersign_letter, officer, round_id=round_id, **shown)
     return letter_id, voters
 
 
 def _signatories() -> Iterator[Actor]:
     """Yield an actor for each member's signatory."""
-    with db.current().read.connect() as connection:
+    with db.get_database().read.connect() as connection:
         ids = connection.scalars(sa.text("SELECT id FROM member ORDER BY id")).all()
     for member_id in ids:
         seats = db.read(
-            lambda session, _a, one=member_id: members.live_seats(session, one, Role.signatory), _system()
+            lambda session, _a, one=member_id: members.list_active_seats(session, one, Role.signatory),
+            _system(),
         )
-        yield from (scenario.acting(seat, datetime.now(UTC)) for seat in seats[:1])
+        yield from (scenario.actor_for_seat(seat, datetime.now(UTC)) for seat in seats[:1])
 
 
 def _staff(role: Role) -> Actor:
-    seats = db.read(lambda session, _act: members.live_seats(session, None, role), _system())
-    return scenario.acting(seats[0], datetime.now(UTC))
+    seats = db.read(lambda session, _act: members.list_active_seats(session, None, role), _system())
+    return scenario.actor_for_seat(seats[0], datetime.now(UTC))
 
 
 def _system() -> Actor:
@@ -69,7 +70,7 @@ def _system() -> Actor:
 
 def _approve(act: Actor, round_id: str) -> None:
     try:
-        scenario.approve(act, round_id)
+        scenario.approve_round(act, round_id)
     except PortalError:  # Not on the roll, or has not submitted its works.
         return
 
@@ -77,7 +78,7 @@ def _approve(act: Actor, round_id: str) -> None:
 def _correspond(app: Flask, issue_id: str, member: Actor) -> None:
     staff = _staff(Role.case_manager)
     files = app.extensions["rensho-house"].files
-    for channel in Channel:
+    for channel in DeliveryChannel:
         delivery = db.run(
             correspondence.prepare_delivery,
             staff,
@@ -86,7 +87,7 @@ def _correspond(app: Flask, issue_id: str, member: Actor) -> None:
             to_text="1 Model Way",
             note="The counter copy.",
         )
-        if channel is not Channel.agent:
+        if channel is not DeliveryChannel.agent:
             db.run(
                 correspondence.dispatch_delivery,
                 staff,
@@ -94,12 +95,12 @@ def _correspond(app: Flask, issue_id: str, member: Actor) -> None:
                 at=staff.at,
                 tracking="123-456",
             )
-        if channel is Channel.courier:
+        if channel is DeliveryChannel.courier:
             receipt = Attachment("受領書.pdf", files.put(b"receipt"))
             db.run(
                 correspondence.confirm_delivery, staff, delivery_id=delivery.id, at=staff.at, proof=receipt
             )
-        if channel is Channel.email:
+        if channel is DeliveryChannel.email:
             db.run(
                 correspondence.fail_delivery,
                 staff,
@@ -107,7 +108,7 @@ def _correspond(app: Flask, issue_id: str, member: Actor) -> None:
                 at=staff.at,
                 note="Came back unopened.",
             )
-    demands = db.read(correspondence.demands, staff, issue_id=issue_id)
+    demands = db.read(correspondence.list_issue_demands, staff, issue_id=issue_id)
     assessed = dict(
         zip(
             (demand.number for demand in demands),
@@ -119,7 +120,7 @@ def _correspond(app: Flask, issue_id: str, member: Actor) -> None:
         correspondence.record_response, staff, issue_id=issue_id, received_at=staff.at, from_text="The addressee",
         summary="In part.", assessed=assessed, file=Attachment("answer.pdf", files.put(b"answer")),
     )  # fmt: skip
-    campaign_id = db.read(letters.issue, staff, issue_id).campaign_id
+    campaign_id = db.read(letters.get_issue, staff, issue_id).campaign_id
     raised = db.run(
         correspondence.raise_inquiry,
         member,
@@ -129,9 +130,9 @@ def _correspond(app: Flask, issue_id: str, member: Actor) -> None:
         exhibits=[Attachment("clip.mp4", files.put(b"clip"))],
     )
     db.run(correspondence.forward_inquiry, staff, inquiry_id=raised.id)
-    db.run(mandates.place_mandate, member, campaign_id=campaign_id, given=True)
+    db.run(mandates.set_mandate, member, campaign_id=campaign_id, given=True)
     correction = {
         "en": "Exhibit 2 was captured a day later.",
         "ja": "証拠2の取得日は、正しくはその翌日です。",
     }
-    db.run(supplements.enter, staff, issue_id=issue_id, kind="correction", text=correction)
+    db.run(supplements.add_notice, staff, issue_id=issue_id, kind="correction", text=correction)

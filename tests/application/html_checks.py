@@ -19,25 +19,33 @@ _NO_LABEL = {"hidden", "submit", "button", "image", "reset"}
 _REFERENCES = ("aria-describedby", "aria-labelledby", "aria-controls")
 
 
-class Improper(AssertionError):  # noqa: N818 - a failed assertion
+class InvalidPage(AssertionError):
     """A page failed validation. The message lists all of its problems."""
 
 
 def page(html: str, where: str = "") -> Element:
     """Validate a page and return it parsed, without namespaces. Raises `InvalidPage`."""
-    root, wrong = _proofed(html)
+    root, wrong = _parse_and_validate(html)
     if wrong:
-        raise Improper(f"{where or 'page'}:\n  " + "\n  ".join(wrong))
+        raise InvalidPage(f"{where or 'page'}:\n  " + "\n  ".join(wrong))
     return root
 
 
 @lru_cache(maxsize=8)
-def _proofed(html: str) -> tuple[Element, tuple[str, ...]]:
+def _parse_and_validate(html: str) -> tuple[Element, tuple[str, ...]]:
     """Parse and validate a page. Cached, because the client, the crawler and the test each need it."""
     parser = html5lib.HTMLParser(namespaceHTMLElements=False)
     root: Element = parser.parse(html)
     wrong = [_parse_error(html, error) for error in parser.errors]
-    for check in (_whole, _ids, _inline, _forms, _labels, _references, _pictures):
+    for check in (
+        _check_document,
+        _check_ids,
+        _check_inline_code,
+        _check_forms,
+        _check_labels,
+        _check_references,
+        _check_images,
+    ):
         wrong.extend(check(root))
     return root, tuple(wrong)
 
@@ -52,7 +60,7 @@ def text_of(element: Element) -> str:
     return " ".join("".join(element.itertext()).split())
 
 
-def _whole(root: Element) -> Iterator[str]:
+def _check_document(root: Element) -> Iterator[str]:
     if not root.get("lang"):
         yield "html has no lang"
     if not text_of(root.find("head/title") if root.find("head/title") is not None else Element("x")).strip(
@@ -69,12 +77,12 @@ def _whole(root: Element) -> Iterator[str]:
         yield "there is not exactly one main"
 
 
-def _ids(root: Element) -> Iterator[str]:
+def _check_ids(root: Element) -> Iterator[str]:
     count = Counter(element.get("id") for element in root.iter() if element.get("id") is not None)
     yield from (f"id {key!r} stands {n} times" for key, n in count.items() if n > 1 or not key)
 
 
-def _inline(root: Element) -> Iterator[str]:
+def _check_inline_code(root: Element) -> Iterator[str]:
     for element in root.iter():
         if not isinstance(element.tag, str):
             continue  # An HTML comment.
@@ -89,7 +97,7 @@ def _inline(root: Element) -> Iterator[str]:
                 yield f"javascript: in {key} of {element.tag}"
 
 
-def _forms(root: Element) -> Iterator[str]:
+def _check_forms(root: Element) -> Iterator[str]:
     for form in root.iter("form"):
         if form.get("method", "get").lower() != "post":
             continue
@@ -105,7 +113,7 @@ def _forms(root: Element) -> Iterator[str]:
             yield f"form {form.get('action')!r} takes a file and is not multipart"
 
 
-def _labels(root: Element) -> Iterator[str]:
+def _check_labels(root: Element) -> Iterator[str]:
     labelled = {element.get("for") for element in root.iter("label")}
     inside = {child for label in root.iter("label") for child in label.iter()}
     for element in root.iter():
@@ -129,7 +137,7 @@ def _labels(root: Element) -> Iterator[str]:
             yield f"a link says nothing: {element.get('href')!r}"
 
 
-def _references(root: Element) -> Iterator[str]:
+def _check_references(root: Element) -> Iterator[str]:
     ids = {element.get("id") for element in root.iter()}
     for element in root.iter():
         if not isinstance(element.tag, str):
@@ -148,7 +156,7 @@ def _references(root: Element) -> Iterator[str]:
             yield f"a link leads to no {element.get('href')!r}"
 
 
-def _pictures(root: Element) -> Iterator[str]:
+def _check_images(root: Element) -> Iterator[str]:
     yield from (
         f"img {element.get('src')!r} has no alt" for element in root.iter("img") if element.get("alt") is None
     )
@@ -171,13 +179,13 @@ def _fingerprint(html: str) -> bytes:
     ).digest()
 
 
-class ProofingClient(FlaskClient):
+class ValidatingClient(FlaskClient):
     """A test client that validates every HTML response."""
 
     def open(self, *args: Any, **kw: Any) -> TestResponse:
         response = super().open(*args, **kw)
         if unsendable := [f"{name}: {value}" for name, value in response.headers if not value.isascii()]:
-            raise Improper(f"{response.request.path}: no server sends {unsendable}")
+            raise InvalidPage(f"{response.request.path}: no server sends {unsendable}")
         if (
             response.mimetype == "text/html"
             and not response.is_streamed

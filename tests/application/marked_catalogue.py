@@ -26,13 +26,13 @@ from portal import db
 from portal.config import ROOT
 from portal.core.i18n import dates, messages
 from portal.db import Base
-from portal.drafting.composition.clauses import library
+from portal.drafting.composition.clauses import load_builtin_clauses
 from portal.signoffs.rounds import coalition
 from portal.web.layout import LANGUAGE_NAMES
 
 OPEN, CLOSE = "〖", "〗"
-SPOKEN = ("title", "alt", "placeholder", "aria-label", "aria-description", "aria-roledescription")
-SILENT = {"script", "style", "code", "pre", "time", "textarea", "kbd", "samp"}
+TEXT_ATTRIBUTES = ("title", "alt", "placeholder", "aria-label", "aria-description", "aria-roledescription")
+UNTRANSLATED_TAGS = {"script", "style", "code", "pre", "time", "textarea", "kbd", "samp"}
 SAME_EVERYWHERE = (
     *("予行 / REHEARSAL", "SHA-256", "PDF", "CSV", "JSON", "XLSX", "TDMRep", "LEI", "eシール", "POST", "GET"),
     *("JST", "UTC"),
@@ -50,7 +50,7 @@ _MACHINE = re.compile(
 _CODE = re.compile(r"[a-z][a-z_:/.-]*")
 
 
-class Marks(gettext.NullTranslations):
+class MarkingTranslations(gettext.NullTranslations):
     """A catalogue that translates every message by wrapping it in marks."""
 
     def gettext(self, message: str) -> str:
@@ -63,15 +63,15 @@ class Marks(gettext.NullTranslations):
 
 
 @contextmanager
-def marking() -> Iterator[None]:
+def mark_translations() -> Iterator[None]:
     """Mark every translated message, in any language."""
-    marks = Marks()
+    marks = MarkingTranslations()
     with (
-        patch.object(messages, "catalogue", lambda _language: marks),
+        patch.object(messages, "load_catalogue", lambda _language: marks),
         patch.object(flask_babel.Domain, "get_translations", lambda _self: marks),
         # These build the letter's own text in both languages, without the catalogue.
-        patch.object(coalition, "_english", _between_marks(coalition._english)),
-        patch.object(coalition, "_japanese", _between_marks(coalition._japanese)),
+        patch.object(coalition, "_render_english", _between_marks(coalition._render_english)),
+        patch.object(coalition, "_render_japanese", _between_marks(coalition._render_japanese)),
     ):
         yield
 
@@ -97,13 +97,13 @@ class Corpus:
             values.update(_leaves([str(mail["Subject"]), body.get_content()]))
         for path in (ROOT / "portal").rglob("*.toml"):
             values.update(_leaves(tomllib.loads(path.read_text(encoding="utf-8"))))
-        for clause in library():
+        for clause in load_builtin_clauses():
             values.update(_leaves([*clause.text.values(), *clause.keep.values()]))  # Each as one line.
             values.update(words for some in clause.keep.values() for words in some)
         for tag in ("en", "ja"):
-            values.update(dates.locale_of(tag).territories.values())
+            values.update(dates.get_babel_locale(tag).territories.values())
             values.update(str(name) for name in Locale.parse(tag).languages.values())
-        values.update(dates.zones())
+        values.update(dates.list_time_zones())
         self._known = frozenset(values)
         self._words = sorted((text for text in values if len(text) > 1), key=len, reverse=True)
         self._whole = "\n".join(self._words)
@@ -170,7 +170,7 @@ def outside_marks(text: str, depth: int = 0) -> tuple[str, int]:
     return "".join(kept), depth
 
 
-def unmarked(root: Element, corpus: Corpus) -> list[str]:
+def find_untranslated(root: Element, corpus: Corpus) -> list[str]:
     """Return a page's visible or accessible texts that are neither translated nor data."""
     untranslated, depth, own = [], 0, root.get("lang", "")
 
@@ -178,11 +178,11 @@ def unmarked(root: Element, corpus: Corpus) -> list[str]:
         nonlocal depth
         if not isinstance(element.tag, str):
             return
-        silent = silent or element.tag in SILENT or element.get("lang", own) != own
+        silent = silent or element.tag in UNTRANSLATED_TAGS or element.get("lang", own) != own
         silent = (
             silent or element.get("class") == "word"
         )  # Glossary terms, which are written in each language.
-        spoken = [element.get(name, "") for name in SPOKEN]
+        spoken = [element.get(name, "") for name in TEXT_ATTRIBUTES]
         if element.tag == "input" and element.get("type") in {"submit", "button", "reset"}:
             spoken.append(element.get("value", ""))
         yield from (outside_marks(text)[0] for text in spoken if not silent)
@@ -202,7 +202,7 @@ def unmarked(root: Element, corpus: Corpus) -> list[str]:
     return untranslated
 
 
-def unmarked_text(text: str, corpus: Corpus) -> list[str]:
+def find_untranslated_text(text: str, corpus: Corpus) -> list[str]:
     """Return the parts of a plain text that are neither translated nor data, line by line."""
     kept, _ = outside_marks(text)
     return [rest.strip() for line in kept.splitlines() if (rest := corpus.rest(line))]

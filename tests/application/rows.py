@@ -36,7 +36,7 @@ def insert(session: Session, table: str, **values: Any) -> Mapping[str, Any]:
             (key,) = column.foreign_keys
             row[column.name] = insert(session, key.column.table.name)[key.column.name]
         else:
-            row[column.name] = _made_up(column)
+            row[column.name] = _placeholder_value(column)
     existing = _existing(session, columns, row)
     if existing is None:
         session.execute(sa.insert(Base.metadata.tables[table]).values(**row))
@@ -49,7 +49,7 @@ def _existing(session: Session, columns: Any, row: Mapping[str, Any]) -> Mapping
     return dict(match) if match else None
 
 
-def _made_up(column: "sa.Column[Any]") -> Any:
+def _placeholder_value(column: "sa.Column[Any]") -> Any:
     kind = column.type
     if isinstance(kind, Json):
         return {}

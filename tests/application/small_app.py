@@ -17,9 +17,9 @@ from portal.core.actor import Actor, system_actor
 from portal.core.ids import new_id
 from portal.members.authority_rules import AuthorityKind
 from portal.members.models import AuthorityState
-from tests.application.html_checks import ProofingClient
+from tests.application.html_checks import ValidatingClient
 from tests.application.rows import insert
-from tests.support.sessions import client_for, vouch
+from tests.support.sessions import bypass_step_up, client_for
 
 
 @contextmanager
@@ -29,16 +29,16 @@ def small_app(folder: Path, on: db.Database | Path, **settings) -> Iterator[Flas
         on = db.Database(f"sqlite:///{shutil.copyfile(on, folder / 'rensho.db')}")
     app = create_app(Settings(data_dir=folder, database_url=on.url, secret_key="s" * 40, **settings))
     app.testing = True
-    app.test_client_class = ProofingClient
-    vouch(app)
-    db.current().dispose()
-    db.use(on)
+    app.test_client_class = ValidatingClient
+    bypass_step_up(app)
+    db.get_database().dispose()
+    db.set_database(on)
     yield app
-    db.use(None)
+    db.set_database(None)
     on.dispose()
 
 
-def seated(app: Flask, act: Actor) -> ProofingClient:
+def client_with_new_seat(app: Flask, act: Actor) -> ValidatingClient:
     """Create a seat with the roles of *act* for its existing user, and return a signed-in client."""
     seat_id = new_id()
     roles = sorted(role.value for role in act.roles)
@@ -61,20 +61,20 @@ def seated(app: Flask, act: Actor) -> ProofingClient:
         )  # fmt: skip
 
     db.run(sit, act)
-    client: ProofingClient = client_for(app, act.person_id, seat_id)
+    client: ValidatingClient = client_for(app, act.person_id, seat_id)
     return client
 
 
-def client_of(app: Flask, act: Actor) -> ProofingClient:
+def client_of(app: Flask, act: Actor) -> ValidatingClient:
     """Return a client signed in as the user of *act*, in their existing seat."""
     now = system_actor(datetime.now(UTC))
     mine = sa.text("SELECT id FROM seat WHERE person_id = :person AND ended_at IS NULL")
     seat_id = db.read(lambda session, _act: session.scalar(mine, {"person": act.person_id}), now)
-    client: ProofingClient = client_for(app, act.person_id, seat_id)
+    client: ValidatingClient = client_for(app, act.person_id, seat_id)
     return client
 
 
-def submit(client: ProofingClient, address: str, *, on: str | None = None, **fields):
+def submit(client: ValidatingClient, address: str, *, on: str | None = None, **fields):
     """POST *fields* to *address* with the CSRF token from the page *on* (default: the same URL)."""
     html = client.get(on or address).text
     token = re.search(r'name="csrf_token"[^>]*value="([^"]+)"', html)

@@ -61,13 +61,13 @@ def fill(database):
 
 
 def test_seats_become_claims_and_back(empty):
-    config = db.migrations._migrations()
+    config = db.migrations._build_alembic_config()
     before = ScriptDirectory.from_config(config).get_revision("0013").down_revision
-    db.migrate(empty, before)
+    db.run_migrations(empty, before)
     fill(empty)
     old = "SELECT id, authority, verified_by, verified_name FROM seat ORDER BY id"
     said = rows(empty, old)
-    db.migrate(empty, "0013")
+    db.run_migrations(empty, "0013")
     claims = "SELECT seat_id, kind, basis, state, verified_by, verified_name FROM authority ORDER BY seat_id"
     assert rows(empty, claims) == [
         ("a", "stated", "Director", "verified", "d", "a"),
@@ -77,7 +77,7 @@ def test_seats_become_claims_and_back(empty):
         ("e", "stated", "Director", "claimed", None, None),  # under no name nothing bound, and nothing does
     ]
     assert "authority" not in {one["name"] for one in sa.inspect(empty.write).get_columns("seat")}
-    db.migrate(empty, before, down=True)
+    db.run_migrations(empty, before, down=True)
     # what had no effect is not given one on the way back
     assert [row for row in rows(empty, old) if row[0] in "abd"] == [row for row in said if row[0] in "abd"]
     assert rows(empty, "SELECT id, verified_name FROM seat WHERE id IN ('c', 'e') ORDER BY id") == [

@@ -10,9 +10,9 @@ from flask import Flask
 from portal import db
 from portal.app import create_app
 from portal.config import ROOT, Settings
-from portal.web.access import PUBLIC, access_of
+from portal.web.access import PUBLIC, get_endpoint_access
 from tests.application.conftest import sign_in
-from tests.application.crawl import parameterless
+from tests.application.crawl import list_parameterless_urls
 
 SCRIPTS = sorted((ROOT / "static" / "js").glob("*.js"))
 
@@ -26,10 +26,10 @@ def settings(folder: Path, **changes: object) -> Settings:
 def public_portal(tmp_path: Path) -> Flask:
     """A portal as it is run for others: over HTTPS, without demonstration."""
     app = create_app(settings(tmp_path, base_url="https://portal.association.example"))
-    database = db.current()
-    db.migrate(database)
+    database = db.get_database()
+    db.run_migrations(database)
     yield app
-    db.use(None)
+    db.set_database(None)
     database.dispose()
 
 
@@ -61,7 +61,7 @@ def test_every_cookie_over_https(public_portal: Flask) -> None:
 @pytest.mark.asvs("3.4.2", "3.5.2")
 def test_no_other_site_reads_or_preflights_anything(app: Flask, personas) -> None:
     client = sign_in(app, personas["member"])
-    for address in [*parameterless(app), "/static/img/mark.svg", "/nothing"]:
+    for address in [*list_parameterless_urls(app), "/static/img/mark.svg", "/nothing"]:
         for method in ("GET", "OPTIONS"):
             answer = client.open(address, method=method, headers={"Origin": "https://other.example"})
             assert [name for name, _value in answer.headers if name.startswith("Access-Control-")] == [], (
@@ -82,10 +82,12 @@ def test_every_text_says_its_characters(reading) -> None:
 def test_no_page_is_kept_by_browsers_or_on_the_way(app: Flask, personas) -> None:
     with app.app_context():
         closed = [
-            r.rule for r in app.url_map.iter_rules() if access_of(r.endpoint) != PUBLIC and not r.arguments
+            r.rule
+            for r in app.url_map.iter_rules()
+            if get_endpoint_access(r.endpoint) != PUBLIC and not r.arguments
         ]
     client = sign_in(app, personas["staff 1"])
-    for address in [*(one for one in closed if one in parameterless(app)), "/"]:
+    for address in [*(one for one in closed if one in list_parameterless_urls(app)), "/"]:
         assert "no-store" in client.get(address).headers["Cache-Control"], address
 
 
@@ -141,14 +143,14 @@ def test_an_unexpected_error_tells_nothing_outside_and_everything_inside(
 def test_only_the_proxies_of_the_settings_say_who_asks(tmp_path: Path, proxies: int, seen: str) -> None:
     """What the asker writes into the header comes first, what the nearest proxy adds comes last."""
     app = create_app(settings(tmp_path, trusted_proxies=proxies))
-    database = db.current()
-    db.migrate(database)
+    database = db.get_database()
+    db.run_migrations(database)
     found = []
     try:
         app.before_request(lambda: found.append(__import__("flask").request.remote_addr))
         app.test_client().get("/sign-in", headers={"X-Forwarded-For": "198.51.100.1, 203.0.113.9"})
     finally:
-        db.use(None)
+        db.set_database(None)
         database.dispose()
     assert found == [seen]
 

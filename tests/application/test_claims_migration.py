@@ -4,25 +4,25 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.works.claim_rules import NOT_OURS, Answer
+from portal.works.claim_rules import NOT_OURS, ClaimAnswer
 from tests.application.rows import insert
 from tests.application.test_migrations import VERSIONS, empty, postgres_cluster
-from tests.works.sample_lists import set_stage
+from tests.works.sample_lists import make_works_scenario
 
 __all__ = ["empty", "postgres_cluster"]
 
 
 def test_what_cannot_be_said_any_more_is_open_again(empty):
-    db.migrate(empty)
-    stage = set_stage()
+    db.run_migrations(empty)
+    stage = make_works_scenario()
     one, other = stage.one.member_id, stage.other.member_id
     said = {"member_id": one, "owner_ids": None}
     ruled = {"member_id": None, "answer": None}
 
     def decide(session, _act):
         for key, values in (
-            ("joint", {**said, "answer": Answer(ours=True).as_json()}),
-            ("given up", {**said, "answer": Answer(ours=True).as_json()}),
+            ("joint", {**said, "answer": ClaimAnswer(ours=True).as_json()}),
+            ("given up", {**said, "answer": ClaimAnswer(ours=True).as_json()}),
             ("given up", {**said, "answer": NOT_OURS.as_json()}),
             ("of one", {**ruled, "owner_ids": [one]}),
             ("of both", {**ruled, "owner_ids": sorted([one, other])}),
@@ -35,7 +35,7 @@ def test_what_cannot_be_said_any_more_is_open_again(empty):
     db.run(decide, stage.staff)
     (here,) = (path for path in VERSIONS if path.stem.endswith("claims_in_full"))
     before = VERSIONS[VERSIONS.index(here) - 1].name[:4]
-    db.migrate(empty, before, down=True)
+    db.run_migrations(empty, before, down=True)
     with empty.write.connect() as connection:
         left = connection.scalars(sa.text("SELECT key FROM works_claim ORDER BY key")).all()
         assert left == ["before", "joint", "of both"]

@@ -95,7 +95,7 @@ def drawn(names: set[str]) -> set[str]:
 
 
 def test_every_class_is_styled_and_every_styled_class_is_used() -> None:
-    sheet = assets.style_sheet(ROOT / "static")
+    sheet = assets.bundle_css(ROOT / "static")
     styled = set(re.findall(r"\.([a-z][\w-]*)", re.sub(r"\{[^{}]*\}", "{}", sheet)))
     written = "".join(path.read_text("utf-8") for path in TEMPLATES.rglob("*.html"))
     written += "".join(path.read_text("utf-8") for path in (ROOT / "static" / "js").glob("*.js"))

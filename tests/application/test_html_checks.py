@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.application.html_checks import Improper, page
+from tests.application.html_checks import InvalidPage, page
 
 GOOD = (
     '<!doctype html><html lang="en"><head><meta charset="utf-8"><title>Members – Rensho</title></head><body><main id="content">'
@@ -48,5 +48,5 @@ def test_a_good_page() -> None:
 )
 def test_a_bad_page(old: str, new: str, said: str) -> None:
     assert old in GOOD
-    with pytest.raises(Improper, match=said):
+    with pytest.raises(InvalidPage, match=said):
         page(GOOD.replace(old, new, 1))

@@ -17,7 +17,7 @@ from portal import db
 from portal.audit import commitment, log
 from portal.audit.signed_note import TlogProof
 from portal.core.actor import system_actor
-from portal.core.digest import canonical
+from portal.core.digest import canonical_json
 from portal.signoffs.receipts.verification import verify_logged
 from tests.application.conftest import Installation, Persona, sign_in
 from tests.application.rows import insert
@@ -56,7 +56,7 @@ def digests_of(words: set[str]) -> set[str]:
     return {
         sha256(data).hexdigest()
         for word in words
-        for data in (word.encode(), canonical(word), canonical({"title": word}))
+        for data in (word.encode(), canonical_json(word), canonical_json({"title": word}))
     }
 
 
@@ -132,7 +132,7 @@ def test_entries_are_commitments_but_for_letters_that_went_out(
         if not address.startswith("/log/entry/"):
             continue
         told = json.loads(data)
-        if told.get("kind") in commitment.PUBLIC:
+        if told.get("kind") in commitment.PUBLIC_KINDS:
             continue
         assert set(told) == {"v", "at", "content"}, address
         assert told["content"].startswith("sha256:")
@@ -145,7 +145,7 @@ def test_no_entry_is_the_unsalted_digest_of_what_it_is_about(installation: Insta
     with installation.database.read.connect() as connection:
         rows = connection.execute(sa.text("SELECT entry, content FROM log_entry WHERE content IS NOT NULL"))
         for entry, content in rows:
-            guess = canonical(json.loads(content))
+            guess = canonical_json(json.loads(content))
             assert sha256(guess).hexdigest() not in bytes(entry).decode()
 
 
@@ -170,17 +170,17 @@ def test_without_the_commitment_the_search_finds_it(
 
     for written_openly in (False, True):
         if written_openly:
-            monkeypatch.setattr(commitment, "is_public", lambda _kind: True)
+            monkeypatch.setattr(commitment, "is_public_kind", lambda _kind: True)
         folder = tmp_path / str(written_openly)
         folder.mkdir()
         with small_app(folder, sqlite_template) as app:
             act = system_actor(datetime.now(UTC))
             db.run(use_case, act)
             db.run(log.sign_checkpoint, act, key=app.extensions["rensho-log-key"])
-            words = secrets_of(db.current())
+            words = secrets_of(db.get_database())
             found = {
                 address
-                for address, data in served(app, db.current())
+                for address, data in served(app, db.get_database())
                 if leaks(data.decode("utf-8", "ignore"), words)
             }
         addresses = {"/log?before=1", "/log/entry/0", "/log/proof/0 (extra)", "/log/tile/entries/000.p/1"}
@@ -196,13 +196,13 @@ def test_staff_read_what_every_entry_says(app: Flask, personas) -> None:
     page = client.get("/log").text
     kinds = [line for line in page.split("<code>") if ":" in line.partition("</code>")[0]]
     assert len(kinds) >= 40
-    with db.current().read.connect() as connection:
+    with db.get_database().read.connect() as connection:
         position, kind, entry = connection.execute(
             sa.text("SELECT position, kind, entry FROM log_entry WHERE content IS NOT NULL LIMIT 1")
         ).one()
     answer = client.get(f"/log/entry/{position}/opening.json")
     assert answer.json["content"]["kind"] == kind
-    assert commitment.opens(bytes(entry), answer.json)
+    assert commitment.verify_opening(bytes(entry), answer.json)
     for name in ("anonymous", "member"):
         other = sign_in(app, personas[name])
         assert other.get(f"/log/entry/{position}/opening.json").status_code in {303, 403, 404}
@@ -214,7 +214,7 @@ def test_staff_read_what_every_entry_says(app: Flask, personas) -> None:
 
 def test_a_member_can_show_that_an_entry_is_about_its_answer(app: Flask, personas) -> None:
     """The file that the receipt's page offers is checked without the portal; no other member gets it."""
-    with db.current().read.connect() as connection:
+    with db.get_database().read.connect() as connection:
         rows = connection.execute(
             sa.text(
                 "SELECT signoff.id, signoff.digest, seat.id, seat.person_id, seat.member_id FROM signoff "

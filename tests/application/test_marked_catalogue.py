@@ -9,9 +9,15 @@ from werkzeug.test import TestResponse
 
 from portal.notifications import delivery
 from tests.application.conftest import Installation, sign_in
-from tests.application.crawl import crawl, parameterless
+from tests.application.crawl import crawl, list_parameterless_urls
 from tests.application.html_checks import page
-from tests.application.marked_catalogue import Corpus, marking, outside_marks, unmarked, unmarked_text
+from tests.application.marked_catalogue import (
+    Corpus,
+    find_untranslated,
+    find_untranslated_text,
+    mark_translations,
+    outside_marks,
+)
 from tests.application.test_routes import EVERYBODY, chosen
 
 ELSEWHERE = {
@@ -40,18 +46,18 @@ def test_every_page(app: Flask, corpus: Corpus, personas, name: str) -> None:
             return
         if answer.status_code not in {301, 302, 303}:
             read.append(address)
-            for text in unmarked(page(answer.text, address), corpus):
+            for text in find_untranslated(page(answer.text, address), corpus):
                 found.setdefault(text, address)
 
-    with marking():
-        crawl(sign_in(app, personas[name]), ["/", *parameterless(app)], look, alike_pages=1)
+    with mark_translations():
+        crawl(sign_in(app, personas[name]), ["/", *list_parameterless_urls(app)], look, alike_pages=1)
     assert len(read) > 4
     assert not found, "\n".join(f"{where}: {text}" for text, where in found.items())
 
 
 def test_every_refusal(app: Flask, corpus: Corpus, personas) -> None:
     found: dict[str, str] = {}
-    with marking():
+    with mark_translations():
         for name in ("anonymous", "staff", "member"):
             client = sign_in(app, chosen(personas, name)[0])
             answers = [
@@ -66,7 +72,7 @@ def test_every_refusal(app: Flask, corpus: Corpus, personas) -> None:
             for answer in answers:
                 if answer.status_code not in {302, 303}:
                     assert answer.status_code >= 400 or name == "staff"
-                    for text in unmarked(page(answer.text), corpus):
+                    for text in find_untranslated(page(answer.text), corpus):
                         found.setdefault(text, f"{name} {answer.request.path} → {answer.status_code}")
     assert not found, "\n".join(f"{where}: {text}" for text, where in found.items())
 
@@ -77,13 +83,13 @@ def test_every_mail(installation: Installation, corpus: Corpus) -> None:
     with installation.database.read.connect() as connection:
         rows = connection.execute(sa.select(sa.text("template, context")).select_from(table)).all()
     assert len({row.template for row in rows}) >= 4
-    delivery._environment.cache_clear()
-    with marking():
+    delivery._get_environment.cache_clear()
+    with mark_translations():
         for template, context in rows:
             values = json.loads(context) if isinstance(context, str) else context
             values = {"path": "/invitation/x", **values}
-            subject, text = delivery.written(template, "ja", values, installation.mailer)
-            for rest in unmarked_text(f"{subject}\n{text}", corpus):
+            subject, text = delivery.render_email(template, "ja", values, installation.mailer)
+            for rest in find_untranslated_text(f"{subject}\n{text}", corpus):
                 found.setdefault(rest, template)
     assert not found, "\n".join(f"{where}: {text}" for text, where in found.items())
 
@@ -107,7 +113,7 @@ def test_the_check_itself(html: str, said: list[str], corpus: Corpus) -> None:
     root = page(
         f'<!doctype html><html lang="ja"><head><title>〖t〗</title></head><body><main><h1>〖t〗</h1>{html}</main></body></html>'
     )
-    assert unmarked(root, corpus) == said
+    assert find_untranslated(root, corpus) == said
 
 
 def test_marks_may_be_nested() -> None:

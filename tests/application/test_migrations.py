@@ -33,10 +33,10 @@ def empty(request, tmp_path):
         admin.dispose()
         database = db.Database(cluster % name)
     before = db.engines._current
-    db.use(database)
+    db.set_database(database)
     load_models()
     yield database
-    db.use(before)
+    db.set_database(before)
     database.dispose()
 
 
@@ -46,7 +46,7 @@ def test_they_are_numbered_without_gaps():
 
 
 def test_the_newest_equals_the_models(empty):
-    db.migrate(empty)
+    db.run_migrations(empty)
     with empty.write.connect() as connection:
         context = MigrationContext.configure(
             connection, opts={"compare_type": True, "compare_server_default": True}
@@ -105,19 +105,19 @@ def _shape(database):
 def test_up_and_down_with_data(empty, tmp_path):
     """The whole demonstration is in it while every migration is taken back, and the way up is open again."""
     from portal.config import Settings
-    from portal.letters.installation import open_house
+    from portal.letters.installation import open_installation
     from portal.notifications import delivery, mailer
     from portal.rehearsal import demo
 
     settings = Settings(data_dir=tmp_path / "data", database_url=empty.url, secret_key="s" * 40)
     (tmp_path / "data").mkdir()
-    db.migrate(empty)
-    mailer.configure(delivery.mailer_for(settings))
-    demo.fill(datetime.now(UTC), open_house(settings))
+    db.run_migrations(empty)
+    mailer.configure_mailer(delivery.create_mailer(settings))
+    demo.create_demo_data(datetime.now(UTC), open_installation(settings))
     for path in reversed(VERSIONS):
         number = int(path.name[:4]) - 1
-        db.migrate(empty, f"{number:04d}" if number else "base", down=True)
+        db.run_migrations(empty, f"{number:04d}" if number else "base", down=True)
     assert set(sa.inspect(empty.write).get_table_names()) == {"alembic_version"}
-    db.migrate(empty)
-    assert db.is_at_head(empty)
+    db.run_migrations(empty)
+    assert db.is_schema_at_head(empty)
     assert Path(settings.data_dir).is_dir()

@@ -10,10 +10,10 @@ from markupsafe import Markup, escape
 from portal import db
 from portal.config import ROOT
 from portal.core.actor import system_actor
-from portal.core.i18n.messages import msg, text_in
+from portal.core.i18n.messages import get_localized_text, msg
 from portal.members import service as members
 from tests.application.conftest import Persona, sign_in
-from tests.application.crawl import Reading, crawl, parameterless
+from tests.application.crawl import CrawlResult, crawl, list_parameterless_urls
 from tests.application.test_routes import EVERYBODY
 
 TEMPLATES = ROOT / "templates"
@@ -49,15 +49,15 @@ def says_for_whom(html: str, persona: Persona) -> str:
     """What is wrong with the sentence that says for whom one acts here; empty if it is there."""
     if persona.seat_id is None:
         return ""
-    seat = db.read(lambda session, _act: members.seat(session, persona.seat_id or ""), system_actor(NOW))
+    seat = db.read(lambda session, _act: members.load_seat(session, persona.seat_id or ""), system_actor(NOW))
     language = re.search(r'<html lang="([a-z]+)"', html)[1]
     own = db.read(members.find_association, system_actor(NOW)) if seat.member_names is None else None
-    name = text_in(own.names if own else seat.member_names, language)
+    name = get_localized_text(own.names if own else seat.member_names, language)
     sentence = msg("You act for %(name)s", name=name).render(language)
     return "" if f"<p>{escape(sentence)}</p>" in html else f"does not say: {sentence}"
 
 
-def silent(reading: Reading, persona: Persona) -> dict[str, str]:
+def silent(reading: CrawlResult, persona: Persona) -> dict[str, str]:
     """What is wrong with the pages' heads, by address."""
     return {
         address: problem
@@ -77,7 +77,7 @@ def test_every_page_says_so_in_japanese(app: Flask, personas) -> None:
     client = sign_in(app, personas["member"])
     with client.session_transaction() as cookie:
         cookie["language"] = "ja"
-    assert silent(crawl(client, ["/", *parameterless(app)]), personas["member"]) == {}
+    assert silent(crawl(client, ["/", *list_parameterless_urls(app)]), personas["member"]) == {}
 
 
 def heads(source: str) -> list[str]:

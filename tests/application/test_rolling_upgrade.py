@@ -57,11 +57,11 @@ def excuse(path) -> str:
 def test_each_migration_leaves_the_old_program_running(tmp_path):
     database = db.Database(f"sqlite:///{tmp_path / 'rolling.db'}")
     try:
-        db.migrate(database, SINCE)
+        db.run_migrations(database, SINCE)
         before, broken = columns(database.write), {}
         for path in VERSIONS:
             if path.name[:4] > SINCE:
-                db.migrate(database, path.name[:4])
+                db.run_migrations(database, path.name[:4])
                 after = columns(database.write)
                 if (found := in_the_way(before, after)) and not excuse(path):
                     broken[path.name] = found

@@ -9,9 +9,9 @@ from werkzeug.routing import Rule
 
 from portal.core.permissions import POLICY, Permission
 from portal.db import Base
-from portal.web.access import PUBLIC, access_of
+from portal.web.access import PUBLIC, get_endpoint_access
 from tests.application.conftest import Installation, sign_in
-from tests.application.crawl import parameterless
+from tests.application.crawl import list_parameterless_urls
 
 PERSONAS = ("anonymous", "staff", "member", "other")
 EVERYBODY = (
@@ -49,8 +49,8 @@ def pages(app: Flask) -> list[Rule]:
 @pytest.mark.asvs("8.2.1")
 def test_every_route_declares_who_may_use_it(app: Flask) -> None:
     with app.app_context():
-        undeclared = [rule.rule for rule in routes(app) if access_of(rule.endpoint) is None]
-        access = {access_of(rule.endpoint) for rule in routes(app)} - {PUBLIC, None}
+        undeclared = [rule.rule for rule in routes(app) if get_endpoint_access(rule.endpoint) is None]
+        access = {get_endpoint_access(rule.endpoint) for rule in routes(app)} - {PUBLIC, None}
     assert undeclared == []
     assert all(isinstance(one, Permission) and one in POLICY for one in access)
 
@@ -93,7 +93,7 @@ def test_a_post_without_a_form_token_is_refused(app: Flask, personas, method: st
 
 @pytest.mark.parametrize("name", EVERYBODY)
 def test_every_page_that_needs_no_id(app: Flask, reading, name: str) -> None:
-    for address in parameterless(app):
+    for address in list_parameterless_urls(app):
         status = reading(name).answers[address].status_code
         expected = {200, 401, 404} if address.startswith("/api/v1/") else {200, 303, 403, 404}
         assert status in expected, f"{name} {address} → {status}"
@@ -125,7 +125,7 @@ def test_a_file_has_the_headers_of_a_page(app: Flask, address: str) -> None:
 def test_every_response_has_its_headers(app: Flask, personas, name: str) -> None:
     client = sign_in(app, chosen(personas, name)[0])
     addresses = [
-        *parameterless(app),
+        *list_parameterless_urls(app),
         "/nothing-here",
         "/static/nothing-here",
         "/log/proof/99999999",

@@ -273,7 +273,11 @@ def test_the_check_of_literals(source: str, texts: list[str]) -> None:
 PROGRAM = sorted(path for path in (ROOT / "portal").rglob("*.py") if path.name not in EXAMPLES)
 _SAID_BY = {
     *("flash", "ValidationError", "InputRequired", "DataRequired", "Markup"),
-    *(name for name, value in vars(errors).items() if inspect.isclass(value) and issubclass(value, errors.PortalError)),
+    *(
+        name
+        for name, value in vars(errors).items()
+        if inspect.isclass(value) and issubclass(value, errors.PortalError)
+    ),
     errors.FieldError.__name__,
     flash_and_redirect.__name__,
 }

@@ -24,7 +24,7 @@ COPIED = ("portal", "templates", "static", "migrations", "tests")
 def catalogue(code: str, only: tuple[str, ...] | None = None) -> Catalog:
     """A catalogue in which every text (or *only* those) is there, each plural form told apart."""
     made = Catalog(locale=code, header_comment="")
-    for message in translations.texts():
+    for message in translations.extract_messages():
         if not message.id:
             continue
         singular = message.id[0] if isinstance(message.id, tuple) else message.id

@@ -17,7 +17,7 @@ def test_every_text_is_translated(capsys: pytest.CaptureFixture[str]) -> None:
 
 
 def test_texts_are_found_where_they_stand() -> None:
-    found = translations.texts()
+    found = translations.extract_messages()
     assert len(found) > 100
     places = {name.split("/")[0] for message in found for name, _line in message.locations}
     assert places == {"portal", "templates"}
@@ -40,15 +40,23 @@ def test_texts_are_found_where_they_stand() -> None:
 def test_what_is_missing_is_noticed(po: str, wrong: int) -> None:
     wanted = Catalog()
     wanted.add("Sign %(name)s", locations=[("portal/x.py", 1)])
-    assert len(translations.missing(wanted, read_po(io.StringIO(po), locale="ja"))) == wrong
+    assert len(translations.find_catalogue_problems(wanted, read_po(io.StringIO(po), locale="ja"))) == wrong
 
 
 def test_plurals() -> None:
     wanted = Catalog()
     wanted.add(("%(n)s work", "%(n)s works"), locations=[("portal/x.py", 1)])
     one = 'msgid "%(n)s work"\nmsgid_plural "%(n)s works"\nmsgstr[0] "{}"\n'
-    assert translations.missing(wanted, read_po(io.StringIO(one.format("%(n)s作品")), locale="ja")) == []
-    assert len(translations.missing(wanted, read_po(io.StringIO(one.format("")), locale="ja"))) == 1
+    assert (
+        translations.find_catalogue_problems(
+            wanted, read_po(io.StringIO(one.format("%(n)s作品")), locale="ja")
+        )
+        == []
+    )
+    assert (
+        len(translations.find_catalogue_problems(wanted, read_po(io.StringIO(one.format("")), locale="ja")))
+        == 1
+    )
 
 
 def test_each_plural_form_of_the_language_is_needed():
@@ -58,9 +66,9 @@ def test_each_plural_form_of_the_language_is_needed():
         'msgid ""\nmsgstr "Plural-Forms: nplurals=3; plural=n==1?0:n<5?1:2;\\n"\n\n'
         'msgid "%(n)s work"\nmsgid_plural "%(n)s works"\nmsgstr[0] "%(n)s dzieło"\nmsgstr[1] "%(n)s dzieła"\n'
     )
-    assert len(translations.missing(wanted, read_po(io.StringIO(po)))) == 1
+    assert len(translations.find_catalogue_problems(wanted, read_po(io.StringIO(po)))) == 1
     whole = read_po(io.StringIO(po + 'msgstr[2] "%(n)s dzieł"\n'))
-    assert translations.missing(wanted, whole) == []
+    assert translations.find_catalogue_problems(wanted, whole) == []
 
 
 def test_only_a_catalogue_that_promises_all_must_have_all(
@@ -117,4 +125,4 @@ def test_the_associations_own_people_have_no_honorific_towards_members(staff: st
 def test_japanese_promises_all() -> None:
     """English is the source; Japanese is the other language that the portal is made for."""
     assert "ja" in translations.languages()
-    assert translations.promises_all(translations.catalogue("ja").read_bytes())
+    assert translations.is_declared_complete(translations.catalogue("ja").read_bytes())

@@ -7,21 +7,27 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.works.fields.identifiers import check
+from portal.works.fields.identifiers import parse_identifier
 from portal.works.fields.work import CoOwner, WorkRow
 from tests.application.rows import insert
 from tests.application.test_migrations import VERSIONS, empty, postgres_cluster
-from tests.works.sample_lists import set_stage
+from tests.works.sample_lists import make_works_scenario
 
 __all__ = ["empty", "postgres_cluster"]
 
 FULL = WorkRow(
     "霧",
     code="1",
-    identifiers=(check("isbn", "9784088725093"), check("wikidata", "Q42"), check("doi", "10.1000/x")),
+    identifiers=(
+        parse_identifier("isbn", "9784088725093"),
+        parse_identifier("wikidata", "Q42"),
+        parse_identifier("doi", "10.1000/x"),
+    ),
     co_owners=(CoOwner("Harbour [East], Inc."), CoOwner("朝霧", Fraction(1, 3), agrees=True)),
 )
-PLAIN = WorkRow("海", code="2", identifiers=(check("isbn", "9784063842760"),), co_owners=(CoOwner("朝霧"),))
+PLAIN = WorkRow(
+    "海", code="2", identifiers=(parse_identifier("isbn", "9784063842760"),), co_owners=(CoOwner("朝霧"),)
+)
 
 
 def _let_a_file_wait(session, _act):
@@ -30,14 +36,14 @@ def _let_a_file_wait(session, _act):
 
 
 def test_what_cannot_be_read_any_more_is_said_as_before(empty):
-    db.migrate(empty)
-    stage = set_stage()
+    db.run_migrations(empty)
+    stage = make_works_scenario()
     stage.give(stage.one, FULL, PLAIN)
     stage.fill(stage.other, FULL, PLAIN)
     stage.fill(stage.other, PLAIN)  # the two are kept aside, to undo this
     db.run(_let_a_file_wait, stage.staff)
     (here,) = (path for path in VERSIONS if path.stem.endswith("works_in_full"))
-    db.migrate(empty, VERSIONS[VERSIONS.index(here) - 1].name[:4], down=True)
+    db.run_migrations(empty, VERSIONS[VERSIONS.index(here) - 1].name[:4], down=True)
     full = (
         [["isbn", "978-4-08-872509-3", True], ["doi", "10.1000/x", False]],
         ["Harbour [East], Inc.", "朝霧"],

@@ -9,7 +9,7 @@ import sys
 from datetime import UTC, datetime
 from pathlib import Path
 
-from tests.support.sessions import begin
+from tests.support.sessions import start_test_session
 
 
 def main(folder: Path) -> None:
@@ -18,7 +18,7 @@ def main(folder: Path) -> None:
     from portal.cli.base import get_terminal_language
     from portal.config import Settings
     from portal.core.actor import system_actor
-    from portal.core.i18n.dates import Style, write_day
+    from portal.core.i18n.dates import DateStyle, format_day
     from portal.core.i18n.messages import LANGUAGES, TRANSLATIONS, msg, msg_plural
     from portal.identity import service as identity
     from portal.notifications import delivery, mailer
@@ -27,7 +27,7 @@ def main(folder: Path) -> None:
         Settings(data_dir=folder, database_url=f"sqlite:///{folder / 'rensho.db'}", secret_key="s" * 40)
     )
     app.testing = True
-    db.migrate(db.current())
+    db.run_migrations(db.get_database())
     act = system_actor(datetime.now(UTC))
     person = db.run(
         identity.create_person,
@@ -37,7 +37,7 @@ def main(folder: Path) -> None:
         language="ar",
         password="four ginkgo leaves on my desk",
     )
-    token = begin(person.id).token
+    token = start_test_session(person.id).token
     client = app.test_client()
     pages = {}
     for tag in LANGUAGES:
@@ -60,7 +60,7 @@ def main(folder: Path) -> None:
             "languages": LANGUAGES,
             "terminal": get_terminal_language(),
             "person": person.language,
-            "switched": db.read(lambda s, _a: identity.people(s, [person.id])[person.id].language, act),
+            "switched": db.read(lambda s, _a: identity.get_people(s, [person.id])[person.id].language, act),
             "pages": pages,
             "account": account,
             "plurals": {
@@ -68,10 +68,11 @@ def main(folder: Path) -> None:
             },
             "home": {tag: msg("Home").render(tag) for tag in LANGUAGES},
             "day": {
-                tag: write_day(datetime(2026, 11, 26, tzinfo=UTC).date(), Style(tag)) for tag in LANGUAGES
+                tag: format_day(datetime(2026, 11, 26, tzinfo=UTC).date(), DateStyle(tag))
+                for tag in LANGUAGES
             },
             "mail": {
-                tag: delivery.written("signoffs/opened", tag, values, mailer.current())[0]
+                tag: delivery.render_email("signoffs/opened", tag, values, mailer.get_mailer())[0]
                 for tag in LANGUAGES
             },
         },

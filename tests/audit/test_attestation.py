@@ -11,7 +11,7 @@ from portal.audit.witness import Cosigner
 from portal.core.actor import system_actor
 from portal.core.errors import NotFound
 from tests.audit.test_views import write
-from tests.audit.witness import Witness
+from tests.audit.witness import FakeWitness
 
 MORNING = datetime(2026, 12, 1, 3, tzinfo=UTC)
 ACT = system_actor(MORNING)
@@ -33,17 +33,19 @@ def attest(*witnesses, hours=0, wrong_by=0):
     for one in witnesses:
         one.ahead = (at - datetime.now(UTC)).total_seconds() + wrong_by
     return dict(
-        attestation.attest(system_actor(at), [attestation.witness(one.vkey, one.url) for one in witnesses])
+        attestation.request_attestations(
+            system_actor(at), [attestation.create_witness(one.vkey, one.url) for one in witnesses]
+        )
     )
 
 
 def seen():
-    return {one.name: one.size for one in db.read(attestation.latest, ACT)}
+    return {one.name: one.size for one in db.read(attestation.list_latest_attestations, ACT)}
 
 
 @pytest.mark.parametrize("kind", [4, 6], ids=["Ed25519", "ML-DSA-44"])
 def test_a_witness_cosigns_once_a_day_while_the_log_grows(database, key, kind):
-    with Witness(key.vkey, "w", kind) as witness:
+    with FakeWitness(key.vkey, "w", kind) as witness:
         assert attest(witness) == {}, "there is no checkpoint"
         grow(key, 5)
         assert attest(witness) == {"w": None}
@@ -52,17 +54,17 @@ def test_a_witness_cosigns_once_a_day_while_the_log_grows(database, key, kind):
         assert (attest(witness, hours=24), seen()) == ({"w": None}, {"w": 13})
         assert attest(witness, hours=48) == {}, "nothing is new"
     for position, size in ((4, 5), (5, 13)):
-        files = db.read(attestation.evidence_of, ACT, position=position)
+        files = db.read(attestation.build_attestation_files, ACT, position=position)
         proof = TlogProof.parse(files[f"{size}/entry-{position}.tlog-proof"].decode())
         point = proof.verify(merkle.leaf_hash(proof.extra), Verifier.parse(key.vkey))
         assert Cosigner.parse(witness.vkey).cosignature(point.text(), proof.checkpoint.split("\n\n")[1])
         assert "unknown.example" not in proof.checkpoint
     with pytest.raises(NotFound):
-        db.read(attestation.evidence_of, ACT, position=13)
+        db.read(attestation.build_attestation_files, ACT, position=13)
 
 
 def test_who_failed_holds_up_nobody_and_signs_the_same_checkpoint_later(database, key):
-    with Witness(key.vkey, "away") as away, Witness(key.vkey, "there") as there:
+    with FakeWitness(key.vkey, "away") as away, FakeWitness(key.vkey, "there") as there:
         grow(key, 5)
         away.instead = 503, ""
         attest(away, there)
@@ -73,9 +75,9 @@ def test_who_failed_holds_up_nobody_and_signs_the_same_checkpoint_later(database
 
 
 def test_an_answer_that_was_lost_is_asked_for_again(database, key):
-    with Witness(key.vkey, "w") as witness:
+    with FakeWitness(key.vkey, "w") as witness:
         grow(key, 5)
-        witness.size, witness.root = 5, db.read(lambda session, _: log.root(session), ACT)
+        witness.size, witness.root = 5, db.read(lambda session, _: log.get_root_hash(session), ACT)
         assert attest(witness) == {"w": None}
 
 
@@ -93,7 +95,7 @@ def test_an_answer_that_was_lost_is_asked_for_again(database, key):
     ],
 )
 def test_trouble_is_said_and_nothing_kept(database, key, trouble, said):
-    with Witness(key.vkey, "w") as witness:
+    with FakeWitness(key.vkey, "w") as witness:
         grow(key, 5)
         vars(witness).update(trouble)
         assert said in str(attest(witness)["w"])
@@ -102,17 +104,17 @@ def test_trouble_is_said_and_nothing_kept(database, key, trouble, said):
 
 @pytest.mark.parametrize("kind", [4, 6])
 def test_a_wrong_time_and_a_forged_signature_are_not_kept(database, key, kind):
-    with Witness(key.vkey, "w", kind) as witness:
+    with FakeWitness(key.vkey, "w", kind) as witness:
         grow(key, 5)
         for seconds in (-7_200, 1 << 62):
             assert "clock" in str(attest(witness, wrong_by=seconds)["w"])
-        witness.key = Witness(key.vkey, "w", kind).key
+        witness.key = FakeWitness(key.vkey, "w", kind).key
         assert "signature of w is wrong" in str(attest(witness)["w"])
     assert seen() == {}
 
 
 def test_what_is_no_witnesss_key_is_refused(key):
-    good = Witness(key.vkey).vkey
+    good = FakeWitness(key.vkey).vkey
     for vkey in ("", "w", key.vkey, good[:-4], "other" + good):
         with pytest.raises(NoteError, match="not one for cosignatures"):
             Cosigner.parse(vkey)

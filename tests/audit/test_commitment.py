@@ -28,16 +28,16 @@ def write(session, act, *, kind=KIND, subject="subject-1", payload=None):
 
 
 def only():
-    (entry,) = db.read(log.entries, make_act(Role.auditor))
+    (entry,) = db.read(log.list_log_entries, make_act(Role.auditor))
     return entry
 
 
 def opening(kind=KIND, subject="subject-1"):
-    return db.read(lambda s, _a: log.opening(s, kind, subject), ACT)
+    return db.read(lambda s, _a: log.find_opening(s, kind, subject), ACT)
 
 
 def check(key=None):
-    return [str(one) for one in db.read(lambda s, _a: integrity.check(s, key), ACT).problems]
+    return [str(one) for one in db.read(lambda s, _a: integrity.verify_log(s, key), ACT).problems]
 
 
 def test_an_entry_says_nothing_and_its_opening_all(database):
@@ -58,30 +58,32 @@ def test_an_entry_says_nothing_and_its_opening_all(database):
     canonical = json.dumps(entry.content, ensure_ascii=False, separators=(",", ":"), sort_keys=True)
     assert told["content"] == "sha256:" + sha256(salt + canonical.encode()).hexdigest()
     assert entry.content["person"] == "sha256:" + sha256(salt + ACT.person_id.encode()).hexdigest()
-    assert commitment.opens(entry.data, given_)
+    assert commitment.verify_opening(entry.data, given_)
 
 
 def test_the_same_said_twice_cannot_be_told_to_be_the_same(database):
     for _ in range(2):
         db.run(write, ACT)
-    first, second = (json.loads(one.data)["content"] for one in db.read(log.entries, make_act(Role.auditor)))
+    first, second = (
+        json.loads(one.data)["content"] for one in db.read(log.list_log_entries, make_act(Role.auditor))
+    )
     assert first != second
 
 
 def test_every_commitment_is_of_one_length(database):
     db.run(write, ACT)
     db.run(write, ACT, subject="x", payload={"long": "a" * 9_000})
-    assert len({len(one.data) for one in db.read(log.entries, make_act(Role.auditor))}) == 1
+    assert len({len(one.data) for one in db.read(log.list_log_entries, make_act(Role.auditor))}) == 1
 
 
 def test_only_letters_that_went_out_and_the_logs_keys_are_public():
     letters = {
         f"letters:letter:{verb}" for verb in ("issued", "archived", "published", "withdrawn", "superseded")
     }
-    assert letters | {"audit:key:changed"} == commitment.PUBLIC
+    assert letters | {"audit:key:changed"} == commitment.PUBLIC_KINDS
 
 
-@pytest.mark.parametrize("kind", sorted(commitment.PUBLIC))
+@pytest.mark.parametrize("kind", sorted(commitment.PUBLIC_KINDS))
 def test_what_is_public_is_open_and_has_nothing_to_open_it(database, kind):
     db.run(write, ACT, kind=kind)
     entry = only()
@@ -89,26 +91,26 @@ def test_what_is_public_is_open_and_has_nothing_to_open_it(database, kind):
     told = json.loads(entry.data)
     assert (told["kind"], told["subject"], told["payload"]["works"]) == (kind, "subject-1", 41)
     assert opening(kind) is None
-    (seen,) = db.read(log.open_entries, ACT)
+    (seen,) = db.read(log.list_public_entries, ACT)
     assert (seen.kind, seen.subject) == (kind, "subject-1")
 
 
 def test_a_stranger_reads_place_time_and_hash(database):
     db.run(write, ACT)
-    (seen,) = db.read(log.open_entries, ACT)
+    (seen,) = db.read(log.list_public_entries, ACT)
     assert (seen.position, seen.kind, seen.subject, seen.at) == (0, None, None, AT)
     assert seen.leaf == merkle.leaf_hash(seen.data)
-    assert db.read(log.open_entry, ACT, position=0) == seen
-    assert db.read(log.open_entry, ACT, position=1) is None
+    assert db.read(log.get_public_entry, ACT, position=0) == seen
+    assert db.read(log.get_public_entry, ACT, position=1) is None
     assert "subject-1" not in repr(seen)
 
 
 def test_only_staff_are_given_openings_by_position(database):
     db.run(write, ACT)
-    assert db.read(log.opening_at, make_act(Role.auditor), position=0) == opening()
-    assert db.read(log.opening_at, make_act(Role.auditor), position=7) is None
+    assert db.read(log.get_opening_at, make_act(Role.auditor), position=0) == opening()
+    assert db.read(log.get_opening_at, make_act(Role.auditor), position=7) is None
     with pytest.raises(Forbidden):
-        db.read(log.opening_at, ACT, position=0)
+        db.read(log.get_opening_at, ACT, position=0)
 
 
 def test_the_content_is_taken_when_it_is_said(database):
@@ -128,32 +130,34 @@ def test_the_content_is_taken_when_it_is_said(database):
 )
 def test_nothing_else_opens(payload, salt):
     content = {"kind": KIND, "subject": "s", "person": None, "payload": payload}
-    entry = commitment.entry_bytes(content, AT, salt)
+    entry = commitment.encode_entry(content, AT, salt)
     given_ = {"salt": salt.hex(), "content": content}
-    assert commitment.opens(entry, given_)
-    assert not commitment.opens(entry, {**given_, "content": {**content, "subject": "t"}})
-    assert not commitment.opens(entry, {**given_, "salt": bytes(16 - 1).hex() + f"{salt[-1] ^ 1:02x}"})
-    assert not commitment.opens(entry.replace(b"sha256:", b"sha512:"), given_)
+    assert commitment.verify_opening(entry, given_)
+    assert not commitment.verify_opening(entry, {**given_, "content": {**content, "subject": "t"}})
+    assert not commitment.verify_opening(
+        entry, {**given_, "salt": bytes(16 - 1).hex() + f"{salt[-1] ^ 1:02x}"}
+    )
+    assert not commitment.verify_opening(entry.replace(b"sha256:", b"sha512:"), given_)
 
 
 @pytest.mark.parametrize(
     "given_", [{}, {"salt": "zz", "content": {}}, {"salt": "", "content": {}}, {"salt": None, "content": {}}]
 )
 def test_what_is_no_opening(given_):
-    entry = commitment.entry_bytes(
+    entry = commitment.encode_entry(
         {"kind": KIND, "subject": "s", "person": None, "payload": {}}, AT, bytes(16)
     )
-    assert not commitment.opens(entry, given_)
+    assert not commitment.verify_opening(entry, given_)
     for data in (b"", b"[]", b"1", b"{}", b"\xff"):
-        assert not commitment.opens(data, given_)
+        assert not commitment.verify_opening(data, given_)
 
 
 def test_salt_and_content_do_not_share_bytes():
     """Bytes of the content cannot be passed for salt, which a salt of any length would allow."""
     content = {"kind": KIND}
     salt = bytes(16)
-    entry = b'{"content":"' + commitment.commit(salt + b"more", content).encode() + b'"}'
-    assert not commitment.opens(entry, {"salt": (salt + b"more").hex(), "content": content})
+    entry = b'{"content":"' + commitment.compute_entry_commitment(salt + b"more", content).encode() + b'"}'
+    assert not commitment.verify_opening(entry, {"salt": (salt + b"more").hex(), "content": content})
 
 
 @pytest.mark.parametrize(
@@ -189,7 +193,7 @@ def test_an_erased_salt_closes_the_entry_for_good_and_breaks_nothing(database, t
     assert opening(subject="s1") is None
     assert opening(subject="s2") is not None
     with database.readers() as session:
-        found = log.proof_for(session, KIND, "s1")
+        found = log.find_inclusion_proof(session, KIND, "s1")
         assert found is not None
         found.verify(merkle.leaf_hash(found.extra), key.verifier)
         assert session.scalar(sa.text("SELECT count(*) FROM log_entry WHERE salt IS NULL")) == 1

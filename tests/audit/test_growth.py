@@ -13,7 +13,7 @@ def steps(key):
     with db.transaction() as session:
         driver = session.connection().connection.driver_connection
         driver.set_progress_handler(lambda: taken.append(1), 1)
-        log.proof_at(session, 0, log.latest_checkpoint(session))
+        log.build_inclusion_proof(session, 0, log.get_latest_checkpoint(session))
         write(session, make_act(), count=1)
     driver.set_progress_handler(None, 1)
     return len(taken)

@@ -4,8 +4,8 @@ import pytest
 
 from portal import db
 from portal.audit import keys, log, merkle
-from portal.audit.keys import BEFORE, change_key, load_or_make_signer
-from portal.audit.signed_note import NoteError, TlogProof, open_checkpoint
+from portal.audit.keys import PREVIOUS_SEED_FILE, load_or_make_signer, rotate_log_key
+from portal.audit.signed_note import NoteError, TlogProof, verify_checkpoint
 from tests.audit.test_log import ACT, add, check, proof, sign
 
 ORIGIN = "log.association.example"
@@ -17,7 +17,7 @@ def path(tmp_path):
 
 
 def changed(path):
-    return change_key(path, ORIGIN)
+    return rotate_log_key(path, ORIGIN)
 
 
 def test_both_sign_until_the_old_one_is_taken_away(database, path):
@@ -31,25 +31,27 @@ def test_both_sign_until_the_old_one_is_taken_away(database, path):
 
     db.run(lambda s, a: add(s, a, count=1, start=3), ACT)
     both = db.run(sign, ACT, key=new).text
-    assert open_checkpoint(both, old.verifier) == open_checkpoint(both, new.verifier)
-    assert open_checkpoint(both, new.verifier).size == 4
+    assert verify_checkpoint(both, old.verifier) == verify_checkpoint(both, new.verifier)
+    assert verify_checkpoint(both, new.verifier).size == 4
     late = proof("letters:letter:issued", "s1")
     leaf = merkle.leaf_hash(late.extra)
     assert late.verify(leaf, old.verifier) == late.verify(leaf, new.verifier)
     # A process that has not been started anew signs on, with the old key alone, and neither minds.
     db.run(lambda s, a: add(s, a, count=1, start=4), ACT)
-    assert open_checkpoint(db.run(sign, ACT, key=old).text, old.verifier).size == 5
+    assert verify_checkpoint(db.run(sign, ACT, key=old).text, old.verifier).size == 5
     db.run(lambda s, a: add(s, a, count=1, start=5), ACT)
     db.run(sign, ACT, key=new)
 
-    path.with_name(BEFORE).unlink()
+    path.with_name(PREVIOUS_SEED_FILE).unlink()
     alone = load_or_make_signer(path, ORIGIN)
     db.run(lambda s, a: add(s, a, count=1, start=6), ACT)
     text = db.run(sign, ACT, key=alone).text
     with pytest.raises(NoteError):
-        open_checkpoint(text, old.verifier)
+        verify_checkpoint(text, old.verifier)
     assert check(alone).is_sound, [str(one) for one in check(alone).problems]
-    served = db.read(lambda s, _a: log.proof_for(s, "letters:letter:issued", "s1", vkey=old.vkey), ACT)
+    served = db.read(
+        lambda s, _a: log.find_inclusion_proof(s, "letters:letter:issued", "s1", vkey=old.vkey), ACT
+    )
     assert served.verify(leaf, old.verifier).size == 6  # the last that both signed
     assert TlogProof.parse(early.text()).verify(leaf, old.verifier).size == 3  # what somebody has kept
 
@@ -59,11 +61,11 @@ def test_a_key_that_never_signed_this_log_is_not_taken(database, path):
     db.run(add, ACT)
     db.run(sign, ACT, key=load_or_make_signer(path, ORIGIN))
     new = changed(path)
-    path.with_name(keys.EARLIER).write_text("")
-    path.with_name(BEFORE).unlink()
+    path.with_name(keys.EARLIER_KEYS_FILE).write_text("")
+    path.with_name(PREVIOUS_SEED_FILE).unlink()
     stranger = load_or_make_signer(path, ORIGIN)
     assert stranger.verifier == new.verifier
-    with pytest.raises(log.Inconsistent):
+    with pytest.raises(log.LogInconsistentError):
         db.read(lambda s, _a: log.require_consistent(s, stranger), ACT)
     assert not check(stranger).is_sound
 
@@ -73,20 +75,20 @@ def test_no_more_than_two_sign(path):
     second = changed(path)
     with pytest.raises(NoteError, match=r"log\.seed\.before"):
         changed(path)
-    path.with_name(BEFORE).unlink()
+    path.with_name(PREVIOUS_SEED_FILE).unlink()
     third = changed(path)
     assert third.verifiers == (third.verifier, first.verifier, second.verifier)
 
 
 def test_a_change_that_is_cut_off_is_begun_again(path, monkeypatch):
-    old, write = load_or_make_signer(path, ORIGIN), keys.write_whole
+    old, write = load_or_make_signer(path, ORIGIN), keys.write_file_atomically
 
     def cut_off(at, data, mode, *, replace):
         if at == path:
             raise KeyboardInterrupt
         write(at, data, mode, replace=replace)
 
-    monkeypatch.setattr(keys, "write_whole", cut_off)
+    monkeypatch.setattr(keys, "write_file_atomically", cut_off)
     with pytest.raises(KeyboardInterrupt):
         changed(path)
     monkeypatch.undo()

@@ -14,7 +14,7 @@ import sqlalchemy as sa
 from portal import db
 from portal.audit import integrity, log, merkle
 from portal.audit.keys import load_or_make_signer
-from portal.audit.signed_note import NoteError, TlogProof, open_checkpoint
+from portal.audit.signed_note import NoteError, TlogProof, verify_checkpoint
 from portal.core.actor import system_actor
 from portal.core.errors import Forbidden
 from portal.core.permissions import Role
@@ -41,15 +41,15 @@ def sign(session, act, key):
 
 
 def all_entries(limit=500):
-    return db.read(log.entries, AUDITOR, limit=limit)[::-1]
+    return db.read(log.list_log_entries, AUDITOR, limit=limit)[::-1]
 
 
 def check(key=None):
-    return db.read(lambda session, _act: integrity.check(session, key), ACT)
+    return db.read(lambda session, _act: integrity.verify_log(session, key), ACT)
 
 
 def proof(kind, subject):
-    return db.read(lambda session, _act: log.proof_for(session, kind, subject), ACT)
+    return db.read(lambda session, _act: log.find_inclusion_proof(session, kind, subject), ACT)
 
 
 def test_an_entry_is_what_was_said(database):
@@ -61,7 +61,7 @@ def test_an_entry_is_what_was_said(database):
         "v": 1, "kind": "letters:letter:issued", "at": "2026-11-21T03:04:05.678901Z", "subject": "abc",
         "person": entry.content["person"], "payload": {"x": "髙橋", "n": 1},
     }  # fmt: skip
-    assert db.read(lambda s, _a: log.opening(s, entry.kind, "abc"), ACT) is None
+    assert db.read(lambda s, _a: log.find_opening(s, entry.kind, "abc"), ACT) is None
     assert act.person_id not in entry.data.decode()
     with database.readers() as session:
         salt, person = session.execute(sa.text("SELECT salt, person FROM log_entry")).one()
@@ -188,7 +188,7 @@ def test_signing_twice_gives_the_same(database, key):
     db.run(add, ACT)
     second = db.run(sign, ACT, key=key)
     assert second.size == 4
-    assert db.read(lambda s, _a: log.latest_checkpoint(s), ACT) == second
+    assert db.read(lambda s, _a: log.get_latest_checkpoint(s), ACT) == second
     assert check(key).is_sound
 
 
@@ -232,22 +232,22 @@ def test_a_database_that_is_behind_is_refused(database, key, tmp_path):
     fresh = db.Database(f"sqlite:///{tmp_path / 'old.db'}")  # an old copy: no entries yet
     with fresh.write.begin() as connection:
         db.Base.metadata.create_all(connection, tables=TABLES)
-    db.use(fresh)
-    with pytest.raises(log.Inconsistent, match="has 0 entries, but a checkpoint over 5"):
+    db.set_database(fresh)
+    with pytest.raises(log.LogInconsistentError, match="has 0 entries, but a checkpoint over 5"):
         start(key)
     db.run(add, ACT, count=5, start=50)  # as many, but another history
-    with pytest.raises(log.Inconsistent, match="differs"):
+    with pytest.raises(log.LogInconsistentError, match="differs"):
         start(key)
     db.run(add, ACT, count=3)
-    with pytest.raises(log.Inconsistent, match="differs"):
+    with pytest.raises(log.LogInconsistentError, match="differs"):
         db.run(sign, ACT, key=key)
-    assert db.read(lambda s, _a: log.latest_checkpoint(s), ACT) is None
-    assert open_checkpoint(key.memory.read_text(), key.verifier).size == 5
+    assert db.read(lambda s, _a: log.get_latest_checkpoint(s), ACT) is None
+    assert verify_checkpoint(key.memory.read_text(), key.verifier).size == 5
     assert any("differs" in str(p) for p in check(key).problems)
     fresh.dispose()
 
 
-@pytest.mark.parametrize("during", ["portal.audit.keys.LogKey.last", "portal.audit.log.latest_checkpoint",
+@pytest.mark.parametrize("during", ["portal.audit.keys.LogKey.last", "portal.audit.log.get_latest_checkpoint",
                                     "portal.audit.integrity._count_problems"])  # fmt: skip
 def test_a_log_that_others_write_and_sign_meanwhile_is_sound(database, key, monkeypatch, during):
     """A node that starts, ``/readyz`` and ``portal doctor`` look while the portal is at work."""
@@ -273,7 +273,7 @@ def test_another_key_is_refused(database, key, tmp_path):
     db.run(add, ACT)
     db.run(sign, ACT, key=key)
     other = load_or_make_signer(tmp_path / "other" / "log.key", key.origin)
-    with pytest.raises(log.Inconsistent, match="not signed by a key"):
+    with pytest.raises(log.LogInconsistentError, match="not signed by a key"):
         db.run(sign, ACT, key=other)
 
 
@@ -318,15 +318,17 @@ def test_the_recheck_finds_what_was_changed(database, key, statement, problem):
 def test_pages_of_entries(database):
     db.run(add, ACT, count=30)
     db.run(add, ACT, count=5, kind="a:b:c", subject="x")
-    page = db.read(log.entries, AUDITOR, limit=20)
+    page = db.read(log.list_log_entries, AUDITOR, limit=20)
     assert [e.position for e in page] == list(range(34, 14, -1))
-    assert [e.position for e in db.read(log.entries, AUDITOR, before=15, limit=20)] == list(range(14, -1, -1))
-    assert len(db.read(log.entries, AUDITOR, kind="a:b:c")) == 5
-    assert [e.position for e in db.read(log.entries, AUDITOR, subject="x2")] == [32]
-    assert db.read(log.entry, AUDITOR, position=7).subject == "s7"
-    assert db.read(log.entry, AUDITOR, position=99) is None
+    assert [e.position for e in db.read(log.list_log_entries, AUDITOR, before=15, limit=20)] == list(
+        range(14, -1, -1)
+    )
+    assert len(db.read(log.list_log_entries, AUDITOR, kind="a:b:c")) == 5
+    assert [e.position for e in db.read(log.list_log_entries, AUDITOR, subject="x2")] == [32]
+    assert db.read(log.get_log_entry, AUDITOR, position=7).subject == "s7"
+    assert db.read(log.get_log_entry, AUDITOR, position=99) is None
     with pytest.raises(Forbidden):
-        db.read(log.entries, make_act(Role.signatory, member_id="m"))
+        db.read(log.list_log_entries, make_act(Role.signatory, member_id="m"))
 
 
 def test_key_file(tmp_path):

@@ -55,13 +55,13 @@ class Store:
     def __init__(self, entries):
         self.nodes, self.reads = {}, 0
         for size, entry in enumerate(entries):
-            edge = set(merkle.frontier(size))
+            edge = set(merkle.get_frontier(size))
 
             def read(level, index, edge=edge):
                 assert (level, index) in edge
                 return self.nodes[level, index]
 
-            for level, index, value in merkle.appended(size, merkle.leaf_hash(entry), read):
+            for level, index, value in merkle.append_leaf(size, merkle.leaf_hash(entry), read):
                 assert (level, index) not in self.nodes
                 self.nodes[level, index] = value
 
@@ -77,14 +77,14 @@ entries_of = st.lists(st.binary(max_size=8), max_size=70)
 def test_root_is_the_definition(entries):
     store = Store(entries)
     for size in range(len(entries) + 1):
-        assert merkle.root(size, store) == mth(entries[:size])
+        assert merkle.compute_root(size, store) == mth(entries[:size])
 
 
 @given(entries_of.filter(bool), st.data())
 def test_inclusion_is_the_definition_and_verifies(entries, data):
     store, size = Store(entries), len(entries)
     index = data.draw(st.integers(0, size - 1))
-    proof = merkle.inclusion(index, size, store)
+    proof = merkle.prove_inclusion(index, size, store)
     assert proof == path(index, entries)
     leaf, root = merkle.leaf_hash(entries[index]), mth(entries)
     assert merkle.verify_inclusion(index, size, leaf, proof, root)
@@ -109,7 +109,7 @@ def test_inclusion_is_the_definition_and_verifies(entries, data):
 def test_consistency_is_the_definition_and_verifies(entries, data):
     store, new = Store(entries), len(entries)
     old = data.draw(st.integers(1, new))
-    proof = merkle.consistency(old, new, store)
+    proof = merkle.prove_consistency(old, new, store)
     assert proof == subproof(old, entries, True)
     roots = mth(entries[:old]), mth(entries)
     assert merkle.verify_consistency(old, new, *roots, proof)
@@ -125,21 +125,21 @@ def test_consistency_is_the_definition_and_verifies(entries, data):
 @pytest.mark.parametrize(("old", "new"), [(0, 5), (6, 5), (-1, 5)])
 def test_no_consistency_proof_of_nothing(old, new):
     with pytest.raises(ValueError, match="consistency"):
-        merkle.consistency(old, new, Store([b"x"] * 5))
+        merkle.prove_consistency(old, new, Store([b"x"] * 5))
     assert not merkle.verify_consistency(old, new, merkle.EMPTY_ROOT, merkle.EMPTY_ROOT, [])
 
 
 @pytest.mark.parametrize(("index", "size"), [(5, 5), (-1, 5), (0, 0)])
 def test_no_inclusion_proof_of_a_leaf_that_is_not_there(index, size):
     with pytest.raises(ValueError, match="leaf"):
-        merkle.inclusion(index, size, Store([b"x"] * 5))
+        merkle.prove_inclusion(index, size, Store([b"x"] * 5))
 
 
 @pytest.mark.parametrize("size", [1_000_000, 999_999, 1 << 20, (1 << 20) + 1])
 def test_a_proof_in_a_million_entries_reads_few_hashes(size):
     for act in (
-        lambda r: merkle.inclusion(size // 3, size, r),
-        lambda r: merkle.consistency(size // 3, size, r),
+        lambda r: merkle.prove_inclusion(size // 3, size, r),
+        lambda r: merkle.prove_consistency(size // 3, size, r),
     ):
         reads = []
 
@@ -150,7 +150,7 @@ def test_a_proof_in_a_million_entries_reads_few_hashes(size):
 
         act(read)
         assert len(reads) <= 40
-    assert len(merkle.frontier(size)) <= 20
+    assert len(merkle.get_frontier(size)) <= 20
 
 
 def b64(text):

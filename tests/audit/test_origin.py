@@ -4,13 +4,13 @@ from pathlib import Path
 
 import pytest
 
-from portal.audit.keys import load_or_make_signer, settled_origin
+from portal.audit.keys import load_or_make_signer, resolve_log_origin
 from portal.audit.signed_note import NoteError, sign_checkpoint
 
 
 def opened(folder: Path, wanted: str, *, insisted: bool = False):
     seed = folder / "log.seed"
-    return load_or_make_signer(seed, settled_origin(seed, wanted, insisted=insisted))
+    return load_or_make_signer(seed, resolve_log_origin(seed, wanted, insisted=insisted))
 
 
 def sign(key) -> None:

@@ -14,9 +14,9 @@ from portal.audit.signed_note import (
     Signer,
     TlogProof,
     Verifier,
-    open_checkpoint,
-    open_note,
     sign_checkpoint,
+    verify_checkpoint,
+    verify_note,
 )
 
 # The example of c2sp.org/signed-note.
@@ -33,22 +33,22 @@ ENTRIES = [f"entry {n}".encode() for n in range(11)]
 def tree(entries):
     nodes = {}
     for size, entry in enumerate(entries):
-        for level, index, value in merkle.appended(size, merkle.leaf_hash(entry), lambda *key: nodes[key]):
+        for level, index, value in merkle.append_leaf(size, merkle.leaf_hash(entry), lambda *key: nodes[key]):
             nodes[level, index] = value
     return lambda *key: nodes[key]
 
 
 def proof_of(index, entries=ENTRIES, extra=True):
     read, size = tree(entries), len(entries)
-    note = sign_checkpoint(SIGNER, size, merkle.root(size, read))
-    hashes = tuple(merkle.inclusion(index, size, read))
+    note = sign_checkpoint(SIGNER, size, merkle.compute_root(size, read))
+    hashes = tuple(merkle.prove_inclusion(index, size, read))
     return TlogProof(index, hashes, note, entries[index] if extra else None)
 
 
 def test_the_specification_example():
     verifier = Verifier.parse(VKEY)
     assert verifier.vkey == VKEY
-    assert open_note(NOTE, [verifier]) == "This is an example message.\n"
+    assert verify_note(NOTE, [verifier]) == "This is an example message.\n"
 
 
 @pytest.mark.parametrize(
@@ -74,20 +74,20 @@ def test_bad_names_are_refused(name):
 @given(st.text(st.characters(min_codepoint=0x20, exclude_categories=["Cs"]) | st.just("\n")))
 def test_round_trip(text):
     note = SIGNER.sign(text + "\n")
-    assert open_note(note, [OTHER.verifier, SIGNER.verifier]) == text + "\n"
+    assert verify_note(note, [OTHER.verifier, SIGNER.verifier]) == text + "\n"
     with pytest.raises(NoteError, match="not signed by a key"):
-        open_note(note, [OTHER.verifier])
+        verify_note(note, [OTHER.verifier])
 
 
 def test_other_signatures_are_passed_over_and_a_wrong_one_of_ours_is_not():
     ours, theirs = SIGNER.sign("text\n"), OTHER.sign("text\n")
     both = ours + theirs.split("\n\n")[1]
-    assert open_note(both, [SIGNER.verifier]) == "text\n"
+    assert verify_note(both, [SIGNER.verifier]) == "text\n"
     wrong = SIGNER.sign("another\n").split("\n\n")[1]
     with pytest.raises(NoteError, match="wrong"):
-        open_note(ours + wrong, [SIGNER.verifier])
+        verify_note(ours + wrong, [SIGNER.verifier])
     same_name_other_key = Signer(SIGNER.name, b"\x09" * 32)
-    assert open_note(ours + same_name_other_key.sign("text\n").split("\n\n")[1], [SIGNER.verifier])
+    assert verify_note(ours + same_name_other_key.sign("text\n").split("\n\n")[1], [SIGNER.verifier])
 
 
 @pytest.mark.parametrize("text", ["", "no end", "tab\tbed\n", "nul\x00\n", "cr\r\n"])
@@ -109,7 +109,7 @@ LINE = SIGNER.sign("text\n").split("\n\n")[1]
 )  # fmt: skip
 def test_malformed_notes_are_refused(note):
     with pytest.raises(NoteError):
-        open_note(note, [SIGNER.verifier])
+        verify_note(note, [SIGNER.verifier])
 
 
 ROOT = base64.b64encode(b"r" * 32).decode()
@@ -118,7 +118,7 @@ ROOT = base64.b64encode(b"r" * 32).decode()
 def test_checkpoint_round_trip():
     note = sign_checkpoint(SIGNER, 7, b"r" * 32)
     assert note.startswith(f"log.association.example\n7\n{ROOT}\n\n— log.association.example ")
-    assert open_checkpoint(note, SIGNER.verifier) == Checkpoint(SIGNER.name, 7, b"r" * 32)
+    assert verify_checkpoint(note, SIGNER.verifier) == Checkpoint(SIGNER.name, 7, b"r" * 32)
     assert Checkpoint.parse(f"o\n0\n{ROOT}\nmore\n").extensions == ("more",)
 
 
@@ -138,7 +138,7 @@ def test_malformed_checkpoints_are_refused(text):
 def test_a_checkpoint_of_another_origin_is_refused():
     note = SIGNER.sign(Checkpoint("other.example", 7, b"r" * 32).text())
     with pytest.raises(NoteError, match="another log"):
-        open_checkpoint(note, SIGNER.verifier)
+        verify_checkpoint(note, SIGNER.verifier)
 
 
 @pytest.mark.parametrize("size", [1, 2, 7, 11])

@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 
 from portal import db
 from portal.audit import keys, log, merkle, views
-from portal.audit.signed_note import Checkpoint, TlogProof, open_checkpoint
+from portal.audit.signed_note import Checkpoint, TlogProof, verify_checkpoint
 from portal.core.actor import Actor, system_actor
 from portal.core.errors import NotFound
 from portal.web import responses
@@ -56,7 +56,7 @@ def client(database: db.Database, key: keys.LogKey) -> FlaskClient:
     app.extensions["rensho-log-key"] = key
     app.register_blueprint(views.bp)
     app.register_error_handler(NotFound, lambda error: (str(error), error.status))
-    app.after_request(responses._headers)
+    app.after_request(responses._add_default_headers)
     return app.test_client()
 
 
@@ -64,7 +64,7 @@ def test_checkpoint(client: FlaskClient, key: keys.LogKey) -> None:
     answer = client.get("/log/checkpoint")
     assert answer.headers["Content-Type"] == "text/plain; charset=utf-8"
     assert answer.headers["Cache-Control"] == "no-store"
-    assert open_checkpoint(answer.text, key.verifier).size == ENTRIES
+    assert verify_checkpoint(answer.text, key.verifier).size == ENTRIES
     assert client.get("/log/vkey").text.strip() == key.vkey
 
 
@@ -107,7 +107,7 @@ def test_tiles_rebuild_the_root(client: FlaskClient, key: keys.LogKey) -> None:
     above = hashes(client.get("/log/tile/1/000.p/2").data)
     assert above == [tree(full), tree(more)]
     root = node(node(above[0], above[1]), tree(partial))
-    assert root == open_checkpoint(client.get("/log/checkpoint").text, key.verifier).root
+    assert root == verify_checkpoint(client.get("/log/checkpoint").text, key.verifier).root
 
 
 def test_bundles_hash_to_the_tiles(client: FlaskClient) -> None:

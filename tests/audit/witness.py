@@ -10,10 +10,10 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from cryptography.hazmat.primitives.asymmetric.mldsa import MLDSA44PrivateKey
 
 from portal.audit import merkle
-from portal.audit.signed_note import NoteError, Verifier, open_checkpoint
+from portal.audit.signed_note import NoteError, Verifier, verify_checkpoint
 
 
-class Witness:
+class FakeWitness:
     """A witness server, used as a context manager.
 
     ``ahead`` is its clock offset in seconds. ``instead`` overrides the status and body of every response.
@@ -55,7 +55,7 @@ class Witness:
         header, note = asked.split("\n\n", 1)
         old, *lines = header.split("\n")
         try:
-            point = open_checkpoint(note, self.knows)
+            point = verify_checkpoint(note, self.knows)
         except NoteError:
             return 403, ""
         if old != f"old {self.size}":

@@ -14,7 +14,7 @@ from flask import Flask
 from portal import db
 from portal.rehearsal import scenario
 from tests.devtools.lighthouse import ten_pages
-from tests.faults.coalition import Coalition, Seated, acting, assemble, portal_of
+from tests.faults.coalition import Coalition, SeatedUser, acting, build_coalition, open_portal
 from tests.works.measure import KANJI
 
 PUBLISHERS: Final = 10
@@ -61,28 +61,28 @@ def settings(folder: Path, size: Size) -> dict[str, str]:
 
 
 @contextmanager
-def installed(folder: Path, size: Size) -> Iterator[tuple[Flask, Coalition]]:
+def open_installation(folder: Path, size: Size) -> Iterator[tuple[Flask, Coalition]]:
     """Open the installation, creating it if necessary. The largest takes minutes to create."""
     notes = Path(settings(folder, size)["RENSHO_DATA"], "coalition.pickle")
     notes.parent.mkdir(exist_ok=True)
-    with portal_of(settings(folder, size)) as app:
-        db.migrate(db.current())
+    with open_portal(settings(folder, size)) as app:
+        db.run_migrations(db.get_database())
         if not notes.exists():
-            notes.write_bytes(pickle.dumps(associate(app, size)))
+            notes.write_bytes(pickle.dumps(build_association(app, size)))
         yield app, pickle.loads(notes.read_bytes())
 
 
-def associate(app: Flask, size: Size) -> Coalition:
+def build_association(app: Flask, size: Size) -> Coalition:
     """Create a coalition in which every member has submitted works and the first half has approved."""
-    coalition = assemble(app.extensions["rensho-house"], companies=size.members, works=size.listed)
+    coalition = build_coalition(app.extensions["rensho-house"], companies=size.members, works=size.listed)
     for signatory in coalition.signatories[: size.members // 2]:
-        scenario.approve(acting(signatory), coalition.vote)
+        scenario.approve_round(acting(signatory), coalition.vote)
     return coalition
 
 
-def pages_of(coalition: Coalition) -> dict[str, tuple[str, Seated | None]]:
+def pages_of(coalition: Coalition) -> dict[str, tuple[str, SeatedUser | None]]:
     """Return each main page's path and user, by name. The member is large and has not answered."""
-    with db.current().read.connect() as connection:
+    with db.get_database().read.connect() as connection:
         campaign = connection.scalar(sa.text("SELECT id FROM campaign"))
     who = {"anonymous": None, "sakura": coalition.staff, "shota": coalition.signatories[-1]}
     return {page.name: (page.path, who[page.visitor]) for page in ten_pages(campaign, coalition.vote)}

@@ -15,42 +15,45 @@ from typing import Any
 from pyhanko.pdf_utils.reader import PdfFileReader
 
 from portal.config import ROOT
-from portal.core.digest import canonical
+from portal.core.digest import canonical_json
 from portal.letters.pdf import letter as pdf_letter
-from portal.letters.pdf.labels import western
+from portal.letters.pdf.labels import format_western_date
 from portal.letters.pdf.page_template import LayoutContext
 from portal.letters.record.schedule import read_schedule
 from portal.lib.pdf import tables
 from portal.lib.pdf.canvas import PdfCanvas
-from portal.lib.pdf.pagination import Drawing, NewPage, Text
-from portal.lib.pdf.text.font_files import FACES
+from portal.lib.pdf.pagination import DrawingBlock, PageBreak, TextBlock
+from portal.lib.pdf.text.font_files import FONTS_DIR
 from tests.bench import letters_subprocess
-from tests.bench.measurement import Attempts, Row, in_turn, seconds
-from tests.letters.specimens import named
-from tests.lib.pdf.examples import projection, table
+from tests.bench.measurement import Attempts, Row, time_call, time_interleaved
+from tests.letters.specimens import make_specimen_members
+from tests.lib.pdf.examples import make_projection, make_schedule_csv
 
-MEMBERS = named(36)
+MEMBERS = make_specimen_members(36)
 
 
 def rows(folder: Path, *, trial: bool) -> Iterator[Row]:
     """Measure a short letter, then long schedules. *folder* must be empty. A *trial* is a smoke test."""
-    furnish(folder)
+    copy_typst_assets(folder)
     yield from _short(folder, trial=trial)
     yield from _long(folder, trial=trial)
 
 
 def _short(folder: Path, *, trial: bool) -> Iterator[Row]:
     times = 1 if trial else 15
-    letters = [prepared(folder, 0, number) for number in range(times + 1)]
+    letters = [prepare_letter(folder, 0, number) for number in range(times + 1)]
     own = map(call, [letters_subprocess.ours(letter) for letter in letters])
     other = map(call, [letters_subprocess.typst(letter) for letter in letters])
-    ours, typst = in_turn(lambda: next(own), lambda: next(other), times=times, warm=not trial)
+    ours, typst = time_interleaved(lambda: next(own), lambda: next(other), times=times, warm=not trial)
     yield Row(
         "letter of 36 members, warm worker", ours, 0.5, "typst", typst, limit="A short letter against typst"
     )
     first = letters[0]
-    ours, typst = in_turn(
-        lambda: _alone("ours", first), lambda: _alone("typst", first), times=min(times, 7), warm=not trial
+    ours, typst = time_interleaved(
+        lambda: _run_in_subprocess("ours", first),
+        lambda: _run_in_subprocess("typst", first),
+        times=min(times, 7),
+        warm=not trial,
     )
     _check(first, 0)
     yield Row(
@@ -60,11 +63,11 @@ def _short(folder: Path, *, trial: bool) -> Iterator[Row]:
 
 def _long(folder: Path, *, trial: bool) -> Iterator[Row]:
     few, many, times = (4, 40, 1) if trial else (10_000, 100_000, 3)
-    before = [] if trial else [prepared(folder, 36, 1)]  # Warm-up that loads the fonts.
-    long, longest = prepared(folder, few), prepared(folder, many)
+    before = [] if trial else [prepare_letter(folder, 36, 1)]  # Warm-up that loads the fonts.
+    long, longest = prepare_letter(folder, few), prepare_letter(folder, many)
     rounds = [
-        (*_alone("ours", *before, longest), *_alone("ours", *before, long), _floor(long),
-         _alone("typst", *before, long)[0])
+        (*_run_in_subprocess("ours", *before, longest), *_run_in_subprocess("ours", *before, long), _time_compression(long),
+         _run_in_subprocess("typst", *before, long)[0])
         for _ in range(times)
     ]  # fmt: skip
     units = ("s", "MB", "s", "MB", "s", "s")
@@ -76,21 +79,21 @@ def _long(folder: Path, *, trial: bool) -> Iterator[Row]:
     work, against = f"letter with {many:,} rows", f"with {few:,} rows"
     yield Row(f"{work}, time", large, 11, against, ours)
     yield Row(f"{work}, memory", large_memory, 2, against, memory)
-    once, _ = _alone("typst", *before, longest)  # Takes a minute and gigabytes.
+    once, _ = _run_in_subprocess("typst", *before, longest)  # Takes a minute and gigabytes.
     _check(longest, many)
     yield Row(work, Attempts([large.middle]), 0.12, "typst", Attempts([once]))
 
 
-def _alone(who: str, *letters: Path) -> tuple[float, ...]:
+def _run_in_subprocess(who: str, *letters: Path) -> tuple[float, ...]:
     """Render *letters* in a new process. Return the last one's seconds and the peak memory in MB."""
     command = [sys.executable, "-m", letters_subprocess.__name__, who, *letters]
     return tuple(map(float, subprocess.check_output(command, cwd=ROOT).split()))
 
 
-def _floor(letter: Path) -> float:
+def _time_compression(letter: Path) -> float:
     """Return the seconds that zlib takes to compress the content streams of our PDF."""
     streams = _streams(letter)
-    return seconds(lambda: [zlib.compress(stream) for stream in streams])
+    return time_call(lambda: [zlib.compress(stream) for stream in streams])
 
 
 def _streams(letter: Path) -> list[bytes]:
@@ -121,8 +124,8 @@ def example(count: int, number: int = 0) -> tuple[dict[str, Any], bytes]:
     Each *number* gives a different reference and paragraphs, as real letters have. Otherwise typst would
     serve the document from its cache.
     """
-    schedule = table([_work(n, MEMBERS[n * len(MEMBERS) // count]) for n in range(count)])
-    record = projection(members=MEMBERS, schedule=schedule)
+    schedule = make_schedule_csv([_work(n, MEMBERS[n * len(MEMBERS) // count]) for n in range(count)])
+    record = make_projection(members=MEMBERS, schedule=schedule)
     record["schedule"] |= {"works": count, "rows": count}
     record["reference"] = f"FCA-2026-{number + 1:04}"
     record["verify_url"] = f"https://letters.fca.example/verify/{record['reference']}"
@@ -141,47 +144,50 @@ def _work(n: int, owner: tuple[str, str, str]) -> list[str]:
     return [str(n + 1), english, japanese, title, title, other, kind, str(1990 + n % 37), ""]
 
 
-def furnish(folder: Path) -> None:
+def copy_typst_assets(folder: Path) -> None:
     """Copy the typst source and the portal's unpacked fonts to *folder*."""
     shutil.copy(Path(__file__).with_suffix(".typ"), folder)
     (folder / "fonts").mkdir()
-    for packed in (*FACES.glob("Source*.gz"), *FACES.glob("*JP-*.gz")):
+    for packed in (*FONTS_DIR.glob("Source*.gz"), *FONTS_DIR.glob("*JP-*.gz")):
         (folder / "fonts" / packed.stem).write_bytes(gzip.decompress(packed.read_bytes()))
 
 
-def prepared(root: Path, count: int, number: int = 0) -> Path:
+def prepare_letter(root: Path, count: int, number: int = 0) -> Path:
     """Write each typesetter's input for an `example` to a new folder, and return the folder."""
     record, schedule = example(count, number)
     letter = LayoutContext(record)
-    about = pdf_letter._about(letter)
+    about = pdf_letter._build_metadata(letter)
     blocks = {
         "title": about.title,
         "head": f"{letter.reference}   {about.author}",
-        "day": western(letter.day, letter.main),
+        "day": format_western_date(letter.day, letter.main),
         "edition": letter.edition,
-        "blocks": [_told(block, letter) for block in pdf_letter._blocks(letter, read_schedule(schedule))],
+        "blocks": [
+            _block_as_json(block, letter)
+            for block in pdf_letter._layout_letter(letter, read_schedule(schedule))
+        ],
     }
     folder = root / f"letter-{count}-{number}"
     folder.mkdir()
-    (folder / "record.json").write_bytes(canonical(record))
+    (folder / "record.json").write_bytes(canonical_json(record))
     (folder / "schedule.csv").write_bytes(schedule)
     (folder / "blocks.json").write_bytes(json.dumps(blocks, ensure_ascii=False).encode())
     return folder
 
 
-def _told(block: Any, letter: LayoutContext) -> dict[str, Any]:
+def _block_as_json(block: Any, letter: LayoutContext) -> dict[str, Any]:
     """Convert one of the portal's layout blocks to the JSON that ``letters.typ`` reads."""
-    if isinstance(block, NewPage):
+    if isinstance(block, PageBreak):
         return {"kind": "page"}
     data = {"before": block.before, "after": block.after, "keep": block.keep}
-    if isinstance(block, Drawing):
-        sheet = _Noting(pdf_letter._about(letter))
+    if isinstance(block, DrawingBlock):
+        sheet = _RecordingCanvas(pdf_letter._build_metadata(letter))
         block.paint(sheet, 0, 0)
         return data | {"kind": "placed", "height": block.height, "lines": sheet.lines}
-    look = block if isinstance(block, Text) else block.look
+    look = block if isinstance(block, TextBlock) else block.look
     data |= {"style": look.style.style, "language": look.style.language}
     data |= {"size": look.size, "leading": look.leading}
-    if isinstance(block, Text):
+    if isinstance(block, TextBlock):
         text = f"{block.label} {block.text}".lstrip()
         return data | {"kind": "words", "text": text, "tag": block.tag, "justify": block.justify}
     return data | {
@@ -192,14 +198,14 @@ def _told(block: Any, letter: LayoutContext) -> dict[str, Any]:
         "heads": [column.head for column in block.columns],
         "rows": [
             {"title": row.title, "note": row.note}
-            if isinstance(row, tables.Group)
+            if isinstance(row, tables.GroupHeading)
             else [getattr(cell, "text", cell) for cell in row]
             for row in block.rows
         ],
     }
 
 
-class _Noting(PdfCanvas):
+class _RecordingCanvas(PdfCanvas):
     """A canvas that records the text of a self-drawing block, such as the letterhead."""
 
     lines: tuple[dict[str, Any], ...] = ()

@@ -20,11 +20,11 @@ The portal tags a long schedule per page. Typst could only tag it per cell, whic
 
 
 def ours(folder: Path) -> Callable[[], bytes]:
-    from portal.letters.pdf.letter import letter_pdf
+    from portal.letters.pdf.letter import render_letter_pdf
 
     record = json.loads((folder / "record.json").read_bytes())
     schedule = (folder / "schedule.csv").read_bytes()
-    return lambda: letter_pdf(record, schedule)
+    return lambda: render_letter_pdf(record, schedule)
 
 
 def typst(folder: Path) -> Callable[[], bytes]:

@@ -21,12 +21,12 @@ class Attempts:
 
     def __str__(self) -> str:
         scale, unit = (1000, "ms") if self.unit == "s" and self.middle < 1 else (1, self.unit)
-        least, middle, most = (written(scale * pick(self.values)) for pick in (min, median, max))
+        least, middle, most = (format_number(scale * pick(self.values)) for pick in (min, median, max))
         text = f"{middle}{'' if unit in {'×', '/s', ''} else ' '}{unit}"
         return text if least == most else f"{text} ({least} to {most})"
 
 
-def written(number: float) -> str:
+def format_number(number: float) -> str:
     """Format a number with three significant digits, or as an integer if it is large."""
     return f"{number:,.0f}" if number >= 100 else f"{number:.3g}"
 
@@ -63,18 +63,18 @@ class Row:
         return self.result.middle >= self.goal if self.at_least else self.result.middle <= self.goal
 
 
-def in_turn(*works: Callable[[], object], times: int, warm: bool = True) -> list[Attempts]:
+def time_interleaved(*works: Callable[[], object], times: int, warm: bool = True) -> list[Attempts]:
     """Measure the wall time of each of *works*, interleaved, *times* times.
 
     If *warm* is true, each is first run once unmeasured.
     """
     for work in works if warm else ():
         work()
-    rounds = [[seconds(work) for work in works] for _ in range(times)]
+    rounds = [[time_call(work) for work in works] for _ in range(times)]
     return [Attempts(taken) for taken in zip(*rounds, strict=True)]
 
 
-def seconds(work: Callable[[], object]) -> float:
+def time_call(work: Callable[[], object]) -> float:
     """Return the seconds that *work* takes, after collecting earlier garbage."""
     gc.collect()
     begun = time.perf_counter()

@@ -14,9 +14,9 @@ from statistics import fmean, quantiles
 
 from portal import db
 from portal.config import ROOT
-from tests.bench.association import LARGEST, SMALL, TRIAL, Size, installed, pages_of, settings
+from tests.bench.association import LARGEST, SMALL, TRIAL, Size, open_installation, pages_of, settings
 from tests.bench.measurement import Attempts, Row
-from tests.bench.query_counter import counting, write_something
+from tests.bench.query_counter import count_queries, invalidate_query_cache
 from tests.faults.clients import cookie_for
 from tests.support.sessions import client_for
 
@@ -61,8 +61,8 @@ class Page:
 
 
 def _open(stack: ExitStack, folder: Path, size: Size) -> tuple[db.Database, dict[str, Page]]:
-    with installed(folder, size) as (app, coalition):
-        line, database = stack.enter_context(served("wsgi:app", settings(folder, size))), db.current()
+    with open_installation(folder, size) as (app, coalition):
+        line, database = stack.enter_context(served("wsgi:app", settings(folder, size))), db.get_database()
         stack.callback(database.dispose)
         return database, {
             name: Page(line, path, f"rensho={cookie_for(app, who)}" if who else "")
@@ -70,7 +70,7 @@ def _open(stack: ExitStack, folder: Path, size: Size) -> tuple[db.Database, dict
         }
 
 
-def _loaded(pages: Sequence[Page], rounds: int, each: int) -> list[Sequence[list[float]]]:
+def _time_loads(pages: Sequence[Page], rounds: int, each: int) -> list[Sequence[list[float]]]:
     """Time *each* loads per page and round. The pages alternate every ten loads."""
     for page in (*pages, *pages):
         page.seconds()
@@ -81,7 +81,7 @@ def _loaded(pages: Sequence[Page], rounds: int, each: int) -> list[Sequence[list
     return timings
 
 
-def _of(rounds: Sequence[list[float]], figure: Callable[[list[float]], float]) -> Attempts:
+def _summarize(rounds: Sequence[list[float]], figure: Callable[[list[float]], float]) -> Attempts:
     return Attempts([figure(times) for times in rounds])
 
 
@@ -92,20 +92,20 @@ def _p95(times: list[float]) -> float:
 def _after_a_write(database: db.Database, page: Page, times: int) -> Attempts:
     taken = []
     for _ in range(times):
-        write_something(database)
+        invalidate_query_cache(database)
         taken.append(page.seconds())
     return Attempts(taken)
 
 
 def _statements(folder: Path, size: Size) -> Iterator[Row]:
-    with installed(folder, size) as (app, coalition):
+    with open_installation(folder, size) as (app, coalition):
         for name, (path, who) in pages_of(coalition).items():
             client = client_for(app, who.person_id, who.seat_id) if who else app.test_client()
             client.get(path)
-            with counting() as warm:
+            with count_queries() as warm:
                 client.get(path)
-            write_something(db.current())
-            with counting() as cold:
+            invalidate_query_cache(db.get_database())
+            with count_queries() as cold:
                 client.get(path)
             label = f"{name}, warm: statements ({cold.statements} just after a write)"
             yield Row(label, Attempts([warm.statements], ""), 12)
@@ -120,14 +120,20 @@ def rows(folder: Path, *, trial: bool) -> Iterator[Row]:
         floor = Page(
             stack.enter_context(served("tests.bench.baseline_app:create()", settings(folder, small))), "/"
         )
-        times = {name: _loaded((floor, few[name], many[name]), rounds, each) for name in few}
+        times = {name: _time_loads((floor, few[name], many[name]), rounds, each) for name in few}
         for name, (least, ours, _) in times.items():
             yield Row(
-                f"{name}, warm", _of(ours, fmean), 3, "Flask, Jinja, one query", _of(least, fmean),
+                f"{name}, warm", _summarize(ours, fmean), 3, "Flask, Jinja, one query", _summarize(least, fmean),
                 limit="A page is mostly its template",
             )  # fmt: skip
         for name, (_, ours, grown) in times.items():
-            yield Row(f"{name}, warm, {large}: p95", _of(grown, _p95), 1.5, str(small), _of(ours, _p95))
+            yield Row(
+                f"{name}, warm, {large}: p95",
+                _summarize(grown, _p95),
+                1.5,
+                str(small),
+                _summarize(ours, _p95),
+            )
         for name in few:
             yield Row(
                 f"{name}, just after a write, {large}", _after_a_write(large_base, many[name], rounds), None,

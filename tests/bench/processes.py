@@ -14,7 +14,7 @@ from pathlib import Path
 from urllib.parse import urlsplit
 from urllib.request import urlopen
 
-from deploy.loopback import children
+from deploy.loopback import list_child_pids
 from portal.config import ROOT
 from tests.bench.measurement import Attempts, Row
 from tests.browser.site import SECRET, Site, site
@@ -27,8 +27,12 @@ def rows(folder: Path, *, trial: bool) -> Iterator[Row]:
         data = Path(name, "data")
         data.mkdir()
         with site("after the letter", data) as running:
-            loads = _look_at_everything(running, ("en",) if trial else ("en", "ja"), 3 if trial else 1_000)
-            sizes = max(_megabytes(worker) for master in children(running.pid) for worker in children(master))
+            loads = _crawl_site(running, ("en",) if trial else ("en", "ja"), 3 if trial else 1_000)
+            sizes = max(
+                _megabytes(worker)
+                for master in list_child_pids(running.pid)
+                for worker in list_child_pids(master)
+            )
         work = f"a web worker after {loads:,} pages and files"
         yield Row(f"{work}: resident", Attempts(sizes[:1], "MB"), 150, limit="Memory")
         yield Row(f"{work}: shared with no other process", Attempts(sizes[1:], "MB"), None)
@@ -39,7 +43,7 @@ def rows(folder: Path, *, trial: bool) -> Iterator[Row]:
         )
 
 
-def _look_at_everything(running: Site, languages: tuple[str, ...], most: int) -> int:
+def _crawl_site(running: Site, languages: tuple[str, ...], most: int) -> int:
     """Crawl up to *most* kinds of page per visitor, through one worker. Return the number of loads."""
     loads = 0
     with closing(http.client.HTTPConnection(urlsplit(running.url).netloc, timeout=60)) as connection:

@@ -11,7 +11,7 @@ from portal import db
 
 
 @dataclass
-class Counted:
+class QueryCounts:
     """Statement and row counts. BEGIN and COMMIT are excluded, since one driver sends them implicitly."""
 
     statements: int = 0
@@ -19,9 +19,9 @@ class Counted:
 
 
 @contextmanager
-def counting() -> Iterator[Counted]:
+def count_queries() -> Iterator[QueryCounts]:
     """Count the queries in the block. Each SELECT runs twice to count its rows, so do not time it."""
-    counted = Counted()
+    counted = QueryCounts()
 
     def note(_connection: Any, cursor: Any, statement: str, given: Any, *_: Any) -> None:
         counted.statements += not statement.startswith("BEGIN")
@@ -35,7 +35,7 @@ def counting() -> Iterator[Counted]:
         sa.event.remove(sa.Engine, "before_cursor_execute", note)
 
 
-def write_something(database: db.Database) -> None:
+def invalidate_query_cache(database: db.Database) -> None:
     """Commit a change that no page shows, to invalidate the query cache."""
     with database.write.begin() as connection:
         connection.exec_driver_sql(

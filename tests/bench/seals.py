@@ -22,15 +22,15 @@ from portal.app import create_app
 from portal.config import Settings
 from portal.core.digest import digest_bytes
 from portal.letters.installation import Installation
-from portal.letters.pdf.letter import letter_pdf
+from portal.letters.pdf.letter import render_letter_pdf
 from portal.letters.seal.signer import seal_pdf
 from portal.letters.verification import service as verification
-from portal.letters.verification.signature import Pinned, check, find
+from portal.letters.verification.signature import PinnedCertificate, find_signatures, verify_signature
 from tests.application.rows import insert
 from tests.application.small_app import submit
 from tests.bench.letters import ROOT, example, pages_in
-from tests.bench.measurement import Attempts, Row, in_turn
-from tests.letters.seal_examples import stand_in_pdf
+from tests.bench.measurement import Attempts, Row, time_interleaved
+from tests.letters.seal_examples import render_stub_pdf
 from tests.letters.verification.test_hostile_upload import MEASURE, deep
 
 WORKS = (850, 82_700)
@@ -43,23 +43,23 @@ def rows(folder: Path, *, trial: bool) -> Iterator[Row]:
     """Measure with a new portal in the empty *folder*. A *trial* is a smoke test."""
     url = f"sqlite:///{folder / 'rensho.db'}"
     app = create_app(Settings(data_dir=folder, database_url=url, secret_key="s" * 40))
-    database, house = db.current(), app.extensions["rensho-house"]
+    database, house = db.get_database(), app.extensions["rensho-house"]
     try:
         with database.write.begin() as connection:
             db.Base.metadata.create_all(connection)
         for count in (1,) if trial else WORKS:
             record, schedule = _letter(count, house)
-            pdf = letter_pdf(record, schedule)
+            pdf = render_letter_pdf(record, schedule)
             sealed = _sealed(pdf, house)
-            check(sealed, find(sealed)[0], Pinned.parse(house.sealer.pem()))
+            verify_signature(sealed, find_signatures(sealed)[0], PinnedCertificate.parse(house.sealer.pem()))
             yield _sealing(pdf, house, trial=trial)
             yield _known(sealed, record, house, trial=trial)
         files = [sealed + b"\n% one line more\n"]  # All of its pages are re-rendered before it is rejected.
         if not trial:
-            files += [deep(), _sealed(stand_in_pdf(*_letter(TOO_MANY, house)), house)]
+            files += [deep(), _sealed(render_stub_pdf(*_letter(TOO_MANY, house)), house)]
         yield from _hostile(files, app, house)
     finally:
-        db.use(None)
+        db.set_database(None)
         database.dispose()
 
 
@@ -77,7 +77,7 @@ def _sealing(pdf: bytes, house: Installation, *, trial: bool) -> Row:
     own = house.sealer.signer
     signer = SimpleSigner(own.signing_cert, own.signing_key, own.cert_registry)
     metadata = PdfSignatureMetadata(field_name="Seal", md_algorithm="sha256")
-    ours, plain = in_turn(
+    ours, plain = time_interleaved(
         lambda: _sealed(pdf, house),
         lambda: sign_pdf(IncrementalPdfFileWriter(io.BytesIO(pdf)), metadata, signer),
         times=1 if trial else 5,
@@ -101,9 +101,9 @@ def _known(sealed: bytes, record: dict[str, Any], house: Installation, *, trial:
     def verify() -> None:
         assert verification.check_upload(path.read_bytes(), house=house).genuine
 
-    db.run(register, verification.system_act_now())
+    db.run(register, verification.system_actor_now())
     summing = partial(subprocess.check_output, ["sha256sum", path])
-    ours, summed = in_turn(verify, summing, times=1 if trial else 15)
+    ours, summed = time_interleaved(verify, summing, times=1 if trial else 15)
     return Row(f"verify a known letter, {pages_in(sealed):,} pages", ours, 2, "sha256sum", summed)
 
 
@@ -122,9 +122,9 @@ def _hostile(files: list[bytes], app: Flask, house: Installation) -> Iterator[Ro
     waited, calm, meanwhile = [], [], []
     with ThreadPoolExecutor(1) as uploader:
         for data in files:
-            calm.append(_usual(page, until=uploader.submit(time.sleep, 0.5).done))
+            calm.append(_median_page_time(page, until=uploader.submit(time.sleep, 0.5).done))
             sent = uploader.submit(_timed, partial(upload, data))
-            meanwhile.append(_usual(page, until=sent.done))
+            meanwhile.append(_median_page_time(page, until=sent.done))
             waited.append(sent.result())
     work = "verify a hostile file, the worst of them"
     yield Row(f"{work}, time", Attempts([max(waited)]), 10)
@@ -139,7 +139,7 @@ def _timed(work: Callable[[], None]) -> float:
     return time.perf_counter() - begun
 
 
-def _usual(page: Callable[[], None], *, until: Callable[[], bool]) -> float:
+def _median_page_time(page: Callable[[], None], *, until: Callable[[], bool]) -> float:
     """Request a page repeatedly and return the median seconds."""
     taken = [_timed(page)]
     while not until():
@@ -152,7 +152,7 @@ def _megabytes(data: bytes, house: Installation) -> float:
     """Return the verifier's peak memory, measured by a small parent process with no other child."""
     file, pem = house.settings.data_dir / "hostile.pdf", house.settings.keys_dir / "seal.pem"
     file.write_bytes(data)
-    limits = json.dumps({"seconds": verification.UNKNOWN_SECONDS})
+    limits = json.dumps({"seconds": verification.UNREGISTERED_CPU_SECONDS})
     result = json.loads(subprocess.check_output([sys.executable, "-c", MEASURE, file, pem, limits], cwd=ROOT))
     assert not result["genuine"]
     return result["megabytes"]

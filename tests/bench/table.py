@@ -10,7 +10,7 @@ from datetime import UTC, datetime
 from importlib.metadata import version
 from pathlib import Path
 
-from deploy.loopback import program
+from deploy.loopback import find_program
 from portal.config import ROOT
 from tests.bench.measurement import Attempts, Row
 
@@ -51,7 +51,9 @@ def page(parts: Mapping[str, Sequence[Row]]) -> str:
 def _machine() -> str:
     named = re.search(r"model name\s*: (.*)", Path("/proc/cpuinfo").read_text())
     memory = os.sysconf("SC_PAGE_SIZE") * os.sysconf("SC_PHYS_PAGES") / 2**30
-    postgres = subprocess.check_output([program("postgres"), "--version"], cwd=ROOT, text=True).split()[2]
+    postgres = subprocess.check_output([find_program("postgres"), "--version"], cwd=ROOT, text=True).split()[
+        2
+    ]
     return (
         f"- {named[1] if named else platform.machine()}, {os.cpu_count()} cores, {memory:.0f} GiB, {platform.system()}\n"
         f"- Python {platform.python_version()}, SQLite {sqlite3.sqlite_version}, PostgreSQL {postgres}\n"

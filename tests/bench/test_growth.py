@@ -5,8 +5,8 @@ import pytest
 from portal import db
 from portal.rehearsal import scenario
 from portal.signoffs import service as signoffs
-from tests.bench.association import Size, installed, pages_of
-from tests.bench.query_counter import Counted, counting, write_something
+from tests.bench.association import Size, open_installation, pages_of
+from tests.bench.query_counter import QueryCounts, count_queries, invalidate_query_cache
 from tests.devtools.lighthouse import ten_pages
 from tests.faults.coalition import acting
 from tests.support.sessions import client_for
@@ -18,20 +18,20 @@ ROWS_FOR_A_MEMBER = {"staff home": 1.5, "board": 6.5, "members": 1, "verdict": 1
 """What counts or sorts all members reads so many rows of each after a write; half of them have answered."""
 
 
-def asked(app, coalition) -> dict[tuple[str, str], Counted]:
+def asked(app, coalition) -> dict[tuple[str, str], QueryCounts]:
     found = {}
     for name, (path, who) in pages_of(coalition).items():
         client = client_for(app, who.person_id, who.seat_id) if who else app.test_client()
         client.get(path)
-        write_something(db.current())
+        invalidate_query_cache(db.get_database())
         for how in ("cold", "warm"):
-            with counting() as found[name, how]:
+            with count_queries() as found[name, how]:
                 assert client.get(path).status_code == 200
     act = acting(coalition.signatories[-1])
-    with counting() as found["verdict", "cold"]:
-        db.read(lambda session, _act: signoffs.verdict(session, coalition.vote, act.at), act)
-    with counting() as found["signing", "cold"]:
-        scenario.approve(act, coalition.vote)
+    with count_queries() as found["verdict", "cold"]:
+        db.read(lambda session, _act: signoffs.get_verdict(session, coalition.vote, act.at), act)
+    with count_queries() as found["signing", "cold"]:
+        scenario.approve_round(act, coalition.vote)
     return found
 
 
@@ -44,7 +44,7 @@ def folder(tmp_path_factory):
 def counts(folder):
     found = []
     for size in (FEW, MANY):
-        with installed(folder, size) as (app, coalition):
+        with open_installation(folder, size) as (app, coalition):
             found.append(asked(app, coalition))
     return found
 
@@ -70,7 +70,7 @@ def test_rows_grow_with_the_members_only_where_all_are_counted_and_never_with_th
 
 
 def test_the_participants_of_a_campaign_come_by_the_fifty(folder):
-    with installed(folder, FEW) as (app, coalition):
+    with open_installation(folder, FEW) as (app, coalition):
         path, who = pages_of(coalition)["campaign"]
         client = client_for(app, who.person_id, who.seat_id)
         first, second = client.get(path).text, client.get(f"{path}?page=2").text

@@ -18,10 +18,10 @@ from portal.core.actor import system_actor
 from portal.core.ids import new_id
 from portal.rehearsal import scenario
 from portal.signoffs import service as signoffs
-from portal.signoffs.quorum.evaluation import VoteChoice, Voter, evaluate, parse_rule
-from tests.bench.measurement import Attempts, Row, in_turn
-from tests.bench.query_counter import counting
-from tests.faults.coalition import acting, assemble, at_a_node, portal_of
+from portal.signoffs.quorum.evaluation import VoteChoice, Voter, evaluate_quorum, parse_rule
+from tests.bench.measurement import Attempts, Row, time_interleaved
+from tests.bench.query_counter import count_queries
+from tests.faults.coalition import acting, build_coalition, open_node_app, open_portal
 
 CONSENTS = {"text": True, "mandate": True, "naming": "public", "listing": "public", "corrections": True}
 CATEGORIES = ("anime", "manga", "games")
@@ -41,33 +41,35 @@ def rows(folder: Path, *, trial: bool) -> Iterator[Row]:
     """Measure with both databases syncing to disk on every commit, as in production."""
     times, each = (1, 2) if trial else (7, 100)
     with tempfile.TemporaryDirectory(dir=folder) as name:
-        with portal_of({"RENSHO_DATA": name, "RENSHO_SECRET_KEY": "x" * 40}) as app:
-            db.migrate(db.current())
-            yield _signing(app, "SQLite", times, each)
-        yield from _proving(Path(name), 1_000 if trial else 1_000_000)
+        with open_portal({"RENSHO_DATA": name, "RENSHO_SECRET_KEY": "x" * 40}) as app:
+            db.run_migrations(db.get_database())
+            yield _measure_signoff(app, "SQLite", times, each)
+        yield from _measure_proof(Path(name), 1_000 if trial else 1_000_000)
     if not trial:
         with (
             tempfile.TemporaryDirectory(prefix="rensho-") as name,
             Topology(Path(name), ("web1", "web2"), "postgres", apart=False) as topology,
-            at_a_node(topology) as app,
+            open_node_app(topology) as app,
         ):
-            yield _signing(app, "PostgreSQL", times, each)
-    yield _judging(3 * times)
+            yield _measure_signoff(app, "PostgreSQL", times, each)
+    yield _measure_verdict(3 * times)
 
 
-def _signing(app: Flask, name: str, times: int, each: int) -> Row:
-    coalition = assemble(app.extensions["rensho-house"], companies=3)
+def _measure_signoff(app: Flask, name: str, times: int, each: int) -> Row:
+    coalition = build_coalition(app.extensions["rensho-house"], companies=3)
     act = acting(coalition.signatories[0])
-    shown = scenario.shown(db.read(signoffs.ballot, act, round_id=coalition.vote), act)
-    sign = partial(db.run, signoffs.sign, act, round_id=coalition.vote, decision="approve", shown=shown)
-    with closing(db.current().write.raw_connection()) as driver:
+    shown = scenario.get_displayed_digests(db.read(signoffs.get_ballot, act, round_id=coalition.vote), act)
+    sign = partial(
+        db.run, signoffs.submit_signoff, act, round_id=coalition.vote, decision="approve", shown=shown
+    )
+    with closing(db.get_database().write.raw_connection()) as driver:
 
         def bare(statement: str) -> None:
             driver.execute(statement)
             driver.commit()
 
         bare("CREATE TABLE bare (said TEXT)")
-        taken = in_turn(
+        taken = time_interleaved(
             lambda: [sign(key=new_id(), consents=CONSENTS) for _ in range(each)],
             lambda: [bare("INSERT INTO bare VALUES ('approve')") for _ in range(each)],
             times=times,
@@ -84,7 +86,7 @@ def _signing(app: Flask, name: str, times: int, each: int) -> Row:
     )
 
 
-def _judging(times: int) -> Row:
+def _measure_verdict(times: int) -> Row:
     chance = random.Random(1)
     roll = [
         Voter(f"m{number}", CATEGORIES[number % 3], 1 + number % 5, 500, {"en": f"Company {number}"})
@@ -94,28 +96,28 @@ def _judging(times: int) -> Row:
         voter.member_id: chance.choice([*VoteChoice, *[VoteChoice.approve] * 4]) for voter in roll[:1_700]
     }
     rule = parse_rule({"kind": "all", "of": list(CONDITIONS)})
-    assert len(evaluate(rule, roll, votes).conditions) == 10
-    (ours,) = in_turn(partial(evaluate, rule, roll, votes), times=times)
+    assert len(evaluate_quorum(rule, roll, votes).conditions) == 10
+    (ours,) = time_interleaved(partial(evaluate_quorum, rule, roll, votes), times=times)
     return Row("quorum verdict, 2,000 members, 10 conditions", ours, 0.005)
 
 
-def _proving(folder: Path, size: int) -> Iterator[Row]:
+def _measure_proof(folder: Path, size: int) -> Iterator[Row]:
     database, act = db.Database(f"sqlite:///{folder / 'log.db'}"), system_actor(datetime.now(UTC))
-    db.use(database)
+    db.set_database(database)
     db.Base.metadata.create_all(database.write, [LogEntry.__table__, LogNode.__table__])
     root, signed = _fill_log(size), log.SignedCheckpoint(size, "", act.at)
     places, read = [0, *random.Random(1).sample(range(size), 20)], []
 
     def prove(place: int) -> log.TlogProof:
-        return db.read(lambda session, _act: log.proof_at(session, place, signed), act)
+        return db.read(lambda session, _act: log.build_inclusion_proof(session, place, signed), act)
 
     for place in places:
-        with counting() as counted:
+        with count_queries() as counted:
             proof = prove(place)
         assert merkle.verify_inclusion(place, size, merkle.leaf_hash(b"%d" % place), proof.hashes, root)
         read.append(counted.rows - 1)  # Do not count the entry itself.
-    taken = in_turn(*(partial(prove, place) for place in places), times=1, warm=False)
-    db.use(None)
+    taken = time_interleaved(*(partial(prove, place) for place in places), times=1, warm=False)
+    db.set_database(None)
     database.dispose()
     work = f"proof of one entry in a log of {size:,}"
     yield Row(work, Attempts([attempts.middle for attempts in taken]), 0.005)
@@ -137,4 +139,4 @@ def _fill_log(size: int) -> bytes:
         for level, hashes in enumerate(levels):
             nodes = {"level": [level] * len(hashes), "place": range(len(hashes)), "hash": hashes}
             db.bulk_copy(session, LogNode.__table__, nodes)
-    return merkle.root(size, lambda level, place: levels[level][place])
+    return merkle.compute_root(size, lambda level, place: levels[level][place])

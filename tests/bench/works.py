@@ -10,38 +10,40 @@ from portal import db
 from portal.core.ids import new_id
 from portal.works.fields.validation import WorkColumns
 from portal.works.formats import spreadsheet
-from portal.works.matching.keys import packed_keys, unpacked_keys
+from portal.works.matching.keys import pack_match_keys, unpack_match_keys
 from portal.works.models import Submission, SubmittedKeys
-from portal.works.submissions.overlaps import keep_keys
-from tests.bench.association import LARGEST, TRIAL, Size, installed
-from tests.bench.measurement import Attempts, Row, in_turn
+from portal.works.submissions.overlaps import store_match_keys
+from tests.bench.association import LARGEST, TRIAL, Size, open_installation
+from tests.bench.measurement import Attempts, Row, time_interleaved
 from tests.works import measure
 
 
 def rows(folder: Path, *, trial: bool) -> Iterator[Row]:
     """Measure the import in CPU time, including that of the sandboxed reader process."""
     count, times = (200, 1) if trial else (measure.ROWS, 3)
-    data, measured = measure.workbook(count), measure.Measured()
+    data, measured = measure.generate_workbook(count), measure.StepTimings()
     for _ in range(times):
-        measure.once(data, measured)
+        measure.run_round(data, measured)
     reading = Attempts([unit for unit, _ in measured.rounds])
     for name, steps in (
-        ("preview", (measure.READ, measure.COMPARE, measure.ASIDE)),
+        ("preview", (measure.READ, measure.COMPARE, measure.STAGING)),
         ("confirm", (measure.LIST,)),
         ("confirm and submit", (measure.LIST, measure.SUBMIT)),
     ):
         ours = Attempts([sum(done[step] for step in steps) for _, done in measured.rounds])
         yield Row(f"import of {count:,} rows, XLSX: {name}", ours, 6, "python-calamine reads it", reading)
-    yield _matching(folder, TRIAL if trial else LARGEST, WorkColumns.of(spreadsheet.read(data).rows), times)
+    yield _matching(
+        folder, TRIAL if trial else LARGEST, WorkColumns.of(spreadsheet.read_works_file(data).rows), times
+    )
 
 
 def _matching(folder: Path, size: Size, own: WorkColumns, times: int) -> Row:
     """Time a resubmission by the first member, in which one work in a hundred is also the last's."""
-    theirs = list(spreadsheet.read(size.listed(size.members - 1).encode()).rows)[: len(own) // 100]
+    theirs = list(spreadsheet.read_works_file(size.listed(size.members - 1).encode()).rows)[: len(own) // 100]
     works = WorkColumns.of([*theirs, *list(own)[len(theirs) :]])
-    with installed(folder, size), db.current().sessions() as session:
-        packed = [packed_keys(works)[0], *session.scalars(sa.select(SubmittedKeys.keys))]
-        keys = unpacked_keys(b"".join(packed)).tolist()
+    with open_installation(folder, size), db.get_database().sessions() as session:
+        packed = [pack_match_keys(works)[0], *session.scalars(sa.select(SubmittedKeys.keys))]
+        keys = unpack_match_keys(b"".join(packed)).tolist()
         query = sa.select(Submission.campaign_id, Submission.member_id).order_by(Submission.id).limit(1)
         whose = session.execute(query).one()._asdict()
 
@@ -51,8 +53,8 @@ def _matching(folder: Path, size: Size, own: WorkColumns, times: int) -> Row:
             )
             session.add(new)
             session.flush()
-            assert keep_keys(session, new, works) == len(theirs)
+            assert store_match_keys(session, new, works) == len(theirs)
             session.rollback()
 
-        ours, sorting = in_turn(match, lambda: sorted(keys), times=times, warm=False)
+        ours, sorting = time_interleaved(match, lambda: sorted(keys), times=times, warm=False)
     return Row(f"matching {len(works):,} against {size.works:,}", ours, 25, "sorting their keys", sorting)

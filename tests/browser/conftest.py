@@ -12,14 +12,14 @@ from playwright.sync_api import Browser
 
 from tests.browser.scenes import play_scenes
 from tests.browser.site import STATES, site
-from tests.browser.walk import Known, Seen, walk
+from tests.browser.walk import CheckedStructures, WalkResult, walk
 from tests.support.programs import NPM_FOLDER, has_npm_packages, npm_packages
-from tests.support.servers import headless
+from tests.support.servers import launch_browser
 
 
 @pytest.fixture(scope="module")
 def browser() -> Iterator[Browser]:
-    with headless() as instance:
+    with launch_browser() as instance:
         yield instance
 
 
@@ -40,11 +40,11 @@ def walks(
     browser: Browser,
     routes: dict[str, str],
     tmp_path_factory: pytest.TempPathFactory,
-) -> Mapping[str, Seen]:
+) -> Mapping[str, WalkResult]:
     """Walk through the portal in the class's language and return the results by state. Takes minutes."""
     axe = (NPM_FOLDER / "axe-core" / "axe.min.js").read_text(encoding="utf-8") if has_npm_packages() else None
-    results: dict[str, Seen] = {}
-    known: Known = {}
+    results: dict[str, WalkResult] = {}
+    known: CheckedStructures = {}
     for state in STATES:
         folder: Path = tmp_path_factory.mktemp("walk")
         with site(state, folder) as portal:

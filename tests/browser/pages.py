@@ -11,9 +11,9 @@ from playwright.sync_api import Page
 MEASURES = Path(__file__).with_name("measures.js")
 RULES = ("wcag2a", "wcag2aa", "wcag21a", "wcag21aa", "wcag22aa", "best-practice")
 COLOUR_RULES = ("color-contrast", "link-in-text-block")
-LEAST_SHIFT = 0.0005
+MIN_LAYOUT_SHIFT = 0.0005
 """Smaller shifts are noise: a few pixels, as when a busy machine paints a partly loaded footer."""
-NARROW, ZOOMED, DESK = 320, 640, 1280
+NARROW, ZOOMED, DESKTOP = 320, 640, 1280
 """Widths in CSS pixels: a small phone (or a desktop at 400 % zoom), a desktop at 200 %, a desktop."""
 
 
@@ -81,7 +81,7 @@ def fold_menus(page: Page) -> None:
     page.evaluate(_MENUS)
 
 
-def grouped(violations: list[Violation]) -> str:
+def format_violations(violations: list[Violation]) -> str:
     """Format violations by rule and element, with the pages on which each occurs."""
     groups: dict[tuple[str, str], list[Violation]] = {}
     for violation in sorted(violations):
@@ -103,7 +103,7 @@ def _lines(groups: dict[tuple[str, str], list[Violation]]) -> Iterator[str]:
 # --- Text overflow ---
 
 
-SIZES = {"320 px": (NARROW, "100%"), "200 % zoom": (ZOOMED, "100%"), "text at 200 %": (DESK, "200%")}
+SIZES = {"320 px": (NARROW, "100%"), "200 % zoom": (ZOOMED, "100%"), "text at 200 %": (DESKTOP, "200%")}
 """Viewport width and font size, by label."""
 _CRAMPED = """(size) => {
   const style = document.documentElement.style;
@@ -114,7 +114,7 @@ _CRAMPED = """(size) => {
 }"""
 
 
-def cramped(page: Page, where: str, sizes: Iterable[str] = SIZES) -> list[Violation]:
+def check_overflow(page: Page, where: str, sizes: Iterable[str] = SIZES) -> list[Violation]:
     """Return overflow violations at the given `SIZES`. Leaves the viewport at desktop size."""
     violations: list[Violation] = []
     fold_menus(page)
@@ -127,7 +127,7 @@ def cramped(page: Page, where: str, sizes: Iterable[str] = SIZES) -> list[Violat
             violations.append(Violation("scrolls sideways", over.split(": ", 1)[1], at, over.split(": ")[0]))
         violations += [Violation("text is cut off", selector, at) for selector in clipped]
         violations += [Violation("texts overlap", selector, at) for selector in overlaps]
-    if page.viewport_size != (desk := {"width": DESK, "height": 900}):
+    if page.viewport_size != (desk := {"width": DESKTOP, "height": 900}):
         page.set_viewport_size(desk)
     return violations
 
@@ -147,7 +147,7 @@ _STOPS = 8
 """Maximum tab stops of one control. A date and time field has several."""
 
 
-def out_of_reach(page: Page, where: str) -> list[Violation]:
+def check_keyboard_access(page: Page, where: str) -> list[Violation]:
     """Return a violation for each form control that Tab does not reach, at 320 px."""
     page.set_viewport_size({"width": NARROW, "height": 900})
     page.evaluate(_measures())
@@ -159,19 +159,19 @@ def out_of_reach(page: Page, where: str) -> list[Violation]:
     violations = [
         Violation("out of the keyboard's reach", selector, where) for selector in page.evaluate(_LEFT)
     ]
-    page.set_viewport_size({"width": DESK, "height": 900})
+    page.set_viewport_size({"width": DESKTOP, "height": 900})
     return violations
 
 
 # --- Layout shifts ---
 
 
-def shifts(page: Page, where: str) -> list[Violation]:
+def check_layout_shifts(page: Page, where: str) -> list[Violation]:
     """Return the layout shifts since page load that Lighthouse would not round to 0.000."""
     return [
         Violation(
             "layout shift", ", ".join(sorted(set(shift["what"]))) or "?", where, f"{shift['value']:.4f}"
         )
         for shift in measure(page, "shifts")
-        if shift["value"] >= LEAST_SHIFT
+        if shift["value"] >= MIN_LAYOUT_SHIFT
     ]

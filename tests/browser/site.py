@@ -18,10 +18,10 @@ from portal.config import Settings
 from portal.core.actor import system_actor
 from portal.notifications import mailer
 from portal.rehearsal import demo
-from tests.application.demo_after_issue import finish
-from tests.audit.witness import Witness
+from tests.application.demo_after_issue import finish_demo_campaign
+from tests.audit.witness import FakeWitness
 from tests.support.servers import free_port, running_portal
-from tests.support.sessions import begin
+from tests.support.sessions import start_test_session
 
 STATES = ("in the vote", "after the letter")
 SECRET = "s" * 40
@@ -65,10 +65,10 @@ class Site:
 
     def cookie(self, visitor: Visitor, language: str) -> str:
         """Open a session for *visitor* in *language* and return the value of its cookie."""
-        db.use(self.database)  # Another site may have been opened and closed since.
+        db.set_database(self.database)  # Another site may have been opened and closed since.
         with sqlite3.connect(self.folder / "rensho.db", timeout=10) as database:
             database.execute("UPDATE person SET language = ? WHERE id = ?", (language, visitor.person_id))
-        entered = begin(visitor.person_id, visitor.seat_id)
+        entered = start_test_session(visitor.person_id, visitor.seat_id)
         signer = self.app.session_interface.get_signing_serializer(self.app)  # type: ignore[attr-defined]
         return str(signer.dumps({"_user_id": entered.token, "_fresh": True, "language": language}))
 
@@ -104,21 +104,21 @@ def site(state: str, folder: Path) -> Iterator[Site]:
         base_url=f"http://localhost:{port}", log_origin=origin,
     )  # fmt: skip
     app = create_app(settings)
-    database, mail = db.current(), mailer.current()
-    db.migrate(database)
+    database, mail = db.get_database(), mailer.get_mailer()
+    db.run_migrations(database)
     if demonstrates:
-        demo.ensure(datetime.now(UTC), app.extensions["rensho-house"])
+        demo.ensure_demo_data(datetime.now(UTC), app.extensions["rensho-house"])
     if state == "after the letter":
         with ThreadPoolExecutor(
             1
         ) as apart:  # Sealing needs its own event loop; Playwright's may run in this thread.
-            apart.submit(finish, app).result()
+            apart.submit(finish_demo_campaign, app).result()
         _witnessed(app)
     own = {"RENSHO_SECRET_KEY": SECRET, "RENSHO_LOG_ORIGIN": origin}
     try:
         with running_portal(folder, demo=demonstrates, port=port, **own) as running:
-            db.use(database)
-            mailer.configure(mail)
+            db.set_database(database)
+            mailer.configure_mailer(mail)
             yield Site(
                 state,
                 running.url,
@@ -129,14 +129,16 @@ def site(state: str, folder: Path) -> Iterator[Site]:
                 running.pid,
             )
     finally:
-        db.use(None)
-        mailer.configure(None)
+        db.set_database(None)
+        mailer.configure_mailer(None)
         database.dispose()
 
 
 def _witnessed(app: Flask) -> None:
-    with Witness(app.extensions["rensho-log-key"].vkey) as witness:
-        attestation.attest(system_actor(datetime.now(UTC)), [attestation.witness(witness.vkey, witness.url)])
+    with FakeWitness(app.extensions["rensho-log-key"].vkey) as witness:
+        attestation.request_attestations(
+            system_actor(datetime.now(UTC)), [attestation.create_witness(witness.vkey, witness.url)]
+        )
 
 
 _SEATS = """

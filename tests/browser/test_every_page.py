@@ -13,7 +13,7 @@ import pytest
 
 from portal.api.v1 import OPERATIONS
 from tests.browser.checks import PageChecks
-from tests.browser.walk import Seen, has_scenes
+from tests.browser.walk import WalkResult, has_scenes
 
 pytestmark = [
     pytest.mark.soak,
@@ -47,7 +47,7 @@ class EveryPage(PageChecks):
     language: ClassVar[str]
     min_responses = 100
 
-    def test_the_walk_went_everywhere(self, walks: Mapping[str, Seen], routes: dict[str, str]) -> None:
+    def test_the_walk_went_everywhere(self, walks: Mapping[str, WalkResult], routes: dict[str, str]) -> None:
         """A route that answers a GET was visited, or is no page and says why."""
         assert sum(len(seen.pages) for seen in walks.values()) > 100
         if not has_scenes(self.language):
@@ -59,7 +59,7 @@ class EveryPage(PageChecks):
         assert missing == {}, "give the walk a way there (tests/browser/scenes)"
         assert [endpoint for endpoint in NO_PAGE if endpoint not in routes] == [], "listed, but no such route"
 
-    def test_every_kind_of_refusal_was_met(self, walks: Mapping[str, Seen]) -> None:
+    def test_every_kind_of_refusal_was_met(self, walks: Mapping[str, WalkResult]) -> None:
         met = set().union(*(seen.statuses for seen in walks.values()))
         every = {200, 400, 401, 403, 404, 405, 409, 413, 422, 429, 500}
         assert (every if has_scenes(self.language) else {200}) <= met

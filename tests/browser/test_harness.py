@@ -9,7 +9,7 @@ from playwright.sync_api import Browser, Page
 
 from tests.browser import pages, walk
 from tests.browser.pages import Violation
-from tests.journeys.keyboard import Hands
+from tests.journeys.keyboard import KeyboardUser
 
 pytestmark = pytest.mark.browser
 
@@ -38,8 +38,8 @@ def rules(found: list[Violation]) -> set[str]:
 def test_a_sound_page_has_nothing_wrong(page: Page, axe_source: str) -> None:
     page.set_content(SOUND)
     assert pages.axe(page, axe_source, "planted") == []
-    assert pages.cramped(page, "planted") == []
-    assert pages.shifts(page, "planted") == [] or page.url == "about:blank"
+    assert pages.check_overflow(page, "planted") == []
+    assert pages.check_layout_shifts(page, "planted") == [] or page.url == "about:blank"
 
 
 @pytest.mark.parametrize(
@@ -96,7 +96,7 @@ def test_what_is_folded_away_is_looked_at(page: Page, axe_source: str) -> None:
 )  # fmt: skip
 def test_texts_without_room(page: Page, old: str, new: str, rule: str) -> None:
     page.set_content(with_(old, new))
-    assert rule in rules(pages.cramped(page, "planted"))
+    assert rule in rules(pages.check_overflow(page, "planted"))
 
 
 def test_text_that_only_screen_readers_meet_has_room(page: Page) -> None:
@@ -104,7 +104,7 @@ def test_text_that_only_screen_readers_meet_has_room(page: Page) -> None:
         '<p style="position: absolute; width: 1px; height: 1px; overflow: hidden; clip-path: inset(50%)">With'
     )
     page.set_content(with_("<p>With", hidden))
-    assert pages.cramped(page, "planted") == []
+    assert pages.check_overflow(page, "planted") == []
 
 
 # --- what needs a server --------------------------------------------------------------------------
@@ -146,9 +146,9 @@ def test_a_shift_is_seen(page: Page, serve: Callable[[str], str]) -> None:
     late = "<script>setTimeout(() => { const one = document.createElement('link'); one.rel = 'stylesheet'; one.href = '/late.css'; document.head.append(one) }, 50)</script>"
     page.goto(serve(with_("</form>", f"</form>{late}")))
     page.wait_for_timeout(900)
-    assert rules(pages.shifts(page, "planted")) == {"layout shift"}
+    assert rules(pages.check_layout_shifts(page, "planted")) == {"layout shift"}
     page.goto(serve(SOUND))
-    assert pages.shifts(page, "sound") == []
+    assert pages.check_layout_shifts(page, "sound") == []
 
 
 def test_a_load_is_weighed_and_heard(page: Page, serve: Callable[[str], str]) -> None:
@@ -173,7 +173,7 @@ def test_a_load_is_weighed_and_heard(page: Page, serve: Callable[[str], str]) ->
 def at_the_button(page: Page, html: str) -> None:
     page.set_content(html)
     page.evaluate(pages._measures())
-    hands = Hands(page, "")
+    hands = KeyboardUser(page, "")
     wanted = page.query_selector("button")
     assert wanted is not None
     hands.goes_to(wanted, "the button")
@@ -205,18 +205,18 @@ def test_what_a_keyboard_cannot_do(page: Page, old: str, new: str, why: str) -> 
 
 def test_pages_are_alike_whatever_they_say() -> None:
     other = with_("A page</h1>", "Another page</h1>").replace("several lines", "one")
-    assert walk.build(SOUND) == walk.build(other)
-    assert walk.build(SOUND) != walk.build(with_("<p>", '<p class="note">'))
-    assert walk.build(SOUND) != walk.build(with_("</form>", "<select></select></form>"))
+    assert walk.parse_structure(SOUND) == walk.parse_structure(other)
+    assert walk.parse_structure(SOUND) != walk.parse_structure(with_("<p>", '<p class="note">'))
+    assert walk.parse_structure(SOUND) != walk.parse_structure(with_("</form>", "<select></select></form>"))
 
 
 def test_a_page_is_looked_at_while_it_shows_more_than_others_of_its_route() -> None:
-    known: walk.Known = {}
-    plain, other = walk.build(SOUND), walk.build(with_("<p>", '<p class="note">'))
-    assert [walk.shows_more(known, "a", made_of) for made_of in (plain, plain, other, plain)] == [
+    known: walk.CheckedStructures = {}
+    plain, other = walk.parse_structure(SOUND), walk.parse_structure(with_("<p>", '<p class="note">'))
+    assert [walk.has_new_structure(known, "a", made_of) for made_of in (plain, plain, other, plain)] == [
         True, False, True, False,
     ]  # fmt: skip
-    assert walk.shows_more(known, "b", plain)
+    assert walk.has_new_structure(known, "b", plain)
 
 
 def test_a_control_that_tab_passes_over_is_found(browser: Browser) -> None:
@@ -225,5 +225,5 @@ def test_a_control_that_tab_passes_over_is_found(browser: Browser) -> None:
         '<main tabindex="-1"><input type="radio" name="a"><input type="radio" name="a"><input type="datetime-local">'
         '<button>Yes</button><textarea tabindex="-1"></textarea></main>'
     )
-    (found,) = pages.out_of_reach(page, "here")
+    (found,) = pages.check_keyboard_access(page, "here")
     assert "textarea" in found.selector

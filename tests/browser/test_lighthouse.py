@@ -20,15 +20,15 @@ def test_main_pages_on_a_slow_phone(tmp_path: Path) -> None:
     In each run those with most on them, of whose performance less is asked; in the soak all ten. ``make lighthouse``
     has the machine for itself.
     """
-    performance = lighthouse.LEAST if SOAK else lighthouse.WHILE_BUSY
+    performance = lighthouse.MIN_SCORE if SOAK else lighthouse.MIN_PERFORMANCE_UNDER_LOAD
     npm_packages()
     (tmp_path / "portal").mkdir()
     with site("in the vote", tmp_path / "portal") as one:
         pages = [page for page in lighthouse.main_pages(one) if SOAK or page.name in HEAVIEST]
-        results = lighthouse.tried(one, pages, performance)
-    assert len(lighthouse.judged(results)) == (10 if SOAK else len(HEAVIEST))
+        results = lighthouse.audit_with_retries(one, pages, performance)
+    assert len(lighthouse.aggregate_scores(results)) == (10 if SOAK else len(HEAVIEST))
     assert all(not result["error"] for result in results), results
-    assert lighthouse.below(results, performance) == []
+    assert lighthouse.list_low_scores(results, performance) == []
 
 
 def test_the_best_performance_is_judged_and_says_what_lacks() -> None:
@@ -36,8 +36,10 @@ def test_the_best_performance_is_judged_and_says_what_lacks() -> None:
         scores = {"performance": score, "accessibility": 100, "best-practices": practices}
         return {"name": "home", "scores": scores, "lacks": ["Reduce unused CSS"] if score < 98 else []}
 
-    assert lighthouse.below([result(90), result(90), result(99)]) == []
-    assert lighthouse.below([result(90), result(97), result(97)]) == [
+    assert lighthouse.list_low_scores([result(90), result(90), result(99)]) == []
+    assert lighthouse.list_low_scores([result(90), result(97), result(97)]) == [
         "home: performance 97 – Reduce unused CSS"
     ]
-    assert lighthouse.below([result(99, 90), result(99, 90), result(99)]) == ["home: best-practices 90 – "]
+    assert lighthouse.list_low_scores([result(99, 90), result(99, 90), result(99)]) == [
+        "home: best-practices 90 – "
+    ]

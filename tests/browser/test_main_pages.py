@@ -5,7 +5,7 @@ import pytest
 from tests.browser.checks import PageChecks
 from tests.browser.site import site
 from tests.browser.test_rendering import SAMPLE
-from tests.browser.walk import Seen, walker
+from tests.browser.walk import WalkResult, walker
 
 pytestmark = pytest.mark.browser
 
@@ -13,11 +13,11 @@ PAGES = (*SAMPLE, ("anonymous", "/styleguide"), ("sakura", "/account"), ("sakura
 
 
 @pytest.fixture(scope="module")
-def walks(browser, axe_source, tmp_path_factory) -> dict[str, Seen]:
+def walks(browser, axe_source, tmp_path_factory) -> dict[str, WalkResult]:
     walks = {}
     with site("in the vote", tmp_path_factory.mktemp("main-pages")) as portal:
         for language in ("en", "ja"):
-            seen = walks[language] = Seen(portal.state)
+            seen = walks[language] = WalkResult(portal.state)
             for name, pattern in PAGES:
                 with walker(browser, portal, seen, portal.visitors[name], language, axe_source) as visitor:
                     visitor.opens(portal.path(pattern))

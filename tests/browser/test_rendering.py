@@ -47,9 +47,9 @@ def test_nothing_moves_on_a_slow_line(browser: Browser, demonstration: Site, who
     found = []
     for how in ("first visit", "again"):
         page.goto(demonstration.url + path)
-        found += pages.shifts(page, f"{path} {how}")
+        found += pages.check_layout_shifts(page, f"{path} {how}")
     context.close()
-    assert not found, pages.grouped(found)
+    assert not found, pages.format_violations(found)
 
 
 @pytest.mark.parametrize(
@@ -76,9 +76,9 @@ def test_half_a_page_does_not_move(
     html = html.replace("</head>", f"<style>{style}</style></head>")
     with in_halves(html, html.index(ends, html.index(begins))) as address:
         page.goto(address)
-        found = pages.shifts(page, f"{pattern} in halves")
+        found = pages.check_layout_shifts(page, f"{pattern} in halves")
     context.close()
-    assert not found, pages.grouped(found)
+    assert not found, pages.format_violations(found)
 
 
 @contextmanager
@@ -131,4 +131,4 @@ def test_colours_that_the_reader_chooses(
             page, axe_source, f"{path} {scheme} {colours}", pages.COLOUR_RULES, thinned=not SOAK
         )
     context.close()
-    assert not found, pages.grouped(found)
+    assert not found, pages.format_violations(found)

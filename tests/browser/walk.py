@@ -21,7 +21,7 @@ from flask import Flask
 from playwright.sync_api import Browser, CDPSession, Page, Request, Response
 from werkzeug.exceptions import HTTPException
 
-from tests.application.crawl import ALIKE, Alike, parameterless
+from tests.application.crawl import MAX_SIMILAR_PAGES, SimilarUrlFilter, list_parameterless_urls
 from tests.browser import pages
 from tests.browser.pages import Violation
 from tests.browser.site import Site, Visitor
@@ -33,7 +33,7 @@ _SHAPE = ("class", "role", "type", "aria-current", "aria-expanded", "hidden", "d
 
 
 @dataclass
-class Load:
+class PageLoad:
     """One page load: bytes transferred by URL, external requests, console output and CSP headers."""
 
     where: str
@@ -55,27 +55,27 @@ class Load:
 
 
 @dataclass
-class Seen:
+class WalkResult:
     """The results of a walk."""
 
     state: str
     violations: list[Violation] = field(default_factory=list)
-    loads: list[Load] = field(default_factory=list)
+    loads: list[PageLoad] = field(default_factory=list)
     endpoints: set[str] = field(default_factory=set)
     statuses: set[int] = field(default_factory=set)
     pages: set[tuple[str, str]] = field(default_factory=set)
     dialogs: set[str] = field(default_factory=set)
     coloured: set[tuple[str, str]] = field(default_factory=set)
-    tabbed: "Known" = field(default_factory=dict)
+    tabbed: "CheckedStructures" = field(default_factory=dict)
     fetched: int = 0
-    views: Alike = field(default_factory=Alike)
+    views: SimilarUrlFilter = field(default_factory=SimilarUrlFilter)
     """Sort orders and filters already requested. Outside the soak, only one visitor requests each."""
 
 
 # --- Page structure ---
 
 
-class _Shape(HTMLParser):
+class _StructureParser(HTMLParser):
     """A parser that collects (parent, child) element pairs, with their style and behaviour attributes."""
 
     def __init__(self) -> None:
@@ -97,22 +97,22 @@ class _Shape(HTMLParser):
                 return
 
 
-def build(html: str) -> frozenset[tuple[str, str]]:
+def parse_structure(html: str) -> frozenset[tuple[str, str]]:
     """Return the structure of a page's main content, ignoring its text.
 
     The surrounding layout is left out, because it is the same on all of a user's pages.
     """
-    shape = _Shape()
+    shape = _StructureParser()
     shape.feed(html.partition("<main")[2].partition("</main>")[0] or html)
     return frozenset(shape.pairs)
 
 
 Pairs = frozenset[tuple[str, str]]
-Known = dict[Hashable, set[tuple[str, str]]]
+CheckedStructures = dict[Hashable, set[tuple[str, str]]]
 """The structure of the pages checked so far: by route, or by page in the soak."""
 
 
-Found = dict[str, Mapping[str, tuple[str, Pairs]]]
+ReachablePages = dict[str, Mapping[str, tuple[str, Pairs]]]
 """By visitor, the reachable paths, each with its endpoint and structure."""
 
 
@@ -121,7 +121,7 @@ def has_scenes(language: str) -> bool:
     return SOAK or language == "en"
 
 
-def shows_more(known: Known, endpoint: str, made_of: Pairs) -> bool:
+def has_new_structure(known: CheckedStructures, endpoint: str, made_of: Pairs) -> bool:
     """Return True if a page has an element pair that is new for its route, and record it in *known*.
 
     In the soak, a new combination of known pairs also counts.
@@ -132,16 +132,16 @@ def shows_more(known: Known, endpoint: str, made_of: Pairs) -> bool:
     return is_new
 
 
-def is_worth_a_look(known: Known, endpoint: str, made_of: Pairs) -> bool:
+def should_check_page(known: CheckedStructures, endpoint: str, made_of: Pairs) -> bool:
     """Return True if a page is the first of its route or has an element pair not seen on any page.
 
     In the soak, it is compared only with the pages of its own route.
     """
     if SOAK:
-        return shows_more(known, endpoint, made_of)
+        return has_new_structure(known, endpoint, made_of)
     is_first = endpoint not in known
     known.setdefault(endpoint, set())
-    return shows_more(known, "any route", made_of) or is_first
+    return has_new_structure(known, "any route", made_of) or is_first
 
 
 def endpoint_of(app: Flask, path: str, method: str = "GET") -> str:
@@ -153,7 +153,7 @@ def endpoint_of(app: Flask, path: str, method: str = "GET") -> str:
     return str(endpoint)
 
 
-def of_campaigns(site: Site) -> list[str]:
+def list_campaign_paths(site: Site) -> list[str]:
     """Return the paths of every campaign's pages, whether or not they are currently linked."""
     with sqlite3.connect(site.folder / "rensho.db", timeout=10) as database:
         ids = [row[0] for row in database.execute("SELECT id FROM campaign")]
@@ -166,7 +166,7 @@ def of_campaigns(site: Site) -> list[str]:
     ]
 
 
-def local(url: str, base: str, href: str) -> str:
+def resolve_portal_path(url: str, base: str, href: str) -> str:
     """Resolve *href* against *base* to a path in the portal at *url*, or an empty string if external."""
     whole = urljoin(url + base, urldefrag(href).url)
     return whole.removeprefix(url) if whole.startswith(url + "/") else ""
@@ -180,7 +180,7 @@ class Listener:
 
     def __init__(self, page: Page, home: str) -> None:
         self.page, self.home = page, home
-        self.load = Load("", "")
+        self.load = PageLoad("", "")
         self.cdp: CDPSession = page.context.new_cdp_session(page)
         self.cdp.send("Network.enable")
         self._addresses: dict[str, str] = {}
@@ -193,7 +193,7 @@ class Listener:
 
     def start(self, where: str, path: str) -> None:
         """Start recording a new load of *path*."""
-        self.load = Load(where, path)
+        self.load = PageLoad(where, path)
 
     def _console(self, kind: str, text: str) -> None:
         if "the server responded with a status of" not in text:  # Chromium logs every HTTP error.
@@ -227,7 +227,7 @@ class Walker:
     """A checker for the page that is open in *page*. Results are added to *seen*."""
 
     site: Site
-    seen: Seen
+    seen: WalkResult
     visitor: Visitor
     language: str
     page: Page
@@ -252,7 +252,7 @@ class Walker:
         seen, page = self.seen, self.page
         spoken = page.locator("html").get_attribute("lang")
         assert spoken == self.language, f"{where}: the page is in {spoken}"
-        seen.violations += pages.shifts(page, where)
+        seen.violations += pages.check_layout_shifts(page, where)
         seen.loads.append(self.listener.load)
         self.listener.start("", "")  # Later requests belong to another page.
         seen.pages.add((path, self.language))
@@ -262,17 +262,17 @@ class Walker:
         if self.axe is not None and self._shows_new():
             seen.violations += self._light_and_dark(where)
             seen.violations += self._dialogs(where)
-        seen.violations += pages.cramped(page, where, _SIZES)
+        seen.violations += pages.check_overflow(page, where, _SIZES)
         if (
             self.visitor.is_member
             and self.language == "en"
-            and shows_more(seen.tabbed, endpoint, build(page.content()))
+            and has_new_structure(seen.tabbed, endpoint, parse_structure(page.content()))
         ):
-            seen.violations += pages.out_of_reach(page, where)
+            seen.violations += pages.check_keyboard_access(page, where)
 
     def _shows_new(self) -> bool:
         """Return True if the page has an element pair that axe has not checked, and always in the soak."""
-        made_of = build(self.page.content())
+        made_of = parse_structure(self.page.content())
         if made_of <= self.seen.coloured and not SOAK:
             return False
         self.seen.coloured |= made_of
@@ -301,8 +301,10 @@ class Walker:
 
         Each page is fetched once, and pages with the same endpoint and structure are left out.
         """
-        alike = Alike(ALIKE if SOAK or self.language == "en" else 2)  # Links are the same in every language.
-        starts = ["/", *parameterless(self.site.app), *of_campaigns(self.site)]
+        alike = SimilarUrlFilter(
+            MAX_SIMILAR_PAGES if SOAK or self.language == "en" else 2
+        )  # Links are the same in every language.
+        starts = ["/", *list_parameterless_urls(self.site.app), *list_campaign_paths(self.site)]
         waiting = deque(starts)
         reachable: dict[str, tuple[str, Pairs]] = {}
         while waiting:
@@ -312,27 +314,27 @@ class Walker:
             response = self.page.request.get(self.site.url + path, max_redirects=0)
             self.seen.fetched += 1
             if "Location" in response.headers or "location" in response.headers:
-                waiting.append(local(self.site.url, path, response.headers["location"]))
+                waiting.append(resolve_portal_path(self.site.url, path, response.headers["location"]))
                 continue
             if not response.headers.get("content-type", "").startswith("text/html"):
                 if response.status < 400:
                     self.seen.endpoints.add(endpoint_of(self.site.app, path))
                 continue
             html = response.text()
-            key = (endpoint_of(self.site.app, path), build(html))
+            key = (endpoint_of(self.site.app, path), parse_structure(html))
             if response.status == 200 and key not in reachable.values():
                 reachable[path] = key
             waiting.extend(
                 target
                 for href in re.findall(r'<a [^>]*?href="([^"]*)"', html)
-                if (target := local(self.site.url, path, href.replace("&amp;", "&")))
+                if (target := resolve_portal_path(self.site.url, path, href.replace("&amp;", "&")))
             )
         return reachable
 
 
 @contextmanager
 def walker(
-    browser: Browser, site: Site, seen: Seen, visitor: Visitor, language: str, axe: str | None
+    browser: Browser, site: Site, seen: WalkResult, visitor: Visitor, language: str, axe: str | None
 ) -> Iterator[Walker]:
     """Yield a `Walker` whose browser cache is disabled, so that every load is a first visit."""
     context = site.context(browser, visitor, language)
@@ -350,20 +352,20 @@ def walk(
     site: Site,
     language: str,
     axe: str | None,
-    known: Known,
-    scenes: Callable[[Browser, Site, str, Seen, str | None, Found], None],
-) -> Seen:
+    known: CheckedStructures,
+    scenes: Callable[[Browser, Site, str, WalkResult, str | None, ReachablePages], None],
+) -> WalkResult:
     """Check every visitor's pages in *language*, then run the *scenes*.
 
     *known* records what has been checked, possibly by earlier walks, and is updated.
     """
-    seen = Seen(site.state, coloured=known.setdefault("with axe", set()))
-    reached: Found = {}
+    seen = WalkResult(site.state, coloured=known.setdefault("with axe", set()))
+    reached: ReachablePages = {}
     for visitor in site.visitors.values():
         with walker(browser, site, seen, visitor, language, axe) as visitor_walker:
             reachable = visitor_walker.finds()
             for path, (endpoint, made_of) in reachable.items():
-                if is_worth_a_look(known, endpoint, made_of) or path == "/":
+                if should_check_page(known, endpoint, made_of) or path == "/":
                     visitor_walker.opens(path)
         reached[visitor.name] = reachable
     if has_scenes(language):

@@ -8,7 +8,7 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.campaigns.models import PARTICIPATION, STAGES, ParticipationState, Stage
+from portal.campaigns.models import PARTICIPATION_TRANSITIONS, STAGE_TRANSITIONS, ParticipationState, Stage
 from portal.core.actor import Actor
 from portal.core.errors import Conflict, Forbidden, NotFound, ValidationError
 from portal.core.ids import new_id
@@ -67,7 +67,7 @@ def make_house() -> House:
 
 
 def create(house, **changes):
-    return db.run(campaigns.create, house.staff, **{**NEW, **changes})
+    return db.run(campaigns.create_campaign, house.staff, **{**NEW, **changes})
 
 
 def invite(house, campaign, *acts):
@@ -78,7 +78,12 @@ def invite(house, campaign, *acts):
 
 def answer(house, campaign, act, *, join=True, reason=""):
     return db.run(
-        campaigns.answer, act, campaign_id=campaign.id, member_id=act.member_id, join=join, reason=reason
+        campaigns.answer_invitation,
+        act,
+        campaign_id=campaign.id,
+        member_id=act.member_id,
+        join=join,
+        reason=reason,
     )
 
 
@@ -103,7 +108,7 @@ def test_from_setting_up_to_joining(house):
     )
     assert answer(house, campaign, house.other).state == "joined"
     left = db.run(
-        campaigns.leave,
+        campaigns.end_participation,
         house.other,
         campaign_id=campaign.id,
         member_id=house.other.member_id,
@@ -112,7 +117,9 @@ def test_from_setting_up_to_joining(house):
     assert left.state == "left"
     with pytest.raises(Conflict):
         answer(house, campaign, house.other)
-    assert db.read(lambda s, _a: campaigns.counts(s, [campaign.id]), house.staff)[campaign.id] == {
+    assert db.read(lambda s, _a: campaigns.count_participants_by_state(s, [campaign.id]), house.staff)[
+        campaign.id
+    ] == {
         "joined": 1,
         "left": 1,
     }
@@ -144,13 +151,16 @@ def test_a_campaign_without_title_addressee_or_order_is_refused(lite, changes):
         create(lite, **changes)
     campaign = create(lite)
     with pytest.raises(ValidationError):
-        db.run(campaigns.edit, lite.staff, campaign_id=campaign.id, **{**NEW, **changes})
+        db.run(campaigns.update_campaign, lite.staff, campaign_id=campaign.id, **{**NEW, **changes})
 
 
 def test_it_is_edited_and_moved_on(house):
     campaign = create(house)
     edited = db.run(
-        campaigns.edit, house.staff, campaign_id=campaign.id, **{**NEW, "order_rule": "alphabetical"}
+        campaigns.update_campaign,
+        house.staff,
+        campaign_id=campaign.id,
+        **{**NEW, "order_rule": "alphabetical"},
     )
     assert edited.order_rule == "alphabetical"
     assert (
@@ -164,23 +174,27 @@ def test_it_is_edited_and_moved_on(house):
 @pytest.mark.parametrize("old", list(Stage))
 def test_no_stage_leads_back(old):
     order = list(Stage)
-    assert all(order.index(new) > order.index(old) for new in STAGES[old])
-    assert set(STAGES) == set(Stage)
-    assert set(PARTICIPATION) == set(ParticipationState)
+    assert all(order.index(new) > order.index(old) for new in STAGE_TRANSITIONS[old])
+    assert set(STAGE_TRANSITIONS) == set(Stage)
+    assert set(PARTICIPATION_TRANSITIONS) == set(ParticipationState)
 
 
 def test_who_was_not_asked_does_not_learn_that_it_exists(house):
     campaign = create(house)
     invite(house, campaign, house.one)
-    assert db.read(campaigns.get, house.one, campaign.id).id == campaign.id
-    assert [c.id for c in db.read(campaigns.list_for, house.one)] == [campaign.id]
-    assert db.read(campaigns.list_for, house.other) == ()
+    assert db.read(campaigns.get_campaign, house.one, campaign.id).id == campaign.id
+    assert [c.id for c in db.read(campaigns.list_campaigns, house.one)] == [campaign.id]
+    assert db.read(campaigns.list_campaigns, house.other) == ()
     for use in (
-        lambda: db.read(campaigns.get, house.other, campaign.id),
-        lambda: db.read(campaigns.get, house.staff, new_id()),
+        lambda: db.read(campaigns.get_campaign, house.other, campaign.id),
+        lambda: db.read(campaigns.get_campaign, house.staff, new_id()),
         lambda: answer(house, campaign, house.other),
         lambda: db.run(
-            campaigns.answer, house.other, campaign_id=campaign.id, member_id=house.one.member_id, join=True
+            campaigns.answer_invitation,
+            house.other,
+            campaign_id=campaign.id,
+            member_id=house.one.member_id,
+            join=True,
         ),
         lambda: db.read(
             lambda s, _a: campaigns.require_joined(s, campaign.id, house.other.member_id), house.other
@@ -203,8 +217,8 @@ def test_only_who_may_commit_the_company_answers(lite, roles):
 def test_members_do_not_run_campaigns(lite):
     campaign = create(lite)
     for use in (
-        lambda: db.run(campaigns.create, lite.one, **NEW),
-        lambda: db.run(campaigns.edit, lite.one, campaign_id=campaign.id, **NEW),
+        lambda: db.run(campaigns.create_campaign, lite.one, **NEW),
+        lambda: db.run(campaigns.update_campaign, lite.one, campaign_id=campaign.id, **NEW),
         lambda: db.run(campaigns.move_stage, lite.one, campaign_id=campaign.id, stage=Stage.letter),
         lambda: db.run(campaigns.invite_members, lite.one, campaign_id=campaign.id, member_ids=[]),
     ):

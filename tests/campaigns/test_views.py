@@ -1,7 +1,7 @@
 """The pages of a campaign, clicked through."""
 
 from tests.application.html_checks import page, text_of
-from tests.application.small_app import client_of, seated, submit
+from tests.application.small_app import client_of, client_with_new_seat, submit
 from tests.campaigns.test_service import make_house
 
 
@@ -12,7 +12,11 @@ def shown(answer) -> str:
 
 def test_staff_set_up_and_ask_and_a_member_joins(app):
     house = make_house()
-    staff, one, other = seated(app, house.staff), client_of(app, house.one), client_of(app, house.other)
+    staff, one, other = (
+        client_with_new_seat(app, house.staff),
+        client_of(app, house.one),
+        client_of(app, house.other),
+    )
     assert "There is no campaign yet." in shown(staff.get("/campaigns"))
     empty = submit(staff, "/campaigns/new", order_rule="gojuon")
     assert empty.status_code == 422
@@ -41,7 +45,7 @@ def test_staff_set_up_and_ask_and_a_member_joins(app):
 
 def test_a_member_does_not_see_who_else_was_asked(app):
     house = make_house()
-    staff, one = seated(app, house.staff), client_of(app, house.one)
+    staff, one = client_with_new_seat(app, house.staff), client_of(app, house.one)
     made = submit(staff, "/campaigns/new", title_en="Case", addressee_en="X", order_rule="gojuon")
     home = made.headers["Location"].removesuffix("/invite")
     submit(staff, f"{home}/invite", members=[house.one.member_id, house.other.member_id])

@@ -41,6 +41,6 @@ def _restoring_globals() -> Iterator[None]:
         yield
     finally:
         if db.engines._current not in {None, database}:
-            db.current().dispose()
-        db.use(database)
-        mailer.configure(test_mailer)
+            db.get_database().dispose()
+        db.set_database(database)
+        mailer.configure_mailer(test_mailer)

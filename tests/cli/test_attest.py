@@ -10,9 +10,9 @@ from portal import db
 from portal.audit import log
 from tests.application.small_app import small_app
 from tests.audit.test_views import write
-from tests.audit.witness import Witness
+from tests.audit.witness import FakeWitness
 from tests.conftest import make_act
-from tests.letters.authorities import Authorities
+from tests.letters.authorities import FakeAuthorities
 
 
 @pytest.fixture
@@ -20,7 +20,7 @@ def attested(tmp_path, sqlite_template, monkeypatch):
     monkeypatch.setattr("portal.cli.keys.require_database", lambda: None)  # its tables are from the models
     (tmp_path / "keys").mkdir()
     key = log.load_or_make_signer(tmp_path / "keys" / "log.seed", "localhost:8000/log")
-    with Witness(key.vkey) as witness, Authorities() as authorities:
+    with FakeWitness(key.vkey) as witness, FakeAuthorities() as authorities:
         (tmp_path / "authority.pem").write_text(authorities.pem())
         parties = {"witnesses": ((witness.vkey, witness.url),), "anchor_urls": (authorities.url + "tsa",)}
         with small_app(tmp_path, sqlite_template, **parties) as app:

@@ -48,8 +48,8 @@ def in_use(data: Path) -> Installation:
 def nothing_stays_in_use():
     yield
     if db.engines._current is not None:
-        db.current().dispose()
-        db.use(None)
+        db.get_database().dispose()
+        db.set_database(None)
 
 
 @pytest.fixture(scope="module")
@@ -58,35 +58,35 @@ def issued(tmp_path_factory: pytest.TempPathFactory) -> Path:
     data = tmp_path_factory.mktemp("issued") / "data"
     house = in_use_with_demo(data)
     staff = seat_of(demo.STAFF_EMAIL)
-    (campaign,) = db.read(campaigns.list_for, staff)
-    (round_,) = db.read(signoffs.rounds_of_campaign, staff, campaign_id=campaign.id)
+    (campaign,) = db.read(campaigns.list_campaigns, staff)
+    (round_,) = db.read(signoffs.list_campaign_rounds, staff, campaign_id=campaign.id)
     for address in (
-        demo.SHOWN[1],
+        demo.FEATURED_EMAILS[1],
         "aoi@midorinomori.example",
         "seun@northlight.example",
         "izumi@tegaki-guild.example",
     ):
-        scenario.approve(seat_of(address), round_.id)
+        scenario.approve_round(seat_of(address), round_.id)
     db.run(signoffs.close_round, staff, round_id=round_.id)
     for address in (demo.OFFICER_EMAIL, "iris@alliance.example")[: round_.officers_needed]:
         officer = seat_of(address)
         shown = {"revision_digest": round_.revision_digest, "frame_digest": round_.frame_digest}
-        db.run(signoffs.countersign, officer, round_id=round_.id, **shown)
-    view = scenario.issue(staff, round_.letter_id, house, make_worker(house))
+        db.run(signoffs.countersign_letter, officer, round_id=round_.id, **shown)
+    view = scenario.issue_letter(staff, round_.letter_id, house, make_worker(house))
     assert len(view.editions) == 2
     out = data.parent / "files"
     out.mkdir()
     for edition in view.editions:
         (out / f"letter.{edition.edition}.pdf").write_bytes(house.files.get(edition.file_digest))
-    db.current().dispose()
-    db.use(None)
+    db.get_database().dispose()
+    db.set_database(None)
     return data
 
 
 def in_use_with_demo(data: Path) -> Installation:
     assert run_command(data, "init").returncode == 0
     house = in_use(data)
-    demo.ensure(datetime.now(UTC), house)
+    demo.ensure_demo_data(datetime.now(UTC), house)
     return house
 
 
@@ -94,9 +94,9 @@ def seat_of(address: str):
     now = datetime.now(UTC)
     seats = db.read(lambda session, _act: [
         seat for member_id in [None, *(one.id for one in members.list_members(session, system_actor(now)))]
-        for seat in members.live_seats(session, member_id)
+        for seat in members.list_active_seats(session, member_id)
     ], system_actor(now))  # fmt: skip
-    return scenario.acting(next(seat for seat in seats if seat.email == address), now)
+    return scenario.actor_for_seat(next(seat for seat in seats if seat.email == address), now)
 
 
 @pytest.fixture
@@ -130,7 +130,7 @@ def test_init_gives_the_first_administrator_a_link_that_works_once(tmp_path):
     taken = db.run(
         members.accept_invitation, stranger, token=token, name="雲野 さくら", password=scenario.PASSWORD
     )
-    seat = db.read(lambda session, _act: members.seat(session, taken.seat_id), stranger)
+    seat = db.read(lambda session, _act: members.load_seat(session, taken.seat_id), stranger)
     assert (seat.member_id, Role.administrator in seat.roles) == (None, True)
     with pytest.raises(PortalError):
         db.run(members.accept_invitation, stranger, token=token, name="Somebody", password=scenario.PASSWORD)
@@ -172,7 +172,7 @@ def test_worker_once_does_what_is_due_and_stops(tmp_path):
 
 
 def add_message(session, act):
-    outbox.add(
+    outbox.enqueue_message(
         session, act, key="test:1", to="naoko@takahashi-eizo.example", language="en", template="letters/issued",
         context={"reference": "FCA-2026-0001", "issue_id": "1" * 32, "subject": {"en": "Subject"}, "member": {"en": "Takahashi Eizo Inc."}},
     )  # fmt: skip
@@ -374,7 +374,7 @@ def test_up_starts_answers_keeps_what_was_done_and_stops_quickly(tmp_path):
     in_use(data)
     db.run(add_message, system_actor(datetime.now(UTC)))
     before = counted(data)
-    db.current().dispose()
+    db.get_database().dispose()
 
     started = time.monotonic()
     with running_portal(data, demo=True) as second:

@@ -11,7 +11,7 @@ from portal.identity import service as identity
 from portal.members import service as members
 from tests.cli.runner import run_command
 from tests.cli.test_cli import in_use, nothing_stays_in_use
-from tests.support.sessions import begin
+from tests.support.sessions import start_test_session
 
 __all__ = ["nothing_stays_in_use"]
 
@@ -49,16 +49,16 @@ def test_accounts_are_disabled_enabled_and_signed_out(tmp_path):
         in_use(data)
         return answer.returncode, answer.stdout + answer.stderr
 
-    tokens = [begin(people[EMAIL].id).token for _ in range(2)]
+    tokens = [start_test_session(people[EMAIL].id).token for _ in range(2)]
     assert all(map(is_live, tokens))
     assert says("sessions", "end", EMAIL.upper()) == (0, "2 browsers are signed out.\n")
     assert not any(map(is_live, tokens))
-    token = begin(people[EMAIL].id).token
+    token = start_test_session(people[EMAIL].id).token
     assert says("person", "disable", EMAIL)[0] == 0
     assert not is_live(token)
     code, told = says("person", "disable", "boss@alliance.example")  # the last administrator
     assert (code, "needs an administrator" in told) == (1, True)
     assert says("person", "enable", EMAIL)[0] == 0
-    assert is_live(begin(people[EMAIL].id).token)
+    assert is_live(start_test_session(people[EMAIL].id).token)
     code, told = says("sessions", "end", "nobody@alliance.example")
     assert (code, "nobody@alliance.example" in told) == (1, True)

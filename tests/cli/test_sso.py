@@ -14,7 +14,7 @@ from portal.members import service as members
 from tests.application.rows import insert
 from tests.identity.pages import small_app
 from tests.identity.sso.conftest import server
-from tests.identity.sso.mock_provider import Lies
+from tests.identity.sso.mock_provider import ProviderFaults
 
 __all__ = ["server"]
 NOTHING = "0" * 32
@@ -27,8 +27,10 @@ def now():
 @pytest.fixture
 def at_the_terminal(database, tmp_path, monkeypatch):
     """``portal oidc …`` on the database in use: exit status and what is printed."""
-    monkeypatch.setattr(db, "is_at_head", lambda _database: True)  # made from the models, without migrations
-    monkeypatch.setattr(discovery, "SECONDS", 0.5)
+    monkeypatch.setattr(
+        db, "is_schema_at_head", lambda _database: True
+    )  # made from the models, without migrations
+    monkeypatch.setattr(discovery, "REQUEST_TIMEOUT", 0.5)
     monkeypatch.setenv("LC_ALL", "C.UTF-8")
     runner = small_app(tmp_path, base_url="http://localhost:8000").test_cli_runner()
     row = members.member_row({"name_en": "Mizuki Music Inc.", "slug": "mizuki", "category": "music", "country": "JP"})  # fmt: skip
@@ -58,7 +60,7 @@ def added(at_the_terminal, **changes: str) -> str:
 
 
 def stored() -> list[dict]:
-    with db.current().readers() as session:
+    with db.get_database().readers() as session:
         rows = session.execute(sa.text("SELECT * FROM oidc_provider ORDER BY id"))
         return [dict(row) for row in rows.mappings()]
 
@@ -129,16 +131,16 @@ def test_one_that_is_not_there(at_the_terminal, command, id_) -> None:
 
 
 def test_a_provider_that_fits_and_one_that_does_not(at_the_terminal, server) -> None:
-    discovery.forget()
-    server.lies = Lies()
+    discovery.clear_discovery_cache()
+    server.lies = ProviderFaults()
     id_ = added(at_the_terminal, issuer=server.issuer)
     assert at_the_terminal("test", id_) == (0, "Everything fits.\n")
-    server.lies = Lies(metadata=lambda said: {**said, "issuer": "https://evil.example", "response_types_supported": []})  # fmt: skip
+    server.lies = ProviderFaults(metadata=lambda said: {**said, "issuer": "https://evil.example", "response_types_supported": []})  # fmt: skip
     status, told = at_the_terminal("test", id_)
     assert (status, len(told.splitlines())) == (1, 2)
     assert "https://evil.example" in told
-    discovery.forget()  # each command is a process of its own, which keeps nothing
-    server.lies = Lies(jwks=lambda _said: {"keys": []})
+    discovery.clear_discovery_cache()  # each command is a process of its own, which keeps nothing
+    server.lies = ProviderFaults(jwks=lambda _said: {"keys": []})
     assert at_the_terminal("test", id_)[0] == 1
     nobody = added(at_the_terminal, issuer="https://127.0.0.1:1/nobody")
     status, told = at_the_terminal("test", nobody)
@@ -159,7 +161,7 @@ def test_disabling_signs_out_and_tells_by_mail(at_the_terminal) -> None:
     assert db.read(lambda session, act: identity.load_session(session, token, act.at), now()) is not None
     assert at_the_terminal("disable", id_)[0] == 0
     assert db.read(lambda session, act: identity.load_session(session, token, act.at), now()) is None
-    with db.current().readers() as session:
+    with db.get_database().readers() as session:
         mails = session.execute(
             sa.text("SELECT recipient FROM message WHERE template = 'identity/company_disabled'")
         ).all()

@@ -98,5 +98,5 @@ def test_nothing_is_left_behind(tmp_path: Path, number: signal.Signals):
 def test_gunicorn_gives_up_at_once_on_a_start_that_was_refused(data: Path):
     with pytest.raises(SystemExit) as refused:
         create_app(from_environment({"RENSHO_DATA": str(data), "RENSHO_REHEARSAL": "yes"}))
-    db.use(None)
+    db.set_database(None)
     assert refused.value.code == 3  # gunicorn's own sign for "did not start"

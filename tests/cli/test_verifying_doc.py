@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.lib.pdf.poppler import tool
+from tests.lib.pdf.poppler import require_program
 from tests.rehearsal.files import rehearse, write_inputs
 from tests.support.servers import ROOT
 
@@ -142,7 +142,7 @@ def shell(block: str, folder: Path) -> str:
 
 def test_its_openssl_lines_refuse_another_certificate_and_changed_bytes(files, tmp_path):
     for name in ("pdfsig", "openssl"):
-        tool(name)
+        require_program(name)
     (block,) = [
         one
         for one in re.findall(r"^```sh\n(.*?)^```$", DOC, re.MULTILINE | re.DOTALL)
@@ -166,7 +166,7 @@ def test_its_openssl_lines_refuse_another_certificate_and_changed_bytes(files, t
 
 def test_its_commands_run_and_agree(files):
     for name in ("pdfsig", "qpdf", "openssl", "sha256sum"):
-        tool(name)
+        require_program(name)
     blocks = re.findall(r"^```sh\n(.*?)^```$", DOC, re.MULTILINE | re.DOTALL)
     ours, *others = blocks
     assert "rensho verify --offline" in ours

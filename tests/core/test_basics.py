@@ -10,11 +10,11 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from portal.core.actor import StepUpProof, require_permission, step_up_binding, system_actor
-from portal.core.digest import canonical, digest_of
-from portal.core.errors import Conflict, FieldError, Forbidden, NotFound, ProofNeeded, ValidationError
+from portal.core.digest import canonical_json, digest_of
+from portal.core.errors import Conflict, FieldError, Forbidden, NotFound, StepUpRequiredError, ValidationError
 from portal.core.i18n.messages import msg, msg_plural
 from portal.core.ids import new_id
-from portal.core.permissions import FRESH, POLICY, Permission, Role
+from portal.core.permissions import POLICY, STEP_UP_MAX_AGE, Permission, Role
 from portal.core.state_machine import transition
 from tests.conftest import ROOT, make_act
 
@@ -42,14 +42,14 @@ def test_a_binding_act_needs_a_fresh_proof():
     late = make_act(
         Role.signatory,
         member_id="a" * 32,
-        at=act.at + FRESH + timedelta(seconds=1),
+        at=act.at + STEP_UP_MAX_AGE + timedelta(seconds=1),
         proof=StepUpProof(None, "", act.at),
     )
     require_permission(act, Permission.signoff_place)
-    with pytest.raises(ProofNeeded):
+    with pytest.raises(StepUpRequiredError):
         require_permission(late, Permission.signoff_place)
     never = make_act(Role.signatory, member_id="a" * 32, proof=None)
-    with pytest.raises(ProofNeeded):
+    with pytest.raises(StepUpRequiredError):
         require_permission(never, Permission.signoff_place)
 
 
@@ -108,7 +108,7 @@ def test_invalid_tells_how_many():
     ],
 )
 def test_canonical_json(value, expected):
-    assert canonical(value) == expected
+    assert canonical_json(value) == expected
 
 
 @given(st.dictionaries(st.text(max_size=5), st.integers(-(2**53) + 1, 2**53 - 1)))
@@ -126,7 +126,7 @@ def test_a_proof_is_bound_to_permission_and_digest():
         (Permission.countersignature_place, step_up_binding("round", "sha256:other")),
         (Permission.countersignature_place, ""),
     ):
-        with pytest.raises(ProofNeeded):
+        with pytest.raises(StepUpRequiredError):
             require_permission(act, permission, about=about)
     require_permission(act, Permission.countersignature_refuse, to_look=True)
 

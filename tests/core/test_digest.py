@@ -5,7 +5,7 @@ import rfc8785
 from hypothesis import example, given
 from hypothesis import strategies as st
 
-from portal.core.digest import canonical
+from portal.core.digest import canonical_json
 
 VALUES = st.recursive(
     st.none() | st.booleans() | st.integers(1 - 2**53, 2**53 - 1) | st.floats(-1e30, 1e30) | st.text(),
@@ -18,15 +18,15 @@ VALUES = st.recursive(
 @example({"\U0001f600": 1, "\ufb33": 2})  # the other way round in UTF-16
 @example([{"a": 1.0}, 1e-7])
 def test_the_same_bytes(value):
-    assert canonical(value) == rfc8785.dumps(value)
+    assert canonical_json(value) == rfc8785.dumps(value)
 
 
 def test_every_character_is_written_alike():
     text = "".join(map(chr, (*range(0xD800), *range(0xE000, 0x110000))))
-    assert canonical(text) == rfc8785.dumps(text)
+    assert canonical_json(text) == rfc8785.dumps(text)
 
 
 @pytest.mark.parametrize("value", [[2**53], -(2**53), {1: 2}, "\ud800", float("nan"), b"a"], ids=ascii)
 def test_what_json_cannot_hold_is_refused(value):
     with pytest.raises(rfc8785.CanonicalizationError):
-        canonical(value)
+        canonical_json(value)

@@ -45,11 +45,11 @@ def test_a_setting_that_needs_a_missing_extra_stops_the_start(extra, settings, t
 
 
 def test_without_the_dictionary_no_reading_is_suggested_and_no_correction_is_judged(monkeypatch):
-    assert readings.suggest("郵便局") == "ユウビンキョク"
+    assert readings.suggest_reading("郵便局") == "ユウビンキョク"
     uninstall(READINGS, monkeypatch)
-    assert readings.suggest("郵便局") == ""
+    assert readings.suggest_reading("郵便局") == ""
     with pytest.raises(MissingExtraError, match=r'pip install "rensho\[readings\]"'):
-        readings.words("郵便局")
+        readings.tokenize_japanese("郵便局")
 
 
 def test_doctor_mentions_the_missing_dictionary_without_failing(tmp_path, monkeypatch):

@@ -4,16 +4,16 @@ import gc
 
 import pytest
 
-from portal.core.gc_pause import no_search_for_cycles
+from portal.core.gc_pause import pause_gc
 
 
 def test_it_is_suspended_and_comes_back():
     assert gc.isenabled()
-    with no_search_for_cycles():
-        with no_search_for_cycles():
+    with pause_gc():
+        with pause_gc():
             assert not gc.isenabled()
         assert not gc.isenabled()
     assert gc.isenabled()
-    with pytest.raises(ZeroDivisionError), no_search_for_cycles():
+    with pytest.raises(ZeroDivisionError), pause_gc():
         1 / 0  # noqa: B018 - any error will do
     assert gc.isenabled()

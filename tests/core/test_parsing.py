@@ -4,7 +4,7 @@ from datetime import UTC, datetime, timedelta, timezone
 
 import pytest
 
-from portal.core.parsing import instant_of, json_of, number_of
+from portal.core.parsing import parse_form_number, parse_instant, parse_json
 
 
 @pytest.mark.parametrize(
@@ -14,12 +14,12 @@ from portal.core.parsing import instant_of, json_of, number_of
 )  # fmt: skip
 def test_json_that_cannot_be_used_is_a_value_error(text):
     with pytest.raises(ValueError):
-        json_of(text)
+        parse_json(text)
 
 
 @pytest.mark.parametrize("text", ["7", '{"a": [null, "あ𠮷"]}', r'"\ud842\udfb7 \n \\u0000"'])
 def test_json_that_can_be_used(text):
-    assert json_of(text) == json_of(text.encode())
+    assert parse_json(text) == parse_json(text.encode())
 
 
 @pytest.mark.parametrize(
@@ -35,7 +35,7 @@ def test_json_that_can_be_used(text):
     ],
 )
 def test_instants(given, instant):
-    assert instant_of(given) == instant
+    assert parse_instant(given) == instant
 
 
 @pytest.mark.parametrize(
@@ -52,4 +52,4 @@ def test_instants(given, instant):
     ],
 )
 def test_numbers_of_forms(text, number):
-    assert number_of(text) == number
+    assert parse_form_number(text) == number

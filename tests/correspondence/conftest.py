@@ -13,8 +13,8 @@ from portal.core.permissions import Role
 from tests.application.rows import insert
 from tests.application.small_app import small_app
 from tests.conftest import make_act
-from tests.correspondence.issued_letter import Issued
-from tests.letters.world import open_test_house
+from tests.correspondence.issued_letter import IssuedLetterFixture
+from tests.letters.world import open_test_installation
 from tests.signoffs.conftest import stage_of
 
 __all__ = ["stage_of"]
@@ -57,7 +57,7 @@ PROJECTION = {
 
 
 @dataclass(frozen=True)
-class LetterOut:
+class CorrespondenceFixture:
     """The IDs of the fixture's rows, and its actors."""
 
     campaign_id: str
@@ -77,27 +77,27 @@ class LetterOut:
 
 
 @pytest.fixture
-def out(database: db.Database) -> LetterOut:
-    return fill()
+def out(database: db.Database) -> CorrespondenceFixture:
+    return create_correspondence_fixture()
 
 
 @pytest.fixture
-def issued(database, stage_of, tmp_path) -> Issued:
+def issued(database, stage_of, tmp_path) -> IssuedLetterFixture:
     """Return a sealed letter, on each supported database."""
-    return Issued(stage_of(6, officers=1), open_test_house(tmp_path / "house"))
+    return IssuedLetterFixture(stage_of(6, officers=1), open_test_installation(tmp_path / "house"))
 
 
 @pytest.fixture
 def served(tmp_path, database, stage_of):
     """Yield the application and a sealed letter, on SQLite."""
     with small_app(tmp_path, database) as app:
-        yield app, Issued(stage_of(6, officers=1), app.extensions["rensho-house"])
+        yield app, IssuedLetterFixture(stage_of(6, officers=1), app.extensions["rensho-house"])
 
 
-def fill() -> LetterOut:
+def create_correspondence_fixture() -> CorrespondenceFixture:
     members = [new_id() for _ in range(4)]
     actors = [make_act(Role.signatory, Role.contributor, member_id=member_id, at=AT) for member_id in members]
-    fixture = LetterOut(new_id(), new_id(), new_id(), make_act(*ALL_STAFF, at=AT), *actors)
+    fixture = CorrespondenceFixture(new_id(), new_id(), new_id(), make_act(*ALL_STAFF, at=AT), *actors)
 
     def rows(session, _act) -> None:
         for act in (fixture.staff, *actors):

@@ -9,16 +9,16 @@ from portal.letters import supplements
 from portal.letters.installation import Installation
 from portal.letters.issuance import service as issuance
 from portal.signoffs import service as signoffs
-from tests.signoffs.stage import CONSENTS, Stage
+from tests.signoffs.stage import CONSENTS, SignoffScenario
 
 NAMING = ("public", "addressee", "public", "public", "unnamed", "public")
 
 
 @dataclass
-class Issued:
+class IssuedLetterFixture:
     """A sign-off test stage and the letter issued from it."""
 
-    stage: Stage
+    stage: SignoffScenario
     house: Installation
 
     def __post_init__(self) -> None:
@@ -37,16 +37,16 @@ class Issued:
         """Have these members approve the stage's current letter, then seal it."""
         self.carried(*who)
         staff = self.stage.staff
-        reserved = db.run(issuance.reserve, staff, letter_id=self.stage.letter_id, house=self.house)
-        issuance.seal(staff, issue_id=reserved.id, house=self.house)
-        return db.read(letters.issue, staff, reserved.id)
+        reserved = db.run(issuance.reserve_issue, staff, letter_id=self.stage.letter_id, house=self.house)
+        issuance.seal_issue(staff, issue_id=reserved.id, house=self.house)
+        return db.read(letters.get_issue, staff, reserved.id)
 
     def does(self, use_case, act: Actor | None = None, **what):
         """Run a service function on the letter, as staff unless *act* is given."""
         return db.run(use_case, act or self.stage.staff, **{"issue_id": self.letter.id, **what})
 
     def begins(self) -> str:
-        self.stage.letter_id = self.does(supplements.begin)
+        self.stage.letter_id = self.does(supplements.start_supplement)
         return self.stage.letter_id
 
     def joined_by(self, *who: int) -> letters.IssueView:
@@ -57,4 +57,4 @@ class Issued:
         return self.stage.signatories[self.stage.member_ids[number]]
 
     def told(self, edition: str = "public"):
-        return self.does(letters.sequel, name=edition)
+        return self.does(letters.get_addenda, name=edition)

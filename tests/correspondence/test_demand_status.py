@@ -6,15 +6,21 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from portal.correspondence.demand_status import Answer, Assessment, Demand, demands_of, standing
+from portal.correspondence.demand_status import (
+    AssessedResponse,
+    Assessment,
+    Demand,
+    compute_demand_statuses,
+    extract_demands,
+)
 
 A = Assessment
 DAY = date(2026, 12, 18)
 DEMAND = Demand(1, {"en": "Stop.", "ja": "停止すること。"}, DAY)
 
 
-def answer(day: int, **assessed: str) -> Answer:
-    return Answer(
+def answer(day: int, **assessed: str) -> AssessedResponse:
+    return AssessedResponse(
         datetime(2026, 12, day, tzinfo=UTC), {int(key[1:]): A(value) for key, value in assessed.items()}
     )
 
@@ -38,17 +44,17 @@ def answer(day: int, **assessed: str) -> Answer:
     ],
 )
 def test_how_a_demand_stands(answers, today, expected) -> None:
-    (one,) = standing([DEMAND], answers, today)
+    (one,) = compute_demand_statuses([DEMAND], answers, today)
     assert (one.assessment, one.days_left, one.overdue) == expected
 
 
 def test_without_a_deadline_nothing_is_overdue() -> None:
-    (one,) = standing([Demand(1, {"en": "Talk."}, None)], [], date(2999, 1, 1))
+    (one,) = compute_demand_statuses([Demand(1, {"en": "Talk."}, None)], [], date(2999, 1, 1))
     assert (one.days_left, one.overdue) == (None, False)
 
 
 def test_when_it_was_answered() -> None:
-    (one,) = standing([DEMAND], [answer(3, d1="met"), answer(5, d1="unanswered")], DAY)
+    (one,) = compute_demand_statuses([DEMAND], [answer(3, d1="met"), answer(5, d1="unanswered")], DAY)
     assert one.answered_at == datetime(2026, 12, 3, tzinfo=UTC)
 
 
@@ -79,7 +85,7 @@ def test_demands_of_a_record() -> None:
             ],
         },
     }
-    assert demands_of(record) == (
+    assert extract_demands(record) == (
         Demand(1, {"en": "One", "ja": "一"}, date(2026, 12, 18)),
         Demand(2, {"en": "Two", "ja": "二"}, None),
     )
@@ -94,10 +100,12 @@ moments = st.datetimes(datetime(2026, 1, 1), datetime(2027, 1, 1), timezones=st.
     st.dates(DAY - timedelta(9), DAY + timedelta(9)),
 )
 def test_rules(pairs, today) -> None:
-    answers = [Answer(*pair) for pair in pairs]
+    answers = [AssessedResponse(*pair) for pair in pairs]
     demands = [Demand(n, {"en": str(n)}, DAY) for n in (1, 2, 3)]
-    standings = standing(demands, answers, today)
-    assert standings == standing(demands, answers[::-1], today)  # the order they are read in does not matter
+    standings = compute_demand_statuses(demands, answers, today)
+    assert standings == compute_demand_statuses(
+        demands, answers[::-1], today
+    )  # the order they are read in does not matter
     for one in standings:
         said = [a for a in answers if a.assessed.get(one.demand.number, A.unanswered) is not A.unanswered]
         assert (one.answered_at is None) == (not said) == (one.assessment is A.unanswered)

@@ -10,13 +10,13 @@ import pytest
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.core.errors import Conflict, Forbidden, ProofNeeded, StaleDataError, ValidationError
+from portal.core.errors import Conflict, Forbidden, StaleDataError, StepUpRequiredError, ValidationError
 from portal.core.permissions import Role
 from portal.correspondence import service
-from portal.correspondence.demand_status import Assessment, Demand, Standing
+from portal.correspondence.demand_status import Assessment, Demand, DemandStatus
 from portal.correspondence.escalation import case_file, documents, mandates
 from portal.correspondence.escalation import service as escalation
-from portal.correspondence.escalation.suggestions import suggested
+from portal.correspondence.escalation.suggestions import suggest_escalation_steps
 from tests.application.small_app import client_of, submit
 from tests.correspondence.test_publication import unpacked
 from tests.signoffs.stage import AT
@@ -39,7 +39,7 @@ TODAY = AT.date()
 )
 def test_what_suggests_itself(stage, answers, steps):
     demands = [
-        Standing(
+        DemandStatus(
             Demand(1, {}, None),
             Assessment(one.replace("overdue", "unanswered")),
             None,
@@ -48,12 +48,12 @@ def test_what_suggests_itself(stage, answers, steps):
         )
         for one in answers.split()
     ]
-    assert sorted(suggested(stage, demands)) == steps.split()
+    assert sorted(suggest_escalation_steps(stage, demands)) == steps.split()
 
 
 def answered(issued, **more):
     """The first demand is met, the others are refused."""
-    demands = issued.does(service.demands)
+    demands = issued.does(service.list_issue_demands)
     assessed = {one.number: Assessment.refused for one in demands} | {1: Assessment.met}
     issued.does(
         service.record_response, received_at=AT, from_text="Legal", summary="No.", assessed=assessed, **more
@@ -65,10 +65,10 @@ def test_the_follow_up_asks_again_what_is_not_met_and_can_go_out_as_prepared(ser
     _app, issued = served
     demands, due = answered(issued), TODAY + timedelta(days=60)
     with pytest.raises(ValidationError):
-        issued.does(escalation.follow_up, deadline=TODAY, today=TODAY)
-    issued.stage.letter_id = issued.does(escalation.follow_up, deadline=due, today=TODAY).id
+        issued.does(escalation.start_follow_up_letter, deadline=TODAY, today=TODAY)
+    issued.stage.letter_id = issued.does(escalation.start_follow_up_letter, deadline=due, today=TODAY).id
     issued.stage.publish()
-    again = issued.does(service.demands, issue_id=issued.voted(0, 3).id)
+    again = issued.does(service.list_issue_demands, issue_id=issued.voted(0, 3).id)
     assert [(one.text, one.deadline) for one in again] == [(one.text, due) for one in demands[1:]]
 
 
@@ -94,7 +94,9 @@ def test_the_term_sheet_opens_for_just_those_whom_counsel_cleared(issued):
     staff, here = issued.stage.staff, {"campaign_id": issued.stage.campaign_id}
 
     def parties():
-        text = documents.as_text(issued.does(escalation.draft, purpose="terms", today=TODAY), "en")
+        text = documents.render_document_text(
+            issued.does(escalation.build_escalation_draft, purpose="terms", today=TODAY), "en"
+        )
         return [n for n in range(6) if f"Company {n}" in text]
 
     def closed(why):
@@ -102,28 +104,35 @@ def test_the_term_sheet_opens_for_just_those_whom_counsel_cleared(issued):
             parties()
 
     def decides(act=staff, circle=None, *, cleared=True):
-        circle = circle or db.read(mandates.gate, staff, **here).circle
-        db.run(mandates.decide, act, **here, circle=circle, cleared=cleared, reason="Their share.")
+        circle = circle or db.read(mandates.get_negotiation_clearance, staff, **here).circle
+        db.run(
+            mandates.record_negotiation_opinion,
+            act,
+            **here,
+            circle=circle,
+            cleared=cleared,
+            reason="Their share.",
+        )
         return circle
 
     closed("No member has given")
-    with pytest.raises(ProofNeeded):
-        db.run(mandates.place_mandate, replace(issued.member(0), proof=None), **here, given=True)
-    db.run(mandates.place_mandate, issued.member(0), **here, given=True)
+    with pytest.raises(StepUpRequiredError):
+        db.run(mandates.set_mandate, replace(issued.member(0), proof=None), **here, given=True)
+    db.run(mandates.set_mandate, issued.member(0), **here, given=True)
     with pytest.raises(Forbidden):
         decides(replace(staff, roles=staff.roles - {Role.counsel}))
     decides(cleared=False)
     closed("Counsel")
     earlier = decides()
     assert parties() == [0]
-    db.run(mandates.place_mandate, issued.member(4), **here, given=True)
+    db.run(mandates.set_mandate, issued.member(4), **here, given=True)
     closed("Counsel")
     with pytest.raises(StaleDataError):
         decides(circle=earlier)
     decides()
     assert parties() == [0, 4]
-    db.run(mandates.place_mandate, issued.member(0), **here, given=False)
-    db.run(campaigns.leave, issued.member(4), **here, member_id=issued.stage.member_ids[4])
+    db.run(mandates.set_mandate, issued.member(0), **here, given=False)
+    db.run(campaigns.end_participation, issued.member(4), **here, member_id=issued.stage.member_ids[4])
     closed("No member has given")
 
 
@@ -136,7 +145,9 @@ def test_the_file_for_litigation_has_letters_responses_and_their_digests(served)
     worker = app.extensions["rensho-worker"]()
     worker.drain(datetime.now(UTC))
     errand_id = db.run(
-        case_file.ask, issued.stage.at(staff, datetime.now(UTC)), campaign_id=issued.stage.campaign_id
+        case_file.enqueue_case_file,
+        issued.stage.at(staff, datetime.now(UTC)),
+        campaign_id=issued.stage.campaign_id,
     )
     worker.drain(datetime.now(UTC))
     address = app.url_map.bind("localhost").build("errands.file", {"errand_id": errand_id})

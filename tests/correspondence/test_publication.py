@@ -27,27 +27,27 @@ def unpacked(response) -> dict[str, bytes]:
 
 def test_only_the_embargo_that_stands_publishes(issued):
     def state_after(hours):
-        embargo.publisher(system_actor(AT + hours * HOUR), {"issue_id": issued.letter.id})
-        return issued.does(letters.issue).state
+        embargo.run_publish_job(system_actor(AT + hours * HOUR), {"issue_id": issued.letter.id})
+        return issued.does(letters.get_issue).state
 
     with pytest.raises(ValidationError):
-        issued.does(embargo.impose, until=AT)
-    issued.does(embargo.impose, until=AT + HOUR)
+        issued.does(embargo.set_embargo, until=AT)
+    issued.does(embargo.set_embargo, until=AT + HOUR)
     with pytest.raises(Conflict, match="under embargo"):
-        issued.does(letters.publish)
-    issued.does(embargo.impose, until=AT + 2 * HOUR)
+        issued.does(letters.publish_issue)
+    issued.does(embargo.set_embargo, until=AT + 2 * HOUR)
     assert state_after(1) == "sealed"
-    issued.does(embargo.cancel)
+    issued.does(embargo.cancel_embargo)
     assert state_after(2) == "sealed"
-    issued.does(embargo.impose, until=AT + 3 * HOUR)
+    issued.does(embargo.set_embargo, until=AT + 3 * HOUR)
     assert [state_after(3), state_after(4)] == ["published", "published"]
     with pytest.raises(Conflict):
-        issued.does(embargo.cancel)
+        issued.does(embargo.cancel_embargo)
 
 
 def test_nothing_is_public_until_the_worker_ends_the_embargo(served):
     app, issued = served
-    issued.does(embargo.impose, until=AT + HOUR)
+    issued.does(embargo.set_embargo, until=AT + HOUR)
     here = f"/issues/{issued.letter.id}"
     early = unpacked(client_of(app, issued.stage.staff).get(f"{here}/press-kit.zip"))
     assert early["statement.en.txt"].startswith(
@@ -62,7 +62,7 @@ def test_nothing_is_public_until_the_worker_ends_the_embargo(served):
 
 def test_the_kit_has_the_names_of_the_public_edition_and_no_other(served):
     app, issued = served
-    issued.does(letters.publish)
+    issued.does(letters.publish_issue)
     issued.joined_by(3, 4)  # not published
     reference, public = issued.letter.reference, issued.letter.editions[1]
     kit = unpacked(app.test_client().get(f"/letters/{reference}/press-kit.zip"))
@@ -84,7 +84,7 @@ def test_the_kit_has_the_names_of_the_public_edition_and_no_other(served):
 
 def test_link_previews_and_search_engines_read_what_the_register_says(served):
     app, issued = served
-    issued.does(letters.publish)
+    issued.does(letters.publish_issue)
     client, record = app.test_client(), issued.letter.editions[1].projection
     address = f"/letters/{record['reference']}"
     for language, locale in (("en", "en_GB"), ("ja", "ja_JP")):
@@ -103,6 +103,6 @@ def test_link_previews_and_search_engines_read_what_the_register_says(served):
         assert sha256(client.get(item["contentUrl"]).data).hexdigest() == item["sha256"]
         with client.get(graph["og:image"]) as picture:
             assert picture.mimetype == "image/png"
-    issued.does(letters.withdraw, reason="Settled.")
+    issued.does(letters.withdraw_issue, reason="Settled.")
     assert '"og:description" content="This letter no longer stands.' in client.get(address).text
     assert client.get(f"{address}/press-kit.zip").status_code == 409

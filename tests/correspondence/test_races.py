@@ -18,9 +18,9 @@ def at_once(*presses):
 
 
 def test_of_two_presses_after_the_letter_one_waits_for_the_other(issued):
-    begin = partial(issued.does, supplements.begin)
+    begin = partial(issued.does, supplements.start_supplement)
     assert len(set(at_once(begin, begin))) == 1
-    correct = partial(issued.does, supplements.enter, kind="correction", text={"en": "A slip."})
-    hold = partial(issued.does, embargo.impose, until=AT + timedelta(hours=1))
-    for presses in ((correct, correct), (hold, partial(issued.does, letters.publish))):
+    correct = partial(issued.does, supplements.add_notice, kind="correction", text={"en": "A slip."})
+    hold = partial(issued.does, embargo.set_embargo, until=AT + timedelta(hours=1))
+    for presses in ((correct, correct), (hold, partial(issued.does, letters.publish_issue))):
         assert sum(isinstance(one, Conflict) for one in at_once(*presses)) == 1

@@ -5,7 +5,7 @@ import pytest
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.core.errors import Conflict, ValidationError
-from portal.dashboard.progress import current_letter
+from portal.dashboard.progress import get_current_letter
 from portal.drafting import corrections
 from portal.drafting import service as drafting
 from portal.letters import service as letters
@@ -15,12 +15,12 @@ from portal.letters.verification import service as verification
 from portal.signoffs import service as signoffs
 from tests.application.rows import insert
 from tests.application.small_app import client_of
-from tests.lib.pdf.poppler import squeezed, text_of
+from tests.lib.pdf.poppler import extract_pdf_text, strip_whitespace
 from tests.signoffs.stage import AT, DEADLINE
 
 
 def on_the_roll(stage):
-    lines = db.read(lambda session, _act: signoffs.roll(session, stage.round.id), stage.staff)
+    lines = db.read(lambda session, _act: signoffs.get_roll(session, stage.round.id), stage.staff)
     return sorted(stage.member_ids.index(line.member_id) for line in lines)
 
 
@@ -33,31 +33,34 @@ def test_who_joins_signs_the_same_text_to_the_same_addressee_and_counts_once(iss
         "summary": {},
         "order_rule": "gojuon",
     }
-    db.run(campaigns.edit, stage.staff, campaign_id=stage.campaign_id, **other)
+    db.run(campaigns.update_campaign, stage.staff, campaign_id=stage.campaign_id, **other)
     stage.withdraw(2)
     assert issued.begins() == issued.begins()
     second = issued.voted(3, 4)
     assert on_the_roll(stage) == [3, 4, 5]
     was, now = (one.editions[1].projection for one in (issued.letter, second))
     assert (now["revision"]["digest"], now["addressee"]) == (was["revision"]["digest"], was["addressee"])
-    printed = squeezed(text_of(issued.house.files.get(second.editions[1].file_digest)))
-    assert squeezed("joining: 2. Withdrawn so far: 1. Behind the letter as of this supplement: 4.") in printed
+    printed = strip_whitespace(extract_pdf_text(issued.house.files.get(second.editions[1].file_digest)))
+    assert (
+        strip_whitespace("joining: 2. Withdrawn so far: 1. Behind the letter as of this supplement: 4.")
+        in printed
+    )
     assert "Company4" not in printed
     # The public learns no more of a supplement than that there is one, until it is published after its letter.
     assert (issued.told("addressee").total, issued.told().total) == (4, 2)
     with pytest.raises(Conflict, match="has its text"):
-        issued.does(letters.publish, issue_id=second.id)
-    issued.does(letters.publish)
-    issued.does(letters.publish, issue_id=second.id)
+        issued.does(letters.publish_issue, issue_id=second.id)
+    issued.does(letters.publish_issue)
+    issued.does(letters.publish_issue, issue_id=second.id)
     assert [names["en"] for names in issued.told().backers] == ["Company 0, Inc.", "Company 3, Inc."]
     stage.withdraw(3)
     assert issued.told().total == 3
     with pytest.raises(Conflict, match="the letter itself"):
-        issued.does(supplements.begin, issue_id=second.id)
+        issued.does(supplements.start_supplement, issue_id=second.id)
     issued.begins()
     stage.open("1")
     assert on_the_roll(stage) == [5]
-    issued.does(letters.withdraw, issue_id=second.id, reason="A slip.")
+    issued.does(letters.withdraw_issue, issue_id=second.id, reason="A slip.")
     assert issued.told().total == 2
 
 
@@ -66,10 +69,16 @@ def test_a_supplement_takes_no_other_words_and_asks_nobody_twice(served):
     stage, letter_id = issued.stage, issued.begins()
     with pytest.raises(Conflict, match="very text"):
         db.run(drafting.save_texts, stage.staff, letter_id=letter_id, texts={"en": "# x"}, versions={"en": 1})
-    text = db.read(drafting.draft, stage.staff, letter_id=letter_id)
+    text = db.read(drafting.parse_working_copy, stage.staff, letter_id=letter_id)
     with pytest.raises(Conflict, match="very text"):
-        db.run(corrections.publish, stage.staff, letter_id=letter_id, document=text, note="A comma.")
-    theirs = [db.read(current_letter, issued.member(n), stage.campaign_id).id for n in (0, 3)]
+        db.run(
+            corrections.publish_editorial_revision,
+            stage.staff,
+            letter_id=letter_id,
+            document=text,
+            note="A comma.",
+        )
+    theirs = [db.read(get_current_letter, issued.member(n), stage.campaign_id).id for n in (0, 3)]
     assert theirs == [issued.letter.letter_id, letter_id]
     with db.transaction() as session:
         insert(session, "member_merged", member_id=stage.member_ids[0], into_id=stage.member_ids[5])
@@ -82,15 +91,15 @@ def test_nobody_joins_a_letter_that_no_longer_stands(served):
     _app, issued = served
     letter_id = issued.begins()
     issued.carried(3)
-    issued.does(letters.withdraw, reason="Settled.")
+    issued.does(letters.withdraw_issue, reason="Settled.")
     with pytest.raises(Conflict, match="no longer stands"):
-        db.run(issuance.reserve, issued.stage.staff, letter_id=letter_id, house=issued.house)
+        db.run(issuance.reserve_issue, issued.stage.staff, letter_id=letter_id, house=issued.house)
     with pytest.raises(Conflict, match="no longer stands"):
         issued.begins()
 
 
 def test_entries_are_made_once_and_name_nobody_who_is_hidden(issued):
-    enter = supplements.enter
+    enter = supplements.add_notice
     with pytest.raises(Conflict, match="No withdrawal"):
         issued.does(enter, kind="withdrawal", text={})
     for text in ({"en": " "}, {"en": "Company 1, Inc. erred."}, {"ja": "株式会社第4社"}, {"en": "x" * 2001}):
@@ -113,7 +122,7 @@ def test_entries_are_made_once_and_name_nobody_who_is_hidden(issued):
         ["correction", "withdrawal"],
     )
     assert (
-        verification.look_up(issued.stage.staff, issued.letter.reference).sequel.sentences() == []
+        verification.look_up_reference(issued.stage.staff, issued.letter.reference).sequel.sentences() == []
     )  # unpublished
 
 
@@ -123,14 +132,14 @@ def test_a_withdrawal_waits_on_the_desk_until_its_supplement_tells_the_addressee
     staff, here = client_of(app, issued.stage.staff), f"/issues/{issued.letter.id}"
     assert "has withdrawn from" in staff.get("/").text
     assert "1 withdrawal has no supplement" in staff.get(f"{here}/supplements").text
-    issued.does(supplements.enter, kind="withdrawal", text={})
+    issued.does(supplements.add_notice, kind="withdrawal", text={})
     assert "has withdrawn from" not in staff.get("/").text
     assert "Company 1, Inc." in staff.get(f"{here}/prepared/supplement").text
 
 
 def test_a_name_is_taken_off_in_the_open(served):
     app, issued = served
-    issued.does(letters.publish)
+    issued.does(letters.publish_issue)
     issued.does(supplements.withdraw_name, issued.member(0))
     for member in (0, 1, 3):  # has done so, was never public, has not signed
         with pytest.raises(Conflict, match="does not name"):
@@ -147,16 +156,19 @@ def test_a_name_is_taken_off_in_the_open(served):
 
 def test_supplements_are_published_in_turn_replace_nothing_and_end_with_their_letter(served):
     app, issued = served
-    issued.does(letters.publish)
+    issued.does(letters.publish_issue)
     second = issued.joined_by(3)
     issued.stage.staff = issued.stage.at(issued.stage.staff, AT.replace(minute=1))
     third = issued.joined_by(5)
-    assert issued.does(letters.successors, issue_id=second.id) == ()
+    assert issued.does(letters.list_successors, issue_id=second.id) == ()
     with pytest.raises(Conflict, match="counts its members"):
-        issued.does(letters.publish, issue_id=third.id)
+        issued.does(letters.publish_issue, issue_id=third.id)
     for one in (second, third):
-        issued.does(letters.publish, issue_id=one.id)
-    issued.does(letters.withdraw, reason="Settled.")
-    assert verification.look_up(issued.stage.staff, third.reference).sequel.as_json()["members_now"] == 0
+        issued.does(letters.publish_issue, issue_id=one.id)
+    issued.does(letters.withdraw_issue, reason="Settled.")
+    assert (
+        verification.look_up_reference(issued.stage.staff, third.reference).sequel.as_json()["members_now"]
+        == 0
+    )
     for end, status in (("", 200), ("/press", 303), ("/press-kit.zip", 409)):
         assert app.test_client().get(f"/letters/{third.reference}{end}").status_code == status

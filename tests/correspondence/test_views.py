@@ -10,15 +10,20 @@ from flask import Flask
 from portal import db
 from portal.core.actor import system_actor
 from tests.application.html_checks import page, text_of
-from tests.application.small_app import seated, submit
-from tests.correspondence.conftest import PROJECTION, SEALED, LetterOut, fill
+from tests.application.small_app import client_with_new_seat, submit
+from tests.correspondence.conftest import (
+    PROJECTION,
+    SEALED,
+    CorrespondenceFixture,
+    create_correspondence_fixture,
+)
 
 SYSTEM = system_actor(datetime(2026, 12, 2, tzinfo=UTC))
 
 
 @pytest.fixture
-def out(app: Flask) -> LetterOut:
-    return fill()
+def out(app: Flask) -> CorrespondenceFixture:
+    return create_correspondence_fixture()
 
 
 def shown(answer) -> str:
@@ -26,7 +31,9 @@ def shown(answer) -> str:
     return text_of(page(answer.text))
 
 
-def publish(app: Flask, out: LetterOut, state: str = "published", reason: str | None = None) -> None:
+def publish(
+    app: Flask, out: CorrespondenceFixture, state: str = "published", reason: str | None = None
+) -> None:
     app.extensions["rensho-house"].files.put(SEALED["public"])
 
     def write(session, _act) -> None:
@@ -40,8 +47,8 @@ def publish(app: Flask, out: LetterOut, state: str = "published", reason: str | 
     db.run(write, SYSTEM)
 
 
-def test_a_delivery_and_a_response(app: Flask, out: LetterOut) -> None:
-    staff, member = seated(app, out.staff), seated(app, out.one)
+def test_a_delivery_and_a_response(app: Flask, out: CorrespondenceFixture) -> None:
+    staff, member = client_with_new_seat(app, out.staff), client_with_new_seat(app, out.one)
     home = f"/campaigns/{out.campaign_id}/correspondence"
     assert "Not delivered yet." in shown(staff.get(home))
     made = submit(
@@ -86,8 +93,8 @@ def test_a_delivery_and_a_response(app: Flask, out: LetterOut) -> None:
     assert "Refused" in seen
 
 
-def test_failed_delivery(app: Flask, out: LetterOut) -> None:
-    staff = seated(app, out.staff)
+def test_failed_delivery(app: Flask, out: CorrespondenceFixture) -> None:
+    staff = client_with_new_seat(app, out.staff)
     delivery = submit(staff, f"/issues/{out.issue_id}/deliveries/new", channel="email", to_text="x").headers[
         "Location"
     ]
@@ -99,8 +106,8 @@ def test_failed_delivery(app: Flask, out: LetterOut) -> None:
     assert "Failed" in shown(staff.get(delivery))
 
 
-def test_an_inquiry(app: Flask, out: LetterOut) -> None:
-    staff, member, other = (seated(app, act) for act in (out.staff, out.one, out.other))
+def test_an_inquiry(app: Flask, out: CorrespondenceFixture) -> None:
+    staff, member, other = (client_with_new_seat(app, act) for act in (out.staff, out.one, out.other))
     new = f"/campaigns/{out.campaign_id}/inquiries/new"
     assert submit(member, new, text="Our hero.", url="javascript:alert(1)").status_code == 422
     made = submit(member, new, text="Our hero.", url="https://video.example/1")
@@ -114,8 +121,8 @@ def test_an_inquiry(app: Flask, out: LetterOut) -> None:
 
 
 @pytest.mark.parametrize("who", ["declined", "stranger"])
-def test_who_does_not_take_part(app: Flask, out: LetterOut, who: str) -> None:
-    client = seated(app, getattr(out, who))
+def test_who_does_not_take_part(app: Flask, out: CorrespondenceFixture, who: str) -> None:
+    client = client_with_new_seat(app, getattr(out, who))
     assert client.get(f"/campaigns/{out.campaign_id}/correspondence").status_code == 404
     assert client.get(f"/campaigns/{out.campaign_id}/inquiries/new").status_code == 404
 
@@ -123,14 +130,14 @@ def test_who_does_not_take_part(app: Flask, out: LetterOut, who: str) -> None:
 # --- published letters ----------------------------------------------------------------------------
 
 
-def test_what_is_not_published_is_not_there(app: Flask, out: LetterOut) -> None:
+def test_what_is_not_published_is_not_there(app: Flask, out: CorrespondenceFixture) -> None:
     stranger = app.test_client()
     assert "No letter has been published yet." in shown(stranger.get("/letters"))
     for address in ("/letters/ABC-2026-0001", "/letters/ABC-2026-0001/letter.public.pdf", "/letters/none"):
         assert stranger.get(address).status_code == 404
 
 
-def test_a_published_letter(app: Flask, out: LetterOut) -> None:
+def test_a_published_letter(app: Flask, out: CorrespondenceFixture) -> None:
     publish(app, out)
     stranger = app.test_client()
     assert "ABC-2026-0001" in shown(stranger.get("/letters"))
@@ -150,7 +157,7 @@ def test_a_published_letter(app: Flask, out: LetterOut) -> None:
     assert (pdf.data, pdf.mimetype) == (SEALED["public"], "application/pdf")
 
 
-def test_a_withdrawn_letter_says_so(app: Flask, out: LetterOut) -> None:
+def test_a_withdrawn_letter_says_so(app: Flask, out: CorrespondenceFixture) -> None:
     publish(app, out, "withdrawn", "A name was wrong.")
     stranger = app.test_client()
     seen = shown(stranger.get("/letters/ABC-2026-0001"))
@@ -173,7 +180,7 @@ def test_the_public_page_has_emphasis_footnotes_and_on_whose_behalf(
     monkeypatch.setitem(PROJECTION, "sections", {"en": sections, "ja": sections})
     monkeypatch.setitem(PROJECTION, "layout", 2)
     monkeypatch.setitem(PROJECTION, "coalition", coalition)
-    publish(app, fill())
+    publish(app, create_correspondence_fixture())
     answer = app.test_client().get("/letters/ABC-2026-0001?in=en")
     assert answer.text.count("<em>insist</em>") == 2
     assert (

@@ -9,7 +9,7 @@ from portal import db
 from portal.core.digest import digest_bytes
 from portal.core.errors import NotFound, ValidationError
 from portal.correspondence import service
-from portal.correspondence.service import Assessment, Attachment, Channel, MemberAccess
+from portal.correspondence.service import Assessment, Attachment, DeliveryChannel, MemberAccess
 from tests.correspondence.conftest import AT
 
 FILE = Attachment("file.pdf", digest_bytes(b"file"))
@@ -17,7 +17,7 @@ FILE = Attachment("file.pdf", digest_bytes(b"file"))
 
 def sent(out, **evidence):
     made = db.run(
-        service.prepare_delivery, out.staff, issue_id=out.issue_id, channel=Channel.email, to_text="X"
+        service.prepare_delivery, out.staff, issue_id=out.issue_id, channel=DeliveryChannel.email, to_text="X"
     )
     return db.run(service.dispatch_delivery, out.staff, delivery_id=made.id, at=AT, **evidence)
 
@@ -39,16 +39,18 @@ def test_members_see_what_the_campaign_allows(out, sight, files):
         service.record_response, out.staff, issue_id=out.issue_id, received_at=AT, from_text="X", summary="No.",
         assessed=dict.fromkeys((1, 2), Assessment.refused), file=FILE,
     )  # fmt: skip
-    db.run(service.set_sight, out.staff, campaign_id=out.campaign_id, sight=sight)
+    db.run(service.set_member_access, out.staff, campaign_id=out.campaign_id, sight=sight)
     for act, expected in ((out.one, files), (out.staff, [FILE, FILE])):
-        (seen,) = db.read(service.correspondence, act, campaign_id=out.campaign_id, today=AT.date()).issues
+        (seen,) = db.read(
+            service.get_correspondence, act, campaign_id=out.campaign_id, today=AT.date()
+        ).issues
         assert [one.slip for one in seen.deliveries] + [one.file for one in seen.responses] == expected
         assert seen.demands[0].assessment is Assessment.refused
         by_id = []
         with suppress(NotFound):
-            by_id.append(db.read(service.delivery, act, delivery_id=delivery.id).slip)
+            by_id.append(db.read(service.get_delivery, act, delivery_id=delivery.id).slip)
         with suppress(NotFound):
-            by_id.append(db.read(service.response, act, response_id=response.id).file)
+            by_id.append(db.read(service.get_response, act, response_id=response.id).file)
         assert by_id == expected
 
 
@@ -58,10 +60,10 @@ def test_exhibits_and_answer_of_an_inquiry_reach_its_member_alone(database, stag
     with pytest.raises(ValidationError):
         db.run(service.raise_inquiry, own, campaign_id=stage.campaign_id, text="See.", exhibits=[FILE] * 11)
     made = db.run(service.raise_inquiry, own, campaign_id=stage.campaign_id, text="See.", exhibits=[FILE])
-    assert db.read(service.inquiry_exhibits, stage.staff, inquiry_id=made.id) == {1: FILE}
+    assert db.read(service.get_inquiry_exhibits, stage.staff, inquiry_id=made.id) == {1: FILE}
     with pytest.raises(NotFound):
-        db.read(service.inquiry_exhibits, other, inquiry_id=made.id)
+        db.read(service.get_inquiry_exhibits, other, inquiry_id=made.id)
     db.run(service.answer_inquiry, stage.staff, inquiry_id=made.id, answer="Removed.")
     told = "SELECT person.id FROM message JOIN person ON email = recipient WHERE template = 'correspondence/answered'"
-    with db.current().readers() as session:
+    with db.get_database().readers() as session:
         assert session.scalars(sa.text(told)).all() == [own.person_id]

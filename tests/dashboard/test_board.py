@@ -11,13 +11,13 @@ import sqlalchemy as sa
 from portal import db
 from portal.core.actor import system_actor
 from portal.dashboard import filters, progress
-from portal.dashboard.last_contact import contacts
+from portal.dashboard.last_contact import get_last_contacts
 from portal.dashboard.views import board
 from portal.drafting import service as drafting
 from portal.signoffs import service as signoffs
 from portal.signoffs.rounds import reminders
 from tests.application.small_app import small_app, submit
-from tests.signoffs.stage import set_the_stage
+from tests.signoffs.stage import build_scenario
 from tests.support.sessions import client_for
 
 NOW = datetime.now(UTC)
@@ -28,7 +28,7 @@ class Voting:
     """A campaign whose vote has run for three days, and a browser of staff's."""
 
     def __init__(self, app, count):
-        self.stage = set_the_stage(count, at=NOW - 3 * DAY)
+        self.stage = build_scenario(count, at=NOW - 3 * DAY)
         self.stage.submissions.clear()
         self.stage.staff = self.stage.at(self.stage.staff, NOW - 2 * DAY)
         self.stage.open("2/3", deadline=NOW + 4 * DAY)
@@ -36,12 +36,12 @@ class Voting:
         self.here = f"/campaigns/{self.stage.campaign_id}/board"
 
     def board(self):
-        return db.read(progress.board, self.stage.staff, self.stage.campaign_id)
+        return db.read(progress.get_campaign_board, self.stage.staff, self.stage.campaign_id)
 
     def contacts(self):
         """In the order of the stage's members."""
         board = self.board()
-        found = db.read(contacts, self.stage.staff, board)
+        found = db.read(get_last_contacts, self.stage.staff, board)
         return [found[one] for one in self.stage.member_ids]
 
     def names(self, query=""):
@@ -62,7 +62,9 @@ def test_each_member_stands_on_its_rung(voting):
     stage.sign(0, at=NOW - DAY)
     stage.sign(1, "decline", reason="No.", at=NOW - DAY)
     db.run(drafting.confirm_read, stage.signatories[stage.member_ids[2]], revision_id=stage.round.revision_id)
-    found = {line.member_id: [how for _, how in filters.rungs(line)] for line in voting.board().lines}
+    found = {
+        line.member_id: [how for _, how in filters.list_progress_steps(line)] for line in voting.board().lines
+    }
     assert [found[one] for one in stage.member_ids] == [
         ["done", "done", "open", "done", "done"],
         ["done", "done", "open", "done", "no"],
@@ -75,7 +77,7 @@ def test_the_last_contact_is_a_mail_or_an_act_whichever_is_later(voting):
     assert [one.code for one in voting.contacts()] == ["signoffs/opened"] * 3
     stage.sign(0, at=NOW - DAY)  # its receipt goes out at the same time
     db.run(
-        reminders.remind,
+        reminders.send_manual_reminder_batch,
         stage.at(stage.staff, NOW),
         round_id=stage.round.id,
         member_ids=stage.member_ids[1:2],
@@ -88,7 +90,7 @@ def test_the_last_contact_is_a_mail_or_an_act_whichever_is_later(voting):
 
 def test_a_mail_that_came_back_is_shown_until_another_arrives(voting):
     stage = voting.stage
-    with db.current().write.begin() as connection:
+    with db.get_database().write.begin() as connection:
         connection.execute(
             sa.text("UPDATE message SET state = 'bounced', secret = NULL WHERE recipient = :to"),
             {"to": _address(stage, 1)},
@@ -96,13 +98,13 @@ def test_a_mail_that_came_back_is_shown_until_another_arrives(voting):
     assert [bool(one.lost) for one in voting.contacts()] == [False, True, False]
     assert voting.names("?vote=lost") == [1]
     assert _address(stage, 1) in voting.text()
-    db.run(reminders.remind, stage.at(stage.staff, NOW), round_id=stage.round.id)
+    db.run(reminders.send_manual_reminder_batch, stage.at(stage.staff, NOW), round_id=stage.round.id)
     assert voting.names("?vote=lost") == []
 
 
 def _address(stage, n):
     who = {"id": stage.signatories[stage.member_ids[n]].person_id}
-    with db.current().readers() as session:
+    with db.get_database().readers() as session:
         return session.scalar(sa.text("SELECT email FROM person WHERE id = :id"), who)
 
 
@@ -160,7 +162,11 @@ def test_statements_do_not_grow_with_the_members_of_a_vote(tmp_path, sqlite_temp
         with small_app(folder, sqlite_template) as made:
             voting = Voting(made, members)
             voting.stage.sign(0)
-            db.run(reminders.send_reminders, system_actor(NOW + 2 * DAY), round_id=voting.stage.round.id)
+            db.run(
+                reminders.send_scheduled_reminders,
+                system_actor(NOW + 2 * DAY),
+                round_id=voting.stage.round.id,
+            )
             voting.text()  # the first page of a process asks for what is kept then
             counts.append(_statements(voting))
     assert counts[0] == counts[1]
@@ -169,14 +175,14 @@ def test_statements_do_not_grow_with_the_members_of_a_vote(tmp_path, sqlite_temp
 def _statements(voting):
     count = []
     listener = lambda *_args: count.append(1)  # noqa: E731 - the same object is taken off again
-    sa.event.listen(db.current().read, "before_cursor_execute", listener)
+    sa.event.listen(db.get_database().read, "before_cursor_execute", listener)
     voting.text()
-    sa.event.remove(db.current().read, "before_cursor_execute", listener)
+    sa.event.remove(db.get_database().read, "before_cursor_execute", listener)
     return len(count)
 
 
 def test_the_picture_of_a_large_vote_has_few_steps_and_every_large_one():
     steps = tuple(enumerate([*range(1, 1_001), 3, 1_000, 999]))
-    shown = board._thinned(steps)
+    shown = board._downsample(steps)
     assert len(shown) < 50
     assert shown[-3:] == steps[-3:]

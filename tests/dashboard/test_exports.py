@@ -7,25 +7,25 @@ from datetime import UTC, datetime, timedelta
 import sqlalchemy as sa
 
 from portal import db
-from portal.dashboard.exports import exhibits_csv
+from portal.dashboard.exports import write_exhibits_csv
 from portal.evidence.service import ExhibitView
 from portal.worker import make_worker
-from portal.works.fields.work import Kind, WorkRow
-from portal.works.formats.spreadsheet import read
-from tests.application.small_app import seated, submit
-from tests.works.sample_lists import MIST, ROCKET, set_stage
+from portal.works.fields.work import WorkKind, WorkRow
+from portal.works.formats.spreadsheet import read_works_file
+from tests.application.small_app import client_with_new_seat, submit
+from tests.works.sample_lists import MIST, ROCKET, make_works_scenario
 
 
 def test_staff_take_all_tables_along(app):
-    stage = set_stage()
+    stage = make_works_scenario()
     stage.give(stage.one, MIST, ROCKET)
-    stage.give(stage.other, WorkRow("=1+1", kind=Kind.tv))
-    with db.current().write.begin() as connection:
+    stage.give(stage.other, WorkRow("=1+1", kind=WorkKind.tv))
+    with db.get_database().write.begin() as connection:
         connection.execute(
             sa.text("UPDATE member SET names = :names WHERE id = :id"),
             {"names": '{"en":"=cmd/../Evil"}', "id": stage.other.member_id},
         )
-    staff, board = seated(app, stage.staff), f"/campaigns/{stage.campaign_id}/board"
+    staff, board = client_with_new_seat(app, stage.staff), f"/campaigns/{stage.campaign_id}/board"
     work = submit(staff, f"/campaigns/{stage.campaign_id}/tables", on=board).headers["Location"]
     make_worker(app.extensions["rensho-house"]).drain(datetime.now(UTC) + timedelta(seconds=1))
     file = staff.get(f"{work}/file")
@@ -33,14 +33,14 @@ def test_staff_take_all_tables_along(app):
     with zipfile.ZipFile(io.BytesIO(file.data)) as archive:
         files = {name: archive.read(name) for name in archive.namelist()}
     assert {"members.csv", "exhibits.csv"} < set(files)
-    lists = {name: read(data).rows for name, data in files.items() if name.startswith("works/")}
+    lists = {name: read_works_file(data).rows for name, data in files.items() if name.startswith("works/")}
     assert sorted(row.title for rows in lists.values() for row in rows) == sorted(
         ["=1+1", MIST.title, ROCKET.title]
     )
     assert all(".." not in name for name in files)
     assert b"'=cmd" in files["members.csv"]
     assert files["members.csv"] == staff.get(f"{board}.csv").data
-    member = seated(app, stage.one)
+    member = client_with_new_seat(app, stage.one)
     assert submit(member, f"/campaigns/{stage.campaign_id}/tables", on="/account").status_code == 403
     assert member.get(work).status_code == 404
 
@@ -50,6 +50,6 @@ def test_exhibits_as_a_table():
         "e", "c", 1, {"ja": "灯台の映像"}, {}, None, "=HYPERLINK()", "Fable 2", datetime(2026, 11, 1, tzinfo=UTC),
         "sha256:x", "a.png", 5, None,
     )  # fmt: skip
-    text = exhibits_csv([one]).decode("utf-8-sig")
+    text = write_exhibits_csv([one]).decode("utf-8-sig")
     assert "灯台の映像" in text
     assert "'=HYPERLINK()" in text

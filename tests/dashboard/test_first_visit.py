@@ -7,11 +7,11 @@ import sqlalchemy as sa
 
 from portal import db
 from tests.application.html_checks import page, text_of
-from tests.application.small_app import seated, submit
-from tests.works.sample_lists import Stage, set_stage
+from tests.application.small_app import client_with_new_seat, submit
+from tests.works.sample_lists import WorksScenario, make_works_scenario
 
 
-def become(stage: Stage, member_id: str, state: str) -> None:
+def become(stage: WorksScenario, member_id: str, state: str) -> None:
     change = sa.text("UPDATE participation SET state = :state WHERE member_id = :member")
     db.run(lambda s, _a: s.execute(change, {"state": state, "member": member_id}) and None, stage.staff)
 
@@ -24,8 +24,8 @@ def visit(client):
 
 
 def test_an_invited_member_sees_its_steps_and_can_go_everywhere_they_lead(app):
-    stage = set_stage()
-    client = seated(app, stage.asked)
+    stage = make_works_scenario()
+    client = client_with_new_seat(app, stage.asked)
     answer, text = visit(client)
     (steps,) = re.findall(r'<ol class="tasks">(.*?)</ol>', answer.text, re.DOTALL)
     assert steps.index("Say whether your company takes part") < steps.index("Give your works")
@@ -53,9 +53,9 @@ def test_an_invited_member_sees_its_steps_and_can_go_everywhere_they_lead(app):
     ],
 )
 def test_who_said_no_or_left_still_has_a_home(app, state, says):
-    stage = set_stage()
+    stage = make_works_scenario()
     become(stage, stage.one.member_id, state)
-    client = seated(app, stage.one)
+    client = client_with_new_seat(app, stage.one)
     answer, text = visit(client)
     assert says in text
     assert "To do" not in text
@@ -66,16 +66,16 @@ def test_who_said_no_or_left_still_has_a_home(app, state, says):
 
 
 def test_nobody_who_was_not_asked_learns_of_it(app):
-    stage = set_stage()
-    client = seated(app, stage.stranger)
+    stage = make_works_scenario()
+    client = client_with_new_seat(app, stage.stranger)
     visit(client)
     for page_ in ("", "/steps", "/letters", "/exhibits", "/works"):
         assert client.get(f"/campaigns/{stage.campaign_id}{page_}").status_code == 404, page_
 
 
 def test_a_member_that_takes_part_can_leave_on_the_campaigns_page(app):
-    stage = set_stage()
-    client = seated(app, stage.one)
+    stage = make_works_scenario()
+    client = client_with_new_seat(app, stage.one)
     home = f"/campaigns/{stage.campaign_id}"
     assert "Leave the campaign" in client.get(home).text
     gone = submit(client, f"{home}/leave", on=home, reason="Other plans.")

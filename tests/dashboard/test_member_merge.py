@@ -14,8 +14,8 @@ from portal.core.errors import (
     Forbidden,
     NotFound,
     PortalError,
-    ProofNeeded,
     StaleDataError,
+    StepUpRequiredError,
     ValidationError,
 )
 from portal.core.permissions import Permission, Role
@@ -29,13 +29,13 @@ from portal.signoffs import service as signoffs
 from portal.signoffs import tally
 from portal.works import repository
 from portal.works import service as works
-from portal.works.fields.columns import Column
-from portal.works.fields.identifiers import check
-from portal.works.fields.work import Kind, Listing, WorkRow
-from portal.works.models import InvalidRow, Submission, Undo, Work, WorksList
+from portal.works.fields.columns import WorkField
+from portal.works.fields.identifiers import parse_identifier
+from portal.works.fields.work import WorkKind, WorkListing, WorkRow
+from portal.works.models import DraftWork, InvalidRow, Submission, UndoRecord, WorksList
 from tests.conftest import make_act
 from tests.members.conftest import inbox  # noqa: F401 - mail goes into a folder
-from tests.signoffs.stage import AT, DEADLINE, set_the_stage
+from tests.signoffs.stage import AT, DEADLINE, build_scenario
 
 pytestmark = pytest.mark.usefixtures("inbox")
 
@@ -43,12 +43,12 @@ pytestmark = pytest.mark.usefixtures("inbox")
 @pytest.fixture
 def stage(database):
     """Three members that take part, with a signatory each; the second was entered twice: the third."""
-    return set_the_stage(3)
+    return build_scenario(3)
 
 
 @pytest.fixture
 def lite(database):
-    return set_the_stage(3)
+    return build_scenario(3)
 
 
 def ids(stage):
@@ -56,12 +56,12 @@ def ids(stage):
 
 
 def plan(stage, **change):
-    return db.read(member_merge.plan, stage.staff, **{**ids(stage), **change})
+    return db.read(member_merge.preview_member_merge, stage.staff, **{**ids(stage), **change})
 
 
 def merge(stage, **change):
     given = {**ids(stage), **change}
-    return db.run(member_merge.merge, stage.staff, shown=plan(stage, **change).digest, **given)
+    return db.run(member_merge.merge_members, stage.staff, shown=plan(stage, **change).digest, **given)
 
 
 def row_of(model, key):
@@ -81,7 +81,7 @@ def rows_where(model, *where):
 def titled(*titles):
     return [
         WorkRow(
-            title=one, title_ja=one, title_en="", romanised="", reading="", kind=Kind.tv, published="2001"
+            title=one, title_ja=one, title_en="", romanised="", reading="", kind=WorkKind.tv, published="2001"
         )
         for one in titles
     ]
@@ -94,8 +94,8 @@ def fill(stage, place, *given, submit=None):
     rows = [one if isinstance(one, WorkRow) else titled(one)[0] for one in given]
     db.run(works.replace_rows, act, rows=rows, **where)
     if submit:
-        view = db.read(works.works_list, act, **where)
-        db.run(works.submit, act, consent=submit, shown=view.version, **where)
+        view = db.read(works.get_works_list, act, **where)
+        db.run(works.submit_list, act, consent=submit, shown=view.version, **where)
 
 
 def list_of(stage, place):
@@ -106,7 +106,7 @@ def list_of(stage, place):
 
 
 def titles_of(row):
-    return [one.title for one in rows_where(Work, Work.list_id == row.id)]
+    return [one.title for one in rows_where(DraftWork, DraftWork.list_id == row.id)]
 
 
 def everything():
@@ -133,7 +133,12 @@ def test_people_and_invitations_go_over(stage):
     system = system_actor(AT)
     signatory = stage.signatories[twin].person_id
     db.run(
-        members.invite, stage.staff, email="kaori@twin.example", name="", roles=[Role.viewer], member_id=twin
+        members.invite_person,
+        stage.staff,
+        email="kaori@twin.example",
+        name="",
+        roles=[Role.viewer],
+        member_id=twin,
     )
     before = plan(stage).moving
     assert "Signatory 2 has a seat" in words(before.moves)
@@ -157,10 +162,20 @@ def test_whoever_sits_at_both_keeps_the_authority_of_the_entry_that_stays(stage)
     person = stage.signatories[kept].person_id
     db.run(members.add_seat, system, person_id=person, member_id=twin, roles=[Role.manager])
     db.run(
-        members.invite, stage.staff, email="new@twin.example", name="", roles=[Role.viewer], member_id=twin
+        members.invite_person,
+        stage.staff,
+        email="new@twin.example",
+        name="",
+        roles=[Role.viewer],
+        member_id=twin,
     )
     db.run(
-        members.invite, stage.staff, email="new@twin.example", name="", roles=[Role.viewer], member_id=kept
+        members.invite_person,
+        stage.staff,
+        email="new@twin.example",
+        name="",
+        roles=[Role.viewer],
+        member_id=kept,
     )
     assert "The invitation of new@twin.example is withdrawn." in words(plan(stage).moving.moves)
     merge(stage)
@@ -192,8 +207,8 @@ def test_identifiers_fill_what_the_entry_lacks(stage):
         lambda session, _act: members.find_by_slug(session, ["first", "company-2"]), system_actor(AT)
     )
     assert slugs == {"first": kept, "company-2": kept}
-    assert db.read(members.where_now, system_actor(AT), member_id=twin) == kept
-    (earlier,) = db.read(members.earlier_entries, stage.staff, member_id=kept)
+    assert db.read(members.resolve_merged_member, system_actor(AT), member_id=twin) == kept
+    (earlier,) = db.read(members.list_merged_entries, stage.staff, member_id=kept)
     assert (earlier.member.id, earlier.at, earlier.by) == (twin, AT, "事務 局子")
     found = db.read(members.list_members, stage.staff, search="Company")
     assert [view.id for view in found] == [stage.member_ids[0], kept]
@@ -230,7 +245,7 @@ def test_the_part_in_campaigns_goes_over(stage, kept_state, twin_state, then, tw
     found = {
         one.member_id: one.state.value
         for one in db.read(
-            lambda session, _act: campaigns.participants(session, stage.campaign_id), system_actor(AT)
+            lambda session, _act: campaigns.list_participants(session, stage.campaign_id), system_actor(AT)
         )
     }
     assert (found.get(kept), found.get(twin)) == (then, twin_then)
@@ -238,7 +253,7 @@ def test_the_part_in_campaigns_goes_over(stage, kept_state, twin_state, then, tw
 
 def test_a_list_goes_over_as_a_draft(stage):
     kept, twin = ids(stage).values()
-    fill(stage, 2, "星空", "宙", submit=Listing.addressee)
+    fill(stage, 2, "星空", "宙", submit=WorkListing.addressee)
     before = plan(stage).moving
     assert "2 works for the campaign “Fable Video 2”; the list has to be submitted once more" in words(
         before.moves
@@ -250,36 +265,38 @@ def test_a_list_goes_over_as_a_draft(stage):
     assert (row.state, titles_of(row)) == ("draft", ["星空", "宙"])
     (submission,) = rows_where(Submission, Submission.member_id == twin)
     assert submission.count == 2
-    listed = db.read(lambda session, _act: works.submissions(session, stage.campaign_id), system_actor(AT))
+    listed = db.read(
+        lambda session, _act: works.get_latest_submissions(session, stage.campaign_id), system_actor(AT)
+    )
     assert kept not in listed
     assert twin not in listed, "who is not in the campaign any more has no list in it"
 
 
 def test_two_lists_become_one_without_repeating_a_work(stage):
-    fill(stage, 1, "星空", "海", submit=Listing.addressee)
-    fill(stage, 2, "星 空", "宙", submit=Listing.public)
+    fill(stage, 1, "星空", "海", submit=WorkListing.addressee)
+    fill(stage, 2, "星 空", "宙", submit=WorkListing.public)
     assert "1 work for the campaign" in words(plan(stage).moving.moves)
     merge(stage)
     row = list_of(stage, 1)
     assert (row.state, titles_of(row)) == ("draft", ["星空", "海", "宙"])
-    consents = {one.title: one.consent for one in rows_where(Work, Work.list_id == row.id)}
+    consents = {one.title: one.consent for one in rows_where(DraftWork, DraftWork.list_id == row.id)}
     assert consents == {"星空": None, "海": None, "宙": "public"}
     assert list_of(stage, 2) is None
-    assert rows_where(Undo) == []
+    assert rows_where(UndoRecord) == []
 
 
 def test_a_list_that_lacks_nothing_stays_submitted(stage):
-    fill(stage, 1, "星空", submit=Listing.addressee)
+    fill(stage, 1, "星空", submit=WorkListing.addressee)
     fill(stage, 2, "星空")
     merge(stage)
     assert list_of(stage, 1).state == "submitted"
     assert list_of(stage, 2) is None
 
 
-PHOTOGRAPH = WorkRow("無題", kind=Kind.photograph, published="2001")
+PHOTOGRAPH = WorkRow("無題", kind=WorkKind.photograph, published="2001")
 PAGE = replace(PHOTOGRAPH, title="岸", url="https://twin.example/photographs")
-SERIES = WorkRow("漂白", title_en="Bleaching Season 1", kind=Kind.tv, published="2019")
-ISBNS = [(check("isbn", one),) for one in ("9784088725093", "9784063842760")]
+SERIES = WorkRow("漂白", title_en="Bleaching Season 1", kind=WorkKind.tv, published="2019")
+ISBNS = [(parse_identifier("isbn", one),) for one in ("9784088725093", "9784063842760")]
 
 
 @pytest.mark.parametrize(
@@ -302,7 +319,9 @@ def test_of_two_lists_no_work_is_lost(lite, own, given, new):
     fill(lite, 1, *own)
     fill(lite, 2, *given)
     merge(lite)
-    found = [repository.row_of(one) for one in rows_where(Work, Work.list_id == list_of(lite, 1).id)]
+    found = [
+        repository.to_work_row(one) for one in rows_where(DraftWork, DraftWork.list_id == list_of(lite, 1).id)
+    ]
     assert found[len(own) :] == [given[at] for at in new]
 
 
@@ -319,8 +338,8 @@ def test_rows_to_mend_go_over_and_stay(stage):
     where = {"campaign_id": stage.campaign_id, "member_id": ids(stage)["kept_id"]}
     one_to_mend(stage, 1)
     version = list_of(stage, 1).version
-    db.run(works.save_row, act, **where, cells={Column.title_main: "宙"}, mends=1, shown=version)
-    db.run(works.submit, act, **where, consent=Listing.public, shown=list_of(stage, 1).version)
+    db.run(works.save_row, act, **where, cells={WorkField.title_main: "宙"}, mends=1, shown=version)
+    db.run(works.submit_list, act, **where, consent=WorkListing.public, shown=list_of(stage, 1).version)
     fill(stage, 2, "星空")
     one_to_mend(stage, 2)
     sentence = "1 row to mend for the campaign “Fable Video 2”; the list has to be submitted once more"
@@ -329,13 +348,13 @@ def test_rows_to_mend_go_over_and_stay(stage):
     row = list_of(stage, 1)
     assert (row.state, row.version, titles_of(row)) == ("draft", version + 2, ["星空", "海", "宙"])
     assert [one.list_id for one in rows_where(InvalidRow)] == [row.id]
-    assert rows_where(Undo) == []
+    assert rows_where(UndoRecord) == []
 
 
 def test_inquiries_and_the_group_go_over(stage):
     kept, twin = ids(stage).values()
     db.run(correspondence.raise_inquiry, stage.signatories[twin], campaign_id=stage.campaign_id, text="Look.")
-    db.run(members.add_sister, stage.staff, member_id=twin, sister_id=stage.member_ids[0])
+    db.run(members.add_affiliate, stage.staff, member_id=twin, sister_id=stage.member_ids[0])
     assert "1 inquiry about an output" in words(plan(stage).moving.moves)
     merge(stage)
     assert [one.member_id for one in rows_where(Inquiry)] == [kept]
@@ -344,7 +363,7 @@ def test_inquiries_and_the_group_go_over(stage):
 
 def test_a_group_of_the_two_is_none_afterwards(stage):
     kept, twin = ids(stage).values()
-    db.run(members.add_sister, stage.staff, member_id=twin, sister_id=kept)
+    db.run(members.add_affiliate, stage.staff, member_id=twin, sister_id=kept)
     merge(stage)
     assert rows_where(Sister) == []
 
@@ -404,7 +423,7 @@ def test_nor_twice(lite):
 
 def test_nor_with_contrary_answers(lite):
     db.run(
-        campaigns.leave, lite.signatories[lite.member_ids[1]], campaign_id=lite.campaign_id,
+        campaigns.end_participation, lite.signatories[lite.member_ids[1]], campaign_id=lite.campaign_id,
         member_id=lite.member_ids[1],
     )  # fmt: skip
     refused(lite, "one entry takes part and the other said no")
@@ -425,7 +444,7 @@ def test_nor_before_a_carried_letter_is_out(lite):
     merge(lite)
     assert "1 sign-off, in its name of then" in words(
         db.read(
-            lambda s, _a: signoff_member_merge.moving(s, twin_id=lite.member_ids[2]),
+            lambda s, _a: signoff_member_merge.plan_signoff_merge(s, twin_id=lite.member_ids[2]),
             system_actor(AT),
         ).stays
     )
@@ -450,12 +469,12 @@ def test_an_entry_that_is_not_there(lite):
 def test_what_was_shown_is_what_is_done(lite):
     shown = plan(lite).digest
     db.run(
-        members.invite, lite.staff, email="new@twin.example", name="", roles=[Role.viewer],
+        members.invite_person, lite.staff, email="new@twin.example", name="", roles=[Role.viewer],
         member_id=lite.member_ids[2],
     )  # fmt: skip
     before = everything()
     with pytest.raises(StaleDataError):
-        db.run(member_merge.merge, lite.staff, shown=shown, **ids(lite))
+        db.run(member_merge.merge_members, lite.staff, shown=shown, **ids(lite))
     assert everything() == before
 
 
@@ -475,9 +494,9 @@ def test_it_needs_a_proof_bound_to_the_pair_and_the_plan(lite):
         with_proof(right, minutes=6),
         replace(lite.staff, proof=StepUpProof(Permission.seat_manage, right, AT)),
     ):
-        with pytest.raises(ProofNeeded):
-            db.run(member_merge.merge, act, shown=shown, **given)
-    db.run(member_merge.merge, with_proof(right), shown=shown, **given)
+        with pytest.raises(StepUpRequiredError):
+            db.run(member_merge.merge_members, act, shown=shown, **given)
+    db.run(member_merge.merge_members, with_proof(right), shown=shown, **given)
     assert rows_where(Merged)[0].into_id == given["kept_id"]
 
 
@@ -486,9 +505,9 @@ def test_who_may_not(lite, role):
     member_id = lite.member_ids[1] if role in {Role.manager, Role.signatory} else None
     act = make_act(role, member_id=member_id, at=AT)
     with pytest.raises(Forbidden):
-        db.read(member_merge.plan, act, **ids(lite))
+        db.read(member_merge.preview_member_merge, act, **ids(lite))
     with pytest.raises(Forbidden):
-        db.run(member_merge.merge, act, shown="", **ids(lite))
+        db.run(member_merge.merge_members, act, shown="", **ids(lite))
 
 
 # --- at one moment --------------------------------------------------------------------------------
@@ -504,13 +523,13 @@ def test_a_vote_that_opens_at_that_moment_and_the_merge_take_turns(stage):
             lambda: db.run(
                 signoffs.open_round, stage.staff, letter_id=stage.letter_id, rule="2/3", deadline=DEADLINE
             ),
-            lambda: db.run(member_merge.merge, stage.staff, shown=shown, **ids(stage)),
+            lambda: db.run(member_merge.merge_members, stage.staff, shown=shown, **ids(stage)),
         )
     assert not isinstance(opened, PortalError), opened
     roll = {
         one.member_id
         for one in db.read(
-            lambda session, _act: tally.roll(session, opened.id),
+            lambda session, _act: tally.get_roll(session, opened.id),
             system_actor(AT),
         )
     }
@@ -528,7 +547,7 @@ def test_the_same_number_is_refused_with_the_member_that_has_it(lite):
         names={"en": "Anew Inc.", "ja": ""}, reading="アニュー", category="games", slug=None,
         corporate_number="7000012050002",
     )  # fmt: skip
-    with pytest.raises(members.Duplicate) as caught:
+    with pytest.raises(members.DuplicateMemberError) as caught:
         db.run(members.create_member, lite.staff, row=row)
     assert caught.value.member_id == lite.member_ids[1]
     with pytest.raises(ValidationError):
@@ -550,6 +569,6 @@ def test_the_same_number_is_refused_with_the_member_that_has_it(lite):
     ],
 )
 def test_the_same_name_is_found(lite, name, found):
-    alike = db.read(members.same_name, lite.staff, names=[name])
+    alike = db.read(members.find_members_by_name, lite.staff, names=[name])
     assert ([one.id for one in alike] == [lite.member_ids[1]]) is found
-    assert db.read(members.same_name, lite.staff, names=[name], besides=lite.member_ids[1]) == ()
+    assert db.read(members.find_members_by_name, lite.staff, names=[name], besides=lite.member_ids[1]) == ()

@@ -11,7 +11,7 @@ from portal.identity import service as identity
 from portal.members import service as members
 from tests.identity.pages import Browser, small_app
 from tests.members.conftest import ASSOCIATION, PASSWORD, inbox, make_member  # noqa: F401
-from tests.support.sessions import ask_for_proofs
+from tests.support.sessions import restore_step_up
 
 pytestmark = pytest.mark.usefixtures("inbox")
 
@@ -57,7 +57,7 @@ def shown(page):
 
 
 def test_from_the_member_to_the_deed(app, staff, pair):
-    ask_for_proofs(app)
+    restore_step_up(app)
     kept, twin = pair
     here = f"/members/{kept.id}/merge"
     assert here in staff.get(f"/members/{kept.id}")
@@ -108,7 +108,7 @@ def shown_of(kept, twin):
     from portal.dashboard import member_merge
 
     return db.read(
-        member_merge.plan, system_actor(datetime.now(UTC)), kept_id=kept.id, twin_id=twin.id
+        member_merge.preview_member_merge, system_actor(datetime.now(UTC)), kept_id=kept.id, twin_id=twin.id
     ).digest
 
 

@@ -14,20 +14,20 @@ from portal import db
 from portal.core.actor import Actor, system_actor
 from portal.core.i18n.messages import LANGUAGES
 from portal.core.ids import new_id
-from portal.core.normalization import stored
+from portal.core.normalization import build_search_text
 from portal.core.permissions import Role
 from portal.dashboard import search
-from portal.dashboard.search import Kind
+from portal.dashboard.search import SearchKind
 from portal.identity import service as identity
 from portal.members import service as members
 from portal.works import service as works
-from portal.works.fields.identifiers import Identifier, Scheme
+from portal.works.fields.identifiers import Identifier, IdentifierScheme
 from portal.works.fields.work import WorkRow
-from portal.works.search import service as works_finding
+from portal.works.search import service as works_search
 from tests.application.html_checks import page, text_of
 from tests.application.rows import insert
 from tests.conftest import make_act
-from tests.signoffs.stage import letters_alone, set_the_stage
+from tests.signoffs.stage import build_scenario, new_alphabetic_id
 from tests.support.sessions import client_for
 
 AT = datetime(2026, 11, 22, 9, tzinfo=UTC)
@@ -50,7 +50,7 @@ class World:
 
 def person(member_id: str | None, name: str, *roles: Role) -> Actor:
     made = db.run(
-        identity.create_person, system_actor(AT), email=f"{letters_alone()}@{'mine' if OWN in name else 'other'}.example",
+        identity.create_person, system_actor(AT), email=f"{new_alphabetic_id()}@{'mine' if OWN in name else 'other'}.example",
         name=name, language="en",
     )  # fmt: skip
     db.run(
@@ -72,7 +72,7 @@ def member_named(name: str, kana: str, slug: str) -> str:
 
 
 def set_world() -> World:
-    stage = set_the_stage(count=1)
+    stage = build_scenario(count=1)
     mine_id, other_id = member_named("鶫書房", OWN, "tsugumi"), member_named("金糸雀堂", CANARY, "kinshijaku")
     mine = person(mine_id, f"{OWN} 一郎", Role.manager, Role.contributor)
     other = person(other_id, f"{CANARY} 二郎", Role.manager, Role.contributor)
@@ -90,11 +90,11 @@ def set_world() -> World:
         for campaign, title in ((stage.campaign_id, OWN), (ids["hidden"], CANARY)):
             if title == CANARY:
                 insert(session, "campaign", id=campaign, title={"ja": f"{title}の案件"}, addressee={"names": {"en": "Y"}}, summary={},
-                       order_rule="gojuon", search_key=stored([f"{title}の案件", "Y"]))  # fmt: skip
+                       order_rule="gojuon", search_key=build_search_text([f"{title}の案件", "Y"]))  # fmt: skip
             else:
                 session.execute(
                     sa.text("UPDATE campaign SET search_key = :k WHERE id = :i"),
-                    {"k": stored([f"{title}の案件"]), "i": campaign},
+                    {"k": build_search_text([f"{title}の案件"]), "i": campaign},
                 )
             # Its file's name is searched too: one that is made up has digits, and now and then "100" among them.
             named = {"title": {"ja": f"{title}の証拠"}, "note": {}, "file_name": "a.png"}
@@ -150,12 +150,12 @@ def set_world() -> World:
                 f"{word}物語",
                 reading=word,
                 code=f"{word}-1",
-                identifiers=(Identifier(Scheme.isbn, "978-4-08-872509-3", True),),
+                identifiers=(Identifier(IdentifierScheme.isbn, "978-4-08-872509-3", True),),
             ),
             WorkRow("無題"),
         ]
         db.run(works.replace_rows, act, **here, rows=given_works)
-        db.run(works.submit, act, **here, consent="public")
+        db.run(works.submit_list, act, **here, consent="public")
     return World(stage.staff, mine, other, stage.campaign_id, ids["hidden"], ids["letter"], ids["issue"])
 
 
@@ -164,8 +164,8 @@ def world(database) -> World:
     return set_world()
 
 
-def found(act: Actor, text: str, kind: Kind | None = None) -> dict[str, int]:
-    results = db.read(search.search, act, text=text, kind=kind)
+def found(act: Actor, text: str, kind: SearchKind | None = None) -> dict[str, int]:
+    results = db.read(search.search_all, act, text=text, kind=kind)
     return {group.kind.value: group.found for group in results.groups}
 
 
@@ -193,9 +193,9 @@ def test_a_member_finds_nothing_of_anybody_else(world, typed):
     assert found(world.staff, typed) != {}
 
 
-@pytest.mark.parametrize("kind", list(Kind))
+@pytest.mark.parametrize("kind", list(SearchKind))
 def test_nor_by_asking_for_one_kind(world, kind):
-    results = db.read(search.search, world.mine, text=CANARY, kind=kind, page=1)
+    results = db.read(search.search_all, world.mine, text=CANARY, kind=kind, page=1)
     assert results.groups == ()
 
 
@@ -234,9 +234,9 @@ def test_who_was_only_asked_finds_the_campaign_and_nothing_in_it(world):
 
 def test_a_letter_is_found_by_its_latest_subject_and_by_its_number_where_that_may_be_read(world):
     assert found(world.staff, "古い件名") == {}
-    hit = db.read(search.search, world.other, text="KNR-2026-0001").groups[0].hits[0]
+    hit = db.read(search.search_all, world.other, text="KNR-2026-0001").groups[0].hits[0]
     assert (hit.letter.title, hit.issue.reference) == ({"ja": f"{OWN}の件"}, "KNR-2026-0001")
-    hit = db.read(search.search, world.mine, text=f"{OWN}の件").groups[0].hits[0]
+    hit = db.read(search.search_all, world.mine, text=f"{OWN}の件").groups[0].hits[0]
     assert hit.issue is None
 
 
@@ -249,17 +249,17 @@ def test_works_by_identifier_with_or_without_hyphens(world, typed):
 def test_staff_find_what_stands_and_members_their_drafts(world):
     here = {"campaign_id": world.campaign_id, "member_id": world.mine.member_id}
     latest = (
-        db.read(works.latest_submission)
+        db.read(works.get_latest_submission)
         if False
-        else db.read(lambda s, _a: works.latest_submission(s, **here), world.staff)
+        else db.read(lambda s, _a: works.get_latest_submission(s, **here), world.staff)
     )
-    db.run(works.return_, world.staff, **here, submission_id=latest.id, reason="Mend it.")
+    db.run(works.return_submission, world.staff, **here, submission_id=latest.id, reason="Mend it.")
     db.run(works.replace_rows, world.mine, **here, rows=[WorkRow("新しい題")])
     assert found(world.staff, "新しい題") == {}
     assert found(world.mine, "新しい題") == {"works": 1}
     assert found(world.mine, f"{OWN}物語") == {}
     assert found(world.staff, f"{OWN}物語") == {"works": 1}
-    db.run(works.submit, world.mine, **here, consent="public")
+    db.run(works.submit_list, world.mine, **here, consent="public")
     assert found(world.staff, "新しい題") == {"works": 1}
     assert found(world.staff, f"{OWN}物語") == {}, "what was submitted before is not found any more"
 
@@ -272,51 +272,55 @@ def test_a_name_changed_is_found_by_the_new_one(world):
 
 def test_the_nearest_comes_first_and_pages_hold_all(world, monkeypatch):
     here = {"campaign_id": world.campaign_id, "member_id": world.other.member_id}
-    latest = db.read(lambda s, _a: works.latest_submission(s, **here), world.staff)
-    db.run(works.return_, world.staff, **here, submission_id=latest.id, reason="More.")
+    latest = db.read(lambda s, _a: works.get_latest_submission(s, **here), world.staff)
+    db.run(works.return_submission, world.staff, **here, submission_id=latest.id, reason="More.")
     many = [WorkRow(f"第{n}話 海の灯台", reading="ウミ") for n in range(1, 46)] + [
         WorkRow("灯台"),
         WorkRow("灯台守"),
     ]
     db.run(works.replace_rows, world.other, **here, rows=many)
-    db.run(works.submit, world.other, **here, consent="public")
+    db.run(works.submit_list, world.other, **here, consent="public")
     for act in (world.staff, world.other):
-        group = db.read(search.search, act, text="灯台").groups[0]
-        assert (group.found, group.more, len(group.hits)) == (47, False, search.FEW)
+        group = db.read(search.search_all, act, text="灯台").groups[0]
+        assert (group.found, group.more, len(group.hits)) == (47, False, search.RESULTS_PER_KIND)
         assert [one.row.title for one in group.hits[:2]] == ["灯台", "灯台守"]
         seen = [
             one.number
             for number in (1, 2, 3)
-            for one in db.read(search.search, act, text="灯台", kind=Kind.works, page=number).groups[0].hits
+            for one in db.read(search.search_all, act, text="灯台", kind=SearchKind.works, page=number)
+            .groups[0]
+            .hits
         ]
         assert len(seen) == len(set(seen)) == 47
-        assert db.read(search.search, act, text="灯台", kind=Kind.works, page=9).groups[0].hits == ()
-    monkeypatch.setattr(works_finding, "MOST", 20)
-    group = db.read(search.search, world.staff, text="海の灯台").groups[0]
+        assert (
+            db.read(search.search_all, act, text="灯台", kind=SearchKind.works, page=9).groups[0].hits == ()
+        )
+    monkeypatch.setattr(works_search, "MAX_RANKED_WORKS", 20)
+    group = db.read(search.search_all, world.staff, text="海の灯台").groups[0]
     assert (group.found, group.more) == (20, True)
-    group = db.read(search.search, world.staff, text="第45話").groups[0]
+    group = db.read(search.search_all, world.staff, text="第45話").groups[0]
     assert (group.found, group.more) == (1, False), "among many that have its pairs, the one is still found"
-    monkeypatch.setattr(works_finding, "MOST", 2)
+    monkeypatch.setattr(works_search, "MAX_RANKED_WORKS", 2)
     assert found(world.staff, "灯台守") == {"works": 1}
-    monkeypatch.setattr(works_finding, "MOST", 20)
-    group = db.read(search.search, world.staff, text="灯台").groups[0]
+    monkeypatch.setattr(works_search, "MAX_RANKED_WORKS", 20)
+    group = db.read(search.search_all, world.staff, text="灯台").groups[0]
     assert (group.found, group.more) == (47, False), "pairs of letters are counted without a look"
 
 
 def test_names_spelt_alike_are_offered_of_what_one_may_see(world):
-    offered = db.read(search.search, world.staff, text="kinshijako").instead
+    offered = db.read(search.search_all, world.staff, text="kinshijako").instead
     assert {"en": "kinshijaku Inc.", "ja": "金糸雀堂"} in offered
-    assert db.read(search.search, world.mine, text="kinshijako").instead == ()
-    offered = db.read(search.search, world.mine, text="ツグミ 一朗").instead
+    assert db.read(search.search_all, world.mine, text="kinshijako").instead == ()
+    offered = db.read(search.search_all, world.mine, text="ツグミ 一朗").instead
     assert offered
     assert all(CANARY not in "".join(names.values()) for names in offered)
-    assert db.read(search.search, world.staff, text="zqxzqx").instead == ()
+    assert db.read(search.search_all, world.staff, text="zqxzqx").instead == ()
 
 
 @pytest.mark.parametrize("typed", ["%", "_", "100%", "カ%リア", "カ_リア", "カ__リア", "\\", "'"])
 @pytest.mark.asvs("1.2.4")
 def test_nothing_typed_is_a_wildcard(world, typed):
-    assert found(world.staff, typed) == {} or search.trouble(typed)
+    assert found(world.staff, typed) == {} or search.check_search_text(typed)
 
 
 @pytest.mark.parametrize(
@@ -325,13 +329,13 @@ def test_nothing_typed_is_a_wildcard(world, typed):
      ("ka", False), ("か角", False), ("7", True), ("a b", True), ("x" * 100, False)],
 )  # fmt: skip
 def test_what_cannot_be_looked_for_is_said(typed, wrong):
-    assert (search.trouble(typed) is not None) == wrong
+    assert (search.check_search_text(typed) is not None) == wrong
 
 
 @given(st.text(max_size=120))
 def test_any_text_is_answered_or_refused(text):
-    search.trouble(text)
-    search.nearest(text, {(Kind.members, "x"): "水城 mizuki"})
+    search.check_search_text(text)
+    search.find_similar_texts(text, {(SearchKind.members, "x"): "水城 mizuki"})
 
 
 # --- pages ----------------------------------------------------------------------------------------
@@ -344,7 +348,7 @@ def on_pages(app) -> World:
 
 def seated(app: Flask, act: Actor):
     """A browser of somebody who has a seat."""
-    seats = db.read(lambda s, _a: members.seats_of(s, act.person_id), act)
+    seats = db.read(lambda s, _a: members.list_person_seats(s, act.person_id), act)
     return client_for(app, act.person_id, seats[0].id)
 
 
@@ -367,7 +371,7 @@ def test_pages_of_staff_and_member(app, on_pages, code):
     html = staff.get(f"/search?q={CANARY}").text
     assert f"<mark>{CANARY}</mark>" in html
     assert "<mark>金糸雀</mark>" in staff.get("/search?q=金糸雀").text
-    for kind in Kind:
+    for kind in SearchKind:
         shown(staff.get(f"/search?q={CANARY}&kind={kind}"))
         shown(mine.get(f"/search?q={OWN}&kind={kind}&page=2"))
     text = shown(mine.get(f"/search?q={OWN}"))
@@ -419,9 +423,9 @@ def test_statements_do_not_grow_with_what_is_found(app, on_pages):
     def statements() -> int:
         count = []
         listener = lambda *_: count.append(1)  # noqa: E731
-        sa.event.listen(db.current().read, "before_cursor_execute", listener)
+        sa.event.listen(db.get_database().read, "before_cursor_execute", listener)
         client.get("/search?q=雲")
-        sa.event.remove(db.current().read, "before_cursor_execute", listener)
+        sa.event.remove(db.get_database().read, "before_cursor_execute", listener)
         return len(count)
 
     def more(first: int, last: int) -> None:

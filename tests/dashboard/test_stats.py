@@ -17,16 +17,16 @@ from portal.core.errors import Forbidden
 from portal.core.permissions import Role
 from portal.dashboard import progress, stats
 from portal.drafting import service as drafting
-from portal.drafting.composition.brief import read_toml
+from portal.drafting.composition.brief import brief_from_toml
 from portal.signoffs import service as signoffs
 from portal.signoffs.service import Visibility
-from portal.works.fields.work import Kind, WorkRow
+from portal.works.fields.work import WorkKind, WorkRow
 from tests.application.html_checks import page, text_of
-from tests.application.small_app import seated, small_app
+from tests.application.small_app import client_with_new_seat, small_app
 from tests.conftest import make_act
-from tests.signoffs.stage import AT, EXAMPLE, set_the_stage
+from tests.signoffs.stage import AT, EXAMPLE, build_scenario
 from tests.support.sessions import client_for
-from tests.works.sample_lists import set_stage
+from tests.works.sample_lists import make_works_scenario
 
 NAMES = ("quorum", "approvals", "participation", "works", "territories", "stages", "timeline")
 RULE = {
@@ -43,7 +43,7 @@ RULE = {
 
 def a_vote(count=4, **kw):
     """A campaign whose members gave no works, and an open round."""
-    stage = set_the_stage(count)
+    stage = build_scenario(count)
     stage.submissions = {}
     stage.open(**kw)
     return stage
@@ -57,7 +57,7 @@ def entered(app, act):
 
 
 def gathered(stage, act=None):
-    return db.read(stats.gather, act or stage.staff, stage.campaign_id)
+    return db.read(stats.collect_campaign_stats, act or stage.staff, stage.campaign_id)
 
 
 @contextmanager
@@ -107,16 +107,16 @@ def test_a_vote_in_figures(database):
 
 
 def test_works_and_territories(database):
-    stage = set_stage()
+    stage = make_works_scenario()
     stage.give(
         stage.one,
-        WorkRow("A", kind=Kind.tv, published="2014", territories=("FR", "JP")),
-        WorkRow("B", kind=Kind.tv, published="2014", territories=("JP",)),
-        WorkRow("C", kind=Kind.film),
+        WorkRow("A", kind=WorkKind.tv, published="2014", territories=("FR", "JP")),
+        WorkRow("B", kind=WorkKind.tv, published="2014", territories=("JP",)),
+        WorkRow("C", kind=WorkKind.film),
     )
-    stage.give(stage.other, WorkRow("D", kind=Kind.tv, published="2015", territories=("001",)))
+    stage.give(stage.other, WorkRow("D", kind=WorkKind.tv, published="2015", territories=("001",)))
     works = gathered(stage).works
-    assert works.kinds == {Kind.tv: {2014: 2, 2015: 1}, Kind.film: {None: 1}}
+    assert works.kinds == {WorkKind.tv: {2014: 2, 2015: 1}, WorkKind.film: {None: 1}}
     assert dict(works.territories) == {"JP": 2, "FR": 1}
     assert (works.worldwide, works.silent, works.total) == (1, 1, 4)
 
@@ -124,11 +124,17 @@ def test_works_and_territories(database):
 def test_what_was_returned_or_is_a_draft_does_not_count(database):
     from portal.works import service as works
 
-    stage = set_stage()
-    given = stage.give(stage.one, WorkRow("A", kind=Kind.tv))
-    stage.fill(stage.other, WorkRow("B", kind=Kind.film))
+    stage = make_works_scenario()
+    given = stage.give(stage.one, WorkRow("A", kind=WorkKind.tv))
+    stage.fill(stage.other, WorkRow("B", kind=WorkKind.film))
     assert gathered(stage).works.total == 1
-    db.run(works.return_, stage.staff, **stage.here(stage.one), submission_id=given.id, reason="Mend it.")
+    db.run(
+        works.return_submission,
+        stage.staff,
+        **stage.here(stage.one),
+        submission_id=given.id,
+        reason="Mend it.",
+    )
     assert gathered(stage).works.total == 0
 
 
@@ -170,14 +176,16 @@ def test_every_picture_has_its_table_and_file(app):
 
 
 def test_before_anything_has_happened_the_page_says_so(app):
-    stage = set_stage()
-    text = text_of(page(seated(app, stage.staff).get(f"/campaigns/{stage.campaign_id}/figures").text))
+    stage = make_works_scenario()
+    text = text_of(
+        page(client_with_new_seat(app, stage.staff).get(f"/campaigns/{stage.campaign_id}/figures").text)
+    )
     assert "No vote has been opened yet." in text
     assert "No works have been given yet." in text
 
 
 def test_no_formula_in_the_files(app):
-    stage = set_the_stage(3)
+    stage = build_scenario(3)
     change = sa.text("UPDATE member SET category = '=cmd()' WHERE id = :id")
     db.run(lambda s, _a: s.execute(change, {"id": stage.member_ids[0]}) and None, stage.staff)
     client = entered(app, stage.staff)
@@ -228,17 +236,19 @@ def test_a_member_sees_of_the_count_what_the_round_allows(app, visibility):
 def test_a_member_sees_its_own_works_by_kind_and_nobody_elses(app):
     from portal.works import stats
 
-    stage = set_stage()
-    stage.fill(stage.one, WorkRow("A", kind=Kind.tv, published="2014"))
-    stage.fill(stage.other, WorkRow("B", kind=Kind.film, published="1999"))
-    text = text_of(page(seated(app, stage.one).get(f"/campaigns/{stage.campaign_id}/works").text))
+    stage = make_works_scenario()
+    stage.fill(stage.one, WorkRow("A", kind=WorkKind.tv, published="2014"))
+    stage.fill(stage.other, WorkRow("B", kind=WorkKind.film, published="1999"))
+    text = text_of(
+        page(client_with_new_seat(app, stage.one).get(f"/campaigns/{stage.campaign_id}/works").text)
+    )
     assert "Works by kind and year" in text
     assert "2014" in text
     assert "1999" not in text
     here = {"campaign_id": stage.campaign_id, "member_id": stage.other.member_id}
     for act in (stage.one, stage.staff, make_act(Role.auditor, at=AT)):
         with pytest.raises(Exception) as refused:
-            db.read(stats.of_member, act, **here)
+            db.read(stats.draft_works_stats, act, **here)
         assert refused.value.status in {403, 404}
 
 
@@ -261,18 +271,18 @@ def test_prospects_take_members_at_their_word(database):
 def signoffs_prospects(session, round_id, at):
     from portal.signoffs import tally
 
-    assert signoffs.verdict(session, round_id, at) == tally.prospects(session, round_id, at)[0]
-    return tally.prospects(session, round_id, at)
+    assert signoffs.get_verdict(session, round_id, at) == tally.evaluate_prospects(session, round_id, at)[0]
+    return tally.evaluate_prospects(session, round_id, at)
 
 
 def test_the_works_table_has_every_number_of_the_picture(app):
-    stage = set_stage()
+    stage = make_works_scenario()
     stage.give(
         stage.one,
-        *(WorkRow(f"A{n}", kind=Kind.tv, published=str(2014 + n % 3)) for n in range(7)),
-        WorkRow("B", kind=Kind.film),
+        *(WorkRow(f"A{n}", kind=WorkKind.tv, published=str(2014 + n % 3)) for n in range(7)),
+        WorkRow("B", kind=WorkKind.film),
     )
-    rows = table_of(seated(app, stage.staff), stage, "works")
+    rows = table_of(client_with_new_seat(app, stage.staff), stage, "works")
     assert rows == [
         ["Kind", "Year", "Works"], ["Television", "2014", "3"], ["Television", "2015", "2"], ["Television", "2016", "2"],
         ["Film", "year not known", "1"],
@@ -284,11 +294,11 @@ def test_a_letter_in_a_vote_stays_in_sight_while_the_next_is_begun(app):
     stage = a_vote()
 
     def shown() -> str:
-        letter = db.read(progress.board, stage.staff, stage.campaign_id).letter
+        letter = db.read(progress.get_campaign_board, stage.staff, stage.campaign_id).letter
         assert letter is not None
         return letter.id
 
-    brief = read_toml(EXAMPLE.encode())
+    brief = brief_from_toml(EXAMPLE.encode())
     begun = db.run(drafting.create_letter, stage.staff, campaign_id=stage.campaign_id, brief=brief)
     assert shown() == stage.letter_id
     db.run(signoffs.cancel_round, stage.staff, round_id=stage.round.id, reason="The text has to change.")

@@ -9,7 +9,7 @@ from portal import db
 from portal.core.ids import new_id
 from portal.identity.models import Person
 from tests.application.rows import insert
-from tests.bench.query_counter import counting
+from tests.bench.query_counter import count_queries
 from tests.conftest import ON_POSTGRES, make_act
 
 
@@ -23,7 +23,7 @@ def ask(query=names, *given):
 
 
 def page(query=names):
-    with db.one_page():
+    with db.shared_read_transaction():
         return ask(query)
 
 
@@ -67,7 +67,7 @@ def test_a_transaction_that_began_earlier_and_commits_later(elsewhere):
 
 
 def test_a_commit_in_the_midst_of_a_page(elsewhere):
-    with db.one_page():
+    with db.shared_read_transaction():
         ask()
         elsewhere.exec_driver_sql("UPDATE person SET name = 'Ben'")
         elsewhere.commit()
@@ -76,7 +76,7 @@ def test_a_commit_in_the_midst_of_a_page(elsewhere):
 
 
 def test_a_page_sees_what_it_wrote_itself_even_within_a_query(elsewhere):
-    with db.one_page():
+    with db.shared_read_transaction():
         ask()
         add("Ben")
         assert ask() == ["Aki", "Ben"]
@@ -85,7 +85,7 @@ def test_a_page_sees_what_it_wrote_itself_even_within_a_query(elsewhere):
 
 
 def test_a_page_goes_on_after_a_query_that_failed_and_keeps_no_connection(database):
-    with db.one_page():
+    with db.shared_read_transaction():
         with pytest.raises(sa.exc.DBAPIError):
             ask(lambda session: session.execute(sa.text("SELECT nonsense")))
         assert ask(lambda _session: ask()) == []
@@ -93,30 +93,30 @@ def test_a_page_goes_on_after_a_query_that_failed_and_keeps_no_connection(databa
 
 
 def test_no_more_than_so_many_answers_are_kept(elsewhere, monkeypatch):
-    monkeypatch.setattr(db.Reading, "MOST", 1)
+    monkeypatch.setattr(db.ReadOnlySession, "MOST", 1)
     assert page() is not page()
 
 
 def test_what_is_remembered_may_not_ask_for_the_time(database):
     with pytest.raises(RuntimeError, match="depend on the time"):
-        page(db.cached_query(db.time_of))
-    assert page(lambda session: (names(session), db.time_of(session)))
+        page(db.cached_query(db.get_action_time))
+    assert page(lambda session: (names(session), db.get_action_time(session)))
 
 
 def test_a_prepared_statement(database):
-    @db.prepared
+    @db.prepared_query
     def among(ids, before):
         return sa.select(Person).where(Person.id.in_(ids), Person.created_at < before)
 
     def rename(session, _act):
         session.get_one(Person, key).name = "Ben"
-        return db.row(session, Person, key).name
+        return db.get_row(session, Person, key).name
 
     key, late = new_id(), datetime(2199, 1, 1, tzinfo=UTC)
     add("Aki", id=key)
     assert db.run(rename, make_act()) == "Ben"
     assert [row.name for row in ask(among, (key, new_id()), late)] == ["Ben"]
-    assert ask(db.row, Person, new_id()) is None
-    with counting() as counted:
+    assert ask(db.get_row, Person, new_id()) is None
+    with count_queries() as counted:
         assert not ask(among, (), late)
     assert counted.statements == 0

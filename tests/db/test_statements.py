@@ -10,7 +10,7 @@ from sqlalchemy.exc import DBAPIError, IntegrityError
 from portal import db
 from portal.audit.models import LogHead, LogNode
 from portal.core.actor import system_actor
-from portal.core.errors import Unreachable
+from portal.core.errors import DatabaseUnreachableError
 from portal.notifications import outbox
 from portal.notifications.models import Message
 from tests.conftest import ON_POSTGRES
@@ -36,7 +36,7 @@ def among(keys, template):
 def test_the_rows_are_those_of_sqlalchemy(database, many):
     for number in range(10):
         db.run(
-            outbox.add,
+            outbox.enqueue_message,
             ACT,
             key=f"{ODD}{number}",
             to=ODD,
@@ -48,7 +48,7 @@ def test_the_rows_are_those_of_sqlalchemy(database, many):
     expected = read(lambda session: session.execute(among(keys, ODD)).all())
     assert len(expected) == many
     for way in (read, run):
-        found = way(db.prepared(among), keys, ODD)
+        found = way(db.prepared_query(among), keys, ODD)
         assert [repr(row._asdict()) for row in found] == [repr(row._asdict()) for row in expected]
 
 
@@ -56,7 +56,7 @@ def test_the_rows_are_those_of_sqlalchemy(database, many):
 def test_rows_go_in_and_are_found_by_their_keys(database, many):
     nodes = [{"level": 1, "place": number, "hash": bytes([number])} for number in range(many)]
     assert run(db.bulk_insert, LogNode.__table__, nodes) == many
-    found = read(db.rows, LogNode, [(level, place) for level in (0, 1) for place in range(10)])
+    found = read(db.get_rows, LogNode, [(level, place) for level in (0, 1) for place in range(10)])
     assert [row._asdict() for row in sorted(found)] == nodes
     with pytest.raises(IntegrityError), db.transaction() as session:
         db.bulk_insert(session, LogNode.__table__, nodes)
@@ -71,18 +71,18 @@ def test_a_reader_cannot_write(database):
 @pytest.mark.parametrize("divisor", [1, 0])
 def test_after_a_statement_alone_a_transaction_is_one_again(database, divisor):
     with suppress(DBAPIError):
-        read(db.prepared(lambda: sa.select(sa.literal(1) // divisor)))
+        read(db.prepared_query(lambda: sa.select(sa.literal(1) // divisor)))
     with suppress(KeyError), db.transaction() as session:
         db.bulk_insert(session, LogHead.__table__, [{"id": 1, "size": 0}])
         raise KeyError
-    assert read(db.row, LogHead, 1) is None
+    assert read(db.get_row, LogHead, 1) is None
 
 
 @ON_POSTGRES
 @pytest.mark.parametrize("way", [read, run])
 def test_a_connection_that_ended_while_idle_is_replaced_unseen(database, postgres_admin, monkeypatch, way):
-    monkeypatch.setattr(db.engines, "_JUST_NOW", 3600)
-    process = db.prepared(lambda: sa.select(sa.func.pg_backend_pid()))
+    monkeypatch.setattr(db.engines, "_PRE_PING_INTERVAL", 3600)
+    process = db.prepared_query(lambda: sa.select(sa.func.pg_backend_pid()))
     [(before,)] = way(process)
     postgres_admin.execute(sa.select(sa.func.pg_terminate_backend(before, 5000)))
     assert way(process) != [(before,)]
@@ -93,8 +93,8 @@ def test_a_connection_that_ended_while_idle_is_replaced_unseen(database, postgre
 def test_a_connection_that_ends_in_a_statement_is_told_of_and_all_are_replaced(database, way):
     with database.write.connect() as one, database.write.connect() as other:
         before = {each.scalar(sa.func.pg_backend_pid()) for each in (one, other)}
-    with pytest.raises(Unreachable):
-        way(db.prepared(lambda: sa.select(sa.func.pg_terminate_backend(sa.func.pg_backend_pid()))))
+    with pytest.raises(DatabaseUnreachableError):
+        way(db.prepared_query(lambda: sa.select(sa.func.pg_terminate_backend(sa.func.pg_backend_pid()))))
     with database.write.connect() as one, database.write.connect() as other:
         assert not before & {each.scalar(sa.func.pg_backend_pid()) for each in (one, other)}
 
@@ -102,4 +102,4 @@ def test_a_connection_that_ends_in_a_statement_is_told_of_and_all_are_replaced(d
 @ON_POSTGRES
 def test_a_reader_is_not_left_to_think_that_it_holds_a_row(database):
     with pytest.raises(DBAPIError, match="read-only"):
-        read(db.hold, LogHead, 1)
+        read(db.lock_row_readonly, LogHead, 1)

@@ -162,7 +162,7 @@ def test_a_locked_row_is_read_afresh(things):
     key = read(lambda s, _a: s.scalars(sa.select(Thing.id)).one())
 
     def count(session, _act):
-        db.lock(session, Thing, key).value += 1
+        db.lock_row(session, Thing, key).value += 1
 
     threads = [threading.Thread(target=run, args=(count,)) for _ in range(12)]
     for thread in threads:
@@ -171,7 +171,7 @@ def test_a_locked_row_is_read_afresh(things):
         thread.join()
     assert read(lambda s, _a: s.scalars(sa.select(Thing.value)).one()) == 12
     with pytest.raises(NotFound):
-        run(lambda session, _act: db.lock(session, Thing, "none"))
+        run(lambda session, _act: db.lock_row(session, Thing, "none"))
 
 
 def test_bulk_insert_counts(things):
@@ -222,7 +222,7 @@ def test_only_a_reading_remembers_and_only_while_it_lasts(database):
 @pytest.fixture
 def two_nodes(tmp_path, monkeypatch):
     """One SQLite file as two processes have it, that wait for two seconds."""
-    monkeypatch.setattr("portal.db.engines._PATIENCE", 2.0)
+    monkeypatch.setattr("portal.db.engines._SQLITE_BUSY_TIMEOUT", 2.0)
     both = [db.Database(f"sqlite:///{tmp_path / 'rensho.db'}") for _ in range(2)]
     yield both
     for one in both:

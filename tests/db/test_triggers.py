@@ -11,11 +11,11 @@ import sqlalchemy as sa
 from sqlalchemy.exc import DBAPIError
 from sqlalchemy.orm import Session
 
-from deploy.loopback import wait
+from deploy.loopback import wait_until
 from portal import db
-from portal.cli.auditor import EVIDENCE, IN_PART, role_sql
+from portal.cli.auditor import EVIDENCE_TABLES, IDENTITY_COLUMNS, role_sql
 from portal.core.actor import system_actor
-from portal.core.errors import Busy, Conflict, Unreachable
+from portal.core.errors import Conflict, DatabaseBusyError, DatabaseUnreachableError
 from portal.models import load_models
 from tests.application.rows import insert
 from tests.conftest import ON_POSTGRES
@@ -150,10 +150,10 @@ def test_replacing_is_deleting(sqlite_database):
 @pytest.fixture
 def hasty(postgres_cluster):
     """A PostgreSQL whose patience is one second, in use."""
-    database = db.Database(postgres_cluster % "postgres", db.Limits(statement=1, lock=1, idle=1))
-    db.use(database)
+    database = db.Database(postgres_cluster % "postgres", db.DatabaseTimeouts(statement=1, lock=1, idle=1))
+    db.set_database(database)
     yield database
-    db.use(None)
+    db.set_database(None)
     database.dispose()
 
 
@@ -172,7 +172,7 @@ def _idles(session, _act):
 @pytest.mark.parametrize("way", [db.run, db.read])
 def test_nothing_goes_on_without_an_end(hasty, use_case, way):
     begun = time.monotonic()
-    with pytest.raises(Busy, match="nothing is lost"):
+    with pytest.raises(DatabaseBusyError, match="nothing is lost"):
         way(use_case, system_actor(AT))
     assert time.monotonic() - begun < 3
     assert way(lambda session, _act: session.scalar(sa.text("SELECT 1")), system_actor(AT)) == 1
@@ -185,7 +185,7 @@ def _somebody_has_it(database, seconds):
 
     def holds():
         with database.write.connect() as connection:
-            db.take_your_time(connection)
+            db.disable_timeouts(connection)
             connection.exec_driver_sql("SELECT pg_advisory_xact_lock(hashtextextended('it', 0))")
             held.set()
             over.wait(seconds)
@@ -210,15 +210,15 @@ def test_a_database_that_is_gone_is_said_to_be_gone(postgres_cluster, way):
 
     for url in (postgres_cluster % "postgres", f"postgresql://nobody@127.0.0.1:{free_port()}/none"):
         database = db.Database(url)
-        db.use(database)
-        with pytest.raises(Unreachable, match="does not answer"):
+        db.set_database(database)
+        with pytest.raises(DatabaseUnreachableError, match="does not answer"):
             way(is_ended, system_actor(datetime.now(UTC)))
         database.dispose()
-    db.use(None)
+    db.set_database(None)
 
 
 def _it_in_turn(session, _act):
-    db.in_turn(session, "it")
+    db.acquire_advisory_lock(session, "it")
     return session.scalar(sa.text("SHOW lock_timeout"))
 
 
@@ -226,20 +226,20 @@ def _it_in_turn(session, _act):
 def test_nobody_waits_for_a_lock_without_an_end(hasty):
     asked = sa.text("SELECT pg_advisory_xact_lock(hashtextextended('it', 0))")
     for waits in (_it_in_turn, lambda session, _act: session.execute(asked)):
-        with _somebody_has_it(hasty, 10), pytest.raises(Busy):
+        with _somebody_has_it(hasty, 10), pytest.raises(DatabaseBusyError):
             db.run(waits, system_actor(AT))
 
 
 @pytest.mark.postgres
 def test_a_turn_is_waited_for_longer_than_a_lock(postgres_cluster):
     """Who submits a list waits for the one before, which takes as long as a list of 100,000 works does."""
-    database = db.Database(postgres_cluster % "postgres", db.Limits(statement=10, lock=1, idle=10))
-    db.use(database)
+    database = db.Database(postgres_cluster % "postgres", db.DatabaseTimeouts(statement=10, lock=1, idle=10))
+    db.set_database(database)
     try:
         with _somebody_has_it(database, 1.3):
             assert db.run(_it_in_turn, system_actor(AT)) == "1s"  # and for all else as before
     finally:
-        db.use(None)
+        db.set_database(None)
         database.dispose()
 
 
@@ -254,8 +254,8 @@ def test_the_auditor_reads_the_evidence_and_nothing_else(postgres_cluster, postg
             connection.exec_driver_sql(statement.replace("%", "%%"))
         connection.exec_driver_sql("SET LOCAL ROLE auditor")
         seen = {one for one in db.Base.metadata.tables if _may(connection, f"SELECT * FROM {one}")}
-        assert seen == set(EVIDENCE)
-        for table, columns in IN_PART.items():
+        assert seen == set(EVIDENCE_TABLES)
+        for table, columns in IDENTITY_COLUMNS.items():
             assert _may(connection, f"SELECT {', '.join(columns)} FROM {table}")
         for refused in (
             "SELECT password_hash FROM person", "SELECT email FROM person",
@@ -282,15 +282,15 @@ def _may(connection, statement):
 def test_nothing_secret_is_shown_to_the_auditor():
     """By name: whoever adds such a column to a table of the evidence has to think of the auditor."""
     tables = db.Base.metadata.tables
-    shown = {f"{one}.{column.name}" for one in EVIDENCE for column in tables[one].columns}
-    shown |= {f"{one}.{column}" for one, columns in IN_PART.items() for column in columns}
+    shown = {f"{one}.{column.name}" for one in EVIDENCE_TABLES for column in tables[one].columns}
+    shown |= {f"{one}.{column}" for one, columns in IDENTITY_COLUMNS.items() for column in columns}
     words = ("password", "secret", "token", "email", "address", "user_agent")
     assert not {one for one in shown if any(word in one for word in words)} - {"campaign.addressee"}
 
 
 @ON_POSTGRES
 def test_a_migration_that_waits_for_a_backup_lets_others_pass(database, monkeypatch):
-    monkeypatch.setattr(db.migrations, "_PAUSE", 0.1)
+    monkeypatch.setattr(db.migrations, "_RETRY_DELAY", 0.1)
 
     def upgrade(config, _revision):
         config.attributes["connection"].exec_driver_sql("ALTER TABLE revision ADD COLUMN more TEXT")
@@ -298,9 +298,11 @@ def test_a_migration_that_waits_for_a_backup_lets_others_pass(database, monkeypa
     monkeypatch.setattr("alembic.command.upgrade", upgrade)
     with ThreadPoolExecutor(1) as pool, database.read.connect() as backup:
         backup.exec_driver_sql("SELECT * FROM revision")
-        migration = pool.submit(db.migrate, database)
-        wait("its waiting", lambda: backup.scalar(sa.text("SELECT count(*) FROM pg_locks WHERE NOT granted")))
-        with db.transaction() as session:  # `Busy`, had it to wait as long as the migration
+        migration = pool.submit(db.run_migrations, database)
+        wait_until(
+            "its waiting", lambda: backup.scalar(sa.text("SELECT count(*) FROM pg_locks WHERE NOT granted"))
+        )
+        with db.transaction() as session:  # `DatabaseBusyError`, had it to wait as long as the migration
             session.execute(sa.text("SELECT * FROM revision"))
     migration.result()
     assert "more" in {one["name"] for one in sa.inspect(database.read).get_columns("revision")}
@@ -321,6 +323,6 @@ def test_a_copy_fails_in_the_same_words_as_any_statement(database):
 
     with pytest.raises(Conflict):
         db.run(copy, system_actor(AT), [1, 1])
-    with pytest.raises(Unreachable):
+    with pytest.raises(DatabaseUnreachableError):
         db.run(is_ended, system_actor(AT))
     db.run(copy, system_actor(AT), [1])

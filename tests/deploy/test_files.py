@@ -9,7 +9,7 @@ import yaml
 
 from portal import config
 from portal.config import ROOT
-from portal.web.access import PROBES
+from portal.web.access import PROBE_ENDPOINTS
 
 DEPLOY = ROOT / "deploy"
 CONFIG = (ROOT / "portal" / "config.py").read_text("utf-8")
@@ -53,7 +53,7 @@ def test_the_image_runs_what_the_unit_runs():
     _python, *words = json.loads(last[1])
     assert words == [word.replace("127.0.0.1:%i", "0.0.0.0:8000") for word in unit("web")]
     health = next(rest for name, rest in found if name == "HEALTHCHECK")
-    assert re.search(r"127\.0\.0\.1:8000/(\w+)", health)[1] in PROBES
+    assert re.search(r"127\.0\.0\.1:8000/(\w+)", health)[1] in PROBE_ENDPOINTS
 
 
 def test_the_image_runs_as_nobody_and_holds_no_secret():

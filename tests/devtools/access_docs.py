@@ -15,8 +15,13 @@ from portal.api.v1 import OPERATIONS
 from portal.app import create_app
 from portal.config import ROOT, Settings
 from portal.core.permissions import POLICY, Permission, Role
-from portal.help.permission_labels import MEMBERS, POWERS, ROOMS, STAFF
-from portal.web.access import access_of
+from portal.help.permission_labels import (
+    FEATURE_LABELS,
+    HELP_MEMBER_ROLES,
+    HELP_STAFF_ROLES,
+    PERMISSION_LABELS,
+)
+from portal.web.access import get_endpoint_access
 
 PAGE: Final = ROOT / "docs" / "access.md"
 _LANGUAGE: Final = "en"
@@ -101,14 +106,17 @@ class Route:
 def _roles(roles: frozenset[Role]) -> str:
     """Describe a set of roles in as few words as possible."""
     parts = []
-    for group, name in ((MEMBERS, "every role of a member"), (STAFF, "every role of the association")):
+    for group, name in (
+        (HELP_MEMBER_ROLES, "every role of a member"),
+        (HELP_STAFF_ROLES, "every role of the association"),
+    ):
         held = [role.value.replace("_", " ") for role in group if role in roles]
         if held:
             parts.append(name if len(held) == len(group) else ", ".join(held))
     return "; ".join(parts)
 
 
-def _fresh(permission: Permission) -> str:
+def _describe_step_up(permission: Permission) -> str:
     proof = POLICY[permission].proof
     return "" if proof is None else f"{int(proof.total_seconds()) // 60} min, for this act"
 
@@ -117,20 +125,20 @@ def _table(rows: Iterable[Iterable[str]]) -> list[str]:
     return [f"| {' | '.join(row)} |" for row in rows]
 
 
-def _room(routes: Iterable[Route]) -> list[str]:
+def _format_area(routes: Iterable[Route]) -> list[str]:
     lines = _table([["what", "method", "address", "permission", "roles", "proof"], ["---"] * 6])
     for route in routes:
         permission = Permission(route.access)
-        words = POWERS[permission].render(_LANGUAGE)
+        words = PERMISSION_LABELS[permission].render(_LANGUAGE)
         lines += _table(
-            [[words, route.method, f"`{route.address}`", f"`{permission.value}`", _roles(POLICY[permission].roles), _fresh(permission)]]
+            [[words, route.method, f"`{route.address}`", f"`{permission.value}`", _roles(POLICY[permission].roles), _describe_step_up(permission)]]
         )  # fmt: skip
     return lines
 
 
 HEAD: Final = """# Who may do what
 
-Made by `make access` from the one `POLICY` table (`portal/core/actor.py`) and the routes; a test fails while this
+Made by `make access` from the one `POLICY` table (`portal/core/permissions.py`) and the routes; a test fails while this
 page is older than they are. In the portal, in Japanese and English: *Who may do what* (`/help/roles`).
 
 - A route declares one permission, or that it is for everybody. A route that declares nothing is closed.
@@ -161,11 +169,11 @@ def document(routes: Iterable[Route]) -> str:
     """Return the Markdown page for *routes*."""
     routes = sorted(routes, key=lambda route: (route.address, route.method))
     permitted = [route for route in routes if route.access != "public"]
-    order = list(ROOMS)
+    order = list(FEATURE_LABELS)
     permitted.sort(key=lambda route: order.index(route.access.split(":")[0]))
     lines = [HEAD]
     for area, group in groupby(permitted, key=lambda route: route.access.split(":")[0]):
-        lines += [f"## {ROOMS[area].render(_LANGUAGE)}", "", *_room(group), ""]
+        lines += [f"## {FEATURE_LABELS[area].render(_LANGUAGE)}", "", *_format_area(group), ""]
     lines += ["## For everybody", "", *_table([["method", "address", "why"], ["---"] * 3])]
     lines += _table(
         [route.method, f"`{route.address}`", WHY_PUBLIC[route.endpoint]]
@@ -179,13 +187,13 @@ def routes(app: Flask) -> list[Route]:
     """Return every route with each of its methods, except HEAD and OPTIONS."""
     with app.app_context():
         return [
-            Route(rule.endpoint, method, rule.rule, str(access_of(rule.endpoint)))
+            Route(rule.endpoint, method, rule.rule, str(get_endpoint_access(rule.endpoint)))
             for rule in app.url_map.iter_rules()
             for method in sorted((rule.methods or set()) - {"HEAD", "OPTIONS"})
         ]
 
 
-def written(app: Flask) -> str:
+def render_access_page(app: Flask) -> str:
     """Return the expected content of the page for *app*."""
     return document(routes(app))
 
@@ -199,7 +207,7 @@ def main() -> None:
             secret_key="s" * 40,
             demo=True,
         )
-        PAGE.write_text(written(create_app(settings)), encoding="utf-8")
+        PAGE.write_text(render_access_page(create_app(settings)), encoding="utf-8")
 
 
 if __name__ == "__main__":

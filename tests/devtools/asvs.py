@@ -24,14 +24,14 @@ from xml.etree import ElementTree as ET
 from portal.config import ROOT
 
 STATEMENTS: Final = ROOT / "docs" / "asvs.toml"
-NUMBER: Final = 253
+REQUIREMENT_COUNT: Final = 253
 """Number of requirements in levels 1 and 2."""
 MUST_BE_TESTED: Final = ("6.", "7.", "8.", "10.5.")
 ORDER: Final = ("pass", "documented", "not applicable", "untested")
 
 
 @dataclass(frozen=True)
-class Found:
+class RequirementStatus:
     """The status of one requirement, with its tests, documentation link or reason."""
 
     number: str
@@ -51,7 +51,7 @@ class Statements:
     notes: Mapping[str, str] = field(default_factory=dict)
 
 
-def statements(path: Path = STATEMENTS) -> Statements:
+def load_statements(path: Path = STATEMENTS) -> Statements:
     """Load the statements. Raises `ValueError` for a contradiction or a broken link."""
     read = tomllib.loads(path.read_text(encoding="utf-8"))
     chapters = {key: str(chapter["name"]) for key, chapter in read["chapter"].items()}
@@ -98,7 +98,7 @@ def _headings(text: str) -> set[str]:
 # --- Test markers ---
 
 
-def marked(folder: Path = ROOT / "tests") -> Iterator[tuple[str, str, str]]:
+def find_marked_tests(folder: Path = ROOT / "tests") -> Iterator[tuple[str, str, str]]:
     """Yield ``(requirement, path, test or class name)`` for every ``asvs`` marker."""
     for path in sorted(folder.rglob("*.py")):
         if "node_modules" in path.parts:
@@ -130,7 +130,7 @@ def _numbers(node: ast.AST) -> Iterator[str]:
             yield from (a.removeprefix("V") for a in given if isinstance(a, str))
 
 
-def failed(junit: Path) -> set[tuple[str, str]]:
+def read_failed_tests(junit: Path) -> set[tuple[str, str]]:
     """Return ``(path, name)`` of each test that failed in a run, or whose cases were all skipped."""
     passed, bad = set(), set()
     for case in ET.parse(junit).getroot().iter("testcase"):
@@ -147,11 +147,11 @@ def failed(junit: Path) -> set[tuple[str, str]]:
 # --- Report ---
 
 
-def judged(
+def evaluate_requirements(
     said: Statements,
     tests: Iterable[tuple[str, str, str]],
     bad: set[tuple[str, str]] = frozenset(),  # type: ignore[assignment]
-) -> list[Found]:
+) -> list[RequirementStatus]:
     """Return the status of every requirement, in the order of the standard."""
     passed: dict[str, list[str]] = {}
     broken: dict[str, list[str]] = {}
@@ -161,19 +161,23 @@ def judged(
     statuses = []
     for number in said.numbers:
         if number in broken:
-            statuses.append(Found(number, "untested", tuple(f"failed: {test}" for test in broken[number])))
+            statuses.append(
+                RequirementStatus(number, "untested", tuple(f"failed: {test}" for test in broken[number]))
+            )
         elif number in passed:
-            statuses.append(Found(number, "pass", tuple(dict.fromkeys(passed[number]))))
+            statuses.append(RequirementStatus(number, "pass", tuple(dict.fromkeys(passed[number]))))
         elif number in said.documented:
-            statuses.append(Found(number, "documented", (said.documented[number],)))
+            statuses.append(RequirementStatus(number, "documented", (said.documented[number],)))
         elif number in said.not_applicable:
-            statuses.append(Found(number, "not applicable", (said.not_applicable[number],)))
+            statuses.append(RequirementStatus(number, "not applicable", (said.not_applicable[number],)))
         else:
-            statuses.append(Found(number, "untested", tuple(filter(None, [said.untested.get(number)]))))
+            statuses.append(
+                RequirementStatus(number, "untested", tuple(filter(None, [said.untested.get(number)])))
+            )
     return statuses
 
 
-def texts(path: Path) -> Mapping[str, str]:
+def read_requirement_texts(path: Path) -> Mapping[str, str]:
     """Read the requirements' texts, by number, from a copy of the standard."""
     with path.open(encoding="utf-8", newline="") as file:
         rows = csv.DictReader(file)
@@ -182,14 +186,14 @@ def texts(path: Path) -> Mapping[str, str]:
         }
 
 
-def missing(found: Iterable[Found]) -> list[str]:
+def list_mandatory_untested(found: Iterable[RequirementStatus]) -> list[str]:
     """Return the untested requirements of the chapters that must be fully covered."""
     return [
         item.number for item in found if item.status == "untested" and item.number.startswith(MUST_BE_TESTED)
     ]
 
 
-def report(said: Statements, found: list[Found], known: Mapping[str, str]) -> Iterator[str]:
+def report(said: Statements, found: list[RequirementStatus], known: Mapping[str, str]) -> Iterator[str]:
     """Yield the lines of the report."""
     for chapter, name in said.chapters.items():
         yield f"\nV{chapter} {name}\n"
@@ -210,15 +214,17 @@ def report(said: Statements, found: list[Found], known: Mapping[str, str]) -> It
 
 def main(arguments: list[str]) -> int:
     """Print the report. Return 1 if a mandatory requirement is untested."""
-    loaded = statements()
+    loaded = load_statements()
     path = Path(arguments[0]) if arguments and arguments[0] else None
-    known = texts(path) if path is not None and path.is_file() else {}
+    known = read_requirement_texts(path) if path is not None and path.is_file() else {}
     junit = Path(arguments[1]) if len(arguments) > 1 else None
-    statuses = judged(loaded, marked(), failed(junit) if junit else set())
+    statuses = evaluate_requirements(
+        loaded, find_marked_tests(), read_failed_tests(junit) if junit else set()
+    )
     print("\n".join(report(loaded, statuses, known)))
     if not known:
         print("\nThe texts of the requirements are not here; ASVS=… names a copy of the standard.")
-    if lacking := missing(statuses):
+    if lacking := list_mandatory_untested(statuses):
         print(f"\nUntested, and must not be: {' '.join(lacking)}")
     return int(bool(lacking))
 

@@ -16,14 +16,14 @@ FOLDER = ROOT / "docs" / "pictures"
 LANGUAGES = ("en", "ja")
 SCHEMES = ("light", "dark")
 WIDTHS = {"desk": (1280, 900), "phone": (390, 844)}
-LONGEST = {"desk": 1500, "phone": 1900}  # Maximum height of a screenshot, in pixels.
+MAX_HEIGHTS = {"desk": 1500, "phone": 1900}  # Maximum height of a screenshot, in pixels.
 COLOURS = 128  # Enough for backgrounds, text and anti-aliasing.
 EDGES = 12  # Maximum colour changes in a pixel row that crosses only panel borders.
 GAP = 12  # Number of such rows that separate two elements.
 ONLY: list[str] = []
 """Names of the screenshots to take, without language, screen or scheme. Empty means all."""
 
-FORMS_IN_THE_LANGUAGE_OF_THE_PAGE = "--enable-blink-features=LangAttributeAwareFormControlUI"
+LOCALIZED_FORMS_FLAG = "--enable-blink-features=LangAttributeAwareFormControlUI"
 """Makes Chromium format date fields in the page's language. It treats "en" as US English."""
 DAYS_BEFORE_MONTHS = """() => document.querySelectorAll(
     "[lang=en] input[type=date], [lang=en] input[type=datetime-local]").forEach((field) => {
@@ -32,7 +32,7 @@ DAYS_BEFORE_MONTHS = """() => document.querySelectorAll(
   Object.assign(field, {type, value});
 })"""
 
-WHERE_IT_CAN_END = """([top, bottom]) => {
+FIND_CROP_LINE = """([top, bottom]) => {
   const sheets = ".panel, .scroll, .facts, .figures, .note, .nest, fieldset, details";
   const things = "h1, h2, h3, h4, h5, legend, p, li, dt, dd, tr, svg, img, label, input, select, textarea, button, .btn, summary";
   const leads = "h1, h2, h3, h4, h5, legend, label, dt, thead tr";
@@ -73,14 +73,14 @@ within a line. It returns null if the lower part has no suitable position.
 # --- Single screenshots ---
 
 
-def is_asked_for(name: str) -> bool:
+def is_selected(name: str) -> bool:
     """Return True if this screenshot was selected."""
     return not ONLY or name.split(".", maxsplit=1)[0] in ONLY
 
 
-def picture(person: Person, name: str, *, at: str = "html", height: int | None = None) -> None:
+def take_screenshot(person: Person, name: str, *, at: str = "html", height: int | None = None) -> None:
     """Capture the open page from the selector *at* downwards, to its end or at most *height* pixels."""
-    if not is_asked_for(name):
+    if not is_selected(name):
         return
     page = person.page
     page.evaluate(DAYS_BEFORE_MONTHS)
@@ -96,22 +96,22 @@ def picture(person: Person, name: str, *, at: str = "html", height: int | None =
     long += 0 if at == "html" else 16
     bottom, has_clean_end = long, True
     if height and top + height < long:
-        ending = page.evaluate(WHERE_IT_CAN_END, [top, top + height])
+        ending = page.evaluate(FIND_CROP_LINE, [top, top + height])
         bottom, has_clean_end = ending or top + height, ending is not None
     clip = {"x": 0, "y": top, "width": page.viewport_size["width"], "height": round(bottom - top)}
-    keep(name, page.screenshot(full_page=True, clip=clip), whole=has_clean_end)
+    save_screenshot(name, page.screenshot(full_page=True, clip=clip), whole=has_clean_end)
 
 
-def keep(name: str, data: bytes, colours: int = COLOURS, *, whole: bool = True) -> None:
+def save_screenshot(name: str, data: bytes, colours: int = COLOURS, *, whole: bool = True) -> None:
     """Save an image as a small PNG. Unless it is *whole*, crop it at the last gap between elements."""
     with Image.open(io.BytesIO(data)) as image:
-        small = in_few_colours(image, colours)
+        small = reduce_palette(image, colours)
     if not whole:
         small = small.crop((0, 0, small.width, last_gap(small)))
     small.save(FOLDER / f"{name}.png", optimize=True)
 
 
-def in_few_colours(image: Image.Image, number: int) -> Image.Image:
+def reduce_palette(image: Image.Image, number: int) -> Image.Image:
     """Reduce an image to a palette of *number* of its own colours, without blending any.
 
     Colours are chosen greedily by the total error they remove, so a small amber mark comes before the many
@@ -154,30 +154,32 @@ def last_gap(image: Image.Image) -> int:
 # --- Variants of a page ---
 
 
-def every_way(person: Person, name: str, reach: Callable[[Person], None], **longest: int) -> None:
+def capture_all_variants(person: Person, name: str, reach: Callable[[Person], None], **longest: int) -> None:
     """Capture a page in both languages, at both widths, light and dark. *reach* navigates to it.
 
     *longest* overrides the maximum height in pixels for a screen.
     """
-    if not is_asked_for(name):
+    if not is_selected(name):
         return
     for code in LANGUAGES:
-        speak(person, code)
+        switch_language(person, code)
         reach(person)
         for screen, (width, height) in WIDTHS.items():
             person.page.set_viewport_size({"width": width, "height": height})
             for scheme in SCHEMES:
                 person.page.emulate_media(color_scheme=scheme, reduced_motion="reduce")
-                picture(
-                    person, f"{name}.{code}.{screen}.{scheme}", height=longest.get(screen, LONGEST[screen])
+                take_screenshot(
+                    person,
+                    f"{name}.{code}.{screen}.{scheme}",
+                    height=longest.get(screen, MAX_HEIGHTS[screen]),
                 )
         person.page.emulate_media(color_scheme="light", reduced_motion="reduce")
         width, height = WIDTHS["desk"]
         person.page.set_viewport_size({"width": width, "height": height})
-    speak(person, "en")
+    switch_language(person, "en")
 
 
-def in_both_languages(
+def capture_both_languages(
     person: Person, name: str, reach: Callable[[Person], None] | None = None, **what: Any
 ) -> None:
     """Capture the open page, or the one *reach* navigates to, as NAME.png and NAME.ja.png.
@@ -185,15 +187,15 @@ def in_both_languages(
     *what* is passed on to `take_screenshot`.
     """
     address = person.page.url
-    if not is_asked_for(name):
+    if not is_selected(name):
         return
     for code in ("ja", "en"):
-        speak(person, code)
+        switch_language(person, code)
         (reach or (lambda user: user.opens(address)))(person)
-        picture(person, f"{name}.ja" if code == "ja" else name, **what)
+        take_screenshot(person, f"{name}.ja" if code == "ja" else name, **what)
 
 
-def speak(person: Person, code: str) -> None:
+def switch_language(person: Person, code: str) -> None:
     """Switch this user's interface language."""
     if person.page.url == "about:blank":
         person.opens("/")

@@ -2,7 +2,7 @@
 
 Valid numbers are generated for each scheme. Every character is replaced by every other allowed one, and every
 pair of different adjacent characters is swapped. A typo is detected if
-`portal.works.fields.identifiers.check` rejects it. docs/identifiers.md has the results for 1,000 numbers per
+`portal.works.fields.identifiers.parse_identifier` rejects it. docs/identifiers.md has the results for 1,000 numbers per
 scheme.
 """
 
@@ -15,7 +15,7 @@ from itertools import pairwise
 from string import ascii_uppercase, digits
 from typing import Final
 
-from portal.works.fields.identifiers import BadIdentifier, Scheme, check
+from portal.works.fields.identifiers import IdentifierScheme, InvalidIdentifierError, parse_identifier
 
 HEX: Final = digits + "ABCDEF"
 LETTERS: Final = digits + ascii_uppercase
@@ -23,7 +23,7 @@ NUMBERS: Final = 1_000
 
 
 @dataclass(frozen=True)
-class Kind:
+class IdentifierFormat:
     """An identifier format: ``begin``, then characters from ``alphabet``.
 
     "?" in ``form`` marks a check character, which is one of ``checks``. ``sign`` is a prefix that is never
@@ -31,7 +31,7 @@ class Kind:
     """
 
     name: str
-    scheme: Scheme
+    scheme: IdentifierScheme
     form: str
     alphabet: str = digits
     checks: str = digits
@@ -40,22 +40,22 @@ class Kind:
 
 
 KINDS: Final = (
-    Kind("ISBN-13", Scheme.isbn, "............?", begin="978"),
-    Kind("ISBN-10", Scheme.isbn, ".........?", checks=digits + "X"),
-    Kind("ISSN", Scheme.issn, ".......?", checks=digits + "X"),
-    Kind("ISMN", Scheme.ismn, "............?", begin="9790"),
-    Kind("GTIN-13 (EAN, JAN)", Scheme.gtin, "............?"),
-    Kind("ISWC", Scheme.iswc, ".........?", sign="T"),
-    Kind("ISNI", Scheme.isni, "...............?", checks=digits + "X"),
-    Kind("ISAN", Scheme.isan, "................?", HEX, LETTERS),
-    Kind("ISAN with version", Scheme.isan, "................?........?", HEX, LETTERS),
-    Kind("EIDR", Scheme.eidr, "....................?", HEX, LETTERS),
-    Kind("GRid", Scheme.grid, ".................?", LETTERS, LETTERS, begin="A1"),
+    IdentifierFormat("ISBN-13", IdentifierScheme.isbn, "............?", begin="978"),
+    IdentifierFormat("ISBN-10", IdentifierScheme.isbn, ".........?", checks=digits + "X"),
+    IdentifierFormat("ISSN", IdentifierScheme.issn, ".......?", checks=digits + "X"),
+    IdentifierFormat("ISMN", IdentifierScheme.ismn, "............?", begin="9790"),
+    IdentifierFormat("GTIN-13 (EAN, JAN)", IdentifierScheme.gtin, "............?"),
+    IdentifierFormat("ISWC", IdentifierScheme.iswc, ".........?", sign="T"),
+    IdentifierFormat("ISNI", IdentifierScheme.isni, "...............?", checks=digits + "X"),
+    IdentifierFormat("ISAN", IdentifierScheme.isan, "................?", HEX, LETTERS),
+    IdentifierFormat("ISAN with version", IdentifierScheme.isan, "................?........?", HEX, LETTERS),
+    IdentifierFormat("EIDR", IdentifierScheme.eidr, "....................?", HEX, LETTERS),
+    IdentifierFormat("GRid", IdentifierScheme.grid, ".................?", LETTERS, LETTERS, begin="A1"),
 )
 
 
 @dataclass
-class Count:
+class TypoCount:
     """The number of typos tried and detected."""
 
     tried: int = 0
@@ -68,40 +68,40 @@ class Count:
 
 
 @dataclass(frozen=True)
-class Measured:
+class DetectionResult:
     """The detection results for one identifier format."""
 
     name: str
-    changes: Count
-    swaps: Count
+    changes: TypoCount
+    swaps: TypoCount
 
 
-def refused(kind: Kind, number: str) -> bool:
+def is_rejected(kind: IdentifierFormat, number: str) -> bool:
     """Return True if the portal rejects *number*."""
     try:
-        check(kind.scheme, kind.sign + number)
-    except BadIdentifier:
+        parse_identifier(kind.scheme, kind.sign + number)
+    except InvalidIdentifierError:
         return True
     return False
 
 
-def valid(kind: Kind, how_many: int) -> list[str]:
+def generate_valid_numbers(kind: IdentifierFormat, how_many: int) -> list[str]:
     """Generate valid numbers deterministically, finding each check character by trial."""
     chance = random.Random(kind.name)
     return [_valid(kind, chance) for _ in range(how_many)]
 
 
-def _valid(kind: Kind, chance: random.Random) -> str:
+def _valid(kind: IdentifierFormat, chance: random.Random) -> str:
     number = kind.begin
     for place in kind.form[len(number) :]:
         if place == "?":
-            number += next(char for char in kind.checks if not refused(kind, number + char))
+            number += next(char for char in kind.checks if not is_rejected(kind, number + char))
         else:
             number += chance.choice(kind.alphabet)
     return number
 
 
-def changed(kind: Kind, number: str) -> Iterator[str]:
+def generate_substitutions(kind: IdentifierFormat, number: str) -> Iterator[str]:
     """Yield every variant of *number* with one wrong character."""
     for place, right in enumerate(number):
         for wrong in kind.checks if kind.form[place] == "?" else kind.alphabet:
@@ -109,25 +109,28 @@ def changed(kind: Kind, number: str) -> Iterator[str]:
                 yield number[:place] + wrong + number[place + 1 :]
 
 
-def swapped(number: str) -> Iterator[str]:
+def generate_transpositions(number: str) -> Iterator[str]:
     """Yield every variant of *number* with two different adjacent characters swapped."""
     for place, (left, right) in enumerate(pairwise(number)):
         if left != right:
             yield number[:place] + right + left + number[place + 2 :]
 
 
-def measure(kind: Kind, how_many: int = NUMBERS) -> Measured:
+def measure(kind: IdentifierFormat, how_many: int = NUMBERS) -> DetectionResult:
     """Try every typo in *how_many* numbers."""
-    result = Measured(kind.name, Count(), Count())
-    for number in valid(kind, how_many):
-        for count, typos in ((result.changes, changed(kind, number)), (result.swaps, swapped(number))):
-            caught = [refused(kind, typo) for typo in typos]
+    result = DetectionResult(kind.name, TypoCount(), TypoCount())
+    for number in generate_valid_numbers(kind, how_many):
+        for count, typos in (
+            (result.changes, generate_substitutions(kind, number)),
+            (result.swaps, generate_transpositions(number)),
+        ):
+            caught = [is_rejected(kind, typo) for typo in typos]
             count.tried += len(caught)
             count.caught += sum(caught)
     return result
 
 
-def table(found: Iterable[Measured]) -> list[str]:
+def table(found: Iterable[DetectionResult]) -> list[str]:
     """Return the lines of the table in docs/identifiers.md."""
     return [
         "| number | wrong characters | caught | share | swapped neighbours | caught | share |",

@@ -21,7 +21,7 @@ ACCEPTED: Final = frozenset(
     }
 )  # fmt: skip
 """SPDX identifiers. LGPL and MPL libraries are used unmodified and are replaceable, as their terms ask."""
-SAID: Final = {
+LEGACY_NAMES: Final = {
     "MIT License": "MIT", "MIT": "MIT", "Apache Software License": "Apache-2.0", "Apache-2.0": "Apache-2.0",
     "Apache License 2.0": "Apache-2.0", "BSD-2-Clause": "BSD-2-Clause", "BSD-3-Clause": "BSD-3-Clause",
     "BSD License": "BSD-3-Clause", "Mozilla Public License 2.0 (MPL 2.0)": "MPL-2.0",
@@ -30,18 +30,18 @@ SAID: Final = {
     "GNU Lesser General Public License v2 or later (LGPLv2+)": "LGPL-2.1-or-later",
 }  # fmt: skip
 """Legacy licence names, mapped to SPDX identifiers."""
-LOOKED_UP: Final = {"pyasn1-modules": "BSD-2-Clause"}
+OVERRIDES: Final = {"pyasn1-modules": "BSD-2-Clause"}
 """Packages whose metadata is vaguer than their licence text. Any other "BSD License" has three clauses."""
 
 
-def pinned() -> list[str]:
+def list_pinned_packages() -> list[str]:
     """Return the names of the packages in requirements.txt."""
     return re.findall(r"^([A-Za-z0-9_.-]+)==", (ROOT / "requirements.txt").read_text("utf-8"), re.MULTILINE)
 
 
 def licence_of(about: PackageMetadata) -> str | None:
     """Return a package's SPDX expression, or None if it is missing or not recognised."""
-    if expression := about.get("License-Expression") or LOOKED_UP.get(about["Name"]):
+    if expression := about.get("License-Expression") or OVERRIDES.get(about["Name"]):
         return expression
     kinds = [
         name.rpartition(" :: ")[2]
@@ -49,7 +49,7 @@ def licence_of(about: PackageMetadata) -> str | None:
         if name.startswith("License ::")
     ]
     given = kinds or [about.get("License") or ""]
-    identifiers = [SAID.get(name) for name in given]
+    identifiers = [LEGACY_NAMES.get(name) for name in given]
     return " AND ".join(sorted(set(identifiers))) if None not in identifiers else None
 
 
@@ -63,7 +63,7 @@ def is_accepted(expression: str | None) -> bool:
     )
 
 
-def written() -> str:
+def render_licences_page() -> str:
     """Return the Markdown page."""
     lines = [
         "# Licences of what the portal runs with",
@@ -76,7 +76,7 @@ def written() -> str:
         "|---|---|",
         *(
             f"| [{name}](https://pypi.org/project/{name}/) | {licence_of(metadata(name))} |"
-            for name in pinned()
+            for name in list_pinned_packages()
         ),
     ]
     return "\n".join(lines) + "\n"
@@ -84,10 +84,10 @@ def written() -> str:
 
 def main() -> int:
     """Write the page. Return 1 if a licence is not accepted."""
-    refused = [name for name in pinned() if not is_accepted(licence_of(metadata(name)))]
+    refused = [name for name in list_pinned_packages() if not is_accepted(licence_of(metadata(name)))]
     for name in refused:
         sys.stderr.write(f"{name}: {licence_of(metadata(name)) or 'says no licence that is known'}\n")
-    TABLE.write_text(written(), "utf-8")
+    TABLE.write_text(render_licences_page(), "utf-8")
     return int(bool(refused))
 
 

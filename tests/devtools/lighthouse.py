@@ -21,11 +21,11 @@ from tests.support.programs import chromium, npm_packages
 
 SCRIPT = Path(__file__).parents[1] / "browser" / "lighthouse.mjs"
 CATEGORIES = ("performance", "accessibility", "best-practices")
-LEAST = 98
-WHILE_BUSY = 90
+MIN_SCORE = 98
+MIN_PERFORMANCE_UNDER_LOAD = 90
 """The performance score required while other tests share the processors."""
 ATTEMPTS = 3
-MOST = 6
+MAX_ATTEMPTS = 6
 """Maximum attempts for a page that scores below the threshold."""
 
 
@@ -98,14 +98,16 @@ def _cookie(one: Site, visitor: Visitor) -> str:
     return f"rensho={one.cookie(visitor, 'en')}" if visitor.person_id else ""
 
 
-def tried(one: Site, pages: Sequence[MainPage], performance: int = LEAST) -> list[Mapping[str, Any]]:
+def audit_with_retries(
+    one: Site, pages: Sequence[MainPage], performance: int = MIN_SCORE
+) -> list[Mapping[str, Any]]:
     """Audit each page once, and retry those below the threshold up to `MAX_ATTEMPTS` times in total."""
     results = list(run(one, pages, 1))
-    for _ in range(MOST - 1):
+    for _ in range(MAX_ATTEMPTS - 1):
         weak = [
             page
             for page in pages
-            if any(line.startswith(f"{page.name}:") for line in below(results, performance))
+            if any(line.startswith(f"{page.name}:") for line in list_low_scores(results, performance))
         ]
         if not weak:
             break
@@ -113,7 +115,7 @@ def tried(one: Site, pages: Sequence[MainPage], performance: int = LEAST) -> lis
     return results
 
 
-def judged(results: Sequence[Mapping[str, Any]]) -> dict[str, dict[str, float]]:
+def aggregate_scores(results: Sequence[Mapping[str, Any]]) -> dict[str, dict[str, float]]:
     """Aggregate the attempts into one score per page and category."""
     names = list(dict.fromkeys(result["name"] for result in results))
     return {
@@ -127,16 +129,16 @@ def judged(results: Sequence[Mapping[str, Any]]) -> dict[str, dict[str, float]]:
     }
 
 
-def below(results: Sequence[Mapping[str, Any]], performance: int = LEAST) -> list[str]:
+def list_low_scores(results: Sequence[Mapping[str, Any]], performance: int = MIN_SCORE) -> list[str]:
     """Return the pages that score below `MIN_SCORE` or *performance*, with the audits that failed."""
     return [
         f"{name}: {key} {score:g} – "
         + "; ".join(
             dict.fromkeys(lack for result in results if result["name"] == name for lack in result["lacks"])
         )
-        for name, scores in judged(results).items()
+        for name, scores in aggregate_scores(results).items()
         for key, score in scores.items()
-        if score < (performance if key == "performance" else LEAST)
+        if score < (performance if key == "performance" else MIN_SCORE)
     ]
 
 
@@ -160,8 +162,8 @@ def main() -> int:
                 f" {result['error']}",
                 flush=True,
             )
-    lacking = below(results)
-    print("\n".join(lacking) if lacking else f"Each page has at least {LEAST} in each of the three.")
+    lacking = list_low_scores(results)
+    print("\n".join(lacking) if lacking else f"Each page has at least {MIN_SCORE} in each of the three.")
     return 1 if lacking else 0
 
 

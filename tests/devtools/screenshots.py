@@ -16,19 +16,19 @@ from playwright.sync_api import Browser
 from portal.rehearsal import demo, scenario
 from tests.devtools.camera import (
     FOLDER,
-    FORMS_IN_THE_LANGUAGE_OF_THE_PAGE,
     LANGUAGES,
+    LOCALIZED_FORMS_FLAG,
     ONLY,
     SCHEMES,
     WIDTHS,
-    every_way,
-    in_both_languages,
-    is_asked_for,
-    keep,
-    speak,
+    capture_all_variants,
+    capture_both_languages,
+    is_selected,
+    save_screenshot,
+    switch_language,
 )
-from tests.journeys.people import Person, at_a_browser
-from tests.support.servers import ROOT, Running, headless, running_portal
+from tests.journeys.people import Person, open_user_browser
+from tests.support.servers import ROOT, RunningPortal, launch_browser, running_portal
 
 MAIN_PAGES = (
     "start", "verify", "invitation", "staff-home", "board", "figures", "member-home", "works-preview", "sign-off",
@@ -52,33 +52,33 @@ def main() -> int:
     ONLY[:] = sys.argv[1:]
     FOLDER.mkdir(parents=True, exist_ok=True)
     for old in FOLDER.glob("*.png"):
-        if is_asked_for(old.name):
+        if is_selected(old.name):
             old.unlink()
     with (
         tempfile.TemporaryDirectory(prefix="rensho-pictures-") as folder,
         running_portal(Path(folder) / "portal", demo=True) as portal,
-        headless(FORMS_IN_THE_LANGUAGE_OF_THE_PAGE) as browser,
+        launch_browser(LOCALIZED_FORMS_FLAG) as browser,
     ):
-        play_and_take(browser, portal, Path(folder))
-    missing = [name for name in wanted() if not (FOLDER / f"{name}.png").exists()]
+        capture_demo(browser, portal, Path(folder))
+    missing = [name for name in list_main_screenshots() if not (FOLDER / f"{name}.png").exists()]
     total = sum(path.stat().st_size for path in FOLDER.glob("*.png"))
     print(f"{len(list(FOLDER.glob('*.png')))} pictures in {FOLDER.relative_to(ROOT)}, {total // 1024} KB")
     print(*(f"missing: {name}" for name in missing), sep="\n")
     return 1 if missing else 0
 
 
-def play_and_take(browser: Browser, portal: Running, folder: Path) -> None:
+def capture_demo(browser: Browser, portal: RunningPortal, folder: Path) -> None:
     """Run the demo from start to end, taking the screenshots along the way."""
-    newcomer = what_a_new_member_meets(browser, portal, folder)
-    how_the_draft_is_written(browser, portal)
-    while_the_vote_is_open(browser, portal)
+    newcomer = capture_onboarding(browser, portal, folder)
+    capture_drafting(browser, portal)
+    capture_open_vote(browser, portal)
     if all_taken():
         return
-    letter = play_to_the_end(browser, portal, folder)
-    people_and_their_authority(browser, portal, newcomer, folder)
-    what_a_stranger_meets(browser, portal, letter)
-    how_a_vote_is_opened(browser, portal)
-    pages_of_the_letter(letter)
+    letter = capture_issuance(browser, portal, folder)
+    capture_authority_claim(browser, portal, newcomer, folder)
+    capture_public_pages(browser, portal, letter)
+    capture_vote_opening(browser, portal)
+    capture_letter_pages(letter)
 
 
 def all_taken() -> bool:
@@ -86,7 +86,7 @@ def all_taken() -> bool:
     return bool(ONLY) and all(any(FOLDER.glob(f"{name}.*png")) for name in ONLY)
 
 
-def wanted() -> list[str]:
+def list_main_screenshots() -> list[str]:
     """Return the names of the main pages' screenshots."""
     return [
         f"{name}.{language}.{screen}.{scheme}"
@@ -100,109 +100,109 @@ def wanted() -> list[str]:
 # --- Pages ---
 
 
-def sitting(browser: Browser, portal: Running, email: str) -> Person:
+def sign_in_demo_user(browser: Browser, portal: RunningPortal, email: str) -> Person:
     """Return a signed-in demo user, with the interface in English."""
-    person = at_a_browser(browser, portal.url, email=email, password=scenario.PASSWORD)
+    person = open_user_browser(browser, portal.url, email=email, password=scenario.PASSWORD)
     person.opens("/")
     person.signs_in()
-    speak(person, "en")
+    switch_language(person, "en")
     person.opens("/")
     return person
 
 
-def what_a_new_member_meets(browser: Browser, portal: Running, folder: Path) -> Person:
+def capture_onboarding(browser: Browser, portal: RunningPortal, folder: Path) -> Person:
     """Capture the invitation, second-factor setup and works preview pages. Return the new user."""
-    staff = sitting(browser, portal, demo.STAFF_EMAIL)
+    staff = sign_in_demo_user(browser, portal, demo.STAFF_EMAIL)
     staff.clicks("Members")
     staff.clicks("Kumo Toys Inc. くも玩具株式会社")
     staff.clicks("Send again")
-    invited = at_a_browser(browser, portal.url, email=NOT_YET_IN)
+    invited = open_user_browser(browser, portal.url, email=NOT_YET_IN)
     invited.opens_the_mail("くも玩具株式会社", of=2)
     invited.follows_the_link("/invitation/")
     invited.sees("Choose a password")
     link = invited.page.url
-    every_way(invited, "invitation", lambda person: person.opens(link), desk=1700)
+    capture_all_variants(invited, "invitation", lambda person: person.opens(link), desk=1700)
     invited.name, invited.password = "雲井 灯", scenario.PASSWORD
     invited.opens(link)
     invited.fills("Your name", invited.name)
     invited.fills("Choose a password", invited.password)
     invited.clicks("Accept the invitation")
-    in_both_languages(invited, "second-factor")
+    capture_both_languages(invited, "second-factor")
     invited.sets_up_an_app()
     table = folder / "works.csv"
     table.write_text(WORKS, encoding="utf-8-sig")
-    giving = sitting(browser, portal, GIVES_WORKS)
+    giving = sign_in_demo_user(browser, portal, GIVES_WORKS)
     giving.clicks("Open the works list")
     giving.gives_the_file("File", table)
     giving.clicks("Read the file")
     shown = giving.page.url
-    every_way(giving, "works-preview", lambda person: person.opens(shown))
+    capture_all_variants(giving, "works-preview", lambda person: person.opens(shown))
     return invited
 
 
-def how_the_draft_is_written(browser: Browser, portal: Running) -> None:
+def capture_drafting(browser: Browser, portal: RunningPortal) -> None:
     """Capture the brief wizard, clause library, readiness check and members' comments."""
-    staff = sitting(browser, portal, demo.STAFF_EMAIL)
+    staff = sign_in_demo_user(browser, portal, demo.STAFF_EMAIL)
     staff.opens("/clauses")
-    in_both_languages(staff, "clauses", height=1200)
+    capture_both_languages(staff, "clauses", height=1200)
     staff.opens("/")
     staff.clicks("Board")
     campaign = staff.page.url.removesuffix("/board")
     staff.opens(f"{campaign}/brief/demands")
-    in_both_languages(staff, "brief", height=1300)
+    capture_both_languages(staff, "brief", height=1300)
     staff.opens(f"{campaign}/letters")
     draft = staff.page.locator("main a[href*='/drafts/']").first.get_attribute("href")
     assert draft is not None
     staff.opens(f"{draft}/readiness")
-    in_both_languages(staff, "readiness", height=1300)
+    capture_both_languages(staff, "readiness", height=1300)
     staff.opens(f"{draft}/comments")
-    in_both_languages(staff, "comments", height=1500)
-    member = sitting(browser, portal, demo.SHOWN[1])
+    capture_both_languages(staff, "comments", height=1500)
+    member = sign_in_demo_user(browser, portal, demo.FEATURED_EMAILS[1])
     member.opens(draft)
     member.clicks("Revision 1")
-    in_both_languages(member, "draft", height=1500)
+    capture_both_languages(member, "draft", height=1500)
     member.page.get_by_role("link", name="Comment", exact=True).nth(3).click()
-    in_both_languages(member, "passage", height=1500)
+    capture_both_languages(member, "passage", height=1500)
 
 
-def while_the_vote_is_open(browser: Browser, portal: Running) -> None:
+def capture_open_vote(browser: Browser, portal: RunningPortal) -> None:
     """Capture the home pages, board, statistics and sign-off page."""
-    staff = sitting(browser, portal, demo.STAFF_EMAIL)
-    every_way(staff, "staff-home", lambda person: person.opens("/"))
+    staff = sign_in_demo_user(browser, portal, demo.STAFF_EMAIL)
+    capture_all_variants(staff, "staff-home", lambda person: person.opens("/"))
     staff.opens("/")
     staff.clicks("Board")
     board = staff.page.url
-    every_way(staff, "board", lambda person: person.opens(board))
-    in_both_languages(staff, "board-members", lambda person: person.opens(board), at="#the-members")
+    capture_all_variants(staff, "board", lambda person: person.opens(board))
+    capture_both_languages(staff, "board-members", lambda person: person.opens(board), at="#the-members")
     staff.opens(board)
     staff.clicks("To the vote")
-    in_both_languages(staff, "vote", height=3000)
+    capture_both_languages(staff, "vote", height=3000)
     figures = board.removesuffix("/board") + "/figures"
-    every_way(staff, "figures", lambda person: person.opens(figures), desk=2300)
-    member = sitting(browser, portal, demo.SHOWN[1])
-    every_way(member, "member-home", lambda person: person.opens("/"))
+    capture_all_variants(staff, "figures", lambda person: person.opens(figures), desk=2300)
+    member = sign_in_demo_user(browser, portal, demo.FEATURED_EMAILS[1])
+    capture_all_variants(member, "member-home", lambda person: person.opens("/"))
     member.opens("/")
     member.clicks("Sign off")
     sign = member.page.url
-    every_way(member, "sign-off", lambda person: person.opens(sign), desk=1800, phone=1620)
+    capture_all_variants(member, "sign-off", lambda person: person.opens(sign), desk=1800, phone=1620)
     member.opens(sign)
-    in_both_languages(member, "sign-off-decision", at="#the-decision")
+    capture_both_languages(member, "sign-off-decision", at="#the-decision")
 
 
-def play_to_the_end(browser: Browser, portal: Running, folder: Path) -> Path:
+def capture_issuance(browser: Browser, portal: RunningPortal, folder: Path) -> Path:
     """Approve, countersign and issue the letter in the browser. Return the path of its PDF."""
-    member = sitting(browser, portal, demo.SHOWN[1])
-    approves(member)
-    in_both_languages(member, "receipt")
+    member = sign_in_demo_user(browser, portal, demo.FEATURED_EMAILS[1])
+    approve_letter(member)
+    capture_both_languages(member, "receipt")
     for email in STILL_OPEN:
-        approves(sitting(browser, portal, email))
-    staff = sitting(browser, portal, demo.STAFF_EMAIL)
+        approve_letter(sign_in_demo_user(browser, portal, email))
+    staff = sign_in_demo_user(browser, portal, demo.STAFF_EMAIL)
     staff.clicks("To the vote")
     staff.clicks("Declare it carried now")
-    officer = sitting(browser, portal, demo.OFFICER_EMAIL)
+    officer = sign_in_demo_user(browser, portal, demo.OFFICER_EMAIL)
     officer.clicks("To the countersignatures")
-    in_both_languages(officer, "countersign", height=2000)
-    in_both_languages(officer, "countersign-signing", at="#your-countersignature")
+    capture_both_languages(officer, "countersign", height=2000)
+    capture_both_languages(officer, "countersign-signing", at="#your-countersignature")
     officer.page.get_by_label("Your password", exact=True).first.fill(officer.password)
     officer.clicks("Countersign")
     staff.clicks("Home")
@@ -211,13 +211,13 @@ def play_to_the_end(browser: Browser, portal: Running, folder: Path) -> Path:
     staff.clicks("Issue the letter now")
     staff.waits_for("Schedule of works (CSV)")
     issued = staff.page.url
-    every_way(staff, "letter-issued", lambda person: person.opens(issued))
+    capture_all_variants(staff, "letter-issued", lambda person: person.opens(issued))
     staff.opens(issued)
     staff.clicks("Publish the public edition")
     return staff.downloads("Letter (PDF", "Addressee edition", folder)
 
 
-def approves(member: Person) -> None:
+def approve_letter(member: Person) -> None:
     """Sign off, with public naming and listing."""
     member.clicks("Sign off")
     member.chooses("Approve")
@@ -230,33 +230,33 @@ def approves(member: Person) -> None:
     member.sees("This is the receipt.")
 
 
-def people_and_their_authority(browser: Browser, portal: Running, manager: Person, folder: Path) -> None:
+def capture_authority_claim(browser: Browser, portal: RunningPortal, manager: Person, folder: Path) -> None:
     """Capture a manager's authority claim for a colleague, its review, and the company's users."""
-    colleague = a_colleague_comes_in(browser, portal, manager)
+    colleague = invite_colleague(browser, portal, manager)
     manager.opens("/")
     manager.page.locator("details.account > summary").click()
     manager.page.get_by_role("link", name="People of your company").click()
     manager.page.get_by_role("link", name=f"Change {colleague.name}").click()
     manager.clicks(f"Claim authority for {colleague.name}")
-    in_both_languages(manager, "authority-claim")
+    capture_both_languages(manager, "authority-claim")
     manager.chooses("Power of attorney")
     manager.fills("Title held, or who gave the power", POWER)
     manager.fills("Date of the document", "2026-10-01")
     power = folder / "power-of-attorney.pdf"
     power.write_bytes(b"%PDF-1.7\n%%EOF\n")
     manager.gives_the_file("Documents", power)
-    proves_if_asked(manager)
+    fill_step_up_password(manager)
     manager.clicks("Claim this authority")
-    staff = sitting(browser, portal, demo.STAFF_EMAIL)
+    staff = sign_in_demo_user(browser, portal, demo.STAFF_EMAIL)
     staff.clicks("Check the claims")
     staff.page.get_by_role("link", name=f"Check {colleague.name}").click()
-    in_both_languages(staff, "authority", height=1600)
+    capture_both_languages(staff, "authority", height=1600)
     staff.clicks("Members")
     staff.clicks("Kumo Toys Inc. くも玩具株式会社")
-    in_both_languages(staff, "people")
+    capture_both_languages(staff, "people")
 
 
-def a_colleague_comes_in(browser: Browser, portal: Running, manager: Person) -> Person:
+def invite_colleague(browser: Browser, portal: RunningPortal, manager: Person) -> Person:
     """Have *manager* invite a contributor, and return the new user after they accept."""
     manager.opens("/")
     manager.page.locator("details.account > summary").click()
@@ -264,9 +264,11 @@ def a_colleague_comes_in(browser: Browser, portal: Running, manager: Person) -> 
     manager.clicks("Invite a person")
     manager.fills("E-mail address", COLLEAGUE)
     manager.chooses("Contributor", begins=True)
-    proves_if_asked(manager)
+    fill_step_up_password(manager)
     manager.clicks("Send the invitation")
-    colleague = at_a_browser(browser, portal.url, email=COLLEAGUE, name="雲野 進", password=scenario.PASSWORD)
+    colleague = open_user_browser(
+        browser, portal.url, email=COLLEAGUE, name="雲野 進", password=scenario.PASSWORD
+    )
     colleague.opens_the_mail("くも玩具株式会社")
     colleague.follows_the_link("/invitation/")
     colleague.fills("Your name", colleague.name)
@@ -275,17 +277,17 @@ def a_colleague_comes_in(browser: Browser, portal: Running, manager: Person) -> 
     return colleague
 
 
-def proves_if_asked(person: Person) -> None:
+def fill_step_up_password(person: Person) -> None:
     """Fill in the password if the form requires step-up authentication."""
     field = person.page.get_by_label(person.said("Your password"), exact=True)
     if field.count():
         field.first.fill(person.password)
 
 
-def what_a_stranger_meets(browser: Browser, portal: Running, letter: Path) -> None:
+def capture_public_pages(browser: Browser, portal: RunningPortal, letter: Path) -> None:
     """Capture the public home page and the verification page with a result."""
-    stranger = at_a_browser(browser, portal.url)
-    every_way(stranger, "start", lambda person: person.opens("/"))
+    stranger = open_user_browser(browser, portal.url)
+    capture_all_variants(stranger, "start", lambda person: person.opens("/"))
 
     def check(person: Person) -> None:
         person.opens("/verify")
@@ -293,12 +295,12 @@ def what_a_stranger_meets(browser: Browser, portal: Running, letter: Path) -> No
         person.clicks("Check this file")
         person.sees("What was checked")
 
-    every_way(stranger, "verify", check)
+    capture_all_variants(stranger, "verify", check)
 
 
-def how_a_vote_is_opened(browser: Browser, portal: Running) -> None:
+def capture_vote_opening(browser: Browser, portal: RunningPortal) -> None:
     """Capture the page that opens a vote, using a second letter in the campaign."""
-    staff = sitting(browser, portal, demo.STAFF_EMAIL)
+    staff = sign_in_demo_user(browser, portal, demo.STAFF_EMAIL)
     staff.clicks("Board")
     staff.opens(staff.page.url.removesuffix("/board") + "/letters/new")
     staff.clicks("Compose")
@@ -315,11 +317,11 @@ def how_a_vote_is_opened(browser: Browser, portal: Running) -> None:
         person.page.locator('[name="rule.2.category"]').select_option("publishing")
         person.clicks("Check")
 
-    in_both_languages(staff, "vote-opening", check, height=1700)
-    in_both_languages(staff, "vote-opening-meaning", check, at="#meaning", height=1900)
+    capture_both_languages(staff, "vote-opening", check, height=1700)
+    capture_both_languages(staff, "vote-opening-meaning", check, at="#meaning", height=1900)
 
 
-def pages_of_the_letter(letter: Path) -> None:
+def capture_letter_pages(letter: Path) -> None:
     """Capture the letter's first page and the first page of its schedule of works."""
     pages = subprocess.run(
         ["pdftotext", letter, "-"], capture_output=True, text=True, check=True
@@ -338,8 +340,8 @@ def pages_of_the_letter(letter: Path) -> None:
             "-singlefile",
             letter,
         ]
-        if is_asked_for(name):
-            keep(name, subprocess.run(command, capture_output=True, check=True).stdout, colours=32)
+        if is_selected(name):
+            save_screenshot(name, subprocess.run(command, capture_output=True, check=True).stdout, colours=32)
 
 
 if __name__ == "__main__":

@@ -4,13 +4,13 @@ import pytest
 from flask import Flask
 
 from portal.core.permissions import POLICY
-from portal.help.permission_labels import POWERS
-from tests.devtools.access_docs import PAGE, WHY_PUBLIC, routes, written
+from portal.help.permission_labels import PERMISSION_LABELS
+from tests.devtools.access_docs import PAGE, WHY_PUBLIC, render_access_page, routes
 
 
 @pytest.mark.asvs("8.1.1", "8.1.2")
 def test_the_page_is_of_today(app: Flask) -> None:
-    assert written(app) == PAGE.read_text(encoding="utf-8"), "run: make access"
+    assert render_access_page(app) == PAGE.read_text(encoding="utf-8"), "run: make access"
 
 
 def test_every_public_route_says_why(app: Flask) -> None:
@@ -21,5 +21,5 @@ def test_every_public_route_says_why(app: Flask) -> None:
 def test_every_permission_is_on_the_page(app: Flask) -> None:
     text = PAGE.read_text(encoding="utf-8")
     used = {one.access for one in routes(app)} - {"public"}
-    assert set(POWERS) == set(POLICY)
+    assert set(PERMISSION_LABELS) == set(POLICY)
     assert [one for one in used if f"`{one}`" not in text] == []

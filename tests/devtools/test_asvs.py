@@ -14,18 +14,20 @@ JUNIT = """<testsuites><testsuite>
 
 
 def test_every_requirement_stands_once() -> None:
-    said = asvs.statements()  # raises where something is said twice, of no requirement, or names no place
-    assert len(said.numbers) == len(set(said.numbers)) == asvs.NUMBER
+    said = (
+        asvs.load_statements()
+    )  # raises where something is said twice, of no requirement, or names no place
+    assert len(said.numbers) == len(set(said.numbers)) == asvs.REQUIREMENT_COUNT
 
 
 @pytest.mark.shared
 def test_the_numbers_are_those_of_the_standard() -> None:
-    known = asvs.texts(SHARED_DATA / "asvs" / "asvs-5.0.0-en.csv")
-    assert list(known) == list(asvs.statements().numbers)
+    known = asvs.read_requirement_texts(SHARED_DATA / "asvs" / "asvs-5.0.0-en.csv")
+    assert list(known) == list(asvs.load_statements().numbers)
 
 
 def test_a_reason_is_given_for_what_is_not_applicable_or_untested() -> None:
-    said = asvs.statements()
+    said = asvs.load_statements()
     for reasons in (said.not_applicable, said.untested):
         assert [number for number, why in reasons.items() if len(why) < 15] == []
 
@@ -36,21 +38,21 @@ def test_markers_are_found_where_tests_have_them(tmp_path: Path) -> None:
         "@pytest.mark.asvs('6.2.1', 'V6.2.2')\n@pytest.mark.slow\ndef test_a(): pass\n",
         "utf-8",
     )
-    found = {(number, name) for number, _path, name in asvs.marked(tmp_path)}
+    found = {(number, name) for number, _path, name in asvs.find_marked_tests(tmp_path)}
     assert found == {("1.1.1", ""), ("6.2.1", "test_a"), ("6.2.2", "test_a")}
 
 
 def test_a_test_counts_only_if_it_passed(tmp_path: Path) -> None:
     (tmp_path / "junit.xml").write_text(JUNIT, "utf-8")
-    bad = asvs.failed(tmp_path / "junit.xml")
+    bad = asvs.read_failed_tests(tmp_path / "junit.xml")
     assert bad == {("tests/a.py", "test_two"), ("tests/a.py", "test_four")}
     said = asvs.Statements(
         {"6": "x"}, ("6.1.1", "6.1.2", "6.1.3", "6.1.4"), {"6.1.2": "README.md"}, {"6.1.3": "why"}, {}
     )
     tests = [("6.1.1", "tests/a.py", "test_one"), ("6.1.2", "tests/a.py", "test_two")]
-    found = asvs.judged(said, tests, bad)
+    found = asvs.evaluate_requirements(said, tests, bad)
     assert [one.status for one in found] == ["pass", "untested", "not applicable", "untested"]
-    assert asvs.missing(found) == ["6.1.2", "6.1.4"]
+    assert asvs.list_mandatory_untested(found) == ["6.1.2", "6.1.4"]
     printed = "\n".join(asvs.report(said, found, {}))
     assert "tests/a.py::test_one" in printed
     assert "failed: tests/a.py::test_two" in printed
@@ -64,4 +66,4 @@ def test_a_place_that_is_not_there_is_told(tmp_path: Path) -> None:
         "utf-8",
     )
     with pytest.raises(ValueError, match="no-such-heading"):
-        asvs.statements(path)
+        asvs.load_statements(path)

@@ -2,7 +2,7 @@
 
 from PIL import Image
 
-from tests.devtools.camera import in_few_colours
+from tests.devtools.camera import reduce_palette
 
 AMBER = (172, 62, 0)
 
@@ -11,7 +11,7 @@ def test_a_small_mark_keeps_its_colour_among_many_shades_of_grey():
     page = Image.new("RGB", (256, 40))
     page.putdata([(x, x, x) for _ in range(40) for x in range(256)])
     page.paste(AMBER, (10, 10, 14, 14))
-    small = in_few_colours(page, 16)
+    small = reduce_palette(page, 16)
     assert small.getcolors() is not None
     assert len(small.getcolors()) == 16
     shown = small.convert("RGB")
@@ -22,4 +22,4 @@ def test_a_small_mark_keeps_its_colour_among_many_shades_of_grey():
 def test_a_page_of_few_colours_is_kept_as_it_is():
     page = Image.new("RGB", (20, 20), "white")
     page.paste(AMBER, (0, 0, 5, 5))
-    assert list(in_few_colours(page, 128).convert("RGB").getdata()) == list(page.getdata())
+    assert list(reduce_palette(page, 128).convert("RGB").getdata()) == list(page.getdata())

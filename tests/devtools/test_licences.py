@@ -9,13 +9,13 @@ from tests.devtools import licences
 
 
 def test_every_package_that_runs_has_an_accepted_licence():
-    found = {name: licences.licence_of(metadata(name)) for name in licences.pinned()}
+    found = {name: licences.licence_of(metadata(name)) for name in licences.list_pinned_packages()}
     assert len(found) > 50
     assert {name: one for name, one in found.items() if not licences.is_accepted(one)} == {}
 
 
 def test_the_page_is_that_of_the_pinned_packages():
-    assert licences.TABLE.read_text("utf-8") == licences.written(), "run: make licences"
+    assert licences.TABLE.read_text("utf-8") == licences.render_licences_page(), "run: make licences"
 
 
 @pytest.mark.parametrize(

@@ -25,11 +25,11 @@ from portal.config import ROOT
 
 FOLDER = ROOT / "portal" / "translations"
 KEYWORDS = {**DEFAULT_KEYWORDS, "_l": None, "msg": (1,), "msg_plural": (1, 2), "ReceiptPhrase": (1,)}
-_PLACES = re.compile(r"%(?:\((\w+)\))?[sd]")
+_PLACEHOLDERS = re.compile(r"%(?:\((\w+)\))?[sd]")
 
 
 @cache
-def texts(root: Path = ROOT) -> Catalog:
+def extract_messages(root: Path = ROOT) -> Catalog:
     """Extract all messages and their locations from the source. Slow and cached: do not modify the result."""
     mapping = root / "portal" / "translations" / "babel.cfg"
     with mapping.open(encoding="utf-8") as file:
@@ -58,7 +58,7 @@ def is_translated(message: Message | None) -> bool:
     return message is not None and bool(_forms(message)) and not message.fuzzy
 
 
-def missing(wanted: Catalog, translated: Catalog, *, whole: bool = True) -> list[str]:
+def find_catalogue_problems(wanted: Catalog, translated: Catalog, *, whole: bool = True) -> list[str]:
     """Return one line per problem in *translated*. Missing translations count only if *whole* is true."""
     wrong = []
     for message in wanted:
@@ -68,13 +68,15 @@ def missing(wanted: Catalog, translated: Catalog, *, whole: bool = True) -> list
         entry = translated.get(key, message.context)
         if not is_translated(entry):
             if whole:
-                wrong.append(f"{_place(message)}: not translated: {key}")
+                wrong.append(f"{_format_location(message)}: not translated: {key}")
         elif any(not form.strip() for form in _forms(entry)):
-            wrong.append(f"{_place(message)}: translated by nothing: {key}")
+            wrong.append(f"{_format_location(message)}: translated by nothing: {key}")
         elif isinstance(message.id, tuple) and len(_forms(entry)) != translated.num_plurals:
-            wrong.append(f"{_place(message)}: {translated.num_plurals} plural forms are needed: {key}")
-        elif bad := [form for form in _forms(entry) if not _fits(message, form)]:
-            wrong.append(f"{_place(message)}: other places than in the text: {key} → {bad[0]}")
+            wrong.append(
+                f"{_format_location(message)}: {translated.num_plurals} plural forms are needed: {key}"
+            )
+        elif bad := [form for form in _forms(entry) if not _placeholders_match(message, form)]:
+            wrong.append(f"{_format_location(message)}: other places than in the text: {key} → {bad[0]}")
     return wrong
 
 
@@ -86,17 +88,17 @@ def _forms(message: Message) -> list[str]:
     )
 
 
-def _fits(message: Message, form: str) -> bool:
+def _placeholders_match(message: Message, form: str) -> bool:
     """Return True if a translation has the same placeholders as one of the message's forms."""
     ids = message.id if isinstance(message.id, tuple) else (message.id,)
-    wanted = [set(_PLACES.findall(text)) for text in ids]
-    given = set(_PLACES.findall(form))
+    wanted = [set(_PLACEHOLDERS.findall(text)) for text in ids]
+    given = set(_PLACEHOLDERS.findall(form))
     if len(ids) == 1 and "python-format" not in message.flags and not wanted[0]:
         return True  # "100 %" is not a placeholder.
     return given in wanted
 
 
-def _place(message: Message) -> str:
+def _format_location(message: Message) -> str:
     return ":".join(str(part) for part in message.locations[0]) if message.locations else "?"
 
 
@@ -109,12 +111,12 @@ def catalogue(language: str, folder: Path = FOLDER) -> Path:
     return folder / language / "LC_MESSAGES" / "messages.po"
 
 
-def promises_all(po: bytes) -> bool:
+def is_declared_complete(po: bytes) -> bool:
     """Return True if a catalogue's header declares it complete."""
     return b'"X-Complete: yes\\n"' in po.partition(b"\n\n")[0]
 
 
-def begin(language: str, folder: Path = FOLDER) -> None:
+def create_catalogue(language: str, folder: Path = FOLDER) -> None:
     """Create an empty catalogue for a new language, with its plural forms."""
     path = catalogue(language, folder)
     path.parent.mkdir(parents=True)
@@ -127,13 +129,13 @@ def begin(language: str, folder: Path = FOLDER) -> None:
     )
 
 
-def collect(language: str, folder: Path = FOLDER) -> None:
+def update_catalogue(language: str, folder: Path = FOLDER) -> None:
     """Update a catalogue to the current messages, keeping its translations and header."""
     path = catalogue(language, folder)
     header, _, _ = path.read_bytes().partition(b"\n\n")
     existing = read_po(io.BytesIO(path.read_bytes()), locale=language)
     fresh = Catalog(locale=language, header_comment="")
-    for message in texts():
+    for message in extract_messages():
         if message.id:
             key = _key(message)
             old = existing.get(key, message.context)
@@ -148,15 +150,15 @@ def main(arguments: list[str], folder: Path = FOLDER) -> int:
     if "--collect" in arguments:
         for language in arguments:
             if language != "--collect" and language not in languages(folder):
-                begin(language, folder)
+                create_catalogue(language, folder)
         for language in languages(folder):
-            collect(language, folder)
-    wanted, status = texts(), 0
+            update_catalogue(language, folder)
+    wanted, status = extract_messages(), 0
     for language in languages(folder):
         path = catalogue(language, folder)
         data = path.read_bytes()
         translated = read_po(io.BytesIO(data), locale=language)
-        wrong = missing(wanted, translated, whole=promises_all(data))
+        wrong = find_catalogue_problems(wanted, translated, whole=is_declared_complete(data))
         for line in wrong:
             print(line)
         if wrong:
@@ -164,7 +166,7 @@ def main(arguments: list[str], folder: Path = FOLDER) -> int:
                 f"{language}: {len(wrong)} of {len(wanted)} texts need a translation ({path}; make strings)"
             )
             status = 1
-        elif not promises_all(data):
+        elif not is_declared_complete(data):
             count = sum(
                 is_translated(translated.get(_key(message), message.context))
                 for message in wanted

@@ -10,11 +10,11 @@ from pathlib import Path
 
 from babel.core import get_global
 
-WIDE = 1280
-MIDDLE = 11.6
+WIDTH = 1280
+CENTRAL_MERIDIAN = 11.6
 """The central meridian: the map is cut at 168.4° W, between Alaska and the islands, where there is no land."""
 TOLERANCE = 2.0
-LEAST = 14.0
+MIN_ISLAND_AREA = 14.0
 """Area of the smallest island that is drawn, in square units; a country's largest part always is."""
 DOTTED = 60.0
 """Territories smaller than this get a dot as well."""
@@ -24,21 +24,21 @@ NOT_DRAWN = {"AQ"}
 def project(longitude, latitude):
     """Apply the Equal Earth projection (Šavrič, Patterson and Jenny 2018), unscaled, with y downwards."""
     a1, a2, a3, a4 = 1.340264, -0.081106, 0.000893, 0.003796
-    east = math.radians((longitude - MIDDLE + 180) % 360 - 180)
+    east = math.radians((longitude - CENTRAL_MERIDIAN + 180) % 360 - 180)
     t = math.asin(math.sqrt(3) / 2 * math.sin(math.radians(latitude)))
     x = 2 * math.sqrt(3) * east * math.cos(t)
     x /= 3 * (9 * a4 * t**8 + 7 * a3 * t**6 + 3 * a2 * t**2 + a1)
     return x, -(a4 * t**9 + a3 * t**7 + a2 * t**3 + a1 * t)
 
 
-SCALE = WIDE / 2 / project(MIDDLE + 179.999, 0)[0]
+SCALE = WIDTH / 2 / project(CENTRAL_MERIDIAN + 179.999, 0)[0]
 TOP = -project(0, 83.7)[1] * SCALE
-HIGH = round(TOP + project(0, -56.5)[1] * SCALE)
+HEIGHT = round(TOP + project(0, -56.5)[1] * SCALE)
 
 
-def placed(longitude, latitude):
+def to_map_point(longitude, latitude):
     x, y = project(longitude, latitude)
-    return x * SCALE + WIDE / 2, y * SCALE + TOP
+    return x * SCALE + WIDTH / 2, y * SCALE + TOP
 
 
 def arcs_of(topology):
@@ -48,17 +48,17 @@ def arcs_of(topology):
         points = []
         for step_x, step_y in arc:
             x, y = x + step_x, y + step_y
-            points.append(placed(x * scale_x + move_x, y * scale_y + move_y))
+            points.append(to_map_point(x * scale_x + move_x, y * scale_y + move_y))
         yield points
 
 
-def simplified(points, tolerance):
+def simplify_arc(points, tolerance):
     """Simplify an arc with Douglas-Peucker. A closed arc is first split at its farthest point."""
     if len(points) < 3:
         return points
     if points[0] == points[-1]:
         far = max(range(len(points)), key=lambda n: math.dist(points[0], points[n]))
-        return simplified(points[: far + 1], tolerance)[:-1] + simplified(points[far:], tolerance)
+        return simplify_arc(points[: far + 1], tolerance)[:-1] + simplify_arc(points[far:], tolerance)
     first, last = points[0], points[-1]
     long = math.dist(first, last) or 1e-9
 
@@ -71,14 +71,14 @@ def simplified(points, tolerance):
     at = max(range(1, len(points) - 1), key=lambda n: off(points[n]))
     if off(points[at]) <= tolerance:
         return [first, last]
-    return simplified(points[: at + 1], tolerance)[:-1] + simplified(points[at:], tolerance)
+    return simplify_arc(points[: at + 1], tolerance)[:-1] + simplify_arc(points[at:], tolerance)
 
 
 def area(ring):
     return abs(sum(a[0] * b[1] - b[0] * a[1] for a, b in zip(ring, ring[1:] + ring[:1], strict=True))) / 2
 
 
-def middle(ring):
+def find_centroid(ring):
     """Return the centroid of a ring."""
     twice = x = y = 0.0
     for a, b in zip(ring, ring[1:] + ring[:1], strict=True):
@@ -101,10 +101,12 @@ def rings_of(geometry, arcs):
             yield ring[:-1] if ring[0] == ring[-1] else ring
 
 
-def drawn(rings, *, keep_largest):
+def build_path_data(rings, *, keep_largest):
     """Return compact SVG path data in relative integer coordinates."""
     rings = sorted(rings, key=area, reverse=True)
-    kept = [ring for n, ring in enumerate(rings) if area(ring) >= LEAST or (keep_largest and n == 0)]
+    kept = [
+        ring for n, ring in enumerate(rings) if area(ring) >= MIN_ISLAND_AREA or (keep_largest and n == 0)
+    ]
     data = ""
     x = y = 0
     for ring in kept:
@@ -139,10 +141,10 @@ def main(folder, out):
     coarse = json.loads((Path(folder) / "countries-110m.json").read_text())
     fine = json.loads((Path(folder) / "countries-50m.json").read_text())
     whole = list(arcs_of(coarse))
-    arcs = [simplified(arc, TOLERANCE) for arc in whole]
+    arcs = [simplify_arc(arc, TOLERANCE) for arc in whole]
     countries, points = {}, {}
     for code, geometry in codes_of(coarse):
-        data = drawn(rings_of(geometry, arcs), keep_largest=True)
+        data = build_path_data(rings_of(geometry, arcs), keep_largest=True)
         if data:
             countries[code] = data
     fine_arcs = list(arcs_of(fine))
@@ -151,14 +153,14 @@ def main(folder, out):
         candidate = max(rings_of(geometry, fine_arcs), key=area)
         largest_of[code] = max(largest_of.get(code, candidate), candidate, key=area)
     for code, largest in largest_of.items():
-        x, y = middle(largest)
+        x, y = find_centroid(largest)
         small = code not in countries or area(largest) < DOTTED
         points[code] = [round(x), round(y), int(small)]
     (land,) = coarse["objects"]["land"]["geometries"]
-    south = placed(0, -60)[1]
+    south = to_map_point(0, -60)[1]
     rings = [ring for ring in rings_of(land, arcs) if min(y for _, y in ring) < south]
     result = {
-        "width": WIDE, "height": HIGH, "land": drawn(rings, keep_largest=False),
+        "width": WIDTH, "height": HEIGHT, "land": build_path_data(rings, keep_largest=False),
         "countries": dict(sorted(countries.items())), "points": dict(sorted(points.items())),
     }  # fmt: skip
     text = json.dumps(result, separators=(",", ":"))

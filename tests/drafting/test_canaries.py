@@ -18,15 +18,15 @@ from portal.core.ids import new_id
 from portal.core.permissions import Role
 from portal.drafting import visibility
 from portal.drafting.discussion import comments, policy, proposals
-from portal.drafting.text.edits import Change, ChangeKind
-from portal.drafting.visibility import Audience, SharedWhen
+from portal.drafting.text.edits import ChangeKind, TextChange
+from portal.drafting.visibility import Audience, SharingMode
 from tests.application.rows import insert
-from tests.application.small_app import client_of, seated, small_app
+from tests.application.small_app import client_of, client_with_new_seat, small_app
 from tests.conftest import make_act
 from tests.devtools.access_docs import BY_TOKEN
 from tests.drafting.discussion.test_comments import allow, block, latest, member, say_something
-from tests.lib.pdf.poppler import text_of
-from tests.signoffs.stage import DUE, LATER, set_the_stage
+from tests.lib.pdf.poppler import extract_pdf_text
+from tests.signoffs.stage import DUE, LATER, build_scenario
 
 TO_STAFF = {"canarycomment", "canaryproposal", "canarywhy", "canaryfile", "canaryquestion"}
 NOT_YET = {"canarywaiting", "canarykept", "canaryreason", "canaryheld"}
@@ -42,8 +42,8 @@ class Planted:
 
     def __init__(self, app):
         self.app = app
-        self.stage = set_the_stage(2, at=datetime.now(UTC) - timedelta(minutes=5))
-        allow(self.stage, SharedWhen.moderated, named=True)
+        self.stage = build_scenario(2, at=datetime.now(UTC) - timedelta(minutes=5))
+        allow(self.stage, SharingMode.moderated, named=True)
         self.place = {"campaign_id": self.stage.campaign_id, "letter_id": self.stage.letter_id}
         self.said()
         self.stage.publish("Other words.", lambda _code, text: text.replace(DUE, LATER))
@@ -51,7 +51,7 @@ class Planted:
         self.place["round_id"] = self.stage.open(deadline=datetime.now(UTC) + timedelta(days=14)).id
         self.owner, self.other = (client_of(app, member(self.stage, n)) for n in (0, 1))
         self.staff = client_of(app, self.stage.staff)
-        self.stranger = seated(app, stranger())
+        self.stranger = client_with_new_seat(app, stranger())
 
     def said(self):
         """Comments and proposals of every kind, and what staff did with them."""
@@ -67,15 +67,15 @@ class Planted:
         )
         say_something(stage, me, "canaryheld: we should all charge the same licence fee", audience=everybody)
         for one in (shared, gone):
-            db.run(comments.moderate, stage.staff, comment_id=one.id, let=True)
-        db.run(comments.moderate, stage.staff, comment_id=kept.id, let=False, reason="canaryreason")
-        db.run(comments.withdraw, me, comment_id=gone.id)
+            db.run(comments.moderate_comment, stage.staff, comment_id=one.id, let=True)
+        db.run(comments.moderate_comment, stage.staff, comment_id=kept.id, let=False, reason="canaryreason")
+        db.run(comments.withdraw_comment, me, comment_id=gone.id)
         say_something(stage, me, "canaryquestion", answers=shared.id)
         (made,) = db.run(
-            proposals.propose, me, revision_id=first.id, language="en", reason="canarywhy", audience=Audience.staff,
-            changes=[Change(ChangeKind.reword, place, len(words), len(words), " canaryproposal")], source="canaryfile.docx",
+            proposals.create_proposals, me, revision_id=first.id, language="en", reason="canarywhy", audience=Audience.staff,
+            changes=[TextChange(ChangeKind.reword, place, len(words), len(words), " canaryproposal")], source="canaryfile.docx",
         )  # fmt: skip
-        db.run(proposals.decline, stage.staff, proposal_id=made.id, reason="canarydeclined")
+        db.run(proposals.decline_proposal, stage.staff, proposal_id=made.id, reason="canarydeclined")
         self.place |= {"comment_id": private.id, "proposal_id": made.id, "since": first.id}
         self.place |= {"section_id": place[0], "block_id": place[1], "code": "en"}
 
@@ -126,7 +126,7 @@ def canaries(answer):
     if data.startswith(b"PK"):
         with zipfile.ZipFile(io.BytesIO(data)) as archive:
             data = b"\n".join(archive.read(name) for name in archive.namelist())
-    text = text_of(data) if data.startswith(b"%PDF") else data.decode("utf-8", "ignore")
+    text = extract_pdf_text(data) if data.startswith(b"%PDF") else data.decode("utf-8", "ignore")
     return found_in(f"{answer.headers} {text}")
 
 
@@ -162,11 +162,11 @@ def test_nobody_else_finds_anything(planted, who):
 
 def test_without_the_rule_the_other_member_would_find_it(planted, monkeypatch):
     monkeypatch.setattr(
-        policy, "readable", lambda written, _reader, _when: frozenset(one.id for one in written)
+        policy, "filter_readable_ids", lambda written, _reader, _when: frozenset(one.id for one in written)
     )
     shown = canaries(planted.other.get(f"/drafts/{planted.place['letter_id']}/comments"))
     assert "canarycomment" in shown
-    assert visibility.readable([], "", SharedWhen.nobody) == frozenset()
+    assert visibility.filter_readable_ids([], "", SharingMode.nobody) == frozenset()
 
 
 def test_no_form_tells_anything(planted):
@@ -184,7 +184,7 @@ def test_no_form_tells_anything(planted):
 
 def test_no_message_to_others_tells_anything(planted):
     planted.app.extensions["rensho-worker"]().drain(datetime.now(UTC))
-    with db.current().read.connect() as connection:
+    with db.get_database().read.connect() as connection:
         query = sa.text("SELECT email FROM person WHERE id = :id")
         mine = connection.scalar(query, {"id": member(planted.stage).person_id})
     mails = {True: "", False: ""}
@@ -197,7 +197,7 @@ def test_no_message_to_others_tells_anything(planted):
 
 
 def test_the_log_tells_nothing(planted):
-    with db.current().read.connect() as connection:
+    with db.get_database().read.connect() as connection:
         kept = " ".join(
             connection.scalars(sa.text("SELECT content FROM log_entry WHERE content IS NOT NULL"))
         )

@@ -17,18 +17,18 @@ from lxml import etree
 from portal import db
 from portal.core.errors import ValidationError
 from portal.drafting import service as drafting
-from portal.drafting.text.document import Block, BlockKind, Document, Section, problems
-from portal.drafting.text.markup import SpanKind, spans
-from portal.drafting.text.plain_text import write
-from portal.letters.pdf.letter import letter_pdf
+from portal.drafting.text.document import Block, BlockKind, Document, Section, find_document_errors
+from portal.drafting.text.markup import SpanKind, parse_spans
+from portal.drafting.text.plain_text import document_to_source
+from portal.letters.pdf.letter import render_letter_pdf
 from portal.notifications import delivery
 from tests.application.html_checks import page, text_of
 from tests.application.small_app import client_of
 from tests.drafting.views.test_editor import fields
 from tests.letters.pdf.test_letter import without_furniture
-from tests.lib.pdf.examples import sample
-from tests.lib.pdf.poppler import pages_of
-from tests.signoffs.stage import Stage, set_the_stage
+from tests.lib.pdf.examples import make_sample_letter
+from tests.lib.pdf.poppler import extract_pdf_pages
+from tests.signoffs.stage import SignoffScenario, build_scenario
 
 pytestmark = pytest.mark.hostile("a text that is more than its words")
 
@@ -83,15 +83,15 @@ def letter_of(texts: Mapping[str, str], subject: str = "A request") -> Document:
 
 
 @pytest.fixture
-def stage(app: Flask) -> Stage:
-    return set_the_stage(2)
+def stage(app: Flask) -> SignoffScenario:
+    return build_scenario(2)
 
 
-def typed(app: Flask, stage: Stage, document: Document, **more: str) -> str:
+def typed(app: Flask, stage: SignoffScenario, document: Document, **more: str) -> str:
     """The editor's page after *document* was typed into it and saved (or looked at, with ``preview``)."""
     client, address = client_of(app, stage.staff), f"/drafts/{stage.letter_id}/edit"
     form = fields(client.get(address).text)
-    form |= {f"text_{code}": write(document, code) for code in document.languages}
+    form |= {f"text_{code}": document_to_source(document, code) for code in document.languages}
     answer = client.post(address, data=form | more, follow_redirects=True)
     assert answer.status_code == 200
     return str(answer.text)
@@ -100,10 +100,10 @@ def typed(app: Flask, stage: Stage, document: Document, **more: str) -> str:
 # --- where a letter is read -------------------------------------------------------------------------
 
 
-def on_pages(app: Flask, stage: Stage, document: Document) -> str:
+def on_pages(app: Flask, stage: SignoffScenario, document: Document) -> str:
     """The text as a member reads it, in the vote; nothing in it is an element that a letter does not have."""
     with pytest.MonkeyPatch.context() as patch:  # such a letter would not be put to the vote
-        patch.setattr("portal.signoffs.rounds.readiness.may_open", lambda _items: True)
+        patch.setattr("portal.signoffs.rounds.readiness.allows_opening", lambda _items: True)
         stage.open()
     answer = client_of(app, stage.signatories[stage.member_ids[0]]).get(f"/rounds/{stage.round.id}/sign")
     letter = next(one for one in page(answer.text).iter("article") if one.get("lang") == "en")
@@ -115,18 +115,18 @@ def on_pages(app: Flask, stage: Stage, document: Document) -> str:
     return text_of(letter)
 
 
-def on_paper(app: Flask, stage: Stage, document: Document) -> str:
+def on_paper(app: Flask, stage: SignoffScenario, document: Document) -> str:
     """The text as it is copied out of the PDF."""
-    record, schedule = sample()
+    record, schedule = make_sample_letter()
     record |= {"sections": document.as_json()["sections"]}
-    pdf = letter_pdf(record, schedule)
+    pdf = render_letter_pdf(record, schedule)
     assert not any(key in pdf for key in (b"/JavaScript", b"/JS", b"/URI", b"/Launch", b"/OpenAction"))
-    return "\n".join(without_furniture(one.partition("\n")[2]) for one in pages_of(pdf, "-raw"))
+    return "\n".join(without_furniture(one.partition("\n")[2]) for one in extract_pdf_pages(pdf, "-raw"))
 
 
-def in_word(app: Flask, stage: Stage, document: Document) -> str:
+def in_word(app: Flask, stage: SignoffScenario, document: Document) -> str:
     """The text of the Word file, which refers to nothing outside of itself."""
-    revision = db.read(drafting.letter, stage.staff, letter_id=stage.letter_id).latest
+    revision = db.read(drafting.get_letter, stage.staff, letter_id=stage.letter_id).latest
     answer = client_of(app, stage.signatories[stage.member_ids[0]]).get(f"/revisions/{revision.id}.docx")
     with ZipFile(BytesIO(answer.data)) as file:
         assert not any(b"TargetMode" in file.read(name) for name in file.namelist() if name.endswith(".rels"))
@@ -134,7 +134,7 @@ def in_word(app: Flask, stage: Stage, document: Document) -> str:
     return "".join(one.text or "" for one in words)
 
 
-READERS: dict[str, Callable[[Flask, Stage, Document], str]] = {
+READERS: dict[str, Callable[[Flask, SignoffScenario, Document], str]] = {
     "pages": on_pages,
     "paper": on_paper,
     "Word": in_word,
@@ -151,27 +151,29 @@ def bare(text: str) -> str:
 
 @pytest.mark.integration
 @pytest.mark.asvs("1.1.2", "1.2.1", "1.3.5")
-def test_it_is_read_as_the_text_it_is(app: Flask, stage: Stage) -> None:
+def test_it_is_read_as_the_text_it_is(app: Flask, stage: SignoffScenario) -> None:
     document = letter_of(HARMLESS)
-    assert problems(document) == ()
+    assert find_document_errors(document) == ()
     typed(app, stage, document, preview="yes")
     typed(app, stage, document)
-    kept = db.read(drafting.draft, stage.staff, letter_id=stage.letter_id).sections["en"][0].blocks
+    kept = (
+        db.read(drafting.parse_working_copy, stage.staff, letter_id=stage.letter_id).sections["en"][0].blocks
+    )
     assert [block.text for block in kept] == [*HARMLESS.values(), "Stop."]
     stage.publish("Hostile.")
     for place, reader in READERS.items():
         read = bare(reader(app, stage, document))
         for name, text in HARMLESS.items():
-            words = takewhile(lambda span: span.kind is not SpanKind.note, spans(text))
+            words = takewhile(lambda span: span.kind is not SpanKind.note, parse_spans(text))
             assert bare("".join(span.text for span in words)) in read, f"{name} is not whole on {place}"
 
 
 @pytest.mark.asvs("1.1.2", "2.2.1")
-def test_what_cannot_be_printed_is_kept_and_named_with_its_place(app: Flask, stage: Stage) -> None:
+def test_what_cannot_be_printed_is_kept_and_named_with_its_place(app: Flask, stage: SignoffScenario) -> None:
     document = letter_of({name: text for name, (text, _) in REFUSED.items()})
     typed(app, stage, document, preview="yes")
     shown = text_of(page(typed(app, stage, document)))
-    found = {problem.where: problem.sentence.render("en") for problem in problems(document)}
+    found = {problem.where: problem.sentence.render("en") for problem in find_document_errors(document)}
     for n, (name, (_, why)) in enumerate(REFUSED.items(), 1):
         assert why in found[f"en/standing/p{n}"], name
         assert f"{found[f'en/standing/p{n}']}" in shown, name
@@ -182,7 +184,7 @@ def test_what_cannot_be_printed_is_kept_and_named_with_its_place(app: Flask, sta
 @pytest.mark.parametrize("name", NOT_BY_FORM)
 def test_what_no_form_lets_in_is_refused_from_elsewhere_too(name: str) -> None:
     text, why = NOT_BY_FORM[name]
-    (problem, _japanese) = problems(letter_of({name: text}))
+    (problem, _japanese) = find_document_errors(letter_of({name: text}))
     assert problem.where == "en/standing/p1"
     assert why in problem.sentence.render("en")
 
@@ -197,7 +199,7 @@ def test_a_subject_is_one_line_of_a_mail() -> None:
         "round_id": "r", "revision_digest": "sha256:0", "member": {}, "reader": "",
     }  # fmt: skip
     mail = SimpleNamespace(base_url="https://portal.association.example", timezone="Asia/Tokyo")
-    subject, text = delivery.written("signoffs/opened", "en", context, mail)
+    subject, text = delivery.render_email("signoffs/opened", "en", context, mail)
     assert subject.splitlines() == [subject]
     assert "Bcc" not in subject
     assert "<b>%(n)s</b> {{ 7 }}" in text

@@ -8,24 +8,24 @@ from portal.core.errors import Conflict, Forbidden, NotFound, StaleDataError, Va
 from portal.core.permissions import Role
 from portal.drafting import service as drafting
 from portal.drafting.models import RevisionKind
-from portal.drafting.service import StaleText
-from portal.drafting.text.redline import Change
+from portal.drafting.service import StaleTextError
+from portal.drafting.text.redline import DiffKind
 from tests.conftest import make_act
-from tests.signoffs.stage import AT, DUE, EXAMPLE, LATER, set_the_stage
+from tests.signoffs.stage import AT, DUE, EXAMPLE, LATER, build_scenario
 
 
 @pytest.fixture
 def stage(database):
-    return set_the_stage(2)
+    return build_scenario(2)
 
 
 @pytest.fixture
 def lite(database):
-    return set_the_stage(2)
+    return build_scenario(2)
 
 
 def copy_of(stage):
-    return db.read(drafting.working_copy, stage.staff, letter_id=stage.letter_id)
+    return db.read(drafting.get_working_copy, stage.staff, letter_id=stage.letter_id)
 
 
 def save(stage, versions=None, **texts):
@@ -34,7 +34,7 @@ def save(stage, versions=None, **texts):
 
 
 def test_a_letter_is_composed_from_the_brief(stage):
-    view = db.read(drafting.letter, stage.staff, letter_id=stage.letter_id)
+    view = db.read(drafting.get_letter, stage.staff, letter_id=stage.letter_id)
     assert view.number == 1
     assert view.languages == ("en", "ja")
     assert view.latest.number == 1
@@ -44,7 +44,7 @@ def test_a_letter_is_composed_from_the_brief(stage):
     assert second.number == 2
     assert second.title == view.brief["title"]
     assert [
-        one.number for one in db.read(drafting.letters_of, stage.staff, campaign_id=stage.campaign_id)
+        one.number for one in db.read(drafting.list_letters, stage.staff, campaign_id=stage.campaign_id)
     ] == [2, 1]
 
 
@@ -52,7 +52,7 @@ def test_a_stale_save_is_refused_with_both_texts(stage):
     shown = {code: one.version for code, one in copy_of(stage).items()}
     text = copy_of(stage)["en"].text
     save(stage, shown, en=text + "\nMine.\n")
-    with pytest.raises(StaleText) as caught:
+    with pytest.raises(StaleTextError) as caught:
         save(stage, shown, en=text + "\nYours.\n")
     assert "Mine." in caught.value.theirs.text
     assert "Yours." in caught.value.yours
@@ -74,7 +74,7 @@ def test_publishing_makes_an_immutable_numbered_revision(stage):
     assert view.number == 2
     assert view.digest == view.document.digest
     assert view.kind is RevisionKind.material
-    again = db.read(drafting.revision, stage.staff, revision_id=view.id)
+    again = db.read(drafting.get_revision, stage.staff, revision_id=view.id)
     assert again == view
     with pytest.raises(sa.exc.DBAPIError, match="append-only"), db.transaction() as session:
         session.execute(sa.text("UPDATE revision SET note = 'x'"))
@@ -84,7 +84,7 @@ def test_a_paragraph_keeps_its_id_while_others_come_and_go(stage):
     def blocks(view):
         return {block.text: block.id for block in view.document.sections["en"][0].blocks}
 
-    first = db.read(drafting.revision, stage.staff, revision_id=latest(stage).id)
+    first = db.read(drafting.get_revision, stage.staff, revision_id=latest(stage).id)
     heading = first.document.sections["en"][0].id
     new = {"en": "Something new stands before it.", "ja": "その前に新しい段落が入ります。"}
     second = stage.publish(
@@ -104,19 +104,21 @@ def test_a_paragraph_keeps_its_id_while_others_come_and_go(stage):
 
 
 def latest(stage):
-    return db.read(drafting.letter, stage.staff, letter_id=stage.letter_id).latest
+    return db.read(drafting.get_letter, stage.staff, letter_id=stage.letter_id).latest
 
 
 def changed(stage):
-    lines = db.read(drafting.draft_changes, stage.staff, letter_id=stage.letter_id)
-    return [line for some in lines.values() for line in some if line.change is not Change.same]
+    lines = db.read(drafting.compare_working_copy, stage.staff, letter_id=stage.letter_id)
+    return [line for some in lines.values() for line in some if line.change is not DiffKind.same]
 
 
 def test_publishing_is_refused_where_the_text_moved_or_is_not_fit(lite):
     versions = {code: one.version for code, one in copy_of(lite).items()}
 
     def publish(note="A note.", versions=versions):
-        return db.run(drafting.publish, lite.staff, letter_id=lite.letter_id, versions=versions, note=note)
+        return db.run(
+            drafting.publish_revision, lite.staff, letter_id=lite.letter_id, versions=versions, note=note
+        )
 
     with pytest.raises(Conflict, match="Nothing has changed"):
         publish()
@@ -130,41 +132,41 @@ def test_publishing_is_refused_where_the_text_moved_or_is_not_fit(lite):
     assert caught.value.problems[0].where == "ja"
     save(lite, en="nonsense")
     with pytest.raises(ValidationError) as caught:
-        db.read(drafting.draft, lite.staff, letter_id=lite.letter_id)
+        db.read(drafting.parse_working_copy, lite.staff, letter_id=lite.letter_id)
     assert caught.value.problems[0].where == "en/line 1"
 
 
 def test_the_changes_between_revisions(lite):
-    first = db.read(drafting.letter, lite.staff, letter_id=lite.letter_id).latest
+    first = db.read(drafting.get_letter, lite.staff, letter_id=lite.letter_id).latest
     save(lite, **{code: one.text.replace(DUE, LATER) for code, one in copy_of(lite).items()})
-    lines = db.read(drafting.draft_changes, lite.staff, letter_id=lite.letter_id)
-    assert sum(line.change is not Change.same for line in lines["ja"]) == 2
+    lines = db.read(drafting.compare_working_copy, lite.staff, letter_id=lite.letter_id)
+    assert sum(line.change is not DiffKind.same for line in lines["ja"]) == 2
     second = lite.publish()
-    old, new, lines = db.read(drafting.changes, lite.staff, old_id=first.id, new_id=second.id)
+    old, new, lines = db.read(drafting.compare_revisions, lite.staff, old_id=first.id, new_id=second.id)
     assert (old.number, new.number) == (1, 2)
     assert set(lines) == {"en", "ja"}
 
 
 def test_members_read_what_is_published_in_their_campaigns(stage):
     me = stage.signatories[stage.member_ids[0]]
-    (view,) = db.read(drafting.letters_of, me, campaign_id=stage.campaign_id)
-    revision = db.read(drafting.revision, me, revision_id=view.latest.id)
-    assert db.read(drafting.has_read, me, revision_id=revision.id) is None
+    (view,) = db.read(drafting.list_letters, me, campaign_id=stage.campaign_id)
+    revision = db.read(drafting.get_revision, me, revision_id=view.latest.id)
+    assert db.read(drafting.get_read_time, me, revision_id=revision.id) is None
     db.run(drafting.confirm_read, me, revision_id=revision.id)
     db.run(drafting.confirm_read, me, revision_id=revision.id)
-    assert db.read(drafting.has_read, me, revision_id=revision.id) == AT
-    assert db.read(lambda session, _act: drafting.readers(session, revision.id), stage.staff) == {
-        stage.member_ids[0]: AT
-    }
+    assert db.read(drafting.get_read_time, me, revision_id=revision.id) == AT
+    assert db.read(
+        lambda session, _act: drafting.list_revision_readers(session, revision.id), stage.staff
+    ) == {stage.member_ids[0]: AT}
     with pytest.raises(Forbidden):
-        db.read(drafting.working_copy, me, letter_id=stage.letter_id)
+        db.read(drafting.get_working_copy, me, letter_id=stage.letter_id)
     with pytest.raises(Forbidden):
         db.run(drafting.save_texts, me, letter_id=stage.letter_id, texts={}, versions={})
     stranger = make_act(Role.manager, member_id="f" * 32, at=AT)
     for query, kw in [
-        (drafting.letter, {"letter_id": stage.letter_id}),
-        (drafting.letters_of, {"campaign_id": stage.campaign_id}),
-        (drafting.revision, {"revision_id": revision.id}),
+        (drafting.get_letter, {"letter_id": stage.letter_id}),
+        (drafting.list_letters, {"campaign_id": stage.campaign_id}),
+        (drafting.get_revision, {"revision_id": revision.id}),
         (drafting.confirm_read, {"revision_id": revision.id}),
     ]:
         with pytest.raises(NotFound):
@@ -172,19 +174,19 @@ def test_members_read_what_is_published_in_their_campaigns(stage):
 
 
 def test_an_unpublished_letter_is_not_the_members(lite):
-    from portal.drafting.composition.brief import read_toml
+    from portal.drafting.composition.brief import brief_from_toml
 
-    brief = read_toml(EXAMPLE.encode())
+    brief = brief_from_toml(EXAMPLE.encode())
     second = db.run(drafting.create_letter, lite.staff, campaign_id=lite.campaign_id, brief=brief)
     me = lite.signatories[lite.member_ids[0]]
-    assert [one.number for one in db.read(drafting.letters_of, me, campaign_id=lite.campaign_id)] == [1]
+    assert [one.number for one in db.read(drafting.list_letters, me, campaign_id=lite.campaign_id)] == [1]
     with pytest.raises(NotFound):
-        db.read(drafting.letter, me, letter_id=second.id)
+        db.read(drafting.get_letter, me, letter_id=second.id)
 
 
 def test_an_abandoned_letter_rests(lite):
-    db.run(drafting.abandon, lite.staff, letter_id=lite.letter_id)
-    db.run(drafting.abandon, lite.staff, letter_id=lite.letter_id)
+    db.run(drafting.mark_letter_abandoned, lite.staff, letter_id=lite.letter_id)
+    db.run(drafting.mark_letter_abandoned, lite.staff, letter_id=lite.letter_id)
     with pytest.raises(Conflict, match="given up"):
         save(lite, en="# New\n")
     with pytest.raises(Conflict, match="given up"):
@@ -194,6 +196,6 @@ def test_an_abandoned_letter_rests(lite):
 def test_a_bad_brief_makes_no_letter(lite):
     with pytest.raises(ValidationError):
         db.run(drafting.create_letter, lite.staff, campaign_id=lite.campaign_id, brief={"languages": ["en"]})
-    brief = db.read(drafting.letter, lite.staff, letter_id=lite.letter_id).brief
+    brief = db.read(drafting.get_letter, lite.staff, letter_id=lite.letter_id).brief
     with pytest.raises(NotFound):
         db.run(drafting.create_letter, lite.staff, campaign_id="0" * 32, brief=brief)

@@ -11,15 +11,15 @@ from portal.core.actor import system_actor
 from portal.core.digest import digest_bytes
 from portal.core.errors import ValidationError
 from portal.drafting import service as drafting
-from portal.drafting.composition.brief import read_toml
-from portal.drafting.composition.missing_exhibits import described
+from portal.drafting.composition.brief import brief_from_toml
+from portal.drafting.composition.missing_exhibits import list_missing_exhibits
 from portal.drafting.wizard import examples
 from portal.evidence import service as evidence
 from portal.members import service as members
 from tests.application.html_checks import page, text_of
-from tests.application.small_app import seated, submit
+from tests.application.small_app import client_with_new_seat, submit
 from tests.evidence.test_service import add, files, stage
-from tests.works.sample_lists import set_stage
+from tests.works.sample_lists import make_works_scenario
 
 __all__ = ["files", "stage"]
 
@@ -32,18 +32,20 @@ def compose(stage, change=lambda brief: brief):
         members.set_association(
             session, system_actor(act.at), names=names, code="FCA", address={}, contact="a@alliance.example"
         )
-        brief = change(read_toml(examples.example("brief.toml", datetime.now(UTC).date()).encode()))
+        brief = change(
+            brief_from_toml(examples.load_example_brief("brief.toml", datetime.now(UTC).date()).encode())
+        )
         return drafting.create_letter(session, act, campaign_id=stage.campaign_id, brief=brief)
 
     return db.run(write, stage.staff)
 
 
 def kept(stage):
-    return db.read(lambda session, _act: evidence.exhibits(session, stage.campaign_id), stage.staff)
+    return db.read(lambda session, _act: evidence.load_exhibits(session, stage.campaign_id), stage.staff)
 
 
 def waiting(stage):
-    return [one.number for one in db.read(described, stage.staff, stage.campaign_id)]
+    return [one.number for one in db.read(list_missing_exhibits, stage.staff, stage.campaign_id)]
 
 
 def a_file(text):
@@ -84,7 +86,7 @@ def test_a_brief_that_knows_the_file_takes_no_other(stage, files):
 
 def test_a_letter_that_was_given_up_asks_for_nothing(stage):
     letter = compose(stage)
-    db.run(drafting.abandon, stage.staff, letter_id=letter.id)
+    db.run(drafting.mark_letter_abandoned, stage.staff, letter_id=letter.id)
     assert waiting(stage) == []
 
 
@@ -92,16 +94,16 @@ def test_a_letter_that_was_given_up_asks_for_nothing(stage):
 
 
 def test_only_the_files_have_to_be_chosen_and_the_draft_follows(app):
-    stage = set_stage()
+    stage = make_works_scenario()
     letter = compose(stage)
-    staff = seated(app, stage.staff)
+    staff = client_with_new_seat(app, stage.staff)
     address = f"/campaigns/{stage.campaign_id}/exhibits/several?letter={letter.id}"
     given = {f"exhibit{n}-file": a_file(f"capture {n}") for n in (1, 2, 3, 4)}
     answer = send(staff, address, **given)
     assert (answer.status_code, answer.location) == (303, f"/drafts/{letter.id}/edit")
     first, *_, last = kept(stage)
-    (known, *_, notice) = read_toml(
-        examples.example("brief.toml", datetime.now(UTC).date()).encode()
+    (known, *_, notice) = brief_from_toml(
+        examples.load_example_brief("brief.toml", datetime.now(UTC).date()).encode()
     ).exhibits
     assert first == replace(
         first, number=1, title=dict(known.title), note=dict(known.note), captured_at=known.captured_at, url=known.url,
@@ -111,9 +113,9 @@ def test_only_the_files_have_to_be_chosen_and_the_draft_follows(app):
 
 
 def test_what_was_accepted_stays_and_what_is_missing_is_said(app):
-    stage = set_stage()
+    stage = make_works_scenario()
     compose(stage)
-    staff = seated(app, stage.staff)
+    staff = client_with_new_seat(app, stage.staff)
     address = f"/campaigns/{stage.campaign_id}/exhibits/several"
     none = send(staff, address)
     assert none.status_code == 422
@@ -138,8 +140,8 @@ def test_what_was_accepted_stays_and_what_is_missing_is_said(app):
 
 
 def test_without_a_brief_there_are_empty_rows_and_those_left_empty_count_for_nothing(app):
-    stage = set_stage()
-    staff = seated(app, stage.staff)
+    stage = make_works_scenario()
+    staff = client_with_new_seat(app, stage.staff)
     address = f"/campaigns/{stage.campaign_id}/exhibits/several"
     assert "Nothing was chosen yet." in submit(staff, address).text
     row = {"title_en": "A clip", "captured_at": "2026-11-01T10:00"}
@@ -153,15 +155,20 @@ def test_without_a_brief_there_are_empty_rows_and_those_left_empty_count_for_not
 
 
 def test_it_is_the_staffs(app):
-    stage = set_stage()
-    assert seated(app, stage.one).get(f"/campaigns/{stage.campaign_id}/exhibits/several").status_code == 403
+    stage = make_works_scenario()
+    assert (
+        client_with_new_seat(app, stage.one)
+        .get(f"/campaigns/{stage.campaign_id}/exhibits/several")
+        .status_code
+        == 403
+    )
 
 
 def test_the_letter_numbers_its_exhibits_as_the_text_does():
     from portal.letters.record import schema as records
 
-    given = records.Exhibit(
+    given = records.ExhibitRecord(
         title={"en": "A clip"}, captured_at="2026-10-01T00:00:00Z", sha256="sha256:0", number=4
     )
-    assert records._exhibit(1, given)["number"] == 4
-    assert records._exhibit(1, replace(given, number=None))["number"] == 1
+    assert records._serialize_exhibit(1, given)["number"] == 4
+    assert records._serialize_exhibit(1, replace(given, number=None))["number"] == 1

@@ -12,21 +12,21 @@ from portal import db
 from portal.core.digest import digest_bytes
 from portal.core.errors import Conflict, Forbidden, NotFound, ValidationError
 from portal.evidence import service as evidence
-from portal.lib.storage.backend import Folder
+from portal.lib.storage.backend import FolderBackend
 from portal.lib.storage.store import FileStore
 from tests.application.html_checks import page, text_of
-from tests.application.small_app import seated, submit
-from tests.works.sample_lists import AT, Stage, set_stage
+from tests.application.small_app import client_with_new_seat, submit
+from tests.works.sample_lists import AT, WorksScenario, make_works_scenario
 
 
 @pytest.fixture
 def files(tmp_path: Path) -> FileStore:
-    return FileStore(Folder(tmp_path / "files"))
+    return FileStore(FolderBackend(tmp_path / "files"))
 
 
 @pytest.fixture
-def stage(database) -> Stage:
-    return set_stage()
+def stage(database) -> WorksScenario:
+    return make_works_scenario()
 
 
 def add(stage, files, act=None, **changes):
@@ -37,7 +37,9 @@ def add(stage, files, act=None, **changes):
         "file_name": "clip.mp4",
         **changes,
     }
-    return db.run(evidence.add, act or stage.staff, campaign_id=stage.campaign_id, files=files, **values)
+    return db.run(
+        evidence.add_exhibit, act or stage.staff, campaign_id=stage.campaign_id, files=files, **values
+    )
 
 
 # --- the store ------------------------------------------------------------------------------------
@@ -111,22 +113,22 @@ def test_exhibits_are_numbered_and_stay(stage, files):
     [{"title": {}}, {"title": {"en": " "}}, {"data": b""}, {"captured_at": AT + timedelta(minutes=1)}],
 )
 def test_what_is_not_whole_is_refused(database, files, changes):
-    stage = set_stage()
+    stage = make_works_scenario()
     with pytest.raises(ValidationError):
         add(stage, files, **changes)
-    assert db.read(lambda s, _a: evidence.exhibits(s, stage.campaign_id), stage.staff) == ()
+    assert db.read(lambda s, _a: evidence.load_exhibits(s, stage.campaign_id), stage.staff) == ()
 
 
 def test_who_reads_and_who_adds(stage, files):
     made = add(stage, files)
     for act in (stage.one, stage.staff):
-        assert db.read(evidence.exhibit, act, exhibit_id=made.id) == made
+        assert db.read(evidence.get_exhibit, act, exhibit_id=made.id) == made
     for use in (
-        lambda: db.read(evidence.exhibit, stage.stranger, exhibit_id=made.id),
+        lambda: db.read(evidence.get_exhibit, stage.stranger, exhibit_id=made.id),
         lambda: db.read(evidence.list_exhibits, stage.stranger, campaign_id=stage.campaign_id),
-        lambda: db.read(evidence.exhibit, stage.asked, exhibit_id=made.id),
+        lambda: db.read(evidence.get_exhibit, stage.asked, exhibit_id=made.id),
         lambda: db.read(evidence.list_exhibits, stage.asked, campaign_id=stage.campaign_id),
-        lambda: db.read(evidence.exhibit, stage.staff, exhibit_id="0" * 32),
+        lambda: db.read(evidence.get_exhibit, stage.staff, exhibit_id="0" * 32),
     ):
         with pytest.raises(NotFound):
             use()
@@ -151,7 +153,7 @@ def test_exhibits_added_at_once_get_numbers_of_their_own(stage, files):
     for thread in threads:
         thread.join()
     assert errors == []
-    found = db.read(lambda s, _a: evidence.exhibits(s, stage.campaign_id), stage.staff)
+    found = db.read(lambda s, _a: evidence.load_exhibits(s, stage.campaign_id), stage.staff)
     assert [one.number for one in found] == [1, 2, 3, 4, 5, 6]
 
 
@@ -160,8 +162,10 @@ def test_exhibits_added_at_once_get_numbers_of_their_own(stage, files):
 
 @pytest.mark.asvs("3.2.1", "5.4.1")
 def test_staff_add_and_participants_look_and_download(app):
-    stage = set_stage()
-    staff, one, stranger = (seated(app, act) for act in (stage.staff, stage.one, stage.stranger))
+    stage = make_works_scenario()
+    staff, one, stranger = (
+        client_with_new_seat(app, act) for act in (stage.staff, stage.one, stage.stranger)
+    )
     home = f"/campaigns/{stage.campaign_id}/exhibits"
     assert "There is no exhibit yet." in text_of(page(one.get(home).text))
     fields = {"title_en": "A <b>clip", "captured_at": "2026-11-01T10:00", "url": "https://product.example/1"}
@@ -170,7 +174,7 @@ def test_staff_add_and_participants_look_and_download(app):
     assert submit(staff, f"{home}/new", **fields, file=hostile).status_code == 303
     text = text_of(page(one.get(home).text))
     assert "A <b>clip" in text
-    (made,) = db.read(lambda s, _a: evidence.exhibits(s, stage.campaign_id), stage.staff)
+    (made,) = db.read(lambda s, _a: evidence.load_exhibits(s, stage.campaign_id), stage.staff)
     assert made.captured_at == datetime(2026, 11, 1, 1, 0, tzinfo=UTC)  # typed in the association's time zone
     answer = one.get(f"/exhibits/{made.id}/file")
     assert answer.data == b"<script>alert(1)</script>"

@@ -14,19 +14,19 @@ from werkzeug.datastructures import FileStorage
 from werkzeug.test import encode_multipart
 
 from portal.core.ids import new_id
-from tests.faults.coalition import Seated
-from tests.support.sessions import begin, next_code
+from tests.faults.coalition import SeatedUser
+from tests.support.sessions import next_code, start_test_session
 
 
-def cookie_for(app: Flask, who: Seated) -> str:
+def cookie_for(app: Flask, who: SeatedUser) -> str:
     """Open a two-factor session for *who* and return its cookie value."""
-    entered = begin(who.person_id, who.seat_id)
+    entered = start_test_session(who.person_id, who.seat_id)
     signer = app.session_interface.get_signing_serializer(app)  # type: ignore[attr-defined]
     return str(signer.dumps({"_user_id": entered.token, "_fresh": True}))
 
 
 @dataclass(frozen=True)
-class Answered:
+class PortalResponse:
     """A response: its status, redirect path and text."""
 
     status: int
@@ -46,15 +46,15 @@ class Browser:
     """The local source IP address, or empty for any."""
     _line: http.client.HTTPSConnection | None = None
 
-    def get(self, path: str) -> Answered:
+    def get(self, path: str) -> PortalResponse:
         """Load a page."""
         return self._ask("GET", path)
 
-    def post(self, path: str, fields: Mapping[str, str]) -> Answered:
+    def post(self, path: str, fields: Mapping[str, str]) -> PortalResponse:
         """Send a form."""
         return self._ask("POST", path, urlencode(fields).encode())
 
-    def verify(self, letter: bytes) -> Answered:
+    def verify(self, letter: bytes) -> PortalResponse:
         """Upload a file for verification, as a recipient of a letter would."""
         given = {**hidden_fields(self.get("/verify").text), "file": FileStorage(io.BytesIO(letter), "a.pdf")}
         mark, body = encode_multipart(given)
@@ -66,7 +66,7 @@ class Browser:
         path: str,
         body: bytes | None = None,
         kind: str = "application/x-www-form-urlencoded",
-    ) -> Answered:
+    ) -> PortalResponse:
         if self._line is None:
             parts = urlsplit(self.url)
             assert parts.hostname
@@ -88,7 +88,7 @@ class Browser:
         for given in answer.headers.get_all("Set-Cookie") or ():
             if match := re.match(r"__Host-rensho=([^;]+)", given):
                 self.cookie = match[1]
-        return Answered(answer.status, urlsplit(answer.getheader("Location") or "").path, text)
+        return PortalResponse(answer.status, urlsplit(answer.getheader("Location") or "").path, text)
 
 
 def hidden_fields(page: str) -> dict[str, str]:
@@ -154,10 +154,10 @@ def issue(staff: Browser, letter_id: str, code: str) -> str:
     return match[1]
 
 
-class Unacknowledged(Exception):  # noqa: N818 - names the outcome
+class Unacknowledged(Exception):
     """The portal responded without a receipt."""
 
-    def __init__(self, answer: Answered) -> None:
+    def __init__(self, answer: PortalResponse) -> None:
         problems = re.findall(
             r'(?:class="error[^>]*>.*?</p>|class="note note-bad.*?</div>)', answer.text, re.DOTALL
         )

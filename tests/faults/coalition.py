@@ -14,21 +14,21 @@ from portal.campaigns import service as campaigns
 from portal.config import from_environment
 from portal.core.actor import Actor, system_actor
 from portal.core.permissions import Role
-from portal.drafting.composition.brief import Brief, read_toml
+from portal.drafting.composition.brief import Brief, brief_from_toml
 from portal.drafting.wizard import examples
 from portal.identity import service as identity
 from portal.letters.installation import Installation
 from portal.members import service as members
 from portal.notifications import mailer
 from portal.rehearsal import scenario
-from portal.rehearsal.inputs import example_association
+from portal.rehearsal.inputs import load_example_association
 from portal.signoffs import service as signoffs
 
 WORKS = "作品名,英題,種別,発表年,地域\n夜間飛行{0},Night Flight {0},アニメ映画,2019,JP\n"
 
 
 @dataclass(frozen=True)
-class Seated:
+class SeatedUser:
     """A user with a seat, who can be signed in."""
 
     email: str
@@ -44,39 +44,39 @@ class Coalition:
     not issued.
     """
 
-    staff: Seated
-    signatories: Sequence[Seated]
+    staff: SeatedUser
+    signatories: Sequence[SeatedUser]
     vote: str
     letters: Sequence[str]
 
 
-def at_a_node(topology: Topology) -> AbstractContextManager[Flask]:
+def open_node_app(topology: Topology) -> AbstractContextManager[Flask]:
     """Open the application in this process, with the settings of the topology's first node."""
-    return portal_of(topology.environment(topology.nodes[0]))
+    return open_portal(topology.environment(topology.nodes[0]))
 
 
 @contextmanager
-def portal_of(environment: Mapping[str, str]) -> Iterator[Flask]:
+def open_portal(environment: Mapping[str, str]) -> Iterator[Flask]:
     """Yield the application with these settings, and make its database the current one."""
     app = create_app(from_environment(environment))
-    database = db.current()
+    database = db.get_database()
     try:
         yield app
     finally:
-        db.use(None)
-        mailer.configure(None)
+        db.set_database(None)
+        mailer.configure_mailer(None)
         database.dispose()
 
 
-def acting(who: Seated) -> Actor:
+def acting(who: SeatedUser) -> Actor:
     """Return an actor for *who*, with a fresh step-up proof."""
     now = datetime.now(UTC)
-    return scenario.acting(
-        db.read(lambda session, _act: members.seat(session, who.seat_id), system_actor(now)), now
+    return scenario.actor_for_seat(
+        db.read(lambda session, _act: members.load_seat(session, who.seat_id), system_actor(now)), now
     )
 
 
-def assemble(
+def build_coalition(
     house: Installation, *, companies: int, letters: int = 0, works: Callable[[int], str] = WORKS.format
 ) -> Coalition:
     """Create an association of *companies* with an open vote, and *letters* that are ready to issue.
@@ -86,20 +86,22 @@ def assemble(
     """
     now = datetime.now(UTC)
     system = system_actor(now - timedelta(days=2))
-    scenario.set_up_association(system, house, example_association()["association"])
+    scenario.set_up_association(system, house, load_example_association()["association"])
     roles = [Role.case_manager, Role.counsel, Role.administrator]
     staff = _seat(system, None, "staff", roles)
     officer = _seat(system, None, "officer", [Role.officer])
-    seats = [_company(scenario.acting(staff, now), number) for number in range(companies)]
-    facts = read_toml(examples.example("brief.toml", now.date()).encode(), "brief.toml")
+    seats = [_company(scenario.actor_for_seat(staff, now), number) for number in range(companies)]
+    facts = brief_from_toml(examples.load_example_brief("brief.toml", now.date()).encode(), "brief.toml")
     waiting = []
     for _ in range(letters):
         round_ = _vote(staff, seats[:3], facts, now, house, works)
         for seat in seats[:3]:
-            scenario.approve(scenario.acting(seat, now), round_.id)
-        db.run(signoffs.close_round, scenario.acting(staff, now), round_id=round_.id)
+            scenario.approve_round(scenario.actor_for_seat(seat, now), round_.id)
+        db.run(signoffs.close_round, scenario.actor_for_seat(staff, now), round_id=round_.id)
         shown = {"revision_digest": round_.revision_digest, "frame_digest": round_.frame_digest}
-        db.run(signoffs.countersign, scenario.acting(officer, now), round_id=round_.id, **shown)
+        db.run(
+            signoffs.countersign_letter, scenario.actor_for_seat(officer, now), round_id=round_.id, **shown
+        )
         waiting.append(round_.letter_id)
     vote = _vote(staff, seats, facts, now, house, works)
     return Coalition(_seated(staff), [_seated(signatory) for signatory in seats], vote.id, waiting)
@@ -109,7 +111,7 @@ def _seat(act: Actor, member_id: str | None, name: str, roles: Sequence[Role]) -
     person = db.run(
         identity.create_person, act, email=f"{name}@faults.example", name=f"Person {name}", language="en"
     )
-    db.run(identity.give_app, act, person_id=person.id)
+    db.run(identity.enrol_demo_authenticator, act, person_id=person.id)
     return db.run(
         members.add_seat,
         act,
@@ -139,15 +141,15 @@ def _vote(
     works: Callable[[int], str],
 ) -> signoffs.RoundView:
     """Create a campaign of these companies with their works, and open a round on its draft."""
-    act = scenario.acting(staff, now - timedelta(hours=1))
+    act = scenario.actor_for_seat(staff, now - timedelta(hours=1))
     member_ids = [seat.member_id for seat in seats if seat.member_id]
     campaign = scenario.set_up_campaign(act, facts, member_ids, "alphabetical")
     scenario.add_exhibits(act, house, campaign.id, facts)
     for number, seat in enumerate(seats):
-        own = scenario.acting(seat, now - timedelta(hours=1))
+        own = scenario.actor_for_seat(seat, now - timedelta(hours=1))
         assert seat.member_id
-        db.run(campaigns.answer, own, campaign_id=campaign.id, member_id=seat.member_id, join=True)
-        scenario.give_works(own, campaign.id, works(number).encode(), "works.csv")
+        db.run(campaigns.answer_invitation, own, campaign_id=campaign.id, member_id=seat.member_id, join=True)
+        scenario.submit_works_file(own, campaign.id, works(number).encode(), "works.csv")
     revision = scenario.publish_draft(act, campaign.id, facts, "First.")
     return db.run(
         signoffs.open_round,
@@ -158,5 +160,5 @@ def _vote(
     )
 
 
-def _seated(seat: members.SeatView) -> Seated:
-    return Seated(seat.email, seat.person_id, seat.id)
+def _seated(seat: members.SeatView) -> SeatedUser:
+    return SeatedUser(seat.email, seat.person_id, seat.id)

@@ -16,15 +16,15 @@ from pathlib import Path
 import sqlalchemy as sa
 from flask import Flask
 
-from deploy.loopback import Topology, children
+from deploy.loopback import Topology, list_child_pids
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.core.ids import new_id
-from portal.drafting.composition.brief import read_toml
+from portal.drafting.composition.brief import brief_from_toml
 from portal.drafting.wizard import examples
 from portal.rehearsal import scenario
 from tests.faults.clients import APPROVE, cookie_for, hidden_fields
-from tests.faults.coalition import WORKS, Coalition, acting, assemble, at_a_node
+from tests.faults.coalition import WORKS, Coalition, acting, build_coalition, open_node_app
 from tests.support.sessions import next_code
 
 TITLES = 20_000
@@ -45,7 +45,7 @@ class Meter:
     def _database(self) -> float:
         """Return the CPU time of PostgreSQL's processes, including those that have exited."""
         ticks = 0
-        for pid in (self.postmaster, *children(self.postmaster)):
+        for pid in (self.postmaster, *list_child_pids(self.postmaster)):
             try:
                 fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
             except FileNotFoundError:
@@ -55,7 +55,7 @@ class Meter:
 
     def bytes(self) -> int:
         """Return the size of the database's tables and indexes."""
-        with db.current().read.connect() as connection:
+        with db.get_database().read.connect() as connection:
             query = "SELECT sum(pg_total_relation_size(oid)) FROM pg_class WHERE relkind = 'r' AND relnamespace = 'public'::regnamespace"
             return int(connection.scalar(sa.text(query)) or 0)
 
@@ -91,19 +91,21 @@ def measure(meter: Meter, app: Flask, coalition: Coalition) -> None:
     head, _, row = WORKS.partition("\n")
     rows = "\n".join([head, *(row.strip().format(f" {number}") for number in range(TITLES))])
     member, staff = acting(coalition.signatories[1]), acting(coalition.staff)
-    facts = read_toml(examples.example("brief.toml", staff.at.date()).encode(), "brief.toml")
+    facts = brief_from_toml(examples.load_example_brief("brief.toml", staff.at.date()).encode(), "brief.toml")
     campaign_id = scenario.set_up_campaign(staff, facts, [str(member.member_id)], "alphabetical").id
-    db.run(campaigns.answer, member, campaign_id=campaign_id, member_id=member.member_id, join=True)
+    db.run(
+        campaigns.answer_invitation, member, campaign_id=campaign_id, member_id=member.member_id, join=True
+    )
     meter.of(
         f"a list of {TITLES:,} works",
         1,
-        lambda: scenario.give_works(member, campaign_id, rows.encode(), "works.csv"),
+        lambda: scenario.submit_works_file(member, campaign_id, rows.encode(), "works.csv"),
     )
     letters, house = iter(coalition.letters), app.extensions["rensho-house"]
     meter.of(
         "a letter, sealed and announced",
         len(coalition.letters),
-        lambda: scenario.issue(staff, next(letters), house, worker),
+        lambda: scenario.issue_letter(staff, next(letters), house, worker),
     )
 
 
@@ -113,9 +115,9 @@ def main() -> int:
     with (
         tempfile.TemporaryDirectory(prefix="rensho-") as name,
         Topology(Path(name), ("web1", "web2"), "postgres", apart=False) as topology,
-        at_a_node(topology) as app,
+        open_node_app(topology) as app,
     ):
-        coalition = assemble(app.extensions["rensho-house"], companies=8, letters=3)
+        coalition = build_coalition(app.extensions["rensho-house"], companies=8, letters=3)
         measure(Meter(topology.processes["primary"].pid), app, coalition)
     return 0
 

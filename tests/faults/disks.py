@@ -26,19 +26,19 @@ from portal import db
 from portal.app import create_app
 from portal.config import Settings
 from portal.core.ids import new_id
-from tests.support.programs import tool
+from tests.support.programs import require_program
 from tests.support.servers import free_port, running_portal
-from tests.support.sessions import begin
+from tests.support.sessions import start_test_session
 
 SECRET: Final = "s" * 40
-WRITING: Final = ("posix/io/rw/write", "posix/io/rw/pwrite", "posix/io/rw/ftruncate")
-KEEPING: Final = ("posix/io/sync/fsync", "posix/io/sync/fdatasync")
+WRITE_CALLS: Final = ("posix/io/rw/write", "posix/io/rw/pwrite", "posix/io/rw/ftruncate")
+SYNC_CALLS: Final = ("posix/io/sync/fsync", "posix/io/sync/fdatasync")
 FULL, BROKEN = 28, 5
 """ENOSPC and EIO."""
 
 
 @dataclass
-class Place:
+class FaultyInstallation:
     """An installation in *folder*, served at *url*. *app* is only for access to its database."""
 
     folder: Path
@@ -61,12 +61,12 @@ class Place:
             for name in names
             for word in ("-c", f"enable_random name={name},probability={probability},failinfo={why}")
         ]
-        subprocess.run([tool("fiu-ctrl"), *orders, *self._pipes], check=True, timeout=30)
+        subprocess.run([require_program("fiu-ctrl"), *orders, *self._pipes], check=True, timeout=30)
 
     def mend(self, names: Sequence[str]) -> None:
         """Stop injecting failures into these calls."""
         orders = [word for name in names for word in ("-c", f"disable name={name}")]
-        subprocess.run([tool("fiu-ctrl"), *orders, *self._pipes], check=True, timeout=30)
+        subprocess.run([require_program("fiu-ctrl"), *orders, *self._pipes], check=True, timeout=30)
 
     def titles(self) -> Counter[str]:
         """Count the exhibits by title."""
@@ -76,24 +76,24 @@ class Place:
 
 
 @contextmanager
-def installed(folder: Path) -> Iterator[Place]:
+def installed(folder: Path) -> Iterator[FaultyInstallation]:
     """Create an empty installation in *folder* and make its database the current one."""
     folder.mkdir(parents=True, exist_ok=True)
     settings = Settings(data_dir=folder, database_url=f"sqlite:///{folder / 'rensho.db'}", secret_key=SECRET)
     app = create_app(settings)
-    database = db.current()
-    db.migrate(database)
+    database = db.get_database()
+    db.run_migrations(database)
     try:
-        yield Place(folder, app, database)
+        yield FaultyInstallation(folder, app, database)
     finally:
-        db.use(None)
+        db.set_database(None)
         database.dispose()
 
 
 @contextmanager
-def served(place: Place) -> Iterator[Place]:
+def served(place: FaultyInstallation) -> Iterator[FaultyInstallation]:
     """Run the installation's portal under libfiu."""
-    libraries = Path(tool("fiu-ctrl")).parent.parent / "lib/fiu"
+    libraries = Path(require_program("fiu-ctrl")).parent.parent / "lib/fiu"
     own = {
         "RENSHO_SECRET_KEY": SECRET, "FIU_ENABLE": "", "FIU_CTRL_FIFO": str(place.folder.parent / "fiu"),
         "LD_PRELOAD": f"{libraries / 'fiu_run_preload.so'} {libraries / 'fiu_posix_preload.so'}",
@@ -106,7 +106,7 @@ def served(place: Place) -> Iterator[Place]:
 def seat_of(person_id: str) -> str:
     """Return the ID of a user's only seat."""
     seat = db.Base.metadata.tables["seat"].c
-    with db.current().readers() as session:
+    with db.get_database().readers() as session:
         return str(session.scalars(sa.select(seat.id).where(seat.person_id == person_id)).one())
 
 
@@ -114,7 +114,7 @@ def seat_of(person_id: str) -> str:
 
 
 @dataclass(frozen=True)
-class Answered:
+class DiskTestResponse:
     """A response: its status, redirect location and text."""
 
     status: int
@@ -132,12 +132,12 @@ class Browser:
     _token: str = ""
 
     @classmethod
-    def of(cls, place: Place, person_id: str, seat_id: str) -> Self:
-        token = begin(person_id, seat_id).token
+    def of(cls, place: FaultyInstallation, person_id: str, seat_id: str) -> Self:
+        token = start_test_session(person_id, seat_id).token
         signer: Any = place.app.session_interface.get_signing_serializer(place.app)  # type: ignore[attr-defined]
         return cls(place.url, str(signer.dumps({"_user_id": token, "_fresh": True, "language": "en"})))
 
-    def ask(self, path: str, fields: Mapping[str, str | tuple[str, bytes]] | None = None) -> Answered:
+    def ask(self, path: str, fields: Mapping[str, str | tuple[str, bytes]] | None = None) -> DiskTestResponse:
         """GET a page, or POST *fields* as multipart/form-data (RFC 7578). A file is ``(name, bytes)``."""
         parts = urlsplit(self.url)
         connection = HTTPConnection(parts.hostname or "", parts.port, timeout=self.seconds)
@@ -161,9 +161,9 @@ class Browser:
         for given in answer.headers.get_all("Set-Cookie") or ():
             if match := re.match(r"rensho=([^;]+)", given):
                 self.cookie = match[1]
-        return Answered(answer.status, answer.getheader("Location") or "", text)
+        return DiskTestResponse(answer.status, answer.getheader("Location") or "", text)
 
-    def fill(self, path: str, fields: Mapping[str, str | tuple[str, bytes]]) -> Answered:
+    def fill(self, path: str, fields: Mapping[str, str | tuple[str, bytes]]) -> DiskTestResponse:
         """Submit the form at *path*, first fetching a CSRF token if there is none yet."""
         if not self._token:
             page = self.ask(path)
@@ -182,7 +182,7 @@ def _part(mark: str, name: str, value: str | tuple[str, bytes]) -> bytes:
 
 
 @dataclass
-class Work:
+class ExhibitUploaders:
     """A context manager in which users keep uploading exhibits until it exits."""
 
     browsers: Sequence[Browser]

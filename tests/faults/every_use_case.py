@@ -27,12 +27,12 @@ from portal import db
 from portal.config import ROOT
 from portal.core.errors import PortalError
 from portal.db import transactions
-from tests.faults.failure_injection import BROKEN, between, fail
+from tests.faults.failure_injection import DATABASE_ERRORS, fail, intercept_statements
 from tests.support import db_snapshots
 
 KINDS = ("sqlite", "postgresql")
-_OF_MANY = {
-    "portal.api.routes._write",
+_DISPATCHERS = {
+    "portal.api.routes._run_write",
     "portal.members.views.accounts.person",
     "portal.cli.people._run_for_person",
 }
@@ -49,10 +49,10 @@ def name_of(use_case: Any) -> str:
 def use_cases() -> set[str]:
     """Return the names of all use cases passed to `db.run`, and of the API's write operations."""
     from portal.api.v1 import OPERATIONS
-    from portal.members.views.accounts import _DEEDS
+    from portal.members.views.accounts import _ACTIONS
 
     names = {name_of(operation.function) for operation in OPERATIONS.values() if operation.writes}
-    names |= {name_of(deed) for deed, _told in _DEEDS.values()}
+    names |= {name_of(deed) for deed, _told in _ACTIONS.values()}
     for path in (ROOT / "portal").rglob("*.py"):
         text, module = path.read_text("utf-8"), ".".join(path.relative_to(ROOT).with_suffix("").parts)
         if "db.run(" in text:
@@ -87,7 +87,7 @@ def _run_in(scope: ast.AST, prefix: str, outer: Mapping[str, Any]) -> Iterator[s
 
     for node in nodes:
         if isinstance(node, ast.Call) and ast.unparse(node.func) == "db.run":
-            yield from [] if prefix.removesuffix(".<locals>.") in _OF_MANY else resolve(node.args[0])
+            yield from [] if prefix.removesuffix(".<locals>.") in _DISPATCHERS else resolve(node.args[0])
     for node in inner:
         within = "" if isinstance(node, ast.ClassDef) else "<locals>."
         yield from _run_in(node, f"{prefix}{node.name}.{within}", names)
@@ -127,11 +127,11 @@ class Attempt:
     commits: int = 0
 
 
-class Campaign:
+class FaultInjector:
     """A replacement for the function that runs a use case in its transaction."""
 
     def __init__(self, ledger: Ledger, twin: db.Database) -> None:
-        self.ledger, self.twin, self.real = ledger, twin, transactions._run
+        self.ledger, self.twin, self.real = ledger, twin, transactions._run_with_retry
         self.attempts: dict[int, Attempt] = {}
         self.is_on, self.needs_twin = True, True
         self._twin_in_use = threading.Lock()
@@ -143,7 +143,7 @@ class Campaign:
         in_turn = threading.current_thread() is threading.main_thread() or has_request_context()
         if not (self.is_on and name.startswith("portal.") and repeatable and in_turn) or self._mine():
             return do()
-        needs_twin = self.needs_twin and db.current().is_sqlite
+        needs_twin = self.needs_twin and db.get_database().is_sqlite
         while True:
             failed, answer = self._attempt(Attempt(name, None), do)
             if not failed:
@@ -156,7 +156,7 @@ class Campaign:
         from tests.faults.routes import digests
 
         with self._twin_in_use:
-            db_snapshots.copy_all(db.current(), self.twin)
+            db_snapshots.copy_all(db.get_database(), self.twin)
             before = digests(self.twin)
             with suppress(PortalError):
                 while self._attempt(Attempt(name, self.twin), do)[0] not in {"COMMIT", ""}:
@@ -167,7 +167,7 @@ class Campaign:
         self.attempts[threading.get_ident()] = attempt
         try:
             answer = do()
-        except BROKEN:
+        except DATABASE_ERRORS:
             if not attempt.failed:
                 raise
             self._require(not attempt.commits, attempt.use_case, f"half done at {attempt.failed}")
@@ -207,13 +207,13 @@ class Campaign:
 
     def _database(self) -> db.Database:
         attempt = self._mine()
-        return (attempt and attempt.twin) or db.current()
+        return (attempt and attempt.twin) or db.get_database()
 
     @contextmanager
     def standing_in(self) -> Iterator[None]:
-        with pytest.MonkeyPatch.context() as patch, between(self._meet, self._committed):
-            patch.setattr(transactions, "_run", self.run)
-            patch.setattr(transactions, "current", self._database)
+        with pytest.MonkeyPatch.context() as patch, intercept_statements(self._meet, self._committed):
+            patch.setattr(transactions, "_run_with_retry", self.run)
+            patch.setattr(transactions, "get_database", self._database)
             yield
 
 
@@ -229,7 +229,7 @@ def _ledger(config: pytest.Config) -> Ledger:
 def campaign(request):
     from tests.conftest import _postgres
 
-    injector = Campaign(_ledger(request.config), _postgres(request))
+    injector = FaultInjector(_ledger(request.config), _postgres(request))
     with injector.standing_in():
         yield injector
     injector.twin.dispose()

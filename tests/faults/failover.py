@@ -15,12 +15,19 @@ from contextlib import nullcontext
 from dataclasses import dataclass
 from pathlib import Path
 
-from deploy.loopback import Topology, wait
-from tests.faults.coalition import assemble, at_a_node
+from deploy.loopback import Topology, wait_until
+from tests.faults.coalition import build_coalition, open_node_app
 from tests.faults.hosts import NODES, Hosts
-from tests.faults.workload import Count, People, Work, count, finish, in_inboxes
+from tests.faults.workload import (
+    AcknowledgedWork,
+    SimulatedUsers,
+    WorkloadAudit,
+    audit_work,
+    count_delivered_files,
+    finish_pending_jobs,
+)
 
-LONGEST = 15.0
+MAX_DOWNTIME = 15.0
 """Seconds after the promotion within which every signatory must succeed again."""
 
 
@@ -43,19 +50,21 @@ class Outage:
         )
 
 
-def lose_the_standby(people: People) -> tuple[int, float]:
+def lose_the_standby(people: SimulatedUsers) -> tuple[int, float]:
     """Kill and rebuild the standby. Return the number of rejections and the seconds that reads took."""
     topology, read = people.topology, people.reader()
     topology.kill("standby")
     refused, seconds = people.await_refusals("second copy"), read()
-    wait("the alarm", lambda: not topology.answers())
+    wait_until("the alarm", lambda: not topology.answers())
     (topology.folder / "standby" / "copied.whole").unlink()
     topology.start_standby()
     people.await_everybody()
     return refused, seconds
 
 
-def campaign(letters: int, *, silent: bool = False, noticed: float = 1.0) -> tuple[Outage, Work, Count]:
+def run_failover(
+    letters: int, *, silent: bool = False, noticed: float = 1.0
+) -> tuple[Outage, AcknowledgedWork, WorkloadAudit]:
     """Run one failover and return the outage, the acknowledged work and the audit of it.
 
     *noticed* is the delay in seconds before the standby is promoted.
@@ -63,10 +72,10 @@ def campaign(letters: int, *, silent: bool = False, noticed: float = 1.0) -> tup
     with (
         tempfile.TemporaryDirectory(prefix="rensho-") as name,
         Hosts(Path(name), {"primary": "data"}, "pair") if silent else Topology(Path(name), NODES) as topology,
-        at_a_node(topology) as app,
+        open_node_app(topology) as app,
     ):
-        coalition = assemble(app.extensions["rensho-house"], companies=8, letters=letters)
-        people = People(topology, app, coalition)
+        coalition = build_coalition(app.extensions["rensho-house"], companies=8, letters=letters)
+        people = SimulatedUsers(topology, app, coalition)
         with people.working(pause=0.3, between_letters=None) as work:
             people.await_everybody()
             refused, reading = lose_the_standby(people)
@@ -77,12 +86,16 @@ def campaign(letters: int, *, silent: bool = False, noticed: float = 1.0) -> tup
                 time.sleep(noticed)
                 topology.promote()
                 away = people.await_everybody()
-            wait("the portal", topology.answers, 90)
+            wait_until("the portal", topology.answers, 90)
             people.await_the_worker()
         for node in NODES:
             topology.kill(node)
-        finish(app)
-        return Outage(refused, reading, away), work, count(app, coalition, work, in_inboxes(topology.folder))
+        finish_pending_jobs(app)
+        return (
+            Outage(refused, reading, away),
+            work,
+            audit_work(app, coalition, work, count_delivered_files(topology.folder)),
+        )
 
 
 def main() -> int:
@@ -96,9 +109,9 @@ def main() -> int:
     logging.getLogger("portal.db").setLevel(logging.ERROR)  # Database outages are expected here.
     fine = True
     for _ in range(options.times):
-        outage, work, audit = campaign(options.letters, silent=options.silent)
+        outage, work, audit = run_failover(options.letters, silent=options.silent)
         print(outage, work, audit, sep="\n", flush=True)
-        fine &= audit.is_clean and outage.away <= LONGEST
+        fine &= audit.is_clean and outage.away <= MAX_DOWNTIME
     return 0 if fine else 1
 
 

@@ -14,15 +14,15 @@ import pytest
 from sqlalchemy.engine.default import DefaultDialect
 from sqlalchemy.exc import DBAPIError
 
-from portal.core.errors import Unreachable
+from portal.core.errors import DatabaseUnreachableError
 
-BROKEN = (DBAPIError, Unreachable)
+DATABASE_ERRORS = (DBAPIError, DatabaseUnreachableError)
 """The exceptions that a failure raises in the caller of a use case."""
-_ASKED = ("do_execute", "do_executemany", "do_execute_no_params")
+_EXECUTE_METHODS = ("do_execute", "do_executemany", "do_execute_no_params")
 
 
 @dataclass
-class Failing:
+class StatementFailer:
     """An injector that fails the *nth* statement and, if *lasting*, all later ones.
 
     ``failed`` lists the failed statements, and ``commits`` counts the committed transactions.
@@ -61,7 +61,7 @@ def fail(connection: Any) -> NoReturn:
 
 
 @contextmanager
-def between(meet: Callable[[str, Any], None], committed: Callable[[], None]) -> Iterator[None]:
+def intercept_statements(meet: Callable[[str, Any], None], committed: Callable[[], None]) -> Iterator[None]:
     """Intercept the database drivers. *meet* is called before each statement, with its connection."""
     copy = psycopg.Cursor.copy
 
@@ -83,7 +83,7 @@ def between(meet: Callable[[str, Any], None], committed: Callable[[], None]) -> 
         return copy(cursor, statement)
 
     with pytest.MonkeyPatch.context() as patch:
-        for name in _ASKED:
+        for name in _EXECUTE_METHODS:
             patch.setattr(DefaultDialect, name, asking(getattr(DefaultDialect, name)))
         patch.setattr(DefaultDialect, "do_commit", commit)
         patch.setattr(psycopg.Cursor, "copy", copying)
@@ -91,10 +91,10 @@ def between(meet: Callable[[str, Any], None], committed: Callable[[], None]) -> 
 
 
 @contextmanager
-def failing() -> Iterator[Failing]:
+def inject_failures() -> Iterator[StatementFailer]:
     """Yield an injector. Nothing fails until its ``begin`` method is called."""
-    injector = Failing()
-    with between(injector.meet, injector.committed):
+    injector = StatementFailer()
+    with intercept_statements(injector.meet, injector.committed):
         yield injector
 
 
@@ -104,7 +104,7 @@ def fail_each(fault, act):
         fault.begin(nth)
         try:
             answer = act()
-        except BROKEN:
+        except DATABASE_ERRORS:
             if not fault.failed:
                 raise
             assert fault.commits == 0, f"half done: {fault.failed}"

@@ -42,7 +42,7 @@ def certificate(folder: Path, name: str) -> Path:
     return path
 
 
-class Door:
+class FaultProxy:
     """A proxy at ``localhost:port`` that forwards to the port *behind*, unless `be` sets a failure.
 
     ``pause`` is the delay in seconds before the TLS handshake.

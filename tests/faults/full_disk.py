@@ -14,9 +14,16 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from deploy.loopback import Topology, program, wait
-from tests.faults.coalition import assemble, at_a_node
-from tests.faults.workload import Count, People, Work, count, finish, in_inboxes
+from deploy.loopback import Topology, find_program, wait_until
+from tests.faults.coalition import build_coalition, open_node_app
+from tests.faults.workload import (
+    AcknowledgedWork,
+    SimulatedUsers,
+    WorkloadAudit,
+    audit_work,
+    count_delivered_files,
+    finish_pending_jobs,
+)
 
 NODES = ("web1", "web2", "worker1")
 
@@ -25,14 +32,14 @@ NODES = ("web1", "web2", "worker1")
 def small_disk() -> Iterator[Path]:
     """Mount a 300 MB file system. Raises `subprocess.CalledProcessError` if that is not permitted."""
     with tempfile.TemporaryDirectory(prefix="rensho-") as name:
-        subprocess.run([program("mount"), "-t", "tmpfs", "-o", "size=300m", "tmpfs", name], check=True)
+        subprocess.run([find_program("mount"), "-t", "tmpfs", "-o", "size=300m", "tmpfs", name], check=True)
         try:
             yield Path(name)
         finally:
-            subprocess.run([program("umount"), "--lazy", name], check=True)
+            subprocess.run([find_program("umount"), "--lazy", name], check=True)
 
 
-def may_have_a_disk() -> bool:
+def can_mount_disk() -> bool:
     """Return True if mounting is permitted. In a container, even root often may not."""
     try:
         with small_disk():
@@ -42,7 +49,7 @@ def may_have_a_disk() -> bool:
 
 
 @contextmanager
-def full(disk: Path) -> Iterator[None]:
+def fill_disk(disk: Path) -> Iterator[None]:
     """Fill all free space on *disk* until the block exits."""
     with tempfile.TemporaryFile(dir=disk, buffering=0) as ballast:
         try:
@@ -54,33 +61,33 @@ def full(disk: Path) -> Iterator[None]:
         yield
 
 
-def campaign(database: str, times: int) -> tuple[int, Work, Count]:
+def run_full_disk(database: str, times: int) -> tuple[int, AcknowledgedWork, WorkloadAudit]:
     """Return the number of sign-offs rejected for lack of space, the acknowledged work and its audit."""
     kind = "sqlite" if database == "sqlite" else "postgres"
     settings = {"RENSHO_LOG": "json", "RENSHO_METRICS_TOKEN": "t" * 40}  # These also write to the disk.
     with (
         small_disk() as disk,
         Topology(disk, NODES, kind, apart=False, settings=settings) as topology,
-        at_a_node(topology) as app,
+        open_node_app(topology) as app,
     ):
-        coalition = assemble(app.extensions["rensho-house"], companies=8, letters=2)
-        people, refused = People(topology, app, coalition), 0
+        coalition = build_coalition(app.extensions["rensho-house"], companies=8, letters=2)
+        people, refused = SimulatedUsers(topology, app, coalition), 0
         with people.working(pause=0.3, between_letters=None) as work:
             people.await_everybody()
             read, processes = people.reader(), topology.living()
             for _ in range(times):
-                with full(disk):
+                with fill_disk(disk):
                     people.issue_the_rest()
                     refused += people.await_refusals("no room")
                     read()
                 people.await_everybody()
-                wait("the portal", topology.answers)
+                wait_until("the portal", topology.answers)
                 people.await_the_worker()
             assert topology.living() == processes, "a process has died"
         for node in NODES:
             topology.kill(node)
-        finish(app)
-        return refused, work, count(app, coalition, work, in_inboxes(disk))
+        finish_pending_jobs(app)
+        return refused, work, audit_work(app, coalition, work, count_delivered_files(disk))
 
 
 def main() -> int:
@@ -91,7 +98,7 @@ def main() -> int:
     options = parser.parse_args()
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # Stop the child processes on SIGTERM too.
     logging.getLogger("portal.db").setLevel(logging.CRITICAL)  # Disk-full errors are expected here.
-    refused, work, audit = campaign(options.database, options.times)
+    refused, work, audit = run_full_disk(options.database, options.times)
     print(f"full {options.times} times on {options.database}: {refused} sign-offs refused in words, pages and the check "
           f"of a letter answered, nothing started anew\n{work}\n{audit}")  # fmt: skip
     return 0 if audit.is_clean else 1

@@ -18,9 +18,16 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Final, Literal, Self
 
-from deploy.loopback import Topology, program, wait
-from tests.faults.coalition import assemble, at_a_node
-from tests.faults.workload import Count, People, Work, count, finish, in_inboxes
+from deploy.loopback import Topology, find_program, wait_until
+from tests.faults.coalition import build_coalition, open_node_app
+from tests.faults.workload import (
+    AcknowledgedWork,
+    SimulatedUsers,
+    WorkloadAudit,
+    audit_work,
+    count_delivered_files,
+    finish_pending_jobs,
+)
 
 NODES = ("web1", "web2", "worker1")
 HOSTS: Final[Mapping[str, str]] = {
@@ -33,16 +40,16 @@ NETWORKS = ("198.51.100", "203.0.113", "192.0.2")
 
 def ip(*words: str) -> None:
     """Run ``ip`` with these arguments. Raises `subprocess.CalledProcessError`."""
-    subprocess.run([program("ip"), *words], check=True, capture_output=True)
+    subprocess.run([find_program("ip"), *words], check=True, capture_output=True)
 
 
 def _free_network() -> str:
     """Return a prefix that neither this machine nor another run uses."""
-    routes = subprocess.run([program("ip"), "route"], check=True, capture_output=True, text=True).stdout
+    routes = subprocess.run([find_program("ip"), "route"], check=True, capture_output=True, text=True).stdout
     return next(prefix for prefix in NETWORKS if f"{prefix}." not in routes)
 
 
-def may_have_hosts() -> bool:
+def can_create_namespaces() -> bool:
     """Return True if network namespaces can be created. In a container, even root often may not."""
     mark = f"r{os.getpid()}-may"
     try:
@@ -75,9 +82,9 @@ class Hosts(Topology):
         """Return the command prefix that starts a process in its host's namespace."""
         if name not in self.hosts:
             return ()
-        start = (program("ip"), "netns", "exec", f"{self.mark}-{self.hosts[name]}")
+        start = (find_program("ip"), "netns", "exec", f"{self.mark}-{self.hosts[name]}")
         if name == "primary" and (owner := self.owner):
-            return (*start, program("setpriv"), f"--reuid={owner}", "--clear-groups")
+            return (*start, find_program("setpriv"), f"--reuid={owner}", "--clear-groups")
         return start
 
     def __enter__(self) -> Self:
@@ -109,9 +116,9 @@ class Hosts(Topology):
     def _clear(self) -> None:
         for host in self.numbers:
             subprocess.run(
-                [program("ip"), "netns", "del", f"{self.mark}-{host}"], check=False, capture_output=True
+                [find_program("ip"), "netns", "del", f"{self.mark}-{host}"], check=False, capture_output=True
             )
-        subprocess.run([program("ip"), "link", "del", self.mark], check=False, capture_output=True)
+        subprocess.run([find_program("ip"), "link", "del", self.mark], check=False, capture_output=True)
 
     @contextmanager
     def cut(self, host: str) -> Iterator[None]:
@@ -123,18 +130,20 @@ class Hosts(Topology):
             ip("link", "set", self._cable(host), "up")
 
 
-def campaign(cuts: int, *, seconds: float, letters: int, seed: int = 0) -> tuple[list[str], Work, Count]:
+def run_partitions(
+    cuts: int, *, seconds: float, letters: int, seed: int = 0
+) -> tuple[list[str], AcknowledgedWork, WorkloadAudit]:
     """Cause network partitions of up to *seconds*. Return them, the acknowledged work and its audit."""
     dice = random.Random(seed)
     with (
         tempfile.TemporaryDirectory(prefix="rensho-") as name,
         Hosts(Path(name)) as topology,
-        at_a_node(topology) as app,
+        open_node_app(topology) as app,
     ):
-        coalition = assemble(app.extensions["rensho-house"], companies=8, letters=letters)
-        people, pulled = People(topology, app, coalition), list[str]()
+        coalition = build_coalition(app.extensions["rensho-house"], companies=8, letters=letters)
+        people, pulled = SimulatedUsers(topology, app, coalition), list[str]()
         with people.working(pause=0.05) as work:
-            wait("the first sign-offs", lambda: len(work.signed) >= 8)
+            wait_until("the first sign-offs", lambda: len(work.signed) >= 8)
             for number in range(cuts):
                 host = sorted(topology.numbers)[number % 3]
                 length = dice.uniform(0.3, 1) * seconds
@@ -142,13 +151,13 @@ def campaign(cuts: int, *, seconds: float, letters: int, seed: int = 0) -> tuple
                     time.sleep(length)
                 pulled.append(f"{host} {length:.0f} s")
                 pulled[-1] += f" (everybody had signed {people.await_everybody():.1f} s later)"
-                wait("the portal", topology.answers, 90)
+                wait_until("the portal", topology.answers, 90)
                 people.await_staff()
                 people.await_the_worker()
         for node in NODES:
             topology.kill(node)
-        finish(app)
-        return pulled, work, count(app, coalition, work, in_inboxes(topology.folder))
+        finish_pending_jobs(app)
+        return pulled, work, audit_work(app, coalition, work, count_delivered_files(topology.folder))
 
 
 def main() -> int:
@@ -160,7 +169,7 @@ def main() -> int:
     options = parser.parse_args()
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # Stop the child processes on SIGTERM too.
     logging.getLogger("portal.db").setLevel(logging.ERROR)  # Database outages are expected here.
-    pulled, work, audit = campaign(options.cuts, seconds=options.seconds, letters=options.letters)
+    pulled, work, audit = run_partitions(options.cuts, seconds=options.seconds, letters=options.letters)
     print(f"{len(pulled)} cables pulled: {', '.join(pulled)}\n{work}\n{audit}")
     return 0 if audit.is_clean else 1
 

@@ -10,15 +10,25 @@ import time
 from collections import Counter
 from pathlib import Path
 
-from deploy.loopback import Topology, children, wait
-from tests.faults.coalition import assemble, at_a_node
-from tests.faults.workload import PATIENCE, Count, People, Work, count, finish, mail_server
+from deploy.loopback import Topology, list_child_pids, wait_until
+from tests.faults.coalition import build_coalition, open_node_app
+from tests.faults.workload import (
+    RETRY_TIMEOUT,
+    AcknowledgedWork,
+    SimulatedUsers,
+    WorkloadAudit,
+    audit_work,
+    finish_pending_jobs,
+    mail_server,
+)
 
 CLIENTS = 8
 NODES = ("web1", "web2", "worker1")
 
 
-def strike(topology: Topology, work: Work, kills: int, dice: random.Random) -> Counter[str]:
+def kill_at_random(
+    topology: Topology, work: AcknowledgedWork, kills: int, dice: random.Random
+) -> Counter[str]:
     """Kill a node or one of its web workers *kills* times, and return the counts by name.
 
     Only processes that have started working are killed, and only while sign-offs are being acknowledged.
@@ -29,13 +39,13 @@ def strike(topology: Topology, work: Work, kills: int, dice: random.Random) -> C
         ended = [name for name in NODES if topology.processes[name].poll() is not None]
         assert not ended, f"{ended} ended without being killed, after {done.total()} kills"
         before = len(work.signed)
-        wait("a sign-off", lambda before=before: len(work.signed) > before, PATIENCE)
+        wait_until("a sign-off", lambda before=before: len(work.signed) > before, RETRY_TIMEOUT)
         time.sleep(dice.uniform(0, 0.5))
         (name,) = dice.choices(NODES, weights=(2, 2, 1))
         pid = topology.processes[name].pid
         at_work = [
             process
-            for process in (children(pid) if name.startswith("web") else [pid])
+            for process in (list_child_pids(pid) if name.startswith("web") else [pid])
             if _has_threads(process)
         ]
         if not at_work:
@@ -58,7 +68,9 @@ def _has_threads(pid: int) -> bool:
         return False
 
 
-def campaign(database: str, kills: int, *, letters: int, seed: int = 0) -> tuple[Counter[str], Work, Count]:
+def run_kills(
+    database: str, kills: int, *, letters: int, seed: int = 0
+) -> tuple[Counter[str], AcknowledgedWork, WorkloadAudit]:
     """Return the kill counts, the acknowledged work and its audit."""
     with (
         tempfile.TemporaryDirectory(prefix="rensho-") as name,
@@ -68,19 +80,19 @@ def campaign(database: str, kills: int, *, letters: int, seed: int = 0) -> tuple
             # With the application preloaded in the master, a killed worker is replaced quickly.
             settings={"GUNICORN_CMD_ARGS": "--preload", "RENSHO_MAIL": mail, "RENSHO_MAIL_FROM": "a@faults.example"},
         ) as topology,
-        at_a_node(topology) as app,
+        open_node_app(topology) as app,
     ):  # fmt: skip
-        coalition = assemble(app.extensions["rensho-house"], companies=CLIENTS, letters=letters)
-        people = People(topology, app, coalition)
+        coalition = build_coalition(app.extensions["rensho-house"], companies=CLIENTS, letters=letters)
+        people = SimulatedUsers(topology, app, coalition)
         with people.working(pause=0.05, between_letters=kills / letters / 2) as work:
-            wait("the first sign-offs", lambda: len(work.signed) >= CLIENTS)
-            killed = strike(topology, work, kills, random.Random(seed))
-            wait("the portal", topology.answers, 90)
+            wait_until("the first sign-offs", lambda: len(work.signed) >= CLIENTS)
+            killed = kill_at_random(topology, work, kills, random.Random(seed))
+            wait_until("the portal", topology.answers, 90)
             people.await_the_worker()
         for node in NODES:
             topology.kill(node)
-        finish(app)
-        return killed, work, count(app, coalition, work, arrived)
+        finish_pending_jobs(app)
+        return killed, work, audit_work(app, coalition, work, arrived)
 
 
 def main() -> int:
@@ -93,7 +105,7 @@ def main() -> int:
     options = parser.parse_args()
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # Stop the child processes on SIGTERM too.
     print(f"seed {options.seed}", flush=True)
-    killed, work, audit = campaign(
+    killed, work, audit = run_kills(
         options.database, options.kills, letters=options.letters, seed=options.seed
     )
     print(f"{killed.total()} SIGKILLs on {options.database}: {dict(killed)}\n{work}\n{audit}")

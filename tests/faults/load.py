@@ -24,14 +24,20 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from pathlib import Path
 
-from deploy.loopback import Topology, wait
+from deploy.loopback import Topology, wait_until
 from portal import db
 from portal.config import ROOT
 from portal.core.actor import system_actor
 from portal.notifications import outbox
 from tests.faults.clients import Browser, hidden_fields
-from tests.faults.coalition import assemble, at_a_node
-from tests.faults.workload import Count, People, Work, count, in_inboxes
+from tests.faults.coalition import build_coalition, open_node_app
+from tests.faults.workload import (
+    AcknowledgedWork,
+    SimulatedUsers,
+    WorkloadAudit,
+    audit_work,
+    count_delivered_files,
+)
 
 NODES = ("web1", "web2", "worker1")
 WARM = 5.0
@@ -39,7 +45,7 @@ WARM = 5.0
 
 
 @dataclass(frozen=True)
-class Measured:
+class ResponseTimes:
     """The response times collected during a period of *seconds*."""
 
     seconds: float
@@ -62,22 +68,24 @@ class Measured:
 
 
 @contextmanager
-def portal(clients: int) -> Iterator[People]:
+def portal(clients: int) -> Iterator[SimulatedUsers]:
     """Start the topology with a vote that is open to *clients* companies."""
     with (
         tempfile.TemporaryDirectory(prefix="rensho-") as name,
         Topology(Path(name), NODES, "postgres", apart=False) as topology,
-        at_a_node(topology) as app,
+        open_node_app(topology) as app,
     ):
-        yield People(topology, app, assemble(app.extensions["rensho-house"], companies=clients))
+        yield SimulatedUsers(
+            topology, app, build_coalition(app.extensions["rensho-house"], companies=clients)
+        )
 
 
 @dataclass(frozen=True)
-class Carried:
+class SignoffLoadResult:
     """Timings of *forms* and whole *visits*, the receipts still *waiting*, and the *seconds* to send them."""
 
-    forms: Measured
-    visits: Measured
+    forms: ResponseTimes
+    visits: ResponseTimes
     waiting: int
     seconds: float
 
@@ -88,30 +96,38 @@ class Carried:
         )
 
 
-def sign_offs(people: People, seconds: float) -> tuple[Carried, Work, Count]:
+def sign_offs(
+    people: SimulatedUsers, seconds: float
+) -> tuple[SignoffLoadResult, AcknowledgedWork, WorkloadAudit]:
     """Measure whole visits for a third of *seconds*, then repeated sign-offs for *seconds*."""
 
-    def measured(seconds: float) -> Measured:
+    def measured(seconds: float) -> ResponseTimes:
         time.sleep(min(WARM, seconds))
         work.seconds.clear()
         begun = time.monotonic()
         time.sleep(seconds)
-        return Measured(time.monotonic() - begun, list(work.seconds))
+        return ResponseTimes(time.monotonic() - begun, list(work.seconds))
 
     def waiting() -> int:
-        return db.read(outbox.backlog, system_actor(datetime.now(UTC))).waiting
+        return db.read(outbox.get_mail_backlog, system_actor(datetime.now(UTC))).waiting
 
     people.visits = True  # Visits first: later, each company's page would read hundreds of answers.
     with people.working() as work:
-        wait("everybody’s first", lambda: len(work.signed) >= len(people.coalition.signatories))
+        wait_until("everybody’s first", lambda: len(work.signed) >= len(people.coalition.signatories))
         visits = measured(seconds / 3)
         people.visits = False
         forms = measured(seconds)
-    carried = Carried(forms, visits, waiting(), wait("the mail", lambda: not waiting(), 60 + 10 * seconds))
-    return carried, work, count(people.app, people.coalition, work, in_inboxes(people.topology.folder))
+    carried = SignoffLoadResult(
+        forms, visits, waiting(), wait_until("the mail", lambda: not waiting(), 60 + 10 * seconds)
+    )
+    return (
+        carried,
+        work,
+        audit_work(people.app, people.coalition, work, count_delivered_files(people.topology.folder)),
+    )
 
 
-def yardstick() -> str:
+def measure_baseline() -> str:
     """Measure "hello world" on two gunicorn workers, since a shared machine's speed varies."""
     if shutil.which("wrk") is None:
         return "not measured (apt install wrk)"
@@ -131,7 +147,9 @@ def yardstick() -> str:
 # --- Verification under hostile load ---
 
 
-def verify_page(people: People, seconds: float, *, slow: int, flood: int) -> tuple[Measured, Counter[int]]:
+def verify_page(
+    people: SimulatedUsers, seconds: float, *, slow: int, flood: int
+) -> tuple[ResponseTimes, Counter[int]]:
     """Time repeated loads of ``/verify``. Also return the status counts of the sign-in flood.
 
     Meanwhile *slow* connections send one byte per second, and *flood* clients guess passwords as fast as they
@@ -152,7 +170,7 @@ def verify_page(people: People, seconds: float, *, slow: int, flood: int) -> tup
             answers[browser.post("/sign-in", given).status] += 1
 
     with ExitStack() as stack:
-        lines = [stack.enter_context(_line(topology)) for _ in range(slow)]
+        lines = [stack.enter_context(_open_connection(topology)) for _ in range(slow)]
         threads = [threading.Thread(target=_trickle, args=(lines, over), daemon=True)]
         threads += [threading.Thread(target=guess, args=(index,), daemon=True) for index in range(flood)]
         for thread in threads:
@@ -164,14 +182,14 @@ def verify_page(people: People, seconds: float, *, slow: int, flood: int) -> tup
             times.append(time.monotonic() - now)
             time.sleep(0.05)
         if flood:
-            wait("somebody who guesses to be held up", lambda: answers[429] > 0)
+            wait_until("somebody who guesses to be held up", lambda: answers[429] > 0)
         over.set()
         for thread in threads:
             thread.join(60)
-    return Measured(seconds, times), answers
+    return ResponseTimes(seconds, times), answers
 
 
-def _line(topology: Topology) -> ssl.SSLSocket:
+def _open_connection(topology: Topology) -> ssl.SSLSocket:
     plain = socket.create_connection(("localhost", topology.ports["proxy"]), 30)
     return topology.trust.wrap_socket(plain, server_hostname="localhost")
 
@@ -197,7 +215,10 @@ def main() -> int:
     options = parser.parse_args()
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # Stop the child processes on SIGTERM too.
     with portal(options.clients) as people:
-        print(f"this machine now, Flask’s “hello”: {yardstick()} (the reference machine: 6614/s)", flush=True)
+        print(
+            f"this machine now, Flask’s “hello”: {measure_baseline()} (the reference machine: 6614/s)",
+            flush=True,
+        )
         carried, work, audit = sign_offs(people, options.seconds)
         print(f"{options.clients} people at once\n{carried}\n{work}\n{audit}", flush=True)
         alone, _ = verify_page(people, options.seconds / 3, slow=0, flood=0)

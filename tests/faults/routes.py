@@ -19,16 +19,16 @@ from werkzeug.test import TestResponse
 from portal import db
 from tests.application.access import walk
 from tests.application.access.bodies import body_for
-from tests.application.access.world import MEMBERS_ALONE, STAFF_ALONE, World
-from tests.faults.failure_injection import Failing
+from tests.application.access.world import MEMBER_PERSONAS, STAFF_PERSONAS, World
+from tests.faults.failure_injection import StatementFailer
 from tests.support import db_snapshots
 
-ACTORS = (*MEMBERS_ALONE, *STAFF_ALONE, "no seat", "anonymous")
-APART = {
+ACTORS = (*MEMBER_PERSONAS, *STAFF_PERSONAS, "no seat", "anonymous")
+SEPARATELY_COMMITTED = {
     "throttle": "attempts are counted before they are looked at",
 }
 """Tables that are written in a separate transaction, with the reason."""
-MOST = 2_000
+MAX_STATEMENTS = 2_000
 """More statements than this in one request mean an endless loop."""
 
 
@@ -37,7 +37,7 @@ def digests(database: db.Database) -> dict[str, str]:
     by_table = {}
     with database.read.connect() as connection:
         for table in db.Base.metadata.sorted_tables:
-            if table.name not in APART:
+            if table.name not in SEPARATELY_COMMITTED:
                 rows = sorted(repr(tuple(row)) for row in connection.execute(sa.select(table)))
                 by_table[table.name] = sha256("\n".join(rows).encode()).hexdigest()
     return by_table
@@ -53,13 +53,13 @@ class Snapshot:
 
     @classmethod
     def of(cls, database: db.Database) -> Snapshot:
-        return cls(database, db_snapshots.keep(database), digests(database))
+        return cls(database, db_snapshots.save_snapshot(database), digests(database))
 
     def restore(self) -> None:
-        db_snapshots.take(self.database, self.where)
+        db_snapshots.restore_snapshot(self.database, self.where)
 
 
-def seen(database: db.Database) -> None:
+def touch_sessions(database: db.Database) -> None:
     """Mark every session as active for the next hour, so that requests do not write that update."""
     table = db.Base.metadata.tables["session"]
     with database.write.begin() as connection:
@@ -67,7 +67,7 @@ def seen(database: db.Database) -> None:
 
 
 @dataclass
-class Found:
+class RouteFaultResults:
     """The results of a run: the number of failed statements and actions, and the violations."""
 
     failed: int = 0
@@ -81,11 +81,11 @@ Send = Callable[[], TestResponse]
 """A function that submits a form as an authorised user, with a new body each time."""
 
 
-def possible(made: World, rule: Rule, snapshot: Snapshot, failing: Failing) -> Send | None:
+def find_sender(made: World, rule: Rule, snapshot: Snapshot, failing: StatementFailer) -> Send | None:
     """Return a sender for the first persona who can use the route, or None. Changes are undone."""
     for persona in ACTORS:
-        (address,) = walk.addresses(made, rule, persona, "own")
-        send = partial(walk.ask, made, rule, "POST", persona, address, partial(_spared, failing))
+        (address,) = walk.build_urls(made, rule, persona, "own")
+        send = partial(walk.send_request, made, rule, "POST", persona, address, partial(_build_body, failing))
         failing.begin(0)
         status = send().status_code
         if failing.commits:
@@ -95,7 +95,7 @@ def possible(made: World, rule: Rule, snapshot: Snapshot, failing: Failing) -> S
     return None
 
 
-def _spared(failing: Failing, endpoint: str, made: World) -> object:
+def _build_body(failing: StatementFailer, endpoint: str, made: World) -> object:
     """Build the form's body, with fault injection suspended for the test's own queries."""
     nth = failing.nth
     failing.begin(0)
@@ -104,21 +104,23 @@ def _spared(failing: Failing, endpoint: str, made: World) -> object:
     return body
 
 
-def fail_each(name: str, send: Send, snapshot: Snapshot, failing: Failing, found: Found) -> None:
+def fail_each(
+    name: str, send: Send, snapshot: Snapshot, failing: StatementFailer, found: RouteFaultResults
+) -> None:
     """Call *send* repeatedly, failing each statement in turn, and record violations in *found*."""
     failing.begin(0)
     send()
-    wanted = changed(snapshot)
+    wanted = list_changed_tables(snapshot)
     snapshot.restore()
     found.acts += 1
-    for nth in range(1, MOST):
+    for nth in range(1, MAX_STATEMENTS):
         failing.begin(nth)
         try:
             answer, trouble = send(), ""
         except Exception as error:  # A server would show only "Internal Server Error".
             answer, trouble = None, f"no page: {type(error).__name__}"
         at, failing.nth = "".join(failing.failed[:1]), 0
-        now = changed(snapshot) if failing.commits else set()
+        now = list_changed_tables(snapshot) if failing.commits else set()
         if failing.commits:
             snapshot.restore()
         if not at:
@@ -127,17 +129,20 @@ def fail_each(name: str, send: Send, snapshot: Snapshot, failing: Failing, found
             return
         found.failed += 1
         found.violations += [
-            f"{name}, {nth}. {at}: {problem}" for problem in wrong(answer, now, wanted, trouble)
+            f"{name}, {nth}. {at}: {problem}"
+            for problem in find_response_problems(answer, now, wanted, trouble)
         ]
     raise AssertionError(f"{name} has no end")
 
 
-def changed(snapshot: Snapshot) -> set[str]:
+def list_changed_tables(snapshot: Snapshot) -> set[str]:
     """Return the tables that differ from the snapshot."""
     return {name for name, value in digests(snapshot.database).items() if value != snapshot.digests[name]}
 
 
-def wrong(answer: TestResponse | None, now: set[str], wanted: set[str], trouble: str) -> Iterator[str]:
+def find_response_problems(
+    answer: TestResponse | None, now: set[str], wanted: set[str], trouble: str
+) -> Iterator[str]:
     """Yield the problems with a response after a failure, given the changed tables *now*."""
     if answer is None:
         yield trouble

@@ -8,7 +8,7 @@ from dataclasses import dataclass, fields
 from math import ceil
 from typing import TypeVar
 
-T = TypeVar("T", "Costs", "Use", "Prices")
+T = TypeVar("T", "Costs", "Usage", "Prices")
 SIZES = (10, 100, 1_000)
 
 
@@ -32,7 +32,7 @@ class Costs:
 
 
 @dataclass(frozen=True)
-class Use:
+class Usage:
     """One association's activity per letter, at one letter a month."""
 
     members: int = 500
@@ -73,7 +73,7 @@ class Needs:
     money: float
 
 
-def seconds_of_a_letter(costs: Costs, use: Use) -> float:
+def cpu_seconds_per_letter(costs: Costs, use: Usage) -> float:
     """Return the total CPU seconds for one letter, from the invitations to the last reader."""
     return (
         costs.page * (use.people * use.pages + use.verified)
@@ -84,7 +84,7 @@ def seconds_of_a_letter(costs: Costs, use: Use) -> float:
     )
 
 
-def gigabytes(costs: Costs, use: Use, years: int = 3) -> float:
+def gigabytes(costs: Costs, use: Usage, years: int = 3) -> float:
     """Return the size in GB of one association's database after *years*."""
     letter = (
         use.members * costs.signoff_bytes
@@ -94,14 +94,16 @@ def gigabytes(costs: Costs, use: Use, years: int = 3) -> float:
     return (use.works * costs.work_bytes + 12 * years * letter) / 1e9
 
 
-def needs(associations: int, costs: Costs, use: Use, prices: Prices, *, shared: bool = False) -> Needs:
+def estimate_needs(
+    associations: int, costs: Costs, use: Usage, prices: Prices, *, shared: bool = False
+) -> Needs:
     """Return the resources for *associations*, each with its own installation or *shared* processes.
 
     Assumes that a third of a letter's work comes in the hour before its deadline, and that one association in
     ten has its deadline in the same hour.
     """
     at_once = max(1, associations // 10)
-    cores = at_once * seconds_of_a_letter(costs, use) / 3 / 3_600 / 0.5 / prices.core_speed
+    cores = at_once * cpu_seconds_per_letter(costs, use) / 3 / 3_600 / 0.5 / prices.core_speed
     processes = max(3, ceil(cores) + 2) if shared else 3 * associations
     idle = (1 if shared else associations) * costs.idle_worker / prices.core_speed
     memory = processes * costs.idle_memory
@@ -113,14 +115,14 @@ def needs(associations: int, costs: Costs, use: Use, prices: Prices, *, shared: 
     return Needs(associations, cores, idle, memory, database, 2 * processes, machines, money)
 
 
-def table(costs: Costs, use: Use, prices: Prices, *, shared: bool) -> str:
+def table(costs: Costs, use: Usage, prices: Prices, *, shared: bool) -> str:
     """Return a Markdown table with a row for each of `SIZES`."""
     lines = [
         "| Associations | Cores, busiest hour | Cores, idle workers | Memory, GB | Database, GB | Connections | Machines | € a month |",
         "|---:|---:|---:|---:|---:|---:|---:|---:|",
     ]
     for size in SIZES:
-        row = needs(size, costs, use, prices, shared=shared)
+        row = estimate_needs(size, costs, use, prices, shared=shared)
         lines.append(
             f"| {size:,} | {row.cores:.1f} | {row.idle_cores:.1f} | {row.memory:,.1f} | {row.database:,.0f} "
             f"| {row.connections:,} | {row.machines:,} | {row.money:,.0f} |"
@@ -131,7 +133,7 @@ def table(costs: Costs, use: Use, prices: Prices, *, shared: bool) -> str:
 def main() -> None:
     """Print both tables, applying any overrides from the command line."""
     parser = argparse.ArgumentParser(description=__doc__)
-    for group in (Costs, Use, Prices):
+    for group in (Costs, Usage, Prices):
         for field in fields(group):
             parser.add_argument(
                 f"--{field.name.replace('_', '-')}", type=type(field.default), default=field.default
@@ -142,7 +144,7 @@ def main() -> None:
         return group(**{field.name: options[field.name] for field in fields(group)})
 
     for heading, shared in (("An installation for each", False), ("Processes shared by all", True)):
-        print(f"{heading}:\n\n{table(chosen(Costs), chosen(Use), chosen(Prices), shared=shared)}\n")
+        print(f"{heading}:\n\n{table(chosen(Costs), chosen(Usage), chosen(Prices), shared=shared)}\n")
 
 
 if __name__ == "__main__":

@@ -14,7 +14,15 @@ from portal.audit import integrity
 from portal.core.actor import system_actor
 from portal.letters import service as letters
 from tests.faults import disks
-from tests.faults.disks import BROKEN, FULL, KEEPING, WRITING, Browser, Place, Work
+from tests.faults.disks import (
+    BROKEN,
+    FULL,
+    SYNC_CALLS,
+    WRITE_CALLS,
+    Browser,
+    ExhibitUploaders,
+    FaultyInstallation,
+)
 from tests.ops.backup.conftest import issue
 from tests.signoffs.conftest import stage_of
 from tests.support.tiers import SOAK
@@ -33,7 +41,7 @@ def prepare(place, stage_of):
     place.campaign_id, place.person_id = stage.campaign_id, stage.staff.person_id
 
 
-def staff(place: Place) -> Browser:
+def staff(place: FaultyInstallation) -> Browser:
     """Somebody of the association, who was last seen some minutes ago: that this is noted must not matter."""
     browser = Browser.of(place, place.person_id, disks.seat_of(place.person_id))
     before = datetime.now(UTC) - timedelta(minutes=5)
@@ -42,16 +50,16 @@ def staff(place: Place) -> Browser:
     return browser
 
 
-def letter(place: Place) -> bytes:
+def letter(place: FaultyInstallation) -> bytes:
     """The letter as it was sent."""
     files = place.app.extensions["rensho-house"].files
     digests = db.read(
-        lambda session, _act: letters.registered_files(session), system_actor(datetime.now(UTC))
+        lambda session, _act: letters.list_registered_digests(session), system_actor(datetime.now(UTC))
     )
     return next(data for data in map(files.get, digests) if data.startswith(b"%PDF"))
 
 
-def can_read(place: Place, browser: Browser, pdf: bytes) -> None:
+def can_read(place: FaultyInstallation, browser: Browser, pdf: bytes) -> None:
     """Pages and verification answer as ever."""
     for path in ("/", f"/campaigns/{place.campaign_id}", "/verify", "/healthz"):
         assert browser.ask(path).status == 200, path
@@ -60,14 +68,14 @@ def can_read(place: Place, browser: Browser, pdf: bytes) -> None:
     assert "This file is genuine" in checked.text
 
 
-def is_whole(place: Place, work: Work) -> None:
+def is_whole(place: FaultyInstallation, work: ExhibitUploaders) -> None:
     """What was acknowledged is there once, what was refused is not, and the log is sound."""
     there = place.titles()
     assert [title for title in work.kept if there[title] != 1] == []
     assert [title for title in work.not_kept if title in there] == []
     key = place.app.extensions["rensho-log-key"]
     act = system_actor(datetime.now(UTC))
-    assert db.read(lambda session, _act: integrity.check(session, key), act).is_sound
+    assert db.read(lambda session, _act: integrity.verify_log(session, key), act).is_sound
     with place.database.read.connect() as connection:
         assert connection.scalar(sa.text("PRAGMA integrity_check")) == "ok"
 
@@ -79,18 +87,18 @@ def test_writes_that_fail(tmp_path, stage_of):
         pdf = letter(place)
         with disks.served(place):
             people = [staff(place) for _ in range(3)]
-            work = Work(people, place.campaign_id)
+            work = ExhibitUploaders(people, place.campaign_id)
             assert work.add(people[0]), work.unclear
-            place.fail((*WRITING, *KEEPING), 1, FULL)
+            place.fail((*WRITE_CALLS, *SYNC_CALLS), 1, FULL)
             assert not work.add(people[0])
             can_read(place, people[1], pdf)
-            place.mend((*WRITING, *KEEPING))
+            place.mend((*WRITE_CALLS, *SYNC_CALLS))
             assert work.add(people[0]), "it does not recover"
-            place.fail((*WRITING, *KEEPING), 0.1, BROKEN)
+            place.fail((*WRITE_CALLS, *SYNC_CALLS), 0.1, BROKEN)
             with work:
                 while work.refused.total() < WANTED:
                     time.sleep(0.1)
-            place.mend((*WRITING, *KEEPING))
+            place.mend((*WRITE_CALLS, *SYNC_CALLS))
             assert work.add(people[0]), "it does not recover"
             can_read(place, people[1], pdf)
         is_whole(place, work)

@@ -9,7 +9,7 @@ from tests.application.access import walk
 from tests.application.access.world import world
 from tests.conftest import _postgres
 from tests.faults import routes
-from tests.faults.failure_injection import failing
+from tests.faults.failure_injection import inject_failures
 from tests.support import db_snapshots
 
 pytestmark = [pytest.mark.soak, pytest.mark.slow, pytest.mark.timeout(20000)]
@@ -26,7 +26,7 @@ def one(tmp_path_factory):
     """Two companies, two campaigns, a thing of every kind; errors become pages, as they do for people."""
     with world(tmp_path_factory.mktemp("world")) as made:
         made.app.testing = False
-        routes.seen(made.database)
+        routes.touch_sessions(made.database)
         yield made
 
 
@@ -37,18 +37,18 @@ def made(request, one):
     if request.param == "postgres":
         database = _postgres(request)
         db_snapshots.copy_all(one.database, database)
-    db.use(database)
+    db.set_database(database)
     yield replace(one, database=database)
-    db.use(one.database)
+    db.set_database(one.database)
 
 
 def test_every_form_is_done_whole_or_not_at_all(made):
-    snapshot, found = routes.Snapshot.of(made.database), routes.Found()
-    with failing() as fault:
+    snapshot, found = routes.Snapshot.of(made.database), routes.RouteFaultResults()
+    with inject_failures() as fault:
         for rule, method in walk.routes(made):
             if method != "POST":
                 continue
-            send = routes.possible(made, rule, snapshot, fault)
+            send = routes.find_sender(made, rule, snapshot, fault)
             if send is None:
                 found.useless.append(rule.endpoint)
             else:

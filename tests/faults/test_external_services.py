@@ -21,14 +21,14 @@ from portal.jobs.worker import Worker
 from portal.letters.seal import timestamps
 from portal.lib import http_client
 from portal.lib.storage import s3 as buckets
-from portal.lib.storage.backend import OutOfReach
+from portal.lib.storage.backend import StorageUnavailableError
 from portal.lib.storage.store import FileStore
 from portal.notifications.delivery import SmtpMailer, deliver_due
 from tests.api.webhooks.test_delivery import KEY, accepts, receiver, registered, write
-from tests.faults.fault_proxy import TROUBLES, Door
+from tests.faults.fault_proxy import TROUBLES, FaultProxy
 from tests.identity.sso import mock_provider
-from tests.identity.sso.world import REACH, World, counts
-from tests.letters.authorities import Authorities
+from tests.identity.sso.world import REACH, SsoWorld, count_sign_in_rows
+from tests.letters.authorities import FakeAuthorities
 from tests.lib.storage import s3
 from tests.notifications.conftest import inbox
 from tests.notifications.test_delivery import add, rows, smtp, use
@@ -89,17 +89,17 @@ class Webhook(Neighbour):
     def __init__(self, request):
         self.server = request.getfixturevalue("receiver")
         self.behind = self.server.server_port
-        self.worker = Worker({delivery.JOB: delivery.deliverer(KEY, loopback=True)})
+        self.worker = Worker({delivery.WEBHOOK_JOB: delivery.make_webhook_handler(KEY, loopback=True)})
 
     def begin(self, port):
         self.secret = registered(f"https://localhost:{port}/hook", "letters:")
         db.run(write, system_actor(NOW))
-        db.run(delivery.queue_calls, system_actor(NOW))
+        db.run(delivery.enqueue_webhooks, system_actor(NOW))
 
     def try_it(self, at):
         with pytest.MonkeyPatch.context() as patch:
             patch.setattr(delivery, "TIMEOUT", self.limit)
-            patch.setattr(delivery, "RETRIES", [timedelta(minutes=1)] * len(TROUBLES))
+            patch.setattr(delivery, "WEBHOOK_RETRY_DELAYS", [timedelta(minutes=1)] * len(TROUBLES))
             assert self.worker.run_once(at)
             assert not self.worker.run_once(at), "it is not tried again at once"
 
@@ -113,10 +113,10 @@ class Webhook(Neighbour):
 class TimeStamp(Neighbour):
     """An authority that gives no time stamp is none; what the letter then says is in tests/letters/seal/test_timestamps.py."""
 
-    seconds = timestamps.SECONDS
+    seconds = timestamps.TSA_TIMEOUT_SECONDS
 
     def __init__(self, request):
-        self.server = Authorities()
+        self.server = FakeAuthorities()
         self.server.__enter__()
         request.addfinalizer(self.server.__exit__)
         self.behind = urlsplit(self.server.url).port
@@ -125,44 +125,46 @@ class TimeStamp(Neighbour):
         self.url = f"https://localhost:{port}/tsa"
 
     def try_it(self, _at):
-        assert list(timestamps.those_that_answer([self.url], self.limit)) == []
+        assert list(timestamps.iter_available_authorities([self.url], self.limit)) == []
 
     def go_on(self):
-        assert len(list(timestamps.those_that_answer([self.url], 10))) == 1
+        assert len(list(timestamps.iter_available_authorities([self.url], 10))) == 1
 
 
 class SignIn(Neighbour):
     """Nobody is signed in by a company's provider that does not say who it is: neither when asked first nor at the end."""
 
-    seconds = 2 * discovery.SECONDS  # both are tried
+    seconds = 2 * discovery.REQUEST_TIMEOUT  # both are tried
 
     def __init__(self, request):
-        made = mock_provider.hostile()
+        made = mock_provider.run_mock_provider()
         self.server = made.__enter__()
         request.addfinalizer(lambda: made.__exit__(None, None, None))
         self.behind = self.server.server_port
 
     def begin(self, port):
         self.server.issuer = f"https://localhost:{port}"
-        self.world = World(self.server, identity.Setup("http://localhost:8000", "k" * 40, REACH)).fill()
+        self.world = SsoWorld(
+            self.server, identity.SsoConfig("http://localhost:8000", "k" * 40, REACH)
+        ).fill()
 
     def prepare(self):
         self.on_the_way = self.server.authorize(self.world.begin())
 
     def try_it(self, _at):
-        discovery._kept.pop(f"{self.server.issuer}/jwks", None)
+        discovery._cache.pop(f"{self.server.issuer}/jwks", None)
         with pytest.MonkeyPatch.context() as patch:
-            patch.setattr(discovery, "SECONDS", self.limit / 2)
+            patch.setattr(discovery, "REQUEST_TIMEOUT", self.limit / 2)
             with pytest.raises(OidcError, match="no whole answer"):
                 self.world.back(self.on_the_way)
-            discovery.forget()
+            discovery.clear_discovery_cache()
             with pytest.raises(OidcError, match="no whole answer"):
                 self.world.begin()
-        assert counts() == self.world.before
+        assert count_sign_in_rows() == self.world.before
 
     def go_on(self):
         self.world.come()
-        assert counts()["session"] == self.world.before["session"] + 1
+        assert count_sign_in_rows()["session"] == self.world.before["session"] + 1
 
 
 class Files(Neighbour):
@@ -171,23 +173,23 @@ class Files(Neighbour):
     seconds = 25.0
 
     def __init__(self, request):
-        running = s3.running()
+        running = s3.run_minio()
         self.behind = urlsplit(running.__enter__()).port
         request.addfinalizer(lambda: running.__exit__(None, None, None))
 
     def begin(self, port):
         self.address = f"https://localhost:{port}/{s3.BUCKET}"
-        self.store = FileStore(s3.bucket_at(self.address))
+        self.store = FileStore(s3.open_test_bucket(self.address))
         self.known = self.store.put(b"known")
 
     def try_it(self, _at):
         store = self.store
         if self.limit < self.seconds:  # its time-outs are given to it when it is opened
             with pytest.MonkeyPatch.context() as patch:
-                patch.setattr(buckets, "ANSWER", timedelta(seconds=self.limit / 2))
-                patch.setattr(buckets, "NO_RETRY_AFTER", timedelta(seconds=self.limit / 2))
-                store = FileStore(s3.bucket_at(self.address))
-        with pytest.raises(OutOfReach):
+                patch.setattr(buckets, "REQUEST_TIMEOUT", timedelta(seconds=self.limit / 2))
+                patch.setattr(buckets, "RETRY_TIMEOUT", timedelta(seconds=self.limit / 2))
+                store = FileStore(s3.open_test_bucket(self.address))
+        with pytest.raises(StorageUnavailableError):
             store.put(b"new")
 
     def go_on(self):
@@ -202,7 +204,7 @@ class Files(Neighbour):
 def test_a_neighbour_on_a_bad_day(neighbour, request, sqlite_database, tmp_path, monkeypatch):
     """Every trouble in turn, then well again, without a restart in between."""
     one = neighbour(request)
-    with Door(one.behind, tmp_path) as door:
+    with FaultProxy(one.behind, tmp_path) as door:
         monkeypatch.setenv("SSL_CERT_FILE", str(door.trusted))
         one.begin(door.port)
         for number, trouble in enumerate(TROUBLES):
@@ -221,13 +223,13 @@ def test_a_neighbour_on_a_bad_day(neighbour, request, sqlite_database, tmp_path,
 
 def test_a_call_has_one_time_out_for_all_of_it(tmp_path, monkeypatch):
     """Who answers TLS at the last moment and then says nothing does not get the same time once more."""
-    with Door(0, tmp_path) as door:
+    with FaultProxy(0, tmp_path) as door:
         monkeypatch.setenv("SSL_CERT_FILE", str(door.trusted))
         door.pause = 1.5
         door.be("slow")
         begun = time.monotonic()
         with pytest.raises(TimeoutError):
-            http_client.call(
+            http_client.send_request(
                 "GET",
                 f"https://localhost:{door.port}/",
                 headers={},

@@ -19,8 +19,8 @@ from portal.letters.issuance import service as issuance
 from portal.signoffs import service as signoffs
 from tests.conftest import _postgres
 from tests.faults import disks, routes
-from tests.faults.every_use_case import KINDS, Campaign, Ledger, use_cases
-from tests.faults.failure_injection import fail_each, failing
+from tests.faults.every_use_case import KINDS, FaultInjector, Ledger, use_cases
+from tests.faults.failure_injection import fail_each, inject_failures
 from tests.ops.backup.conftest import house
 from tests.signoffs.conftest import stage_of
 from tests.signoffs.stage import CONSENTS
@@ -34,7 +34,7 @@ def test_the_acts_of_a_letter(database, stage_of, house):
     now = datetime.now(UTC)
     stage = stage_of(2, officers=1, at=now)
     staff, counts = stage.staff, {}
-    with failing() as fault:
+    with inject_failures() as fault:
 
         def each(name, use_case, act, **given):
             counts[name], answer = fail_each(fault, lambda: db.run(use_case, act, **given))
@@ -46,13 +46,13 @@ def test_the_acts_of_a_letter(database, stage_of, house):
         )  # fmt: skip
         for member in stage.member_ids[:1]:
             each(
-                "sign off", signoffs.sign, stage.signatories[member], round_id=stage.round.id, decision="approve",
+                "sign off", signoffs.submit_signoff, stage.signatories[member], round_id=stage.round.id, decision="approve",
                 shown=stage.shown(member), key=new_id(), consents=CONSENTS,
             )  # fmt: skip
         stage.round = each("close the vote", signoffs.close_round, staff, round_id=stage.round.id)
         seen = {"revision_digest": stage.round.revision_digest, "frame_digest": stage.round.frame_digest}
-        each("countersign", signoffs.countersign, stage.officers[0], round_id=stage.round.id, **seen)
-        each("reserve", issuance.reserve, staff, letter_id=stage.letter_id, house=house)
+        each("countersign", signoffs.countersign_letter, stage.officers[0], round_id=stage.round.id, **seen)
+        each("reserve", issuance.reserve_issue, staff, letter_id=stage.letter_id, house=house)
     print(f"{sum(counts.values())} statements failed, 0 acts half done: {counts}")
     assert all(count > 10 for count in counts.values())
 
@@ -71,12 +71,12 @@ def test_a_form(tmp_path, stage_of):
             fields = {"title_en": "Hero", "captured_at": at, "file": (io.BytesIO(b"hero"), "a.txt")}
             return client.post(f"/campaigns/{stage.campaign_id}/exhibits/new", data=fields)
 
-        found, snapshot = routes.Found(), routes.Snapshot.of(place.database)
-        with failing() as fault:
+        found, snapshot = routes.RouteFaultResults(), routes.Snapshot.of(place.database)
+        with inject_failures() as fault:
             routes.fail_each("a new exhibit", send, snapshot, fault, found)
             for nth in range(1, found.failed - 1, 7):  # the last two are for the cookie, when it is done
                 fault.begin(nth, lasting=True)
-                found.violations += routes.wrong(send(), set(), {"exhibit"}, "")
+                found.violations += routes.find_response_problems(send(), set(), {"exhibit"}, "")
     print(f"{found.failed} statements failed, {len(found.violations)} violations")
     assert found.failed > 15
     assert found.violations == []
@@ -96,7 +96,7 @@ def test_the_campaign_over_all_use_cases_notices_a_flaw(sqlite_database, request
 
     use_case.__module__ = "portal.made_up"
     ledger = Ledger(tmp_path / "ledger")
-    campaign = Campaign(ledger, _postgres(request))
+    campaign = FaultInjector(ledger, _postgres(request))
     campaign.needs_twin = flaw is None
     with campaign.standing_in():
         db.run(use_case, system_actor(datetime.now(UTC)))

@@ -19,12 +19,12 @@ from aiosmtpd.controller import Controller
 from aiosmtpd.smtp import Envelope
 from flask import Flask
 
-from deploy.loopback import Topology, free_port, wait
+from deploy.loopback import Topology, find_free_port, wait_until
 from portal import db
 from portal.audit import integrity, log
-from portal.audit.signed_note import open_checkpoint
+from portal.audit.signed_note import verify_checkpoint
 from portal.core.actor import system_actor
-from portal.core.errors import Busy
+from portal.core.errors import DatabaseBusyError
 from portal.core.ids import new_id
 from portal.letters import service as letters
 from portal.letters.installation import Installation
@@ -33,12 +33,12 @@ from tests.faults.coalition import Coalition
 from tests.support.sessions import next_code
 
 T = TypeVar("T")
-PATIENCE = 120.0
+RETRY_TIMEOUT = 120.0
 """Seconds within which a retried request must succeed."""
 
 
 @dataclass
-class Work:
+class AcknowledgedWork:
     """What the portal acknowledged: ``signed`` by idempotency key, and ``issued`` by letter ID."""
 
     signed: dict[str, str] = field(default_factory=dict)
@@ -63,13 +63,13 @@ class Work:
 
 
 @dataclass
-class People:
+class SimulatedUsers:
     """Simulated users: signatories who keep signing, staff who issue letters, and a log monitor."""
 
     topology: Topology
     app: Flask
     coalition: Coalition
-    work: Work = field(default_factory=Work)
+    work: AcknowledgedWork = field(default_factory=AcknowledgedWork)
     visits: bool = False
     """If true, each sign-off is a whole visit: new connection and session, page, TOTP code, receipt."""
     _over: threading.Event = field(default_factory=threading.Event)
@@ -85,7 +85,9 @@ class People:
         return Browser(self.topology.url, self.topology.trust, cookie_for(self.app, seated), address=address)
 
     @contextmanager
-    def working(self, *, pause: float = 0.0, between_letters: float | None = 1.0) -> Iterator[Work]:
+    def working(
+        self, *, pause: float = 0.0, between_letters: float | None = 1.0
+    ) -> Iterator[AcknowledgedWork]:
         """Run the users until the block exits, then let them finish their current actions.
 
         *pause* is the seconds between sign-offs, and *between_letters* those between letters. If the latter
@@ -107,7 +109,7 @@ class People:
             self._over.set()
             self.issue_the_rest()
             for thread in threads:
-                thread.join(2 * PATIENCE)
+                thread.join(2 * RETRY_TIMEOUT)
             if self.work.broken:  # Raise the root cause, even if the block timed out because of it.
                 self.work.broken[0].add_note(self._how_it_stands())
                 raise self.work.broken[0]
@@ -129,26 +131,28 @@ class People:
     def await_the_worker(self) -> None:
         """Wait for the worker to sign new checkpoints. `finish_pending_jobs` would hide a dead worker."""
         seen = len(self.work.checkpoints)
-        wait("the worker", lambda: len(self.work.checkpoints) > seen + 1, PATIENCE)
+        wait_until("the worker", lambda: len(self.work.checkpoints) > seen + 1, RETRY_TIMEOUT)
 
     def await_everybody(self) -> float:
         """Wait until every signatory has a new sign-off acknowledged, and return the seconds taken."""
         now, numbers = time.monotonic(), range(len(self.coalition.signatories))
-        return wait(
-            "everybody", lambda: all(self.work.heard.get(number, 0) > now for number in numbers), PATIENCE
+        return wait_until(
+            "everybody",
+            lambda: all(self.work.heard.get(number, 0) > now for number in numbers),
+            RETRY_TIMEOUT,
         )
 
     def await_staff(self) -> None:
         """Wait until one more letter is issued, if any remain."""
         wanted = min(len(self.work.issued) + 1, len(self.coalition.letters))
-        wait("staff", lambda: len(self.work.issued) >= wanted, PATIENCE)
+        wait_until("staff", lambda: len(self.work.issued) >= wanted, RETRY_TIMEOUT)
 
     def reader(self) -> Callable[[], float]:
         """Return a function that times read-only use: loading pages as staff and verifying a letter.
 
         It is meant for periods when writes fail. This method waits until the first letter is sealed.
         """
-        wait("a letter", lambda: bool(_editions(self.app)), PATIENCE)
+        wait_until("a letter", lambda: bool(_editions(self.app)), RETRY_TIMEOUT)
         staff, letter = self.browser(), _editions(self.app)[0]
 
         def read() -> float:
@@ -167,7 +171,7 @@ class People:
             return sum(times for why, times in self.work.again.copy().items() if words in why)
 
         before = count_matches()
-        wait(
+        wait_until(
             f"“{words}”",
             lambda: count_matches() - before >= len(self.coalition.signatories) or bool(self.work.broken),
         )
@@ -227,15 +231,15 @@ class People:
         """
         try:
             return ask()
-        except (OSError, Busy) as error:
+        except (OSError, DatabaseBusyError) as error:
             why = type(error.__cause__ or error).__name__
         except Unacknowledged as error:
             if error.answer.status not in {409, 422, 502, 503, 504}:
                 raise
             why = str(error)
         self.work.again[why] += 1
-        if time.monotonic() - begun > PATIENCE:
-            raise TimeoutError(f"not acknowledged within {PATIENCE:g} seconds: {why}")
+        if time.monotonic() - begun > RETRY_TIMEOUT:
+            raise TimeoutError(f"not acknowledged within {RETRY_TIMEOUT:g} seconds: {why}")
         time.sleep(random.uniform(0.1, 0.5))
         return None
 
@@ -249,7 +253,7 @@ class People:
 
 
 @dataclass(frozen=True)
-class Count:
+class WorkloadAudit:
     """Descriptions of everything lost, duplicated or corrupt. All are empty if the run was clean."""
 
     lost: tuple[str, ...]
@@ -274,19 +278,19 @@ class Count:
         return not (self.lost or self.doubled or self.broken)
 
 
-def finish(app: Flask) -> None:
+def finish_pending_jobs(app: Flask) -> None:
     """Run the jobs that killed workers left unfinished, as if their leases had expired."""
     app.extensions["rensho-worker"]().drain(datetime.now(UTC) + timedelta(minutes=5))
 
 
 def _editions(app: Flask) -> list[bytes]:
     digests = db.read(
-        lambda session, _act: letters.registered_files(session), system_actor(datetime.now(UTC))
+        lambda session, _act: letters.list_registered_digests(session), system_actor(datetime.now(UTC))
     )
     return [data for data in map(app.extensions["rensho-house"].files.get, digests) if data[:4] == b"%PDF"]
 
 
-def in_inboxes(folder: Path) -> Counter[str]:
+def count_delivered_files(folder: Path) -> Counter[str]:
     """Count the messages that nodes under *folder* wrote to files, by ID."""
     return Counter(path.stem for path in folder.rglob("*.eml"))
 
@@ -294,7 +298,7 @@ def in_inboxes(folder: Path) -> Counter[str]:
 @contextmanager
 def mail_server() -> Iterator[tuple[str, Counter[str]]]:
     """Run a local SMTP server. Yield its URL and the delivery count of each message ID."""
-    arrived, port = Counter[str](), free_port()
+    arrived, port = Counter[str](), find_free_port()
 
     class Counting:
         async def handle_DATA(self, _server: object, _session: object, envelope: Envelope) -> str:
@@ -309,14 +313,16 @@ def mail_server() -> Iterator[tuple[str, Counter[str]]]:
         server.stop()
 
 
-def count(app: Flask, coalition: Coalition, work: Work, arrived: Counter[str]) -> Count:
+def audit_work(
+    app: Flask, coalition: Coalition, work: AcknowledgedWork, arrived: Counter[str]
+) -> WorkloadAudit:
     """Compare the acknowledged work with the database and the mail that *arrived*.
 
     Call `finish_pending_jobs` first.
     """
     house: Installation = app.extensions["rensho-house"]
     lost, doubled, broken = list[str](), list[str](), list[str]()
-    with db.current().read.connect() as connection:
+    with db.get_database().read.connect() as connection:
 
         def rows(statement: str) -> list[tuple[str, ...]]:
             return [tuple(row) for row in connection.execute(sa.text(statement))]
@@ -355,18 +361,22 @@ def count(app: Flask, coalition: Coalition, work: Work, arrived: Counter[str]) -
     if numbers != list(range(1, len(issues) + 1)):
         broken.append(f"letters have the numbers {numbers}")
     act = system_actor(datetime.now(UTC))
-    wanted = db.read(lambda session, _act: list(letters.registered_files(session)), act)
+    wanted = db.read(lambda session, _act: list(letters.list_registered_digests(session)), act)
     lost += [f"file {digest}" for digest in wanted if not house.files.sound(digest)]
     broken += db.read(partial(_faults, house=house, work=work), act)
-    return Count(tuple(lost), tuple(doubled), tuple(broken), len(arrived), arrived.total() - len(arrived))
+    return WorkloadAudit(
+        tuple(lost), tuple(doubled), tuple(broken), len(arrived), arrived.total() - len(arrived)
+    )
 
 
-def _faults(session: sa.orm.Session, _act: object, *, house: Installation, work: Work) -> list[str]:
+def _faults(
+    session: sa.orm.Session, _act: object, *, house: Installation, work: AcknowledgedWork
+) -> list[str]:
     """Return the log's integrity problems, and any observed checkpoint that it does not extend."""
-    problems = [str(problem) for problem in integrity.check(session, house.log_key).problems]
-    size = log.size(session)
+    problems = [str(problem) for problem in integrity.verify_log(session, house.log_key).problems]
+    size = log.get_log_size(session)
     for text in work.checkpoints:
-        point = open_checkpoint(text, house.log_key.verifier)
-        if point.size > size or log._root(session, point.size) != point.root:
+        point = verify_checkpoint(text, house.log_key.verifier)
+        if point.size > size or log._compute_root(session, point.size) != point.root:
             problems.append(f"the checkpoint over {point.size} entries is of another log")
     return problems

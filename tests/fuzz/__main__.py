@@ -20,9 +20,9 @@ from contextlib import suppress
 from pathlib import Path
 
 from portal.models import load_models
-from tests.application.access.world import kept_world, world
-from tests.fuzz.fixtures import Ground
-from tests.fuzz.runner import Seen, ask, listening, run, told
+from tests.application.access.world import open_saved_world, world
+from tests.fuzz.fixtures import FuzzContext
+from tests.fuzz.runner import FuzzResults, capture_errors, print_results, run, run_case
 
 
 def main(words: list[str] | None = None) -> int:
@@ -42,32 +42,32 @@ def main(words: list[str] | None = None) -> int:
     load_models()
     with (
         tempfile.TemporaryDirectory() as folder,
-        kept_world(options["world"])
+        open_saved_world(options["world"])
         if options["world"]
         else world(Path(folder), options["database"]) as test_world,
     ):
         gc.collect()
         gc.freeze()  # Exclude the application from garbage collection.
         if options["again"]:
-            return _again(Ground(test_world, options["only"]), options["again"])
+            return _replay(FuzzContext(test_world, options["only"]), options["again"])
         numbers = range(options["from"], options["from"] + options["requests"])
-        seen = Seen()
+        seen = FuzzResults()
         with suppress(KeyboardInterrupt):
             for seen in run(
                 test_world, options["seed"], numbers, seconds=options["seconds"], only=options["only"]
             ):
-                _tell(seen)
-    told(seen)
+                _print_progress(seen)
+    print_results(seen)
     return int(bool(seen.findings))
 
 
-def _tell(seen: Seen) -> None:
+def _print_progress(seen: FuzzResults) -> None:
     """Print the progress, and the first finding of each kind."""
     if seen.requests % 200 == 0:
         print(f"{seen.requests:,} requests, {len(seen.findings)} findings", file=sys.stderr, flush=True)
     for kind, findings in seen.kinds().items():
-        if kind not in _TOLD:
-            _TOLD.add(kind)
+        if kind not in _REPORTED:
+            _REPORTED.add(kind)
             print(
                 f"{findings[0].kind}: {findings[0].where}: {findings[0].said[:400]}",
                 file=sys.stderr,
@@ -75,15 +75,15 @@ def _tell(seen: Seen) -> None:
             )
 
 
-_TOLD: set[tuple[str, str]] = set()
+_REPORTED: set[tuple[str, str]] = set()
 
 
-def _again(ground: Ground, number: str) -> int:
+def _replay(ground: FuzzContext, number: str) -> int:
     seed, _, count = number.partition(":")
-    seen = Seen()
+    seen = FuzzResults()
     ground.made.app.testing = False
-    with listening() as errors:
-        case, answer = ask(ground, int(seed), int(count), errors, seen)
+    with capture_errors() as errors:
+        case, answer = run_case(ground, int(seed), int(count), errors, seen)
     print(case, f"\n{case.asked.method} {case.asked.target}")
     for name, value in case.asked.headers:
         print(f"{name}: {value}")
@@ -91,7 +91,7 @@ def _again(ground: Ground, number: str) -> int:
     for name, value in answer.headers:
         print(f"{name}: {value}")
     print("\n" + answer.body[:4_000].decode("utf-8", "replace"), answer.error)
-    told(seen)
+    print_results(seen)
     return int(bool(seen.findings))
 
 

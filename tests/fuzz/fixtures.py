@@ -24,26 +24,26 @@ from portal.api.rest.scopes import Scope
 from portal.core.actor import system_actor
 from tests.application.access import walk
 from tests.application.access.bodies import body_for
-from tests.application.access.world import MEMBERS_ALONE, NOTHING, STAFF_ALONE, World
+from tests.application.access.world import MEMBER_PERSONAS, STAFF_PERSONAS, UNKNOWN_ID, World
 from tests.conftest import ROOT
-from tests.fuzz.error_pages import kept
-from tests.fuzz.generator import Fields, Known, Upload
+from tests.fuzz.generator import Fields, GeneratorHints, Upload
+from tests.fuzz.restore import create_restore_point
 
 REFUSED: Final = frozenset({"401", "403", "404"})
 """Status codes in the access matrix that mean access is denied."""
-AWAY: Final = ("/sign-in", "/seats", "/account/second", "/second")
+DENIED_REDIRECTS: Final = ("/sign-in", "/seats", "/account/second", "/second")
 """Redirect targets for users who are not, or not yet, authorised."""
 
 
 @dataclass
-class Ground:
+class FuzzContext:
     """A `World` with the data that the fuzzer's generator and oracle need."""
 
     made: World
     only: str = ""
     """Regular expression that selects the endpoints to fuzz."""
-    table: Mapping[tuple[str, str], walk.Line] = field(
-        default_factory=lambda: {row.key: row for row in walk.table()}
+    table: Mapping[tuple[str, str], walk.MatrixRow] = field(
+        default_factory=lambda: {row.key: row for row in walk.read_matrix()}
     )
     _bodies: dict[str, Fields] = field(default_factory=dict)
 
@@ -51,9 +51,9 @@ class Ground:
         self.routes = walk.routes(self.made)
         self.asked = [route for route in self.routes if re.search(self.only, route[0].endpoint)]
         self.adapter = self.made.app.url_map.bind("localhost")
-        self.database = kept(self.made.database)
-        self.names = named_fields()
-        self.queries = sorted(named_in_queries())
+        self.database = create_restore_point(self.made.database)
+        self.names = find_form_fields()
+        self.queries = sorted(find_query_parameters())
         self.tokens = self._tokens()
         # Restoring the database undoes session activity, so sessions would expire after half an hour.
         self.database.rows("UPDATE session SET last_seen_at = '2199-01-01T00:00:00.000000Z'")
@@ -65,12 +65,12 @@ class Ground:
 
     # --- Generator input ---
 
-    def known(self, endpoint: str, persona: str) -> Known:
+    def known(self, endpoint: str, persona: str) -> GeneratorHints:
         """Return the generator's hints for a request to *endpoint* as *persona*."""
         cookies = self.made.cookies
         names = [*self.names.get(endpoint.partition(".")[0], ()), *self.names["web"]]
         others = [cookie for name, cookie in sorted(cookies.items()) if name != persona]
-        return Known(names, self.queries, self.ids, cookies.get(persona, ""), others)
+        return GeneratorHints(names, self.queries, self.ids, cookies.get(persona, ""), others)
 
     @cached_property
     def ids(self) -> Mapping[str, Sequence[str]]:
@@ -93,9 +93,9 @@ class Ground:
         pages = set()
         for rule, method in self.routes:
             cells = self.table[rule.endpoint, method].cells
-            for persona in (*MEMBERS_ALONE, *STAFF_ALONE):
+            for persona in (*MEMBER_PERSONAS, *STAFF_PERSONAS):
                 if method == "GET" and cells[persona].get("own") == "200":
-                    pages |= {(persona, url) for url in walk.addresses(self.made, rule, persona, "own")}
+                    pages |= {(persona, url) for url in walk.build_urls(self.made, rule, persona, "own")}
                     break
         return sorted(pages)
 
@@ -103,17 +103,22 @@ class Ground:
         """Create API secrets: a valid token, an expired one, an OAuth client's and a revoked one."""
         now = datetime.now(UTC)
 
-        def token(days_ago: int, *, client: bool = False) -> tokens.Made:
+        def token(days_ago: int, *, client: bool = False) -> tokens.CreatedToken:
             act = replace(
                 system_actor(now - timedelta(days=days_ago)),
                 person_id=self.made.personas["auditor"].person_id,
             )
             return db.run(
-                tokens.create, act, name="Odd", valid_for=timedelta(days=9), scopes=list(Scope), client=client
+                tokens.create_token,
+                act,
+                name="Odd",
+                valid_for=timedelta(days=9),
+                scopes=list(Scope),
+                client=client,
             )
 
         good, revoked = token(0), token(0)
-        db.run(tokens.revoke, system_actor(now), token_id=revoked.id)
+        db.run(tokens.revoke_token, system_actor(now), token_id=revoked.id)
         return [created.secret for created in (good, good, token(10), token(0, client=True), revoked)]
 
     @cached_property
@@ -147,9 +152,9 @@ class Ground:
     def secrets(self) -> frozenset[str]:
         """The IDs of other companies' objects and users. Member IDs are not secret."""
         things = (self.made.things[whose] for whose in ("other", "elsewhere"))
-        own = set(self.made.things["own"].values()) | {NOTHING}
-        named = {ids[name] for ids in things for name in walk.COMPANYS - {"member_id"} if name in ids}
-        return frozenset(value for value in named - own if len(value) == len(NOTHING))
+        own = set(self.made.things["own"].values()) | {UNKNOWN_ID}
+        named = {ids[name] for ids in things for name in walk.OWNED_PARAMETERS - {"member_id"} if name in ids}
+        return frozenset(value for value in named - own if len(value) == len(UNKNOWN_ID))
 
     def _people(self, members: Iterable[str]) -> set[str]:
         """Return the IDs of the users whose seats are all at these companies."""
@@ -160,7 +165,7 @@ class Ground:
 
     def seen_of_others(self, answer: bytes) -> list[str]:
         """Return the other companies' markers and IDs that appear in *answer*."""
-        words = {word.decode() for word in _TELLING.findall(answer)}
+        words = {word.decode() for word in _LEAK_PATTERN.findall(answer)}
         return sorted(word for word in words if word.startswith("hush") or word in self.secrets)
 
     # --- Detection of changes to other companies' rows ---
@@ -194,7 +199,7 @@ MARKED: Final = (
 )
 """Where markers are added: table, column, and the condition that selects a member's rows."""
 OPEN_TO_ALL: Final = frozenset({"session", "throttle", "letter_editor"})
-_TELLING: Final = re.compile(rb"hush[01][a-z]+|[0-9a-f]{32}")
+_LEAK_PATTERN: Final = re.compile(rb"hush[01][a-z]+|[0-9a-f]{32}")
 
 
 def _fields(body: Mapping[str, Any]) -> Iterator[tuple[str, str | Upload]]:
@@ -215,7 +220,7 @@ def _texts(folder: str, pattern: str) -> Iterator[tuple[str, str]]:
         yield path.relative_to(ROOT / folder).parts[0], path.read_text("utf-8")
 
 
-def named_fields() -> Mapping[str, Sequence[str]]:
+def find_form_fields() -> Mapping[str, Sequence[str]]:
     """Return the names of form fields, by package."""
     by_package: defaultdict[str, set[str]] = defaultdict(set)
     written = re.compile(
@@ -226,7 +231,7 @@ def named_fields() -> Mapping[str, Sequence[str]]:
     return {package: sorted(names) for package, names in by_package.items() if names}
 
 
-def named_in_queries() -> set[str]:
+def find_query_parameters() -> set[str]:
     """Return the query parameters that the application reads by name."""
     asks = re.compile(r'(?:args\.get(?:list)?|whole_number)\(\s*"([^"]+)"|"(\w+)" (?:not )?in request\.args')
     parameters = {

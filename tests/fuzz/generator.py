@@ -28,7 +28,7 @@ Fields = list[tuple[str, "str | Upload"]]
 
 
 @dataclass(frozen=True)
-class Asked:
+class RawRequest:
     """A request as sent. *target* is the ASCII path and query, as in the HTTP/1.1 request line."""
 
     method: str
@@ -38,7 +38,7 @@ class Asked:
 
 
 @dataclass(frozen=True)
-class Known:
+class GeneratorHints:
     """What the generator knows about the portal.
 
     *names* are form fields and *queries* are query parameters. *ids* holds existing IDs by kind. *cookie* is
@@ -69,34 +69,34 @@ class Draft:
     """True while the user, method and target are unchanged."""
 
 
-Change = Callable[[Draft, Known, Random], None]
+Mutation = Callable[[Draft, GeneratorHints, Random], None]
 
 
-def octets(text: str) -> bytes:
+def encode_utf8(text: str) -> bytes:
     """Encode as UTF-8, turning a lone surrogate into its three invalid bytes."""
     return text.encode("utf-8", "surrogatepass")
 
 
-def quoted(text: str, safe: str = "") -> str:
+def percent_encode(text: str, safe: str = "") -> str:
     """Percent-encode a URL component."""
-    return quote_from_bytes(octets(text), safe=safe)
+    return quote_from_bytes(encode_utf8(text), safe=safe)
 
 
 # --- Form field mutations ---
 
 
-def _value(draft: Draft, known: Known, draw: Random, given: str = "") -> str:
+def _value(draft: Draft, known: GeneratorHints, draw: Random, given: str = "") -> str:
     kind = draw.random()
     if kind < 0.15:
         return draw.choice(known.ids[draw.choice(sorted(known.ids))])
     if kind < 0.35 and given:
-        return values.changed(given, draw)
+        return values.mutate_text(given, draw)
     return values.text(draw)
 
 
-def _odd_value(draft: Draft, known: Known, draw: Random) -> None:
+def _mutate_value(draft: Draft, known: GeneratorHints, draw: Random) -> None:
     if not draft.fields:
-        return _more(draft, known, draw)
+        return _add_field(draft, known, draw)
     at = draw.randrange(len(draft.fields))
     name, value = draft.fields[at]
     if isinstance(value, Upload):
@@ -120,13 +120,13 @@ def _file_name(draw: Random, given: str) -> str:
     )
 
 
-def _without(draft: Draft, _known: Known, draw: Random) -> None:
+def _drop_field(draft: Draft, _known: GeneratorHints, draw: Random) -> None:
     if draft.fields:
         name, _ = draft.fields.pop(draw.randrange(len(draft.fields)))
         draft.said.append(f"without {name}")
 
 
-def _doubled(draft: Draft, known: Known, draw: Random) -> None:
+def _duplicate_field(draft: Draft, known: GeneratorHints, draw: Random) -> None:
     if draft.fields:
         name, value = draw.choice(draft.fields)
         again = _value(draft, known, draw, value) if isinstance(value, str) else value
@@ -134,14 +134,14 @@ def _doubled(draft: Draft, known: Known, draw: Random) -> None:
         draft.said.append(f"{name} twice")
 
 
-def _more(draft: Draft, known: Known, draw: Random) -> None:
+def _add_field(draft: Draft, known: GeneratorHints, draw: Random) -> None:
     """Add a field: an omitted one, one from another page, or a random name."""
     name = draw.choice(known.names) if known.names and draw.random() < 0.9 else values.text(draw)[:2_000]
     draft.fields.append((name, _value(draft, known, draw)))
     draft.said.append(f"more {name[:40]!r}")
 
 
-def _many(draft: Draft, _known: Known, draw: Random) -> None:
+def _add_many_fields(draft: Draft, _known: GeneratorHints, draw: Random) -> None:
     """Add many fields, in numbers around the limit."""
     name = draw.choice(draft.fields)[0] if draft.fields and draw.random() < 0.5 else "a"
     number = draw.choice((50, 990, 1_999, 2_001, 5_000))
@@ -150,7 +150,7 @@ def _many(draft: Draft, _known: Known, draw: Random) -> None:
     draft.said.append(f"{name} {number} times")
 
 
-def _deep(draft: Draft, _known: Known, draw: Random) -> None:
+def _mutate_field_name(draft: Draft, _known: GeneratorHints, draw: Random) -> None:
     """Mutate a nested field name such as ``rule.1.kind`` with extreme depth or indices."""
     if not draft.fields:
         return
@@ -163,11 +163,11 @@ def _deep(draft: Draft, _known: Known, draw: Random) -> None:
     draft.said.append(f"{name}{more[:20]}")
 
 
-def _text_for_file(draft: Draft, known: Known, draw: Random) -> None:
+def _text_for_file(draft: Draft, known: GeneratorHints, draw: Random) -> None:
     if draft.fields:
         at = draw.randrange(len(draft.fields))
         name, value = draft.fields[at]
-        other = Upload("a.csv", octets(value)) if isinstance(value, str) else _value(draft, known, draw)
+        other = Upload("a.csv", encode_utf8(value)) if isinstance(value, str) else _value(draft, known, draw)
         draft.fields[at] = name, other
         draft.said.append(f"{name} of another kind")
 
@@ -175,21 +175,21 @@ def _text_for_file(draft: Draft, known: Known, draw: Random) -> None:
 # --- Request mutations ---
 
 
-def _query(draft: Draft, known: Known, draw: Random) -> None:
+def _query(draft: Draft, known: GeneratorHints, draw: Random) -> None:
     for _ in range(draw.choice((1, 1, 1, 2, 5, 500))):
         name = draw.choice(known.queries) if draw.random() < 0.9 else values.text(draw)[:500]
         draft.query.append((name, _value(draft, known, draw)[:6_000]))
     draft.said.append(f"query {draft.query[-1][0][:30]!r}")
 
 
-def _path(draft: Draft, known: Known, draw: Random) -> None:
+def _path(draft: Draft, known: GeneratorHints, draw: Random) -> None:
     parts = draft.path.split("/")
     at = draw.randrange(1, len(parts))
     kind = draw.randrange(5)
     if kind == 0:
         parts[at] = values.text(draw)[:4_000]
     elif kind == 1:
-        parts[at] = values.changed(parts[at], draw)[:4_000]
+        parts[at] = values.mutate_text(parts[at], draw)[:4_000]
     elif kind == 2:
         parts[at] = draw.choice(known.ids[draw.choice(sorted(known.ids))])
     elif kind == 3:
@@ -201,7 +201,7 @@ def _path(draft: Draft, known: Known, draw: Random) -> None:
     draft.said.append(f"part {at} of the address")
 
 
-def _method(draft: Draft, _known: Known, draw: Random) -> None:
+def _method(draft: Draft, _known: GeneratorHints, draw: Random) -> None:
     draft.method = draw.choice(
         ("GET", "POST", "HEAD", "PUT", "PATCH", "DELETE", "OPTIONS", "TRACE", "CONNECT", "get", "PROPFIND")
     )
@@ -242,18 +242,18 @@ HEADERS: Final[Mapping[str, Sequence[str]]] = {
 """Header values that servers pass through, as Latin-1."""
 
 
-def _header(draft: Draft, _known: Known, draw: Random) -> None:
+def _header(draft: Draft, _known: GeneratorHints, draw: Random) -> None:
     name = draw.choice(sorted(HEADERS))
     draft.headers[name] = draw.choice(HEADERS[name])
     draft.said.append(f"{name}: {draft.headers[name][:40]!r}")
 
 
-def _cookie(draft: Draft, known: Known, draw: Random) -> None:
+def _cookie(draft: Draft, known: GeneratorHints, draw: Random) -> None:
     """Replace the session cookie with a truncated, re-signed, mutated or invented one."""
     mine, other = draft.cookie, draw.choice(known.others) if known.others else ""
     signature = other.rpartition(".")[2]
     variants = (
-        mine[: int(draw.random() * len(mine))], f"{mine.rpartition('.')[0]}.{signature}", values.changed(mine, draw)[:4_000],
+        mine[: int(draw.random() * len(mine))], f"{mine.rpartition('.')[0]}.{signature}", values.mutate_text(mine, draw)[:4_000],
         ".eJw.x.y", "", "a" * 4_000, "{}", '"' + mine + '"',
     )  # fmt: skip
     draft.cookie = draw.choice(variants)
@@ -278,28 +278,30 @@ BODIES: Final = (
 )
 
 
-def _body(draft: Draft, _known: Known, draw: Random) -> None:
+def _body(draft: Draft, _known: GeneratorHints, draw: Random) -> None:
     draft.body = draw.choice(BODIES)
     draft.said.append(f"body {draft.body}")
 
 
-OF_FORMS: Final[Sequence[Change]] = (
-    _odd_value, _odd_value, _odd_value, _odd_value, _odd_value, _without, _doubled, _more, _more, _deep, _text_for_file,
+FORM_MUTATIONS: Final[Sequence[Mutation]] = (
+    _mutate_value, _mutate_value, _mutate_value, _mutate_value, _mutate_value, _drop_field, _duplicate_field, _add_field, _add_field, _mutate_field_name, _text_for_file,
 )  # fmt: skip
-OF_ANY: Final[Sequence[Change]] = (_query, _query, _header, _path, _cookie, _method)
-RARE: Final[Sequence[Change]] = (_many, _body)
+REQUEST_MUTATIONS: Final[Sequence[Mutation]] = (_query, _query, _header, _path, _cookie, _method)
+RARE_MUTATIONS: Final[Sequence[Mutation]] = (_add_many_fields, _body)
 
 
-def change(draft: Draft, known: Known, draw: Random) -> None:
+def mutate_request(draft: Draft, known: GeneratorHints, draw: Random) -> None:
     """Apply one to four mutations, mostly to the form if there is one."""
     for _ in range(draw.choice((1, 1, 1, 2, 2, 3, 4))):
         kind = draw.random()
         if draft.method == "POST" and kind < 0.75:
-            draw.choice(OF_FORMS)(draft, known, draw)
+            draw.choice(FORM_MUTATIONS)(draft, known, draw)
         elif draft.method == "POST" and kind < 0.82:
-            draw.choice(RARE)(draft, known, draw)
+            draw.choice(RARE_MUTATIONS)(draft, known, draw)
         else:
-            draw.choice(OF_ANY if draft.method == "POST" else (*OF_ANY, _query, _query))(draft, known, draw)
+            draw.choice(
+                REQUEST_MUTATIONS if draft.method == "POST" else (*REQUEST_MUTATIONS, _query, _query)
+            )(draft, known, draw)
 
 
 # --- Wire format ---
@@ -309,36 +311,36 @@ LONGEST_TARGET: Final = 8_190
 """The longest request line that gunicorn can be configured to accept. Its default is half of this."""
 
 
-def sent(draft: Draft, draw: Random) -> Asked:
+def serialize_request(draft: Draft, draw: Random) -> RawRequest:
     """Serialise a draft."""
-    kind, body = _written(draft, draw)
-    query = "&".join(f"{quoted(name)}={quoted(value)}" for name, value in draft.query)
-    target = quoted(draft.path, safe="/:@!$&'()*+,;=~") + (f"?{query}" if query else "")
+    kind, body = _encode_body(draft, draw)
+    query = "&".join(f"{percent_encode(name)}={percent_encode(value)}" for name, value in draft.query)
+    target = percent_encode(draft.path, safe="/:@!$&'()*+,;=~") + (f"?{query}" if query else "")
     headers = {"Host": "localhost:8000", **draft.headers}
     if kind:
         headers["Content-Type"] = kind
     if draft.cookie:
-        cookie = octets(draft.cookie).decode("latin-1")
+        cookie = encode_utf8(draft.cookie).decode("latin-1")
         headers["Cookie"] = "rensho=" + "".join(c for c in cookie if c >= " " and c != "\x7f")
-    return Asked(draft.method, target[:LONGEST_TARGET], tuple(headers.items()), body)
+    return RawRequest(draft.method, target[:LONGEST_TARGET], tuple(headers.items()), body)
 
 
-def _written(draft: Draft, draw: Random) -> tuple[str, bytes]:
+def _encode_body(draft: Draft, draw: Random) -> tuple[str, bytes]:
     """Return the content type and the body."""
     if draft.method in {"GET", "HEAD", "OPTIONS"} and draft.body == "form":
         return "", b""
     has_files = any(isinstance(value, Upload) for _, value in draft.fields)
     if draft.body == "form" and not has_files:
-        return "application/x-www-form-urlencoded", encoded(draft.fields)
+        return "application/x-www-form-urlencoded", encode_urlencoded(draft.fields)
     if draft.body in {"json", "json said", "broken json", "nested"}:
         return "application/json", _json(draft)
     if draft.body == "text":
-        return draw.choice(("text/plain", "application/xml", "", "a", "multipart/mixed")), encoded(
+        return draw.choice(("text/plain", "application/xml", "", "a", "multipart/mixed")), encode_urlencoded(
             draft.fields
         )
     if draft.body == "charset":
-        return "application/x-www-form-urlencoded; charset=utf-16", encoded(draft.fields)
-    data = multipart(draft.fields)
+        return "application/x-www-form-urlencoded; charset=utf-16", encode_urlencoded(draft.fields)
+    data = encode_multipart(draft.fields)
     if draft.body == "cut":
         return f"multipart/form-data; boundary={BOUNDARY}", data[: int(draw.random() * len(data))]
     if draft.body == "not closed":
@@ -355,35 +357,35 @@ def _json(draft: Draft) -> bytes:
     if draft.body == "nested":
         return b"[" * 100_000
     if draft.body == "json said":
-        return encoded(draft.fields)
+        return encode_urlencoded(draft.fields)
     return dumps(fields).encode()[: -1 if draft.body == "broken json" else None]
 
 
 BOUNDARY: Final = "fuzz-7f1c"
 
 
-def encoded(fields: Fields) -> bytes:
+def encode_urlencoded(fields: Fields) -> bytes:
     """Encode as ``application/x-www-form-urlencoded`` (URL Standard §5.2). A file gives its name."""
     texts = ((name, value if isinstance(value, str) else value.name) for name, value in fields)
-    return "&".join(f"{quoted(name)}={quoted(value)}" for name, value in texts).encode()
+    return "&".join(f"{percent_encode(name)}={percent_encode(value)}" for name, value in texts).encode()
 
 
-def multipart(fields: Fields) -> bytes:
+def encode_multipart(fields: Fields) -> bytes:
     """Encode as ``multipart/form-data`` (RFC 7578), escaping names as browsers do (HTML §4.10.21.8)."""
     parts = []
     for name, value in fields:
         head = f'Content-Disposition: form-data; name="{_in_quotes(name)}"'
-        data = octets(value) if isinstance(value, str) else value.data
+        data = encode_utf8(value) if isinstance(value, str) else value.data
         if isinstance(value, Upload):
             head += f"; {_file_name_sent(value.name)}\r\nContent-Type: {value.type}"
-        parts.append(b"--" + BOUNDARY.encode() + b"\r\n" + octets(head) + b"\r\n\r\n" + data + b"\r\n")
+        parts.append(b"--" + BOUNDARY.encode() + b"\r\n" + encode_utf8(head) + b"\r\n\r\n" + data + b"\r\n")
     return b"".join(parts) + b"--" + BOUNDARY.encode() + b"--\r\n"
 
 
 def _file_name_sent(name: str) -> str:
     """Format a file name as browsers do, or by RFC 8187 to preserve control characters."""
     return (
-        f"filename*=UTF-8''{quoted(name)}"
+        f"filename*=UTF-8''{percent_encode(name)}"
         if min(name, default="a") < " "
         else f'filename="{_in_quotes(name)}"'
     )

@@ -20,17 +20,17 @@ from urllib.parse import unquote_to_bytes, urlsplit
 from werkzeug.test import run_wsgi_app
 
 from tests.application.access import walk
-from tests.application.access.world import MEMBERS_ALONE, PERSONAS, STAFF_ALONE, World
+from tests.application.access.world import MEMBER_PERSONAS, PERSONAS, STAFF_PERSONAS, World
 from tests.fuzz import values
-from tests.fuzz.fixtures import AWAY, REFUSED, Ground
-from tests.fuzz.generator import Asked, Draft, change, sent
+from tests.fuzz.fixtures import DENIED_REDIRECTS, REFUSED, FuzzContext
+from tests.fuzz.generator import Draft, RawRequest, mutate_request, serialize_request
 
 SLOW: Final = 2.0
 """Maximum wall time of a request in seconds, including waits for locks and subprocesses."""
 
 
 @dataclass(frozen=True)
-class Answer:
+class FuzzResponse:
     """A response, with the seconds it took."""
 
     status: int
@@ -46,7 +46,7 @@ class Answer:
 
 
 @dataclass(frozen=True)
-class Finding:
+class FuzzFinding:
     """A problem found by the fuzzer. Findings with the same *kind* and *where* are duplicates."""
 
     kind: str
@@ -57,34 +57,34 @@ class Finding:
 
 
 @dataclass
-class Seen:
+class FuzzResults:
     """The results of a fuzzing run."""
 
     requests: int = 0
     statuses: Counter[int] = field(default_factory=Counter)
     endpoints: Counter[str] = field(default_factory=Counter)
-    findings: list[Finding] = field(default_factory=list)
+    findings: list[FuzzFinding] = field(default_factory=list)
     slowest: list[tuple[float, str]] = field(default_factory=list)
     seconds: float = 0.0
     asked_again: list[str] = field(default_factory=list)
     """Requests that were retried because they were slow, with the duration of both attempts."""
 
-    def note(self, answer: Answer, said: str) -> None:
+    def note(self, answer: FuzzResponse, said: str) -> None:
         """Record a response."""
         self.requests += 1
         self.statuses[answer.status] += 1
         self.seconds += answer.seconds
         self.slowest = sorted([*self.slowest, (answer.seconds, said)], reverse=True)[:12]
 
-    def kinds(self) -> Mapping[tuple[str, str], Sequence[Finding]]:
+    def kinds(self) -> Mapping[tuple[str, str], Sequence[FuzzFinding]]:
         """Return the findings, with duplicates grouped."""
-        alike: defaultdict[tuple[str, str], list[Finding]] = defaultdict(list)
+        alike: defaultdict[tuple[str, str], list[FuzzFinding]] = defaultdict(list)
         for finding in self.findings:
             alike[finding.kind, finding.where].append(finding)
         return alike
 
 
-class Errors(logging.Handler):
+class TracebackCollector(logging.Handler):
     """A log handler that collects the tracebacks of unhandled exceptions, which the portal only logs."""
 
     def __init__(self) -> None:
@@ -97,9 +97,9 @@ class Errors(logging.Handler):
 
 
 @contextmanager
-def listening() -> Iterator[Errors]:
+def capture_errors() -> Iterator[TracebackCollector]:
     """Capture logged errors and suppress all log output."""
-    errors, root = Errors(), logging.getLogger()
+    errors, root = TracebackCollector(), logging.getLogger()
     quiet = [logging.getLogger(), logging.getLogger("portal"), logging.getLogger("portal.web.responses")]
     before = [(logger, list(logger.handlers), logger.propagate) for logger in quiet]
     for logger in quiet:
@@ -112,7 +112,7 @@ def listening() -> Iterator[Errors]:
             logger.handlers, logger.propagate = handlers, propagate
 
 
-def send(ground: Ground, asked: Asked, number: int, errors: Errors) -> Answer:
+def send(ground: FuzzContext, asked: RawRequest, number: int, errors: TracebackCollector) -> FuzzResponse:
     """Call the WSGI application directly (PEP 3333), from a different loopback subnet each time."""
     path, _, query = asked.target.partition("?")
     environ: dict[str, Any] = {
@@ -135,18 +135,20 @@ def send(ground: Ground, asked: Asked, number: int, errors: Errors) -> Answer:
             body = b"".join(chunks)
     except Exception:
         seconds = time.monotonic() - begun
-        return Answer(599, (), b"", seconds, traceback.format_exc())
+        return FuzzResponse(599, (), b"", seconds, traceback.format_exc())
     seconds = time.monotonic() - begun
     if headers.get("Content-Encoding") == "gzip":
         body = gzip.decompress(body) if body else b""
-    return Answer(int(status[:3]), tuple(headers), body, seconds, errors.texts[0] if errors.texts else "")
+    return FuzzResponse(
+        int(status[:3]), tuple(headers), body, seconds, errors.texts[0] if errors.texts else ""
+    )
 
 
 # --- Single request ---
 
 
 @dataclass(frozen=True)
-class Question:
+class FuzzCase:
     """A fuzzed request with its position in the access matrix."""
 
     number: str
@@ -154,8 +156,8 @@ class Question:
     endpoint: str
     whose: str
     draft: Draft
-    asked: Asked
-    before: Question | None = None
+    asked: RawRequest
+    before: FuzzCase | None = None
     """The form submission whose effect this request checks."""
 
     def names(self, word: str) -> bool:
@@ -168,30 +170,30 @@ class Question:
         return f"{self.number} {self.draft.method} {self.endpoint} as {self.persona} ({self.whose}): {'; '.join(self.draft.said)}"
 
 
-def question(ground: Ground, seed: int, number: int) -> Question:
+def generate_case(ground: FuzzContext, seed: int, number: int) -> FuzzCase:
     """Generate the request with this *seed* and *number*: its persona, route and mutations."""
     draw = Random(f"{seed}:{number}")
-    rule, method = draw.choice(_heavier(ground))
+    rule, method = draw.choice(_weighted_routes(ground))
     line = ground.table[rule.endpoint, method]
     may = [persona for persona in PERSONAS if line.cells[persona].get("own") not in {*REFUSED, "409"}]
     persona = draw.choice(may if may and draw.random() < 0.75 else PERSONAS)
     whose = "own" if draw.random() < 0.7 else draw.choice(walk.ownerships(rule))
-    address = draw.choice(walk.addresses(ground.made, rule, persona, whose))
+    address = draw.choice(walk.build_urls(ground.made, rule, persona, whose))
     fields = ground.body(rule.endpoint) if method == "POST" else []
     known = ground.known(rule.endpoint, persona)
     draft = Draft(method, urlsplit(address).path, fields, cookie=known.cookie)
     if rule.rule.startswith("/api/v1/"):
-        _as_a_program(ground, draft, draw)
-    change(draft, known, draw)
-    return Question(f"{seed}:{number}", persona, rule.endpoint, whose, draft, sent(draft, draw))
+        _make_api_request(ground, draft, draw)
+    mutate_request(draft, known, draw)
+    return FuzzCase(f"{seed}:{number}", persona, rule.endpoint, whose, draft, serialize_request(draft, draw))
 
 
-def _heavier(ground: Ground) -> list[tuple[walk.Rule, str]]:
+def _weighted_routes(ground: FuzzContext) -> list[tuple[walk.Rule, str]]:
     """Return the routes, with POST routes repeated to weight them."""
     return [route for route in ground.asked for _ in range(3 if route[1] == "POST" else 1)]
 
 
-def _as_a_program(ground: Ground, draft: Draft, draw: Random) -> None:
+def _make_api_request(ground: FuzzContext, draft: Draft, draw: Random) -> None:
     """Turn a draft into an API request: usually with a valid or invalid token, and a digest to verify."""
     draft.cookie = ""
     if draw.random() < 0.7:
@@ -201,10 +203,10 @@ def _as_a_program(ground: Ground, draft: Draft, draw: Random) -> None:
         draft.fields = [("sha256", draw.choice((values.text(draw), "0" * 64, *ground.files)))]
 
 
-def wrong(ground: Ground, one: Question, answer: Answer) -> Iterator[tuple[str, str, str]]:
+def find_problems(ground: FuzzContext, one: FuzzCase, answer: FuzzResponse) -> Iterator[tuple[str, str, str]]:
     """Yield ``(kind, where, details)`` for each problem in a response."""
     if answer.error:
-        yield "server error", _place(answer.error), answer.error
+        yield "server error", _locate_error(answer.error), answer.error
     elif answer.status >= 500:
         yield f"status {answer.status}", one.endpoint, answer.body[:300].decode("utf-8", "replace")
     if b"Traceback (most recent call last)" in answer.body:
@@ -218,7 +220,7 @@ def wrong(ground: Ground, one: Question, answer: Answer) -> Iterator[tuple[str, 
         return  # This token may read whatever an auditor may.
     if _succeeds(one.draft.method, answer) and _is_refused(ground, one) and not _is_idle(ground, one, answer):
         yield "bypass", one.endpoint, f"{answer.status}, where the table refuses"
-    if one.persona not in STAFF_ALONE:
+    if one.persona not in STAFF_PERSONAS:
         for secret in filterfalse(one.names, ground.seen_of_others(answer.body)):
             yield (
                 "another company's",
@@ -227,7 +229,7 @@ def wrong(ground: Ground, one: Question, answer: Answer) -> Iterator[tuple[str, 
             )
 
 
-def _place(error: str) -> str:
+def _locate_error(error: str) -> str:
     """Return the exception type and the last portal frame of a traceback."""
     lines = error.splitlines()
     ours = [
@@ -237,17 +239,17 @@ def _place(error: str) -> str:
     return f"{name} at {ours[-1].partition('/portal/')[2]}" if ours else lines[-1][:200]
 
 
-def _succeeds(method: str, answer: Answer) -> bool:
+def _succeeds(method: str, answer: FuzzResponse) -> bool:
     """Return True if the response shows content or reports a completed action."""
     if method == "OPTIONS" or answer.status >= 400 or answer.status == 304:
         return False
     if 300 <= answer.status < 400:
         where = urlsplit(answer.header("location")).path
-        return method == "POST" and not where.startswith(AWAY)
+        return method == "POST" and not where.startswith(DENIED_REDIRECTS)
     return True
 
 
-def _is_idle(ground: Ground, one: Question, answer: Answer) -> bool:
+def _is_idle(ground: FuzzContext, one: FuzzCase, answer: FuzzResponse) -> bool:
     """Return True if a POST wrote nothing and either redirected or showed a page the user may see."""
     if one.draft.method != "POST" or ground.database.was_changed():
         return False
@@ -256,7 +258,7 @@ def _is_idle(ground: Ground, one: Question, answer: Answer) -> bool:
     return answer.status == 303 or (has_page and not _is_refused(ground, as_page))
 
 
-def _is_refused(ground: Ground, one: Question) -> bool:
+def _is_refused(ground: FuzzContext, one: FuzzCase) -> bool:
     """Return True if the access matrix denies this persona, URL and method."""
     method = "GET" if one.draft.method == "HEAD" else one.draft.method
     matched = ground.match(one.asked.target, method)
@@ -273,7 +275,7 @@ def _is_refused(ground: Ground, one: Question) -> bool:
 
 
 def _refuses(cell: str, method: str, persona: str) -> bool:
-    strangers = persona not in {*MEMBERS_ALONE, *STAFF_ALONE}
+    strangers = persona not in {*MEMBER_PERSONAS, *STAFF_PERSONAS}
     led_away = {"303"} if method == "GET" and strangers else set()
     return set(cell.split("+")) <= REFUSED | led_away | ({"409"} if strangers else set())
 
@@ -281,9 +283,11 @@ def _refuses(cell: str, method: str, persona: str) -> bool:
 # --- Runs ---
 
 
-def ask(ground: Ground, seed: int, number: int, errors: Errors, seen: Seen) -> tuple[Question, Answer]:
+def run_case(
+    ground: FuzzContext, seed: int, number: int, errors: TracebackCollector, seen: FuzzResults
+) -> tuple[FuzzCase, FuzzResponse]:
     """Send one request, check its response and side effects, and restore the database."""
-    case = question(ground, seed, number)
+    case = generate_case(ground, seed, number)
     answer = send(ground, case.asked, number, errors)
     if answer.seconds > SLOW:  # Retry: garbage collection or a cold cache may be the cause.
         if ground.database.was_changed():  # Otherwise the retry would be rejected at once.
@@ -293,25 +297,27 @@ def ask(ground: Ground, seed: int, number: int, errors: Errors, seen: Seen) -> t
         answer = replace(answer, seconds=min(answer.seconds, second.seconds))
     seen.note(answer, str(case))
     seen.endpoints[case.endpoint] += 1
-    _tell(ground, seen, case, answer)
+    _record_findings(ground, seen, case, answer)
     if ground.database.was_changed():
-        if case.persona in MEMBERS_ALONE:
+        if case.persona in MEMBER_PERSONAS:
             for table in ground.changed_of_others():
                 seen.findings.append(
-                    Finding("changed of others", f"{case.endpoint} {table}", "", case.number, str(case))
+                    FuzzFinding("changed of others", f"{case.endpoint} {table}", "", case.number, str(case))
                 )
         if case.draft.method == "POST" and answer.status in {200, 204, 303}:
-            _look_after(ground, case, answer, errors, seen)
+            _check_related_pages(ground, case, answer, errors, seen)
         ground.database.put_back()
     return case, answer
 
 
-def _tell(ground: Ground, seen: Seen, one: Question, answer: Answer) -> None:
-    for kind, where, about in wrong(ground, one, answer):
-        seen.findings.append(Finding(kind, where, about, one.number, str(one)))
+def _record_findings(ground: FuzzContext, seen: FuzzResults, one: FuzzCase, answer: FuzzResponse) -> None:
+    for kind, where, about in find_problems(ground, one, answer):
+        seen.findings.append(FuzzFinding(kind, where, about, one.number, str(one)))
 
 
-def _look_after(ground: Ground, one: Question, answer: Answer, errors: Errors, seen: Seen) -> None:
+def _check_related_pages(
+    ground: FuzzContext, one: FuzzCase, answer: FuzzResponse, errors: TracebackCollector, seen: FuzzResults
+) -> None:
     """Check pages that display the stored input, since a fuzzed value may fail only there."""
     draw = Random(f"{one.number} after")
     parts = {part for part in one.draft.path.split("/") if len(part) == 32}
@@ -324,33 +330,33 @@ def _look_after(ground: Ground, one: Question, answer: Answer, errors: Errors, s
         draft = Draft("GET", address, [], cookie=cookie, said=[*one.draft.said, f"then {address}"])
         headers = (("Host", "localhost:8000"), ("Cookie", f"rensho={cookie}"))
         matched = ground.match(address, "GET")
-        looked = Question(
+        looked = FuzzCase(
             one.number,
             persona,
             matched[0] if matched else "none",
             "own",
             draft,
-            Asked("GET", address, headers, b""),
+            RawRequest("GET", address, headers, b""),
             one,
         )
         shown = send(ground, looked.asked, int(one.number.partition(":")[2]), errors)
         seen.note(shown, str(looked))
-        _tell(ground, seen, looked, shown)
+        _record_findings(ground, seen, looked, shown)
 
 
 def run(
     made: World, seed: int, numbers: Iterable[int], *, seconds: float = 1e9, only: str = ""
-) -> Iterator[Seen]:
+) -> Iterator[FuzzResults]:
     """Send the requests in *numbers* for at most *seconds*, yielding the results after each.
 
     The world is left unchanged.
     """
-    seen, begun, ground = Seen(), time.monotonic(), Ground(made, only)
+    seen, begun, ground = FuzzResults(), time.monotonic(), FuzzContext(made, only)
     testing, made.app.testing = made.app.testing, False  # Render error pages as in production.
     try:
-        with listening() as errors:
+        with capture_errors() as errors:
             for number in numbers:
-                ask(ground, seed, number, errors, seen)
+                run_case(ground, seed, number, errors, seen)
                 yield seen
                 if time.monotonic() - begun > seconds:
                     break
@@ -359,7 +365,7 @@ def run(
         ground.database.leave()
 
 
-def told(seen: Seen) -> None:
+def print_results(seen: FuzzResults) -> None:
     """Print the findings, with duplicates grouped, and then the statistics."""
     alike = seen.kinds()
     for (kind, where), some in sorted(alike.items(), key=lambda item: -len(item[1])):

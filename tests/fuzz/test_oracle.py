@@ -7,18 +7,18 @@ from types import SimpleNamespace
 
 import pytest
 
-from tests.fuzz.generator import Asked, Draft, Known, Upload, change, sent
+from tests.fuzz.generator import Draft, GeneratorHints, RawRequest, Upload, mutate_request, serialize_request
 
-KNOWN = Known(["title", "own"], ["page", "q"], {"id": ["0" * 32, "1" * 32]}, "a.b.c", ("d.e.f",))
+KNOWN = GeneratorHints(["title", "own"], ["page", "q"], {"id": ["0" * 32, "1" * 32]}, "a.b.c", ("d.e.f",))
 
 
-def written(number: int) -> tuple[Draft, Asked]:
+def written(number: int) -> tuple[Draft, RawRequest]:
     draw = Random(f"1:{number}")
     fields = [("title", "星空"), ("rule.1.kind", "count"), ("file", Upload("works.csv", "作品名\n".encode()))]
     method = draw.choice(("GET", "POST"))
     draft = Draft(method, "/campaigns/" + "0" * 32, fields if method == "POST" else [], cookie="a.b.c")
-    change(draft, KNOWN, draw)
-    return draft, sent(draft, draw)
+    mutate_request(draft, KNOWN, draw)
+    return draft, serialize_request(draft, draw)
 
 
 def test_a_request_is_written_again_from_its_number():
@@ -44,18 +44,18 @@ def found(
 ):
     """The kinds of what is wrong, as the table of who may do what judges it."""
     from tests.fuzz import runner
-    from tests.fuzz.fixtures import Ground
+    from tests.fuzz.fixtures import FuzzContext
 
-    ground = Ground.__new__(Ground)
-    ground.table = {one.key: one for one in runner.walk.table()}
+    ground = FuzzContext.__new__(FuzzContext)
+    ground.table = {one.key: one for one in runner.walk.read_matrix()}
     ground.tokens, ground.secrets = ["good"], frozenset({"a" * 32})
     ground.match = lambda _target, _method: (endpoint, {})
     wrote = more.pop("wrote", True)
     ground.database = SimpleNamespace(was_changed=lambda: wrote)
     draft = Draft(method, "/x", [], headers=more.pop("headers", {}))
-    question = runner.Question("1:1", persona, endpoint, whose, draft, Asked(method, "/x", (), b""))
-    answer = replace(runner.Answer(status, (), body, 0.1), **more)
-    return [kind for kind, _, _ in runner.wrong(ground, question, answer)]
+    question = runner.FuzzCase("1:1", persona, endpoint, whose, draft, RawRequest(method, "/x", (), b""))
+    answer = replace(runner.FuzzResponse(status, (), body, 0.1), **more)
+    return [kind for kind, _, _ in runner.find_problems(ground, question, answer)]
 
 
 @pytest.mark.parametrize(
@@ -82,7 +82,7 @@ def test_what_is_wrong_with_an_answer(about, kinds):
 
 
 def test_an_error_is_known_by_its_place():
-    from tests.fuzz.runner import _place
+    from tests.fuzz.runner import _locate_error
 
     text = '  File "/x/portal/works/a.py", line 3, in b\n    c()\nTypeError: d'
-    assert _place(text) == 'TypeError at works/a.py", line 3, in b'
+    assert _locate_error(text) == 'TypeError at works/a.py", line 3, in b'

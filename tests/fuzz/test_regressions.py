@@ -13,15 +13,15 @@ from werkzeug.test import EnvironBuilder, run_wsgi_app
 
 from portal import db
 from portal.core.errors import ValidationError
-from portal.drafting.composition.brief import read_toml
-from portal.drafting.docx.char_stream import ChangeAuthor, by_of
-from portal.drafting.wizard.fields import changed_rows
+from portal.drafting.composition.brief import brief_from_toml
+from portal.drafting.docx.char_stream import ChangeAuthor, parse_change_author
+from portal.drafting.wizard.fields import edit_rows
 from portal.identity.mfa import passkeys
-from portal.signoffs.forms.opening import _parsed
+from portal.signoffs.forms.opening import _parse_json_rule
 from portal.signoffs.quorum.rules import parse_rule
 from portal.web.context import current_actor
 from portal.web.jinja import filters
-from portal.web.parameters import name_sent
+from portal.web.parameters import get_upload_name
 from portal.works.fields import cell_parsers
 from tests.application.small_app import submit
 from tests.faults.clients import APPROVE, hidden_fields
@@ -43,10 +43,10 @@ def plain(database, tmp_path) -> Flask:
     [
         (parse_rule, {"kind": []}),
         (parse_rule, '{"kind":' * 5_000),
-        (_parsed, DEEP),
-        (_parsed, r'{"condition": {"kind": "\ud800"}}'),
-        (read_toml, f"a = {DEEP}".encode()),
-        (read_toml, f"a = {LONG}".encode()),
+        (_parse_json_rule, DEEP),
+        (_parse_json_rule, r'{"condition": {"kind": "\ud800"}}'),
+        (brief_from_toml, f"a = {DEEP}".encode()),
+        (brief_from_toml, f"a = {LONG}".encode()),
     ],
     ids=["a list for a word", "deep rule", "deep JSON", "half a pair", "deep brief", "long number"],
 )
@@ -64,22 +64,22 @@ def test_what_cannot_be_read_is_refused_with_a_sentence(read, text):
     ids=["deep", "half a pair"],
 )
 def test_no_answer_of_a_passkey(answer):
-    with pytest.raises(passkeys.NotAccepted):
-        passkeys.claim(json.dumps(answer))
+    with pytest.raises(passkeys.PasskeyError):
+        passkeys.parse_unverified_response(json.dumps(answer))
 
 
 def test_a_change_in_a_word_file_may_have_been_made_at_no_time():
     element = {"{http://schemas.openxmlformats.org/wordprocessingml/2006/main}author": "Ren Aoki"}
     for at in ("0001-01-01T00:00:00+09:00", "9999-12-31T23:59:59"):
         element["{http://schemas.openxmlformats.org/wordprocessingml/2006/main}date"] = at
-        assert by_of(element) == ChangeAuthor("Ren Aoki", None)
+        assert parse_change_author(element) == ChangeAuthor("Ren Aoki", None)
 
 
 def test_a_row_of_a_brief_that_no_list_has():
     part = {"facts": [{"text": {}}]}
     for place in (LONG, "0", "2", "-1", "²"):
-        assert changed_rows(part, "remove", f"facts[{place}]") == part
-        assert changed_rows(part, "up", f"facts[{place}][1]") == part
+        assert edit_rows(part, "remove", f"facts[{place}]") == part
+        assert edit_rows(part, "up", f"facts[{place}][1]") == part
 
 
 def test_an_exhibit_is_given_out_under_a_name_that_a_header_can_hold():
@@ -87,7 +87,7 @@ def test_an_exhibit_is_given_out_under_a_name_that_a_header_can_hold():
     builder = EnvironBuilder(method="POST", data=sent, content_type="multipart/form-data; boundary=a")
     given = builder.get_request().files["file"]
     assert given.filename == "a\r\nb\u202e.png"
-    assert name_sent(given) == "ab.png"
+    assert get_upload_name(given) == "ab.png"
 
 
 @pytest.mark.parametrize("address", ["http://[::1", "http://[", "//[a", "https://a℀b.example/"])
@@ -159,8 +159,8 @@ def test_an_error_after_the_act_does_not_deny_the_act(plain, acts, said):
 
 
 def test_blanks_are_no_share_and_no_territory():
-    assert cell_parsers.share(" \u3000") is None
-    assert cell_parsers.territories(" \u3000") == cell_parsers.territories("")
+    assert cell_parsers.parse_ownership_share(" \u3000") is None
+    assert cell_parsers.parse_territories(" \u3000") == cell_parsers.parse_territories("")
 
 
 @pytest.mark.parametrize("more", ["", '; filename="a.txt"'])
@@ -173,5 +173,5 @@ def test_a_part_of_a_form_without_a_name(plain, more):
 def test_line_breaks_are_not_escaped_one_by_one(monkeypatch):
     escaped = []
     monkeypatch.setattr(filters, "escape", lambda text: escaped.append(text) or escape(text))
-    assert filters.paragraphs("<\n" * 1_000) == "<br>".join(["&lt;"] * 1_000)
+    assert filters.format_line_breaks("<\n" * 1_000) == "<br>".join(["&lt;"] * 1_000)
     assert len(escaped) == 1

@@ -32,7 +32,7 @@ DIRECTIONS: Final = (
 )
 BROKEN: Final = ("\ud800", "a\udfffb", "\udc80\udcff", "\ufffe\uffff", "\U0010ffff")
 """Lone surrogates (sent as invalid UTF-8), undecodable bytes and noncharacters."""
-MEANT: Final = (
+INJECTIONS: Final = (
     "<script>alert(1)</script>", "{{7*7}}${7*7}<%=7*7%>", "%(name)s %s %n {0} {a.b}", "' OR 1=1 --", "a\\' \" `",
     "../../../../etc/passwd", "=cmd|'/c calc'!A1", "javascript:alert(1)", "//evil.example/", 'a,b;c\td|e\n"f',
     "None", "null", "undefined", "NaN", "true", "[]", "{}", "on", "-", ".", "..", " ", "\n", "　", "%", "_", "\\", "*",
@@ -60,7 +60,7 @@ def text(draw: Random) -> str:
     if kind < 0.34:
         return draw.choice(TIMES)
     if kind < 0.46:
-        return draw.choice(MEANT)
+        return draw.choice(INJECTIONS)
     if kind < 0.58:
         return draw.choice(SCRIPTS)
     if kind < 0.66:
@@ -71,7 +71,7 @@ def text(draw: Random) -> str:
         return draw.choice(DIRECTIONS)
     if kind < 0.92:
         return "".join(
-            draw.choice((*SCRIPTS, *MEANT, *DIRECTIONS, "\n", " ")) for _ in range(draw.randrange(2, 8))
+            draw.choice((*SCRIPTS, *INJECTIONS, *DIRECTIONS, "\n", " ")) for _ in range(draw.randrange(2, 8))
         )
     return long(draw)
 
@@ -104,7 +104,7 @@ def long(draw: Random) -> str:
     return (unit * (length // len(unit) + 1))[:length]
 
 
-def changed(given: str, draw: Random) -> str:
+def mutate_text(given: str, draw: Random) -> str:
     """Return *given* with one small mutation. Nearly valid input reaches deeper code."""
     at = int(draw.random() * (len(given) + 1))
     kind = draw.randrange(6)
@@ -130,20 +130,20 @@ def file(draw: Random, good: bytes) -> bytes:
     if kind == 0:
         return b""
     if kind <= 3:
-        return damaged(draw, good)
+        return corrupt_bytes(draw, good)
     if kind == 4:
         return draw.choice((*_SMALL, table(draw).encode("utf-8", "surrogatepass")))
     if kind == 5:
         try:
-            return packed_again(draw, good)
+            return corrupt_zip(draw, good)
         except Exception:  # Not a zip file, or corrupted by an earlier mutation.
-            return damaged(draw, good)
+            return corrupt_bytes(draw, good)
     if kind == 6:
         return draw.randbytes(draw.choice((1, 100, 70_000)))
     return table(draw).encode(draw.choice(("utf-8", "utf-16", "cp932", "utf-32", "utf-7")), "replace")
 
 
-def damaged(draw: Random, good: bytes) -> bytes:
+def corrupt_bytes(draw: Random, good: bytes) -> bytes:
     """Return *good* truncated, doubled, or with bytes flipped, inserted or zeroed."""
     data = bytearray(good or b"x")
     kind = draw.randrange(5)
@@ -162,7 +162,7 @@ def damaged(draw: Random, good: bytes) -> bytes:
     return bytes(data)
 
 
-def packed_again(draw: Random, good: bytes) -> bytes:
+def corrupt_zip(draw: Random, good: bytes) -> bytes:
     """Return a zip file (xlsx, docx) in which one part is corrupt, missing, huge or malformed."""
     buffer = io.BytesIO()
     with zipfile.ZipFile(io.BytesIO(good)) as old, zipfile.ZipFile(buffer, "w", zipfile.ZIP_DEFLATED) as new:
@@ -174,7 +174,7 @@ def packed_again(draw: Random, good: bytes) -> bytes:
                 if kind == 0:
                     continue
                 data = (
-                    damaged(draw, data), b" " * (20 << 20), _ENTITIES + data, data.replace(b">", b" a='\xff'>", 3),
+                    corrupt_bytes(draw, data), b" " * (20 << 20), _ENTITIES + data, data.replace(b">", b" a='\xff'>", 3),
                 )[kind - 1]  # fmt: skip
             new.writestr(name, data)
     return buffer.getvalue()

@@ -11,9 +11,9 @@ from portal.core.i18n.messages import msg
 from portal.core.permissions import Role
 from tests.application.html_checks import page, text_of
 from tests.application.rows import insert
-from tests.application.small_app import seated, submit
+from tests.application.small_app import client_with_new_seat, submit
 from tests.conftest import make_act
-from tests.works.sample_lists import AT, set_stage
+from tests.works.sample_lists import AT, make_works_scenario
 
 
 def japanese(app, act):
@@ -24,7 +24,7 @@ def japanese(app, act):
         ),
         act,
     )
-    return seated(app, act)
+    return client_with_new_seat(app, act)
 
 
 def administrator():
@@ -77,7 +77,7 @@ def test_the_campaign_form(app):
 
 
 def test_a_work_typed_by_hand(app):
-    stage = set_stage()
+    stage = make_works_scenario()
     client = japanese(app, stage.one)
     answer = submit(
         client, f"/campaigns/{stage.campaign_id}/works/rows/new", title="霧", kind="tv", published="soon", version="0", consent="",
@@ -88,13 +88,13 @@ def test_a_work_typed_by_hand(app):
 
 def test_a_refusal_that_has_a_page_of_its_own(app, monkeypatch):
     """Where no form is at hand the error page says the field's name, in words."""
-    stage = set_stage()
+    stage = make_works_scenario()
     client = japanese(app, stage.asked)
 
     def refuse(*_args, **_kw):
         raise ValidationError([FieldError("reason", msg("Please fill this in."))])
 
-    monkeypatch.setattr("portal.campaigns.service.answer", refuse)
+    monkeypatch.setattr("portal.campaigns.service.answer_invitation", refuse)
     home = f"/campaigns/{stage.campaign_id}"
     text = problems_on(submit(client, f"{home}/answer", on=home, answer="join"))
     assert "理由" in text

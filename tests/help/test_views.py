@@ -8,7 +8,7 @@ from babel.messages.pofile import read_po
 from portal.config import ROOT
 from portal.core.permissions import POLICY, Permission, Role
 from portal.help import glossary, markdown, permission_labels
-from portal.members.dto import ROLE_WORDS
+from portal.members.dto import ROLE_LABELS
 from tests.application.html_checks import page, text_of
 
 TEXTS = ("help", "guide-member", "guide-staff")
@@ -35,12 +35,12 @@ def documented() -> dict[str, str]:
 
 @pytest.mark.parametrize("language", ["en", "ja"])
 def test_the_glossary_explains_the_words_of_the_project_and_no_others(language):
-    assert {one.id for one in glossary.words(language)} == set(documented())
+    assert {one.id for one in glossary.load_glossary(language)} == set(documented())
 
 
 def test_the_japanese_word_is_the_one_of_the_documentation():
     strange = {}
-    for one in glossary.words("ja"):
+    for one in glossary.load_glossary("ja"):
         cell = documented()[one.id]
         plain = cell.replace("（", "").replace("）", "")
         if cell != "–" and one.word.split("（")[0] not in plain:
@@ -50,38 +50,38 @@ def test_the_japanese_word_is_the_one_of_the_documentation():
 
 @pytest.mark.parametrize("language", ["en", "ja"])
 def test_roles_are_called_as_on_the_pages(language):
-    for role, (name, _what) in ROLE_WORDS.items():
-        word = glossary.word(role.value.replace("_", "-"), language).word
+    for role, (name, _what) in ROLE_LABELS.items():
+        word = glossary.get_glossary_entry(role.value.replace("_", "-"), language).word
         assert word.casefold() == name.render(language).casefold()
 
 
 def test_japanese_words_stand_in_the_order_of_their_readings():
-    readings = [one.reading for one in glossary.words("ja")]
+    readings = [one.reading for one in glossary.load_glossary("ja")]
     assert all(re.fullmatch("[ぁ-んー]+", reading) for reading in readings), readings
     # 団体 before 段階 would be wrong: だんかい, だんたい
-    places = {one.id: number for number, one in enumerate(glossary.words("ja"))}
+    places = {one.id: number for number, one in enumerate(glossary.load_glossary("ja"))}
     assert places["stage"] < places["association"] < places["seal"] or places["seal"] < places["stage"]
-    assert [group for group, _ in glossary.grouped(glossary.words("ja"))] == [
+    assert [group for group, _ in glossary.group_by_heading(glossary.load_glossary("ja"))] == [
         "ア行", "カ行", "サ行", "タ行", "ハ行", "マ行", "ヤ行", "ラ行",
     ]  # fmt: skip
 
 
 def test_english_words_stand_in_alphabetical_order():
-    shown = [one.word.casefold() for one in glossary.words("en")]
+    shown = [one.word.casefold() for one in glossary.load_glossary("en")]
     assert shown == sorted(shown)
-    assert [group for group, _ in glossary.grouped(glossary.words("en"))] == sorted(
+    assert [group for group, _ in glossary.group_by_heading(glossary.load_glossary("en"))] == sorted(
         {word[0].upper() for word in shown}
     )
 
 
 def test_a_language_without_a_file_gets_english():
-    assert glossary.words("fr") == glossary.words("en")
-    assert markdown.load("help", "fr") == markdown.load("help", "en")
+    assert glossary.load_glossary("fr") == glossary.load_glossary("en")
+    assert markdown.load_help_text("help", "fr") == markdown.load_help_text("help", "en")
 
 
 def test_a_word_that_is_not_there_is_a_mistake_of_the_template():
     with pytest.raises(KeyError):
-        glossary.word("nonsense", "en")
+        glossary.get_glossary_entry("nonsense", "en")
 
 
 def test_templates_name_words_that_are_there():
@@ -92,7 +92,7 @@ def test_templates_name_words_that_are_there():
         for group in re.findall(r"ui\.explained\(\[([^\]]*)\]", source):
             named |= set(re.findall(r'"([^"]+)"', group))
     assert {"mandate", "reservation", "countersignature", "digest", "submission", "seal", "log"} <= named
-    assert named <= {one.id for one in glossary.words("en")}
+    assert named <= {one.id for one in glossary.load_glossary("en")}
 
 
 # --- the texts --------------------------------------------------------------------------------------
@@ -111,7 +111,7 @@ def shape(blocks):
 
 @pytest.mark.parametrize("name", TEXTS)
 def test_both_languages_say_the_same_things_in_the_same_places(name):
-    english, japanese = markdown.load(name, "en"), markdown.load(name, "ja")
+    english, japanese = markdown.load_help_text(name, "en"), markdown.load_help_text(name, "ja")
     assert [one.id for one in english.sections] == [one.id for one in japanese.sections]
     assert shape(english.lead) == shape(japanese.lead)
     for one, other in zip(english.sections, japanese.sections, strict=True):
@@ -137,44 +137,46 @@ def test_what_is_quoted_from_the_pages_stands_there(name, language, quoted):
     for message in catalogue:
         shown = message.id if language == "en" else message.string
         on_pages |= set(shown if isinstance(shown, tuple) else (shown,))
-    source = (markdown.TEXTS / f"{name}.{language}.md").read_text("utf-8")
+    source = (markdown.HELP_TEXTS_DIR / f"{name}.{language}.md").read_text("utf-8")
     found = {one.rstrip(".,") for one in re.findall(quoted, source)}
     assert found - on_pages - NOT_ON_PAGES == set()
 
 
 def test_a_line_end_is_a_space_in_english_and_nothing_in_japanese():
-    text = markdown.read("# T\n\none\ntwo [three\nfour](/x) five\n\n日本\n語\n")
+    text = markdown.parse_help_text("# T\n\none\ntwo [three\nfour](/x) five\n\n日本\n語\n")
     assert [block.text for block in text.lead] == ["one two three four five", "日本語"]
-    assert text.lead[0].words[1] == markdown.Span("three four", "/x")
+    assert text.lead[0].words[1] == markdown.HelpSpan("three four", "/x")
 
 
 @pytest.mark.parametrize(
     "source", ["no title\n", "# T\n\n```\ncode\n```\n", "# T\n\n<b>x</b> *y*\n", "# T\n\n- a\n\n  b\n"]
 )
 def test_what_cannot_be_shown_is_refused(source):
-    with pytest.raises(markdown.BadText):
-        markdown.read(source)
+    with pytest.raises(markdown.MarkdownError):
+        markdown.parse_help_text(source)
 
 
 # --- who may do what --------------------------------------------------------------------------------
 
 
 def test_every_permission_is_said_in_words():
-    assert set(permission_labels.POWERS) == set(Permission)
-    assert {permission.split(":")[0] for permission in Permission} <= set(permission_labels.ROOMS)
+    assert set(permission_labels.PERMISSION_LABELS) == set(Permission)
+    assert {permission.split(":")[0] for permission in Permission} <= set(permission_labels.FEATURE_LABELS)
 
 
 def test_the_table_is_the_policy():
     shown = {}
-    for _heading, lines in permission_labels.powers(permission_labels.STAFF):
+    for _heading, lines in permission_labels.list_role_permissions(permission_labels.HELP_STAFF_ROLES):
         shown |= {line.sentence.msgid: line for line in lines}
-    for permission, sentence in permission_labels.POWERS.items():
-        of_staff = POLICY[permission].roles & set(permission_labels.STAFF)
+    for permission, sentence in permission_labels.PERMISSION_LABELS.items():
+        of_staff = POLICY[permission].roles & set(permission_labels.HELP_STAFF_ROLES)
         assert (sentence.msgid in shown) is bool(of_staff)
         if of_staff:
             assert shown[sentence.msgid].roles == POLICY[permission].roles
             assert shown[sentence.msgid].proof is (POLICY[permission].proof is not None)
-    assert set(permission_labels.MEMBERS) | set(permission_labels.STAFF) | {Role.system} == set(Role)
+    assert set(permission_labels.HELP_MEMBER_ROLES) | set(permission_labels.HELP_STAFF_ROLES) | {
+        Role.system
+    } == set(Role)
 
 
 def test_the_page_of_roles_says_who_decides(app):
@@ -194,11 +196,11 @@ def test_help_is_there_for_everybody(app, language):
     root = page(answer.text)
     assert answer.status_code == 200
     ids = {one.get("id") for one in root.iter()}
-    assert {section.id for section in markdown.load("help", language).sections} <= ids
+    assert {section.id for section in markdown.load_help_text("help", language).sections} <= ids
     assert "shortcuts" in ids
     assert f"guides/member.{language}.pdf" in answer.text
     words = page(client.get("/help/words", headers=headers).text)
-    assert {one.id for one in glossary.words(language)} <= {one.get("id") for one in words.iter()}
+    assert {one.id for one in glossary.load_glossary(language)} <= {one.get("id") for one in words.iter()}
 
 
 def test_the_guides_are_served(app):

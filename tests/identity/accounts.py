@@ -27,37 +27,41 @@ from tests.identity.pages import Browser, small_app
 from tests.support.sessions import two_factors
 
 PASSWORD = "four ginkgo leaves on my desk"
-NEW = "seven crows above the harbour"
+NEW_PASSWORD = "seven crows above the harbour"
 
 
-def now() -> Actor:
+def make_system_actor() -> Actor:
     return system_actor(datetime.now(UTC))
 
 
-def person(email: str = "aya@mizuki.example", name: str = "水城 彩", password: str | None = PASSWORD) -> Any:
-    return db.run(identity.create_person, now(), email=email, name=name, language="en", password=password)
+def make_account(
+    email: str = "aya@mizuki.example", name: str = "水城 彩", password: str | None = PASSWORD
+) -> Any:
+    return db.run(
+        identity.create_person, make_system_actor(), email=email, name=name, language="en", password=password
+    )
 
 
-def staff(email: str, *roles: Role) -> tuple[Any, Any]:
+def make_staff_account(email: str, *roles: Role) -> tuple[Any, Any]:
     """Create a staff user with these roles and return the person and the seat."""
-    user = person(email, email.partition("@")[0])
-    return user, db.run(members.add_seat, now(), person_id=user.id, member_id=None, roles=roles)
+    user = make_account(email, email.partition("@")[0])
+    return user, db.run(members.add_seat, make_system_actor(), person_id=user.id, member_id=None, roles=roles)
 
 
-def proven(who: Any, *roles: Role, at: datetime | None = None) -> Actor:
+def make_stepped_up_actor(who: Any, *roles: Role, at: datetime | None = None) -> Actor:
     """Return an actor for *who* with a step-up proof that covers every action."""
     act = make_act(*roles, person_id=who.id, at=at)
     return Actor(**{**act.__dict__, "proof": StepUpProof(None, "", act.at, two_factors(act.at)[:1])})
 
 
-def work(app: Flask) -> None:
+def drain_worker(app: Flask) -> None:
     """Run the worker until all due jobs and emails are processed."""
     worker: Worker = app.extensions["rensho-worker"]()
     worker.drain()
 
 
 @dataclass(frozen=True)
-class Mail:
+class RenderedMail:
     """A rendered email."""
 
     to: str
@@ -67,7 +71,7 @@ class Mail:
     link: str
 
 
-def mails(template: str | None = None) -> list[Mail]:
+def list_identity_mails(template: str | None = None) -> list[RenderedMail]:
     """Return the queued and sent identity emails, oldest first. ``link`` is empty once it has been wiped."""
 
     def find(session, _act):
@@ -75,18 +79,22 @@ def mails(template: str | None = None) -> list[Mail]:
         return [(row.recipient, row.template, row.language, row.context, row.secret) for row in rows]
 
     rendered = []
-    for to, name, language, context, secret in db.read(find, now()):
+    for to, name, language, context, secret in db.read(find, make_system_actor()):
         if not name.startswith("identity/") or template not in {None, name.removeprefix("identity/")}:
             continue
         from portal.notifications import delivery
 
-        secret_context = mailer.current().decrypt(secret) if secret else {"path": ""}
-        subject, text = delivery.written(name, language, {**context, **secret_context}, mailer.current())
-        rendered.append(Mail(to, name.removeprefix("identity/"), subject, text, secret_context["path"]))
+        secret_context = mailer.get_mailer().decrypt(secret) if secret else {"path": ""}
+        subject, text = delivery.render_email(
+            name, language, {**context, **secret_context}, mailer.get_mailer()
+        )
+        rendered.append(
+            RenderedMail(to, name.removeprefix("identity/"), subject, text, secret_context["path"])
+        )
     return rendered
 
 
-def do_jobs(at: datetime | None = None) -> None:
+def run_reset_jobs(at: datetime | None = None) -> None:
     """Run pending password reset jobs without delivering mail, which would wipe the links."""
     from portal.jobs.models import Job, JobState
 
@@ -98,44 +106,46 @@ def do_jobs(at: datetime | None = None) -> None:
 
     act = system_actor(at or datetime.now(UTC))
     for job_id, payload in db.read(due, act):
-        identity.mail_link(act, payload)
+        identity.send_reset_link(act, payload)
         db.run(
             lambda s, _a, i=job_id: s.execute(sa.update(Job).where(Job.id == i).values(state=JobState.done)),
             act,
         )
 
 
-def reset_link(browser: Browser, email: str = "aya@mizuki.example") -> str:
+def request_reset_link(browser: Browser, email: str = "aya@mizuki.example") -> str:
     """Request a password reset in *browser* and return the path in the newest email."""
     browser.post("/reset", email=email)
-    do_jobs()
-    return mails("reset")[-1].link
+    run_reset_jobs()
+    return list_identity_mails("reset")[-1].link
 
 
-def change(model: type, key: str, **values: Any) -> None:
-    db.run(lambda s, _a: s.execute(sa.update(model).where(model.id == key).values(**values)), now())
+def update_row(model: type, key: str, **values: Any) -> None:
+    db.run(
+        lambda s, _a: s.execute(sa.update(model).where(model.id == key).values(**values)), make_system_actor()
+    )
 
 
 __all__ = [
-    "NEW",
+    "NEW_PASSWORD",
     "PASSWORD",
     "Browser",
-    "Mail",
     "Path",
     "Permission",
     "Person",
+    "RenderedMail",
     "Seat",
-    "change",
-    "do_jobs",
-    "mails",
+    "drain_worker",
+    "list_identity_mails",
+    "make_account",
+    "make_staff_account",
+    "make_stepped_up_actor",
+    "make_system_actor",
     "new_id",
-    "now",
-    "person",
-    "proven",
     "re",
-    "reset_link",
+    "request_reset_link",
+    "run_reset_jobs",
     "small_app",
-    "staff",
     "timedelta",
-    "work",
+    "update_row",
 ]

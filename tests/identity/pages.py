@@ -17,17 +17,17 @@ from portal.app import create_app
 from portal.core.actor import system_actor
 from portal.identity import service as identity
 from portal.identity.mfa import totp
-from tests.letters.world import SECRET, keys
-from tests.support.sessions import next_code, vouch, with_an_app
+from tests.letters.world import SECRET, get_shared_keys
+from tests.support.sessions import bypass_step_up, ensure_authenticator, next_code
 
 VOID = {"meta", "link", "input", "img", "br", "hr"}
 
 
 def small_app(folder: Path, **changes) -> Flask:
     """Create the application on the current test database, with keys generated once per run."""
-    database = db.current()
+    database = db.get_database()
     folder.mkdir(exist_ok=True)
-    shutil.copytree(keys(), folder / "keys", dirs_exist_ok=True)
+    shutil.copytree(get_shared_keys(), folder / "keys", dirs_exist_ok=True)
     settings = replace(
         config.from_environment({"RENSHO_DATA": str(folder)}),
         database_url=database.url,
@@ -36,13 +36,13 @@ def small_app(folder: Path, **changes) -> Flask:
     )
     app = create_app(settings)
     app.testing = True
-    vouch(app)
-    db.current().dispose()
-    db.use(database)
+    bypass_step_up(app)
+    db.get_database().dispose()
+    db.set_database(database)
     return app
 
 
-class Page(HTMLParser):
+class PageValidator(HTMLParser):
     """An HTML validator: one h1, one title, unique IDs, labelled fields, closed tags, no inline JS or CSS."""
 
     def __init__(self, html: str) -> None:
@@ -95,7 +95,7 @@ class Browser:
         text = answer.get_data(as_text=True)
         assert answer.status_code == status, (answer.status_code, text[-2_000:])
         if status != 303 and answer.mimetype == "text/html":
-            Page(text)
+            PageValidator(text)
         return text
 
     def where(self, path: str) -> str:
@@ -119,7 +119,7 @@ class Browser:
         assert answer.status_code == status, (answer.status_code, text[-2_000:])
         if status == 303:
             return answer.headers["Location"]
-        Page(text)
+        PageValidator(text)
         return text
 
     def sign_in(self, email: str, password: str) -> None:
@@ -128,7 +128,7 @@ class Browser:
             lambda session, _act: identity.find_person(session, email), system_actor(datetime.now(UTC))
         )
         assert person is not None
-        with_an_app(person.id)
+        ensure_authenticator(person.id)
         page = self.post("/sign-in", 200, email=email, password=password)
         self.second_step(page, code=next_code(person.email))
 
@@ -144,7 +144,7 @@ class Browser:
         match = re.search(r'<code class="secret">([A-Z2-7-]+)</code>', page)
         assert match
         secret = match.group(1).replace("-", "")
-        code = totp.code_of_step(secret, totp.step_of(datetime.now(UTC)))
+        code = totp.generate_code(secret, totp.get_time_step(datetime.now(UTC)))
         return self.sent("/account/second-factor", **fields, new_code=code)
 
     def sent(self, path: str, status: int = 303, **fields: str) -> str:

@@ -8,7 +8,7 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.core.actor import system_actor
-from portal.core.errors import NotFound, ProofNeeded, RateLimitExceeded
+from portal.core.errors import NotFound, RateLimitExceeded, StepUpRequiredError
 from portal.core.permissions import Role
 from portal.identity import accounts
 from portal.identity import service as identity
@@ -17,19 +17,19 @@ from portal.identity.models import Challenge, Person
 from portal.members import service as members
 from tests.conftest import make_act
 from tests.identity.accounts import (
-    NEW,
+    NEW_PASSWORD,
     PASSWORD,
     Browser,
-    do_jobs,
-    mails,
-    now,
-    person,
-    proven,
-    reset_link,
+    list_identity_mails,
+    make_account,
+    make_stepped_up_actor,
+    make_system_actor,
+    request_reset_link,
+    run_reset_jobs,
     small_app,
 )
 from tests.members.conftest import make_member
-from tests.support.sessions import ask_for_proofs
+from tests.support.sessions import restore_step_up
 
 EMAIL = "aya@mizuki.example"
 OTHER = "aya@yamazaki.example"
@@ -38,15 +38,15 @@ OTHER = "aya@yamazaki.example"
 @pytest.fixture
 def who(database):
     """Somebody of a member: what needs a proof needs a seat too."""
-    one, member = person(), make_member()
-    db.run(members.add_seat, now(), person_id=one.id, member_id=member.id, roles=[Role.viewer])
+    one, member = make_account(), make_member()
+    db.run(members.add_seat, make_system_actor(), person_id=one.id, member_id=member.id, roles=[Role.viewer])
     return one
 
 
 @pytest.fixture
 def app(who, tmp_path):
     made = small_app(tmp_path)
-    ask_for_proofs(made)
+    restore_step_up(made)
     return made
 
 
@@ -60,7 +60,7 @@ def browser(app):
 def asked(browser, email=OTHER) -> str:
     """Ask for another address; the path in the mail to it."""
     browser.post("/account/email", email=email, password=PASSWORD)
-    return next((mail.link for mail in reversed(mails()) if mail.to == email), "")
+    return next((mail.link for mail in reversed(list_identity_mails()) if mail.to == email), "")
 
 
 # --- another address ------------------------------------------------------------------------------
@@ -72,9 +72,9 @@ def test_an_address_is_changed_by_a_link_to_it_and_the_old_one_is_told(app, brow
     elsewhere.sign_in(EMAIL, PASSWORD)
     browser.get("/account/email")
     browser.post("/account/email", 422, email=OTHER)  # without a proof
-    assert mails() == []
+    assert list_identity_mails() == []
     link = asked(browser)
-    assert {(mail.to, mail.template) for mail in mails()} == {
+    assert {(mail.to, mail.template) for mail in list_identity_mails()} == {
         (OTHER, "email_confirm"),
         (EMAIL, "email_asked"),
     }
@@ -82,11 +82,11 @@ def test_an_address_is_changed_by_a_link_to_it_and_the_old_one_is_told(app, brow
     elsewhere.get("/account")
     assert browser.post(link) == "/account"
     assert OTHER in browser.get("/account")
-    assert (mails()[-1].to, mails()[-1].template) == (EMAIL, "email_changed")
+    assert (list_identity_mails()[-1].to, list_identity_mails()[-1].template) == (EMAIL, "email_changed")
     assert "/sign-in" in elsewhere.where("/account")
     Browser(app).post("/sign-in", 422, email=EMAIL, password=PASSWORD)
     Browser(app).sign_in(OTHER, PASSWORD)
-    found = db.read(lambda s, _a: identity.find_person(s, OTHER), now())
+    found = db.read(lambda s, _a: identity.find_person(s, OTHER), make_system_actor())
     assert found.email == OTHER
 
 
@@ -103,12 +103,12 @@ def test_the_link_works_once_and_only_the_newest(app, browser):
 def test_the_link_is_for_who_asked_and_signed_in(app, browser):
     link = asked(browser)
     assert "/sign-in" in Browser(app).where(link)
-    person("eve@yamazaki.example", "Eve")
+    make_account("eve@yamazaki.example", "Eve")
     eve = Browser(app)
     eve.sign_in("eve@yamazaki.example", PASSWORD)
     eve.get(link, 404)
     assert eve.client.post(link, data={"csrf_token": eve.token("/account")}).status_code == 404
-    assert db.read(lambda s, _a: identity.find_person(s, EMAIL), now()) is not None
+    assert db.read(lambda s, _a: identity.find_person(s, EMAIL), make_system_actor()) is not None
 
 
 @pytest.mark.hostile("reset")
@@ -123,28 +123,29 @@ def test_a_scanner_changes_no_address(browser, method):
 def test_the_link_expires(browser, who):
     token = asked(browser).rpartition("/")[2]
     begun = db.read(
-        lambda s, _a: s.scalar(sa.select(Challenge.created_at).where(Challenge.kind == "email")), now()
+        lambda s, _a: s.scalar(sa.select(Challenge.created_at).where(Challenge.kind == "email")),
+        make_system_actor(),
     )
-    for late, fine in ((timedelta(minutes=59), True), (accounts.VALID_FOR, False)):
+    for late, fine in ((timedelta(minutes=59), True), (accounts.EMAIL_LINK_LIFETIME, False)):
         act = make_act(person_id=who.id, at=begun + late)
         if fine:
-            assert db.read(identity.read_new_address, act, token=token) == OTHER
+            assert db.read(identity.read_pending_email, act, token=token) == OTHER
         else:
             with pytest.raises(NotFound):
-                db.read(identity.read_new_address, act, token=token)
+                db.read(identity.read_pending_email, act, token=token)
 
 
 @pytest.mark.hostile("reset")
 def test_nobody_learns_that_another_address_has_an_account(app, browser):
     """The page is the same; the mailbox is told, which is its owner's."""
-    person("ken@yamazaki.example", "Ken")
+    make_account("ken@yamazaki.example", "Ken")
     told = []
     for email in ("ken@yamazaki.example", "bob@yamazaki.example"):
         assert browser.post("/account/email", email=email, password=PASSWORD) == "/account"
         page = browser.get("/account").partition("<table")[0]
         told.append(re.sub(r'(name="csrf_token"[^>]*value=")[^"]+|<time.*?</time>', r"\1", page))
     assert told[0] == told[1]
-    assert [(mail.to, mail.template, bool(mail.link)) for mail in mails() if mail.to != EMAIL] == [
+    assert [(mail.to, mail.template, bool(mail.link)) for mail in list_identity_mails() if mail.to != EMAIL] == [
         ("ken@yamazaki.example", "email_taken", False), ("bob@yamazaki.example", "email_confirm", True),
     ]  # fmt: skip
 
@@ -152,19 +153,19 @@ def test_nobody_learns_that_another_address_has_an_account(app, browser):
 @pytest.mark.hostile("reset")
 def test_an_address_taken_meanwhile_is_refused(app, browser):
     link = asked(browser)
-    person(OTHER, "Somebody")
+    make_account(OTHER, "Somebody")
     assert "Another account" in browser.post(link, 422)
-    assert db.read(lambda s, _a: identity.find_person(s, EMAIL), now()) is not None
+    assert db.read(lambda s, _a: identity.find_person(s, EMAIL), make_system_actor()) is not None
 
 
 @pytest.mark.hostile("reset")
 def test_a_reset_link_to_the_old_address_is_worth_nothing_after_the_change(app, browser):
-    old = reset_link(Browser(app), EMAIL)
+    old = request_reset_link(Browser(app), EMAIL)
     browser.post(asked(browser))
     Browser(app).get(old, 404)
     Browser(app).post("/reset", email=EMAIL)
-    do_jobs()
-    assert len(mails("reset")) == 1
+    run_reset_jobs()
+    assert len(list_identity_mails("reset")) == 1
 
 
 @pytest.mark.parametrize(
@@ -175,17 +176,27 @@ def test_bad_addresses_are_refused_and_nothing_is_mailed(browser, bad):
         "/account/email",
         data={"csrf_token": browser.token("/account/email"), "email": bad, "password": PASSWORD},
     )
-    assert not [mail for mail in mails() if mail.to not in {EMAIL, "a@b.exampleBcc: eve@evil.example"}]
-    assert [mail for mail in mails() if "evil" in mail.to] == []
+    assert not [
+        mail for mail in list_identity_mails() if mail.to not in {EMAIL, "a@b.exampleBcc: eve@evil.example"}
+    ]
+    assert [mail for mail in list_identity_mails() if "evil" in mail.to] == []
 
 
 def test_many_addresses_are_too_many(who):
     for number in range(5):
-        db.run(identity.ask_for_address, proven(who, Role.viewer), email=f"a{number}@yamazaki.example")
+        db.run(
+            identity.request_email_change,
+            make_stepped_up_actor(who, Role.viewer),
+            email=f"a{number}@yamazaki.example",
+        )
     with pytest.raises(RateLimitExceeded):
-        db.run(identity.ask_for_address, proven(who, Role.viewer), email="b@yamazaki.example")
-    with pytest.raises(ProofNeeded):
-        db.run(identity.ask_for_address, make_act(Role.viewer, person_id=who.id, proof=None), email=OTHER)
+        db.run(
+            identity.request_email_change, make_stepped_up_actor(who, Role.viewer), email="b@yamazaki.example"
+        )
+    with pytest.raises(StepUpRequiredError):
+        db.run(
+            identity.request_email_change, make_act(Role.viewer, person_id=who.id, proof=None), email=OTHER
+        )
 
 
 # --- mail about one's account ---------------------------------------------------------------------
@@ -196,7 +207,7 @@ def test_a_sign_in_from_a_new_place_is_told(app, who):
         one = Browser(app)
         one.client.environ_base.update(REMOTE_ADDR=address, HTTP_USER_AGENT=agent)
         one.sign_in(EMAIL, PASSWORD)
-        return [mail.text for mail in mails("signed_in")]
+        return [mail.text for mail in list_identity_mails("signed_in")]
 
     firefox = "Mozilla/5.0 (X11; Linux x86_64; rv:140.0) Gecko/20100101 Firefox/140.0"
     newer = firefox.replace("140.0", "141.0")
@@ -212,21 +223,21 @@ def test_a_sign_in_from_a_new_place_is_told(app, who):
 
 
 def test_a_changed_password_is_told(browser):
-    browser.post("/account/password", page="/account", old=PASSWORD, new=NEW)
-    (mail,) = mails("password_changed")
+    browser.post("/account/password", page="/account", old=PASSWORD, new=NEW_PASSWORD)
+    (mail,) = list_identity_mails("password_changed")
     assert mail.to == EMAIL
     assert "by a link" not in mail.text
 
 
 def test_seats_that_others_give_change_and_end_are_told(who):
     member = make_member("b", "Kaze Ltd.", "", "")
-    boss = person("boss@alliance.example", "Boss")
-    act = proven(boss, Role.administrator, Role.case_manager)
+    boss = make_account("boss@alliance.example", "Boss")
+    act = make_stepped_up_actor(boss, Role.administrator, Role.case_manager)
     seat = db.run(members.add_seat, act, person_id=who.id, member_id=member.id, roles=[Role.viewer])
     db.run(members.grant_roles, act, seat_id=seat.id, roles=[Role.viewer], title={"en": "Clerk"})
     db.run(members.grant_roles, act, seat_id=seat.id, roles=[Role.contributor])
     db.run(members.end_seat, act, seat_id=seat.id)
-    told = mails("seat")
+    told = list_identity_mails("seat")
     assert [mail.subject for mail in told] == [
         "You have a seat",
         "Your seat was changed",
@@ -239,14 +250,14 @@ def test_seats_that_others_give_change_and_end_are_told(who):
 
 @pytest.mark.parametrize("language", ["en", "ja"])
 def test_every_mail_reads_well_in_both_languages(app, browser, who, language):
-    db.run(lambda s, _a: s.execute(sa.update(Person).values(language=language)), now())
-    browser.post("/account/password", page="/account", old=PASSWORD, new=NEW)
-    person("ken@yamazaki.example", "Ken")
+    db.run(lambda s, _a: s.execute(sa.update(Person).values(language=language)), make_system_actor())
+    browser.post("/account/password", page="/account", old=PASSWORD, new=NEW_PASSWORD)
+    make_account("ken@yamazaki.example", "Ken")
     for email in (OTHER, "ken@yamazaki.example"):
-        browser.post("/account/email", email=email, password=NEW)
+        browser.post("/account/email", email=email, password=NEW_PASSWORD)
     browser.post(_newest_link(browser))
-    reset_link(Browser(app), OTHER)
-    for mail in mails():
+    request_reset_link(Browser(app), OTHER)
+    for mail in list_identity_mails():
         assert mail.subject
         assert "\n\n\n" not in mail.text, mail
         assert (language == "ja") == any(ord(char) > 0x3000 for char in mail.text.replace("水城 彩", "")), (
@@ -255,8 +266,8 @@ def test_every_mail_reads_well_in_both_languages(app, browser, who, language):
 
 
 def _newest_link(browser) -> str:
-    browser.post("/account/email", email=OTHER, password=NEW)
-    return next(mail.link for mail in reversed(mails()) if mail.link)
+    browser.post("/account/email", email=OTHER, password=NEW_PASSWORD)
+    return next(mail.link for mail in reversed(list_identity_mails()) if mail.link)
 
 
 # --- nobody learns whether an address has an account ----------------------------------------------
@@ -267,11 +278,13 @@ def test_a_manager_does_not_learn_whom_the_portal_knows(who, tmp_path):
     """Inviting an address that has an account at another company looks like inviting any other."""
     small_app(tmp_path)  # the mailer
     member = make_member("b", "Kaze Ltd.", "", "")
-    boss = person("boss@kaze.example", "Boss")
+    boss = make_account("boss@kaze.example", "Boss")
     act = make_act(Role.manager, person_id=boss.id, member_id=member.id)
     seen = []
     for email in (EMAIL, "bob@mizuki.example"):
-        sent = db.run(members.invite, act, email=email, name="X", roles=[Role.viewer], member_id=member.id)
+        sent = db.run(
+            members.invite_person, act, email=email, name="X", roles=[Role.viewer], member_id=member.id
+        )
         (listed,) = [
             one for one in db.read(members.list_invitations, act, member_id=member.id) if one.email == email
         ]
@@ -284,31 +297,31 @@ def test_a_manager_does_not_learn_whom_the_portal_knows(who, tmp_path):
 
 def test_the_holder_of_the_link_is_told_to_sign_in(who, tmp_path):
     app = small_app(tmp_path)
-    token = db.run(members.create_first_administrator, now(), email=EMAIL, name="Aya")
-    assert db.read(members.read_invitation, now(), token=token).has_account
+    token = db.run(members.create_first_administrator, make_system_actor(), email=EMAIL, name="Aya")
+    assert db.read(members.read_invitation, make_system_actor(), token=token).has_account
     assert "Sign in first" in Browser(app).get(f"/invitation/{token}")
 
 
 def test_links_of_a_disabled_person_are_worth_nothing(app, browser, who):
     link = asked(browser)
-    db.run(identity.disable, now(), person_id=who.id)
-    db.run(identity.enable, now(), person_id=who.id)
+    db.run(identity.disable_account, make_system_actor(), person_id=who.id)
+    db.run(identity.enable_account, make_system_actor(), person_id=who.id)
     again = Browser(app)
     again.sign_in(EMAIL, PASSWORD)
     again.get(link, 404)
 
 
 def test_a_job_done_twice_mails_once(app, who):
-    identity.ask_for_reset(make_act(person_id=None), email=EMAIL)
+    identity.request_password_reset(make_act(person_id=None), email=EMAIL)
     payload = db.read(
         lambda s, _a: s.execute(sa.text("SELECT payload FROM job WHERE kind = 'identity.reset'")).scalar(),
-        now(),
+        make_system_actor(),
     )
     import json
 
     for _ in range(2):
-        identity.mail_link(
+        identity.send_reset_link(
             system_actor(datetime.now(UTC)), json.loads(payload) if isinstance(payload, str) else payload
         )
-    assert len(mails("reset")) == 1
-    assert password_reset.MOST_MAILS == 3
+    assert len(list_identity_mails("reset")) == 1
+    assert password_reset.MAX_RESET_EMAILS == 3

@@ -18,24 +18,24 @@ from portal.identity import rate_limits
 from portal.identity.models import Throttle
 from portal.identity.rate_limits import (
     LIMITS,
-    LONGEST_WAIT,
-    LONGEST_WINDOW,
+    MAX_BACKOFF,
+    MAX_WINDOW,
     WINDOW,
-    Limit,
-    limits,
-    network,
-    site,
-    wait_after,
+    RateLimit,
+    compute_backoff,
+    get_rate_limits,
+    get_site_prefix,
+    get_subnet,
 )
 from tests.conftest import ROOT, make_act
 
 AT = datetime(2026, 11, 20, 9, 0, tzinfo=UTC)
-LIMIT = Limit("t", ("a",), free=3)
+LIMIT = RateLimit("t", ("a",), free=3)
 
 
 def enter(at=AT, limit=LIMIT) -> bool:
     try:
-        db.run(rate_limits.enter, system_actor(at), limits=(limit,))
+        db.run(rate_limits.count_attempt, system_actor(at), limits=(limit,))
     except RateLimitExceeded:
         return False
     return True
@@ -67,28 +67,36 @@ def test_the_window_starts_anew(database):
 def test_success_forgets(database):
     for _ in range(3):
         enter()
-    db.run(rate_limits.succeeded, system_actor(AT), limits=(LIMIT,))
+    db.run(rate_limits.refund_attempt, system_actor(AT), limits=(LIMIT,))
     assert enter()
 
 
 def test_success_frees_one_attempt_of_a_wider_limit(database):
-    wide = Limit("wide", ("x",), free=2)
+    wide = RateLimit("wide", ("x",), free=2)
     for _ in range(10):
-        db.run(rate_limits.enter, system_actor(AT), limits=(LIMIT, wide))
-        db.run(rate_limits.succeeded, system_actor(AT), limits=(LIMIT, wide))
+        db.run(rate_limits.count_attempt, system_actor(AT), limits=(LIMIT, wide))
+        db.run(rate_limits.refund_attempt, system_actor(AT), limits=(LIMIT, wide))
 
 
 def test_an_account_of_ones_own_does_not_buy_guesses(database):
     """Right sign-ins in between take back what they counted themselves, and nothing of the wrong ones."""
-    wide = Limit("wide", ("x",), free=3)
+    wide = RateLimit("wide", ("x",), free=3)
     at, wrong = AT, 0
     for number in range(40):
         try:
             if number % 2:
-                db.run(rate_limits.enter, system_actor(at), limits=(Limit("own", ("o",), 3), wide))
-                db.run(rate_limits.succeeded, system_actor(at), limits=(Limit("own", ("o",), 3), wide))
+                db.run(
+                    rate_limits.count_attempt, system_actor(at), limits=(RateLimit("own", ("o",), 3), wide)
+                )
+                db.run(
+                    rate_limits.refund_attempt, system_actor(at), limits=(RateLimit("own", ("o",), 3), wide)
+                )
             else:
-                db.run(rate_limits.enter, system_actor(at), limits=(Limit("t", (str(number),), 3), wide))
+                db.run(
+                    rate_limits.count_attempt,
+                    system_actor(at),
+                    limits=(RateLimit("t", (str(number),), 3), wide),
+                )
                 wrong += 1
         except RateLimitExceeded:
             continue
@@ -111,11 +119,11 @@ def test_guesses_sent_all_at_once_do_not_slip_through(database):
 
 @given(st.integers(0, 10_000), st.integers(1, 100))
 def test_waits_grow_and_are_bounded(count, free):
-    wait = wait_after(count, free)
+    wait = compute_backoff(count, free)
     assert (wait is None) == (count < free)
     if wait is not None:
-        assert timedelta(seconds=1) <= wait <= LONGEST_WAIT
-        assert wait <= (wait_after(count + 1, free) or timedelta())
+        assert timedelta(seconds=1) <= wait <= MAX_BACKOFF
+        assert wait <= (compute_backoff(count + 1, free) or timedelta())
 
 
 @pytest.mark.parametrize(
@@ -128,22 +136,22 @@ def test_waits_grow_and_are_bounded(count, free):
     ],
 )  # fmt: skip
 def test_corners_of_the_network(one, other, same, same_site):
-    assert (network(one) == network(other)) == same
-    assert (site(one) == site(other)) == same_site
+    assert (get_subnet(one) == get_subnet(other)) == same
+    assert (get_site_prefix(one) == get_site_prefix(other)) == same_site
 
 
 def test_keys_tell_nobody_who_tried():
-    assert "mizuki" not in Limit("sign-in", ("aya@mizuki.example",), free=1).key
-    assert Limit("t", ("a", "b"), 1).key != Limit("t", ("ab",), 1).key
+    assert "mizuki" not in RateLimit("sign-in", ("aya@mizuki.example",), free=1).key
+    assert RateLimit("t", ("a", "b"), 1).key != RateLimit("t", ("ab",), 1).key
 
 
 # --- the table ------------------------------------------------------------------------------------
 
 
 def at_door(name, address="192.0.2.7", at=AT, **given):
-    counted = limits(name, make_act(at=at, address=address), **given)
+    counted = get_rate_limits(name, make_act(at=at, address=address), **given)
     try:
-        db.run(rate_limits.enter, system_actor(at), limits=counted)
+        db.run(rate_limits.count_attempt, system_actor(at), limits=counted)
     except RateLimitExceeded as error:
         return error.wait
     return None
@@ -200,8 +208,8 @@ def test_an_office_behind_one_address_works_on(database):
         if number % 10 == 0:
             assert at_door("sign-in", account=account) is None
         assert at_door("sign-in", account=account) is None
-        counted = limits("sign-in", make_act(at=AT, address="192.0.2.7"), account=account)
-        db.run(rate_limits.succeeded, system_actor(AT), limits=counted)
+        counted = get_rate_limits("sign-in", make_act(at=AT, address="192.0.2.7"), account=account)
+        db.run(rate_limits.refund_attempt, system_actor(AT), limits=counted)
     assert at_door("sign-in", account="30@mizuki.example") is None
 
 
@@ -211,32 +219,34 @@ def test_a_clock_that_is_put_back_keeps_nobody_out(database, back):
         enter(AT + timedelta(hours=1, seconds=number))
     assert not enter(AT + timedelta(hours=1, seconds=60))
     now = AT + timedelta(hours=1, seconds=60) - back
-    assert any(enter(now + timedelta(seconds=second)) for second in (0, LONGEST_WAIT.total_seconds()))
+    assert any(enter(now + timedelta(seconds=second)) for second in (0, MAX_BACKOFF.total_seconds()))
 
 
 def test_the_wait_is_told_in_whole_seconds_that_suffice(database):
     for _ in range(4):
         enter()
     with pytest.raises(RateLimitExceeded) as refusal:
-        db.run(rate_limits.enter, system_actor(AT + timedelta(seconds=0.4)), limits=(LIMIT,))
+        db.run(rate_limits.count_attempt, system_actor(AT + timedelta(seconds=0.4)), limits=(LIMIT,))
     assert refusal.value.wait == timedelta(seconds=1)
     assert enter(AT + timedelta(seconds=0.4) + refusal.value.wait)
 
 
 def test_looking_counts_nothing(database):
     for _ in range(10):
-        db.read(rate_limits.check, system_actor(AT), limits=(LIMIT,))
+        db.read(rate_limits.check_rate_limits, system_actor(AT), limits=(LIMIT,))
     assert [enter() for _ in range(4)] == [True, True, True, False]
     with pytest.raises(RateLimitExceeded):
-        db.read(rate_limits.check, system_actor(AT), limits=(LIMIT,))
+        db.read(rate_limits.check_rate_limits, system_actor(AT), limits=(LIMIT,))
 
 
 def test_what_no_window_reaches_is_swept(database):
     enter()
-    enter(AT + timedelta(hours=1), Limit("t", ("b",), 3))
-    assert db.run(rate_limits.sweep, system_actor(AT + LONGEST_WINDOW + LONGEST_WAIT)) == 0
+    enter(AT + timedelta(hours=1), RateLimit("t", ("b",), 3))
+    assert db.run(rate_limits.purge_rate_limits, system_actor(AT + MAX_WINDOW + MAX_BACKOFF)) == 0
     assert (
-        db.run(rate_limits.sweep, system_actor(AT + LONGEST_WINDOW + LONGEST_WAIT + timedelta(seconds=1)))
+        db.run(
+            rate_limits.purge_rate_limits, system_actor(AT + MAX_WINDOW + MAX_BACKOFF + timedelta(seconds=1))
+        )
         == 1
     )
     assert (

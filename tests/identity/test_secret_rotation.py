@@ -10,14 +10,14 @@ from portal import config, db
 from portal.api.webhooks import service as webhooks
 from portal.app import create_app
 from portal.cli import keys
-from portal.config import SECRET_BEFORE
-from portal.core.encryption import box
+from portal.config import PREVIOUS_SECRET_FILE
+from portal.core.encryption import create_cipher
 from portal.db import Base
-from portal.identity.mfa.service import keep_app, secret_of
+from portal.identity.mfa.service import decrypt_totp_secret, store_totp_secret
 from portal.identity.models import Totp
 from portal.letters.seal.signer import load_sealer
 from portal.notifications import mailer, outbox
-from tests.identity.accounts import now, person
+from tests.identity.accounts import make_account, make_system_actor
 from tests.identity.pages import SECRET, small_app
 
 NEW = "n" * 64
@@ -25,11 +25,11 @@ NEW = "n" * 64
 
 def with_secrets(app, new, also):
     """Another process of the same installation, started with these settings."""
-    database = db.current()
+    database = db.get_database()
     made = create_app(replace(app.extensions["rensho-settings"], secret_key=new, secret_also=also))
     made.testing = True
-    db.current().dispose()
-    db.use(database)
+    db.get_database().dispose()
+    db.set_database(database)
     return made
 
 
@@ -59,30 +59,30 @@ def test_the_self_made_seal_opens_with_the_new_secret(database, tmp_path):
 @pytest.fixture
 def kept(database):
     """One secret in each table that has any but providers', under the old secret; the person's app."""
-    old = mailer.current()
-    mailer.configure(replace(old, secret_key=SECRET))
-    aya = person("aya@mizuki.example", "水城 彩").id
-    db.run(keep_app, now(), person_id=aya, secret="JBSWY3DPEHPK3PXP")
+    old = mailer.get_mailer()
+    mailer.configure_mailer(replace(old, secret_key=SECRET))
+    aya = make_account("aya@mizuki.example", "水城 彩").id
+    db.run(store_totp_secret, make_system_actor(), person_id=aya, secret="JBSWY3DPEHPK3PXP")
     db.run(
-        outbox.add, now(), key="1", to="aya@mizuki.example", language="en", template="invitation", context={},
+        outbox.enqueue_message, make_system_actor(), key="1", to="aya@mizuki.example", language="en", template="invitation", context={},
         secret={"link": "x"},
     )  # fmt: skip
     yield aya
-    mailer.configure(old)
+    mailer.configure_mailer(old)
 
 
 def read(aya, secrets):
-    mailer.configure(replace(mailer.current(), secret_key=secrets))
-    return db.read(lambda s, _a: secret_of(s.get_one(Totp, aya)), now())
+    mailer.configure_mailer(replace(mailer.get_mailer(), secret_key=secrets))
+    return db.read(lambda s, _a: decrypt_totp_secret(s.get_one(Totp, aya)), make_system_actor())
 
 
 def test_what_is_kept_is_encrypted_anew(kept):
     assert read(kept, NEW) is None
     assert read(kept, (NEW, SECRET)) == "JBSWY3DPEHPK3PXP"
-    assert db.run(keys.renew, now(), secrets=(NEW, SECRET)) == (2, 0)
+    assert db.run(keys.renew, make_system_actor(), secrets=(NEW, SECRET)) == (2, 0)
     assert read(kept, NEW) == "JBSWY3DPEHPK3PXP"
-    assert db.run(keys.renew, now(), secrets=(NEW,)) == (2, 0)  # again, and without the old one
-    assert db.run(keys.renew, now(), secrets=("x" * 40,)) == (0, 2)
+    assert db.run(keys.renew, make_system_actor(), secrets=(NEW,)) == (2, 0)  # again, and without the old one
+    assert db.run(keys.renew, make_system_actor(), secrets=("x" * 40,)) == (0, 2)
     assert read(kept, NEW) == "JBSWY3DPEHPK3PXP"
 
 
@@ -93,14 +93,14 @@ def test_no_table_is_forgotten():
         for column in table.columns
         if isinstance(column.type, sa.LargeBinary) and "encrypted" in (column.comment or "")
     }
-    assert columns == set(keys.KEPT)
+    assert columns == set(keys.ENCRYPTED_TABLES)
 
 
 def test_the_purposes_are_those_that_the_rooms_use():
-    sealed = box((NEW, SECRET), "webhooks").encrypt(b"x")
-    assert box(NEW, "webhooks").decrypt(sealed) == b"x"
-    assert keys.KEPT["webhook_endpoint"] == "webhooks"
-    assert webhooks.box is box
+    sealed = create_cipher((NEW, SECRET), "webhooks").encrypt(b"x")
+    assert create_cipher(NEW, "webhooks").decrypt(sealed) == b"x"
+    assert keys.ENCRYPTED_TABLES["webhook_endpoint"] == "webhooks"
+    assert webhooks.create_cipher is create_cipher
 
 
 def test_the_command_puts_the_old_one_aside(tmp_path, monkeypatch, database):
@@ -119,6 +119,6 @@ def test_the_command_puts_the_old_one_aside(tmp_path, monkeypatch, database):
     assert "rensho secret renew" in done.output
     again = runner.invoke(args=["portal", "secret", "change"])
     assert again.exit_code == 1
-    assert SECRET_BEFORE in again.output
+    assert PREVIOUS_SECRET_FILE in again.output
     monkeypatch.setenv("RENSHO_SECRET_KEY", NEW)
     assert "RENSHO_SECRET_KEY_ALSO" in runner.invoke(args=["portal", "secret", "change"]).output

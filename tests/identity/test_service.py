@@ -128,7 +128,7 @@ def test_an_attacker_elsewhere_shuts_nobody_out(database):
 
 
 def test_many_accounts_from_one_address_are_slowed_down(database, monkeypatch):
-    monkeypatch.setattr(passwords, "matches", lambda *_: False)
+    monkeypatch.setattr(passwords, "verify_password", lambda *_: False)
     for number in range(50):
         with pytest.raises(Forbidden):
             sign_in(email=f"n{number}@mizuki.example", password="wrong")
@@ -194,11 +194,11 @@ def test_a_disabled_person_is_out_at_once(database):
 
 
 def prove(token, act, password=PASSWORD, permission=Permission.signoff_place, about="sha256:a"):
-    return identity.prove(token, permission, about, identity.Answer(password), act)
+    return identity.perform_step_up(token, permission, about, identity.SubmittedCredentials(password), act)
 
 
 def standing(token, act, permission=Permission.signoff_place, about="sha256:a"):
-    return db.read(identity.standing_proof, act, token=token, permission=permission, about=about)
+    return db.read(identity.get_current_proof, act, token=token, permission=permission, about=about)
 
 
 @pytest.mark.asvs("7.5.3")
@@ -295,7 +295,7 @@ def test_account_changes(database):
 
 def test_a_password_changed_during_sign_in_is_not_let_in(database, monkeypatch):
     view = person()
-    right = passwords.matches
+    right = passwords.verify_password
 
     def slow(stored, given):
         answer = right(stored, given)
@@ -305,7 +305,7 @@ def test_a_password_changed_during_sign_in_is_not_let_in(database, monkeypatch):
         )
         return answer
 
-    monkeypatch.setattr(passwords, "matches", slow)
+    monkeypatch.setattr(passwords, "verify_password", slow)
     with pytest.raises(Forbidden):
         sign_in()
 
@@ -315,7 +315,7 @@ def test_the_log_knows_of_it_without_names(database):
 
     person()
     sign_in()
-    entries = db.read(log.entries, make_act(Role.auditor))
+    entries = db.read(log.list_log_entries, make_act(Role.auditor))
     assert [entry.kind for entry in entries] == ["identity:session:begun", "identity:account:made"]
     assert all("mizuki" not in str(entry.content) for entry in entries)
     assert all(b"mizuki" not in entry.data for entry in entries)

@@ -8,7 +8,7 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.core.actor import step_up_binding, system_actor
-from portal.core.errors import NotFound, ProofNeeded
+from portal.core.errors import NotFound, StepUpRequiredError
 from portal.core.permissions import Permission, Role
 from portal.identity import service as identity
 from portal.identity.models import AccountEvent, SignInSession, StepUp
@@ -16,19 +16,19 @@ from portal.members import service as members
 from portal.privacy import purge
 from tests.conftest import make_act
 from tests.identity.accounts import (
-    NEW,
+    NEW_PASSWORD,
     PASSWORD,
     Browser,
-    change,
-    now,
-    person,
-    proven,
-    reset_link,
+    make_account,
+    make_staff_account,
+    make_stepped_up_actor,
+    make_system_actor,
+    request_reset_link,
     small_app,
-    staff,
+    update_row,
 )
-from tests.identity.pages import Page
-from tests.support.sessions import ask_for_proofs, next_code
+from tests.identity.pages import PageValidator
+from tests.support.sessions import next_code, restore_step_up
 
 EMAIL = "aya@alliance.example"
 
@@ -37,16 +37,18 @@ class House:
     """The portal with one administrator besides the person whose cookie is copied."""
 
     def __init__(self, tmp_path):
-        self.boss, self.boss_seat = staff("boss@alliance.example", Role.administrator, Role.case_manager)
-        self.who, self.seat = staff(EMAIL, Role.administrator, Role.case_manager, Role.counsel)
+        self.boss, self.boss_seat = make_staff_account(
+            "boss@alliance.example", Role.administrator, Role.case_manager
+        )
+        self.who, self.seat = make_staff_account(EMAIL, Role.administrator, Role.case_manager, Role.counsel)
         self.app = small_app(tmp_path)
-        ask_for_proofs(self.app)
+        restore_step_up(self.app)
         self.browser = Browser(self.app)
         self.browser.sign_in(EMAIL, PASSWORD)
 
     @property
     def act(self):
-        return proven(self.boss, Role.administrator, Role.case_manager)
+        return make_stepped_up_actor(self.boss, Role.administrator, Role.case_manager)
 
     def copy(self) -> Browser:
         """Another browser with a copy of the cookie, which works."""
@@ -70,7 +72,7 @@ def house(database, tmp_path):
 
 
 def _past(house, **values):
-    change(SignInSession, house.session_id(), **values)
+    update_row(SignInSession, house.session_id(), **values)
 
 
 def _signs_in_again(house):
@@ -88,7 +90,7 @@ def _steps_up(house):
 def _changes_the_password_elsewhere(house):
     other = Browser(house.app)
     other.sign_in(EMAIL, PASSWORD)
-    other.post("/account/password", page="/account", old=PASSWORD, new=NEW)
+    other.post("/account/password", page="/account", old=PASSWORD, new=NEW_PASSWORD)
 
 
 def _ends_it_elsewhere(house, path):
@@ -98,8 +100,8 @@ def _ends_it_elsewhere(house, path):
 
 
 def _resets(house):
-    link = reset_link(Browser(house.app), EMAIL)
-    Browser(house.app).post(link, new=NEW)
+    link = request_reset_link(Browser(house.app), EMAIL)
+    Browser(house.app).post(link, new=NEW_PASSWORD)
 
 
 EVENTS = {
@@ -107,14 +109,14 @@ EVENTS = {
     "signing in again in the same browser": _signs_in_again,
     "a step-up": _steps_up,
     "choosing a seat": lambda h: h.browser.post("/seats", seat=h.seat.id, next="/account"),
-    "a change of the password, here": lambda h: h.browser.post("/account/password", page="/account", old=PASSWORD, new=NEW),
+    "a change of the password, here": lambda h: h.browser.post("/account/password", page="/account", old=PASSWORD, new=NEW_PASSWORD),
     "a change of the password, elsewhere": _changes_the_password_elsewhere,
     "a reset of the password": _resets,
     "ending it, here": lambda h: h.browser.post(f"/account/sessions/{h.session_id()}/end", page="/account"),
     "ending it, elsewhere": lambda h: _ends_it_elsewhere(h, f"/account/sessions/{h.session_id()}/end"),
     "ending all others, elsewhere": lambda h: _ends_it_elsewhere(h, "/account/sessions/end"),
-    "an administrator who ends them": lambda h: h.ends(members.end_sessions, person_id=h.who.id),
-    "the command line that ends them": lambda h: db.run(members.end_sessions, now(), person_id=h.who.id),
+    "an administrator who ends them": lambda h: h.ends(members.revoke_person_sessions, person_id=h.who.id),
+    "the command line that ends them": lambda h: db.run(members.revoke_person_sessions, make_system_actor(), person_id=h.who.id),
     "the account's being disabled": lambda h: h.ends(members.disable_person, person_id=h.who.id),
     "a role less": lambda h: h.ends(members.grant_roles, seat_id=h.seat.id, roles=[Role.counsel]),
     "a role more": lambda h: h.ends(members.grant_roles, seat_id=h.seat.id, roles=[Role.administrator, Role.case_manager, Role.counsel, Role.auditor]),
@@ -132,7 +134,9 @@ def test_a_copied_cookie_fails_after(house, event):
     EVENTS[event](house)
     assert "/sign-in" in copied.where("/account"), event
     assert "/sign-in" in copied.where("/seats"), event
-    answer = copied.client.post("/account/password", data={"csrf_token": "x", "old": PASSWORD, "new": NEW})
+    answer = copied.client.post(
+        "/account/password", data={"csrf_token": "x", "old": PASSWORD, "new": NEW_PASSWORD}
+    )
     assert answer.status_code in {400, 401, 409}
     assert "/sign-in" in copied.where("/account"), event  # nor does it come back to life
 
@@ -170,7 +174,7 @@ def test_a_chosen_seat_ends_with_its_roles_and_the_other_seats_sessions_stay(hou
 
 @pytest.mark.asvs("3.3.1", "3.3.2", "3.3.3", "3.3.4", "7.2.2", "7.2.3")
 def test_over_https_the_cookie_has_the_host_prefix(database, tmp_path):
-    person()
+    make_account()
     app = small_app(tmp_path, base_url="https://portal.alliance.example")
     browser = Browser(app)
     browser.client.environ_base["wsgi.url_scheme"] = "https"
@@ -194,7 +198,7 @@ def test_over_https_the_cookie_has_the_host_prefix(database, tmp_path):
 @pytest.mark.hostile("session")
 def test_the_name_of_the_laptops_cookie_lets_nobody_into_a_public_portal(database, tmp_path):
     """A neighbouring site of the same machine, or one without HTTPS, could set that name."""
-    who = person()
+    who = make_account()
     app = small_app(tmp_path, base_url="https://portal.alliance.example")
     inside, there = app.test_client(), {"base_url": "https://portal.alliance.example"}
     with inside.session_transaction(**there) as cookie:
@@ -223,7 +227,9 @@ def test_tokens_are_random_and_only_their_hash_is_kept(house):
     }
     assert len(tokens) == 50
     assert min(map(len, tokens)) >= 43  # 256 bits
-    stored = db.read(lambda s, _a: repr(s.execute(sa.select(SignInSession.__table__)).all()), now())
+    stored = db.read(
+        lambda s, _a: repr(s.execute(sa.select(SignInSession.__table__)).all()), make_system_actor()
+    )
     assert not [token for token in tokens if token in stored]
 
 
@@ -244,7 +250,7 @@ def test_a_page_under_way_while_the_token_changes_signs_nobody_out(house):
     assert (answer.status_code, cookie_of(answer)) == (303, None)
     sign_in = under_way.client.get("/sign-in")  # where it leads, still with the old cookie
     assert cookie_of(sign_in) is None
-    Page(sign_in.text)
+    PageValidator(sign_in.text)
     house.browser.get("/account")
     assert house.browser.where("/sign-in?next=/account") == "/account"
 
@@ -287,19 +293,19 @@ def test_a_form_sent_at_that_moment_is_to_be_sent_again(house):
 def test_the_old_token_is_dead_for_good_after_a_minute(house):
     copied = house.copy()
     _steps_up(house)
-    change(SignInSession, house.session_id(), renewed_at=datetime.now(UTC) - timedelta(seconds=61))
+    update_row(SignInSession, house.session_id(), renewed_at=datetime.now(UTC) - timedelta(seconds=61))
     assert copied.client.get("/account", headers={"HX-Request": "true"}).status_code == 303
 
 
 def test_renewed_at_once_only_one_goes_on(database):
-    who = person()
+    who = make_account()
     entered = db.run(identity.open_session, make_act(), person_id=who.id, factors=())
     barrier, tokens = threading.Barrier(4), []
 
     def work():
         barrier.wait()
         try:
-            tokens.append(db.run(identity.renew, make_act(), token=entered.token).token)
+            tokens.append(db.run(identity.rotate_session, make_act(), token=entered.token).token)
         except NotFound:
             tokens.append(None)
 
@@ -333,7 +339,7 @@ def test_ending_another_browser_takes_a_proof(house):
         answer = other.client.post(path, data={"csrf_token": other.token("/account")})
         assert answer.status_code == 401
     assert len(db.read(identity.list_sessions, make_act(person_id=house.who.id))) == 2
-    with pytest.raises(ProofNeeded):
+    with pytest.raises(StepUpRequiredError):
         db.run(
             identity.revoke_session,
             make_act(Role.counsel, person_id=house.who.id, proof=None),
@@ -360,19 +366,23 @@ def test_ended_sessions_are_forgotten_after_a_month(house):
     _past(house, revoked_at=datetime.now(UTC))
 
     def count(model):
-        return db.read(lambda s, _a: s.scalar(sa.select(sa.func.count()).select_from(model)), now())
+        return db.read(
+            lambda s, _a: s.scalar(sa.select(sa.func.count()).select_from(model)), make_system_actor()
+        )
 
     assert (count(SignInSession), count(StepUp)) == (1, 1)
-    db.run(purge.forget, system_actor(datetime.now(UTC) + timedelta(days=30) - timedelta(minutes=1)))
+    db.run(
+        purge.purge_expired_data, system_actor(datetime.now(UTC) + timedelta(days=30) - timedelta(minutes=1))
+    )
     assert count(SignInSession) == 1
     later = system_actor(datetime.now(UTC) + timedelta(days=30) + timedelta(minutes=1))
-    assert db.read(purge.is_due, later)
-    db.run(purge.forget, later)
+    assert db.read(purge.has_expired_data, later)
+    db.run(purge.purge_expired_data, later)
     assert (count(SignInSession), count(StepUp)) == (0, 0)
 
 
 def test_a_live_session_is_not_swept(house):
-    db.run(purge.forget, system_actor(datetime.now(UTC) + timedelta(days=29)))
+    db.run(purge.purge_expired_data, system_actor(datetime.now(UTC) + timedelta(days=29)))
     house.browser.get("/account")
 
 
@@ -405,7 +415,7 @@ def test_only_administrators_deal_with_accounts_and_not_with_their_own(house):
 
     for role in set(Role) - {Role.administrator, Role.system}:
         act = make_act(role, person_id=house.boss.id, member_id=None)
-        for deed in (members.end_sessions, members.disable_person, members.enable_person):
+        for deed in (members.revoke_person_sessions, members.disable_person, members.enable_person):
             with pytest.raises(Forbidden):
                 db.run(deed, act, person_id=house.who.id)
     with pytest.raises(Forbidden):
@@ -417,9 +427,9 @@ def test_the_last_administrator_is_not_disabled(house):
 
     db.run(members.disable_person, house.act, person_id=house.who.id)
     with pytest.raises(Conflict):
-        db.run(members.disable_person, now(), person_id=house.boss.id)
+        db.run(members.disable_person, make_system_actor(), person_id=house.boss.id)
     with pytest.raises(Conflict):  # an administrator who is disabled does not count
-        db.run(members.end_seat, now(), seat_id=house.boss_seat.id)
+        db.run(members.end_seat, make_system_actor(), seat_id=house.boss_seat.id)
 
 
 def test_two_administrators_who_disable_each_other_at_once(house):
@@ -428,7 +438,7 @@ def test_two_administrators_who_disable_each_other_at_once(house):
     barrier, told = threading.Barrier(2), []
 
     def work(who, target):
-        act = proven(who, Role.administrator)
+        act = make_stepped_up_actor(who, Role.administrator)
         barrier.wait()
         try:
             db.run(members.disable_person, act, person_id=target.id)
@@ -444,12 +454,13 @@ def test_two_administrators_who_disable_each_other_at_once(house):
 
 
 def test_seats_of_a_disabled_person_rest(house):
-    assert len(db.read(lambda s, _a: members.live_seats(s, None), now())) == 2
+    assert len(db.read(lambda s, _a: members.list_active_seats(s, None), make_system_actor())) == 2
     db.run(members.disable_person, house.act, person_id=house.who.id)
-    assert [one.person_id for one in db.read(lambda s, _a: members.live_seats(s, None), now())] == [
-        house.boss.id
-    ]
-    assert len(db.read(members.list_seats, now(), member_id=None)) == 2
+    assert [
+        one.person_id
+        for one in db.read(lambda s, _a: members.list_active_seats(s, None), make_system_actor())
+    ] == [house.boss.id]
+    assert len(db.read(members.list_seats, make_system_actor(), member_id=None)) == 2
 
 
 @pytest.mark.hostile("session")
@@ -458,7 +469,7 @@ def test_a_proof_for_one_account_is_none_for_another(house):
 
     act = make_act(Role.administrator, person_id=house.boss.id)
     other = StepUpProof(Permission.person_manage, step_up_binding(house.boss.id), act.at)
-    with pytest.raises(ProofNeeded):
+    with pytest.raises(StepUpRequiredError):
         db.run(
             members.disable_person,
             make_act(Role.administrator, person_id=house.boss.id, proof=other),
@@ -497,10 +508,10 @@ def test_events_are_forgotten_and_those_of_no_account_sooner(house):
 
     def count():
         where = AccountEvent.kind == "failed"
-        return db.read(lambda s, _a: s.scalar(sa.select(sa.func.count()).where(where)), now())
+        return db.read(lambda s, _a: s.scalar(sa.select(sa.func.count()).where(where)), make_system_actor())
 
     assert count() == 2
-    db.run(purge.forget, system_actor(datetime.now(UTC) + timedelta(days=2)))
+    db.run(purge.purge_expired_data, system_actor(datetime.now(UTC) + timedelta(days=2)))
     assert count() == 1
-    db.run(purge.forget, system_actor(datetime.now(UTC) + timedelta(days=91)))
+    db.run(purge.purge_expired_data, system_actor(datetime.now(UTC) + timedelta(days=91)))
     assert kinds(house.who) == []

@@ -10,7 +10,7 @@ from portal.audit.models import LogEntry
 from portal.jobs import queue
 from portal.jobs.models import Job
 from portal.jobs.worker import Worker
-from portal.notifications.views import JOB_WORDS
+from portal.notifications.views import JOB_LABELS
 from portal.worker import make_worker
 from tests.signoffs.conftest import stage_of
 from tests.signoffs.views.test_voting import site
@@ -25,8 +25,8 @@ def given_up(site):
 
     then = datetime.now(UTC) - timedelta(days=2)
     with db.transaction() as session:
-        queue.add(session, "letters.publish", "a-secret-key", {"which": 1}, then)
-    for hours in range(queue.ATTEMPTS):
+        queue.enqueue_job(session, "letters.publish", "a-secret-key", {"which": 1}, then)
+    for hours in range(queue.MAX_JOB_ATTEMPTS):
         assert Worker({"letters.publish": fail}).run_once(then + timedelta(hours=hours))
 
 
@@ -57,7 +57,7 @@ def test_it_is_dropped_with_its_error_but_only_if_it_was_seen(site, given_up, mo
     staff = site.client(site.stage.staff)
     site.app.config["WTF_CSRF_ENABLED"] = False
     with db.transaction() as session:
-        queue.add(session, "letters.publish", "to come", {}, datetime.now(UTC) + timedelta(days=1))
+        queue.enqueue_job(session, "letters.publish", "to come", {}, datetime.now(UTC) + timedelta(days=1))
     assert staff.post("/messages/jobs/dismiss", data={"shown": "0"}).status_code == 409
     assert 'name="shown" value="1"' in staff.get("/messages").text
     if by == "page":
@@ -65,7 +65,7 @@ def test_it_is_dropped_with_its_error_but_only_if_it_was_seen(site, given_up, mo
     else:
         monkeypatch.setattr("portal.cli.server.require_database", lambda: None)
         assert site.app.test_cli_runner().invoke(args="portal worker --drop --once").exit_code == 0
-    assert db.read(queue.in_trouble, site.stage.staff) == ()
+    assert db.read(queue.list_failing_jobs, site.stage.staff) == ()
     left = sa.select(Job.key).where(Job.kind == "letters.publish")
     assert db.read(lambda session, _act: session.scalars(left).all(), site.stage.staff) == ["to come"]
     logged = sa.select(LogEntry.content).where(LogEntry.kind == "jobs:job:dropped")
@@ -77,4 +77,4 @@ def test_it_is_dropped_with_its_error_but_only_if_it_was_seen(site, given_up, mo
 def test_all_that_can_be_given_up_has_words(site):
     worker = make_worker(site.app.extensions["rensho-house"])
     comes_again = {one.kind for one in worker._schedule} | worker._endless
-    assert set(JOB_WORDS) == set(worker._handlers) - comes_again
+    assert set(JOB_LABELS) == set(worker._handlers) - comes_again

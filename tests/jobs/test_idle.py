@@ -17,11 +17,11 @@ from portal.audit import log
 from portal.core.actor import system_actor
 from portal.core.ids import new_id
 from portal.jobs import queue
-from portal.jobs.worker import Periodic, Worker
+from portal.jobs.worker import PeriodicJob, Worker
 from portal.notifications import delivery, mailer, outbox
 from portal.notifications.models import Message, MessageState
 from portal.worker import make_worker
-from tests.letters.world import open_test_house
+from tests.letters.world import open_test_installation
 
 AT = datetime(2026, 11, 20, 9, 0, tzinfo=UTC)
 
@@ -45,8 +45,8 @@ def writes(database: db.Database) -> Iterator[list[int]]:
 @pytest.fixture
 def worker(database: db.Database, tmp_path: Path) -> Worker:
     """The portal's own worker, with everything that came before done."""
-    house = open_test_house(tmp_path)
-    mailer.configure(delivery.mailer_for(house.settings))
+    house = open_test_installation(tmp_path)
+    mailer.configure_mailer(delivery.create_mailer(house.settings))
     made = make_worker(house)
     made.drain()
     return made
@@ -57,7 +57,7 @@ def enter() -> None:
 
 
 def add_mail(session, act) -> None:
-    outbox.add(
+    outbox.enqueue_message(
         session, act, key=new_id(), to="a@b.example", language="en", template="letters/issued",
         context={"reference": "R", "issue_id": "i", "subject": {"en": "S"}, "member": {}},
     )  # fmt: skip
@@ -75,7 +75,7 @@ def test_an_idle_worker_writes_nothing(worker: Worker, database: db.Database):
 
 
 def latest() -> int:
-    found = db.read(lambda session, _act: log.latest_checkpoint(session), system_actor(AT))
+    found = db.read(lambda session, _act: log.get_latest_checkpoint(session), system_actor(AT))
     return found.size if found else -1
 
 
@@ -103,7 +103,7 @@ def test_what_comes_in_is_taken_within_a_second(worker: Worker):
     try:
         time.sleep(1.2)  # idle by now
         now = system_actor(datetime.now(UTC))
-        db.run(lambda session, act: queue.add(session, "test", "1", {}, act.at), now)
+        db.run(lambda session, act: queue.enqueue_job(session, "test", "1", {}, act.at), now)
         assert done.wait(1)
         enter()
         assert soon(lambda: latest() == 1)
@@ -116,7 +116,7 @@ def test_what_comes_in_is_taken_within_a_second(worker: Worker):
 
 def test_what_is_not_due_is_asked_again_and_what_is_done_waits_for_the_next_slot(database):
     due, done = [False], []
-    schedule = [Periodic("p", timedelta(seconds=10), lambda act, _: done.append(act.at), lambda _: due[0])]
+    schedule = [PeriodicJob("p", timedelta(seconds=10), lambda act, _: done.append(act.at), lambda _: due[0])]
     worker = Worker({}, schedule)
     at = [AT + timedelta(seconds=second) for second in range(12)]
     worker.run_once(at[0])
@@ -132,7 +132,7 @@ def test_an_idle_worker_asks_seldom_what_is_seldom_due(database):
     asked = []
 
     def periodic(kind, every):
-        return Periodic(kind, every, lambda *_: None, lambda _: bool(asked.append(kind)))
+        return PeriodicJob(kind, every, lambda *_: None, lambda _: bool(asked.append(kind)))
 
     worker = Worker(
         {}, [periodic("each second", timedelta(seconds=1)), periodic("each hour", timedelta(hours=1))]
@@ -150,10 +150,10 @@ def test_each_job_has_its_own_time(database):
         seen.append(act.at)
         time.sleep(0.2)
 
-    worker = Worker({"k": handler}, [Periodic("p", timedelta(days=1), handler)])
+    worker = Worker({"k": handler}, [PeriodicJob("p", timedelta(days=1), handler)])
     for key in "12":
         db.run(
-            lambda session, act, key: queue.add(session, "k", key, {}, act.at),
+            lambda session, act, key: queue.enqueue_job(session, "k", key, {}, act.at),
             system_actor(datetime.now(UTC)),
             key,
         )
@@ -165,14 +165,16 @@ def test_each_job_has_its_own_time(database):
 
 def test_drain_goes_on_while_periodic_work_says_it_did_something(database):
     left = list(range(3))
-    worker = Worker({}, [Periodic("p", timedelta(seconds=1), lambda act, _: left and left.pop() is not None)])
+    worker = Worker(
+        {}, [PeriodicJob("p", timedelta(seconds=1), lambda act, _: left and left.pop() is not None)]
+    )
     worker.drain(AT)
     assert left == []
 
 
 def test_more_mail_than_one_tick_takes_is_drained(worker: Worker):
     act = system_actor(datetime.now(UTC))
-    for _ in range(delivery.BATCH * 2 + 1):
+    for _ in range(delivery.MIN_BATCH_SIZE * 2 + 1):
         db.run(add_mail, act)
     worker.drain(act.at)
     assert mail_is_out()

@@ -15,11 +15,11 @@ AT = datetime(2026, 11, 20, 9, 0, tzinfo=UTC)
 
 
 def put(key: str = "letter:1", kind: str = "letters.seal", at: datetime = AT) -> None:
-    db.run(lambda session, act: queue.add(session, kind, key, {"n": 1}, at), system_actor(at))
+    db.run(lambda session, act: queue.enqueue_job(session, kind, key, {"n": 1}, at), system_actor(at))
 
 
 def claim(owner: str = "a", at: datetime = AT, kinds=("letters.seal",)):
-    return db.run(queue.claim, system_actor(at), owner=owner, kinds=kinds)
+    return db.run(queue.claim_job, system_actor(at), owner=owner, kinds=kinds)
 
 
 def test_the_same_key_is_one_job(database):
@@ -30,7 +30,7 @@ def test_the_same_key_is_one_job(database):
     put()  # running
     taken = claim("c", AT + timedelta(hours=1))
     assert taken.attempts == 2
-    assert db.run(queue.finish, system_actor(AT), taken=taken, owner="c")
+    assert db.run(queue.finish_job, system_actor(AT), taken=taken, owner="c")
     put()  # done
     assert claim("d", AT + timedelta(days=1)) is None
 
@@ -48,7 +48,7 @@ def test_a_rolled_back_transaction_leaves_no_job(database):
         pass
 
     def use_case(session, act):
-        queue.add(session, "letters.seal", "k", {}, act.at)
+        queue.enqueue_job(session, "letters.seal", "k", {}, act.at)
         raise StopError
 
     with pytest.raises(StopError):
@@ -62,23 +62,23 @@ def test_a_lease_that_ended_goes_to_another_and_the_first_can_no_longer_finish(d
     assert claim("second", AT + queue.LEASE) is None
     second = claim("second", AT + queue.LEASE + timedelta(seconds=1))
     assert second.id == first.id
-    assert not db.run(queue.finish, system_actor(AT), taken=first, owner="first")
-    assert not db.run(queue.fail, system_actor(AT), taken=first, owner="first", error="late")
-    assert not db.run(queue.heartbeat, system_actor(AT), taken=first, owner="first")
-    assert db.run(queue.finish, system_actor(AT), taken=second, owner="second")
+    assert not db.run(queue.finish_job, system_actor(AT), taken=first, owner="first")
+    assert not db.run(queue.fail_job, system_actor(AT), taken=first, owner="first", error="late")
+    assert not db.run(queue.extend_lease, system_actor(AT), taken=first, owner="first")
+    assert db.run(queue.finish_job, system_actor(AT), taken=second, owner="second")
 
 
 def test_the_same_owner_after_a_lost_lease_is_another_holder(database):
     put()
     first = claim("a")
     claim("a", AT + timedelta(hours=1))
-    assert not db.run(queue.finish, system_actor(AT), taken=first, owner="a")
+    assert not db.run(queue.finish_job, system_actor(AT), taken=first, owner="a")
 
 
 def test_a_heartbeat_keeps_the_lease(database):
     put()
     taken = claim()
-    assert db.run(queue.heartbeat, system_actor(AT + timedelta(seconds=50)), taken=taken, owner="a")
+    assert db.run(queue.extend_lease, system_actor(AT + timedelta(seconds=50)), taken=taken, owner="a")
     assert claim("b", AT + timedelta(seconds=100)) is None
     assert claim("b", AT + timedelta(seconds=111)) is not None
 
@@ -86,19 +86,19 @@ def test_a_heartbeat_keeps_the_lease(database):
 def test_failures_come_back_later_and_end(database):
     put()
     at = AT
-    for attempt in range(1, queue.ATTEMPTS + 1):
+    for attempt in range(1, queue.MAX_JOB_ATTEMPTS + 1):
         taken = claim("a", at)
         assert taken.attempts == attempt
-        db.run(queue.fail, system_actor(at), taken=taken, owner="a", error="no\x00pe".replace("\x00", ""))
+        db.run(queue.fail_job, system_actor(at), taken=taken, owner="a", error="no\x00pe".replace("\x00", ""))
         assert claim("b", at) is None
         at += timedelta(hours=2)
     assert claim("a", at + timedelta(days=9)) is None
-    assert db.read(queue.in_trouble, system_actor(at)) == ("letter:1: nope",)
+    assert db.read(queue.list_failing_jobs, system_actor(at)) == ("letter:1: nope",)
 
 
 @given(st.integers(1, 10_000))
 def test_delays_are_bounded(attempts):
-    assert timedelta(seconds=1) <= queue.delay(attempts) <= 1.5 * queue.LONGEST_DELAY
+    assert timedelta(seconds=1) <= queue.get_retry_delay(attempts) <= 1.5 * queue.MAX_RETRY_DELAY
 
 
 def test_two_workers_never_get_the_same_job(database):
@@ -120,14 +120,14 @@ def test_two_workers_never_get_the_same_job(database):
 
 def test_one_of_all_workers_does_a_time_slot(database):
     def begin(owner, slot=AT, at=AT):
-        return db.run(queue.begin_slot, system_actor(at), kind="mail.send", slot=slot, owner=owner)
+        return db.run(queue.claim_periodic_slot, system_actor(at), kind="mail.send", slot=slot, owner=owner)
 
     first = begin("a")
     assert first is not None
     assert begin("b") is None
     later = AT + timedelta(seconds=1)
     assert begin("b", later, later) is None  # the earlier slot is still being worked on
-    db.run(queue.finish, system_actor(later), taken=first, owner="a")
+    db.run(queue.finish_job, system_actor(later), taken=first, owner="a")
     second = begin("b", later, later)
     assert second is not None
     assert begin("a", AT) is None
@@ -140,8 +140,8 @@ def test_old_slots_are_swept_away(database):
 
     for minute in range(10):
         at = AT + timedelta(minutes=minute)
-        taken = db.run(queue.begin_slot, system_actor(at), kind="mail.send", slot=at, owner="a")
-        db.run(queue.finish, system_actor(at), taken=taken, owner="a")
+        taken = db.run(queue.claim_periodic_slot, system_actor(at), kind="mail.send", slot=at, owner="a")
+        db.run(queue.finish_job, system_actor(at), taken=taken, owner="a")
     put()
     count = db.read(
         lambda session, act: session.scalar(select(func.count()).select_from(Job)), system_actor(AT)
@@ -153,11 +153,11 @@ def test_a_job_that_kills_its_worker_each_time_is_given_up(database):
     put()
     put("other", at=AT + timedelta(days=1))
     at = AT
-    for attempt in range(1, queue.ATTEMPTS + 1):
+    for attempt in range(1, queue.MAX_JOB_ATTEMPTS + 1):
         assert claim("a", at).attempts == attempt  # and the worker falls silent
         at += queue.LEASE + timedelta(seconds=1)
     assert claim("a", at) is None
-    (line,) = db.read(queue.in_trouble, system_actor(at))
+    (line,) = db.read(queue.list_failing_jobs, system_actor(at))
     assert line.startswith("letter:1: ")
     assert claim("a", AT + timedelta(days=1)).key == "other"
 
@@ -165,23 +165,23 @@ def test_a_job_that_kills_its_worker_each_time_is_given_up(database):
 def test_what_must_be_done_is_tried_without_end_and_named_meanwhile(database):
     put()
     at = AT
-    for attempt in range(1, queue.ATTEMPTS + 5):
+    for attempt in range(1, queue.MAX_JOB_ATTEMPTS + 5):
         taken = claim("a", at)
         assert taken.attempts == attempt
-        db.run(queue.fail, system_actor(at), taken=taken, owner="a", error="no disk", endless=True)
+        db.run(queue.fail_job, system_actor(at), taken=taken, owner="a", error="no disk", endless=True)
         at += timedelta(hours=2)
-        named = db.read(queue.in_trouble, system_actor(at))
-        assert named == (("letter:1: no disk",) if attempt >= queue.ATTEMPTS else ())
-    assert db.run(queue.finish, system_actor(at), taken=claim("a", at), owner="a")
-    assert db.read(queue.in_trouble, system_actor(at)) == ()
+        named = db.read(queue.list_failing_jobs, system_actor(at))
+        assert named == (("letter:1: no disk",) if attempt >= queue.MAX_JOB_ATTEMPTS else ())
+    assert db.run(queue.finish_job, system_actor(at), taken=claim("a", at), owner="a")
+    assert db.read(queue.list_failing_jobs, system_actor(at)) == ()
 
 
 def test_endless_work_whose_worker_falls_silent_comes_back_at_growing_distances(database):
     put()
     at, began = AT, []
-    while len(began) < queue.ATTEMPTS + 3:
+    while len(began) < queue.MAX_JOB_ATTEMPTS + 3:
         taken = db.run(
-            queue.claim, system_actor(at), owner="a", kinds=("letters.seal",), endless=("letters.seal",)
+            queue.claim_job, system_actor(at), owner="a", kinds=("letters.seal",), endless=("letters.seal",)
         )
         if taken is not None:
             began.append(at)
@@ -191,7 +191,7 @@ def test_endless_work_whose_worker_falls_silent_comes_back_at_growing_distances(
 
 def requeue(at: datetime) -> None:
     db.run(
-        lambda session, act: queue.requeue(session, "letters.seal", "letter:1", {"n": 1}, act.at),
+        lambda session, act: queue.requeue_job(session, "letters.seal", "letter:1", {"n": 1}, act.at),
         system_actor(at),
     )
 
@@ -199,8 +199,8 @@ def requeue(at: datetime) -> None:
 def test_a_job_that_was_given_up_can_be_put_back(database):
     put()
     at = AT
-    for _ in range(queue.ATTEMPTS):
-        db.run(queue.fail, system_actor(at), taken=claim("a", at), owner="a", error="x")
+    for _ in range(queue.MAX_JOB_ATTEMPTS):
+        db.run(queue.fail_job, system_actor(at), taken=claim("a", at), owner="a", error="x")
         at += timedelta(hours=2)
     assert claim("a", at) is None
     requeue(at)
@@ -208,10 +208,10 @@ def test_a_job_that_was_given_up_can_be_put_back(database):
     assert taken.attempts == 1
     requeue(at)  # running: left alone
     assert claim("b", at) is None
-    db.run(queue.fail, system_actor(at), taken=taken, owner="a", error="x")
+    db.run(queue.fail_job, system_actor(at), taken=taken, owner="a", error="x")
     requeue(at)  # waiting for its delay: at once
     taken = claim("a", at)
-    assert db.run(queue.finish, system_actor(at), taken=taken, owner="a")
+    assert db.run(queue.finish_job, system_actor(at), taken=taken, owner="a")
     requeue(at)  # done: left alone
     assert claim("a", at + timedelta(days=1)) is None
 
@@ -223,7 +223,7 @@ def test_what_was_never_there_is_queued(database):
 
 def test_a_look_says_whether_there_is_something_to_claim(database):
     def waiting(at: datetime, *kinds: str) -> bool:
-        return db.read(queue.is_waiting, system_actor(at), kinds=kinds)
+        return db.read(queue.has_due_job, system_actor(at), kinds=kinds)
 
     put(at=AT + timedelta(seconds=1))
     assert not waiting(AT, "letters.seal")

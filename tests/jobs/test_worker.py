@@ -14,13 +14,13 @@ from portal import db
 from portal.core.actor import system_actor
 from portal.core.permissions import Role
 from portal.jobs import queue
-from portal.jobs.worker import Periodic, Worker
+from portal.jobs.worker import PeriodicJob, Worker
 
 AT = datetime(2026, 11, 20, 9, 0, tzinfo=UTC)
 
 
 def put(key: str, kind: str = "k", payload=None, at: datetime = AT) -> None:
-    db.run(lambda session, act: queue.add(session, kind, key, payload or {}, at), system_actor(at))
+    db.run(lambda session, act: queue.enqueue_job(session, kind, key, payload or {}, at), system_actor(at))
 
 
 def test_jobs_are_done_with_the_systems_act(database):
@@ -56,7 +56,7 @@ def test_a_job_may_queue_another(database):
     done = []
 
     def first(act, payload):
-        db.run(lambda session, act: queue.add(session, "second", "s", {}, act.at), act)
+        db.run(lambda session, act: queue.enqueue_job(session, "second", "s", {}, act.at), act)
 
     worker = Worker({"k": first, "second": lambda act, payload: done.append(1)})
     put("1")
@@ -66,7 +66,7 @@ def test_a_job_may_queue_another(database):
 
 def test_periodic_work_is_done_once_a_slot_by_all_workers_together(database):
     done = []
-    schedule = [Periodic("p", timedelta(seconds=2), lambda act, payload: done.append(act.at))]
+    schedule = [PeriodicJob("p", timedelta(seconds=2), lambda act, payload: done.append(act.at))]
     workers = [Worker({}, schedule) for _ in range(3)]
     for second in range(6):
         for worker in workers:
@@ -81,7 +81,7 @@ def test_failing_periodic_work_is_tried_again_and_does_not_stop_the_next_slot(da
         calls.append(act.at)
         raise RuntimeError("broken")
 
-    worker = Worker({}, [Periodic("p", timedelta(minutes=1), handler)])
+    worker = Worker({}, [PeriodicJob("p", timedelta(minutes=1), handler)])
     worker.run_once(AT)
     worker.run_once(AT + timedelta(minutes=1))
     assert len(calls) >= 2
@@ -89,7 +89,7 @@ def test_failing_periodic_work_is_tried_again_and_does_not_stop_the_next_slot(da
 
 
 def test_slots_are_the_same_for_everybody():
-    periodic = Periodic("p", timedelta(seconds=30), lambda act, payload: None)
+    periodic = PeriodicJob("p", timedelta(seconds=30), lambda act, payload: None)
     assert periodic.slot(AT) == periodic.slot(AT + timedelta(seconds=29.9)) == AT
     assert periodic.slot(AT + timedelta(seconds=30)) == AT + timedelta(seconds=30)
 
@@ -102,7 +102,7 @@ def test_a_long_job_keeps_its_lease(database, monkeypatch):
         for _ in range(4):
             time.sleep(0.3)
             now = act.at + timedelta(seconds=time.monotonic() - begun)
-            second_got.append(db.run(queue.claim, system_actor(now), owner="other", kinds=("k",)))
+            second_got.append(db.run(queue.claim_job, system_actor(now), owner="other", kinds=("k",)))
 
     worker = Worker({"k": handler})
     put("1")
@@ -124,7 +124,7 @@ def test_run_forever_stops_and_works(database):
 
 
 def _doomed(url: str, path: str) -> None:
-    db.use(db.Database(url))
+    db.set_database(db.Database(url))
 
     def handler(act, payload):
         with Path(path).open("a") as file:

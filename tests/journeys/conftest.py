@@ -7,14 +7,14 @@ import pytest
 from playwright.sync_api import Browser
 
 from tests.browser.site import Site, site
-from tests.journeys.stage import an_association
-from tests.support.servers import headless
+from tests.journeys.stage import create_association
+from tests.support.servers import launch_browser
 
 
 @pytest.fixture(scope="module")
 def browser() -> Iterator[Browser]:
     """Yield a module-scoped browser; tests/browser/conftest.py explains the scope."""
-    with headless() as instance:
+    with launch_browser() as instance:
         yield instance
 
 
@@ -23,5 +23,5 @@ def portal(tmp_path: Path) -> Iterator[Site]:
     """Yield a running portal that has an association and nothing else."""
     (tmp_path / "portal").mkdir()
     with site("empty", tmp_path / "portal") as running:
-        an_association()
+        create_association()
         yield running

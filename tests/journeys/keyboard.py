@@ -15,8 +15,8 @@ from playwright.sync_api import TimeoutError as TookTooLong
 
 from tests.browser import pages
 
-PATIENCE = 15.0
-LEAST_CONTRAST = 3.0
+TIMEOUT = 15.0
+MIN_CONTRAST = 3.0
 _FOCUS = """(wanted) => {
   const one = document.activeElement;
   if (!one || one === document.body) { window.renshoLast = null; return null; }
@@ -59,7 +59,7 @@ _FOCUS = """(wanted) => {
 
 
 @dataclass
-class Hands:
+class KeyboardUser:
     """A keyboard-only user of *page*. Anything that cannot be done by keyboard fails the test."""
 
     page: Page
@@ -117,7 +117,7 @@ class Hands:
         if stop["within"]:
             return stop
         assert stop["rings"], f"nothing shows that the focus is at {at}"
-        assert stop["ratio"] >= LEAST_CONTRAST, f"the focus stands out by {stop['ratio']:.2f} only at {at}"
+        assert stop["ratio"] >= MIN_CONTRAST, f"the focus stands out by {stop['ratio']:.2f} only at {at}"
         return stop
 
     # --- Actions ---
@@ -130,7 +130,7 @@ class Hands:
 
         Set *stays* if the response updates the current page instead of navigating.
         """
-        until = time.monotonic() + PATIENCE
+        until = time.monotonic() + TIMEOUT
         while time.monotonic() < until:
             wanted = self._pressable(label)
             if wanted is not None:

@@ -11,7 +11,7 @@ from playwright.sync_api import Browser, Locator, Page, expect
 
 from portal.identity.mfa import totp
 
-PATIENCE = 15.0  # Seconds for the worker to deliver a message or seal a letter.
+TIMEOUT = 15.0  # Seconds for the worker to deliver a message or seal a letter.
 
 
 @dataclass
@@ -38,7 +38,7 @@ class Person:
 
         If the action asks for confirmation, the prompt is opened and confirmed with the same label.
         """
-        until = time.monotonic() + PATIENCE
+        until = time.monotonic() + TIMEOUT
         while time.monotonic() < until:  # The page may still be loading.
             question = self.page.locator("details.ask:not([open]) > summary").filter(
                 has_text=re.compile(rf"^\s*{re.escape(self.said(label))}\s*$")
@@ -97,7 +97,7 @@ class Person:
 
     def waits_for(self, words: str) -> Locator:
         """Reload the page until it contains *words*."""
-        until = time.monotonic() + PATIENCE
+        until = time.monotonic() + TIMEOUT
         while True:
             matches = self.page.locator("main").get_by_text(self.said(words))
             if matches.count():
@@ -113,7 +113,7 @@ class Person:
     def opens_the_mail(self, subject: str, *, of: int = 1) -> None:
         """Wait for *of* inbox messages to this user with *subject* in the subject, and open the newest."""
         self.opens("/inbox")
-        until = time.monotonic() + PATIENCE
+        until = time.monotonic() + TIMEOUT
         while True:
             row = self.page.get_by_role("row").filter(has_text=self.email).filter(has_text=subject)
             if row.count() >= of:
@@ -156,7 +156,7 @@ class Person:
     def sets_up_an_app(self) -> None:
         """Enrol an authenticator app on the open setup page."""
         secret = self.page.locator("code.secret").inner_text().replace("-", "")
-        code = totp.code_of_step(secret, totp.step_of(datetime.now(UTC)))
+        code = totp.generate_code(secret, totp.get_time_step(datetime.now(UTC)))
         self.fills("The 6 digits that the app shows", code)
         self.clicks("Confirm and go on")
 
@@ -180,7 +180,7 @@ class Person:
         return path
 
 
-def at_a_browser(
+def open_user_browser(
     browser: Browser, home: str, *, width: int = 1280, height: int = 900, **who: object
 ) -> Person:
     """Return a user with a new browser context. Console and server errors are recorded."""

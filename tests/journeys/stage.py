@@ -14,11 +14,11 @@ from portal.drafting.wizard import examples
 from portal.identity import service as identity
 from portal.members import service as members
 from portal.rehearsal import scenario
-from portal.rehearsal.inputs import example_association
+from portal.rehearsal.inputs import load_example_association
 from portal.signoffs import service as signoffs
 from portal.signoffs.quorum import evaluation
 from tests.browser.site import Site
-from tests.support.sessions import with_an_app
+from tests.support.sessions import ensure_authenticator
 
 PASSWORD = "paper boats under the bridge"
 LEGAL = frozenset({Role.signatory, Role.manager, Role.contributor})
@@ -27,34 +27,34 @@ STAFF_EMAIL, OFFICER_EMAIL = "sakura@alliance.example", "makoto@alliance.example
 COLLEAGUE_EMAIL = "kaede@alliance.example"
 
 
-def an_association() -> None:
-    given = example_association()["association"]
+def create_association() -> None:
+    given = load_example_association()["association"]
     db.run(
         members.set_association, system_actor(datetime.now(UTC)), names=given["names"], code=given["code"],
         address=given["address"], contact=given["contact"],
     )  # fmt: skip
 
 
-def the_staff() -> Actor:
+def create_staff() -> Actor:
     """Create a staff user who may do everything except countersign."""
     return _seated(
         STAFF_EMAIL, "雲野 さくら", "事務局長", [Role.case_manager, Role.counsel, Role.administrator]
     )
 
 
-def a_colleague() -> Actor:
+def create_colleague() -> Actor:
     """Create a second staff user, with the counsel role."""
     return _seated(COLLEAGUE_EMAIL, "月岡 楓", "法務担当", [Role.counsel])
 
 
-def an_officer() -> Actor:
+def create_officer() -> Actor:
     return _seated(OFFICER_EMAIL, "星川 誠", "代表理事", [Role.officer])
 
 
 def _seated(email: str, name: str, title: str, roles: list[Role]) -> Actor:
     act = system_actor(datetime.now(UTC))
     person = db.run(identity.create_person, act, email=email, name=name, language="en", password=PASSWORD)
-    with_an_app(person.id)
+    ensure_authenticator(person.id)
     seat = db.run(
         members.add_seat,
         act,
@@ -64,41 +64,45 @@ def _seated(email: str, name: str, title: str, roles: list[Role]) -> Actor:
         title={"ja": title},
         authority=title,
     )
-    return scenario.acting(seat, datetime.now(UTC))
+    return scenario.actor_for_seat(seat, datetime.now(UTC))
 
 
-def the_example() -> briefs.Brief:
+def load_example() -> briefs.Brief:
     """Return the bundled example brief, with its four exhibits."""
-    return briefs.read_toml(examples.example("brief.toml", datetime.now(UTC).date()).encode(), "brief.toml")
+    return briefs.brief_from_toml(
+        examples.load_example_brief("brief.toml", datetime.now(UTC).date()).encode(), "brief.toml"
+    )
 
 
-def the_brief() -> briefs.Brief:
+def load_brief_without_exhibits() -> briefs.Brief:
     """Return the example brief without exhibits, with every fact stated on belief."""
-    brief = the_example()
-    facts = tuple(replace(fact, basis=briefs.Basis.belief, exhibits=()) for fact in brief.facts)
+    brief = load_example()
+    facts = tuple(replace(fact, basis=briefs.FactBasis.belief, exhibits=()) for fact in brief.facts)
     return replace(brief, facts=facts, exhibits=())
 
 
-def a_member_is_asked_and_invited(staff: Actor) -> str:
+def invite_member_to_campaign(staff: Actor) -> str:
     """Create a member, add it to a new campaign and invite its signatory. Return the campaign's ID."""
     row = members.MemberRow(
         names={"en": "Takahashi Eizo Inc.", "ja": "髙橋映像株式会社"}, reading="タカハシエイゾウ", category="animation",
         country="JP", slug="takahashi", contact_email=EMAIL,
     )  # fmt: skip
     member = db.run(members.create_member, staff, row=row)
-    campaign = scenario.set_up_campaign(staff, the_brief(), [member.id], "gojuon")
+    campaign = scenario.set_up_campaign(staff, load_brief_without_exhibits(), [member.id], "gojuon")
     db.run(
-        members.invite, staff, email=EMAIL, name=NAME, roles=LEGAL, member_id=member.id, language="en",
+        members.invite_person, staff, email=EMAIL, name=NAME, roles=LEGAL, member_id=member.id, language="en",
         title={"ja": "法務部長"}, authority="法務部長",
     )  # fmt: skip
     return campaign.id
 
 
-def a_draft_is_published(staff: Actor, campaign_id: str) -> drafting.RevisionView:
-    return scenario.publish_draft(_now(staff), campaign_id, the_brief(), "The first revision.")
+def publish_first_draft(staff: Actor, campaign_id: str) -> drafting.RevisionView:
+    return scenario.publish_draft(
+        _now(staff), campaign_id, load_brief_without_exhibits(), "The first revision."
+    )
 
 
-def a_vote_is_opened(staff: Actor, revision: drafting.RevisionView) -> signoffs.RoundView:
+def open_vote(staff: Actor, revision: drafting.RevisionView) -> signoffs.RoundView:
     """Open a round that needs two thirds of the members and ends in eight days."""
     rule = {"kind": "share", "at_least": "2/3", "of": "roll", "by": "members"}
     return db.run(
@@ -125,13 +129,13 @@ def mailed_link(portal: Site, email: str) -> str:
 def _invitation_to(portal: Site, email: str) -> str | None:
     for path in sorted((portal.folder / "outbox").glob("*.eml"), reverse=True):  # Newest first.
         if email.encode() in path.read_bytes():  # Much faster than parsing the message.
-            invitation = scenario.mailed_invitation(path)
+            invitation = scenario.parse_invitation_email(path)
             if invitation is not None and invitation[0] == email:
                 return invitation[1]
     return None
 
 
-def the_only(portal: Site, table: str) -> str:
+def get_only_id(portal: Site, table: str) -> str:
     """Return the ID of the only row in *table*."""
     with sqlite3.connect(portal.folder / "rensho.db", timeout=10) as database:
         ((row_id,),) = database.execute(f"SELECT id FROM {table}").fetchall()

@@ -17,13 +17,13 @@ from portal.core.actor import Actor
 from portal.core.digest import digest_bytes
 from portal.core.permissions import Role
 from portal.members import service as members
-from portal.rehearsal.scenario import PASSWORD, approve
+from portal.rehearsal.scenario import PASSWORD, approve_round
 from portal.signoffs import service as signoffs
-from tests.application.demo_after_issue import _signatories, _staff, countersigned
+from tests.application.demo_after_issue import _signatories, _staff, approve_and_countersign
 from tests.browser import pages
 from tests.browser.site import Site, Visitor, site
 from tests.journeys.people import Person
-from tests.lib.pdf.poppler import squeezed, text_of
+from tests.lib.pdf.poppler import extract_pdf_text, strip_whitespace
 from tests.support.programs import npm_packages
 
 pytestmark = pytest.mark.browser
@@ -34,7 +34,7 @@ class Coalition:
 
     def __init__(self, browser: Browser, portal: Site, folder: Path) -> None:
         self.browser, self.portal, self.folder = browser, portal, folder
-        _letter_id, voters = countersigned()
+        _letter_id, voters = approve_and_countersign()
         self.vote = portal.path("/rounds/*")
         stand = db.read(
             lambda s, act: signoffs.current_signoffs(s, self.vote.rpartition("/")[2], act.at), voters[0]
@@ -51,7 +51,7 @@ class Coalition:
         return Person(page, self.portal.url, password=PASSWORD)
 
     def signatory(self, act: Actor) -> Person:
-        seat = db.read(lambda s, _a: members.live_seats(s, act.member_id, Role.signatory), act)[0]
+        seat = db.read(lambda s, _a: members.list_active_seats(s, act.member_id, Role.signatory), act)[0]
         person = self._at_a_browser(Visitor("member", seat.person_id, seat.id))
         person.name = seat.member_names["en"]
         return person
@@ -151,7 +151,7 @@ def the_follow_up_goes_out(all_: Coalition, draft: str) -> Path:
     vote = all_.staff.page.url
     for act in _signatories():
         if act.member_id in {one.member_id for one in (*all_.early, *all_.late)} - {all_.leaver.member_id}:
-            approve(act, vote.rpartition("/")[2])
+            approve_round(act, vote.rpartition("/")[2])
     carries(all_, vote)
     return issues_and_publishes(all_)[2]
 
@@ -200,11 +200,11 @@ def test_everything_says_the_same(browser: Browser, tmp_path: Path) -> None:
             stranger.sees(*said)
         stranger.sees("8 members agreed", gone, *joined)
         axe = (npm_packages() / "axe-core" / "axe.min.js").read_text("utf-8")
-        assert pages.axe(stranger.page, axe, first) + pages.cramped(stranger.page, first) == []
+        assert pages.axe(stranger.page, axe, first) + pages.check_overflow(stranger.page, first) == []
 
-        printed = squeezed(text_of(second_pdf.read_bytes()))
+        printed = strip_whitespace(extract_pdf_text(second_pdf.read_bytes()))
         count = "Members joining: 3. Withdrawn so far: 1. Behind the letter as of this supplement: 10."
-        assert [one for one in (first, count, *joined) if squeezed(one) not in printed] == []
+        assert [one for one in (first, count, *joined) if strip_whitespace(one) not in printed] == []
 
         fetched = stranger.page.request.get(f"{portal.url}/letters/{first}/press-kit.zip")
         kit = zipfile.ZipFile(io.BytesIO(fetched.body()))
@@ -215,7 +215,7 @@ def test_everything_says_the_same(browser: Browser, tmp_path: Path) -> None:
         assert kit.read("signatories.en.txt").decode().splitlines() == named
 
         logged = defaultdict(list)
-        for entry in db.read(log.entries, _staff(Role.case_manager), limit=200):
+        for entry in db.read(log.list_log_entries, _staff(Role.case_manager), limit=200):
             logged[entry.kind].append(entry.content["payload"])
         later, earlier = logged["letters:letter:issued"]
         assert (later["supplements"], later["revision"]) == (first, earlier["revision"])
@@ -227,7 +227,9 @@ def test_everything_says_the_same(browser: Browser, tmp_path: Path) -> None:
         }
 
         third_pdf = the_follow_up_goes_out(all_, follow_up)
-        assert squeezed("Demand 1 has been met only in part.") in squeezed(text_of(third_pdf.read_bytes()))
+        assert strip_whitespace("Demand 1 has been met only in part.") in strip_whitespace(
+            extract_pdf_text(third_pdf.read_bytes())
+        )
         stranger.opens("/verify")
         stranger.gives_the_file("The letter’s PDF", third_pdf)
         stranger.clicks("Check this file")

@@ -10,8 +10,8 @@ import pytest
 from playwright.sync_api import Browser, expect
 
 from portal.rehearsal import scenario
-from tests.journeys.people import Person, at_a_browser
-from tests.support.servers import Running, running_portal
+from tests.journeys.people import Person, open_user_browser
+from tests.support.servers import RunningPortal, running_portal
 
 pytestmark = pytest.mark.browser
 
@@ -20,7 +20,7 @@ SECONDS = 120.0
 
 
 @pytest.fixture(scope="module")
-def portal(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Running]:
+def portal(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RunningPortal]:
     """The demonstration; the list of the member who comes is a draft again."""
     with running_portal(tmp_path_factory.mktemp("long") / "portal", demo=True) as running:
         with sqlite3.connect(running.data / "rensho.db", timeout=20) as database:
@@ -38,8 +38,8 @@ def works(tmp_path: Path) -> Path:
     return path
 
 
-def shota(browser: Browser, portal: Running, **more) -> Person:
-    person = at_a_browser(
+def shota(browser: Browser, portal: RunningPortal, **more) -> Person:
+    person = open_user_browser(
         browser, portal.url, email="shota@ginga-doga.example", password=scenario.PASSWORD, **more
     )
     person.signs_in()
@@ -70,7 +70,7 @@ def counts_until_the_end(person: Person) -> list[int]:
     return seen
 
 
-def test_it_advances_by_itself_and_leads_on(browser: Browser, portal: Running, works: Path):
+def test_it_advances_by_itself_and_leads_on(browser: Browser, portal: RunningPortal, works: Path):
     person = shota(browser, portal)
     begins_to_upload(person, works)
     loads: list[str] = []
@@ -88,7 +88,7 @@ def test_it_advances_by_itself_and_leads_on(browser: Browser, portal: Running, w
     assert person.complaints == []
 
 
-def test_the_page_is_closed_and_the_work_goes_on(browser: Browser, portal: Running, works: Path):
+def test_the_page_is_closed_and_the_work_goes_on(browser: Browser, portal: RunningPortal, works: Path):
     person = shota(browser, portal)
     address = begins_to_upload(person, works)
     person.page.close()
@@ -116,7 +116,7 @@ def test_the_page_is_closed_and_the_work_goes_on(browser: Browser, portal: Runni
     assert person.complaints == []
 
 
-def test_without_script_one_looks_again(browser: Browser, portal: Running, works: Path):
+def test_without_script_one_looks_again(browser: Browser, portal: RunningPortal, works: Path):
     context = browser.new_context(java_script_enabled=False, locale="en")
     person = Person(
         context.new_page(), portal.url, email="shota@ginga-doga.example", password=scenario.PASSWORD

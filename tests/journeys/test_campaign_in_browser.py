@@ -11,12 +11,12 @@ import pytest
 from playwright.sync_api import Browser
 
 from portal.core.i18n.messages import msg
-from portal.drafting.composition.brief_parser import toml_of
+from portal.drafting.composition.brief_parser import dump_toml
 from portal.rehearsal import demo, scenario
-from tests.journeys.people import Person, at_a_browser
-from tests.journeys.stage import the_example
-from tests.support.programs import tool
-from tests.support.servers import ROOT, Running, running_portal
+from tests.journeys.people import Person, open_user_browser
+from tests.journeys.stage import load_example
+from tests.support.programs import require_program
+from tests.support.servers import ROOT, RunningPortal, running_portal
 
 pytestmark = pytest.mark.browser
 
@@ -30,19 +30,19 @@ Le Phare aux étoiles,,映画,2019
 
 
 @pytest.fixture
-def empty_portal(tmp_path: Path) -> Iterator[Running]:
+def empty_portal(tmp_path: Path) -> Iterator[RunningPortal]:
     with running_portal(tmp_path / "portal") as running:
         yield running
 
 
-def test_the_whole_job_by_clicking(browser: Browser, empty_portal: Running, tmp_path: Path):
+def test_the_whole_job_by_clicking(browser: Browser, empty_portal: RunningPortal, tmp_path: Path):
     def somebody(name: str, email: str) -> Person:
-        return at_a_browser(browser, empty_portal.url, name=name, email=email, password=PASSWORD)
+        return open_user_browser(browser, empty_portal.url, name=name, email=email, password=PASSWORD)
 
     sakura = somebody("雲野 さくら", "sakura@alliance.example")
     makoto = somebody("星川 誠", "makoto@alliance.example")
     naoko = somebody("髙橋 直子", "naoko@takahashi-eizo.example")
-    stranger = at_a_browser(browser, empty_portal.url)
+    stranger = open_user_browser(browser, empty_portal.url)
 
     the_first_administrator_comes_in(sakura, empty_portal)
     she_enters_the_association(sakura)
@@ -78,13 +78,13 @@ def test_the_whole_job_by_clicking(browser: Browser, empty_portal: Running, tmp_
 # --- the secretariat ------------------------------------------------------------------------------
 
 
-def as_the_operator(portal: Running) -> dict[str, str]:
+def as_the_operator(portal: RunningPortal) -> dict[str, str]:
     """The environment of a terminal beside the running portal."""
     own = {key: value for key, value in os.environ.items() if not key.startswith("RENSHO_")}
     return {**own, "RENSHO_DATA": str(portal.data), "RENSHO_BASE_URL": portal.url, "LANG": "C.UTF-8"}
 
 
-def the_first_administrator_comes_in(sakura: Person, portal: Running) -> None:
+def the_first_administrator_comes_in(sakura: Person, portal: RunningPortal) -> None:
     said = subprocess.run(
         [sys.executable, "-m", "flask", "--app", "wsgi", "portal", "init", "--admin", sakura.email, "--name", sakura.name],
         cwd=ROOT, env=as_the_operator(portal), capture_output=True, text=True, check=True, timeout=60,
@@ -173,7 +173,7 @@ def staff_composes_the_letter_and_publishes_a_revision(sakura: Person, folder: P
     sakura.clicks("Home")
     sakura.clicks("Write the draft")
     sakura.clicks("Use a file instead")
-    sakura.page.locator("#text").fill(toml_of(the_example().as_json()))
+    sakura.page.locator("#text").fill(dump_toml(load_example().as_json()))
     sakura.clicks("Compose")
     sakura.sees("The draft is composed.")
     sakura.gives_the_captured_files(folder, 4)
@@ -316,7 +316,7 @@ def the_member_downloads_the_public_letter(naoko: Person, folder: Path) -> Path:
 
 def it_says_who_signed_and_for_which_works(letter: Path) -> None:
     text = subprocess.run(
-        [tool("pdftotext"), "-layout", letter, "-"], capture_output=True, text=True, check=True
+        [require_program("pdftotext"), "-layout", letter, "-"], capture_output=True, text=True, check=True
     ).stdout
     for words in (
         "髙橋映像株式会社",
@@ -358,7 +358,9 @@ def in_japanese(english: str) -> str:
 
 def test_a_member_signs_off_in_japanese(browser: Browser, tmp_path: Path):
     with running_portal(tmp_path / "portal", demo=True) as portal:
-        shota = at_a_browser(browser, portal.url, email=demo.SHOWN[1], password=scenario.PASSWORD)
+        shota = open_user_browser(
+            browser, portal.url, email=demo.FEATURED_EMAILS[1], password=scenario.PASSWORD
+        )
         shota.opens("/")
         shota.clicks("日本語")
         shota.said = in_japanese

@@ -18,7 +18,7 @@ from portal import db
 from portal.app import create_app
 from portal.config import from_environment
 from portal.drafting.wizard import examples
-from tests.application.html_checks import ProofingClient, links, page
+from tests.application.html_checks import ValidatingClient, links, page
 from tests.cli.runner import run_command
 from tests.conftest import empty_postgres
 from tests.upgrade.client import Browser
@@ -84,10 +84,10 @@ def installation(request, tmp_path):
     env = {"DATABASE_URL": empty_postgres(request, "over_http")} if request.param == "postgres" else {}
     output = run_command(tmp_path, "init", "--admin", "sakura@alliance.example", **env).stdout
     app = create_app(from_environment({"RENSHO_DATA": str(tmp_path), **env}))
-    app.testing, app.test_client_class = True, ProofingClient
+    app.testing, app.test_client_class = True, ValidatingClient
     yield app, re.search(r"/invitation/\S+", output)[0]
-    db.current().dispose()
-    db.use(None)
+    db.get_database().dispose()
+    db.set_database(None)
 
 
 def test_a_campaign_from_setup_to_a_verified_letter(installation):
@@ -174,7 +174,7 @@ def submit_works(signer: User, campaign: str) -> None:
 
 def publish_draft(staff: User, campaign: str) -> str:
     """Compose the example letter with its exhibits, publish it, and return the draft's path."""
-    brief = examples.example("brief.toml", datetime.now(UTC).date())
+    brief = examples.load_example_brief("brief.toml", datetime.now(UTC).date())
     staff.open_page(f"{campaign}/letters/new").submit_form(text=brief)
     staff.submit_form(**{f"exhibit{n}-file": (io.BytesIO(b"%d" % n), f"{n}.txt") for n in range(1, 5)})
     staff.follow_link("/publish$")

@@ -7,20 +7,20 @@ import pytest
 from playwright.sync_api import Browser, expect
 
 from portal.rehearsal import demo, scenario
-from tests.journeys.people import Person, at_a_browser
-from tests.support.servers import Running, running_portal
+from tests.journeys.people import Person, open_user_browser
+from tests.support.servers import RunningPortal, running_portal
 
 pytestmark = pytest.mark.browser
 
 
 @pytest.fixture(scope="module")
-def portal(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Running]:
+def portal(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RunningPortal]:
     with running_portal(tmp_path_factory.mktemp("enhancements") / "portal", demo=True) as running:
         yield running
 
 
-def sitting(browser: Browser, portal: Running, email: str) -> Person:
-    person = at_a_browser(browser, portal.url, email=email, password=scenario.PASSWORD)
+def sitting(browser: Browser, portal: RunningPortal, email: str) -> Person:
+    person = open_user_browser(browser, portal.url, email=email, password=scenario.PASSWORD)
     person.signs_in()
     if person.page.locator("html").get_attribute("lang") != "en":
         person.clicks("English")
@@ -28,15 +28,15 @@ def sitting(browser: Browser, portal: Running, email: str) -> Person:
 
 
 @pytest.fixture(scope="module")
-def signed_in(browser: Browser, portal: Running) -> list:
+def signed_in(browser: Browser, portal: RunningPortal) -> list:
     """The cookies of staff. A code of the app is good once: to sign in for each test would be to wait for the next."""
     with closing(sitting(browser, portal, demo.STAFF_EMAIL).page.context) as context:
         return context.cookies()
 
 
 @pytest.fixture
-def staff(browser: Browser, portal: Running, signed_in: list) -> Iterator[Person]:
-    person = at_a_browser(browser, portal.url, email=demo.STAFF_EMAIL, password=scenario.PASSWORD)
+def staff(browser: Browser, portal: RunningPortal, signed_in: list) -> Iterator[Person]:
+    person = open_user_browser(browser, portal.url, email=demo.STAFF_EMAIL, password=scenario.PASSWORD)
     person.page.context.add_cookies(signed_in)
     person.opens("/")
     yield person
@@ -52,7 +52,7 @@ def look(person: Person) -> None:
 
 
 def test_the_board_follows_without_being_loaded_again(
-    browser: Browser, portal: Running, staff: Person
+    browser: Browser, portal: RunningPortal, staff: Person
 ) -> None:
     staff.clicks("Board")
     figure = staff.page.locator(".figures > div").filter(has_text="Approvals").locator(".v")
@@ -61,7 +61,7 @@ def test_the_board_follows_without_being_loaded_again(
     staff.page.get_by_text("The figures as a table").click()
     boxes = staff.page.get_by_role("checkbox", name="Choose", exact=False)
     boxes.last.check()
-    member = sitting(browser, portal, demo.SHOWN[1])
+    member = sitting(browser, portal, demo.FEATURED_EMAILS[1])
     member.opens(member.page.locator("main a", has_text="Sign off").first.get_attribute("href") or "")
     member.chooses("Approve")
     member.chooses("We approve the text.")
@@ -143,8 +143,8 @@ def test_menus_close_with_escape_and_give_the_focus_back(staff: Person) -> None:
     expect(menu.get_by_role("link", name="Your account")).not_to_be_visible()
 
 
-def test_a_file_is_dropped_where_it_is_asked_for(browser: Browser, portal: Running) -> None:
-    stranger = at_a_browser(browser, portal.url)
+def test_a_file_is_dropped_where_it_is_asked_for(browser: Browser, portal: RunningPortal) -> None:
+    stranger = open_user_browser(browser, portal.url)
     stranger.opens("/verify")
     place = stranger.page.locator("[data-drop]")
     expect(place).to_contain_text("Drop the file here")
@@ -179,7 +179,9 @@ def test_the_search_suggests_in_any_script(staff: Person) -> None:
     staff.sees("Takahashi")
 
 
-def test_a_work_is_changed_where_it_stands_and_the_change_undone(browser: Browser, portal: Running) -> None:
+def test_a_work_is_changed_where_it_stands_and_the_change_undone(
+    browser: Browser, portal: RunningPortal
+) -> None:
     member = sitting(browser, portal, "taku@hoshizora.example")  # takes part and has given no works yet
     member.clicks("Works")
     for title in ("First Light", "Second Light"):

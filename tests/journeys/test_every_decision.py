@@ -10,15 +10,15 @@ from playwright.sync_api import Browser
 from portal import db
 from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
-from portal.rehearsal.scenario import PASSWORD, approve, shown
+from portal.rehearsal.scenario import PASSWORD, approve_round, get_displayed_digests
 from portal.signoffs import service as signoffs
 from portal.signoffs import tally
 from tests.application.demo_after_issue import _signatories
 from tests.browser import pages
-from tests.browser.scenes.votes import correct_a_slip
+from tests.browser.scenes.votes import correct_typo
 from tests.browser.site import Site, site
-from tests.journeys.keyboard import Hands
-from tests.lib.pdf.poppler import squeezed, text_of
+from tests.journeys.keyboard import KeyboardUser
+from tests.lib.pdf.poppler import extract_pdf_text, strip_whitespace
 from tests.signoffs.stage import CONSENTS
 
 pytestmark = pytest.mark.browser
@@ -33,20 +33,20 @@ def voting(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
         yield one
 
 
-def hands(browser: Browser, voting: Site, width: int, language: str, who: str = WHO) -> Hands:
+def hands(browser: Browser, voting: Site, width: int, language: str, who: str = WHO) -> KeyboardUser:
     page = voting.context(browser, voting.visitors[who], language).new_page()
     page.set_viewport_size({"width": width, "height": 800})
     page.mouse.move(0, 0)
-    return Hands(page, voting.url, said=lambda english: msg(english).render(language))
+    return KeyboardUser(page, voting.url, said=lambda english: msg(english).render(language))
 
 
 @pytest.mark.parametrize(
     ("decision", "told", "width", "language"),
     [
         ("Approve", "approves", pages.NARROW, "en"),
-        ("Approve, with a reservation about one part", "approves with a reservation", pages.DESK, "ja"),
+        ("Approve, with a reservation about one part", "approves with a reservation", pages.DESKTOP, "ja"),
         ("Abstain", "abstains", pages.NARROW, "ja"),
-        ("Decline", "declines", pages.DESK, "en"),
+        ("Decline", "declines", pages.DESKTOP, "en"),
     ],
 )
 def test_a_company_decides(
@@ -92,34 +92,34 @@ def test_a_company_lifts_its_reservation_objects_and_withdraws(browser: Browser,
             both[name].types("Reason (optional)", "The comma changes it.")
         both[name].types("Your password", PASSWORD)
         both[name].presses(button)
-        return db.read(signoffs.ballot, acts[name], round_id=round_id)
+        return db.read(signoffs.get_ballot, acts[name], round_id=round_id)
 
     for name, act in acts.items():
-        ballot = db.read(signoffs.ballot, act, round_id=round_id)
+        ballot = db.read(signoffs.get_ballot, act, round_id=round_id)
         db.run(
-            signoffs.sign, act, round_id=round_id, decision="approve_with_reservation", shown=shown(ballot, act),
+            signoffs.submit_signoff, act, round_id=round_id, decision="approve_with_reservation", shown=get_displayed_digests(ballot, act),
             key=new_id(), consents=CONSENTS, reservation={"section_id": "demands", "text": "Milder."},
         )  # fmt: skip
         assert does(name, "Lift the reservation", "Lift the reservation").stands.reservation.state == "lifted"
-    correct_a_slip(round_id)
+    correct_typo(round_id)
     for name, act in acts.items():
         does(name, "Object", "Object")
         assert act.member_id not in db.read(
-            lambda session, now: tally.waiting(session, round_id, now.at), act
+            lambda session, now: tally.get_pending_approvals(session, round_id, now.at), act
         )
-        approve(replace(act, at=datetime.now(UTC)), round_id)
+        approve_round(replace(act, at=datetime.now(UTC)), round_id)
         assert does(name, "Withdraw the answer", "Withdraw").stands is None
 
 
 @pytest.mark.parametrize("language", ["en", "ja"])
 def test_the_paper_copy_has_everything(browser: Browser, voting: Site, language: str) -> None:
-    one = hands(browser, voting, pages.DESK, language)
+    one = hands(browser, voting, pages.DESKTOP, language)
     round_id = voting.path("/rounds/*").rpartition("/")[2]
     one.opens(f"/rounds/{round_id}/sign")
     pdf = one.page.pdf(format="A4")
-    read = squeezed(text_of(pdf))
+    read = strip_whitespace(extract_pdf_text(pdf))
     act = next(act for act in _signatories() if act.person_id == voting.visitors[WHO].person_id)
-    ballot = db.read(signoffs.ballot, act, round_id=round_id)
+    ballot = db.read(signoffs.get_ballot, act, round_id=round_id)
     view = ballot.round
     wanted = [
         *ballot.line.names.values(),
@@ -132,4 +132,4 @@ def test_the_paper_copy_has_everything(browser: Browser, voting: Site, language:
             for label in ("The reservation, in your words", "Reason, if you decline", "Abstain")
         ),
     ]
-    assert [words for words in wanted if squeezed(words) not in read] == []
+    assert [words for words in wanted if strip_whitespace(words) not in read] == []

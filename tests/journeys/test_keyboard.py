@@ -14,58 +14,58 @@ from portal.identity.mfa import totp
 from tests.browser import pages
 from tests.browser.site import Site
 from tests.browser.walk import SOAK
-from tests.journeys.keyboard import Hands
+from tests.journeys.keyboard import KeyboardUser
 from tests.journeys.stage import (
     EMAIL,
     NAME,
     PASSWORD,
     STAFF_EMAIL,
-    a_draft_is_published,
-    a_member_is_asked_and_invited,
-    a_vote_is_opened,
-    an_officer,
+    create_officer,
+    create_staff,
+    invite_member_to_campaign,
     mailed_link,
-    the_staff,
+    open_vote,
+    publish_first_draft,
 )
-from tests.journeys.wording import she_brings_a_word_file_back, she_proposes_other_words
+from tests.journeys.wording import propose_through_word, propose_wording
 from tests.support.sessions import next_code
 
 pytestmark = pytest.mark.browser
 
 WORKS = "作品名,英題,種別,発表年\n星空の灯台,The Starlit Lighthouse,テレビ,2014\n川辺の猫,The Riverside Cat,映画,2018\n雲の便り,,漫画,20x1\n"
-SCREENS = {"desk": pages.DESK, "320 px": pages.NARROW, "200 %": pages.ZOOMED}
+SCREENS = {"desk": pages.DESKTOP, "320 px": pages.NARROW, "200 %": pages.ZOOMED}
 
 
-def hands(browser: Browser, portal: Site, screen: str) -> Hands:
+def hands(browser: Browser, portal: Site, screen: str) -> KeyboardUser:
     context = browser.new_context(
         locale="en", viewport={"width": SCREENS[screen], "height": 800}, reduced_motion="reduce"
     )
     context.set_default_timeout(8_000)
     page = context.new_page()
     page.mouse.move(0, 0)  # and there it stays
-    return Hands(page, portal.url)
+    return KeyboardUser(page, portal.url)
 
 
 @pytest.mark.parametrize("screen", SCREENS if SOAK else ["320 px"])
 def test_a_member_from_the_invitation_to_the_receipt(
     browser: Browser, portal: Site, tmp_path: Path, screen: str
 ) -> None:
-    staff = the_staff()
-    an_officer()
-    campaign_id = a_member_is_asked_and_invited(staff)
+    staff = create_staff()
+    create_officer()
+    campaign_id = invite_member_to_campaign(staff)
     naoko = hands(browser, portal, screen)
     she_accepts(naoko, mailed_link(portal, EMAIL))
     she_takes_part_and_gives_her_works(naoko, tmp_path)
     she_corrects_a_row_and_submits(naoko)
-    revision = a_draft_is_published(staff, campaign_id)
+    revision = publish_first_draft(staff, campaign_id)
     she_reads_the_draft(naoko, tmp_path)
-    a_vote_is_opened(staff, revision)
+    open_vote(staff, revision)
     she_signs_off(naoko)
     she_reads_japanese_and_leaves(naoko)
     she_checks_a_letter(naoko, tmp_path)
 
 
-def she_accepts(naoko: Hands, link: str) -> None:
+def she_accepts(naoko: KeyboardUser, link: str) -> None:
     naoko.opens(link)
     naoko.skips_to_the_content()
     naoko.types("Your name", NAME)
@@ -79,12 +79,12 @@ def she_accepts(naoko: Hands, link: str) -> None:
     naoko.types("The 6 digits that the app shows", "000 000")
     naoko.presses("Confirm and go on")
     naoko.is_told_first_what_is_wrong()
-    code = totp.code_of_step(secret, totp.step_of(datetime.now(UTC)))
+    code = totp.generate_code(secret, totp.get_time_step(datetime.now(UTC)))
     naoko.types("The 6 digits that the app shows", code)
     naoko.presses("Confirm and go on")
 
 
-def she_takes_part_and_gives_her_works(naoko: Hands, folder: Path) -> None:
+def she_takes_part_and_gives_her_works(naoko: KeyboardUser, folder: Path) -> None:
     naoko.presses("Take part")
     naoko.sees("Your company takes part.")
     naoko.presses("Works")
@@ -100,7 +100,7 @@ def she_takes_part_and_gives_her_works(naoko: Hands, folder: Path) -> None:
     naoko.sees("1 row is taken out.")
 
 
-def she_corrects_a_row_and_submits(naoko: Hands) -> None:
+def she_corrects_a_row_and_submits(naoko: KeyboardUser) -> None:
     naoko.presses("Edit 川辺の猫", stays=True)  # the row is changed where it stands
     naoko.types("First published", "in spring")
     naoko.presses("Save", stays=True)
@@ -115,20 +115,20 @@ def she_corrects_a_row_and_submits(naoko: Hands) -> None:
     naoko.sees("2 works are submitted")
 
 
-def she_reads_the_draft(naoko: Hands, folder: Path) -> None:
+def she_reads_the_draft(naoko: KeyboardUser, folder: Path) -> None:
     naoko.presses("Home")
     naoko.presses("Read")
     naoko.sees("Example Motion Labs")
     she_has_her_say(naoko)
-    she_proposes_other_words(naoko)
-    she_brings_a_word_file_back(naoko, folder)
+    propose_wording(naoko)
+    propose_through_word(naoko, folder)
     naoko.presses("Home")
     naoko.presses("Read")
     naoko.presses("I have read it")
     naoko.sees("Noted: you have read this revision.")
 
 
-def she_has_her_say(naoko: Hands) -> None:
+def she_has_her_say(naoko: KeyboardUser) -> None:
     naoko.presses("Comment")
     naoko.types("Your comment", "Please say when.")
     naoko.presses("Comment")
@@ -136,7 +136,7 @@ def she_has_her_say(naoko: Hands) -> None:
     naoko.presses("Back to revision 1")
 
 
-def she_signs_off(naoko: Hands) -> None:
+def she_signs_off(naoko: KeyboardUser) -> None:
     naoko.presses("Home")
     naoko.presses("Sign off")
     naoko.ticks("Approve")
@@ -153,7 +153,7 @@ def she_signs_off(naoko: Hands) -> None:
     naoko.sees("This is the receipt.", "髙橋映像株式会社", "approves")
 
 
-def she_reads_japanese_and_leaves(naoko: Hands) -> None:
+def she_reads_japanese_and_leaves(naoko: KeyboardUser) -> None:
     naoko.presses("日本語")
     assert naoko.page.locator("html").get_attribute("lang") == "ja"
     naoko.said = lambda english: msg(english).render("ja")
@@ -163,7 +163,7 @@ def she_reads_japanese_and_leaves(naoko: Hands) -> None:
     naoko.presses("English")
 
 
-def she_checks_a_letter(naoko: Hands, folder: Path) -> None:
+def she_checks_a_letter(naoko: KeyboardUser, folder: Path) -> None:
     naoko.presses("Check a letter")
     file = folder / "letter.pdf"
     file.write_bytes(b"%PDF-1.7 not one of ours")
@@ -174,13 +174,13 @@ def she_checks_a_letter(naoko: Hands, folder: Path) -> None:
 
 @pytest.mark.parametrize("screen", SCREENS if SOAK else ["desk"])
 def test_staff_opens_a_vote(browser: Browser, portal: Site, screen: str) -> None:
-    staff = the_staff()
-    an_officer()
-    campaign_id = a_member_is_asked_and_invited(staff)
+    staff = create_staff()
+    create_officer()
+    campaign_id = invite_member_to_campaign(staff)
     naoko = hands(browser, portal, screen)
     she_accepts(naoko, mailed_link(portal, EMAIL))
     naoko.presses("Take part")
-    a_draft_is_published(staff, campaign_id)
+    publish_first_draft(staff, campaign_id)
     sakura = hands(browser, portal, screen)
     sakura.opens("/sign-in")
     sakura.types("E-mail address", STAFF_EMAIL)

@@ -16,24 +16,24 @@ from portal import db
 from portal.campaigns import service as campaigns
 from portal.core.actor import Actor
 from portal.core.ids import new_id
-from portal.drafting.composition.brief_parser import toml_of
+from portal.drafting.composition.brief_parser import dump_toml
 from portal.members import service as members
 from portal.rehearsal import scenario
 from tests.browser.site import Site
-from tests.journeys.people import Person, at_a_browser
+from tests.journeys.people import Person, open_user_browser
 from tests.journeys.stage import (
     EMAIL,
     NAME,
     PASSWORD,
     STAFF_EMAIL,
-    a_draft_is_published,
-    a_member_is_asked_and_invited,
-    a_vote_is_opened,
-    an_officer,
+    create_officer,
+    create_staff,
+    get_only_id,
+    invite_member_to_campaign,
+    load_example,
     mailed_link,
-    the_example,
-    the_only,
-    the_staff,
+    open_vote,
+    publish_first_draft,
 )
 from tests.support.sessions import next_code
 
@@ -70,14 +70,14 @@ def test_a_member_with_nothing_but_the_invitations_mail(
     browser: Browser, portal: Site, tmp_path: Path
 ) -> None:
     """Accept, take part, give works, read the draft, sign off: at most 12 loads."""
-    staff = the_staff()
-    an_officer()
-    campaign_id = a_member_is_asked_and_invited(staff)
-    naoko = at_a_browser(browser, portal.url, name=NAME, email=EMAIL, password=PASSWORD)
+    staff = create_staff()
+    create_officer()
+    campaign_id = invite_member_to_campaign(staff)
+    naoko = open_user_browser(browser, portal.url, name=NAME, email=EMAIL, password=PASSWORD)
     link = mailed_link(portal, EMAIL)
     loads = Loads(naoko.page)
     she_accepts_and_gives_her_works(naoko, link, tmp_path)
-    a_vote_is_opened(staff, a_draft_is_published(staff, campaign_id))
+    open_vote(staff, publish_first_draft(staff, campaign_id))
     she_reads_and_signs_off(naoko)
     print(loads)
     assert naoko.complaints == []
@@ -177,11 +177,11 @@ def test_staff_from_a_table_of_36_members_to_an_open_vote(
     browser: Browser, portal: Site, tmp_path: Path
 ) -> None:
     """Sign in, enter the members, invite their people, set up the campaign, write, publish, open: at most 25 loads."""
-    staff = the_staff()
-    an_officer()
+    staff = create_staff()
+    create_officer()
     rows = invented_members()
     assert len({row["slug"] for row in rows}) == 36
-    sakura = at_a_browser(
+    sakura = open_user_browser(
         browser, portal.url, email=STAFF_EMAIL, password=PASSWORD, code=partial(next_code, STAFF_EMAIL)
     )
     loads = Loads(sakura.page)
@@ -192,7 +192,7 @@ def test_staff_from_a_table_of_36_members_to_an_open_vote(
     she_writes_publishes_and_opens(sakura, tmp_path)
     print(loads)
     assert sakura.complaints == []
-    assert the_only(portal, "round")
+    assert get_only_id(portal, "round")
     assert len(loads.addresses) <= FOR_STAFF, str(loads)
 
 
@@ -236,7 +236,7 @@ def she_sets_up_a_campaign_and_asks_all(sakura: Person) -> None:
 def their_people_come_in_and_take_part(portal: Site, staff: Actor, rows: list[dict[str, str]]) -> None:
     """The members' own doing, each at its own desk: accept what came by mail, and join."""
     links = {row["contact_email"]: mailed_link(portal, row["contact_email"]) for row in rows}
-    campaign_id = the_only(portal, "campaign")
+    campaign_id = get_only_id(portal, "campaign")
     for row in rows:
         stranger = Actor(
             at=datetime.now(UTC), person_id=None, person_name="", member_id=None, roles=frozenset(),
@@ -249,16 +249,16 @@ def their_people_come_in_and_take_part(portal: Site, staff: Actor, rows: list[di
             name="法務 担当",
             password=PASSWORD,
         )
-        seat = db.read(lambda session, _act, one=accepted.seat_id: members.seat(session, one), staff)
-        act = scenario.acting(seat, datetime.now(UTC))
-        db.run(campaigns.answer, act, campaign_id=campaign_id, member_id=seat.member_id, join=True)
+        seat = db.read(lambda session, _act, one=accepted.seat_id: members.load_seat(session, one), staff)
+        act = scenario.actor_for_seat(seat, datetime.now(UTC))
+        db.run(campaigns.answer_invitation, act, campaign_id=campaign_id, member_id=seat.member_id, join=True)
 
 
 def she_writes_publishes_and_opens(sakura: Person, folder: Path) -> None:
     sakura.clicks("Home")
     sakura.clicks("Write the draft")
     sakura.clicks("Use a file instead")
-    sakura.page.locator("#text").fill(toml_of(the_example().as_json()))
+    sakura.page.locator("#text").fill(dump_toml(load_example().as_json()))
     sakura.clicks("Compose")
     sakura.gives_the_captured_files(folder, 4)
     sakura.clicks("Add these exhibits")

@@ -11,18 +11,18 @@ import pytest
 from playwright.sync_api import Browser, CDPSession, expect
 
 from tests.browser.site import Site
-from tests.journeys.people import Person, at_a_browser
+from tests.journeys.people import Person, open_user_browser
 from tests.journeys.stage import (
     EMAIL,
     NAME,
     PASSWORD,
-    a_draft_is_published,
-    a_member_is_asked_and_invited,
-    a_vote_is_opened,
-    an_officer,
+    create_officer,
+    create_staff,
+    get_only_id,
+    invite_member_to_campaign,
     mailed_link,
-    the_only,
-    the_staff,
+    open_vote,
+    publish_first_draft,
 )
 
 pytestmark = pytest.mark.browser
@@ -71,7 +71,7 @@ class Phone:
 
 def naoko_with_a_passkey(browser: Browser, portal: Site) -> tuple[Person, Phone, list[str]]:
     """She accepts her invitation and makes a passkey on the page to which she is led; her recovery codes."""
-    naoko = at_a_browser(browser, portal.url, name=NAME, email=EMAIL, password=PASSWORD)
+    naoko = open_user_browser(browser, portal.url, name=NAME, email=EMAIL, password=PASSWORD)
     phone = Phone(naoko)
     naoko.opens(mailed_link(portal, EMAIL))
     naoko.fills("Your name", NAME)
@@ -100,15 +100,15 @@ def signs_in_with_it(naoko: Person) -> None:
 
 @pytest.mark.asvs("6.3.3")
 def test_a_passkey_from_the_first_to_the_next(browser: Browser, portal: Site) -> None:
-    staff = the_staff()
-    an_officer()
-    campaign_id = a_member_is_asked_and_invited(staff)
+    staff = create_staff()
+    create_officer()
+    campaign_id = invite_member_to_campaign(staff)
     naoko, phone, kept = naoko_with_a_passkey(browser, portal)
     signs_in_with_it(naoko)
     naoko.clicks("Take part")
     naoko.sees("Your company takes part.")
-    she_invites_a_colleague_with_it(naoko, the_only(portal, "member"))
-    a_vote_is_opened(staff, a_draft_is_published(staff, campaign_id))
+    she_invites_a_colleague_with_it(naoko, get_only_id(portal, "member"))
+    open_vote(staff, publish_first_draft(staff, campaign_id))
     she_signs_off_with_it(naoko)
     assert factors_of_the_signoff(portal) == ["passkey"]
     she_loses_it_and_recovers(naoko, phone, kept[0])
@@ -175,7 +175,7 @@ def she_removes_the_lost_one(naoko: Person) -> None:
 
 
 def test_what_is_refused(browser: Browser, portal: Site) -> None:
-    a_member_is_asked_and_invited(the_staff())
+    invite_member_to_campaign(create_staff())
     naoko, phone, _kept = naoko_with_a_passkey(browser, portal)
     sent: list[dict[str, str]] = []
     naoko.page.on(
@@ -208,7 +208,7 @@ def an_answer_is_sent_again(naoko: Person, sent: dict[str, str]) -> None:
 
 
 def test_a_browser_without_passkeys_says_so(browser: Browser, portal: Site) -> None:
-    somebody = at_a_browser(browser, portal.url)
+    somebody = open_user_browser(browser, portal.url)
     somebody.page.add_init_script("delete window.PublicKeyCredential")
     somebody.opens("/sign-in")
     somebody.sees("This browser knows no passkeys.")

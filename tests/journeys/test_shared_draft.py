@@ -6,16 +6,16 @@ import pytest
 from playwright.sync_api import Browser, expect
 
 from tests.browser.site import Site
-from tests.journeys.people import Person, at_a_browser
+from tests.journeys.people import Person, open_user_browser
 from tests.journeys.stage import (
     EMAIL,
     NAME,
     PASSWORD,
     STAFF_EMAIL,
-    a_draft_is_published,
-    a_member_is_asked_and_invited,
+    create_staff,
+    invite_member_to_campaign,
     mailed_link,
-    the_staff,
+    publish_first_draft,
 )
 from tests.support.sessions import next_code
 
@@ -27,18 +27,18 @@ FIRST, SECOND = "The Association intends to make this letter public", "None of t
 
 
 def test_a_member_has_its_say(browser: Browser, portal: Site) -> None:
-    staff = the_staff()
-    campaign_id = a_member_is_asked_and_invited(staff)
-    naoko = at_a_browser(
+    staff = create_staff()
+    campaign_id = invite_member_to_campaign(staff)
+    naoko = open_user_browser(
         browser, portal.url, name=NAME, email=EMAIL, password=PASSWORD, code=partial(next_code, EMAIL)
     )
-    sakura = at_a_browser(
+    sakura = open_user_browser(
         browser, portal.url, email=STAFF_EMAIL, password=PASSWORD, code=partial(next_code, STAFF_EMAIL)
     )
     naoko.opens(mailed_link(portal, EMAIL))
     naoko.accepts_the_invitation()
     naoko.clicks("Take part")
-    revision = a_draft_is_published(staff, campaign_id)
+    revision = publish_first_draft(staff, campaign_id)
 
     naoko.opens(f"/revisions/{revision.id}")
     she_comments(naoko)

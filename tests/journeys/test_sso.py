@@ -13,8 +13,8 @@ from portal.identity.models import Person as Account
 from portal.identity.people import passwords
 from tests.identity.sso.conftest import setup
 from tests.identity.sso.test_certified_provider import portal as company
-from tests.identity.sso.world import TOKEN, World, counts, stranger
-from tests.journeys.people import Person, at_a_browser
+from tests.identity.sso.world import TOKEN, SsoWorld, count_sign_in_rows, make_anonymous_actor
+from tests.journeys.people import Person, open_user_browser
 
 __all__ = ["company", "setup"]
 pytestmark = pytest.mark.browser
@@ -22,9 +22,9 @@ PASSWORD = "four ginkgo leaves on my desk"
 
 
 @pytest.fixture
-def somebody(browser: Browser, company: World) -> Iterator[Person]:
+def somebody(browser: Browser, company: SsoWorld) -> Iterator[Person]:
     """At a browser in which nobody is signed in, neither here nor at the company."""
-    one = at_a_browser(browser, company.url, email="aya@mizuki.example", password=PASSWORD)
+    one = open_user_browser(browser, company.url, email="aya@mizuki.example", password=PASSWORD)
     yield one
     # The provider's own pages want a typeface from elsewhere, which this browser cannot reach.
     assert [said for said in one.complaints if "ERR_NAME_NOT_RESOLVED" not in said] == []
@@ -60,7 +60,7 @@ def signs_out(one: Person) -> None:
     one.sees("You have signed out.")
 
 
-def test_the_invited_comes_in_and_comes_again(company: World, somebody: Person) -> None:
+def test_the_invited_comes_in_and_comes_again(company: SsoWorld, somebody: Person) -> None:
     company.update("DELETE FROM seat WHERE person_id = :id", id=company.aya)
     company.update("DELETE FROM person WHERE id = :id", id=company.aya)
     company.invite("aya@mizuki.example")
@@ -74,17 +74,17 @@ def test_the_invited_comes_in_and_comes_again(company: World, somebody: Person) 
     goes_to_the_company(somebody)
     signs_in_there(somebody, "aya")
     is_in_as(somebody, "aya@mizuki.example")
-    assert (counts()["accepted"], counts()["oidc_identity"]) == (1, 1)
+    assert (count_sign_in_rows()["accepted"], count_sign_in_rows()["oidc_identity"]) == (1, 1)
 
 
 def with_a_password(person_id: str) -> None:
     def give(session, _act) -> None:
-        session.get_one(Account, person_id).password_hash = passwords.hashed(PASSWORD)
+        session.get_one(Account, person_id).password_hash = passwords.hash_password(PASSWORD)
 
-    db.run(give, stranger())
+    db.run(give, make_anonymous_actor())
 
 
-def test_an_account_is_linked_and_unlinked_each_with_a_proof(company: World, somebody: Person) -> None:
+def test_an_account_is_linked_and_unlinked_each_with_a_proof(company: SsoWorld, somebody: Person) -> None:
     with_a_password(company.aya)
     somebody.opens("/sign-in")
     somebody.fills("E-mail address", somebody.email)
@@ -93,7 +93,7 @@ def test_an_account_is_linked_and_unlinked_each_with_a_proof(company: World, som
     somebody.opens("/account/company")
     somebody.clicks("Link it")
     somebody.sees("Please confirm")
-    assert counts()["oidc_identity"] == 0
+    assert count_sign_in_rows()["oidc_identity"] == 0
     somebody.proves_who_it_is()
     somebody.clicks("Link it")
     somebody.page.locator("main").get_by_role("link", name=re.compile("^Go on at")).click()
@@ -120,7 +120,7 @@ def test_an_account_is_linked_and_unlinked_each_with_a_proof(company: World, som
     ],
 )
 def test_a_refusal_is_a_page_that_says_why_and_what_to_do(
-    company: World,
+    company: SsoWorld,
     somebody: Person,
     who: str,
     invited: str,
@@ -131,6 +131,6 @@ def test_a_refusal_is_a_page_that_says_why_and_what_to_do(
     somebody.clicks("Accept with your account at Mizuki")
     signs_in_there(somebody, who)
     somebody.sees("The sign-in was refused", words, "For your company’s IT department", "To the sign-in")
-    assert counts() == company.before
+    assert count_sign_in_rows() == company.before
     somebody.opens("/account")
     expect(somebody.page).to_have_url(re.compile("/sign-in"))

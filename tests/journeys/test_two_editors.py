@@ -9,20 +9,29 @@ from portal import db
 from portal.drafting import service as drafting
 from portal.rehearsal import scenario
 from tests.browser.site import Site
-from tests.journeys.people import Person, at_a_browser
-from tests.journeys.stage import COLLEAGUE_EMAIL, PASSWORD, STAFF_EMAIL, a_colleague, the_brief, the_staff
+from tests.journeys.people import Person, open_user_browser
+from tests.journeys.stage import (
+    COLLEAGUE_EMAIL,
+    PASSWORD,
+    STAFF_EMAIL,
+    create_colleague,
+    create_staff,
+    load_brief_without_exhibits,
+)
 from tests.support.sessions import next_code
 
 pytestmark = pytest.mark.browser
 
 
 def test_nothing_is_lost(browser: Browser, portal: Site) -> None:
-    staff = the_staff()
-    a_colleague()
-    campaign = scenario.set_up_campaign(staff, the_brief(), [], "gojuon")
-    letter = db.run(drafting.create_letter, staff, campaign_id=campaign.id, brief=the_brief())
+    staff = create_staff()
+    create_colleague()
+    campaign = scenario.set_up_campaign(staff, load_brief_without_exhibits(), [], "gojuon")
+    letter = db.run(
+        drafting.create_letter, staff, campaign_id=campaign.id, brief=load_brief_without_exhibits()
+    )
     sakura, kaede = (
-        at_a_browser(browser, portal.url, email=email, password=PASSWORD, code=partial(next_code, email))
+        open_user_browser(browser, portal.url, email=email, password=PASSWORD, code=partial(next_code, email))
         for email in (STAFF_EMAIL, COLLEAGUE_EMAIL)
     )
     for one in (sakura, kaede):
@@ -39,7 +48,7 @@ def test_nothing_is_lost(browser: Browser, portal: Site) -> None:
     writes(sakura, "English text", "Sakura went on.", at_the_end=True, refused=True)
     puts_both_together(sakura, "Kaede wrote this.")
 
-    copy = db.read(drafting.working_copy, staff, letter_id=letter.id)
+    copy = db.read(drafting.get_working_copy, staff, letter_id=letter.id)
     for words in ("Sakura wrote this.", "Kaede wrote this.", "Sakura went on."):
         assert copy["en"].text.count(words) == 1
     assert copy["ja"].text.count("さくらが書きました。") == 1

@@ -13,11 +13,11 @@ from tests.journeys.stage import (
     NAME,
     PASSWORD,
     STAFF_EMAIL,
-    a_draft_is_published,
-    a_member_is_asked_and_invited,
-    an_officer,
+    create_officer,
+    create_staff,
+    invite_member_to_campaign,
     mailed_link,
-    the_staff,
+    publish_first_draft,
 )
 from tests.support.sessions import next_code
 
@@ -42,13 +42,13 @@ def somebody(browser: Browser, portal: Site, name: str, email: str) -> Person:
 
 
 def test_the_job_without_scripts(browser: Browser, portal: Site, tmp_path: Path) -> None:
-    staff = the_staff()
-    an_officer()
-    campaign_id = a_member_is_asked_and_invited(staff)
+    staff = create_staff()
+    create_officer()
+    campaign_id = invite_member_to_campaign(staff)
     naoko = somebody(browser, portal, NAME, EMAIL)
     sakura = somebody(browser, portal, "雲野 さくら", STAFF_EMAIL)
     she_comes_in_and_gives_her_works(naoko, mailed_link(portal, EMAIL), tmp_path)
-    revision = a_draft_is_published(staff, campaign_id)
+    revision = publish_first_draft(staff, campaign_id)
     staff_looks_around_and_opens_the_vote(sakura)
     she_reads_and_signs_off(naoko)
     staff_sees_the_quorum(sakura)

@@ -2,11 +2,11 @@
 
 from pathlib import Path
 
-from tests.drafting.docx.word_editor import Word
-from tests.journeys.keyboard import Hands
+from tests.drafting.docx.word_editor import WordSimulator
+from tests.journeys.keyboard import KeyboardUser
 
 
-def she_proposes_other_words(naoko: Hands) -> None:
+def propose_wording(naoko: KeyboardUser) -> None:
     """Propose new wording for a passage and return to the revision."""
     naoko.presses("Comment")
     naoko.types("The wording", "Our members ask for an answer within ten days.")
@@ -16,10 +16,10 @@ def she_proposes_other_words(naoko: Hands) -> None:
     naoko.presses("Back to revision 1")
 
 
-def she_brings_a_word_file_back(naoko: Hands, folder: Path) -> None:
+def propose_through_word(naoko: KeyboardUser, folder: Path) -> None:
     """Download the revision as a Word file, edit it, and upload it as a proposal and a comment."""
     letter = naoko.downloads("Download as Word", folder / "letter.docx")
-    word = Word(letter.read_bytes())
+    word = WordSimulator(letter.read_bytes())
     word.replace("without undue delay", "within ten days")
     word.remark("Each Member holds", "Is this so for every work?")
     letter.write_bytes(word.save())

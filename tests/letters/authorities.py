@@ -22,7 +22,7 @@ from pyhanko.sign.timestamps import DummyTimeStamper
 
 SLOW = ("silent", "dripping")
 """The first never responds, and the second sends one byte at a time."""
-NONSENSE = ("page", "refusing", "other", "forged", "unfit")
+INVALID = ("page", "refusing", "other", "forged", "unfit")
 """Authorities that return invalid responses.
 
 In order: an HTML page, a rejection, a timestamp for other data, one with a bad signature, and one whose
@@ -31,16 +31,16 @@ certificate is not for timestamping.
 YEARS = timedelta(days=3650)
 
 
-def name(common):
+def make_x509_name(common):
     return x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, common)])
 
 
 @lru_cache
-def rsa_key(which):
+def get_rsa_key(which):
     return rsa.generate_private_key(65537, 2048)
 
 
-class Authorities:
+class FakeAuthorities:
     """A context manager that serves at ``url``. ``time`` overrides the time in timestamps (None: now)."""
 
     def __init__(self):
@@ -60,7 +60,7 @@ class Authorities:
 
             def do_GET(self):
                 outer.asked.append(self.path)
-                give(self, "application/pkix-crl", outer.crl())
+                send_http_response(self, "application/pkix-crl", outer.crl())
 
             def log_message(self, *_):
                 pass
@@ -69,8 +69,10 @@ class Authorities:
         self.server.handle_error = lambda *_: None  # Ignore clients that disconnect.
         self.server.daemon_threads = True
         self.url = f"http://127.0.0.1:{self.server.server_port}/"
-        self.stamp = self.issue("Time for tests", rsa_key("tsa"), usage=ExtendedKeyUsageOID.TIME_STAMPING)
-        self.unfit = self.issue("Mail for tests", rsa_key("tsa"), usage=ExtendedKeyUsageOID.EMAIL_PROTECTION)
+        self.stamp = self.issue("Time for tests", get_rsa_key("tsa"), usage=ExtendedKeyUsageOID.TIME_STAMPING)
+        self.unfit = self.issue(
+            "Mail for tests", get_rsa_key("tsa"), usage=ExtendedKeyUsageOID.EMAIL_PROTECTION
+        )
         threading.Thread(target=self.server.serve_forever, args=(0.01,), daemon=True).start()
         return self
 
@@ -106,7 +108,7 @@ class Authorities:
             "crl_sign": ca,
         }
         builder = (
-            x509.CertificateBuilder().subject_name(name(common)).issuer_name(name("Root for tests"))
+            x509.CertificateBuilder().subject_name(make_x509_name(common)).issuer_name(make_x509_name("Root for tests"))
             .public_key(public_key).serial_number(x509.random_serial_number())
             .not_valid_before(now - YEARS).not_valid_after(ends or now + YEARS)
             .add_extension(x509.BasicConstraints(ca, None), critical=True)
@@ -120,7 +122,7 @@ class Authorities:
 
     def p12(self, path, passphrase, *, ends=None):
         """Write a PKCS#12 file with a seal key, its certificate and the root."""
-        key = rsa_key("seal")
+        key = get_rsa_key("seal")
         certificate = self.issue("Seal of the Fictional Creators Association", key, ends=ends)
         protection = serialization.BestAvailableEncryption(passphrase.encode())
         path.write_bytes(
@@ -136,7 +138,7 @@ class Authorities:
     def crl(self):
         now = datetime.now(UTC)
         builder = (
-            x509.CertificateRevocationListBuilder().issuer_name(name("Root for tests")).last_update(now - timedelta(hours=1))
+            x509.CertificateRevocationListBuilder().issuer_name(make_x509_name("Root for tests")).last_update(now - timedelta(hours=1))
             .next_update(now + timedelta(days=7)).add_extension(x509.CRLNumber(1), critical=False)
             .add_extension(x509.AuthorityKeyIdentifier.from_issuer_public_key(self.root_key.public_key()), critical=False)
         )  # fmt: skip
@@ -154,7 +156,7 @@ class Authorities:
         path = request.path.strip("/")
         self.asked.append(request.path)
         if path == "ocsp":
-            return give(request, "application/ocsp-response", self._ocsp(body))
+            return send_http_response(request, "application/ocsp-response", self._ocsp(body))
         if path == "silent":
             return self.closing.wait(30)
         answer = self._stamped(path, body)
@@ -166,7 +168,9 @@ class Authorities:
                     return None
                 request.wfile.write(bytes([byte]))
             return None
-        return give(request, "text/html" if path == "page" else "application/timestamp-reply", answer)
+        return send_http_response(
+            request, "text/html" if path == "page" else "application/timestamp-reply", answer
+        )
 
     def _ocsp(self, body):
         request, now = ocsp.load_der_ocsp_request(body), datetime.now(UTC)
@@ -192,7 +196,7 @@ class Authorities:
             request["message_imprint"]["hashed_message"] = bytes(32)
             request = tsp.TimeStampReq.load(request.dump(force=True))
         certificate = self.unfit if path == "unfit" else self.stamp
-        key = rsa_key("forger" if path == "forged" else "tsa")
+        key = get_rsa_key("forger" if path == "forged" else "tsa")
         der = key.private_bytes(Encoding.DER, serialization.PrivateFormat.PKCS8, serialization.NoEncryption())
         stamper = DummyTimeStamper(
             asn1_x509.Certificate.load(certificate.public_bytes(Encoding.DER)), asn1_keys.PrivateKeyInfo.load(der),
@@ -202,7 +206,7 @@ class Authorities:
         return stamper.request_tsa_response(request).dump()
 
 
-def give(request, kind, body):
+def send_http_response(request, kind, body):
     request.send_response(200)
     request.send_header("Content-Type", kind)
     request.send_header("Content-Length", str(len(body)))
@@ -210,7 +214,7 @@ def give(request, kind, body):
     request.wfile.write(body)
 
 
-def seconds_of(what):
+def measure_seconds(what):
     """Call *what* and return the elapsed seconds and its result."""
     started = time.monotonic()
     result = what()

@@ -15,7 +15,7 @@ from sqlalchemy.engine import Engine
 FILES = {"os.rename", "os.link", "os.mkdir", "os.remove"}
 
 
-class Moments:
+class CrashPoints:
     """Counts the crash points in this process and kills it at the chosen one."""
 
     def __init__(self, last: int | None, log: int) -> None:
@@ -38,7 +38,7 @@ class Moments:
             os.kill(os.getpid(), signal.SIGKILL)
 
 
-def in_child(work: Callable[[], None], last: int | None) -> tuple[bool, str]:
+def run_until_crash(work: Callable[[], None], last: int | None) -> tuple[bool, str]:
     """Run *work* in a forked process that is killed at crash point *last*.
 
     Return whether it was killed and a description of that point. If *last* is None, it is not killed and the
@@ -51,7 +51,7 @@ def in_child(work: Callable[[], None], last: int | None) -> tuple[bool, str]:
         try:
             os.close(reading)
             sys.dont_write_bytecode = True  # Otherwise first imports would add crash points.
-            crash_points = Moments(last, writing)
+            crash_points = CrashPoints(last, writing)
             work()
             os.write(writing, str(crash_points.count).encode())
             status = 0

@@ -33,7 +33,7 @@ COMMANDS = (
 
 CONTROLS = [chr(code) for code in (*range(0x20), *range(0x7F, 0xA0))]
 BIDI = [chr(code) for code in (0x61C, 0x200E, 0x200F, *range(0x202A, 0x202F), *range(0x2066, 0x206A))]
-UNSEEN = [
+INVISIBLE = [
     chr(code)
     for code in (
         0xAD,
@@ -57,7 +57,7 @@ UNSEEN = [
 SPACES = [char for char in map(chr, range(0x3001)) if unicodedata.category(char) == "Zs"]
 """Characters to insert within a name."""
 
-ALIKE = str.maketrans("ABCEHIKMOPTXaceopxyi", "АВСЕНІКМОРТХасеорхуі")
+CYRILLIC = str.maketrans("ABCEHIKMOPTXaceopxyi", "АВСЕНІКМОРТХасеорхуі")
 """A mapping from Latin letters to their Cyrillic homoglyphs."""
 GREEK = str.maketrans("ABEHIKMNOPTXYZo", "ΑΒΕΗΙΚΜΝΟΡΤΧΥΖο")
 EMOJI = ("🎬", "👩‍🎨", "🇯🇵", "👍🏽", "1️⃣", "❤️", "☎", "©", "™", "🏴‍☠️")
@@ -81,7 +81,7 @@ LONG = (
 )
 
 
-def planes(chance: random.Random) -> Iterator[str]:
+def iter_unicode_plane_names(chance: random.Random) -> Iterator[str]:
     """Yield names with a character from each of the 17 Unicode planes, alternately assigned and arbitrary.
 
     Surrogates are excluded: UTF-8 cannot encode them, so they never occur in a database or CSV file.
@@ -98,20 +98,20 @@ def planes(chance: random.Random) -> Iterator[str]:
             yield f"Aoba {(assigned or candidates)[0]} Film"
 
 
-def all_names() -> Iterator[str]:
+def iter_hostile_names() -> Iterator[str]:
     """Yield the listed names, then an endless series with characters from every plane."""
     for number, pattern in enumerate((*MARKUP, *PDF, *COMMANDS)):
         yield pattern.format(PLAIN[number % len(PLAIN)])
         yield pattern.format("")
-    for number, char in enumerate((*CONTROLS, *BIDI, *UNSEEN, *SPACES, *EMOJI)):
+    for number, char in enumerate((*CONTROLS, *BIDI, *INVISIBLE, *SPACES, *EMOJI)):
         name = PLAIN[number % len(PLAIN)]
         yield f"{name[:3]}{char}{name[3:]}"
     for name in ("Aoba Animation", "Example Pictures", "TOHO KIKAKU"):
-        yield from (name.translate(ALIKE), name.translate(GREEK), name[0].translate(ALIKE) + name[1:])
+        yield from (name.translate(CYRILLIC), name.translate(GREEK), name[0].translate(CYRILLIC) + name[1:])
     yield from (*SCRIPTS, *LONG)
-    yield from planes(random.Random(17))
+    yield from iter_unicode_plane_names(random.Random(17))
 
 
-def names(most: int) -> list[str]:
+def list_hostile_names(most: int) -> list[str]:
     """Return the first *most* distinct names."""
-    return list(islice(dict.fromkeys(islice(all_names(), most * 2)), most))
+    return list(islice(dict.fromkeys(islice(iter_hostile_names(), most * 2)), most))

@@ -1,12 +1,19 @@
 """Example data for building letter records. All names are fictional."""
 
-from portal.letters.record.schema import Consent, Countersignature, Exhibit, Letter, ScheduledWork, Signatory
+from portal.letters.record.schema import (
+    Consent,
+    CountersignatureRecord,
+    ExhibitRecord,
+    LetterContent,
+    ScheduledWork,
+    Signatory,
+)
 
 SALT = "5a" * 32
 DIGEST = "sha256:" + "ab" * 32
 
 
-def letter(approved, **changes):
+def make_letter_content(approved, **changes):
     defaults = {
         "reference": "FCA-2026-0001",
         "date": "2026-11-21",
@@ -40,12 +47,12 @@ def letter(approved, **changes):
         "log": {"origin": "log.association.example", "vkey": "log.association.example+00000000+AQ=="},
         "seal": {"subject": "CN=Seal", "fingerprint": DIGEST, "self_made": True, "timestamped": False},
         "verify_url": "https://portal.association.example/verify/FCA-2026-0001",
-        "exhibits": (Exhibit({"en": "A clip", "ja": "動画"}, "2026-10-01T03:04:05Z", DIGEST),),
+        "exhibits": (ExhibitRecord({"en": "A clip", "ja": "動画"}, "2026-10-01T03:04:05Z", DIGEST),),
         "countersignatures": (
-            Countersignature({"en": "Hanako Shiken", "ja": "試験 花子"}, {"en": "Chair", "ja": "会長"}, "2026-11-20T01:00:00Z", DIGEST),
+            CountersignatureRecord({"en": "Hanako Shiken", "ja": "試験 花子"}, {"en": "Chair", "ja": "会長"}, "2026-11-20T01:00:00Z", DIGEST),
         ),
     }  # fmt: skip
-    return Letter(**(defaults | changes))
+    return LetterContent(**(defaults | changes))
 
 
 SIGNATORIES = (

@@ -12,10 +12,10 @@ from reportlab.pdfgen.canvas import Canvas
 
 from portal.audit import merkle
 from portal.audit.signed_note import Signer, TlogProof, sign_checkpoint
-from portal.core.digest import canonical, digest_bytes
-from portal.letters.record.schema import Edition, full_record, project
+from portal.core.digest import canonical_json, digest_bytes
+from portal.letters.record.schema import EditionKind, build_full_record, project_record
 from portal.letters.seal.signer import load_sealer, make_self_made_ca, seal_pdf
-from tests.letters.record_examples import SALT, SIGNATORIES, WORKS, letter
+from tests.letters.record_examples import SALT, SIGNATORIES, WORKS, make_letter_content
 
 AT = datetime(2026, 11, 21, 3, 4, 5, tzinfo=UTC)
 
@@ -26,7 +26,7 @@ class _Stream(pdfdoc.PDFStream):
         super().__init__(dictionary, data, [pdfdoc.PDFZCompress])
 
 
-def stand_in_pdf(projection, schedule, _pictures=(), *, embed=None):
+def render_stub_pdf(projection, schedule, _pictures=(), *, embed=None):
     """Render a deterministic stub of the letter, with one page per section.
 
     The projection and schedule are embedded, or the pair *embed* if it is given.
@@ -44,7 +44,7 @@ def stand_in_pdf(projection, schedule, _pictures=(), *, embed=None):
             canvas.showPage()
         names = []
         for name, data in (
-            (f"record.{record['edition']}.json", canonical(record)),
+            (f"record.{record['edition']}.json", canonical_json(record)),
             (f"schedule.{record['edition']}.csv", rows),
         ):
             stream = canvas._doc.Reference(_Stream(data))
@@ -63,7 +63,7 @@ def stand_in_pdf(projection, schedule, _pictures=(), *, embed=None):
 
 
 @lru_cache
-def sealer(which="association"):
+def get_test_sealer(which="association"):
     folder = Path(mkdtemp(prefix=f"seal-{which}-"))
     return load_sealer(
         make_self_made_ca(folder, "Fictional Creators Association", passphrase="open", at=AT), "open"
@@ -73,50 +73,52 @@ def sealer(which="association"):
 LOG = Signer("log.association.example", b"\x07" * 32)
 
 
-def projection_of(edition=Edition.addressee, **changes):
+def make_example_projection(edition=EditionKind.addressee, **changes):
     """Return a projection and its schedule that name the example seal and log."""
     defaults = {
         "log": {"origin": LOG.name, "vkey": LOG.verifier.vkey},
         "seal": {
-            "subject": sealer().subject, "fingerprint": sealer().fingerprint, "self_made": True, "timestamped": False,
+            "subject": get_test_sealer().subject, "fingerprint": get_test_sealer().fingerprint, "self_made": True, "timestamped": False,
         },
     }  # fmt: skip
-    full = full_record(letter(4, **(defaults | changes)), SIGNATORIES, WORKS, salt=SALT)
-    return project(full, edition, WORKS)
+    full = build_full_record(make_letter_content(4, **(defaults | changes)), SIGNATORIES, WORKS, salt=SALT)
+    return project_record(full, edition, WORKS)
 
 
-def entry_about(data, projection, schedule, **changes):
+def make_log_entry(data, projection, schedule, **changes):
     """Return the log entry for one sealed edition."""
     digests = {
         "file": digest_bytes(data),
-        "projection": digest_bytes(canonical(projection)),
+        "projection": digest_bytes(canonical_json(projection)),
         "schedule": digest_bytes(schedule),
     }
     payload = {
         "reference": projection["reference"], "rehearsal": projection["rehearsal"], "revision": projection["revision"]["digest"],
         "commitment": projection["commitment"], "editions": {projection["edition"]: digests},
     }  # fmt: skip
-    return canonical({"v": 1, "kind": "letters:letter:issued", "subject": "i", "payload": payload} | changes)
+    return canonical_json(
+        {"v": 1, "kind": "letters:letter:issued", "subject": "i", "payload": payload} | changes
+    )
 
 
-def proof_about(entry, signer=LOG):
+def make_log_proof(entry, signer=LOG):
     """Return a proof of *entry* in a log with three entries."""
     leaves = [merkle.leaf_hash(b"before"), merkle.leaf_hash(entry), merkle.leaf_hash(b"after")]
     nodes = {}
     for size, leaf in enumerate(leaves):
-        for level, index, value in merkle.appended(size, leaf, lambda *key: nodes[key]):
+        for level, index, value in merkle.append_leaf(size, leaf, lambda *key: nodes[key]):
             nodes[level, index] = value
 
     def read(*key):
         return nodes[key]
 
-    note = sign_checkpoint(signer, 3, merkle.root(3, read))
-    return TlogProof(1, tuple(merkle.inclusion(1, 3, read)), note, entry).text()
+    note = sign_checkpoint(signer, 3, merkle.compute_root(3, read))
+    return TlogProof(1, tuple(merkle.prove_inclusion(1, 3, read)), note, entry).text()
 
 
 @lru_cache
-def sealed_letter(edition=Edition.addressee):
+def make_sealed_letter(edition=EditionKind.addressee):
     """Return (sealed PDF, projection, schedule, proof)."""
-    projection, schedule = projection_of(edition)
-    data = seal_pdf(stand_in_pdf(projection, schedule), sealer(), reason="Issued", at=AT)
-    return data, projection, schedule, proof_about(entry_about(data, projection, schedule))
+    projection, schedule = make_example_projection(edition)
+    data = seal_pdf(render_stub_pdf(projection, schedule), get_test_sealer(), reason="Issued", at=AT)
+    return data, projection, schedule, make_log_proof(make_log_entry(data, projection, schedule))

@@ -12,18 +12,24 @@ from pathlib import Path
 
 from PIL import Image, ImageOps
 
-from portal.campaigns.service import STAGE_WORDS
+from portal.campaigns.service import STAGE_LABELS
 from portal.core.i18n.messages import msg
-from portal.evidence.service import PRINTED
+from portal.evidence.service import MAX_PRINT_SIZE
 from portal.letters.letterhead import SIZES
-from portal.letters.pdf.certificate import certificate_pdf
-from portal.letters.pdf.letter import letter_pdf
+from portal.letters.pdf.certificate import render_certificate_pdf
+from portal.letters.pdf.letter import render_letter_pdf
 from portal.letters.record.schema import LAYOUT
-from portal.lib.pdf.image_resize import drawing, photograph
-from portal.lib.pdf.images import described, read_image
+from portal.lib.pdf.image_resize import resize_to_jpeg, resize_to_png
+from portal.lib.pdf.images import describe_image, read_image
 from portal.rehearsal.inputs import EXAMPLE
 from tests.letters.pdf.test_certificate import COUNTED
-from tests.lib.pdf.examples import MEMBERS, full, projection, table, works
+from tests.lib.pdf.examples import (
+    MEMBERS,
+    make_full_record,
+    make_projection,
+    make_schedule_csv,
+    make_work_rows,
+)
 
 GOLDEN = Path(__file__).with_name("golden")
 LANGUAGES = (("en",), ("ja",), ("en", "ja"))
@@ -32,7 +38,7 @@ DPI = 32
 ACROSS = 8
 
 
-def named(count):
+def make_specimen_members(count):
     """Return *count* members: the twelve examples, then numbered units of them."""
     return [
         (japanese, english, category)
@@ -43,38 +49,40 @@ def named(count):
     ]
 
 
-def letter(count, languages, *, each=1, **more):
+def render_specimen_letter(count, languages, *, each=1, **more):
     """Render a letter with *count* members and about *each* works per member."""
-    members = named(count)
-    schedule = table(works([(english, japanese) for japanese, english, _ in members[:40]], each))
-    record = projection(languages=languages, members=members, schedule=schedule)
-    return letter_pdf({**record, **more}, schedule)
+    members = make_specimen_members(count)
+    schedule = make_schedule_csv(
+        make_work_rows([(english, japanese) for japanese, english, _ in members[:40]], each)
+    )
+    record = make_projection(languages=languages, members=members, schedule=schedule)
+    return render_letter_pdf({**record, **more}, schedule)
 
 
-def with_pictures(paper):
+def render_letter_with_images(paper):
     """Render a letter with a logo, a stamp and exhibit images."""
     example = {path.stem: path.read_bytes() for path in sorted(EXAMPLE.glob("*.png"))}
-    logo, stamp = (drawing(example.pop(part), SIZES[part]) for part in ("logo", "stamp"))
-    stills = [photograph(data, PRINTED) for data in example.values()]
-    members = named(12)
-    schedule = table(works([(english, japanese) for japanese, english, _ in members], 3))
-    record = projection(languages=("en", "ja"), members=members, schedule=schedule, exhibits=len(stills))
+    logo, stamp = (resize_to_png(example.pop(part), SIZES[part]) for part in ("logo", "stamp"))
+    stills = [resize_to_jpeg(data, MAX_PRINT_SIZE) for data in example.values()]
+    members = make_specimen_members(12)
+    schedule = make_schedule_csv(make_work_rows([(english, japanese) for japanese, english, _ in members], 3))
+    record = make_projection(languages=("en", "ja"), members=members, schedule=schedule, exhibits=len(stills))
     record |= {"layout": LAYOUT, "paper": paper}
-    record["association"] |= {"logo": described(logo), "stamp": described(stamp)}
+    record["association"] |= {"logo": describe_image(logo), "stamp": describe_image(stamp)}
     for exhibit, still in zip(record["exhibits"], stills, strict=True):
-        exhibit["picture"] = described(still)
-    return letter_pdf(record, schedule, map(read_image, (logo, stamp, *stills)))
+        exhibit["picture"] = describe_image(still)
+    return render_letter_pdf(record, schedule, map(read_image, (logo, stamp, *stills)))
 
 
-def certificate():
+def render_specimen_certificate():
     """Render a certificate with every chart and the evidence of each sign-off."""
-    record, at = full(members=named(12)), COUNTED["opened_at"]
+    record, at = make_full_record(members=make_specimen_members(12)), COUNTED["opened_at"]
     evidence = [
         ["Answer", "approves"], ["Answered by", "架空 直子"], ["Placed", "Nov 3, 2026, 05:00 UTC"],
         ["On what authority", "Head of Legal"], ["Confirmed for this act with", "Passkey Nov 3, 2026, 05:00 UTC"],
     ]  # fmt: skip
     stages = [
-        {"words": words.in_each(("en", "ja")), "at": None, "here": False} for words in STAGE_WORDS.values()
+        {"words": words.in_each(("en", "ja")), "at": None, "here": False} for words in STAGE_LABELS.values()
     ]
     stages[0] |= {"at": at, "here": True}
     record["counted"] = COUNTED | {
@@ -88,25 +96,25 @@ def certificate():
             for text in ("Campaign set up", "Vote %(n)s opened")
         ],
     }
-    return certificate_pdf(record)
+    return render_certificate_pdf(record)
 
 
 SPECIMENS = {
     f"members-{count}.{'-'.join(languages)}": (
-        lambda count=count, languages=languages: letter(count, languages)
+        lambda count=count, languages=languages: render_specimen_letter(count, languages)
     )
     for count, languages in product((12, 36, 500), LANGUAGES)
 } | {
-    "us-letter.en": lambda: letter(36, ("en",), paper="letter"),
-    "pictures.en-ja": lambda: with_pictures("a4"),
-    "pictures-us-letter.en-ja": lambda: with_pictures("letter"),
-    "schedule-10000.en-ja": lambda: letter(40, ("en", "ja"), each=250),
-    "translation-annexed.ja": lambda: letter(12, ("ja", "en"), annexed=True),
-    "certificate.en-ja": certificate,
+    "us-letter.en": lambda: render_specimen_letter(36, ("en",), paper="letter"),
+    "pictures.en-ja": lambda: render_letter_with_images("a4"),
+    "pictures-us-letter.en-ja": lambda: render_letter_with_images("letter"),
+    "schedule-10000.en-ja": lambda: render_specimen_letter(40, ("en", "ja"), each=250),
+    "translation-annexed.ja": lambda: render_specimen_letter(12, ("ja", "en"), annexed=True),
+    "certificate.en-ja": render_specimen_certificate,
 }
 
 
-def pages(pdf, folder):
+def rasterize_pages(pdf, folder):
     """Rasterize the pages in greyscale. Above thirty pages, sample the start, middle and end."""
     path = Path(folder) / "specimen.pdf"
     path.write_bytes(pdf)
@@ -123,7 +131,7 @@ def pages(pdf, folder):
     return [Image.open(image_path).convert("L") for image_path in sorted(Path(folder).glob("page-*"))]
 
 
-def sheet(shown):
+def build_contact_sheet(shown):
     """Tile the pages into one image with sixteen grey levels, as stored in ``golden/``."""
     wide, high = shown[0].size
     montage = Image.new("L", (ACROSS * wide, -(-len(shown) // ACROSS) * high), 255)
@@ -139,7 +147,9 @@ def main(folder=None):
         if folder:
             Path(folder, f"{name}.pdf").write_bytes(pdf)
         with tempfile.TemporaryDirectory() as temp_dir:
-            sheet(pages(pdf, temp_dir)).quantize(16).save(GOLDEN / f"{name}.png", optimize=True)
+            build_contact_sheet(rasterize_pages(pdf, temp_dir)).quantize(16).save(
+                GOLDEN / f"{name}.png", optimize=True
+            )
 
 
 if __name__ == "__main__":

@@ -8,61 +8,61 @@ import pytest
 from portal import db
 from portal.core.permissions import Role
 from portal.evidence import service as evidence
-from portal.letters.pdf.letter import letter_pdf
-from portal.letters.record.schema import Edition, full_record, project
+from portal.letters.pdf.letter import render_letter_pdf
+from portal.letters.record.schema import EditionKind, build_full_record, project_record
 from portal.letters.seal.signer import seal_pdf
 from portal.letters.verification.verifier import StepName, verify_bytes
-from portal.lib.pdf.image_resize import drawing, photograph
-from portal.lib.pdf.images import described, read_image
+from portal.lib.pdf.image_resize import resize_to_jpeg, resize_to_png
+from portal.lib.pdf.images import describe_image, read_image
 from portal.members import service as members
 from tests.application.html_checks import page, text_of
-from tests.application.small_app import seated, submit
-from tests.letters.record_examples import SALT, SIGNATORIES, WORKS, letter
-from tests.letters.seal_examples import AT, LOG, entry_about, proof_about, sealer
+from tests.application.small_app import client_with_new_seat, submit
+from tests.letters.record_examples import SALT, SIGNATORIES, WORKS, make_letter_content
+from tests.letters.seal_examples import AT, LOG, get_test_sealer, make_log_entry, make_log_proof
 from tests.lib.pdf.test_image_resize import picture
-from tests.works.sample_lists import set_stage
+from tests.works.sample_lists import make_works_scenario
 
-LOGO = drawing(picture(colour="navy"), (100, 100))
-STILL = photograph(picture(colour="orange"), (100, 100))
+LOGO = resize_to_png(picture(colour="navy"), (100, 100))
+STILL = resize_to_jpeg(picture(colour="orange"), (100, 100))
 
 
 def illustrated():
     """A projection that names a logo, a seal and a picture, and its schedule."""
     seal = {
         "subject": "CN=Seal",
-        "fingerprint": sealer().fingerprint,
+        "fingerprint": get_test_sealer().fingerprint,
         "self_made": True,
         "timestamped": False,
     }
     log = {"origin": LOG.name, "vkey": LOG.verifier.vkey}
-    given = letter(4, seal=seal, log=log)
+    given = make_letter_content(4, seal=seal, log=log)
     given = replace(
         given,
-        association={**given.association, "logo": described(LOGO), "stamp": described(LOGO)},
-        exhibits=(replace(given.exhibits[0], picture=described(STILL)),),
+        association={**given.association, "logo": describe_image(LOGO), "stamp": describe_image(LOGO)},
+        exhibits=(replace(given.exhibits[0], picture=describe_image(STILL)),),
         paper="letter",
     )
-    return project(full_record(given, SIGNATORIES, WORKS, salt=SALT), Edition.public, WORKS)
+    return project_record(build_full_record(given, SIGNATORIES, WORKS, salt=SALT), EditionKind.public, WORKS)
 
 
 def checked(pdf, projection, schedule):
-    data = seal_pdf(pdf, sealer(), reason="Issued", at=AT)
+    data = seal_pdf(pdf, get_test_sealer(), reason="Issued", at=AT)
     return verify_bytes(
-        data, certificate_pem=sealer().pem(), log_vkey=LOG.verifier.vkey,
-        proof_text=proof_about(entry_about(data, projection, schedule)),
+        data, certificate_pem=get_test_sealer().pem(), log_vkey=LOG.verifier.vkey,
+        proof_text=make_log_proof(make_log_entry(data, projection, schedule)),
     )  # fmt: skip
 
 
 def test_a_letter_with_pictures_is_made_again_from_its_record_alone():
     projection, schedule = illustrated()
-    pdf = letter_pdf(projection, schedule, map(read_image, (LOGO, STILL)))
+    pdf = render_letter_pdf(projection, schedule, map(read_image, (LOGO, STILL)))
     verdict = checked(pdf, projection, schedule)
     assert verdict.genuine, [(step.name, str(step.sentence)) for step in verdict.steps]
 
 
 def test_a_picture_that_the_record_does_not_name_is_found_out():
     projection, schedule = illustrated()
-    pdf = letter_pdf(projection, schedule, map(read_image, (LOGO, STILL)))
+    pdf = render_letter_pdf(projection, schedule, map(read_image, (LOGO, STILL)))
     other = bytearray(STILL)
     other[len(other) // 2] ^= 1  # a picture of the same size
     assert checked(pdf.replace(STILL, bytes(other)), projection, schedule).failed == (StepName.record,)
@@ -71,15 +71,15 @@ def test_a_picture_that_the_record_does_not_name_is_found_out():
 def test_a_picture_that_is_not_handed_over_stops_the_letter():
     projection, schedule = illustrated()
     with pytest.raises(ValueError, match="is missing"):
-        letter_pdf(projection, schedule, [read_image(LOGO)])
+        render_letter_pdf(projection, schedule, [read_image(LOGO)])
 
 
 def test_the_association_gives_its_logo_and_takes_it_away(app):
-    stage = set_stage()
+    stage = make_works_scenario()
     names = {"en": "Fictional Content Alliance"}
     boss = replace(stage.staff, roles=frozenset({Role.administrator}))
     db.run(members.set_association, boss, names=names, code="FCA", address={}, contact="a@alliance.example")
-    staff = seated(app, boss)
+    staff = client_with_new_seat(app, boss)
     where = "/association/letterhead"
     bad = submit(staff, where, logo=(io.BytesIO(b"%PDF-1.7"), "logo.pdf"))
     assert bad.status_code == 422
@@ -92,12 +92,12 @@ def test_the_association_gives_its_logo_and_takes_it_away(app):
     assert (image.get("width"), image.get("height")) == (str(found.width), str(found.height)) == ("144", "96")
     assert submit(staff, where, no_logo="y").status_code == 303
     assert staff.get(f"{where}.png").status_code == 404
-    assert seated(app, stage.one).get(where).status_code == 403
+    assert client_with_new_seat(app, stage.one).get(where).status_code == 403
 
 
 def test_an_exhibit_is_shown_by_itself_or_by_a_still(app):
-    stage = set_stage()
-    staff, where = seated(app, stage.staff), f"/campaigns/{stage.campaign_id}/exhibits/new"
+    stage = make_works_scenario()
+    staff, where = client_with_new_seat(app, stage.staff), f"/campaigns/{stage.campaign_id}/exhibits/new"
     fields = {"title_en": "A clip", "captured_at": "2026-11-01T10:00"}
 
     def add(name, data, **more):
@@ -113,5 +113,5 @@ def test_an_exhibit_is_shown_by_itself_or_by_a_still(app):
     assert add("video with a still", b"video", pictured="y", still=picture(size=(60, 30))).status_code == 303
     wrong = add("video with something", b"video", pictured="y", still=b"text")
     assert "This file is no picture." in text_of(page(wrong.text))
-    found = db.read(lambda s, _a: evidence.exhibits(s, stage.campaign_id), stage.staff)
+    found = db.read(lambda s, _a: evidence.load_exhibits(s, stage.campaign_id), stage.staff)
     assert [one.picture and one.picture["width"] for one in found] == [300, None, None, 60]

@@ -8,15 +8,21 @@ from pathlib import Path
 
 import pytest
 
-from portal.letters.pdf.letter import letter_pdf
-from portal.letters.seal.long_term import archival_copy
+from portal.letters.pdf.letter import render_letter_pdf
+from portal.letters.seal.long_term import create_archival_pdf
 from portal.letters.seal.signer import load_sealer, seal_pdf
-from portal.letters.seal.timestamps import Authority
-from tests.letters.authorities import Authorities
-from tests.letters.seal_examples import AT, projection_of, stand_in_pdf
+from portal.letters.seal.timestamps import TimestampAuthority
+from tests.letters.authorities import FakeAuthorities
+from tests.letters.seal_examples import AT, make_example_projection, render_stub_pdf
 from tests.letters.specimens import SPECIMENS
-from tests.lib.pdf.examples import MEMBERS, projection, sample, table, works
-from tests.support.programs import jars, tool
+from tests.lib.pdf.examples import (
+    MEMBERS,
+    make_projection,
+    make_sample_letter,
+    make_schedule_csv,
+    make_work_rows,
+)
+from tests.support.programs import jars, require_program
 from tests.support.tiers import SOAK
 
 pytestmark = pytest.mark.integration
@@ -31,20 +37,22 @@ LETTERS = [
 def files(tmp_path_factory):
     """A folder: letters as ``NAME.pdf`` and ``NAME.sealed.pdf``, an archival copy, and ``root.pem``."""
     folder = tmp_path_factory.mktemp("letters")
-    with Authorities() as here:
+    with FakeAuthorities() as here:
         sealer = load_sealer(here.p12(folder / "seal.p12", "open"), "open")
         (folder / "root.pem").write_text(here.pem())
         for number, (edition, languages) in enumerate(LETTERS):
             name = f"{edition}.{'-'.join(languages)}"
             few = {} if SOAK else {"members": MEMBERS[:4], "each": 2, "exhibits": 1}
-            pdf = letter_pdf(*sample(languages=languages, edition=edition, **few))
-            authority = None if number else Authority(here.url + "tsa")
+            pdf = render_letter_pdf(*make_sample_letter(languages=languages, edition=edition, **few))
+            authority = None if number else TimestampAuthority(here.url + "tsa")
             if SOAK or not number:
                 (folder / f"{name}.pdf").write_bytes(pdf)
             pdf = seal_pdf(pdf, sealer, reason="Issued", at=AT, authority=authority)
             (folder / f"{name}.sealed.pdf").write_bytes(pdf)
             if authority:
-                (folder / f"{name}.archival.pdf").write_bytes(archival_copy(pdf, authority=authority).data)
+                (folder / f"{name}.archival.pdf").write_bytes(
+                    create_archival_pdf(pdf, authority=authority).data
+                )
     return folder
 
 
@@ -65,11 +73,19 @@ def test_verapdf_finds_nothing(files, tmp_path):
     kinds = SPECIMENS if SOAK else ("certificate.en-ja", "pictures-us-letter.en-ja")
     for name in kinds:
         (tmp_path / f"{name}.pdf").write_bytes(SPECIMENS[name]())
-    rows = table(works([(english, japanese) for japanese, english, _ in MEMBERS], 20))
-    (tmp_path / "schedule.pdf").write_bytes(letter_pdf(projection(schedule=rows, languages=("en",)), rows))
-    (tmp_path / "control.pdf").write_bytes(stand_in_pdf(*projection_of()))
+    rows = make_schedule_csv(make_work_rows([(english, japanese) for japanese, english, _ in MEMBERS], 20))
+    (tmp_path / "schedule.pdf").write_bytes(
+        render_letter_pdf(make_projection(schedule=rows, languages=("en",)), rows)
+    )
+    (tmp_path / "control.pdf").write_bytes(render_stub_pdf(*make_example_projection()))
     given = [*files.glob("*.pdf"), *tmp_path.glob("*.pdf")]
-    done = run(tool("verapdf"), "--format", "json", *given, env={**os.environ, "JAVA_OPTS": " ".join(JAVA)})
+    done = run(
+        require_program("verapdf"),
+        "--format",
+        "json",
+        *given,
+        env={**os.environ, "JAVA_OPTS": " ".join(JAVA)},
+    )
     found = {}
     for job in json.loads(done.stdout)["report"]["jobs"]:
         found[Path(job["itemDetails"]["name"]).name] = [
@@ -88,14 +104,14 @@ def rules(result):
 
 def test_qpdf_finds_nothing(files):
     for path in sealed(files):
-        done = run(tool("qpdf"), "--check", path)
+        done = run(require_program("qpdf"), "--check", path)
         assert (done.returncode, done.stderr) == (0, ""), done.stdout + done.stderr
         assert "No syntax or stream encoding errors found" in done.stdout
 
 
 def test_pdfsig_finds_one_valid_signature_over_the_whole_file(files, tmp_path):
     for path in sealed(files):
-        told = run(tool("pdfsig"), path, env={"HOME": str(tmp_path)}).stdout
+        told = run(require_program("pdfsig"), path, env={"HOME": str(tmp_path)}).stdout
         assert told.count("Signature is Valid.") == told.count("Total document signed") == 1
         assert "Signature #2" not in told
 

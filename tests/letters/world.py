@@ -7,20 +7,20 @@ from pathlib import Path
 from typing import Any
 
 from portal.config import Settings
-from portal.letters.installation import Installation, open_house
+from portal.letters.installation import Installation, open_installation
 
 SECRET = "a secret of the tests, long enough to be one"
 
 
 @lru_cache(maxsize=1)
-def keys() -> Path:
+def get_shared_keys() -> Path:
     """Return a directory with a log key and a seal, generated once per test run."""
     folder = Path(tempfile.mkdtemp(prefix="rensho-keys-"))
-    open_house(_settings(folder))
+    open_installation(_build_settings(folder))
     return folder / "keys"
 
 
-def _settings(folder: Path, **changes: Any) -> Settings:
+def _build_settings(folder: Path, **changes: Any) -> Settings:
     return Settings(
         data_dir=folder,
         database_url="sqlite://",
@@ -30,7 +30,7 @@ def _settings(folder: Path, **changes: Any) -> Settings:
     )
 
 
-def open_test_house(folder: Path, **changes: Any) -> Installation:
+def open_test_installation(folder: Path, **changes: Any) -> Installation:
     """Open an installation with a copy of the shared keys and no files. *changes* override settings."""
-    shutil.copytree(keys(), folder / "keys")
-    return open_house(_settings(folder, **changes))
+    shutil.copytree(get_shared_keys(), folder / "keys")
+    return open_installation(_build_settings(folder, **changes))

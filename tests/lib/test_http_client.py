@@ -28,14 +28,14 @@ HERE = EgressPolicy(loopback=True)
 )  # fmt: skip
 @pytest.mark.asvs("1.3.6")
 def test_addresses_that_are_not_public(address: str) -> None:
-    assert not http_client.is_public(address)
+    assert not http_client.is_public_ip(address)
 
 
 @pytest.mark.parametrize(
     "address", ["1.1.1.1", "93.184.216.34", "2606:4700::1111", "::ffff:1.1.1.1", "64:ff9b::101:101"]
 )
 def test_addresses_that_are_public(address: str) -> None:
-    assert http_client.is_public(address)
+    assert http_client.is_public_ip(address)
 
 
 @given(
@@ -44,8 +44,8 @@ def test_addresses_that_are_public(address: str) -> None:
     | st.ip_addresses(v=4, network="192.168.0.0/16")
 )
 def test_private_addresses_in_every_writing(address) -> None:
-    assert not http_client.is_public(str(address))
-    assert not http_client.is_public(f"::ffff:{address}")
+    assert not http_client.is_public_ip(str(address))
+    assert not http_client.is_public_ip(f"::ffff:{address}")
 
 
 @pytest.mark.parametrize(
@@ -59,7 +59,7 @@ def test_private_addresses_in_every_writing(address) -> None:
 @pytest.mark.asvs("1.3.6")
 def test_addresses_that_are_not_taken(url: str) -> None:
     with pytest.raises(ValidationError):
-        http_client.checked_url(url)
+        http_client.validate_url(url)
 
 
 def resolves_to(monkeypatch: pytest.MonkeyPatch, *addresses: str) -> list[tuple[str, int]]:
@@ -78,8 +78,8 @@ def resolves_to(monkeypatch: pytest.MonkeyPatch, *addresses: str) -> list[tuple[
     return tried
 
 
-def called(url: str, **more) -> http_client.Answer:
-    return http_client.call("GET", url, headers={}, **{"seconds": 5.0, "most_bytes": 1_000, **more})
+def called(url: str, **more) -> http_client.OutboundResponse:
+    return http_client.send_request("GET", url, headers={}, **{"seconds": 5.0, "most_bytes": 1_000, **more})
 
 
 @pytest.mark.asvs("1.3.6")
@@ -109,7 +109,7 @@ def test_the_connection_goes_to_the_address_that_was_checked(monkeypatch) -> Non
     ],
 )  # fmt: skip
 def test_reach(address: str, reach: EgressPolicy, allowed: bool) -> None:
-    assert http_client.is_allowed(address, reach) is allowed
+    assert http_client.is_ip_allowed(address, reach) is allowed
 
 
 @contextmanager
@@ -139,11 +139,11 @@ HEAD = b"HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n"
 
 def test_an_answer() -> None:
     with serving(HEAD, b"four") as url:
-        assert called(url, reach=HERE, most_bytes=4) == http_client.Answer(200, b"four")
+        assert called(url, reach=HERE, most_bytes=4) == http_client.OutboundResponse(200, b"four")
 
 
 def test_too_much() -> None:
-    with serving(HEAD, b"fives") as url, pytest.raises(http_client.TooLarge):
+    with serving(HEAD, b"fives") as url, pytest.raises(http_client.ResponseTooLargeError):
         called(url, reach=HERE, most_bytes=4)
 
 

@@ -25,7 +25,7 @@ ASSOCIATION = {
 @pytest.fixture
 def inbox(tmp_path: Path):
     folder = tmp_path / "outbox"
-    mailer.configure(
+    mailer.configure_mailer(
         Mailer(InboxMailer(folder), "portal@alliance.example", "http://localhost:8000", "s" * 40)
     )
     return folder
@@ -70,7 +70,7 @@ def give_seat(person, member, *roles, **more):
     )
 
 
-def tokens(folder: Path) -> list[str]:
+def read_invitation_tokens(folder: Path) -> list[str]:
     """Deliver queued mail and return the tokens of all invitations sent so far, oldest first."""
     import email
     import re
@@ -91,7 +91,7 @@ def tokens(folder: Path) -> list[str]:
 PDF = b"%PDF-1.7\n1 0 obj\n<<>>\nendobj\ntrailer\n<<>>\nstartxref\n0\n%%EOF\n"
 
 
-class Store(dict):
+class MemoryEvidenceStore(dict):
     """An in-memory, content-addressed file store."""
 
     def put(self, data):
@@ -103,26 +103,26 @@ class Store(dict):
         return self[digest]
 
 
-STORE = Store()
+STORE = MemoryEvidenceStore()
 
 
-def basis(words="Power of attorney of the Representative Director", **more):
+def make_basis(words="Power of attorney of the Representative Director", **more):
     values = {"kind": members.AuthorityKind.power_of_attorney, "document_date": date(2026, 11, 2), **more}
-    return members.Basis(words=words, **values)
+    return members.AuthorityBasis(words=words, **values)
 
 
-def claim(act, seat, *uploads, **more):
+def submit_claim(act, seat, *uploads, **more):
     """Claim signing authority for *seat* as *act*, with a default document unless *uploads* are given."""
-    uploads = uploads or (members.Upload("poa.pdf", PDF),)
+    uploads = uploads or (members.EvidenceUpload("poa.pdf", PDF),)
     return db.run(
-        members.claim_authority, act, seat_id=seat.id, basis=basis(**more), uploads=uploads, files=STORE
+        members.claim_authority, act, seat_id=seat.id, basis=make_basis(**more), uploads=uploads, files=STORE
     )
 
 
-def verify(act, view, **more):
+def verify_claim(act, view, **more):
     return db.run(members.verify_authority, act, claim_id=view.id, **{"shown": view.digest, **more})
 
 
-def verified(seat, manager, staff, **more):
+def make_verified_claim(seat, manager, staff, **more):
     """Claim authority for *seat* as *manager*, verify it as *staff*, and return the claim."""
-    return verify(staff, claim(manager, seat, **more))
+    return verify_claim(staff, submit_claim(manager, seat, **more))

@@ -10,17 +10,17 @@ from hypothesis import strategies as st
 
 from portal.core.permissions import Role
 from portal.members.authority_rules import (
-    BINDING,
+    BINDING_ROLES,
     MAX_BYTES,
+    AuthorityBasis,
     AuthorityKind,
-    Basis,
-    Standing,
-    basis_problems,
+    VerifiedAuthority,
     days_left,
-    effective,
-    file_problem,
-    kept_name,
-    media_type,
+    detect_document_type,
+    get_basis_errors,
+    get_effective_roles,
+    get_evidence_file_error,
+    sanitize_evidence_name,
 )
 from portal.members.models import AUTHORITY_MOVES, AuthorityState
 from tests.members.conftest import PDF
@@ -29,22 +29,27 @@ AT = datetime(2026, 11, 20, 9, tzinfo=UTC)
 
 
 def standing(name="水城 彩", until=None):
-    return Standing("1" * 32, Basis(AuthorityKind.office, "Director", None, until), AT, name, "")
+    return VerifiedAuthority(
+        "1" * 32, AuthorityBasis(AuthorityKind.office, "Director", None, until), AT, name, ""
+    )
 
 
 @given(st.sets(st.sampled_from(list(Role))), st.booleans())
 def test_without_a_standing_authority_nobody_binds(roles, renamed):
-    assert effective(roles, None, name="水城 彩", at=AT) == roles - BINDING
-    assert effective(roles, standing("別 人"), name="水城 彩", at=AT) == roles - BINDING
+    assert get_effective_roles(roles, None, name="水城 彩", at=AT) == roles - BINDING_ROLES
+    assert get_effective_roles(roles, standing("別 人"), name="水城 彩", at=AT) == roles - BINDING_ROLES
     name = "水城　彩" if renamed else "水城 彩"
-    assert effective(roles, standing(), name=name, at=AT) == roles
+    assert get_effective_roles(roles, standing(), name=name, at=AT) == roles
 
 
 def test_it_ends_with_its_last_moment():
     end = AT + timedelta(days=3)
     one = standing(until=end)
-    assert effective([Role.signatory], one, name="水城 彩", at=end) == {Role.signatory}
-    assert effective([Role.signatory], one, name="水城 彩", at=end + timedelta(microseconds=1)) == set()
+    assert get_effective_roles([Role.signatory], one, name="水城 彩", at=end) == {Role.signatory}
+    assert (
+        get_effective_roles([Role.signatory], one, name="水城 彩", at=end + timedelta(microseconds=1))
+        == set()
+    )
     assert days_left(end, AT) == 3
     assert days_left(end, end) == 0
     assert days_left(end, end + timedelta(seconds=1)) is None
@@ -52,22 +57,22 @@ def test_it_ends_with_its_last_moment():
 
 
 def wrong(basis, *, staff=False, files=1):
-    return [one.where for one in basis_problems(basis, staff=staff, files=files, at=AT)]
+    return [one.where for one in get_basis_errors(basis, staff=staff, files=files, at=AT)]
 
 
 def test_what_a_basis_must_say():
-    good = Basis(AuthorityKind.power_of_attorney, "by the director", date(2026, 11, 1))
+    good = AuthorityBasis(AuthorityKind.power_of_attorney, "by the director", date(2026, 11, 1))
     assert wrong(good) == []
     assert wrong(good, files=0) == ["files"]
-    assert wrong(Basis(AuthorityKind.representative, " ")) == ["words", "document_date"]
-    assert wrong(Basis(AuthorityKind.internal_rule, "x" * 501, date(2026, 11, 25))) == [
+    assert wrong(AuthorityBasis(AuthorityKind.representative, " ")) == ["words", "document_date"]
+    assert wrong(AuthorityBasis(AuthorityKind.internal_rule, "x" * 501, date(2026, 11, 25))) == [
         "words",
         "document_date",
     ]
-    assert wrong(Basis(AuthorityKind.stated, "Emperor", date(2026, 11, 1))) == ["kind"]
-    assert wrong(Basis(AuthorityKind.office, "President")) == ["kind"]
-    assert wrong(Basis(AuthorityKind.office, "President"), staff=True, files=0) == []
-    past = Basis(AuthorityKind.representative, "CEO", date(2020, 1, 1), AT - timedelta(seconds=1))
+    assert wrong(AuthorityBasis(AuthorityKind.stated, "Emperor", date(2026, 11, 1))) == ["kind"]
+    assert wrong(AuthorityBasis(AuthorityKind.office, "President")) == ["kind"]
+    assert wrong(AuthorityBasis(AuthorityKind.office, "President"), staff=True, files=0) == []
+    past = AuthorityBasis(AuthorityKind.representative, "CEO", date(2020, 1, 1), AT - timedelta(seconds=1))
     assert wrong(past) == ["valid_until"]
 
 
@@ -94,9 +99,9 @@ def jpeg(width=1, height=1, frame=b"\xc0"):
 
 
 def test_what_a_file_is():
-    assert media_type(PDF) == "application/pdf"
-    assert media_type(png()) == "image/png"
-    assert media_type(jpeg()) == media_type(jpeg(frame=b"\xc2")) == "image/jpeg"
+    assert detect_document_type(PDF) == "application/pdf"
+    assert detect_document_type(png()) == "image/png"
+    assert detect_document_type(jpeg()) == detect_document_type(jpeg(frame=b"\xc2")) == "image/jpeg"
 
 
 SVG = b'<svg xmlns="http://www.w3.org/2000/svg"><script>alert(1)</script></svg>'
@@ -113,20 +118,20 @@ HTML = b"<!doctype html><script>alert(1)</script>"
     ],
 )  # fmt: skip
 def test_what_is_no_document_is_refused_whatever_it_is_called(data):
-    assert media_type(data) is None
-    assert file_problem("power of attorney.pdf", data) is not None
+    assert detect_document_type(data) is None
+    assert get_evidence_file_error("power of attorney.pdf", data) is not None
 
 
 @given(st.binary(max_size=200))
 def test_no_bytes_break_it(data):
-    media_type(b"\xff\xd8\xff" + data + b"\xff\xd9")
-    media_type(b"\x89PNG\r\n\x1a\n" + data)
-    assert media_type(data) is None or data[:4] in {b"%PDF", b"\x89PNG", b"\xff\xd8\xff\xe0"}
+    detect_document_type(b"\xff\xd8\xff" + data + b"\xff\xd9")
+    detect_document_type(b"\x89PNG\r\n\x1a\n" + data)
+    assert detect_document_type(data) is None or data[:4] in {b"%PDF", b"\x89PNG", b"\xff\xd8\xff\xe0"}
 
 
 def test_a_large_file_is_refused():
-    assert file_problem("a.pdf", PDF + b"\n" * MAX_BYTES + b"%%EOF") is not None
-    assert file_problem("a.pdf", PDF) is None
+    assert get_evidence_file_error("a.pdf", PDF + b"\n" * MAX_BYTES + b"%%EOF") is not None
+    assert get_evidence_file_error("a.pdf", PDF) is None
 
 
 @pytest.mark.parametrize(
@@ -138,12 +143,12 @@ def test_a_large_file_is_refused():
     ],
 )  # fmt: skip
 def test_the_name_it_is_downloaded_under(name, kept):
-    assert kept_name(name, "application/pdf") == kept
+    assert sanitize_evidence_name(name, "application/pdf") == kept
 
 
 def test_a_scan_keeps_either_ending():
-    assert kept_name("scan.jpeg", "image/jpeg") == "scan.jpeg"
-    assert kept_name("scan.JPG", "image/jpeg") == "scan.JPG"
+    assert sanitize_evidence_name("scan.jpeg", "image/jpeg") == "scan.jpeg"
+    assert sanitize_evidence_name("scan.JPG", "image/jpeg") == "scan.JPG"
 
 
 # --- the life of a claim ----------------------------------------------------------------------------

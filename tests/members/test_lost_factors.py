@@ -6,13 +6,13 @@ import pytest
 
 from portal import db
 from portal.core.actor import StepUpProof, step_up_binding, system_actor
-from portal.core.errors import Conflict, Forbidden, ProofNeeded
+from portal.core.errors import Conflict, Forbidden, StepUpRequiredError
 from portal.core.permissions import Permission, Role
 from portal.identity import service as identity
 from portal.members import service as members
 from tests.conftest import make_act
 from tests.members.conftest import PASSWORD, give_seat, make_member, make_person
-from tests.support.sessions import begin, with_an_app
+from tests.support.sessions import ensure_authenticator, start_test_session
 
 
 @pytest.fixture
@@ -20,7 +20,7 @@ def lost(database, inbox):
     """Somebody with an app, who commits a company."""
     person = make_person(password=PASSWORD)
     give_seat(person, make_member(), Role.signatory, authority="President")
-    with_an_app(person.id)
+    ensure_authenticator(person.id)
     return person
 
 
@@ -34,30 +34,30 @@ def has(person) -> bool:
 
 @pytest.mark.asvs("6.4.4")
 def test_new_ones_are_set_up_after_the_password(lost):
-    token = begin(lost.id).token
+    token = start_test_session(lost.id).token
     act = administrator()
     assert has(lost)
-    db.run(members.forget_factors, act, person_id=lost.id)
+    db.run(members.reset_person_factors, act, person_id=lost.id)
     assert not has(lost)
     assert db.read(lambda s, a: identity.load_session(s, token, a.at), act) is None
     entered = identity.sign_in(make_act(at=act.at), email=lost.email, password=PASSWORD)
     assert isinstance(entered, identity.SessionGrant)  # no second step; the pages lead to the set-up
     with pytest.raises(Conflict, match="no second factor"):
-        db.run(members.forget_factors, act, person_id=lost.id)
+        db.run(members.reset_person_factors, act, person_id=lost.id)
 
 
 @pytest.mark.parametrize("role", [Role.case_manager, Role.counsel, Role.officer, Role.auditor, Role.manager])
 def test_only_an_administrator_may(lost, role):
     with pytest.raises(Forbidden):
-        db.run(members.forget_factors, make_act(role), person_id=lost.id)
+        db.run(members.reset_person_factors, make_act(role), person_id=lost.id)
     assert has(lost)
 
 
 def test_not_ones_own_and_not_without_a_proof_for_this_person(lost):
     with pytest.raises(Forbidden):
-        db.run(members.forget_factors, administrator(lost.id), person_id=lost.id)
+        db.run(members.reset_person_factors, administrator(lost.id), person_id=lost.id)
     other = StepUpProof(Permission.person_manage, step_up_binding("somebody else"), datetime.now(UTC))
     for proof in (None, other):
-        with pytest.raises(ProofNeeded):
-            db.run(members.forget_factors, administrator(make_person(f"{proof is None}@a.example").id, proof=proof), person_id=lost.id)  # fmt: skip
+        with pytest.raises(StepUpRequiredError):
+            db.run(members.reset_person_factors, administrator(make_person(f"{proof is None}@a.example").id, proof=proof), person_id=lost.id)  # fmt: skip
     assert has(lost)

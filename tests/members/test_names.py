@@ -9,8 +9,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from portal.core.normalization import fold_kana, fold_latin, katakana
-from portal.members.names import OrderRule, ordered, printed_name, printed_names, rule_sentence
+from portal.core.normalization import fold_kana, fold_latin, to_katakana
+from portal.members.names import OrderRule, describe_order_rule, printed_name, printed_names, sort_members
 
 
 @dataclass(frozen=True)
@@ -22,7 +22,7 @@ class One:
 
 
 def by_reading(*readings):
-    return [one.reading for one in ordered([One(r, {"ja": "会社"}) for r in readings], "gojuon")]
+    return [one.reading for one in sort_members([One(r, {"ja": "会社"}) for r in readings], "gojuon")]
 
 
 @pytest.mark.parametrize(
@@ -69,7 +69,7 @@ def test_what_has_no_reading_follows_alphabetically():
     latin = [One("", {"en": "Écluse"}), One("", {"en": "Zebra"}), One("", {"en": "ebb"})]
     kanji = One("", {"ja": "無読社"})
     korean = One("", {"ko": "가상회사"})
-    got = ordered([kanji, *latin, korean, kana, in_kana], "gojuon")
+    got = sort_members([kanji, *latin, korean, kana, in_kana], "gojuon")
     assert got[:2] == (in_kana, kana)
     assert [one.names["en"] for one in got[2:5]] == ["ebb", "Écluse", "Zebra"]
     assert [next(iter(one.names)) for one in got[5:]] == ["ko", "ja"]  # alphabets before characters
@@ -89,7 +89,7 @@ def test_alphabetical_ignores_case_accents_and_points():
         "Ørn",
     ]
     members = [One("", {"en": n}) for n in random.Random(3).sample(names, len(names))]
-    got = [one.names["en"] for one in ordered(members, OrderRule.alphabetical)]
+    got = [one.names["en"] for one in sort_members(members, OrderRule.alphabetical)]
     assert got == [
         "1st Light",
         "A-1 Example",
@@ -105,7 +105,7 @@ def test_alphabetical_ignores_case_accents_and_points():
 
 
 def test_alphabetical_puts_other_scripts_after_latin():
-    got = ordered([One("ア", {"ja": "亜"}), One("", {"ru": "Я"}), One("", {"en": "Z"})], "alphabetical")
+    got = sort_members([One("ア", {"ja": "亜"}), One("", {"ru": "Я"}), One("", {"en": "Z"})], "alphabetical")
     assert [next(iter(o.names)) for o in got] == ["en", "ru", "ja"]
 
 
@@ -113,9 +113,9 @@ def test_category_then_reading_and_associations_first():
     music = One("ア", {"ja": "亜"}, category="music")
     film = One("ン", {"ja": "ん"}, category="film")
     other = One("イ", {"ja": "伊"}, category="film", kind="association")
-    assert ordered([music, film, other], "category") == (other, film, music)
-    assert ordered([music, film, other], "category", categories=["music"]) == (music, other, film)
-    assert ordered([music, film, other], "associations_first") == (other, music, film)
+    assert sort_members([music, film, other], "category") == (other, film, music)
+    assert sort_members([music, film, other], "category", categories=["music"]) == (music, other, film)
+    assert sort_members([music, film, other], "associations_first") == (other, music, film)
 
 
 @pytest.mark.parametrize("rule", list(OrderRule))
@@ -126,9 +126,9 @@ def test_category_then_reading_and_associations_first():
 )
 def test_any_script_can_be_ordered_and_nothing_is_lost(rule, data):
     members = [One(r, {"ja": n, "en": n[::-1]}, c, "association" if a else "company") for r, n, c, a in data]
-    got = ordered(members, rule)
+    got = sort_members(members, rule)
     assert sorted(map(repr, got)) == sorted(map(repr, members))
-    assert ordered(got, rule) == got
+    assert sort_members(got, rule) == got
 
 
 @given(
@@ -138,20 +138,20 @@ def test_any_script_can_be_ordered_and_nothing_is_lost(rule, data):
 def test_the_order_does_not_depend_on_the_order_given(readings, chance):
     members = [One(r, {"ja": r}) for r in set(readings)]
     other = chance.sample(members, len(members))
-    assert [fold_kana(m.reading) for m in ordered(members, "gojuon")] == [
-        fold_kana(m.reading) for m in ordered(other, "gojuon")
+    assert [fold_kana(m.reading) for m in sort_members(members, "gojuon")] == [
+        fold_kana(m.reading) for m in sort_members(other, "gojuon")
     ]
 
 
 def test_equal_members_stay_as_they_stand():
     first, second = One("ア", {"ja": "亜"}, category="b"), One("ア", {"ja": "亜"}, category="a")
-    assert ordered([first, second], "gojuon") == (first, second)
-    assert ordered([second, first], "gojuon") == (second, first)
+    assert sort_members([first, second], "gojuon") == (first, second)
+    assert sort_members([second, first], "gojuon") == (second, first)
 
 
 @given(st.text())
 def test_folding_is_done_once(text):
-    assert katakana(katakana(text)) == katakana(text)
+    assert to_katakana(to_katakana(text)) == to_katakana(text)
     assert fold_latin(fold_latin(text)) == fold_latin(text)
 
 
@@ -167,15 +167,15 @@ def test_names_are_printed_as_registered():
 
 @pytest.mark.parametrize("rule", list(OrderRule))
 def test_each_rule_has_its_sentence(rule):
-    assert str(rule_sentence(rule)).endswith(".")
-    assert rule_sentence(rule.value) == rule_sentence(rule)
+    assert str(describe_order_rule(rule)).endswith(".")
+    assert describe_order_rule(rule.value) == describe_order_rule(rule)
 
 
 def test_unknown_rules_are_refused():
     with pytest.raises(ValueError):
-        ordered([], "by_size")
+        sort_members([], "by_size")
     with pytest.raises(ValueError):
-        rule_sentence("by_size")
+        describe_order_rule("by_size")
 
 
 @pytest.mark.shared
@@ -183,8 +183,8 @@ def test_the_real_members_have_one_order(shared_data: Path):
     with (shared_data / "catalogue/members.csv").open(encoding="utf-8", newline="") as file:
         rows = list(csv.DictReader(file))
     members = [One(r["name_kana"], {"ja": r["name_ja"], "en": r["name_en"]}, r["category"]) for r in rows]
-    got = ordered(members, "gojuon")
+    got = sort_members(members, "gojuon")
     assert len(got) == 36
-    assert ordered(reversed(members), "gojuon") == got
+    assert sort_members(reversed(members), "gojuon") == got
     folded = [fold_kana(one.reading.replace("・", "").replace(" ", "")) for one in got]
     assert folded == sorted(folded)

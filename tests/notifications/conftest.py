@@ -14,5 +14,7 @@ SECRET = "a long secret of this test, more than 32 characters"
 @pytest.fixture
 def inbox(tmp_path: Path):
     folder = tmp_path / "outbox"
-    mailer.configure(Mailer(InboxMailer(folder), "portal@alliance.example", "http://localhost:8000", SECRET))
+    mailer.configure_mailer(
+        Mailer(InboxMailer(folder), "portal@alliance.example", "http://localhost:8000", SECRET)
+    )
     return folder

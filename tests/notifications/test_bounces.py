@@ -65,7 +65,7 @@ def sent(key="k", to="aya@mizuki.example"):
 
 
 def take(data):
-    return vars(bounces.take_bounces(system_actor(AT + timedelta(hours=1)), data))
+    return vars(bounces.process_bounces(system_actor(AT + timedelta(hours=1)), data))
 
 
 @pytest.mark.parametrize("header", ["<{id}@alliance.example>", "<none@elsewhere.example>", ""])
@@ -77,7 +77,7 @@ def test_it_is_found_by_its_name_or_its_recipient(database, inbox, header):
     assert states[row.id] == (MessageState.bounced, "5.1.1 550 5.1.1 no such user")
     assert states[other.id][0] is MessageState.sent
     assert take(report(header.format(id=row.id)))["known"] == 1  # and nothing more
-    assert db.read(outbox.messages, make_act(Role.auditor), state="bounced")[1] == 1
+    assert db.read(outbox.list_messages, make_act(Role.auditor), state="bounced")[1] == 1
 
 
 def test_a_mailbox_of_many(database, inbox):
@@ -124,15 +124,15 @@ def test_nothing_in_it_marks_a_message_that_it_does_not_name(database, inbox, da
 @pytest.mark.hostile("bounce")
 def test_it_is_bounded(database, inbox):
     deep = b"".join(b"Content-Type: multipart/report; boundary=%d\n\n--%d\n" % (n, n) for n in range(3_000))
-    assert dsn.read(deep) == ()
+    assert dsn.parse_bounces(deep) == ()
     many = report().replace(b"Original-Recipient", b"Action: failed\n\nOriginal-Recipient", 1)
-    assert len(dsn.read(many)) <= dsn.MAX_RECIPIENTS + 1
+    assert len(dsn.parse_bounces(many)) <= dsn.MAX_RECIPIENTS + 1
     box = b"From a\n\n" * 20_000
-    assert sum(1 for _ in dsn.split(box)) <= dsn.MAX_MESSAGES
+    assert sum(1 for _ in dsn.split_mailbox(box)) <= dsn.MAX_MESSAGES
     with pytest.raises(PortalError):
-        bounces.take_bounces(system_actor(AT), b"x" * (dsn.MAX_BYTES + 1))
+        bounces.process_bounces(system_actor(AT), b"x" * (dsn.MAX_MAILBOX_BYTES + 1))
     with pytest.raises(NotFound):
-        db.run(bounces.mark_returned, make_act(Role.administrator), returned=dsn.Returned(None, (), ""))
+        db.run(bounces.mark_bounced, make_act(Role.administrator), returned=dsn.Bounce(None, (), ""))
 
 
 @pytest.mark.hostile("bounce")
@@ -164,7 +164,7 @@ def test_the_command(database, tmp_path, monkeypatch):
 
     app = small_app(tmp_path / "data")
     row = sent()
-    db.use(database)
+    db.set_database(database)
     monkeypatch.setattr("portal.cli.mail.require_database", lambda: None)  # The tables come from the models.
     result = app.test_cli_runner().invoke(
         args=["portal", "bounces", "-"], input=io.BytesIO(report(f"<{row.id}@a.example>"))

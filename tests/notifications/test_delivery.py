@@ -17,8 +17,8 @@ from portal import db
 from portal.core.actor import system_actor
 from portal.core.i18n.messages import LANGUAGES
 from portal.notifications import delivery, mailer, outbox
-from portal.notifications.delivery import InboxMailer, SmtpMailer, deliver_due, written
-from portal.notifications.mailer import Rejected
+from portal.notifications.delivery import InboxMailer, SmtpMailer, deliver_due, render_email
+from portal.notifications.mailer import PermanentMailError
 from portal.notifications.models import Message, MessageState
 
 AT = datetime(2026, 11, 20, 9, 0, tzinfo=UTC)
@@ -31,9 +31,9 @@ CONTEXT = {
 
 def add(key="k", to="aya@mizuki.example", context=CONTEXT, template="invitation", language="en"):
     db.run(
-        lambda session, act: outbox.add(
+        lambda session, act: outbox.enqueue_message(
             session, act, key=key, to=to, language=language, template=template, context=context,
-            secret={"path": "/invitation/abc123"} if template in outbox.PERSONAL else None,
+            secret={"path": "/invitation/abc123"} if template in outbox.SECRET_LINK_TEMPLATES else None,
         ),
         system_actor(AT),
     )  # fmt: skip
@@ -66,7 +66,7 @@ class Backend:
 
 
 def use(backend):
-    mailer.configure(replace(mailer.current(), backend=backend))
+    mailer.configure_mailer(replace(mailer.get_mailer(), backend=backend))
     return backend
 
 
@@ -131,7 +131,7 @@ def test_a_server_that_is_down_is_waited_out(database, inbox):
 
 
 def test_a_final_refusal_fails_and_wipes_the_secret(database, inbox):
-    use(Backend(Rejected("550 no such user")))
+    use(Backend(PermanentMailError("550 no such user")))
     add()
     assert deliver_due(AT) == 0
     (row,) = rows()
@@ -142,11 +142,11 @@ def test_it_gives_up_in_the_end(database, inbox):
     use(Backend(*[OSError("down")] * 50))
     add()
     at = AT
-    for _ in range(delivery.ATTEMPTS + 3):
+    for _ in range(delivery.MAX_SEND_ATTEMPTS + 3):
         deliver_due(at)
         at += timedelta(hours=3)
     (row,) = rows()
-    assert (row.state, row.attempts, row.secret) == (MessageState.failed, delivery.ATTEMPTS, None)
+    assert (row.state, row.attempts, row.secret) == (MessageState.failed, delivery.MAX_SEND_ATTEMPTS, None)
 
 
 def test_one_broken_message_does_not_hold_up_the_others(database, inbox):
@@ -159,7 +159,7 @@ def test_one_broken_message_does_not_hold_up_the_others(database, inbox):
 
 def test_a_worker_that_died_while_sending_leaves_it_to_another(database, inbox):
     add()
-    db.run(delivery._lease, system_actor(AT))  # took it, and was killed
+    db.run(delivery._lease_next, system_actor(AT))  # took it, and was killed
     assert deliver_due(AT + timedelta(seconds=30)) == 0
     assert deliver_due(AT + delivery.LEASE + timedelta(seconds=1)) == 1
 
@@ -173,12 +173,12 @@ def test_every_template_has_a_subject_line():
 def test_a_text_without_subject_is_refused(tmp_path, monkeypatch, inbox):
     (tmp_path / "odd.txt").write_text("Hello\nthere\n")
     monkeypatch.setattr(delivery, "TEMPLATES", tmp_path)
-    delivery._environment.cache_clear()
+    delivery._get_environment.cache_clear()
     try:
-        with pytest.raises(Rejected, match="Subject"):
-            written("odd", "en", {}, mailer.current())
+        with pytest.raises(PermanentMailError, match="Subject"):
+            render_email("odd", "en", {}, mailer.get_mailer())
     finally:
-        delivery._environment.cache_clear()
+        delivery._get_environment.cache_clear()
 
 
 # --- SMTP -----------------------------------------------------------------------------------------

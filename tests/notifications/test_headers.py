@@ -15,7 +15,7 @@ SUBJECTS = (
 )
 
 
-@pytest.mark.parametrize("way", [headers.ASCII, headers.UTF8])
+@pytest.mark.parametrize("way", [headers.ASCII_POLICY, headers.UTF8_POLICY])
 @pytest.mark.parametrize("subject", SUBJECTS)
 def test_a_subject_comes_back_exactly(subject, way):
     message = EmailMessage(policy=way)

@@ -8,7 +8,7 @@ from portal import db
 from portal.core.actor import system_actor
 from portal.notifications import outbox
 from portal.notifications.delivery import deliver_due
-from portal.notifications.views import linked
+from portal.notifications.views import linkify_text
 from tests.identity.pages import Browser, small_app
 
 NOW = datetime.now(UTC)
@@ -19,7 +19,7 @@ def send(database):
     def send(app, **more):
         context = {"name": "水城 彩", "member_names": None, "association_names": {"en": "Fictional Content Alliance"}, "contact": "", "invited_by": "", "expires_at": NOW.isoformat()}  # fmt: skip
         db.run(
-            lambda session, act: outbox.add(
+            lambda session, act: outbox.enqueue_message(
                 session, act, key="k", to="aya@mizuki.example", language="en", template="invitation",
                 context={**context, **more}, secret={"path": "/invitation/abc"},
             ),
@@ -83,4 +83,4 @@ def test_the_inbox_answers_its_own_machine_only(database, tmp_path, caller, stat
 )
 @pytest.mark.asvs("1.2.1")
 def test_texts_are_harmless(text, html):
-    assert html in linked(text)
+    assert html in linkify_text(text)

@@ -8,8 +8,8 @@ import pytest
 from portal import db
 from portal.core.actor import system_actor
 from portal.notifications import delivery
-from portal.notifications.delivery import SmtpMailer, deliver_due, is_waiting
-from portal.notifications.mailer import NotNow
+from portal.notifications.delivery import SmtpMailer, deliver_due, has_due_message
+from portal.notifications.mailer import TemporaryMailError
 from portal.notifications.models import MessageState
 from tests.notifications.test_delivery import AT, Backend, add, rows, smtp, use  # noqa: F401 - a fixture
 
@@ -30,14 +30,14 @@ def test_a_server_that_cannot_be_reached_is_asked_once_a_tick(database, inbox):
 
 
 def test_one_message_that_is_not_taken_now_does_not_end_the_tick(database, inbox):
-    use(Backend(NotNow("450 try later")))
+    use(Backend(TemporaryMailError("450 try later")))
     some(3)
     assert deliver_due(AT) == 2
     assert [row.state for row in rows()] == [MessageState.queued, MessageState.sent, MessageState.sent]
 
 
 @pytest.mark.parametrize(
-    ("seconds_each", "handed_over"), [(3, 2), (0.1, delivery.BATCH), (0.015, 27), (0, 30)]
+    ("seconds_each", "handed_over"), [(3, 2), (0.1, delivery.MIN_BATCH_SIZE), (0.015, 27), (0, 30)]
 )
 def test_a_tick_ends_by_how_long_messages_take(database, inbox, monkeypatch, seconds_each, handed_over):
     backend = use(Backend())
@@ -45,7 +45,7 @@ def test_a_tick_ends_by_how_long_messages_take(database, inbox, monkeypatch, sec
     some(30)
     assert deliver_due(AT) == handed_over
     assert sum(row.attempts for row in rows()) == handed_over  # none is leased and left lying
-    assert db.read(is_waiting, system_actor(AT)) == (handed_over < 30)
+    assert db.read(has_due_message, system_actor(AT)) == (handed_over < 30)
 
 
 def test_times_are_those_of_the_clock(database, inbox):

@@ -11,7 +11,7 @@ from portal import db
 from portal.audit import integrity
 from portal.core.actor import StepUpProof, system_actor
 from portal.core.digest import digest_of
-from portal.core.errors import Conflict, Forbidden, NotFound, ProofNeeded, StaleDataError
+from portal.core.errors import Conflict, Forbidden, NotFound, StaleDataError, StepUpRequiredError
 from portal.core.permissions import Role
 from portal.identity import accounts, challenges, sessions
 from portal.identity.models import AccountEvent, SignInSession
@@ -20,7 +20,7 @@ from portal.members.models import Association
 from portal.models import load_models
 from portal.notifications import outbox
 from portal.privacy import data_export, erasure, inventory, purge, retention
-from portal.tasks.runner import SWEPT
+from portal.tasks.runner import TASK_RETENTION
 from tests.application.rows import insert
 from tests.conftest import make_act
 from tests.members.conftest import inbox  # noqa: F401 - mail goes into a folder
@@ -63,9 +63,9 @@ def test_every_column_that_may_name_somebody_is_dealt_with():
     held = re.compile(
         r"(^|_)(names?|email|recipient|address|agent|contact|title|people|to_text|from_text)(_|$)"
     )
-    named = {f"{table}.{name}" for table, _who, name in inventory.NAMES}
-    named |= {f"{table}.{name}" for table, name in inventory.BY_NAME}
-    whole = {*inventory.OWN, *(table for table, _who in inventory.SIGNED)}
+    named = {f"{table}.{name}" for table, _who, name in inventory.NAME_COLUMNS}
+    named |= {f"{table}.{name}" for table, name in inventory.UNLINKED_NAME_COLUMNS}
+    whole = {*inventory.PERSONAL_TABLES, *(table for table, _who in inventory.EVIDENCE_COLUMNS)}
     found = {
         f"{name}.{column.name}"
         for name, table in db.Base.metadata.tables.items()
@@ -76,15 +76,17 @@ def test_every_column_that_may_name_somebody_is_dealt_with():
 
 
 def test_all_that_is_deleted_after_a_time_has_a_setting():
-    assert [one for one in retention.KINDS if one.days] == list(retention.CHOSEN)
-    assert retention.kept_for("files", {"kept_files": 9_999}) <= SWEPT  # its row knows whose a file is
+    assert [one for one in retention.RETENTION_RULES if one.days] == list(retention.CONFIGURABLE_RULES)
+    assert (
+        retention.get_retention_period("files", {"kept_files": 9_999}) <= TASK_RETENTION
+    )  # its row knows whose a file is
 
 
 def test_a_choice_stays_between_its_limits():
-    assert retention.kept_days("mails", {}) == 365
-    assert retention.kept_days("mails", {"kept_mails": 100}) == 100
-    assert retention.kept_days("mails", {"kept_mails": 1}) == 90
-    assert retention.kept_days("mails", {"kept_mails": 9_999}) == 3650
+    assert retention.get_retention_days("mails", {}) == 365
+    assert retention.get_retention_days("mails", {"kept_mails": 100}) == 100
+    assert retention.get_retention_days("mails", {"kept_mails": 1}) == 90
+    assert retention.get_retention_days("mails", {"kept_mails": 9_999}) == 3650
 
 
 # --- what is due ----------------------------------------------------------------------------------
@@ -113,16 +115,23 @@ def test_what_is_due_is_deleted_and_counted(stage):
 
     act = system_actor(AT)
     db.run(old, act)
-    assert db.read(purge.is_due, act)
+    assert db.read(purge.has_expired_data, act)
     expected = {"sessions": 1, "account_events": 1, "mails": 4, "invitations": 2}
-    assert db.run(purge.forget, act) == expected
-    assert db.run(purge.forget, act) == {}
+    assert db.run(purge.purge_expired_data, act) == expected
+    assert db.run(purge.purge_expired_data, act) == {}
     kinds = "SELECT content FROM log_entry WHERE kind = 'desk:data:forgotten'"
     logged = db.read(lambda session, _act: session.scalars(sa.text(kinds)).all(), act)
     assert [json.loads(one)["payload"] for one in logged] == [expected]
     association = db.read(members.find_association, act)
-    db.run(members.choose, stage.staff, choices={"kept_mails": 100}, shown=association.digest)
-    assert db.run(purge.forget, act) == {"mails": 4}  # the campaign's too, now that its last is past
+    db.run(
+        members.update_association_settings,
+        stage.staff,
+        choices={"kept_mails": 100},
+        shown=association.digest,
+    )
+    assert db.run(purge.purge_expired_data, act) == {
+        "mails": 4
+    }  # the campaign's too, now that its last is past
 
 
 def test_the_worker_deletes_each_kind_after_the_time_that_was_chosen(app):
@@ -162,7 +171,7 @@ def test_a_person_takes_their_data_along_and_nobody_elses(lite):
     lite.sign(0)
     lite.sign(1)
     one, other = (lite.signatories[member] for member in lite.member_ids)
-    found = db.read(data_export.gather, one)
+    found = db.read(data_export.export_personal_data, one)
     text = json.dumps(found)
     assert found["account"]["name"] == "Signatory 0"
     assert found["signed"][0]["evidence"]["address"] == one.address
@@ -179,12 +188,12 @@ def test_a_person_takes_their_data_along_and_nobody_elses(lite):
 
 
 def erase(stage, person_id, **change):
-    shown = db.read(erasure.plan, stage.staff, person_id=person_id).digest
-    db.run(erasure.erase, stage.staff, **{"person_id": person_id, "shown": shown, **change})
+    shown = db.read(erasure.preview_erasure, stage.staff, person_id=person_id).digest
+    db.run(erasure.erase_account, stage.staff, **{"person_id": person_id, "shown": shown, **change})
 
 
 def end_seats(stage, person_id):
-    for seat in db.read(lambda session, _act: members.seats_of(session, person_id), stage.staff):
+    for seat in db.read(lambda session, _act: members.list_person_seats(session, person_id), stage.staff):
         db.run(members.end_seat, stage.staff, seat_id=seat.id)
 
 
@@ -223,13 +232,13 @@ def test_an_erased_person_is_found_in_the_evidence_only(stage):
     )
     erase(stage, who)
     assert tables_with(email) == set()
-    assert tables_with("Signatory 0") <= {table for table, _who in inventory.SIGNED} | {
+    assert tables_with("Signatory 0") <= {table for table, _who in inventory.EVIDENCE_COLUMNS} | {
         "authority",
         "message",
     }
     acts = db.read(lambda s, _a: s.execute(sa.text("SELECT act, digest FROM signoff")).all(), stage.staff)
     assert [digest_of(json.loads(act)) for act, _digest in acts] == [digest for _act, digest in acts]
-    assert db.read(lambda s, _a: integrity.check(s, None), stage.staff).problems == ()
+    assert db.read(lambda s, _a: integrity.verify_log(s, None), stage.staff).problems == ()
     with pytest.raises(NotFound):  # it is done once
         erase(stage, who)
 
@@ -272,11 +281,16 @@ def test_earlier_addresses_are_the_persons_too(stage):
             insert(session, "message", recipient=email, context={}, template="x")
         has(session, who, "before@member.example")
         for new in ("shared@member.example", "now@member.example"):
-            token = challenges.issue(
-                session, act, kind=accounts.EMAIL, person_id=who.person_id, valid_for=DAY, data={"email": new}
+            token = challenges.issue_challenge(
+                session,
+                act,
+                kind=accounts.EMAIL_CHALLENGE,
+                person_id=who.person_id,
+                valid_for=DAY,
+                data={"email": new},
             )
             entered = sessions.open_session(session, who, person_id=who.person_id, factors=[])
-            accounts.change_address(session, who, token=token, session_token=entered.token)
+            accounts.confirm_email_change(session, who, token=token, session_token=entered.token)
         has(session, other, "shared@member.example")
 
     def has(session, act, email):
@@ -284,7 +298,7 @@ def test_earlier_addresses_are_the_persons_too(stage):
         session.execute(change, {"id": act.person_id, "email": email})
 
     db.run(rows, who)
-    own = db.read(data_export.gather, who)
+    own = db.read(data_export.export_personal_data, who)
     assert {one["email"] for one in own["invitations"]} == {"before@member.example"}
     end_seats(stage, who.person_id)
     erase(stage, who.person_id)
@@ -303,16 +317,16 @@ def test_who_still_acts_for_a_company_is_not_erased(lite):
         erase(lite, lite.staff.person_id)
     member = make_act(Role.manager, member_id=lite.member_ids[0], at=AT)
     with pytest.raises(Forbidden):
-        db.read(erasure.plan, member, person_id=who)
-    plan = db.read(erasure.plan, lite.staff, person_id=who)
+        db.read(erasure.preview_erasure, member, person_id=who)
+    plan = db.read(erasure.preview_erasure, lite.staff, person_id=who)
     late = make_act(Role.administrator, at=AT, proof=StepUpProof(None, "", AT - timedelta(minutes=6)))
-    with pytest.raises(ProofNeeded):
-        db.run(erasure.erase, late, person_id=who, shown=plan.digest)
+    with pytest.raises(StepUpRequiredError):
+        db.run(erasure.erase_account, late, person_id=who, shown=plan.digest)
 
 
 def test_administrators_are_asked_once_a_day(lite):
     person = lite.signatories[lite.member_ids[0]]
     for _ in range(2):
-        db.run(erasure.ask, person)
+        db.run(erasure.request_erasure, person)
     query = "SELECT count(*) FROM message WHERE template = 'desk/erasure_asked'"
     assert db.read(lambda session, _act: session.scalar(sa.text(query)), person) == 1

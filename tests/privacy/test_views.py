@@ -7,7 +7,7 @@ from pathlib import Path
 from portal import db
 from portal.members import service as members
 from tests.application.small_app import client_of, submit
-from tests.signoffs.stage import set_the_stage
+from tests.signoffs.stage import build_scenario
 
 
 def keep(name, answer):
@@ -17,7 +17,7 @@ def keep(name, answer):
 
 
 def test_what_is_kept_is_asked_for_taken_along_and_erased(app, caplog):
-    stage = set_the_stage(2)
+    stage = build_scenario(2)
     administrator = client_of(app, stage.staff)
     person = stage.signatories[stage.member_ids[0]]
     member, stranger = client_of(app, person), app.test_client()
@@ -53,7 +53,9 @@ def test_what_is_kept_is_asked_for_taken_along_and_erased(app, caplog):
 
     keep("refused", administrator.get(erasing))
     assert "The person still has a seat." in administrator.get(erasing).text
-    for seat in db.read(lambda session, _act: members.seats_of(session, person.person_id), stage.staff):
+    for seat in db.read(
+        lambda session, _act: members.list_person_seats(session, person.person_id), stage.staff
+    ):
         db.run(members.end_seat, stage.staff, seat_id=seat.id)
     page = administrator.get(erasing)
     keep("erase", page)

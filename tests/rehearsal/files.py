@@ -62,7 +62,7 @@ def rehearse(
     approve: int | None = None, order: str = "gojuon",
 ) -> bool:  # fmt: skip
     """Run the rehearsal in this process."""
-    return runner.rehearse(
+    return runner.run_rehearsal(
         given.members, works or given.works, given.out,
         brief=brief, quorum_rule=quorum, approve=approve, order=order, make_worker=make_worker, language="en",
     )  # fmt: skip

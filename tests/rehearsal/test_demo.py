@@ -14,7 +14,7 @@ from portal.core.actor import system_actor
 from portal.core.errors import PortalError
 from portal.core.permissions import Role
 from portal.identity import service as identity
-from portal.letters.installation import Installation, open_house
+from portal.letters.installation import Installation, open_installation
 from portal.members import service as members
 from portal.notifications import delivery, mailer
 from portal.rehearsal import demo, scenario
@@ -30,8 +30,8 @@ EXAMPLE_MEMBERS = tomllib.loads((EXAMPLE / "association.toml").read_text(encodin
 @pytest.fixture
 def house(tmp_path, database):
     settings = Settings(data_dir=tmp_path / "data", database_url="", secret_key="k" * 32, demo=True)
-    mailer.configure(delivery.mailer_for(settings))
-    return open_house(settings)
+    mailer.configure_mailer(delivery.create_mailer(settings))
+    return open_installation(settings)
 
 
 def everything(database: db.Database) -> dict[str, int]:
@@ -43,35 +43,37 @@ def everything(database: db.Database) -> dict[str, int]:
 
 
 def test_it_is_filled_once_and_says_each_time_how_to_sign_in(house: Installation, database):
-    lines = demo.ensure(datetime.now(UTC), house)
+    lines = demo.ensure_demo_data(datetime.now(UTC), house)
     before = everything(database)
     assert before["member"] == len(EXAMPLE_MEMBERS)
     assert before["signoff"] > 0
-    assert demo.ensure(datetime.now(UTC), house) == lines
+    assert demo.ensure_demo_data(datetime.now(UTC), house) == lines
     assert everything(database) == before
 
     buttons, ordinary = lines
     assert "http://localhost:8000/sign-in" in buttons
     for detail in (demo.STAFF_EMAIL, scenario.PASSWORD, "http://localhost:8000/inbox/authenticator"):
         assert detail in ordinary
-    assert "デモ用ユーザー" in demo.ensure(datetime.now(UTC), house, language="ja")[0]
+    assert "デモ用ユーザー" in demo.ensure_demo_data(datetime.now(UTC), house, language="ja")[0]
     behind_proxy = replace(house, settings=replace(house.settings, trusted_proxies=1))
-    (warning,) = demo.ensure(datetime.now(UTC), behind_proxy)
+    (warning,) = demo.ensure_demo_data(datetime.now(UTC), behind_proxy)
     assert "RENSHO_TRUSTED_PROXIES" in warning
 
     users = db.read(demo.list_sign_in_users, system_actor(datetime.now(UTC)))
     roles = {user.email: sign_in(user.email, scenario.PASSWORD) for user in users}
     assert Role.case_manager in roles[demo.STAFF_EMAIL]
     assert Role.officer in roles[demo.OFFICER_EMAIL]
-    assert all(Role.signatory in roles[address] for address in demo.SHOWN)
+    assert all(Role.signatory in roles[address] for address in demo.FEATURED_EMAILS)
 
 
 def sign_in(address: str, password: str) -> frozenset[Role]:
     """The roles of the seat this person acts from after signing in."""
     act = system_actor(datetime.now(UTC))
     step = identity.sign_in(act, email=address, password=password)
-    code = next(one.code for one in db.read(identity.codes_of_now, act) if one.email == address)
-    signed_in = identity.take_second_step(act, token=step.token, answer=identity.Answer(code=code or ""))
+    code = next(one.code for one in db.read(identity.list_demo_codes, act) if one.email == address)
+    signed_in = identity.complete_second_step(
+        act, token=step.token, answer=identity.SubmittedCredentials(code=code or "")
+    )
     view = db.read(lambda session, _act: identity.load_session(session, signed_in.token, act.at), act)
     assert view is not None
     seat, _ = db.read(
@@ -82,21 +84,21 @@ def sign_in(address: str, password: str) -> frozenset[Role]:
 
 
 def test_the_vote_is_half_way_and_everybody_is_where_the_example_says(house: Installation):
-    campaign_id = demo.fill(datetime.now(UTC), house)
+    campaign_id = demo.create_demo_data(datetime.now(UTC), house)
     staff = make_act(Role.case_manager, Role.auditor)
     states = {row["names"]["en"]: row["state"] for row in EXAMPLE_MEMBERS}
     wanted = Counter(states.values())
     assert min(wanted[state] for state in ("signed", "declined", "submitted", "joined", "invited")) > 0
 
-    taking_part = db.read(lambda session, _act: campaigns.participants(session, campaign_id), staff)
+    taking_part = db.read(lambda session, _act: campaigns.list_participants(session, campaign_id), staff)
     name_of = {one.id: one.names["en"] for one in db.read(members.list_members, staff)}
     joined = {name_of[one.member_id] for one in taking_part if one.state == "joined"}
     assert joined == {name for name, state in states.items() if state != "invited"}
 
-    (round_,) = db.read(signoffs.rounds_of_campaign, staff, campaign_id=campaign_id)
+    (round_,) = db.read(signoffs.list_campaign_rounds, staff, campaign_id=campaign_id)
     assert round_.state == "open"
     assert round_.deadline > staff.at
-    verdict = db.read(lambda session, act: signoffs.verdict(session, round_.id, act.at), staff)
+    verdict = db.read(lambda session, act: signoffs.get_verdict(session, round_.id, act.at), staff)
     assert not verdict.reached
     assert verdict.missing
     assert (verdict.tally.approved, verdict.tally.declined) == (wanted["signed"], wanted["declined"])
@@ -104,14 +106,15 @@ def test_the_vote_is_half_way_and_everybody_is_where_the_example_says(house: Ins
         name_of[one.member_id]
         for one in taking_part
         if db.read(
-            lambda session, _act, one=one: works.latest_submission(session, campaign_id, one.member_id), staff
+            lambda session, _act, one=one: works.get_latest_submission(session, campaign_id, one.member_id),
+            staff,
         )
     }
     assert given == {name for name, state in states.items() if state in {"signed", "declined", "submitted"}}
 
 
 def test_who_has_nobody_on_the_portal_yet_can_still_accept(house: Installation):
-    demo.fill(datetime.now(UTC), house)
+    demo.create_demo_data(datetime.now(UTC), house)
     staff = make_act(Role.case_manager)
     waiting = [
         one
@@ -143,7 +146,7 @@ def add_user_with_a_demo_address() -> None:
 
 def add_disabled_user() -> None:
     person_id = create_account("real@association.example", password=OWN_PASSWORD, demo_authenticator=False)
-    db.run(identity.disable, now(), person_id=person_id)
+    db.run(identity.disable_account, now(), person_id=person_id)
 
 
 def add_user_then_demo_account() -> None:
@@ -167,7 +170,7 @@ def test_a_real_installation_is_refused_and_left_unchanged(house: Installation, 
     add_real_data()
     before = everything(database)
     with pytest.raises(PortalError) as refusal:
-        demo.ensure(datetime.now(UTC), house)
+        demo.ensure_demo_data(datetime.now(UTC), house)
     for language in ("en", "ja"):
         assert str(house.settings.data_dir) in refusal.value.sentence.render(language)
         assert "RENSHO_DATA" in refusal.value.sentence.render(language)
@@ -181,7 +184,7 @@ def test_a_demo_is_still_recognised_after_a_visitor_changed_it(house: Installati
     create_account(demo.STAFF_EMAIL, **change)
     add_user()
     before = everything(database)
-    assert "/sign-in" in demo.ensure(datetime.now(UTC), house)[0]
+    assert "/sign-in" in demo.ensure_demo_data(datetime.now(UTC), house)[0]
     assert everything(database) == before
 
 
@@ -189,7 +192,7 @@ def test_the_warning_names_enabled_accounts_with_the_published_password(house: I
     add_user_with_a_demo_address()
     assert demo.check_demo_accounts(now()) is None
 
-    create_account(demo.SHOWN[0], password=OWN_PASSWORD)
+    create_account(demo.FEATURED_EMAILS[0], password=OWN_PASSWORD)
     exposed = {
         demo.OFFICER_EMAIL: create_account(demo.OFFICER_EMAIL, demo_authenticator=False),
         "renamed@alliance.example": create_account("renamed@alliance.example"),
@@ -200,5 +203,5 @@ def test_the_warning_names_enabled_accounts_with_the_published_password(house: I
     assert all("rensho person disable EMAIL" in warning.render(language) for language in ("en", "ja"))
 
     for person_id in exposed.values():
-        db.run(identity.disable, now(), person_id=person_id)
+        db.run(identity.disable_account, now(), person_id=person_id)
     assert demo.check_demo_accounts(now()) is None

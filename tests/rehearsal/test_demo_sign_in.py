@@ -24,12 +24,12 @@ from portal.signoffs import service as signoffs
 from tests.application import html_checks
 from tests.application.small_app import small_app, submit
 from tests.conftest import make_act
-from tests.support.sessions import ask_for_proofs, client_for, with_an_app
+from tests.support.sessions import client_for, ensure_authenticator, restore_step_up
 
 USERS = [
     demo.STAFF_EMAIL,
     demo.OFFICER_EMAIL,
-    *demo.SHOWN,
+    *demo.FEATURED_EMAILS,
     "aoi@midorinomori.example",
     "seun@northlight.example",
 ]
@@ -46,7 +46,7 @@ EVERYTHING = INBOX | {"buttons", "button route", "codes", "codes link on inbox",
 def app(tmp_path: Path, sqlite_database: db.Database) -> Iterator[Flask]:
     """Return an empty installation in demo mode, with real identity checks."""
     with small_app(tmp_path, sqlite_database, demo=True) as application:
-        ask_for_proofs(application)
+        restore_step_up(application)
         yield application
 
 
@@ -59,9 +59,9 @@ def create_account(email: str, *, password: str = scenario.PASSWORD, demo_authen
         identity.create_person, now(), email=email, name="試験 花子", language="ja", password=password
     )
     if demo_authenticator:
-        db.run(identity.give_app, now(), person_id=person.id)
+        db.run(identity.enrol_demo_authenticator, now(), person_id=person.id)
     else:
-        with_an_app(person.id)
+        ensure_authenticator(person.id)
     return person.id
 
 
@@ -165,11 +165,11 @@ def test_button_needs_a_csrf_token(app):
 def test_only_the_listed_demo_accounts_can_be_used(app):
     create_account(demo.STAFF_EMAIL, demo_authenticator=False)  # a real user with the same address
     create_account(demo.OFFICER_EMAIL, password=OWN_PASSWORD)
-    db.run(identity.disable, now(), person_id=create_account(demo.SHOWN[0]))
-    create_account(demo.SHOWN[1])
+    db.run(identity.disable_account, now(), person_id=create_account(demo.FEATURED_EMAILS[0]))
+    create_account(demo.FEATURED_EMAILS[1])
     create_account("iris@alliance.example")  # a demo account without a button
     client = app.test_client()
-    assert list_buttons(client.get("/sign-in").text) == [demo.SHOWN[1]]
+    assert list_buttons(client.get("/sign-in").text) == [demo.FEATURED_EMAILS[1]]
     for email in (*USERS[:3], "iris@alliance.example", "nobody@alliance.example", ""):
         assert click_button(client, email).status_code == 404, email
     assert load_session(client) is None
@@ -245,14 +245,15 @@ def test_identity_check_that_needs_a_code_links_to_the_codes(app):
 
 def act_as(email: str) -> Actor:
     seats = db.read(
-        lambda session, _act: members.seats_of(session, identity.find_person(session, email).id), now()
+        lambda session, _act: members.list_person_seats(session, identity.find_person(session, email).id),
+        now(),
     )
-    return scenario.acting(seats[0], datetime.now(UTC))
+    return scenario.actor_for_seat(seats[0], datetime.now(UTC))
 
 
 def test_newcomer_approves_countersigns_and_issues_without_typing_credentials(app):
-    campaign_id = demo.fill(datetime.now(UTC), app.extensions["rensho-house"])
-    (vote,) = db.read(signoffs.rounds_of_campaign, make_act(Role.case_manager), campaign_id=campaign_id)
+    campaign_id = demo.create_demo_data(datetime.now(UTC), app.extensions["rensho-house"])
+    (vote,) = db.read(signoffs.list_campaign_rounds, make_act(Role.case_manager), campaign_id=campaign_id)
     client = app.test_client()
     assert list_buttons(client.get("/sign-in").text) == USERS
 

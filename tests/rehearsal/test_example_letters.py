@@ -2,17 +2,17 @@
 
 import pytest
 
-from portal.drafting.composition.clauses import library, usable
-from portal.drafting.composition.composer import compose
-from portal.drafting.text.document import problems
-from portal.drafting.wizard.steps import EXAMPLES
-from portal.help.guide_builder import identifier
+from portal.drafting.composition.clauses import check_clause_usable, load_builtin_clauses
+from portal.drafting.composition.composer import compose_draft
+from portal.drafting.text.document import find_document_errors
+from portal.drafting.wizard.steps import EXAMPLE_BRIEFS
+from portal.help.guide_builder import read_pdf_identifier
 from portal.letters.pdf.labels import REHEARSAL_STAMP
 from portal.rehearsal import example_letters
-from portal.rehearsal.inputs import example_association
-from tests.lib.pdf.poppler import squeezed, text_of
+from portal.rehearsal.inputs import load_example_association
+from tests.lib.pdf.poppler import extract_pdf_text, strip_whitespace
 
-NAMES = example_association()["association"]["names"]
+NAMES = load_example_association()["association"]["names"]
 LAW = {
     "jp": ("Copyright Act (Act No. 48 of 1970)", "著作権法（昭和45年法律第48号）"),
     "eu": ("Directive (EU) 2019/790", "指令(EU) 2019/790"),
@@ -30,12 +30,12 @@ def words(document, language, *sections):
     )
 
 
-@pytest.mark.parametrize("law", list(EXAMPLES))
+@pytest.mark.parametrize("law", list(EXAMPLE_BRIEFS))
 def test_an_example_has_all_five_elements_in_both_languages(law):
     """Each says who writes for whom; one product, with examples; the law; the other side's frame; demands and talks."""
-    brief = example_letters.brief_of(law)
-    document = compose(brief, NAMES, on=example_letters.DAY).document
-    assert problems(document) == ()
+    brief = example_letters.load_example_brief(law)
+    document = compose_draft(brief, NAMES, on=example_letters.DAY).document
+    assert find_document_errors(document) == ()
     assert not brief.coalition.categories  # the fields are said once: of the association's members
     assert brief.coalition.flagships
     assert any(fact.exhibits for fact in brief.facts)
@@ -55,20 +55,22 @@ def test_an_example_has_all_five_elements_in_both_languages(law):
             assert demand.deadline is None or demand.deadline.weekday() < 5
 
 
-@pytest.mark.parametrize("law", list(EXAMPLES))
+@pytest.mark.parametrize("law", list(EXAMPLE_BRIEFS))
 def test_an_example_cites_only_what_is_verified(law):
-    origins = compose(example_letters.brief_of(law), NAMES, on=example_letters.DAY).origins
-    used = {clause.id: clause for clause in library() if clause.id in origins.values()}
+    origins = compose_draft(example_letters.load_example_brief(law), NAMES, on=example_letters.DAY).origins
+    used = {clause.id: clause for clause in load_builtin_clauses() if clause.id in origins.values()}
     assert {one for one in origins.values() if one} == set(used)
-    assert all(one.verified_on and usable(one, example_letters.DAY) is None for one in used.values())
+    assert all(
+        one.verified_on and check_clause_usable(one, example_letters.DAY) is None for one in used.values()
+    )
 
 
-@pytest.mark.parametrize("law", list(EXAMPLES))
+@pytest.mark.parametrize("law", list(EXAMPLE_BRIEFS))
 def test_the_committed_letter_is_made_from_the_brief_and_clauses_of_today(law):
     committed = (example_letters.FOLDER / f"{law}.pdf").read_bytes()
-    made = example_letters.make(law)
-    assert identifier(made)
-    assert identifier(made) == identifier(committed), (
+    made = example_letters.render_example_letter(law)
+    assert read_pdf_identifier(made)
+    assert read_pdf_identifier(made) == read_pdf_identifier(committed), (
         f"docs/examples/{law}.pdf is outdated; run make examples"
     )
 
@@ -76,9 +78,9 @@ def test_the_committed_letter_is_made_from_the_brief_and_clauses_of_today(law):
 @pytest.mark.integration
 def test_another_day_makes_another_letter_and_every_page_is_stamped(monkeypatch):
     """The check above would notice; and nobody can take the example for a letter."""
-    made = example_letters.make("eu")
-    text = text_of(made)
+    made = example_letters.render_example_letter("eu")
+    text = extract_pdf_text(made)
     assert text.count("\f") <= text.count(REHEARSAL_STAMP)
-    assert squeezed("among them Studio Éclair d'Étoile SAS") in squeezed(text)
+    assert strip_whitespace("among them Studio Éclair d'Étoile SAS") in strip_whitespace(text)
     monkeypatch.setattr(example_letters, "DAY", example_letters.DAY.replace(day=19))
-    assert identifier(example_letters.make("eu")) != identifier(made)
+    assert read_pdf_identifier(example_letters.render_example_letter("eu")) != read_pdf_identifier(made)

@@ -13,14 +13,14 @@ from types import SimpleNamespace
 import pytest
 
 from portal import db
-from portal.core.digest import canonical
+from portal.core.digest import canonical_json
 from portal.core.errors import Conflict, ValidationError
-from portal.letters.pdf.letter import letter_pdf
+from portal.letters.pdf.letter import render_letter_pdf
 from portal.letters.verification.verifier import verify_bytes
 from portal.notifications import mailer
 from portal.rehearsal.inputs import EXAMPLE
 from tests.cli.runner import run_command
-from tests.lib.pdf.poppler import tool
+from tests.lib.pdf.poppler import require_program
 from tests.rehearsal.files import (
     ALL_FILES,
     EDITIONS,
@@ -36,11 +36,15 @@ pytestmark = pytest.mark.usefixtures("verify_in_process")
 
 
 def text_of(pdf: Path) -> str:
-    return subprocess.run([tool("pdftotext"), pdf, "-"], capture_output=True, text=True, check=True).stdout
+    return subprocess.run(
+        [require_program("pdftotext"), pdf, "-"], capture_output=True, text=True, check=True
+    ).stdout
 
 
 def signatures_of(pdf: Path) -> str:
-    return subprocess.run([tool("pdfsig"), "-nocert", pdf], capture_output=True, text=True, check=True).stdout
+    return subprocess.run(
+        [require_program("pdfsig"), "-nocert", pdf], capture_output=True, text=True, check=True
+    ).stdout
 
 
 def record_of(out: Path, edition: str) -> dict:
@@ -124,7 +128,7 @@ def test_everything_says_that_it_is_a_rehearsal(out, edition):
 def reason_of(pdf: Path) -> str:
     """The signature's reason, as a reader of PDF files that is not ours finds it."""
     shown = subprocess.run(
-        [tool("qpdf"), "--json=2", "--json-key=qpdf", pdf], capture_output=True, check=True
+        [require_program("qpdf"), "--json=2", "--json-key=qpdf", pdf], capture_output=True, check=True
     ).stdout
     objects = json.loads(shown)["qpdf"][1].values()
     (seal,) = [
@@ -160,7 +164,7 @@ def test_the_files_beside_the_letter_are_the_ones_in_it(out, edition):
     pdf = out / f"letter.{edition}.pdf"
     for name in (f"record.{edition}.json", f"schedule.{edition}.csv"):
         shown = subprocess.run(
-            [tool("qpdf"), f"--show-attachment={name}", pdf], capture_output=True, check=True
+            [require_program("qpdf"), f"--show-attachment={name}", pdf], capture_output=True, check=True
         )
         assert shown.stdout == (out / name).read_bytes()
     assert (
@@ -378,7 +382,7 @@ def test_a_letter_that_cannot_be_made_is_no_success(given, monkeypatch):
     def fails(*_):
         raise ValueError("No typeface here has the character U+1F3AC of “A film”.")
 
-    monkeypatch.setattr("portal.letters.issuance.service.letter_pdf", fails)
+    monkeypatch.setattr("portal.letters.issuance.service.render_letter_pdf", fails)
     with pytest.raises(Conflict, match=r"The letter cannot be made: No typeface .* of “A film”"):
         rehearse(given)
     assert not given.out.exists()
@@ -409,10 +413,10 @@ def test_a_full_disk_leaves_what_was_there(out, given, monkeypatch):
 
 def test_the_installation_in_use_stays_in_use(given, sqlite_database):
     mine = mailer.Mailer(None, "a@b.example", "http://localhost", "k" * 32)
-    mailer.configure(mine)
+    mailer.configure_mailer(mine)
     assert rehearse(given, order="alphabetical")
-    assert db.current() is sqlite_database
-    assert mailer.current() is mine
+    assert db.get_database() is sqlite_database
+    assert mailer.get_mailer() is mine
     assert record_of(given.out, "public")["order"]["rule"] == "alphabetical"
 
 
@@ -532,9 +536,9 @@ def test_the_catalogues_letter_is_accepted_and_a_copy_with_one_byte_changed_or_m
 
     def render(projection, schedule: bytes, pictures) -> bytes:
         """The layout, once for each record: it is a pure function, and most copies have the genuine one."""
-        key = (canonical(dict(projection)), schedule, *(one.digest for one in pictures))
+        key = (canonical_json(dict(projection)), schedule, *(one.digest for one in pictures))
         if key not in made:
-            made[key] = letter_pdf(projection, schedule, pictures)
+            made[key] = render_letter_pdf(projection, schedule, pictures)
         return made[key]
 
     def is_genuine(changed: bytes) -> bool:

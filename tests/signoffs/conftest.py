@@ -3,7 +3,7 @@
 import pytest
 
 from portal.works import service as works
-from tests.signoffs.stage import set_the_stage
+from tests.signoffs.stage import build_scenario
 
 
 @pytest.fixture
@@ -11,10 +11,10 @@ def stage_of(monkeypatch):
     """Return a factory that builds a `SignoffScenario` in the current database."""
 
     def make(count=3, **kw):
-        stage = set_the_stage(count, **kw)
+        stage = build_scenario(count, **kw)
         monkeypatch.setattr(
             works,
-            "latest_submission",
+            "get_latest_submission",
             lambda _session, _campaign, member_id: stage.submissions.get(member_id),
         )
         return stage

@@ -12,7 +12,7 @@ from portal.core.digest import digest_bytes, digest_of
 from portal.core.ids import new_id
 from portal.core.permissions import Role
 from portal.drafting import service as drafting
-from portal.drafting.composition.brief import read_toml
+from portal.drafting.composition.brief import brief_from_toml
 from portal.drafting.wizard import examples
 from portal.evidence import service as evidence
 from portal.identity import service as identity
@@ -20,11 +20,11 @@ from portal.members import service as members
 from portal.signoffs import service as signoffs
 from portal.signoffs.receipts.document import DisplayedDigests
 from tests.conftest import make_act
-from tests.support.db_snapshots import filled
+from tests.support.db_snapshots import fill_or_restore
 
 AT = datetime(2026, 11, 21, 9, tzinfo=UTC)
 DEADLINE = AT + timedelta(days=14)
-EXAMPLE = examples.example("brief.toml", max(AT.date(), datetime.now(UTC).date()))
+EXAMPLE = examples.load_example_brief("brief.toml", max(AT.date(), datetime.now(UTC).date()))
 DUE = re.search(r"^deadline = (\S+)$", EXAMPLE, re.MULTILINE)[1]
 """The due date of the letter's demands. It must be in the future by wall time, which the pages use."""
 LATER = (date.fromisoformat(DUE) + timedelta(weeks=4)).isoformat()
@@ -34,7 +34,7 @@ CONSENTS = {"text": True, "mandate": True, "naming": "public", "listing": "publi
 
 
 @dataclass
-class Stage:
+class SignoffScenario:
     """A test campaign and helpers for acting on it. ``submissions`` stubs `portal.works`, by member id."""
 
     staff: Actor
@@ -70,7 +70,7 @@ class Stage:
     def sign(self, member, decision="approve", *, key=None, at=None, shown=None, consents=None, **kw):
         member_id = self.member_ids[member] if isinstance(member, int) else member
         return db.run(
-            signoffs.sign,
+            signoffs.submit_signoff,
             self.at(self.signatories[member_id], at),
             round_id=self.round.id,
             decision=decision,
@@ -82,7 +82,7 @@ class Stage:
 
     def withdraw(self, member, *, key=None, at=None):
         act = self.at(self.signatories[self.member_ids[member]], at)
-        return db.run(signoffs.withdraw, act, round_id=self.round.id, key=key or new_id())
+        return db.run(signoffs.withdraw_signoff, act, round_id=self.round.id, key=key or new_id())
 
     def carry(self, *who):
         for member in who or range(len(self.member_ids)):
@@ -92,7 +92,7 @@ class Stage:
 
     def countersign(self, officer=0):
         return db.run(
-            signoffs.countersign,
+            signoffs.countersign_letter,
             self.officers[officer],
             round_id=self.round.id,
             revision_digest=self.round.revision_digest,
@@ -103,7 +103,7 @@ class Stage:
         return db.run(signoffs.freeze_for_issue, self.staff, letter_id=self.letter_id)
 
     def publish(self, note="A change.", change=None):
-        copy = db.read(drafting.working_copy, self.staff, letter_id=self.letter_id)
+        copy = db.read(drafting.get_working_copy, self.staff, letter_id=self.letter_id)
         if change:
             texts = {code: change(code, draft.text) for code, draft in copy.items()}
             versions = {code: draft.version for code, draft in copy.items()}
@@ -111,7 +111,7 @@ class Stage:
                 drafting.save_texts, self.staff, letter_id=self.letter_id, texts=texts, versions=versions
             )
         return db.run(
-            drafting.publish,
+            drafting.publish_revision,
             self.staff,
             letter_id=self.letter_id,
             versions={code: draft.version for code, draft in copy.items()},
@@ -127,29 +127,29 @@ class Stage:
         return act if when is None else replace(act, at=when, proof=StepUpProof(None, "", when))
 
 
-def letters_alone():
+def new_alphabetic_id():
     """Return a unique id without digits, so that a search for a number cannot match it by chance."""
     return new_id().translate(str.maketrans("0123456789", "ghijklmnop"))
 
 
-def submission(count=3, number=1, state="submitted"):
+def make_submission(count=3, number=1, state="submitted"):
     submission_id = new_id()
     return SimpleNamespace(
         id=submission_id, number=number, digest=digest_of([submission_id, count]), count=count, state=state
     )
 
 
-def set_the_stage(count=3, officers=2, at=AT):
+def build_scenario(count=3, officers=2, at=AT):
     """Build an association, *count* members with a signatory each, their campaign and revision 1."""
-    return filled(("signoffs", count, officers, at), lambda: _set(count, officers, at))
+    return fill_or_restore(("signoffs", count, officers, at), lambda: _build_scenario(count, officers, at))
 
 
-def _set(count, officers, at):
+def _build_scenario(count, officers, at):
     system = system_actor(at)
 
     def person(session, act, name):
         return identity.create_person(
-            session, act, email=f"{letters_alone()}@example.example", name=name, language="en"
+            session, act, email=f"{new_alphabetic_id()}@example.example", name=name, language="en"
         )
 
     def make(session, act):
@@ -191,27 +191,29 @@ def _set(count, officers, at):
         return make_act(*STAFF, person_id=staff.id, at=at), chiefs, ids, signatories
 
     staff, chiefs, ids, signatories = db.run(make, system)
-    stage = Stage(staff, chiefs, ids, signatories)
+    stage = SignoffScenario(staff, chiefs, ids, signatories)
 
-    stage.campaign_id, stage.letter_id = db.run(begin_campaign, staff, member_ids=ids)
+    stage.campaign_id, stage.letter_id = db.run(create_test_campaign, staff, member_ids=ids)
     for member_id in ids:
-        db.run(campaigns.answer, system, campaign_id=stage.campaign_id, member_id=member_id, join=True)
-        stage.submissions[member_id] = submission()
+        db.run(
+            campaigns.answer_invitation, system, campaign_id=stage.campaign_id, member_id=member_id, join=True
+        )
+        stage.submissions[member_id] = make_submission()
     stage.publish("First version.")
     return stage
 
 
-def begin_campaign(session, act, *, member_ids, brief=None):
+def create_test_campaign(session, act, *, member_ids, brief=None):
     """Create a campaign that invites *member_ids*, with the brief's exhibits and unpublished letter."""
-    campaign = campaigns.create(
+    campaign = campaigns.create_campaign(
         session, act, title={"en": "Fable Video 2", "ja": "Fable Video 2"},
         addressee={"names": {"en": "Example Motion Labs, Inc.", "ja": "Example Motion Labs, Inc."}},
         summary={"en": "A case.", "ja": "ある案件。"},
     )  # fmt: skip
     campaigns.invite_members(session, act, campaign_id=campaign.id, member_ids=member_ids)
-    brief = brief or read_toml(EXAMPLE.encode())
+    brief = brief or brief_from_toml(EXAMPLE.encode())
     for exhibit in brief.exhibits:
-        evidence.add(
+        evidence.add_exhibit(
             session, act, campaign_id=campaign.id, title=exhibit.title, captured_at=exhibit.captured_at,
             data=str(exhibit.number).encode(), file_name="clip.txt", files=SimpleNamespace(put=digest_bytes),
         )  # fmt: skip

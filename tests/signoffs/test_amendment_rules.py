@@ -7,7 +7,14 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from portal.signoffs.amendment_rules import AmendmentView, Answer, AnswerValidity, bearing, course, since
+from portal.signoffs.amendment_rules import (
+    AmendmentView,
+    AnswerTerms,
+    AnswerValidity,
+    compute_approval_timeline,
+    get_answer_validity,
+    list_amendments_since,
+)
 
 AT = datetime(2026, 11, 21, 9, tzinfo=UTC)
 WINDOW = timedelta(hours=48)
@@ -51,14 +58,14 @@ DURING = AT + timedelta(hours=25)
     ],
 )
 def test_what_an_answer_is_worth_after_corrections(texts, signed, corrections, objected, at, expected):
-    assert bearing(Answer(signed, corrections, objected), chain(texts), at) is expected
+    assert get_answer_validity(AnswerTerms(signed, corrections, objected), chain(texts), at) is expected
 
 
 def test_the_time_to_object_ends_to_the_microsecond():
     (one,) = made = chain("AB")
-    answer, tick = Answer("A", corrections=True), timedelta(microseconds=1)
-    assert bearing(answer, made, one.object_until - tick) is AnswerValidity.waits
-    assert bearing(answer, made, one.object_until) is AnswerValidity.counts
+    answer, tick = AnswerTerms("A", corrections=True), timedelta(microseconds=1)
+    assert get_answer_validity(answer, made, one.object_until - tick) is AnswerValidity.waits
+    assert get_answer_validity(answer, made, one.object_until) is AnswerValidity.counts
 
 
 @given(st.text("ABCD", min_size=1, max_size=8), st.integers(0, 400), st.booleans(), st.data())
@@ -66,13 +73,13 @@ def test_nobody_is_counted_for_a_text_without_having_signed_or_allowed_it(texts,
     made, at = chain(texts), AT + timedelta(hours=hours)
     signed = data.draw(st.sampled_from(texts))
     objected = data.draw(st.frozensets(st.sampled_from([one.id for one in made]))) if made else frozenset()
-    found = bearing(Answer(signed, corrections, objected), made, at)
-    between = since(signed, made)
+    found = get_answer_validity(AnswerTerms(signed, corrections, objected), made, at)
+    between = list_amendments_since(signed, made)
     assert (found is AnswerValidity.counts) == (
         signed == texts[-1]
         or (corrections and all(one.id not in objected and at >= one.object_until for one in between))
     )
-    later = bearing(Answer(signed, corrections, objected), made, at + timedelta(hours=1))
+    later = get_answer_validity(AnswerTerms(signed, corrections, objected), made, at + timedelta(hours=1))
     if found is not AnswerValidity.waits:
         assert later is found  # time alone only ends the waiting
 
@@ -80,14 +87,14 @@ def test_nobody_is_counted_for_a_text_without_having_signed_or_allowed_it(texts,
 def test_the_course_of_the_approvals_ends_as_they_are_counted():
     (one,) = made = chain("AB")
     hour = timedelta(hours=1)
-    allowed, careful = Answer("A", corrections=True), Answer("A", corrections=False)
+    allowed, careful = AnswerTerms("A", corrections=True), AnswerTerms("A", corrections=False)
     acts = [
         (AT + 2 * hour, "b", careful), (AT + hour, "a", allowed), (AT + 3 * hour, "c", allowed),
-        (AT + 4 * hour, "c", None), (one.at + hour, "b", Answer("B", corrections=False)),
+        (AT + 4 * hour, "c", None), (one.at + hour, "b", AnswerTerms("B", corrections=False)),
     ]  # fmt: skip
-    assert [number for _, number in course(acts, (), LATE)] == [1, 2, 3, 2, 2]
-    assert course(acts, made, LATE) == (
+    assert [number for _, number in compute_approval_timeline(acts, (), LATE)] == [1, 2, 3, 2, 2]
+    assert compute_approval_timeline(acts, made, LATE) == (
         (AT + hour, 1), (AT + 2 * hour, 2), (AT + 3 * hour, 3), (AT + 4 * hour, 2),
         (one.at, 0), (one.at + hour, 1), (one.object_until, 2),
     )  # fmt: skip
-    assert course(acts, made, one.object_until - hour)[-1] == (one.at + hour, 1)
+    assert compute_approval_timeline(acts, made, one.object_until - hour)[-1] == (one.at + hour, 1)

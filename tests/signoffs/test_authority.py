@@ -15,7 +15,7 @@ from portal.members import service as members
 from portal.signoffs import service as signoffs
 from tests.conftest import make_act
 from tests.members.conftest import PDF as DOCUMENT
-from tests.members.conftest import STORE, basis
+from tests.members.conftest import STORE, make_basis
 from tests.signoffs.stage import AT
 from tests.signoffs.test_races import at_once
 
@@ -29,7 +29,7 @@ def signed_for(stage):
 
 def seat_of(stage, member=0):
     (seat,) = db.read(
-        lambda s, _a: members.live_seats(s, stage.member_ids[member], Role.signatory), stage.staff
+        lambda s, _a: members.list_active_seats(s, stage.member_ids[member], Role.signatory), stage.staff
     )
     return seat
 
@@ -46,8 +46,8 @@ def renewed(stage, inbox_act, **more):
     """Claimed by a manager of company 0 with a document, verified by staff."""
     seat = seat_of(stage)
     claim = db.run(
-        members.claim_authority, inbox_act, seat_id=seat.id, basis=basis(**more), files=STORE,
-        uploads=[members.Upload("poa.pdf", DOCUMENT)],
+        members.claim_authority, inbox_act, seat_id=seat.id, basis=make_basis(**more), files=STORE,
+        uploads=[members.EvidenceUpload("poa.pdf", DOCUMENT)],
     )  # fmt: skip
     return db.run(members.verify_authority, stage.staff, claim_id=claim.id, shown=claim.digest)
 
@@ -79,7 +79,7 @@ def test_what_was_signed_stays_when_the_authority_and_the_person_go(signed_for):
     before = receipt.document
     withdraw(signed_for, standing_claim(signed_for))
     db.run(members.end_seat, signed_for.staff, seat_id=_seat_id(signed_for))
-    again = db.read(signoffs.receipt, signed_for.staff, signoff_id=receipt.signoff.id)
+    again = db.read(signoffs.get_receipt, signed_for.staff, signoff_id=receipt.signoff.id)
     assert again.document == before
     assert again.document["act"]["evidence"]["person"]["name"] == "Signatory 0"
     assert again.document["act"]["evidence"]["authority_record"]["verified_by"] == ""
@@ -88,12 +88,13 @@ def test_what_was_signed_stays_when_the_authority_and_the_person_go(signed_for):
     )
     assert stand[signed_for.member_ids[0]].approves
     assert (
-        db.read(lambda s, act: signoffs.tally(s, signed_for.round.id, act.at), signed_for.staff).approved == 1
+        db.read(lambda s, act: signoffs.get_tally(s, signed_for.round.id, act.at), signed_for.staff).approved
+        == 1
     )
 
 
 def _seat_id(stage):
-    with db.current().readers() as session:
+    with db.get_database().readers() as session:
         return session.scalar(sa.text("SELECT id FROM seat WHERE member_id = :m"), {"m": stage.member_ids[0]})
 
 
@@ -124,7 +125,7 @@ def test_nor_under_another_name(signed_for):
 
 def test_an_officer_without_authority_countersigns_nothing(signed_for):
     signed_for.carry(0, 1)
-    (first, _) = db.read(lambda s, _a: members.live_seats(s, None, Role.officer), signed_for.staff)
+    (first, _) = db.read(lambda s, _a: members.list_active_seats(s, None, Role.officer), signed_for.staff)
     claim = db.read(members.get_claim, signed_for.staff, claim_id=first.standing.id)
     withdraw(signed_for, claim)
     with pytest.raises(Forbidden):
@@ -137,7 +138,7 @@ def _countersigned(stage):
     from portal.signoffs.models import Countersignature
 
     stage.countersign(1)
-    with db.current().readers() as session:
+    with db.get_database().readers() as session:
         return session.scalars(sa.select(Countersignature)).one().act["evidence"]
 
 
@@ -151,7 +152,7 @@ def test_signing_and_withdrawing_at_once(signed_for):
     )
     placed = [one for one in results if isinstance(one, signoffs.ReceiptView)]
     assert all(isinstance(one, Forbidden) for one in results if isinstance(one, PortalError))
-    with db.current().readers() as session:
+    with db.get_database().readers() as session:
         kinds = list(session.scalars(sa.text("SELECT kind FROM log_entry ORDER BY position")))
     assert kinds.count("signoffs:signoff:placed") == len(placed)
     after = kinds[kinds.index("members:authority:withdrawn") :]
@@ -179,18 +180,18 @@ def test_a_withdrawal_waits_for_the_act_that_was_there_before(signed_for, monkey
     withdraw(signed_for, claim)
     gone.set()
     signing.join(20)
-    with db.current().readers() as session:
+    with db.get_database().readers() as session:
         kinds = list(session.scalars(sa.text("SELECT kind FROM log_entry ORDER BY position")))
     assert kinds.index("signoffs:signoff:placed") < kinds.index("members:authority:withdrawn")
 
 
 def test_the_proof_of_another_round_signs_nothing(signed_for):
     from portal.core.actor import step_up_binding
-    from portal.core.errors import ProofNeeded
+    from portal.core.errors import StepUpRequiredError
     from portal.core.permissions import Permission
 
     member_id = signed_for.member_ids[0]
     stale = StepUpProof(Permission.signoff_place, step_up_binding("another round"), AT)
     signed_for.signatories[member_id] = replace(signed_for.signatories[member_id], proof=stale)
-    with pytest.raises(ProofNeeded):
+    with pytest.raises(StepUpRequiredError):
         signed_for.sign(0)

@@ -60,9 +60,11 @@ def test_who_ran_the_campaign_does_not_countersign_it(lite, part):
     lite.carry(1, 2)
     with pytest.raises(Forbidden, match=said):
         lite.countersign(0)
-    signing = db.read(signoffs.signing_as, chief, round_id=lite.round.id)
+    signing = db.read(signoffs.preview_countersignature, chief, round_id=lite.round.id)
     assert said in signing.objection.render("en")
-    assert db.read(signoffs.signing_as, lite.officers[1], round_id=lite.round.id).objection is None
+    assert (
+        db.read(signoffs.preview_countersignature, lite.officers[1], round_id=lite.round.id).objection is None
+    )
     assert lite.countersign(1).state == "complete"
 
 
@@ -112,5 +114,5 @@ def test_without_the_guard_the_one_who_opened_the_vote_would_sign(lite, monkeypa
     lite.staff = replace(chief, roles=chief.roles | frozenset(STAFF))
     lite.open("2/3")
     lite.carry(0, 1)
-    monkeypatch.setattr(separation_of_duties, "objection", lambda *_: None)
+    monkeypatch.setattr(separation_of_duties, "find_duty_conflict", lambda *_: None)
     assert lite.countersign(0).state == "complete"

@@ -44,12 +44,14 @@ def play_everything(stage):
     signoffs.close_due_rounds(stage.at(stage.staff, DEADLINE))
     stage.open("1/3")
     stage.carry(0)
-    db.run(signoffs.refuse, stage.officers[0], round_id=stage.round.id, reason="A wrong name.")
+    db.run(
+        signoffs.return_letter_to_drafting, stage.officers[0], round_id=stage.round.id, reason="A wrong name."
+    )
 
 
 def test_every_message_can_be_written(lite):
     play_everything(lite)
-    with db.current().readers() as session:
+    with db.get_database().readers() as session:
         table = db.Base.metadata.tables["message"]
         rows = session.execute(sa.select(table.c.template, table.c.context, table.c.recipient)).all()
     assert {
@@ -59,7 +61,7 @@ def test_every_message_can_be_written(lite):
         if not template.startswith("signoffs/"):
             continue
         for language in ("en", "ja"):
-            subject, text = delivery.written(template, language, context, MAIL)
+            subject, text = delivery.render_email(template, language, context, MAIL)
             assert "Fable Video 2" in subject
             assert "%(" not in subject + text
             assert "\n\n\n" not in text.replace("\r", ""), text
@@ -69,13 +71,13 @@ def test_every_message_can_be_written(lite):
 
 def test_a_members_mail_names_no_other_member(lite):
     play_everything(lite)
-    with db.current().readers() as session:
+    with db.get_database().readers() as session:
         table = db.Base.metadata.tables["message"]
         rows = session.execute(sa.select(table.c.template, table.c.context)).all()
     for template, context in rows:
         if not template.startswith("signoffs/"):
             continue
-        _, text = delivery.written(template, "ja", context, MAIL)
+        _, text = delivery.render_email(template, "ja", context, MAIL)
         named = [n for n in range(3) if f"株式会社第{n}社" in text]
         assert len(named) <= 1
         if "member" not in context:
@@ -86,7 +88,7 @@ def test_a_refused_act_sends_nothing(lite):
     lite.open()
 
     def count():
-        with db.current().readers() as session:
+        with db.get_database().readers() as session:
             return session.scalar(sa.select(sa.func.count()).select_from(db.Base.metadata.tables["message"]))
 
     before = count()
@@ -102,14 +104,19 @@ def test_everybody_on_the_roll_learns_that_a_carried_letter_went_back(lite, by, 
     lite.open("2/3")
     lite.carry(0, 1)
     if by == "officer":
-        db.run(signoffs.refuse, lite.officers[0], round_id=lite.round.id, reason="Company 0 is in trouble.")
+        db.run(
+            signoffs.return_letter_to_drafting,
+            lite.officers[0],
+            round_id=lite.round.id,
+            reason="Company 0 is in trouble.",
+        )
     else:
         lite.withdraw(0)
-    with db.current().readers() as session:
+    with db.get_database().readers() as session:
         table = db.Base.metadata.tables["message"]
         query = sa.select(table.c.context).where(table.c.template == "signoffs/sent_back")
         told = session.scalars(query).all()
     assert {one["member"]["en"] for one in told} == {f"Company {n}, Inc." for n in range(3)}
-    _, text = delivery.written("signoffs/sent_back", "en", told[2], MAIL)
+    _, text = delivery.render_email("signoffs/sent_back", "en", told[2], MAIL)
     assert why in " ".join(text.split())
     assert "in trouble" not in str(told) + text

@@ -11,7 +11,7 @@ from fractions import Fraction
 import pytest
 import sqlalchemy as sa
 
-from deploy.loopback import wait
+from deploy.loopback import wait_until
 from portal import db
 from portal.audit.models import LogEntry
 from portal.core.actor import StepUpProof
@@ -58,7 +58,9 @@ def test_two_people_of_one_company_act_at_once(stage):
         *(lambda d=d: stage.sign(0, d, reason="x") for d in ["approve", "decline", "abstain"] * 4)
     )
     assert not any(isinstance(one, Exception) for one in results)
-    history = db.read(lambda session, _act: signoffs.history(session, stage.round.id), stage.staff)
+    history = db.read(
+        lambda session, _act: signoffs.list_signoff_history(session, stage.round.id), stage.staff
+    )
     assert [one.sequence for one in history] == list(range(1, 13))
     assert (
         len(
@@ -74,7 +76,7 @@ def test_the_same_form_sent_many_times_at_once_is_one_act(stage):
     stage.open()
     results = at_once(*(lambda: stage.sign(0, key="one-and-the-same") for _ in range(12)))
     assert len({one.digest for one in results}) == 1
-    with db.current().readers() as session:
+    with db.get_database().readers() as session:
         assert session.scalar(sa.select(sa.func.count()).select_from(Signoff)) == 1
         assert (
             session.scalar(sa.text("SELECT count(*) FROM log_entry WHERE kind = 'signoffs:signoff:placed'"))
@@ -89,9 +91,11 @@ def test_many_sign_while_staff_closes(stage):
     jobs += [lambda n=n: stage.withdraw(n) for n in range(4)]
     results = at_once(*jobs)
     view = stage.now()
-    verdict = db.read(lambda session, act: signoffs.verdict(session, stage.round.id, act.at), stage.staff)
+    verdict = db.read(lambda session, act: signoffs.get_verdict(session, stage.round.id, act.at), stage.staff)
     acknowledged = {one.signoff.id for one in results if isinstance(one, signoffs.ReceiptView)}
-    kept = {one.id for one in db.read(lambda s, _a: signoffs.history(s, stage.round.id), stage.staff)}
+    kept = {
+        one.id for one in db.read(lambda s, _a: signoffs.list_signoff_history(s, stage.round.id), stage.staff)
+    }
     assert acknowledged == kept
     if view.state == "carried":
         part = view.countersigning
@@ -105,7 +109,7 @@ def test_freeze_and_withdraw_at_once(stage):
     stage.carry()
     stage.countersign()
     results = at_once(stage.freeze, *(lambda n=n: stage.withdraw(n) for n in range(3)), stage.freeze)
-    frozen = [one for one in results if isinstance(one, signoffs.Frozen)]
+    frozen = [one for one in results if isinstance(one, signoffs.IssuanceSnapshot)]
     withdrawn = [one.signoff for one in results if isinstance(one, signoffs.ReceiptView)]
     in_time = [one for one in withdrawn if not one.after_number]
     assert bool(frozen) != bool(in_time)  # either the letter was reserved, or somebody withdrew before
@@ -118,7 +122,7 @@ def test_only_one_round_is_opened(stage):
     results = at_once(*([stage.open] * 8))
     assert Counter(type(one).__name__ for one in results)["RoundView"] == 1
     assert all(isinstance(one, Conflict | signoffs.RoundView) for one in results)
-    with db.current().readers() as session:
+    with db.get_database().readers() as session:
         assert session.scalar(sa.select(sa.func.count()).select_from(Round)) == 1
 
 
@@ -135,7 +139,7 @@ class Paused:
     def held_up(self, job):
         """Begin *job*: what comes of it if it waits for a lock, None if it ends without."""
         before, begun = self._waiting(), self.pool.submit(job)
-        wait("its end or its waiting", lambda: begun.done() or self._waiting() > before)
+        wait_until("its end or its waiting", lambda: begun.done() or self._waiting() > before)
         if not begun.done():
             return begun
         begun.result()
@@ -149,7 +153,7 @@ class Paused:
 @pytest.fixture
 def paused(stage, monkeypatch):
     stage.open()
-    real = answers.place
+    real = answers.insert_signoff
 
     def place(*args, **kw):
         if not made.inside.is_set():
@@ -157,7 +161,7 @@ def paused(stage, monkeypatch):
             made.go_on.wait(60)
         return real(*args, **kw)
 
-    monkeypatch.setattr(answers, "place", place)
+    monkeypatch.setattr(answers, "insert_signoff", place)
     with ThreadPoolExecutor(3) as pool:
         made = Paused(stage, pool)
         first = pool.submit(stage.sign, 0)
@@ -235,7 +239,7 @@ class LastSecond:
 
     def dawdle(self, monkeypatch, patience):
         """One member of ten reads that the vote is open, and acts on it when it is carried, if that can be."""
-        real = tally.round_view
+        real = tally.build_round_view
         self.has_read.clear()
 
         def round_view(session, row, **kw):
@@ -245,7 +249,7 @@ class LastSecond:
                 self.carried.wait(patience)
             return view
 
-        monkeypatch.setattr(tally, "round_view", round_view)
+        monkeypatch.setattr(tally, "build_round_view", round_view)
         return self
 
     def answer(self, member, what, **kw):
@@ -326,7 +330,7 @@ class LastSecond:
             thread.join(600)
         assert not any(thread.is_alive() for thread in threads)
         try:
-            db.run(signoffs.close_due, at_last(self.stage.staff, DEADLINE), self.stage.round.id)
+            db.run(signoffs.close_round_if_due, at_last(self.stage.staff, DEADLINE), self.stage.round.id)
         except Exception as error:
             self.broken.append(error)
         return self
@@ -335,11 +339,14 @@ class LastSecond:
         """What must be true afterwards, told from the log: its entries stand in the order of the commits."""
         assert not self.broken, self.broken[:3]
         round_id = self.stage.round.id
-        kept = {one.id: one for one in db.read(lambda s, _a: signoffs.history(s, round_id), self.stage.staff)}
+        kept = {
+            one.id: one
+            for one in db.read(lambda s, _a: signoffs.list_signoff_history(s, round_id), self.stage.staff)
+        }
         assert {one.signoff.id for one in self.receipts} == set(kept)  # what was acknowledged, and only that
         for one in self.refused:  # nobody is turned away but because the vote is over
             assert "takes no answers any more" in str(one), one
-        with db.current().readers() as session:
+        with db.get_database().readers() as session:
             entries = session.execute(
                 sa.select(LogEntry.kind, LogEntry.subject).order_by(LogEntry.position)
             ).all()
@@ -359,7 +366,7 @@ class LastSecond:
             elif kind == "signoffs:round:quorum_lost":
                 assert not enough
         assert verdicts == 1
-        counted = db.read(lambda s, a: signoffs.tally(s, round_id, a.at), self.stage.staff)
+        counted = db.read(lambda s, a: signoffs.get_tally(s, round_id, a.at), self.stage.staff)
         stand = Counter(voices.values())
         assert (counted.approved, counted.declined) == (stand["approve"], stand["decline"])
         return Counter(one.decision.value for one in kept.values())
@@ -403,7 +410,7 @@ def test_the_last_second_needs_the_lock(database, stage_of, monkeypatch, locked)
     if database.is_sqlite:  # there it is the write transaction that keeps others out
         monkeypatch.setattr(database, "begin_write", "SELECT 1")
     else:
-        monkeypatch.setattr(db, "share", db.row)
+        monkeypatch.setattr(db, "lock_row_shared", db.get_row)
     race.happens()
     with pytest.raises(AssertionError):
         race.holds()
@@ -423,7 +430,7 @@ def test_without_the_lock_a_withdrawal_slips_past_the_freeze(stage_of, request, 
         stage.carry()
         stage.countersign()
         met = threading.Barrier(2)
-        counted = tally.verdict
+        counted = tally.get_verdict
 
         def verdict(session, round_id, at):
             found = counted(session, round_id, at)
@@ -433,13 +440,13 @@ def test_without_the_lock_a_withdrawal_slips_past_the_freeze(stage_of, request, 
         def unlocked(session, model, key):
             return session.get(model, key, populate_existing=True)
 
-        monkeypatch.setattr(tally, "verdict", verdict)
+        monkeypatch.setattr(tally, "get_verdict", verdict)
         for module in (closing, answers):
             monkeypatch.setattr(module.db, "lock", unlocked)
         results = at_once(stage.freeze, lambda: stage.withdraw(0, key=new_id()))
         assert not any(isinstance(one, Exception) for one in results), results
     finally:
-        db.use(None)
+        db.set_database(None)
         database.dispose()
 
 
@@ -447,7 +454,7 @@ def _postgres_database(request):
     from tests.conftest import _postgres
 
     database = _postgres(request)
-    db.use(database)
+    db.set_database(database)
     return database
 
 

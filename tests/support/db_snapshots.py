@@ -14,35 +14,35 @@ import sqlalchemy as sa
 from portal import db
 from portal.core.ids import new_id
 
-Made = TypeVar("Made")
+FillResult = TypeVar("FillResult")
 
-_KEPT: dict[tuple[Hashable, bool], tuple[str, object]] = {}
+_SNAPSHOTS: dict[tuple[Hashable, bool], tuple[str, object]] = {}
 _FOLDER = tempfile.TemporaryDirectory(prefix="rensho-filled-")
 
 
-def filled(key: Hashable, fill: Callable[[], Made]) -> Made:
+def fill_or_restore(key: Hashable, fill: Callable[[], FillResult]) -> FillResult:
     """Run *fill* on the current database and return its result. Later calls restore a snapshot.
 
     *key* identifies what *fill* depends on. A database that is not empty is always filled directly.
     """
-    database = db.current()
+    database = db.get_database()
     with database.read.connect() as connection:
         fresh = not connection.scalar(sa.text("SELECT count(*) FROM log_entry"))
         # A copy replaces the whole database, so it must not pass one test's migration stamp to another.
         key = key, sa.inspect(connection).has_table("alembic_version")
     if not fresh:
         return fill()
-    snapshot = _KEPT.get((key, database.is_sqlite))
+    snapshot = _SNAPSHOTS.get((key, database.is_sqlite))
     if snapshot is None:
         result = fill()
-        _KEPT[key, database.is_sqlite] = (keep(database), copy.deepcopy(result))
+        _SNAPSHOTS[key, database.is_sqlite] = (save_snapshot(database), copy.deepcopy(result))
         return result
     where, result = snapshot
-    take(database, where)
+    restore_snapshot(database, where)
     return copy.deepcopy(result)  # type: ignore[return-value]
 
 
-def keep(database: db.Database) -> str:
+def save_snapshot(database: db.Database) -> str:
     """Save a snapshot of *database* and return its location, for `restore_snapshot`."""
     database.dispose()
     if database.is_sqlite:
@@ -57,7 +57,7 @@ def keep(database: db.Database) -> str:
     return name
 
 
-def take(database: db.Database, where: str) -> None:
+def restore_snapshot(database: db.Database, where: str) -> None:
     """Replace the content of *database* with a snapshot from `save_snapshot`."""
     database.dispose()
     if database.is_sqlite:
@@ -76,7 +76,7 @@ def take(database: db.Database, where: str) -> None:
 def copy_all(source: db.Database, target: db.Database) -> None:
     """Copy all rows of *source* into *target*, which has the same tables."""
     if target.is_sqlite:
-        take(target, keep(source))
+        restore_snapshot(target, save_snapshot(source))
         return
     with source.read.connect() as reader, target.write.begin() as writer:
         # Disable foreign keys and triggers.

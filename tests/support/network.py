@@ -18,7 +18,7 @@ _EVENTS = {"socket.connect": 1, "socket.sendto": 1, "socket.getaddrinfo": 0, "so
 _watching = False
 
 
-class NetworkReached(RuntimeError):  # noqa: N818 - a test failure
+class NetworkReached(RuntimeError):
     """A test tried to reach another machine."""
 
 
@@ -46,13 +46,13 @@ def _hook(event: str, arguments: tuple[Any, ...]) -> None:
     if place is None or not _watching or is_local(arguments[place]):
         return
     # An IP literal needs no DNS lookup, and connecting to it raises a separate event.
-    if event == "socket.getaddrinfo" and _is_number(arguments[0]):
+    if event == "socket.getaddrinfo" and _is_ip_literal(arguments[0]):
         return
     TRIED.append(f"{event} {arguments[place]!r}")
     raise NetworkReached(TRIED[-1])
 
 
-def _is_number(host: Any) -> bool:
+def _is_ip_literal(host: Any) -> bool:
     try:
         ipaddress.ip_address(host.decode() if isinstance(host, bytes) else str(host))
     except ValueError:

@@ -35,7 +35,7 @@ def postgres_program(name: str) -> str | None:
 
 
 @dataclass(frozen=True)
-class Need:
+class ProgramRequirement:
     """An optional program: its purpose, and how to install it on Debian or Ubuntu and on macOS."""
 
     name: str
@@ -48,40 +48,46 @@ class Need:
         return f"{self.name} is not installed; Debian/Ubuntu: {self.debian}; macOS: {self.mac}"
 
 
-CHROMIUM = Need(
+CHROMIUM = ProgramRequirement(
     "Chromium", "tests that click through the portal",
     "apt install chromium-headless-shell (or: snap install chromium)", "brew install --cask google-chrome",
 )  # fmt: skip
-POSTGRES = Need(
+POSTGRES = ProgramRequirement(
     "PostgreSQL", "tests on the second database", "apt install postgresql", "brew install postgresql"
 )
-POPPLER = Need(
+POPPLER = ProgramRequirement(
     "Poppler (pdftotext, pdfsig)", "reading letters back", "apt install poppler-utils", "brew install poppler"
 )
-QPDF = Need("qpdf", "looking into letters", "apt install qpdf", "brew install qpdf")
-SOFTHSM = Need("SoftHSM", "a seal whose key is in a token", "apt install softhsm2", "brew install softhsm")
-VERAPDF = Need(
+QPDF = ProgramRequirement("qpdf", "looking into letters", "apt install qpdf", "brew install qpdf")
+SOFTHSM = ProgramRequirement(
+    "SoftHSM", "a seal whose key is in a token", "apt install softhsm2", "brew install softhsm"
+)
+VERAPDF = ProgramRequirement(
     "veraPDF", "whether letters are PDF/A and PDF/UA",
     "from verapdf.org, or: micromamba create -p DIR -c conda-forge verapdf, with DIR/bin in PATH", "brew install verapdf",
 )  # fmt: skip
-MINIO = Need(
+MINIO = ProgramRequirement(
     "MinIO's server", "files in an S3-compatible store",
     "micromamba create -p DIR -c conda-forge minio-server, with DIR/bin in PATH", "brew install minio",
 )  # fmt: skip
-LIBFIU = Need("libfiu", "a disk that fails", "apt install fiu-utils", "there is none; use a container")
-NGINX = Need("nginx", "the portal behind its proxy", "apt install nginx-light", "brew install nginx")
-PDFBOX = Need(
+LIBFIU = ProgramRequirement(
+    "libfiu", "a disk that fails", "apt install fiu-utils", "there is none; use a container"
+)
+NGINX = ProgramRequirement(
+    "nginx", "the portal behind its proxy", "apt install nginx-light", "brew install nginx"
+)
+PDFBOX = ProgramRequirement(
     "Java, with PDFBox and Bouncy Castle", "the check of seals with software that is not ours",
     "apt install default-jdk-headless libpdfbox2-java libbcpkix-java",
     "brew install openjdk, and the jar files in /usr/local/share/java",
 )  # fmt: skip
-GO = Need(
+GO = ProgramRequirement(
     "Go, with golang.org/x/mod", "the check of receipts with software that is not ours",
     "apt install golang-go golang-golang-x-mod-dev", "brew install go, and golang.org/x/mod in $GOPATH/src",
 )  # fmt: skip
 GO_PATH = os.environ.get("GOPATH", "/usr/share/gocode")
 """The location of Go package sources. Defaults to Debian's."""
-NPM = Need(
+NPM = ProgramRequirement(
     "axe-core and Lighthouse", "the check of accessibility, and of pages on a slow phone",
     "apt install nodejs npm, then: make browser-tools", "brew install node, then: make browser-tools",
 )  # fmt: skip
@@ -93,7 +99,7 @@ PROGRAMS = {
 }  # fmt: skip
 
 
-def missing() -> list[Need]:
+def missing() -> list[ProgramRequirement]:
     """Return the programs that are not installed."""
     lacks = [] if chromium() else [CHROMIUM]
     if not (postgres_program("initdb") and postgres_program("postgres")):
@@ -123,7 +129,7 @@ def go() -> str:
 
 def jars() -> str:
     """Return the class path of PDFBox and Bouncy Castle. Skips the test if they are missing."""
-    tool("javac")  # Running a source file needs the JDK.
+    require_program("javac")  # Running a source file needs the JDK.
     names = ("pdfbox2", "fontbox2", "commons-logging", "bcprov", "bcpkix", "bcutil")
     folders = (Path("/usr/share/java"), Path("/usr/local/share/java"))
     for folder in folders:
@@ -134,7 +140,7 @@ def jars() -> str:
 
 def softhsm() -> Path:
     """Return the path of SoftHSM's PKCS#11 module. Skips the test if it is missing."""
-    tool("softhsm2-util")
+    require_program("softhsm2-util")
     folders = ("/usr/lib/softhsm", "/usr/lib64", "/usr/local/lib/softhsm", "/opt/homebrew/lib/softhsm")
     modules = [path for folder in folders if (path := Path(folder) / "libsofthsm2.so").is_file()]
     if not modules:
@@ -154,7 +160,7 @@ def npm_packages() -> Path:
     return NPM_FOLDER
 
 
-def tool(name: str) -> str:
+def require_program(name: str) -> str:
     """Return the path of a program in `PROGRAMS`. Skips the test if it is missing."""
     path = shutil.which(name)
     if path is None:

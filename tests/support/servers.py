@@ -25,7 +25,7 @@ def free_port() -> int:
 
 
 @dataclass(frozen=True)
-class Running:
+class RunningPortal:
     """A portal running at *url*. *said* is its startup output."""
 
     url: str
@@ -43,14 +43,14 @@ def running_portal(
     port: int | None = None,
     workers: int = 2,
     **env: str,
-) -> Iterator[Running]:
+) -> Iterator[RunningPortal]:
     """Run ``rensho up`` on *port*, or on a free one, until the block ends."""
     port = port or free_port()
     log = data.parent / f"{data.name}.log"
     settings = {"RENSHO_DATA": str(data), "PORT": str(port), "RENSHO_DEMO": "yes" if demo else "no", **env}
     command = [sys.executable, "-m", "portal", "up", "--workers", str(workers)]
     with running_server(command, log, build_environment(**settings), seconds=seconds) as process:
-        yield Running(f"http://localhost:{port}", data, log.read_text(), process.pid)
+        yield RunningPortal(f"http://localhost:{port}", data, log.read_text(), process.pid)
 
 
 @contextmanager
@@ -79,7 +79,7 @@ def running_server(
 
 
 @contextmanager
-def headless(*more: str) -> Iterator[Browser]:
+def launch_browser(*more: str) -> Iterator[Browser]:
     """Launch headless Chromium without background networking. *more* are extra arguments."""
     path = chromium()
     assert path, CHROMIUM.missing

@@ -23,7 +23,9 @@ def two_factors(at: datetime) -> tuple[Factor, Factor]:
     return Factor(FactorKind.password, at), Factor(FactorKind.totp, at)
 
 
-def begin(person_id: str, seat_id: str | None = None, *, at: datetime | None = None) -> identity.SessionGrant:
+def start_test_session(
+    person_id: str, seat_id: str | None = None, *, at: datetime | None = None
+) -> identity.SessionGrant:
     """Open a session for this user, authenticated with two factors."""
     act = system_actor(at or datetime.now(UTC))
     return db.run(
@@ -35,39 +37,39 @@ APP_SECRET = "JBSWY3DPEHPK3PXPJBSWY3DPEHPK3PXP"
 """The TOTP secret that `ensure_authenticator` enrols."""
 
 
-def with_an_app(person_id: str) -> None:
+def ensure_authenticator(person_id: str) -> None:
     """Enrol an authenticator app for the user, unless they already have a second factor."""
     act = system_actor(datetime.now(UTC))
     if not db.read(lambda session, _act: mfa.enrolled_factors(session, person_id).has_second, act):
-        db.run(identity.keep_app, act, person_id=person_id, secret=APP_SECRET)
+        db.run(identity.store_totp_secret, act, person_id=person_id, secret=APP_SECRET)
 
 
 def next_code(email: str) -> str:
     """Return an unused TOTP code for the user, rewinding the replay counter if necessary."""
-    now = totp.step_of(datetime.now(UTC))
+    now = totp.get_time_step(datetime.now(UTC))
 
     def find(session: Session, _act: Actor) -> str:
         row = session.scalars(
             sa.select(Totp).join(Person, Person.id == Totp.person_id).where(Person.email == email)
         ).one()
         row.last_step = min(row.last_step, now)
-        secret = mfa.secret_of(row)
+        secret = mfa.decrypt_totp_secret(row)
         assert secret
-        return totp.code_of_step(secret, max(now, row.last_step + 1))
+        return totp.generate_code(secret, max(now, row.last_step + 1))
 
     return db.run(find, system_actor(datetime.now(UTC)))
 
 
 def client_for(app: Flask, person_id: str, seat_id: str | None = None) -> Any:
     """Return a test client with the cookie of a new two-factor session."""
-    entered = begin(person_id, seat_id)
+    entered = start_test_session(person_id, seat_id)
     client = app.test_client()
     with client.session_transaction() as cookie:
         cookie["_user_id"], cookie["_fresh"] = entered.token, True
     return client
 
 
-def vouch(app: Flask) -> None:
+def bypass_step_up(app: Flask) -> None:
     """Treat every action as having passed step-up authentication, for tests of other things."""
 
     def vouched(_token: str, permission: Permission, about: str, act: Actor) -> StepUpProof:
@@ -76,6 +78,6 @@ def vouch(app: Flask) -> None:
     app.extensions[EXTENSION_KEY] = replace(app.extensions[EXTENSION_KEY], find_recent_step_up=vouched)
 
 
-def ask_for_proofs(app: Flask) -> None:
+def restore_step_up(app: Flask) -> None:
     """Undo `bypass_step_up`, so that binding actions require step-up authentication again."""
     app.extensions[EXTENSION_KEY] = hooks.create_hooks(app.extensions["rensho-house"])

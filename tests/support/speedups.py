@@ -95,7 +95,7 @@ def opened_seals(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
         if key not in opened:
             opened[key] = signer.load_sealer(p12, passphrase)
         # The cached one's folder may be gone.
-        return replace(opened[key], look=partial(signer._require, p12))
+        return replace(opened[key], look=partial(signer._require_key_file, p12))
 
     def self_made(folder: Path, name: str, *, passphrase: str, at: datetime) -> Path:
         if not (folder / "seal.p12").exists():
@@ -121,7 +121,7 @@ def compiled_statements() -> Iterator[None]:
     """Share SQLAlchemy's compiled statement cache between all test databases of the same dialect."""
     original_init, kinds = db.Database.__init__, {}
 
-    def init_with_shared_cache(self: db.Database, url: str, *limits: db.Limits) -> None:
+    def init_with_shared_cache(self: db.Database, url: str, *limits: db.DatabaseTimeouts) -> None:
         original_init(self, url, *limits)
         name = self.write.name
         if name not in kinds:
@@ -157,15 +157,15 @@ def cheap_password_hashing() -> Iterator[None]:
 def real_password_hashing(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
     """Use the production Argon2 parameters, also for the dummy hash of unknown accounts."""
     monkeypatch.setattr(passwords, "_hasher", _PRODUCTION_HASHER)
-    passwords._nobody.cache_clear()
+    passwords._get_dummy_hash.cache_clear()
     yield
-    passwords._nobody.cache_clear()
+    passwords._get_dummy_hash.cache_clear()
 
 
 @pytest.fixture(scope="session", autouse=True)
 def cached_migrations(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
     """Migrate an empty SQLite database to the newest revision once, and copy the result afterwards."""
-    migrate, template = migrations._migrate, tmp_path_factory.mktemp("migrated") / "rensho.db"
+    migrate, template = migrations._attempt_migration, tmp_path_factory.mktemp("migrated") / "rensho.db"
 
     def copy_database(source: str | Path, target: str | Path) -> None:
         with closing(sqlite3.connect(source)) as reader, closing(sqlite3.connect(target)) as writer:
@@ -181,7 +181,7 @@ def cached_migrations(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None
             copy_database(database.location, template)
 
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(migrations, "_migrate", migrate_or_copy)
+        patch.setattr(migrations, "_attempt_migration", migrate_or_copy)
         yield
 
 

@@ -14,11 +14,11 @@ from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.core.permissions import Role
 from portal.jobs.worker import Worker
-from portal.lib.storage.backend import Folder
+from portal.lib.storage.backend import FolderBackend
 from portal.lib.storage.store import FileStore
 from portal.notifications import delivery, mailer
 from portal.tasks import service as tasks
-from portal.tasks.service import File, NextLink, Step, TaskResult, Unit
+from portal.tasks.service import NextLink, ProgressUnit, TaskFile, TaskResult, TaskStep
 from tests.application.rows import insert
 from tests.conftest import make_act
 
@@ -26,7 +26,7 @@ AT = datetime(2026, 11, 20, 9, tzinfo=UTC)
 
 
 @dataclass
-class Place:
+class TaskScenario:
     """The actors and file store of a task test.
 
     ``one`` and ``other`` belong to different companies, ``colleague`` to the same company as ``one``, and
@@ -44,16 +44,19 @@ class Place:
     def ask(self, act: Actor, key: str = "k", **kw) -> str:
         options = {
             "kind": "test", "title": msg("Read “%(name)s”", name="works.csv"), "payload": {"n": 3},
-            "steps": (Step(msg("Read the file"), 1), Step(msg("Check every row"), 3, Unit.rows)),
+            "steps": (TaskStep(msg("Read the file"), 1), TaskStep(msg("Check every row"), 3, ProgressUnit.rows)),
             "onward": NextLink("/campaigns", msg("To your works")), **kw,
         }  # fmt: skip
-        return db.run(tasks.ask, act, key=key, **options)
+        return db.run(tasks.enqueue_task, act, key=key, **options)
 
-    def see(self, act: Actor, errand_id: str) -> tasks.ErrandView:
-        return db.read(tasks.errand, act, errand_id=errand_id)
+    def see(self, act: Actor, errand_id: str) -> tasks.TaskView:
+        return db.read(tasks.get_task, act, errand_id=errand_id)
 
     def worker(self, work=None) -> Worker:
-        handlers = {tasks.DO: tasks.doer({"test": work or self.do}), tasks.TELL: tasks.teller()}
+        handlers = {
+            tasks.RUN_JOB: tasks.make_run_handler({"test": work or self.do}),
+            tasks.NOTIFY_JOB: tasks.make_notify_handler(),
+        }
         return Worker(handlers)
 
     def do(self, act: Actor, payload, progress) -> TaskResult:
@@ -61,17 +64,17 @@ class Place:
         self.runs.append(act.person_id or "")
         progress.step(1)
         data = b"made"
-        file = File(self.files.put(data), "works.csv", "text/csv", len(data))
+        file = TaskFile(self.files.put(data), "works.csv", "text/csv", len(data))
         return TaskResult(lambda _session, _act: msg("The file has %(n)s works.", n=payload["n"]), file)
 
     def messages(self) -> list[tuple]:
-        with db.current().readers() as session:
+        with db.get_database().readers() as session:
             return list(
                 session.execute(sa.text("SELECT recipient, language, template, context FROM message"))
             )
 
 
-def make_place(files: FileStore) -> Place:
+def make_task_scenario(files: FileStore) -> TaskScenario:
     members = [new_id(), new_id()]
     owner, colleague = (make_act(Role.contributor, member_id=members[0], at=AT) for _ in range(2))
     other, staff = make_act(Role.contributor, member_id=members[1], at=AT), make_act(Role.auditor, at=AT)
@@ -86,15 +89,15 @@ def make_place(files: FileStore) -> Place:
             insert(session, "member", id=member, names={"en": f"Member {member[-4:]}"})
 
     db.run(rows, system_actor(AT))
-    return Place(owner, colleague, other, staff, files)
+    return TaskScenario(owner, colleague, other, staff, files)
 
 
 @pytest.fixture
-def place(database, tmp_path: Path) -> Place:
+def place(database, tmp_path: Path) -> TaskScenario:
     settings = Settings(data_dir=tmp_path, database_url="sqlite://", secret_key="s" * 40)
-    mailer.configure(delivery.mailer_for(settings))
-    return make_place(FileStore(Folder(tmp_path / "passing")))
+    mailer.configure_mailer(delivery.create_mailer(settings))
+    return make_task_scenario(FileStore(FolderBackend(tmp_path / "passing")))
 
 
-def later(**kw) -> datetime:
+def time_after(**kw) -> datetime:
     return AT + timedelta(**kw)

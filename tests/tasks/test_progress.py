@@ -7,7 +7,14 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from portal.tasks.progress import LEAST, LONGEST, SOONEST, share, time_left, words
+from portal.tasks.progress import (
+    MAX_ESTIMATE,
+    MIN_ELAPSED,
+    MIN_FRACTION,
+    completed_fraction,
+    estimate_time_left,
+    format_time_left,
+)
 
 SECOND = timedelta(seconds=1)
 
@@ -31,7 +38,7 @@ SECOND = timedelta(seconds=1)
     ],
 )
 def test_the_share_that_is_done(weights, step, done, total, expected):
-    assert share(weights, step, done, total) == Fraction(expected)
+    assert completed_fraction(weights, step, done, total) == Fraction(expected)
 
 
 @pytest.mark.parametrize(
@@ -48,7 +55,7 @@ def test_the_share_that_is_done(weights, step, done, total, expected):
     ],
 )
 def test_the_time_that_is_left(done, seconds, expected):
-    left = time_left(Fraction(done), seconds * SECOND)
+    left = estimate_time_left(Fraction(done), seconds * SECOND)
     assert left == (None if expected is None else expected * SECOND)
 
 
@@ -66,13 +73,13 @@ def test_the_time_that_is_left(done, seconds, expected):
     ],
 )
 def test_in_words(seconds, english, japanese):
-    said = words(seconds * SECOND)
+    said = format_time_left(seconds * SECOND)
     assert said is not None
     assert (said.render("en"), said.render("ja")) == (english, japanese)
 
 
 def test_what_is_not_known_is_not_said():
-    assert words(None) is None
+    assert format_time_left(None) is None
 
 
 weights = st.lists(st.integers(1, 20), min_size=1, max_size=6)
@@ -85,25 +92,31 @@ def test_the_share_only_grows(given_weights, data):
     for step in range(len(given_weights)):
         total = data.draw(st.integers(1, 1000))
         counts = sorted(data.draw(st.lists(st.integers(0, total), min_size=1, max_size=5)))
-        places += [share(given_weights, step, done, total) for done in counts]
+        places += [completed_fraction(given_weights, step, done, total) for done in counts]
     assert places == sorted(places)
     assert places[0] >= 0
     assert places[-1] <= 1
-    assert share(given_weights, len(given_weights), 0, None) == 1
+    assert completed_fraction(given_weights, len(given_weights), 0, None) == 1
 
 
 @given(st.fractions(0, 1), st.timedeltas(timedelta(0), timedelta(days=3)))
 def test_the_time_left_is_none_or_in_proportion(done, elapsed):
-    left = time_left(done, elapsed)
+    left = estimate_time_left(done, elapsed)
     if left is None:
-        assert done < LEAST or elapsed < SOONEST or elapsed * float((1 - done) / done) > LONGEST
+        assert (
+            done < MIN_FRACTION or elapsed < MIN_ELAPSED or elapsed * float((1 - done) / done) > MAX_ESTIMATE
+        )
     else:
-        assert timedelta(0) <= left <= LONGEST
+        assert timedelta(0) <= left <= MAX_ESTIMATE
         assert abs(left * float(done) - elapsed * float(1 - done)) < timedelta(seconds=1)
 
 
-@given(st.fractions(LEAST, 1), st.fractions(LEAST, 1), st.timedeltas(SOONEST, timedelta(minutes=20)))
+@given(
+    st.fractions(MIN_FRACTION, 1),
+    st.fractions(MIN_FRACTION, 1),
+    st.timedeltas(MIN_ELAPSED, timedelta(minutes=20)),
+)
 def test_who_is_further_after_the_same_time_is_done_sooner(one, other, elapsed):
-    first, second = time_left(min(one, other), elapsed), time_left(max(one, other), elapsed)
+    first, second = estimate_time_left(min(one, other), elapsed), estimate_time_left(max(one, other), elapsed)
     assert second is not None
     assert first is None or second <= first

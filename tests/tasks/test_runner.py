@@ -14,29 +14,29 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.core.actor import system_actor
-from portal.core.errors import Busy, Conflict, NotFound
+from portal.core.errors import Conflict, DatabaseBusyError, NotFound
 from portal.core.i18n.messages import msg
 from portal.jobs import queue
 from portal.jobs.worker import Worker
-from portal.lib.storage.backend import Folder
+from portal.lib.storage.backend import FolderBackend
 from portal.lib.storage.store import FileStore
 from portal.models import load_models
 from portal.tasks import runner
 from portal.tasks import service as tasks
-from portal.tasks.service import ErrandState, Step, TaskResult
-from tests.tasks.conftest import AT, later
+from portal.tasks.service import TaskResult, TaskState, TaskStep
+from tests.tasks.conftest import AT, time_after
 
 
 def test_an_errand_is_done_and_leads_on(place):
     asked = place.ask(place.one)
     seen = place.see(place.one, asked)
-    assert (seen.state, seen.percent, seen.is_open, seen.left) == (ErrandState.waiting, 0, True, None)
-    place.worker().drain(later(seconds=1))
+    assert (seen.state, seen.percent, seen.is_open, seen.left) == (TaskState.waiting, 0, True, None)
+    place.worker().drain(time_after(seconds=1))
     seen = place.see(place.one, asked)
-    assert (seen.state, seen.percent, str(seen.said)) == (ErrandState.done, 100, "The file has 3 works.")
+    assert (seen.state, seen.percent, str(seen.said)) == (TaskState.done, 100, "The file has 3 works.")
     assert seen.onward is not None
     assert seen.onward.path == "/campaigns"
-    assert place.files.get(db.read(tasks.file_of, place.one, errand_id=asked).digest) == b"made"
+    assert place.files.get(db.read(tasks.get_task_file, place.one, errand_id=asked).digest) == b"made"
     assert place.runs == [place.one.person_id]  # in the name of whoever asked
 
 
@@ -56,9 +56,9 @@ def test_nobody_else_has_it(place, use):
     for act in (place.other, place.staff, place.colleague, elsewhere):
         with pytest.raises(NotFound):
             db.run(getattr(tasks, use), act, errand_id=asked)
-        assert db.read(tasks.mine, act) == ()
-        assert db.read(tasks.unseen, act) == ()
-    assert len(db.read(tasks.mine, place.one)) == 1
+        assert db.read(tasks.list_own_tasks, act) == ()
+        assert db.read(tasks.list_unseen_tasks, act) == ()
+    assert len(db.read(tasks.list_own_tasks, place.one)) == 1
 
 
 # --- progress -------------------------------------------------------------------------------------
@@ -88,16 +88,16 @@ def test_progress_is_written_at_most_every_second_and_tells_the_time_left(place,
     assert seen[2].left is None  # too soon to know
 
 
-@pytest.mark.parametrize("trouble", [Conflict(msg("Somebody else did something.")), Busy()])
+@pytest.mark.parametrize("trouble", [Conflict(msg("Somebody else did something.")), DatabaseBusyError()])
 def test_progress_that_cannot_be_written_does_not_stop_the_work(place, monkeypatch, trouble):
     def locked(*_args, **_more):
         raise trouble
 
     asked = place.ask(place.one)
     with monkeypatch.context() as patch:
-        patch.setattr(runner, "_report", locked)
+        patch.setattr(runner, "_save_progress", locked)
         place.worker().drain(AT)
-    assert place.see(place.one, asked).state is ErrandState.done
+    assert place.see(place.one, asked).state is TaskState.done
 
 
 # --- how it ends ----------------------------------------------------------------------------------
@@ -110,31 +110,31 @@ def test_a_refusal_is_told_and_not_tried_again(place):
 
     asked, worker = place.ask(place.one), place.worker(work)
     worker.drain(AT)
-    worker.drain(later(hours=1))
+    worker.drain(time_after(hours=1))
     seen = place.see(place.one, asked)
-    assert (seen.state, str(seen.said)) == (ErrandState.refused, "The list is submitted.")
+    assert (seen.state, str(seen.said)) == (TaskState.refused, "The list is submitted.")
     assert place.runs == ["x"]
     with pytest.raises(NotFound):
-        db.read(tasks.file_of, place.one, errand_id=asked)
+        db.read(tasks.get_task_file, place.one, errand_id=asked)
 
 
-@pytest.mark.parametrize("times", [runner.TRIES - 1, runner.TRIES])
+@pytest.mark.parametrize("times", [runner.MAX_TASK_ATTEMPTS - 1, runner.MAX_TASK_ATTEMPTS])
 def test_a_database_that_is_busy_is_asked_again(place, times):
     """It refuses nothing: only after the last try is the person told that it had too much to do."""
 
     def work(act, payload, progress):
         place.runs.append("x")
         if len(place.runs) <= times:
-            raise Busy
+            raise DatabaseBusyError
         return TaskResult(lambda _session, _act: msg("Done."))
 
     asked = place.ask(place.one)
     for minutes in range(20):
-        place.worker(work).drain(later(minutes=minutes))
+        place.worker(work).drain(time_after(minutes=minutes))
     seen = place.see(place.one, asked)
-    assert len(place.runs) == runner.TRIES
-    assert seen.state is (ErrandState.done if times < runner.TRIES else ErrandState.refused)
-    assert ("too much to do" in str(seen.said)) is (times == runner.TRIES)
+    assert len(place.runs) == runner.MAX_TASK_ATTEMPTS
+    assert seen.state is (TaskState.done if times < runner.MAX_TASK_ATTEMPTS else TaskState.refused)
+    assert ("too much to do" in str(seen.said)) is (times == runner.MAX_TASK_ATTEMPTS)
 
 
 def test_a_fault_is_tried_again_and_given_up_at_last(place):
@@ -144,67 +144,67 @@ def test_a_fault_is_tried_again_and_given_up_at_last(place):
 
     asked, worker = place.ask(place.one), place.worker(work)
     for minutes in range(20):
-        worker.drain(later(minutes=minutes))
+        worker.drain(time_after(minutes=minutes))
     seen = place.see(place.one, asked)
-    assert (seen.state, len(place.runs)) == (ErrandState.refused, runner.TRIES)
+    assert (seen.state, len(place.runs)) == (TaskState.refused, runner.MAX_TASK_ATTEMPTS)
     assert "broken" not in str(seen.said)
 
 
 def test_what_kills_its_workers_is_given_up(place):
     """The worker dies at once each time: no handler ever comes to its end."""
     asked, at = place.ask(place.one), AT
-    for _ in range(runner.TRIES):
-        taken = db.run(queue.claim, system_actor(at), owner="x", kinds=(tasks.DO,))
+    for _ in range(runner.MAX_TASK_ATTEMPTS):
+        taken = db.run(queue.claim_job, system_actor(at), owner="x", kinds=(tasks.RUN_JOB,))
         assert taken is not None
-        assert db.run(runner._begin, system_actor(at), errand_id=asked) is not None
+        assert db.run(runner._claim_task, system_actor(at), errand_id=asked) is not None
         at += queue.LEASE + timedelta(seconds=1)
     place.worker().drain(at)
     assert place.runs == []
-    assert place.see(place.one, asked).state is ErrandState.refused
+    assert place.see(place.one, asked).state is TaskState.refused
 
 
 def test_stopped_while_it_waits_it_is_never_begun(place):
     asked = place.ask(place.one)
-    db.run(tasks.cancel, place.one, errand_id=asked)
-    place.worker().drain(later(minutes=1))
+    db.run(tasks.cancel_task, place.one, errand_id=asked)
+    place.worker().drain(time_after(minutes=1))
     assert place.runs == []
-    assert place.see(place.one, asked).state is ErrandState.cancelled
+    assert place.see(place.one, asked).state is TaskState.cancelled
     assert place.messages() == []
     with pytest.raises(Conflict):
-        db.run(tasks.cancel, place.one, errand_id=asked)
+        db.run(tasks.cancel_task, place.one, errand_id=asked)
 
 
 def test_stopped_while_it_runs_it_changes_nothing(place, monkeypatch):
-    monkeypatch.setattr(runner, "SECOND", 0)
+    monkeypatch.setattr(runner, "PROGRESS_INTERVAL", 0)
     asked, changed = place.ask(place.one), []
 
     def work(_act, _payload, progress):
-        db.run(tasks.cancel, place.one, errand_id=asked)
+        db.run(tasks.cancel_task, place.one, errand_id=asked)
         if len(place.runs) == 0:
             progress(1, 2)  # notices
         return TaskResult(lambda _session, _act: changed.append(1) or msg("Done."))
 
     place.worker(work).drain(AT)
     assert changed == []
-    assert place.see(place.one, asked).state is ErrandState.cancelled
+    assert place.see(place.one, asked).state is TaskState.cancelled
 
 
 def test_stopped_at_the_last_moment_it_changes_nothing(place):
     asked, changed = place.ask(place.one), []
 
     def work(_act, _payload, progress):
-        db.run(tasks.cancel, place.one, errand_id=asked)
+        db.run(tasks.cancel_task, place.one, errand_id=asked)
         return TaskResult(lambda _session, _act: changed.append(1) or msg("Done."))
 
     place.worker(work).drain(AT)
     assert changed == []
-    assert place.see(place.one, asked).state is ErrandState.cancelled
+    assert place.see(place.one, asked).state is TaskState.cancelled
 
 
 def test_what_must_not_be_stopped_is_not(place):
     asked = place.ask(place.one, can_cancel=False)
     with pytest.raises(Conflict):
-        db.run(tasks.cancel, place.one, errand_id=asked)
+        db.run(tasks.cancel_task, place.one, errand_id=asked)
 
 
 def test_a_worker_taken_for_dead_does_not_end_it_a_second_time(place):
@@ -215,12 +215,12 @@ def test_a_worker_taken_for_dead_does_not_end_it_a_second_time(place):
     def slow(act, payload, progress):
         if not place.runs:
             place.runs.append("slow")
-            place.worker(slow).run_once(later(minutes=5))
+            place.worker(slow).run_once(time_after(minutes=5))
         return TaskResult(lambda _session, act: changed.append(act.at) or msg("Done."))
 
     place.worker(slow).run_once(AT)
     assert len(changed) == 1
-    assert changed[0] >= later(minutes=5)
+    assert changed[0] >= time_after(minutes=5)
 
 
 # --- how it is told -------------------------------------------------------------------------------
@@ -236,9 +236,11 @@ def told(place, seconds: float, *, looked: bool) -> list[tuple]:
     asked = place.ask(place.other)
     place.worker(work).run_once(AT)
     if looked:
-        db.run(tasks.seen, replace(place.other, at=later(seconds=seconds + 5)), errand_id=asked)
-    place.worker().drain(later(minutes=2))
-    place.worker().drain(later(minutes=3))
+        db.run(
+            tasks.mark_task_seen, replace(place.other, at=time_after(seconds=seconds + 5)), errand_id=asked
+        )
+    place.worker().drain(time_after(minutes=2))
+    place.worker().drain(time_after(minutes=3))
     return place.messages()
 
 
@@ -250,10 +252,12 @@ def test_what_took_long_is_told_by_mail_in_the_readers_language(place):
     assert "works.csv" in values["title"]
     from portal.notifications import delivery, mailer
 
-    subject, text = delivery.written("errands/ended", "ja", values, mailer.current())
+    subject, text = delivery.render_email("errands/ended", "ja", values, mailer.get_mailer())
     assert "完了" in subject
     assert f"/work/{values['errand_id']}" in text
-    subject, _text = delivery.written("errands/ended", "en", {**values, "is_done": False}, mailer.current())
+    subject, _text = delivery.render_email(
+        "errands/ended", "en", {**values, "is_done": False}, mailer.get_mailer()
+    )
     assert subject.startswith("Could not be done:")
 
 
@@ -264,12 +268,12 @@ def test_what_was_short_is_told_only_where_the_page_was_left(place):
 
 def test_seen_is_said_once_and_not_before_the_end(place):
     asked = place.ask(place.one)
-    db.run(tasks.seen, place.one, errand_id=asked)
-    assert len(db.read(tasks.unseen, place.one)) == 1
+    db.run(tasks.mark_task_seen, place.one, errand_id=asked)
+    assert len(db.read(tasks.list_unseen_tasks, place.one)) == 1
     place.worker().drain(AT)
-    assert len(db.read(tasks.unseen, place.one)) == 1
-    db.run(tasks.seen, place.one, errand_id=asked)
-    assert db.read(tasks.unseen, place.one) == ()
+    assert len(db.read(tasks.list_unseen_tasks, place.one)) == 1
+    db.run(tasks.mark_task_seen, place.one, errand_id=asked)
+    assert db.read(tasks.list_unseen_tasks, place.one) == ()
 
 
 # --- what another room's job tells ----------------------------------------------------------------
@@ -278,25 +282,26 @@ def test_seen_is_said_once_and_not_before_the_end(place):
 def test_errands_that_follow_a_job(place):
     def follow(act):
         return db.run(
-            tasks.follow, act, kind="seal", key="seal:1", title=msg("Seal %(reference)s", reference="X-1"),
-            steps=(Step(msg("Read the file")), Step(msg("Check every row"))), onward=tasks.NextLink("/x", msg("Look")),
+            tasks.track_job, act, kind="seal", key="seal:1", title=msg("Seal %(reference)s", reference="X-1"),
+            steps=(TaskStep(msg("Read the file")), TaskStep(msg("Check every row"))), onward=tasks.NextLink("/x", msg("Look")),
         )  # fmt: skip
 
     assert follow(system_actor(AT)) is None
     asked = follow(place.staff)
     assert follow(place.staff) == asked
-    progress = tasks.Doing("seal:1", later(seconds=1))
+    progress = tasks.JobProgress("seal:1", time_after(seconds=1))
     progress.step(1)
     seen = place.see(place.staff, asked)
-    assert (seen.state, seen.step, seen.percent) == (ErrandState.running, 1, 50)
+    assert (seen.state, seen.step, seen.percent) == (TaskState.running, 1, 50)
     db.run(
-        lambda s, act: tasks.finish(s, act, key="seal:1", said=msg("Done.")), system_actor(later(minutes=1))
+        lambda s, act: tasks.finish_tracking(s, act, key="seal:1", said=msg("Done.")),
+        system_actor(time_after(minutes=1)),
     )
     progress.step(1)  # too late, and harmless
-    assert place.see(place.staff, asked).state is ErrandState.done
-    place.worker().drain(later(hours=1))
+    assert place.see(place.staff, asked).state is TaskState.done
+    place.worker().drain(time_after(hours=1))
     assert place.messages() == []  # that room has its own
-    tasks.Doing("nobody:asked", AT).step(0)
+    tasks.JobProgress("nobody:asked", AT).step(0)
 
 
 # --- what is swept --------------------------------------------------------------------------------
@@ -306,24 +311,24 @@ def test_a_file_is_kept_as_long_as_was_chosen(place):
     asked = place.ask(place.one, given=place.files.put(b"given"))
     place.worker().drain(AT)
     file = place.see(place.one, asked).file
-    six, eight = replace(place.one, at=later(days=6)), replace(place.one, at=later(days=8))
+    six, eight = replace(place.one, at=time_after(days=6)), replace(place.one, at=time_after(days=8))
     week = timedelta(days=7)
-    assert not db.read(tasks.is_past, six, kept=week)
-    tasks.sweep(six, place.files, kept=week)
-    assert place.files.get(db.read(tasks.file_of, six, errand_id=asked).digest) == b"made"
+    assert not db.read(tasks.has_expired_tasks, six, kept=week)
+    tasks.clean_up_tasks(six, place.files, kept=week)
+    assert place.files.get(db.read(tasks.get_task_file, six, errand_id=asked).digest) == b"made"
     again = db.run(
-        tasks.ask, eight, kind="test", key="again", title=msg("Look"), steps=(), payload={}, given=place.files.put(b"given")
+        tasks.enqueue_task, eight, kind="test", key="again", title=msg("Look"), steps=(), payload={}, given=place.files.put(b"given")
     )  # fmt: skip
-    assert db.read(tasks.is_past, eight, kept=week)
-    tasks.sweep(eight, place.files, kept=2 * week)
-    assert place.files.sound(db.read(tasks.file_of, eight, errand_id=asked).digest)
-    tasks.sweep(eight, place.files, kept=week)
+    assert db.read(tasks.has_expired_tasks, eight, kept=week)
+    tasks.clean_up_tasks(eight, place.files, kept=2 * week)
+    assert place.files.sound(db.read(tasks.get_task_file, eight, errand_id=asked).digest)
+    tasks.clean_up_tasks(eight, place.files, kept=week)
     assert not place.files.sound(file.digest)
     with pytest.raises(NotFound, match="no longer kept"):
-        db.read(tasks.file_of, eight, errand_id=asked)
+        db.read(tasks.get_task_file, eight, errand_id=asked)
     assert place.files.sound(place.files.put(b"given"))  # another still reads it
-    tasks.sweep(replace(place.one, at=later(days=31)), place.files, kept=week)
-    assert [one.id for one in db.read(tasks.mine, place.one)] == [again]
+    tasks.clean_up_tasks(replace(place.one, at=time_after(days=31)), place.files, kept=week)
+    assert [one.id for one in db.read(tasks.list_own_tasks, place.one)] == [again]
 
 
 # --- a worker is killed ---------------------------------------------------------------------------
@@ -331,7 +336,7 @@ def test_a_file_is_kept_as_long_as_was_chosen(place):
 
 def _doomed(url: str, folder: str) -> None:
     load_models()
-    db.use(db.Database(url))
+    db.set_database(db.Database(url))
 
     def work(act, payload, progress):
         progress.step(1)
@@ -341,7 +346,7 @@ def _doomed(url: str, folder: str) -> None:
             progress(number, 600)
         raise AssertionError("it was to be killed")
 
-    Worker({tasks.DO: tasks.doer({"test": work})}).run_once(AT)
+    Worker({tasks.RUN_JOB: tasks.make_run_handler({"test": work})}).run_once(AT)
 
 
 @pytest.mark.slow
@@ -357,21 +362,21 @@ def test_a_killed_worker_s_errand_goes_on_and_ends_once(place, database, tmp_pat
     os.kill(process.pid, signal.SIGKILL)
     process.join(20)
     seen = place.see(place.one, asked)
-    assert (seen.state, seen.done > 0) == (ErrandState.running, True)
-    assert seen.is_quiet(later(minutes=5))
+    assert (seen.state, seen.done > 0) == (TaskState.running, True)
+    assert seen.is_quiet(time_after(minutes=5))
     worker = place.worker()
-    worker.drain(later(seconds=30))
-    assert place.see(place.one, asked).state is ErrandState.running  # its lease has not ended
-    worker.drain(later(minutes=2))
+    worker.drain(time_after(seconds=30))
+    assert place.see(place.one, asked).state is TaskState.running  # its lease has not ended
+    worker.drain(time_after(minutes=2))
     seen = place.see(place.one, asked)
-    assert (seen.state, place.runs) == (ErrandState.done, [place.one.person_id])
-    worker.drain(later(hours=1))
+    assert (seen.state, place.runs) == (TaskState.done, [place.one.person_id])
+    worker.drain(time_after(hours=1))
     assert len(place.messages()) == 1
 
 
 def test_two_that_ask_at_once_meet_at_the_unique_key(place, database):
     place.ask(place.one)
-    row = dict(db.current().read.connect().execute(sa.text("SELECT * FROM errand")).mappings().one())
+    row = dict(db.get_database().read.connect().execute(sa.text("SELECT * FROM errand")).mappings().one())
     row["id"] = "f" * 32
     names = ", ".join(row)
     statement = sa.text(f"INSERT INTO errand ({names}) VALUES ({', '.join(':' + n for n in row)})")
@@ -380,7 +385,7 @@ def test_two_that_ask_at_once_meet_at_the_unique_key(place, database):
 
 
 def test_removing_a_file_that_is_not_there(tmp_path):
-    store = FileStore(Folder(tmp_path))
+    store = FileStore(FolderBackend(tmp_path))
     digest = store.put(b"x")
     store.remove(digest)
     store.remove(digest)

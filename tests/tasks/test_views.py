@@ -13,22 +13,22 @@ from sqlalchemy import event
 from portal import db
 from portal.tasks import service as tasks
 from portal.worker import make_worker, make_workers
-from portal.works.fields.work import Kind, WorkRow
-from portal.works.formats.spreadsheet import SMALL_ROWS, is_small, read
+from portal.works.fields.work import WorkKind, WorkRow
+from portal.works.formats.spreadsheet import SMALL_ROWS, is_small_file, read_works_file
 from tests.application.html_checks import page, text_of
 from tests.application.rows import insert
-from tests.application.small_app import seated, submit
+from tests.application.small_app import client_with_new_seat, submit
 from tests.conftest import make_act
-from tests.works.sample_lists import MEMBER_ROLES, Stage, set_stage
-from tests.works.workbooks import workbook
+from tests.works.sample_lists import MEMBER_ROLES, WorksScenario, make_works_scenario
+from tests.works.workbooks import build_xlsx
 
 MANY = SMALL_ROWS + 500
 
 
 @pytest.fixture
-def stage(app: Flask) -> Stage:
-    stage = set_stage()
-    with db.current().write.begin() as connection:  # so that they can be written to
+def stage(app: Flask) -> WorksScenario:
+    stage = make_works_scenario()
+    with db.get_database().write.begin() as connection:  # so that they can be written to
         connection.execute(
             sa.text("UPDATE person SET language = 'en', email = id || '@member.example', disabled_at = NULL")
         )
@@ -61,16 +61,16 @@ def drain(app: Flask) -> None:
         (csv_of(MANY).replace(b"\n", b"\r\n"), False),
         (b"Title\n" + b"x" * (513 << 10), False),
         (b"PK\x03\x04 no workbook", True),
-        (workbook([["Title"], ["A"]]), True),
-        (workbook([["Title", "Reading"], *[[f"Work {n}", "x" * 400] for n in range(5_000)]]), False),
+        (build_xlsx([["Title"], ["A"]]), True),
+        (build_xlsx([["Title", "Reading"], *[[f"Work {n}", "x" * 400] for n in range(5_000)]]), False),
     ],
 )
 def test_what_is_read_while_one_waits(data, small):
-    assert is_small(data) is small
+    assert is_small_file(data) is small
 
 
 def test_a_large_file_is_read_and_confirmed_by_the_worker(app, stage):
-    one, home = seated(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
+    one, home = client_with_new_seat(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
     answer = upload(one, home, csv_of(MANY, bad=3), "作品 リスト.csv")
     work = answer.headers["Location"]
     assert re.fullmatch(r"/work/[0-9a-f]{32}", work)
@@ -108,19 +108,19 @@ def test_a_large_file_is_read_and_confirmed_by_the_worker(app, stage):
 
 
 def test_a_large_file_that_cannot_be_read_is_refused_with_its_place(app, stage):
-    one, home = seated(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
+    one, home = client_with_new_seat(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
     work = upload(one, home, csv_of(MANY) + b'\n"A\n').headers["Location"]
     drain(app)
     text = shown(one.get(work))
     assert "could not be done" in text
     assert f"(line {MANY + 2})" in text
-    with db.current().readers() as session:
+    with db.get_database().readers() as session:
         assert session.scalar(sa.text("SELECT count(*) FROM works_staged_row")) == 0
 
 
 def test_a_list_submitted_meanwhile_is_not_touched(app, stage):
-    stage.fill(stage.one, WorkRow("A", kind=Kind.tv))
-    one, home = seated(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
+    stage.fill(stage.one, WorkRow("A", kind=WorkKind.tv))
+    one, home = client_with_new_seat(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
     work = upload(one, home, csv_of(MANY)).headers["Location"]
     stage.submit(stage.one)
     drain(app)
@@ -129,7 +129,7 @@ def test_a_list_submitted_meanwhile_is_not_touched(app, stage):
 
 
 def test_the_end_is_told_on_the_next_page_and_once(app, stage):
-    one, home = seated(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
+    one, home = client_with_new_seat(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
     work = upload(one, home, csv_of(MANY)).headers["Location"]
     drain(app)
     again = one.get("/campaigns", headers={"X-Looks-Again": "1"})
@@ -144,12 +144,12 @@ def test_the_end_is_told_on_the_next_page_and_once(app, stage):
 
 
 def test_another_s_is_not_found(app, stage):
-    one, home = seated(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
+    one, home = client_with_new_seat(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
     work = upload(one, home, csv_of(MANY), "canary.csv").headers["Location"]
     colleague = make_act(*MEMBER_ROLES, member_id=stage.one.member_id)
     db.run(lambda session, _a: insert(session, "person", id=colleague.person_id), colleague)
     for act in (stage.other, stage.staff, colleague):
-        client = seated(app, act)
+        client = client_with_new_seat(app, act)
         for path in (work, f"{work}/file"):
             assert client.get(path).status_code == 404
         for path in (f"{work}/stop", f"{work}/seen"):
@@ -161,7 +161,7 @@ def test_another_s_is_not_found(app, stage):
 
 
 def test_it_is_stopped(app, stage):
-    one, home = seated(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
+    one, home = client_with_new_seat(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
     work = upload(one, home, csv_of(MANY)).headers["Location"]
     assert submit(one, f"{work}/stop", on=work).status_code == 303
     drain(app)
@@ -171,7 +171,7 @@ def test_it_is_stopped(app, stage):
 
 
 def test_in_japanese(app, stage):
-    one, home = seated(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
+    one, home = client_with_new_seat(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
     work = upload(one, home, csv_of(MANY)).headers["Location"]
     submit(one, "/language", on=work, language="ja", next=work)
     text = shown(one.get(work))
@@ -183,9 +183,9 @@ def test_in_japanese(app, stage):
 
 
 def test_long_lists_are_taken_along_by_the_worker(app, stage):
-    stage.fill(stage.one, *(WorkRow(f"Work {n}", kind=Kind.tv) for n in range(MANY)))
+    stage.fill(stage.one, *(WorkRow(f"Work {n}", kind=WorkKind.tv) for n in range(MANY)))
     found = stage.submit(stage.one)
-    one, staff = seated(app, stage.one), seated(app, stage.staff)
+    one, staff = client_with_new_seat(app, stage.one), client_with_new_seat(app, stage.staff)
     home = f"/campaigns/{stage.campaign_id}/works"
     sent = f"{home}/members/{stage.one.member_id}/submissions/{found.id}"
     for client, path in ((one, f"{home}/works.csv"), (one, f"{home}/works.xlsx"), (staff, f"{sent}.csv")):
@@ -198,20 +198,20 @@ def test_long_lists_are_taken_along_by_the_worker(app, stage):
         assert f"The file has {MANY} works." in shown(client.get(work))
         file = client.get(f"{work}/file")
         assert file.headers["Content-Disposition"].startswith("attachment; filename=works")
-        assert len(read(file.data).rows) == MANY
+        assert len(read_works_file(file.data).rows) == MANY
     for path in (f"{home}/works.exe", f"{sent}.exe"):
         assert one.get(path).status_code == 404
-    other = seated(app, stage.other)
+    other = client_with_new_seat(app, stage.other)
     assert submit(other, f"{sent}.csv", on="/account").status_code == 404
     assert other.get(f"{sent}.csv").status_code == 404
 
 
 def test_the_file_of_a_member_that_left_is_no_longer_made(app, stage):
     """Whoever asked is asked again when it is made: nothing is handed out that is not theirs by then."""
-    stage.fill(stage.one, *(WorkRow(f"Work {n}", kind=Kind.tv) for n in range(MANY)))
-    one, home = seated(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
+    stage.fill(stage.one, *(WorkRow(f"Work {n}", kind=WorkKind.tv) for n in range(MANY)))
+    one, home = client_with_new_seat(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
     work = submit(one, f"{home}/works.csv").headers["Location"]
-    with db.current().write.begin() as connection:
+    with db.get_database().write.begin() as connection:
         connection.execute(
             sa.text("DELETE FROM participation WHERE member_id = :id"), {"id": stage.one.member_id}
         )
@@ -223,10 +223,10 @@ def test_the_file_of_a_member_that_left_is_no_longer_made(app, stage):
 @pytest.mark.parametrize("database", ["sqlite"], indirect=True)  # whose plan it reads
 def test_the_frame_asks_once(app, stage):
     """One look into an index on every page; none for whoever is not signed in."""
-    one = seated(app, stage.one)
+    one = client_with_new_seat(app, stage.one)
     asked = []
 
-    @event.listens_for(db.current().read, "before_cursor_execute")
+    @event.listens_for(db.get_database().read, "before_cursor_execute")
     def _heard(_connection, _cursor, statement, *_more) -> None:
         if "FROM errand" in statement:
             asked.append(statement)
@@ -235,7 +235,7 @@ def test_the_frame_asks_once(app, stage):
     assert len(asked) == 1
     app.test_client().get("/sign-in")
     assert len(asked) == 1
-    with db.current().read.connect() as connection:
+    with db.get_database().read.connect() as connection:
         plan = connection.exec_driver_sql(
             "EXPLAIN QUERY PLAN SELECT * FROM errand WHERE person_id = 'x' AND member_id IS 'y' AND seen_at IS NULL ORDER BY id DESC"
         ).all()
@@ -249,14 +249,14 @@ def test_four_workers_do_everything_between_them(app):
     assert sorted(kind for one in workers for kind in one._handlers) == sorted(everything._handlers)
     assert list(calls._handlers) == ["api.webhook"]  # a silent receiver holds up nothing else
     assert list(mail._handlers) == ["notifications.deliver"]  # nor does a slow mail server
-    assert tasks.DO in long._handlers
+    assert tasks.RUN_JOB in long._handlers
     assert "letters.seal" in prompt._handlers
     assert prompt._endless == everything._endless == {"letters.seal", "letters.archive"}
 
 
 def test_an_errand_from_another_seat_is_out_of_sight(app, stage):
-    one, home = seated(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
+    one, home = client_with_new_seat(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
     work = upload(one, home, csv_of(MANY)).headers["Location"]
-    elsewhere = seated(app, replace(stage.one, member_id=stage.other.member_id))
+    elsewhere = client_with_new_seat(app, replace(stage.one, member_id=stage.other.member_id))
     assert elsewhere.get(work).status_code == 404
     assert "in progress" not in elsewhere.get("/campaigns").text

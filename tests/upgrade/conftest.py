@@ -59,12 +59,12 @@ def open_app(baseline: Baseline, tmp_path: Path) -> Iterator[Callable[..., Flask
     def start_app(**environment: str) -> Flask:
         app = create_app(from_environment({"RENSHO_DATA": str(tmp_path / "data"), **environment}))
         app.testing = True
-        databases.append(db.current())
+        databases.append(db.get_database())
         return app
 
     with time_machine.travel(datetime.fromisoformat(baseline.manifest["created_at"]) + timedelta(hours=1)):
         yield start_app
-    db.use(None)
+    db.set_database(None)
     for database in databases:
         database.dispose()
 

@@ -10,14 +10,14 @@ from babel import Locale
 
 from portal import db
 from portal.core.actor import system_actor
-from portal.letters.pdf.certificate import certificate_pdf
-from portal.letters.pdf.letter import letter_pdf
+from portal.letters.pdf.certificate import render_certificate_pdf
+from portal.letters.pdf.letter import render_letter_pdf
 from portal.letters.record import images
-from portal.letters.service import full_record_of
+from portal.letters.service import get_full_record
 from portal.letters.verification.pdf_reader import SealedPdf
 from portal.signoffs.receipts import pdf
-from portal.signoffs.receipts.pdf import EMBEDDED, ReceiptLayout, receipt_pdf
-from portal.signoffs.receipts.pdf_verification import check_paper
+from portal.signoffs.receipts.pdf import PROOF_ATTACHMENT_NAME, ReceiptLayout, render_receipt_pdf
+from portal.signoffs.receipts.pdf_verification import verify_receipt_pdf
 from tests.upgrade.conftest import BASELINES, run_command
 
 ANSWER_KINDS = ("approve", "reservation", "abstain", "decline", "withdraw", "recorded")
@@ -40,14 +40,14 @@ class PrefixCatalogue(gettext.NullTranslations):
 @pytest.fixture
 def garbled_wording(monkeypatch):
     """Change every message in every language, English included, and make all CLDR data unusable."""
-    monkeypatch.setattr("portal.core.i18n.messages.catalogue", PrefixCatalogue)
+    monkeypatch.setattr("portal.core.i18n.messages.load_catalogue", PrefixCatalogue)
     monkeypatch.setattr(Locale, "_data", property(lambda _locale: pytest.fail("CLDR data was read")))
 
 
 def read_receipt(baseline, name):
     """Return a stored receipt PDF, its embedded proof and the log's key."""
     pdf = (baseline.snapshot / "receipts" / name).read_bytes()
-    proof = json.loads(SealedPdf(pdf).embedded_files()[EMBEDDED])
+    proof = json.loads(SealedPdf(pdf).embedded_files()[PROOF_ATTACHMENT_NAME])
     return pdf, proof, (baseline.snapshot / "downloads" / "log.vkey").read_text("utf-8")
 
 
@@ -67,37 +67,37 @@ def test_baseline_is_small_and_has_no_local_paths(baseline):
 @pytest.mark.parametrize("language", ["en", "ja"])
 @pytest.mark.parametrize("kind", ANSWER_KINDS)
 def test_receipt_verifies_with_garbled_wording(baseline, kind, language):
-    assert check_paper(*read_receipt(baseline, f"{kind}.{language}.pdf")).holds
+    assert verify_receipt_pdf(*read_receipt(baseline, f"{kind}.{language}.pdf")).holds
 
 
 def test_receipt_verifies_without_its_ui_language(baseline, monkeypatch):
     monkeypatch.setattr("portal.signoffs.receipts.pdf_verification.LANGUAGES", ("en",))
-    assert check_paper(*read_receipt(baseline, "abstain.ja.pdf")).holds
+    assert verify_receipt_pdf(*read_receipt(baseline, "abstain.ja.pdf")).holds
 
 
 @pytest.mark.parametrize("baseline", ["cbf6230"], indirect=True)
 def test_unversioned_receipt_in_a_third_language_needs_the_operators_catalogue(baseline, monkeypatch):
     receipt = read_receipt(baseline, "third-language.pdf")
-    assert not check_paper(*receipt).holds
-    monkeypatch.setattr("portal.core.i18n.messages.catalogue", PrefixCatalogue)
+    assert not verify_receipt_pdf(*receipt).holds
+    monkeypatch.setattr("portal.core.i18n.messages.load_catalogue", PrefixCatalogue)
     monkeypatch.setattr("portal.signoffs.receipts.pdf_verification.LANGUAGES", ("en", "de", "ja"))
-    assert check_paper(*receipt).holds
+    assert verify_receipt_pdf(*receipt).holds
 
 
 @pytest.mark.usefixtures("garbled_wording")
 @pytest.mark.parametrize(("requested", "printed"), [("de", "en"), ("ja-JP", "ja")])
 def test_new_receipts_use_only_languages_with_frozen_wording(baseline, requested, printed):
     _, proof, _ = read_receipt(baseline, "abstain.en.pdf")
-    assert receipt_pdf(proof, requested) == receipt_pdf(proof, printed)
+    assert render_receipt_pdf(proof, requested) == render_receipt_pdf(proof, printed)
 
 
 def test_a_new_layout_prints_new_receipts_and_old_ones_still_verify(baseline, monkeypatch):
     old_pdf, proof, vkey = read_receipt(baseline, "abstain.en.pdf")
     layout = ReceiptLayout(lambda _proof, language: f"new layout in {language}".encode(), ("en", "de"))
     monkeypatch.setitem(pdf.LAYOUTS, max(pdf.LAYOUTS) + 1, layout)
-    assert receipt_pdf(proof, "de") == b"new layout in de"
-    assert check_paper(b"new layout in de", proof, vkey).holds
-    assert check_paper(old_pdf, proof, vkey).holds
+    assert render_receipt_pdf(proof, "de") == b"new layout in de"
+    assert verify_receipt_pdf(b"new layout in de", proof, vkey).holds
+    assert verify_receipt_pdf(old_pdf, proof, vkey).holds
 
 
 @pytest.mark.usefixtures("garbled_wording")
@@ -106,16 +106,16 @@ def test_letter_renders_unchanged_with_garbled_wording(baseline, edition):
     pdf = SealedPdf((baseline.snapshot / "downloads" / f"letter.{edition}.pdf").read_bytes())
     files = pdf.embedded_files()
     record = json.loads(files[f"record.{edition}.json"])
-    pictures = pdf.pictures(frozenset(picture["drawn"] for picture in images.named(record)))
-    assert pdf.differs_from(letter_pdf(record, files[f"schedule.{edition}.csv"], pictures)) is None
+    pictures = pdf.pictures(frozenset(picture["drawn"] for picture in images.iter_image_refs(record)))
+    assert pdf.differs_from(render_letter_pdf(record, files[f"schedule.{edition}.csv"], pictures)) is None
 
 
 def test_certificate_renders_unchanged_with_garbled_wording(upgraded_app, baseline, request):
-    record = db.read(full_record_of, system_actor(datetime.now(UTC)), baseline.manifest["issue"])
-    pictures = images.fetched(record, upgraded_app.extensions["rensho-house"].files.get)
+    record = db.read(get_full_record, system_actor(datetime.now(UTC)), baseline.manifest["issue"])
+    pictures = images.load_record_images(record, upgraded_app.extensions["rensho-house"].files.get)
     request.getfixturevalue("garbled_wording")
     assert (
-        certificate_pdf(record, pictures)
+        render_certificate_pdf(record, pictures)
         == (baseline.snapshot / "downloads" / "certificate.pdf").read_bytes()
     )
 

@@ -9,7 +9,7 @@ from itertools import product
 import pytest
 
 from portal.core.digest import digest_of
-from portal.core.i18n.salutations import addressee_block
+from portal.core.i18n.salutations import build_addressee_block
 from portal.letters.pdf import labels
 from portal.signoffs.receipts.layout_v1_labels import Wording
 from portal.signoffs.rounds import coalition
@@ -31,11 +31,14 @@ def collect_letter_wording():
         labels.WORDS,
         labels.KINDS,
         [labels.REHEARSAL_STAMP, labels.DRAFT_STAMP],
-        [labels.language_word(tag, language) for tag, language in product(tags, LANGUAGES)],
-        [labels.instant(f"2027-{month:02}-05T00:05:00Z", "en") for month in range(1, 13)],
-        [addressee_block("甲社", "", f"山田{honorific}", "ja") for honorific in honorifics],
-        [addressee_block("甲社", "法務部", "", language) for language in LANGUAGES],
-        [coalition.in_words(value, language) for value, language in product(coalitions, LANGUAGES)],
+        [labels.get_language_name(tag, language) for tag, language in product(tags, LANGUAGES)],
+        [labels.format_utc_time(f"2027-{month:02}-05T00:05:00Z", "en") for month in range(1, 13)],
+        [build_addressee_block("甲社", "", f"山田{honorific}", "ja") for honorific in honorifics],
+        [build_addressee_block("甲社", "法務部", "", language) for language in LANGUAGES],
+        [
+            coalition.render_coalition_paragraph(value, language)
+            for value, language in product(coalitions, LANGUAGES)
+        ],
     ]
 
 

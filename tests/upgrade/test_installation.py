@@ -133,7 +133,7 @@ def test_backup_restores_into_sqlite(open_app, baseline):
 @pytest.mark.postgres
 def test_backup_restores_into_postgresql(postgres_admin, postgres_cluster, open_app, baseline, monkeypatch):
     # The doctor compares clocks, and the server's is not set back to the baseline's date.
-    monkeypatch.setattr("portal.db.clock", lambda _session: None)
+    monkeypatch.setattr("portal.db.get_server_time", lambda _session: None)
     name = f"upgrade_{new_id()}"
     postgres_admin.exec_driver_sql(f"CREATE DATABASE {name}")
     restore_backup(open_app(DATABASE_URL=postgres_cluster % name), baseline)

@@ -5,8 +5,8 @@ import pytest
 from portal.core.errors import PortalError, StaleDataError
 from portal.core.i18n.messages import msg
 from portal.web import responses
-from portal.web.forms import _no_control_characters
-from portal.web.parameters import local_path
+from portal.web.forms import _strip_control_characters
+from portal.web.parameters import validate_local_path
 from tests.identity.pages import Browser, small_app
 
 
@@ -32,13 +32,13 @@ from tests.identity.pages import Browser, small_app
 )
 @pytest.mark.asvs("3.7.2", "1.2.2")
 def test_only_paths_of_this_portal_are_led_to(target, allowed):
-    assert local_path(target) == (target if allowed else None)
+    assert validate_local_path(target) == (target if allowed else None)
 
 
 @pytest.mark.asvs("1.3.3")
 def test_control_characters_stop_at_the_door():
-    assert _no_control_characters("髙橋\x00\x07 a\tb\r\nc\x1b[0m") == "髙橋 a\tb\r\nc[0m"
-    assert _no_control_characters(7) == 7
+    assert _strip_control_characters("髙橋\x00\x07 a\tb\r\nc\x1b[0m") == "髙橋 a\tb\r\nc[0m"
+    assert _strip_control_characters(7) == 7
 
 
 @pytest.fixture
@@ -97,4 +97,4 @@ def test_a_refused_is_an_exception_with_a_sentence():
     ],
 )
 def test_a_file_keeps_its_name_in_any_script(name: str, said: str) -> None:
-    assert responses.as_file(name) == said
+    assert responses.build_content_disposition(name) == said

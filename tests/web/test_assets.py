@@ -43,7 +43,7 @@ def test_a_page_of_another_version_has_its_style_while_nodes_are_renewed(app):
 
 
 def test_every_custom_property_that_is_used_is_defined() -> None:
-    text = assets.style_sheet(STATIC)
+    text = assets.bundle_css(STATIC)
     defined = set(re.findall(r"(--[\w-]+):", text))
     used = set(re.findall(r"var\((--[\w-]+)\)", text))
     assert used - defined == set()
@@ -51,8 +51,8 @@ def test_every_custom_property_that_is_used_is_defined() -> None:
 
 
 def test_the_name_changes_with_the_bytes() -> None:
-    assert assets.make("x", "css", "a{}").name != assets.make("x", "css", "b{}").name
-    assert assets.make("x", "css", "a{}") == assets.make("x", "css", "a{}")
+    assert assets.build_asset("x", "css", "a{}").name != assets.build_asset("x", "css", "b{}").name
+    assert assets.build_asset("x", "css", "a{}") == assets.build_asset("x", "css", "a{}")
 
 
 @pytest.mark.asvs("15.1.2")

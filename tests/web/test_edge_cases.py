@@ -11,19 +11,19 @@ from sqlalchemy.dialects import postgresql, sqlite
 from werkzeug.datastructures import MultiDict
 
 from portal import db
-from portal.core.errors import Busy
-from portal.correspondence.forms import ConfirmForm, DispatchForm, FailForm, ResponseForm
+from portal.core.errors import DatabaseBusyError
+from portal.correspondence.forms import ConfirmDeliveryForm, DispatchForm, FailDeliveryForm, ResponseForm
 from portal.evidence.views.exhibits import ExhibitForm
 from portal.letters.verification import service as verification
-from portal.letters.views import letters as letters_web
+from portal.letters.views import letters as letter_views
 from portal.signoffs.forms.opening import RoundForm
-from portal.web.parameters import whole_number
-from tests.application.small_app import seated, submit
-from tests.correspondence.conftest import fill
-from tests.identity.pages import Page
+from portal.web.parameters import get_int_parameter
+from tests.application.small_app import client_with_new_seat, submit
+from tests.correspondence.conftest import create_correspondence_fixture
+from tests.identity.pages import PageValidator
 from tests.identity.pages import small_app as plain_app
-from tests.support.sessions import ask_for_proofs, with_an_app
-from tests.works.sample_lists import set_stage
+from tests.support.sessions import ensure_authenticator, restore_step_up
+from tests.works.sample_lists import make_works_scenario
 
 HUGE = str(10**30)
 
@@ -35,7 +35,7 @@ def plain(database, tmp_path) -> Flask:
 
 def test_a_busy_database_is_said_in_a_sentence(plain, monkeypatch):
     def busy(*_args, **_kw):
-        raise Busy
+        raise DatabaseBusyError
 
     read = db.read
     monkeypatch.setattr(db, "read", busy)
@@ -46,7 +46,7 @@ def test_a_busy_database_is_said_in_a_sentence(plain, monkeypatch):
     monkeypatch.setattr("portal.identity.views.login.render_template", busy)
     answer = plain.test_client().get("/sign-in")
     assert (answer.status_code, answer.headers["Retry-After"]) == (503, "10")
-    Page(answer.text)
+    PageValidator(answer.text)
     assert "nothing is lost" in answer.text
 
 
@@ -62,7 +62,7 @@ def test_a_busy_database_is_said_in_a_sentence(plain, monkeypatch):
 def test_a_laptops_portal_answers_to_its_own_names_only(plain, host, status):
     answer = plain.test_client().get("/inbox", headers={"Host": host})
     assert answer.status_code == status
-    Page(answer.text)
+    PageValidator(answer.text)
     assert ("reached at http://localhost:8000 only" in answer.text) == (status == 400)
 
 
@@ -80,7 +80,7 @@ def test_a_public_portal_answers_to_the_name_of_its_address(database, tmp_path):
 def test_nul_is_refused(plain, path):
     answer = plain.test_client().get(path)
     assert answer.status_code == 400
-    Page(answer.text)
+    PageValidator(answer.text)
 
 
 @pytest.mark.asvs("2.2.1")
@@ -98,8 +98,8 @@ def test_the_log_takes_any_number(plain, path):
 
 
 def test_pages_take_any_number(app):
-    stage = set_stage()
-    staff, one = seated(app, stage.staff), seated(app, stage.one)
+    stage = make_works_scenario()
+    staff, one = client_with_new_seat(app, stage.staff), client_with_new_seat(app, stage.one)
     works = f"/campaigns/{stage.campaign_id}/works"
     for number in (HUGE, str(2**63), "-1", "²", "99999999"):
         assert staff.get(f"/messages?page={number}").status_code == 200
@@ -114,13 +114,15 @@ def test_pages_take_any_number(app):
 )
 def test_whole_numbers(plain, text, number):
     with plain.test_request_context("/", query_string={"page": text}):
-        assert whole_number("page", 1, most=100) == number
+        assert get_int_parameter("page", 1, most=100) == number
 
 
 # --- dates ----------------------------------------------------------------------------------------
 
 
-@pytest.mark.parametrize("form", [ExhibitForm, RoundForm, DispatchForm, ConfirmForm, FailForm, ResponseForm])
+@pytest.mark.parametrize(
+    "form", [ExhibitForm, RoundForm, DispatchForm, ConfirmDeliveryForm, FailDeliveryForm, ResponseForm]
+)
 @pytest.mark.parametrize(
     ("typed", "accepted"),
     [("0001-01-01T00:00", False), ("0202-11-21T10:00", False), ("1989-12-31T23:59", False),
@@ -161,8 +163,8 @@ def version_of(text: str) -> str:
 
 
 def test_a_typed_work_stays_when_the_list_changed(app):
-    stage = set_stage()
-    one, new = seated(app, stage.one), f"/campaigns/{stage.campaign_id}/works/rows/new"
+    stage = make_works_scenario()
+    one, new = client_with_new_seat(app, stage.one), f"/campaigns/{stage.campaign_id}/works/rows/new"
     fields = {"kind": "tv", "published": "2021", "consent": ""}
     old = version_of(one.get(new).text)
     assert submit(one, new, title="潮騒ロケット", version=old, **fields).status_code == 303
@@ -176,10 +178,10 @@ def test_a_typed_work_stays_when_the_list_changed(app):
 
 
 def test_a_reason_stays_when_the_proof_is_stale(app):
-    out = fill()
-    staff, home = seated(app, out.staff), f"/issues/{out.issue_id}"
-    with_an_app(out.staff.person_id)
-    ask_for_proofs(app)
+    out = create_correspondence_fixture()
+    staff, home = client_with_new_seat(app, out.staff), f"/issues/{out.issue_id}"
+    ensure_authenticator(out.staff.person_id)
+    restore_step_up(app)
     page = staff.get(home).text
     token = re.search(r'name="csrf_token"[^>]*value="([^"]+)"', page).group(1)
     typed = {"csrf_token": token, "reason": "The second demand was met."}
@@ -211,7 +213,7 @@ def test_a_process_checks_one_file_at_a_time(plain, monkeypatch):
         raise RuntimeError("the checker fell over")  # the next one is let in all the same
 
     monkeypatch.setattr(verification, "check_file", slow)
-    monkeypatch.setattr(verification, "PATIENCE", 0.05)
+    monkeypatch.setattr(verification, "LOCK_TIMEOUT_SECONDS", 0.05)
 
     def first():
         with pytest.raises(RuntimeError):
@@ -225,7 +227,7 @@ def test_a_process_checks_one_file_at_a_time(plain, monkeypatch):
     answer = client.post("/verify", data={"csrf_token": token, "file": (io.BytesIO(b"two"), "two.pdf")})
     assert answer.status_code == 503
     assert "Many files are being checked now; try again in a minute." in answer.text
-    Page(answer.text)
+    PageValidator(answer.text)
     leave.set()
     one.join(5)
     with pytest.raises(RuntimeError):
@@ -240,6 +242,6 @@ def test_a_stranger_may_send_less_than_staff(plain, monkeypatch):
     large = {"csrf_token": token, "file": (io.BytesIO(b"x" * 200_000), "a.pdf")}
     answer = client.post("/verify", data=large)
     assert answer.status_code == 413
-    Page(answer.text)
-    assert letters_web.verify.most_bytes is not None
+    PageValidator(answer.text)
+    assert letter_views.verify.most_bytes is not None
     assert plain.config["MAX_CONTENT_LENGTH"] > verification.MAX_UPLOAD

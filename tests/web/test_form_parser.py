@@ -9,7 +9,7 @@ from hypothesis import example, given
 from hypothesis import strategies as st
 from werkzeug.exceptions import BadRequest, RequestEntityTooLarge
 
-from portal.web.form_parser import MOST_FIELDS, SentRequest, fields
+from portal.web.form_parser import MAX_FORM_FIELDS, LimitedFormRequest, parse_urlencoded
 
 PIECES = st.sampled_from(
     [
@@ -35,18 +35,20 @@ PIECES = st.sampled_from(
 @given(st.lists(PIECES, max_size=12).map(b"".join))
 @example(b"a=b=%3D\n=&%=1&=&c")
 def test_a_form_is_read_as_by_everybody(data):
-    assert list(fields(data)) == parse_qsl(data.decode(), keep_blank_values=True, errors="replace")
+    assert list(parse_urlencoded(data)) == parse_qsl(data.decode(), keep_blank_values=True, errors="replace")
 
 
 @given(st.lists(st.tuples(st.text(), st.text()), max_size=4))
 def test_what_a_browser_writes_comes_back(pairs):
-    assert list(fields(urlencode(pairs).encode())) == [pair for pair in pairs if urlencode([pair]) != ""]
+    assert list(parse_urlencoded(urlencode(pairs).encode())) == [
+        pair for pair in pairs if urlencode([pair]) != ""
+    ]
 
 
 @pytest.mark.parametrize("unit", [b"%28", b"%28a", b"%E3%81%82", b"%FF", b"+", b"a"])
 def test_eight_million_bytes_are_read_at_once(unit):
     begun = time.process_time()
-    ((name, value),) = fields(b"a=" + unit * (8_000_000 // len(unit)))
+    ((name, value),) = parse_urlencoded(b"a=" + unit * (8_000_000 // len(unit)))
     assert (name, len(value) > 800_000) == ("a", True)
     assert (
         time.process_time() - begun < 0.8
@@ -55,16 +57,16 @@ def test_eight_million_bytes_are_read_at_once(unit):
 
 def test_what_no_browser_sends_is_refused():
     for data, error in (
-        (b"a&" * MOST_FIELDS, RequestEntityTooLarge),
+        (b"a&" * MAX_FORM_FIELDS, RequestEntityTooLarge),
         (b"a=" + b"%" * 200_000, BadRequest),
     ):
         with pytest.raises(error):
-            list(fields(data))
+            list(parse_urlencoded(data))
 
 
 def test_a_request_takes_no_more_than_its_limit():
     app = Flask("small")
-    app.request_class = SentRequest
+    app.request_class = LimitedFormRequest
     app.config["MAX_FORM_MEMORY_SIZE"] = 1_000
     app.add_url_rule("/", view_func=lambda: str(len(request.form["a"])), methods=["POST"])
     client = app.test_client()

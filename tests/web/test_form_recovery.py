@@ -15,7 +15,7 @@ from portal.identity import service as identity
 from portal.identity.models import SignInSession
 from portal.members import service as members
 from tests.conftest import ROOT
-from tests.identity.pages import Browser, Page, small_app
+from tests.identity.pages import Browser, PageValidator, small_app
 from tests.members.conftest import ASSOCIATION, PASSWORD, make_member
 from tests.support.sessions import next_code
 
@@ -78,7 +78,7 @@ def test_a_form_acts_for_whom_its_page_was_opened(browser, person):
     address, fields, _seats = two_companies(browser, person)
     answer = browser.client.post(address, data={**fields, "email": "new-address@a.example"})
     assert answer.status_code == 409
-    Page(answer.text)
+    PageValidator(answer.text)
     assert "You now act for B Inc. in this browser; this page was opened for A Inc." in answer.text
     assert "new-address@a.example" in answer.text  # not lost
     assert "/seats" in answer.text
@@ -135,7 +135,9 @@ def late(browser, person):
     browser.sign_in(EMAIL, PASSWORD)
     staff = next(
         s
-        for s in db.read(lambda s, _a: members.seats_of(s, person.id), system_actor(datetime.now(UTC)))
+        for s in db.read(
+            lambda s, _a: members.list_person_seats(s, person.id), system_actor(datetime.now(UTC))
+        )
         if not s.member_id
     )
     browser.post("/seats", seat=staff.id)
@@ -144,7 +146,7 @@ def late(browser, person):
     typed = {"kind": "company", "name_en": "Kumo <Toys> Inc.", "name_ja": "くも玩具株式会社", "name_kana": "クモガング", "category": "toys", "country": "JP", "weight": "1"}  # fmt: skip
     answer = browser.client.post("/members/new", data={**fields, **typed, "password": "my own secret phrase"})
     assert answer.status_code == 401
-    Page(answer.text)
+    PageValidator(answer.text)
     assert "Kumo &lt;Toys&gt; Inc." in answer.text
     assert "my own secret phrase" not in answer.text
     return answer.text
@@ -161,7 +163,7 @@ def test_a_form_sent_after_the_session_ended_is_sent_after_signing_in(browser, p
     fields = fields_of(answer.text, "/sign-in/second")
     answer = browser.client.post("/sign-in/second", data={**fields, "code": next_code(EMAIL)})
     assert answer.status_code == 200
-    Page(answer.text)
+    PageValidator(answer.text)
     assert "<p>You act for " in answer.text
     again = fields_of(answer.text, "/members/new")
     assert "my own secret phrase" not in answer.text

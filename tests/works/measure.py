@@ -26,7 +26,7 @@ from portal.works import service as works
 from portal.works.formats import spreadsheet
 from portal.works.lists import uploads
 from portal.works.search import service as search
-from tests.works.sample_lists import Stage, set_stage
+from tests.works.sample_lists import WorksScenario, make_works_scenario
 
 ROWS = 100_000
 HEADINGS = ("自社コード", "題名", "ヨミ", "英語題名", "種別", "初公表", "ISBN", "地域", "共同権利者", "URL")
@@ -50,27 +50,27 @@ ENGLISH = [
     "Garden",
     "Night",
 ]
-LOOKS: tuple[dict[str, Any], ...] = (
+PAGE_QUERIES: tuple[dict[str, Any], ...] = (
     {}, {"search": "Light"}, {"search": "霧"}, {"sort": "title", "page": 900}, {"kind": "manga", "page": 3},
     {"sort": "year", "descending": True, "page": 900},
 )  # fmt: skip
 
 
-READ, COMPARE, ASIDE = (
+READ, COMPARE, STAGING = (
     "guard, read, map, check every cell", "compare with the list and each other", "put aside",
 )  # fmt: skip
 LIST, SUBMIT = "into the list", "submit: fix, digest, match with others"
-FOUND = "have it found (nobody waits for it)"
+INDEXING = "have it found (nobody waits for it)"
 
 
-def isbn(chance: random.Random) -> str:
+def random_isbn(chance: random.Random) -> str:
     """Return a random valid ISBN of one of four publishers."""
     digits = "9784" + chance.choice(("088", "063", "09", "04"))
     digits += "".join(chance.choice("0123456789") for _ in range(12 - len(digits)))
     return digits + str(-sum(int(d) * (3 if n % 2 else 1) for n, d in enumerate(digits)) % 10)
 
 
-def workbook(rows: int = ROWS) -> bytes:
+def generate_workbook(rows: int = ROWS) -> bytes:
     """Generate a reproducible workbook that resembles a publisher's list."""
     chance, out = random.Random(7), io.BytesIO()
 
@@ -84,7 +84,7 @@ def workbook(rows: int = ROWS) -> bytes:
             day = f"{chance.randint(1980, 2025)}-{chance.randint(1, 12):02}-{chance.randint(1, 28):02}"
             cells = (
                 f"W-{number:06}", text(KANJI, 3, 9), text(KANA, 6, 16), " ".join(chance.choices(ENGLISH, k=3)),
-                chance.choice(("漫画", "小説", "書籍", "テレビ")), day, isbn(chance),
+                chance.choice(("漫画", "小説", "書籍", "テレビ")), day, random_isbn(chance),
                 chance.choice(("全世界", "日本", "日本 | 米国")), chance.choice(("", "", "霧島映像株式会社")),
                 f"https://catalogue.example/works/{number}",
             )  # fmt: skip
@@ -94,13 +94,13 @@ def workbook(rows: int = ROWS) -> bytes:
     return out.getvalue()
 
 
-def spent() -> float:
+def cpu_seconds() -> float:
     """Return the CPU seconds used so far, including those of terminated child processes."""
     usages = [resource.getrusage(who) for who in (resource.RUSAGE_SELF, resource.RUSAGE_CHILDREN)]
     return sum(usage.ru_utime + usage.ru_stime for usage in usages)
 
 
-class Measured:
+class StepTimings:
     """The seconds per step over several rounds. Each round has its own baseline, as machine speed varies."""
 
     def __init__(self) -> None:
@@ -109,9 +109,9 @@ class Measured:
 
     @contextmanager
     def __call__(self, what: str) -> Iterator[None]:
-        started = spent()
+        started = cpu_seconds()
         yield
-        self.steps[what] = spent() - started
+        self.steps[what] = cpu_seconds() - started
 
     def close(self, unit: float) -> None:
         """End the round. *unit* is the baseline read time, measured just before and after it."""
@@ -126,72 +126,74 @@ class Measured:
         return f"{what:46}{middle}   ({min(times):.2f} to {max(times):.2f})"
 
 
-def read_only(data: bytes) -> list[float]:
+def measure_calamine_read(data: bytes) -> list[float]:
     """Return the baseline: the times of three reads by python-calamine alone."""
     times = []
     for _ in range(3):
-        started = spent()
+        started = cpu_seconds()
         python_calamine.CalamineWorkbook.from_filelike(io.BytesIO(data)).get_sheet_by_index(0).to_python()
-        times.append(spent() - started)
+        times.append(cpu_seconds() - started)
     return times
 
 
-def imported(stage: Stage, data: bytes, measured: Measured) -> None:
+def measure_import(stage: WorksScenario, data: bytes, measured: StepTimings) -> None:
     """Time reading, comparing, confirming and submitting, each as the worker does it."""
     act, scope = stage.one, stage.here(stage.one)
     with measured(READ):
-        result = spreadsheet.read(data)
+        result = spreadsheet.read_works_file(data)
     with measured(COMPARE):
-        compared = db.read(uploads.compare, act, **scope, result=result)
+        compared = db.read(uploads.compare_upload, act, **scope, result=result)
     upload, count = new_id(), len(result.rows)
-    with measured(ASIDE):
-        for first in range(0, count, uploads.BATCH):
-            last = min(first + uploads.BATCH, count)
-            db.run(uploads.stage, act, upload_id=upload, pairs=compared.pairs, first=first, last=last)
+    with measured(STAGING):
+        for first in range(0, count, uploads.STAGING_BATCH_SIZE):
+            last = min(first + uploads.STAGING_BATCH_SIZE, count)
+            db.run(
+                uploads.stage_upload_rows, act, upload_id=upload, pairs=compared.pairs, first=first, last=last
+            )
         saved = db.run(
-            uploads.keep_upload, act, **scope, file_name="works.xlsx", data=data, result=result,
+            uploads.save_upload, act, **scope, file_name="works.xlsx", data=data, result=result,
             compared=compared, staged=upload,
         )  # fmt: skip
     with measured(LIST):
         db.run(uploads.confirm_upload, act, **scope, shown=saved.id)
     with measured(SUBMIT):
-        submission = db.run(works.submit, act, **scope, consent="public")
-    with measured(FOUND):
+        submission = db.run(works.submit_list, act, **scope, consent="public")
+    with measured(INDEXING):
         db.run(search.index_submission, act, submission_id=submission.id)
 
 
-def looked_at(stage: Stage, measured: Measured) -> None:
+def measure_pages(stage: WorksScenario, measured: StepTimings) -> None:
     """Time the member's page queries on the list."""
-    for query in LOOKS:
+    for query in PAGE_QUERIES:
         with measured(f"page {query or ''}"):
-            db.read(works.rows, stage.one, **stage.here(stage.one), **query)
+            db.read(works.get_draft_page, stage.one, **stage.here(stage.one), **query)
 
 
-def once(data: bytes, measured: Measured) -> None:
+def run_round(data: bytes, measured: StepTimings) -> None:
     """Run one round in a fresh database."""
-    before = read_only(data)
+    before = measure_calamine_read(data)
     with tempfile.TemporaryDirectory() as folder:
         database = db.Database(f"sqlite:///{Path(folder) / 'measured.db'}")
-        db.use(database)
+        db.set_database(database)
         with database.write.begin() as connection:
             db.Base.metadata.create_all(connection)
-        stage = set_stage()
-        imported(stage, data, measured)
-        looked_at(stage, measured)
+        stage = make_works_scenario()
+        measure_import(stage, data, measured)
+        measure_pages(stage, measured)
         database.dispose()
-    measured.close(statistics.median(before + read_only(data)))
+    measured.close(statistics.median(before + measure_calamine_read(data)))
 
 
-def main(prepare: Callable[[], bytes] = workbook, rounds: int = 3) -> int:
+def main(prepare: Callable[[], bytes] = generate_workbook, rounds: int = 3) -> int:
     """Run the benchmark and print the results."""
     load_models()
-    data, measured = prepare(), Measured()
+    data, measured = prepare(), StepTimings()
     for _ in range(rounds):
-        once(data, measured)
+        run_round(data, measured)
     unit = statistics.median(unit for unit, _ in measured.rounds)
     print(f"{ROWS} rows, {len(data) / 1e6:.1f} MB; python-calamine alone: {unit:.2f} s of processor time")
     print(f"Medians of {rounds} rounds, as multiples of that (least to most)")
-    for whole, steps in (("Preview", (READ, COMPARE, ASIDE)), ("Confirm and submit", (LIST, SUBMIT))):
+    for whole, steps in (("Preview", (READ, COMPARE, STAGING)), ("Confirm and submit", (LIST, SUBMIT))):
         for step in steps:
             print(measured.line(f"  {step}", step))
         print(measured.line(whole, *steps))

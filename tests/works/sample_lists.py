@@ -8,18 +8,18 @@ from portal.core.actor import Actor
 from portal.core.ids import new_id
 from portal.core.permissions import Role
 from portal.works import service as works
-from portal.works.fields.work import Kind, WorkRow
+from portal.works.fields.work import WorkKind, WorkRow
 from tests.application.rows import insert
 from tests.conftest import make_act
 
 AT = datetime(2026, 11, 20, 9, tzinfo=UTC)
 MEMBER_ROLES = (Role.signatory, Role.manager, Role.contributor)
-MIST = WorkRow("霧の灯台守", title_en="Keeper of the Misty Light", kind=Kind.tv, published="2014-10")
-ROCKET = WorkRow("潮騒ロケット", kind=Kind.tv, published="2021")
+MIST = WorkRow("霧の灯台守", title_en="Keeper of the Misty Light", kind=WorkKind.tv, published="2014-10")
+ROCKET = WorkRow("潮騒ロケット", kind=WorkKind.tv, published="2021")
 
 
 @dataclass(frozen=True)
-class Stage:
+class WorksScenario:
     """The actors of a works test.
 
     ``one`` and ``other`` have joined, ``asked`` has not answered its invitation, and the fourth member was
@@ -40,20 +40,20 @@ class Stage:
         return db.run(works.replace_rows, act, **self.here(act), rows=rows, **kw)
 
     def submit(self, act: Actor, consent="public", **kw) -> works.SubmissionView:
-        return db.run(works.submit, act, **self.here(act), consent=consent, **kw)
+        return db.run(works.submit_list, act, **self.here(act), consent=consent, **kw)
 
     def list(self, act: Actor) -> works.ListView:
-        return db.read(works.works_list, act, **self.here(act))
+        return db.read(works.get_works_list, act, **self.here(act))
 
     def give(self, act: Actor, *rows: WorkRow, **kw) -> works.SubmissionView:
         self.fill(act, *rows)
         return self.submit(act, **kw)
 
 
-def set_stage() -> Stage:
+def make_works_scenario() -> WorksScenario:
     members = [new_id() for _ in range(4)]
     acts = [make_act(*MEMBER_ROLES, member_id=member_id, at=AT) for member_id in members]
-    scenario = Stage(new_id(), *acts, make_act(Role.case_manager, at=AT))
+    scenario = WorksScenario(new_id(), *acts, make_act(Role.case_manager, at=AT))
 
     def rows(session, _act) -> None:
         for act in (*acts, scenario.staff):

@@ -31,17 +31,25 @@ from portal.rehearsal import scenario
 from portal.signoffs import service as signoffs
 from portal.works import exports
 from portal.works import service as works
-from portal.works.fields.identifiers import check
-from portal.works.fields.work import CoOwner, Kind, Listing, OtherTitle, Right, Role, WorkRow
-from portal.works.formats.spreadsheet import read
-from tests.application.html_checks import ProofingClient, page, text_of
+from portal.works.fields.identifiers import parse_identifier
+from portal.works.fields.work import (
+    CoOwner,
+    HolderRole,
+    OtherTitle,
+    WorkKind,
+    WorkListing,
+    WorkRight,
+    WorkRow,
+)
+from portal.works.formats.spreadsheet import read_works_file
+from tests.application.html_checks import ValidatingClient, page, text_of
 from tests.application.rows import insert
-from tests.application.small_app import seated, small_app
+from tests.application.small_app import client_with_new_seat, small_app
 from tests.application.test_log_privacy import served
 from tests.devtools.access_docs import BY_TOKEN
-from tests.journeys.stage import an_officer, the_brief
-from tests.lib.pdf.poppler import text_of as paper_of
-from tests.works.sample_lists import MIST, ROCKET, Stage, set_stage
+from tests.journeys.stage import create_officer, load_brief_without_exhibits
+from tests.lib.pdf.poppler import extract_pdf_text
+from tests.works.sample_lists import MIST, ROCKET, WorksScenario, make_works_scenario
 
 SUBMITTED = frozenset(
     [
@@ -71,11 +79,11 @@ SEARCHED = "霧の"
 
 ROW = WorkRow(
     f"{SEARCHED}canarytitle", title_ja="canaryja", title_en="canaryen", romanised="canaryroman", reading="canaryreading",
-    kind=Kind.tv, published="2001", identifiers=(check("doi", "10.1234/canary"),), co_owners=(CoOwner("canaryowner", agrees=True),),
+    kind=WorkKind.tv, published="2001", identifiers=(parse_identifier("doi", "10.1234/canary"),), co_owners=(CoOwner("canaryowner", agrees=True),),
     url="https://canary.example/1", code="canarycode", territories=("JP",), other_titles=(OtherTitle("canaryother"),),
-    role=Role.committee, rights=(Right.adaptation,), notice="canarynotice", reserved=True, reservation="canaryplace",
+    role=HolderRole.committee, rights=(WorkRight.adaptation,), notice="canarynotice", reserved=True, reservation="canaryplace",
 )  # fmt: skip
-TWIN = replace(MIST, title_en="canarytwin", consent=Listing.addressee)
+TWIN = replace(MIST, title_en="canarytwin", consent=WorkListing.addressee)
 """Both list it; what this member calls it in English is its own."""
 
 
@@ -84,11 +92,11 @@ class Planted:
     """An application with two campaigns: one whose lists are being mended, one that is in the vote."""
 
     app: Flask
-    stage: Stage
-    owner: ProofingClient
-    other: ProofingClient
-    staff: ProofingClient
-    stranger: ProofingClient
+    stage: WorksScenario
+    owner: ValidatingClient
+    other: ValidatingClient
+    staff: ValidatingClient
+    stranger: ValidatingClient
     places: tuple[Mapping[str, str], ...]
     """Parts of addresses that name things of the owner and of the other, in each campaign."""
 
@@ -96,44 +104,46 @@ class Planted:
 @pytest.fixture(scope="module")
 def planted(tmp_path_factory: pytest.TempPathFactory, sqlite_template: Path) -> Iterator[Planted]:
     with small_app(tmp_path_factory.mktemp("canaries"), sqlite_template) as app:
-        stage = set_stage()
+        stage = make_works_scenario()
         stage = replace(
             stage, **{name: replace(getattr(stage, name), at=datetime.now(UTC)) for name in ("one", "other")},
             staff=replace(stage.staff, at=datetime.now(UTC), roles=STAFF_ROLES),
         )  # fmt: skip
-        clients = [seated(app, act) for act in (stage.one, stage.other, stage.staff, stage.stranger)]
+        clients = [
+            client_with_new_seat(app, act) for act in (stage.one, stage.other, stage.staff, stage.stranger)
+        ]
         mended = _being_mended(stage)
         voting = _in_the_vote(replace(stage, campaign_id=_another_campaign(stage)))
         here = {"campaign_id": voting["campaign_id"], "member_id": stage.one.member_id}
-        errand = db.run(exports.ask_export, stage.one, **here, submission_id=None, kind="csv")
+        errand = db.run(exports.enqueue_works_export, stage.one, **here, submission_id=None, kind="csv")
         app.extensions["rensho-worker"]().drain(datetime.now(UTC))
         yield Planted(
             app, stage, *clients, ({**mended, "errand_id": errand}, {**voting, "errand_id": errand})
         )
 
 
-def _being_mended(stage: Stage) -> dict[str, str]:
+def _being_mended(stage: WorksScenario) -> dict[str, str]:
     """A list that was returned, is being changed, has rows to be mended, and a file that waits."""
     here, review = stage.here(stage.one), {**stage.here(stage.one)}
     stage.give(stage.other, MIST, ROCKET)
     found = stage.give(stage.one, ROW, TWIN)
-    db.run(works.settle, stage.staff, campaign_id=stage.campaign_id, reason="canarybasis")
+    db.run(works.settle_claims, stage.staff, campaign_id=stage.campaign_id, reason="canarybasis")
     review["submission_id"] = found.id
-    db.run(works.remark, stage.staff, **review, number=1, text="canaryremark")
-    db.run(works.return_, stage.staff, **review, reason="canaryreason")
+    db.run(works.save_work_remark, stage.staff, **review, number=1, text="canaryremark")
+    db.run(works.return_submission, stage.staff, **review, reason="canaryreason")
     stage.fill(stage.one, WorkRow("canarydraft"), add=True)
     for data, name in (
         ("Title,Year\nSalt,2001\ncanarybroken,20x1\n", "a.csv"),
         ("Title\ncanarywaits\n", "canaryfile.csv"),
     ):
-        result = read(data.encode())
-        kept = db.run(works.keep_upload, stage.one, **here, file_name=name, data=data.encode(), result=result)
+        result = read_works_file(data.encode())
+        kept = db.run(works.save_upload, stage.one, **here, file_name=name, data=data.encode(), result=result)
         if name == "a.csv":
             db.run(works.confirm_upload, stage.one, **here, shown=kept.id, add=True)
     return {**review, "number": "1"}
 
 
-def _another_campaign(stage: Stage) -> str:
+def _another_campaign(stage: WorksScenario) -> str:
     """The same members take part in it."""
     made = new_id()
 
@@ -149,19 +159,19 @@ def _another_campaign(stage: Stage) -> str:
     return made
 
 
-def _in_the_vote(stage: Stage) -> dict[str, str]:
+def _in_the_vote(stage: WorksScenario) -> dict[str, str]:
     """Lists are submitted, one with a remark that staff has not sent; members vote on a letter."""
     db.run(
         members.set_association, system_actor(stage.staff.at), names={"en": "Fictional Association"}, code="FCA",
         address={"en": ["1 Example Street"]}, contact="office@fca.example",
     )  # fmt: skip
-    an_officer()
+    create_officer()
     stage.give(stage.other, MIST, ROCKET)
     found = stage.give(stage.one, ROW, TWIN)
     here = {**stage.here(stage.one), "submission_id": found.id}
-    db.run(works.remark, stage.staff, **here, number=1, text="canaryunsent")
-    db.run(works.settle, stage.staff, campaign_id=stage.campaign_id, reason="canarybasis")
-    revision = scenario.publish_draft(stage.staff, stage.campaign_id, the_brief(), "First.")
+    db.run(works.save_work_remark, stage.staff, **here, number=1, text="canaryunsent")
+    db.run(works.settle_claims, stage.staff, campaign_id=stage.campaign_id, reason="canarybasis")
+    revision = scenario.publish_draft(stage.staff, stage.campaign_id, load_brief_without_exhibits(), "First.")
     deadline = stage.staff.at + timedelta(days=14)
     round_ = db.run(
         signoffs.open_round, stage.staff, letter_id=revision.letter_id, rule="1", deadline=deadline
@@ -199,7 +209,7 @@ def canaries(answer: TestResponse) -> set[str]:
         with zipfile.ZipFile(io.BytesIO(data)) as archive:
             data = b"\n".join(archive.read(name) for name in archive.namelist())
     if data.startswith(b"%PDF"):
-        data = paper_of(data).encode()
+        data = extract_pdf_text(data).encode()
     return found_in(f"{answer.headers} {data.decode('utf-8', 'ignore')}")
 
 
@@ -207,7 +217,7 @@ def found_in(text: str) -> set[str]:
     return {one for one in ALL if one in text.casefold()}
 
 
-def looked(made: Planted, client: ProofingClient, *, works_only: bool = False) -> dict[str, set[str]]:
+def looked(made: Planted, client: ValidatingClient, *, works_only: bool = False) -> dict[str, set[str]]:
     """What is found, by address; *works_only* where it is enough to see that something is."""
     found = {}
     for address in addresses(made):
@@ -226,7 +236,7 @@ def everything(found: Mapping[str, set[str]]) -> set[str]:
 
 def test_the_owner_and_staff_find_what_is_theirs(planted: Planted) -> None:
     """The search can fail."""
-    with db.current().read.connect() as connection:
+    with db.get_database().read.connect() as connection:
         assert "canarybroken" in connection.scalar(sa.text("SELECT cells FROM works_to_mend"))
     seen = everything(looked(planted, planted.owner, works_only=True))
     assert seen | {"canarybroken"} == ALL - OF_STAFF
@@ -268,7 +278,7 @@ def _token(made: Planted) -> str:
 
 
 def test_no_message_to_others_tells_anything(planted: Planted) -> None:
-    with db.current().read.connect() as connection:
+    with db.get_database().read.connect() as connection:
         query = sa.text("SELECT email FROM person WHERE id = :id")
         mine = connection.scalar(query, {"id": planted.stage.one.person_id})
     mails: dict[bool, list[str]] = {True: [], False: []}
@@ -289,11 +299,11 @@ def test_the_log_tells_nothing(planted: Planted) -> None:
     db.run(log.sign_checkpoint, now, key=planted.app.extensions["rensho-log-key"])
     found = {
         address: found_in(data.decode("utf-8", "ignore"))
-        for address, data in served(planted.app, db.current())
+        for address, data in served(planted.app, db.get_database())
     }
     assert len(found) > 20
     assert everything(found) == set()
-    with db.current().read.connect() as connection:
+    with db.get_database().read.connect() as connection:
         kept = connection.scalars(sa.text("SELECT content FROM log_entry WHERE content IS NOT NULL")).all()
     assert any("works:list:returned" in text for text in kept)
     assert everything({text: found_in(text) for text in kept}) == set()
@@ -303,7 +313,7 @@ def test_the_sign_off_page_names_the_list_that_is_signed_for(planted: Planted) -
     """Its number, its digest, and how many works may be listed where; each where it is read and where it is placed."""
     place = planted.places[-1]
     here = {name: place[name] for name in ("campaign_id", "member_id")}
-    found = db.read(lambda session, _act: works.latest_submission(session, **here), planted.stage.one)
+    found = db.read(lambda session, _act: works.get_latest_submission(session, **here), planted.stage.one)
     shown = planted.owner.get(f"/rounds/{place['round_id']}/sign").text
     text = " ".join(text_of(page(shown)).split())
     assert found is not None

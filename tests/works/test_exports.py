@@ -16,18 +16,18 @@ from portal.core.digest import digest_of
 from portal.core.errors import Conflict, NotFound
 from portal.works import exports
 from portal.works.fields.validation import WorkColumns
-from portal.works.fields.work import CoOwner, Kind, OtherTitle, WorkRow, from_json
+from portal.works.fields.work import CoOwner, OtherTitle, WorkKind, WorkRow, work_from_json
 from portal.works.formats import tdmrep
 from tests.application.html_checks import page, text_of
-from tests.application.small_app import seated, submit
-from tests.works.sample_lists import MIST, ROCKET, Stage, set_stage
+from tests.application.small_app import client_with_new_seat, submit
+from tests.works.sample_lists import MIST, ROCKET, WorksScenario, make_works_scenario
 
-HOLDER = tdmrep.Holder("株式会社霧灯", "rights@mist.example")
-FOLDER = WorkRow("塩の道", kind=Kind.film, url="https://mist.example/salt/", reserved=True)
-PAGE = WorkRow("砂の手紙", kind=Kind.film, url="http://shop.mist.example/w?id=1", reserved=True)
-OPEN = WorkRow("風の地図", kind=Kind.film, url="https://mist.example/wind/", reserved=False)
-SILENT = WorkRow("雨の駅", kind=Kind.film, url="https://mist.example/rain/")
-HOMELESS = WorkRow("夜の市", kind=Kind.film, reserved=True)
+HOLDER = tdmrep.TdmRightsHolder("株式会社霧灯", "rights@mist.example")
+FOLDER = WorkRow("塩の道", kind=WorkKind.film, url="https://mist.example/salt/", reserved=True)
+PAGE = WorkRow("砂の手紙", kind=WorkKind.film, url="http://shop.mist.example/w?id=1", reserved=True)
+OPEN = WorkRow("風の地図", kind=WorkKind.film, url="https://mist.example/wind/", reserved=False)
+SILENT = WorkRow("雨の駅", kind=WorkKind.film, url="https://mist.example/rain/")
+HOMELESS = WorkRow("夜の市", kind=WorkKind.film, reserved=True)
 
 
 def unzipped(data: bytes) -> dict[str, str]:
@@ -54,7 +54,7 @@ def unzipped(data: bytes) -> dict[str, str]:
     ],
 )
 def test_an_address_becomes_a_rule_for_its_server(address, origin, location):
-    (site,) = tdmrep.sites([address])
+    (site,) = tdmrep.group_by_site([address])
     assert (site.origin, site.locations) == (origin, (location,))
 
 
@@ -63,11 +63,11 @@ def test_an_address_becomes_a_rule_for_its_server(address, origin, location):
     ["https://../x", "https://[::1/", "ftp://mist.example/", "https://a..b/", "https://x:99999/", "/x", ""],
 )
 def test_what_names_no_server_is_left_out(address):
-    assert tdmrep.sites([address]) == ()
+    assert tdmrep.group_by_site([address]) == ()
 
 
 def test_each_server_has_its_rules_the_narrowest_first():
-    found = tdmrep.sites(
+    found = tdmrep.group_by_site(
         [
             "https://b.example/",
             "https://b.example/long/",
@@ -77,21 +77,21 @@ def test_each_server_has_its_rules_the_narrowest_first():
         ]
     )
     assert found == (
-        tdmrep.Site("https://a.example", ("/",)),
-        tdmrep.Site("https://b.example", ("/long/", "/x$", "/")),
+        tdmrep.TdmSite("https://a.example", ("/",)),
+        tdmrep.TdmSite("https://b.example", ("/long/", "/x$", "/")),
     )
 
 
 @given(st.lists(st.text("ab./:?#*$塩%@ \\", max_size=12).map("https://".__add__), max_size=5))
 def test_no_address_leads_out_of_the_archive(addresses):
-    for name in unzipped(tdmrep.archive(addresses, HOLDER, "en")):
+    for name in unzipped(tdmrep.build_tdmrep_archive(addresses, HOLDER, "en")):
         assert not name.startswith("/")
         assert ".." not in name.split("/")
         assert not set(name) & set("\\: ")
 
 
 def test_the_archive_has_what_the_protocol_asks_for():
-    files = unzipped(tdmrep.archive([FOLDER.url, PAGE.url], HOLDER, "en"))
+    files = unzipped(tdmrep.build_tdmrep_archive([FOLDER.url, PAGE.url], HOLDER, "en"))
     assert list(files) == [
         "README.txt",
         "mist.example/.well-known/tdmrep.json", "mist.example/policies/tdm-policy.json",
@@ -117,8 +117,8 @@ def test_the_archive_has_what_the_protocol_asks_for():
 
 
 def test_a_holder_without_an_address_has_none_in_the_policy():
-    (site,) = tdmrep.sites([FOLDER.url])
-    assert tdmrep.policy(site, tdmrep.Holder("Mist"))["assigner"] == {
+    (site,) = tdmrep.group_by_site([FOLDER.url])
+    assert tdmrep.build_tdm_policy(site, tdmrep.TdmRightsHolder("Mist"))["assigner"] == {
         "uid": "https://mist.example", "vcard:fn": "Mist",
     }  # fmt: skip
 
@@ -126,20 +126,22 @@ def test_a_holder_without_an_address_has_none_in_the_policy():
 # --- what is read from the lists --------------------------------------------------------------------
 
 
-def content(stage: Stage, act, kind="json", submission_id=None, of=None) -> exports.Content:
+def content(
+    stage: WorksScenario, act, kind="json", submission_id=None, of=None
+) -> exports.WorksExportContent:
     here = stage.here(of or act)
-    return db.read(exports.content, act, **here, submission_id=submission_id, kind=kind)
+    return db.read(exports.load_export_content, act, **here, submission_id=submission_id, kind=kind)
 
 
 def test_the_json_of_a_submission_has_its_digest(database):
-    stage = set_stage()
+    stage = make_works_scenario()
     sent = stage.give(stage.one, MIST, ROCKET, FOLDER)
     for act in (stage.one, stage.staff):
         given = content(stage, act, submission_id=sent.id, of=stage.one)
-        file = json.loads(exports.written(given, "json", "en"))
+        file = json.loads(exports.write_works_export(given, "json", "en"))
         assert (file["format"], file["count"], file["digest"]) == ("rensho/works/1", 3, sent.digest)
         assert digest_of({"format": file["format"], "rows": file["rows"]}) == sent.digest
-        assert [from_json(row).title for row in file["rows"]] == [MIST.title, ROCKET.title, FOLDER.title]
+        assert [work_from_json(row).title for row in file["rows"]] == [MIST.title, ROCKET.title, FOLDER.title]
 
 
 def test_no_field_of_a_table_is_a_live_formula():
@@ -148,32 +150,34 @@ def test_no_field_of_a_table_is_a_live_formula():
     rows = WorkColumns.of(
         [WorkRow(**dict.fromkeys(texts, live), co_owners=(CoOwner(live),), other_titles=(OtherTitle(live),))]
     )
-    given_ = exports.Content(rows, HOLDER)
+    given_ = exports.WorksExportContent(rows, HOLDER)
     cells = [
         cell
-        for line in csv.reader(io.StringIO(exports.written(given_, "csv", "en").decode("utf-8-sig")))
+        for line in csv.reader(
+            io.StringIO(exports.write_works_export(given_, "csv", "en").decode("utf-8-sig"))
+        )
         for cell in line
     ]
     assert cells.count("'" + live) == len(texts) + 2
     assert not any(cell.startswith(("=", "+", "-", "@")) for cell in cells)
-    with zipfile.ZipFile(io.BytesIO(exports.written(given_, "xlsx", "en"))) as book:
+    with zipfile.ZipFile(io.BytesIO(exports.write_works_export(given_, "xlsx", "en"))) as book:
         assert b"<f>" not in b"".join(book.read(name) for name in book.namelist() if "sheet" in name)
 
 
 def test_an_empty_list_is_json_too(database):
-    stage = set_stage()
-    assert json.loads(exports.written(content(stage, stage.one), "json", "en"))["rows"] == []
+    stage = make_works_scenario()
+    assert json.loads(exports.write_works_export(content(stage, stage.one), "json", "en"))["rows"] == []
 
 
 def test_only_works_with_a_reservation_and_an_address_are_declared(database):
-    stage = set_stage()
+    stage = make_works_scenario()
     stage.fill(stage.one, FOLDER, PAGE, OPEN, SILENT, HOMELESS, MIST)
     sent = stage.submit(stage.one)
     for submission_id in (None, sent.id):
         here = {**stage.here(stage.one), "submission_id": submission_id}
-        assert db.read(exports.offered, stage.one, **here) == exports.Offered(6, 3, 2)
+        assert db.read(exports.summarize_export, stage.one, **here) == exports.WorksExportSummary(6, 3, 2)
         given = content(stage, stage.one, "tdmrep", submission_id)
-        files = unzipped(exports.written(given, "tdmrep", "en"))
+        files = unzipped(exports.write_works_export(given, "tdmrep", "en"))
         declared = [
             rule["location"]
             for name, text in files.items()
@@ -184,43 +188,43 @@ def test_only_works_with_a_reservation_and_an_address_are_declared(database):
 
 
 def test_without_any_there_is_no_file(database):
-    stage = set_stage()
+    stage = make_works_scenario()
     stage.fill(stage.one, OPEN, SILENT, HOMELESS)
     with pytest.raises(Conflict, match="both a web address and a reservation"):
-        exports.written(content(stage, stage.one, "tdmrep"), "tdmrep", "en")
+        exports.write_works_export(content(stage, stage.one, "tdmrep"), "tdmrep", "en")
 
 
 def test_a_title_that_speaks_of_a_reservation_makes_none(database):
-    stage = set_stage()
+    stage = make_works_scenario()
     stage.fill(stage.one, WorkRow("x", url="https://x.example/", notice='"reserved":true', reserved=False))
     here = {**stage.here(stage.one), "submission_id": None}
-    assert db.read(exports.offered, stage.one, **here) == exports.Offered(1, 0, 0)
+    assert db.read(exports.summarize_export, stage.one, **here) == exports.WorksExportSummary(1, 0, 0)
 
 
 def test_nobody_takes_along_what_is_not_theirs(database):
-    stage = set_stage()
+    stage = make_works_scenario()
     sent = stage.give(stage.one, MIST)
     for act, submission_id in (
         (stage.other, sent.id), (stage.other, None), (stage.stranger, sent.id), (stage.staff, None),
     ):  # fmt: skip
         here = {**stage.here(stage.one), "submission_id": submission_id}
-        for kind in exports.FORMATS:
+        for kind in exports.EXPORT_FORMATS:
             with pytest.raises(NotFound):
-                db.read(exports.content, act, **here, kind=kind)
+                db.read(exports.load_export_content, act, **here, kind=kind)
             with pytest.raises(NotFound):
-                db.run(exports.ask_export, act, **here, kind=kind)
+                db.run(exports.enqueue_works_export, act, **here, kind=kind)
         with pytest.raises(NotFound):
-            db.read(exports.offered, act, **here)
+            db.read(exports.summarize_export, act, **here)
 
 
 # --- pages ----------------------------------------------------------------------------------------
 
 
 def test_the_page_offers_every_format_and_says_what_is_left_out(app):
-    stage = set_stage()
+    stage = make_works_scenario()
     stage.fill(stage.other, WorkRow("canary", url="https://canary.example/", reserved=True))
     stage.fill(stage.one, FOLDER, PAGE, OPEN, HOMELESS)
-    one, home = seated(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
+    one, home = client_with_new_seat(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
     assert f"{home}/files" in one.get(home).text
     offer = one.get(f"{home}/files")
     text = text_of(page(offer.text))
@@ -230,20 +234,20 @@ def test_the_page_offers_every_format_and_says_what_is_left_out(app):
         "1 work does not say",
     ):
         assert words in text
-    for kind in exports.FORMATS:
+    for kind in exports.EXPORT_FORMATS:
         assert f'href="{home}/works.{kind}"' in offer.text
         file = one.get(f"{home}/works.{kind}")
         assert file.headers["Content-Disposition"].startswith("attachment; filename=")
-        assert file.mimetype == exports.FORMATS[kind].mimetype
+        assert file.mimetype == exports.EXPORT_FORMATS[kind].mimetype
         assert b"canary" not in file.data
     assert "canary" not in "".join(unzipped(one.get(f"{home}/works.tdmrep").data).values())
     assert one.get(f"{home}/works.exe").status_code == 404
 
 
 def test_where_nothing_is_reserved_there_is_no_button_and_a_reason(app):
-    stage = set_stage()
+    stage = make_works_scenario()
     sent = stage.give(stage.one, OPEN)
-    staff = seated(app, stage.staff)
+    staff = client_with_new_seat(app, stage.staff)
     home = f"/campaigns/{stage.campaign_id}/works/members/{stage.one.member_id}"
     assert f"{home}/submissions/{sent.id}/files" in staff.get(home).text
     offer = staff.get(f"{home}/submissions/{sent.id}/files")
@@ -251,18 +255,20 @@ def test_where_nothing_is_reserved_there_is_no_button_and_a_reason(app):
     assert "tdmrep" not in offer.text
     assert "Nothing goes into it yet" in text_of(page(offer.text))
     assert staff.get(f"{home}/submissions/{sent.id}.tdmrep").status_code == 409
-    assert seated(app, stage.other).get(f"{home}/submissions/{sent.id}/files").status_code == 404
+    assert (
+        client_with_new_seat(app, stage.other).get(f"{home}/submissions/{sent.id}/files").status_code == 404
+    )
 
 
 def test_a_large_submission_leads_back_to_itself(app, monkeypatch):
     monkeypatch.setattr("portal.works.formats.spreadsheet.SMALL_ROWS", 1)
-    stage = set_stage()
+    stage = make_works_scenario()
     sent = stage.give(stage.one, FOLDER, PAGE)
-    staff = seated(app, stage.staff)
+    staff = client_with_new_seat(app, stage.staff)
     path = f"/campaigns/{stage.campaign_id}/works/members/{stage.one.member_id}/submissions/{sent.id}"
     assert "in the background" in text_of(page(staff.get(f"{path}/files").text))
     assert submit(staff, f"{path}.json", on=f"{path}/files").status_code == 303
-    with db.current().read.connect() as connection:
+    with db.get_database().read.connect() as connection:
         (onward,) = connection.scalars(sa.text("SELECT onward FROM errand"))
     back = json.loads(onward)["path"]
     assert urlsplit(back).query == f"submission={sent.id}"

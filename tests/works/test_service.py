@@ -13,36 +13,41 @@ from portal.core.digest import digest_of
 from portal.core.errors import Conflict, Forbidden, NotFound, StaleDataError, ValidationError
 from portal.core.permissions import POLICY, Permission, Role
 from portal.works import service as works
-from portal.works.fields.columns import Column
-from portal.works.fields.identifiers import check
-from portal.works.fields.work import CoOwner, Kind, Listing, WorkRow
-from portal.works.formats.spreadsheet import read
-from portal.works.models import LIST_MOVES, ListState
+from portal.works.fields.columns import WorkField
+from portal.works.fields.identifiers import parse_identifier
+from portal.works.fields.work import CoOwner, WorkKind, WorkListing, WorkRow
+from portal.works.formats.spreadsheet import read_works_file
+from portal.works.models import LIST_TRANSITIONS, ListState
 from portal.works.submissions.service import rows_digest
 from tests.application.rows import insert
 from tests.conftest import make_act
-from tests.works.sample_lists import AT, MIST, ROCKET, Stage, set_stage
+from tests.works.sample_lists import AT, MIST, ROCKET, WorksScenario, make_works_scenario
 
 
 @pytest.fixture
-def stage(database) -> Stage:
-    return set_stage()
+def stage(database) -> WorksScenario:
+    return make_works_scenario()
 
 
 @pytest.fixture
-def lite(database) -> Stage:
-    return set_stage()
+def lite(database) -> WorksScenario:
+    return make_works_scenario()
 
 
 CSV = b"Title,Kind,Year\nMist,tv,2014\nRocket,tv,20x1\nSalt,film,2013\n"
 
 
 def upload(stage, act, data=CSV, name="works.csv"):
-    return db.run(works.keep_upload, act, **stage.here(act), file_name=name, data=data, result=read(data))
+    return db.run(
+        works.save_upload, act, **stage.here(act), file_name=name, data=data, result=read_works_file(data)
+    )
 
 
 def rows_of(stage, act, **kw):
-    return [(one.number, one.row.title) for one in db.read(works.rows, act, **stage.here(act), **kw).rows]
+    return [
+        (one.number, one.row.title)
+        for one in db.read(works.get_draft_page, act, **stage.here(act), **kw).rows
+    ]
 
 
 def kinds(session, _act):
@@ -59,7 +64,7 @@ def test_nothing_is_stored_in_the_list_before_the_preview_is_confirmed(stage):
         ListState.draft,
         0,
         0,
-        Listing.addressee,
+        WorkListing.addressee,
         None,
         None,
         None,
@@ -70,7 +75,7 @@ def test_nothing_is_stored_in_the_list_before_the_preview_is_confirmed(stage):
     kept = upload(stage, stage.one)
     assert (kept.rows, kept.left_out) == (2, 1)
     assert stage.list(stage.one).count == 0
-    preview = db.read(works.preview, stage.one, **stage.here(stage.one))
+    preview = db.read(works.get_upload_preview, stage.one, **stage.here(stage.one))
     assert [row.title for row in preview.sample] == ["Mist", "Salt"]
     assert [(p.line, p.column) for p in preview.problems] == [(3, "Year")]
     assert "20x1" in preview.problems[0].sentence.render("en")
@@ -104,19 +109,19 @@ def test_a_file_is_added_after_or_instead_of_what_is_there(lite):
 
 def test_what_a_file_repeats_is_said_with_its_lines(lite):
     upload(lite, lite.one, "題名,年\nあ,2001\nい,\nア,2001\n".encode())
-    assert db.read(works.preview, lite.one, **lite.here(lite.one)).repeated == ((2, 4),)
+    assert db.read(works.get_upload_preview, lite.one, **lite.here(lite.one)).repeated == ((2, 4),)
 
 
 def test_rows_are_stored_whole(stage):
     row = WorkRow(
-        "𠮷田の=夜", title_ja="霧", title_en="Mist", romanised="Kiri", reading="キリ", kind=Kind.novel, published="2001-02-03", identifiers=(check("isbn", "9784088725093"), check("doi", "10.1000/x")),
-        co_owners=(CoOwner("A, Inc."), CoOwner("B", Fraction(1, 3), agrees=True)), url="https://c.example/1", code="x-1", consent=Listing.withheld,
+        "𠮷田の=夜", title_ja="霧", title_en="Mist", romanised="Kiri", reading="キリ", kind=WorkKind.novel, published="2001-02-03", identifiers=(parse_identifier("isbn", "9784088725093"), parse_identifier("doi", "10.1000/x")),
+        co_owners=(CoOwner("A, Inc."), CoOwner("B", Fraction(1, 3), agrees=True)), url="https://c.example/1", code="x-1", consent=WorkListing.withheld,
     )  # fmt: skip
     stage.fill(stage.one, row, MIST)
-    assert tuple(db.read(works.all_rows, stage.one, **stage.here(stage.one))) == (row, MIST)
+    assert tuple(db.read(works.get_draft_works, stage.one, **stage.here(stage.one))) == (row, MIST)
     found = stage.submit(stage.one, "addressee")
-    stored = db.read(lambda s, _a: works.submission_rows(s, found.id), stage.one)
-    assert tuple(stored) == (row, replace(MIST, consent=Listing.addressee))
+    stored = db.read(lambda s, _a: works.load_submission_rows(s, found.id), stage.one)
+    assert tuple(stored) == (row, replace(MIST, consent=WorkListing.addressee))
     assert found.digest == rows_digest(stored)
 
 
@@ -126,9 +131,9 @@ def test_rows_are_searched_in_any_script_and_paged(stage):
         *(WorkRow(f"Work {n}", reading="キリ") for n in range(1, 121)),
         WorkRow("ＡＢＣ 100%_", code="Q-7"),
     )
-    page = db.read(works.rows, stage.one, **stage.here(stage.one), page=3)
+    page = db.read(works.get_draft_page, stage.one, **stage.here(stage.one), page=3)
     assert (page.page, page.pages, page.found, page.rows[0].number) == (3, 3, 121, 101)
-    assert db.read(works.rows, stage.one, **stage.here(stage.one), page=99).page == 3
+    assert db.read(works.get_draft_page, stage.one, **stage.here(stage.one), page=99).page == 3
     for search, found in (
         ("abc", 1),
         ("ｷﾘ", 120),
@@ -142,18 +147,20 @@ def test_rows_are_searched_in_any_script_and_paged(stage):
         ("q7", 1),
         ("nothing", 0),
     ):
-        assert db.read(works.rows, stage.one, **stage.here(stage.one), search=search).found == found, search
+        assert (
+            db.read(works.get_draft_page, stage.one, **stage.here(stage.one), search=search).found == found
+        ), search
 
 
 def test_single_rows_are_changed_added_and_deleted(stage):
     stage.fill(stage.one, MIST, ROCKET)
     here = stage.here(stage.one)
-    cells = {Column.title_main: "霧", Column.kind: "映画", Column.published: "平成26年"}
+    cells = {WorkField.title_main: "霧", WorkField.kind: "映画", WorkField.published: "平成26年"}
     assert db.run(works.save_row, stage.one, **here, cells=cells, number=1, shown=1) == 1
     assert db.read(works.get_row, stage.one, **here, number=1).row == WorkRow(
-        "霧", kind=Kind.film, published="2014"
+        "霧", kind=WorkKind.film, published="2014"
     )
-    assert db.run(works.save_row, stage.one, **here, cells={Column.title_main: "New"}, shown=2) == 3
+    assert db.run(works.save_row, stage.one, **here, cells={WorkField.title_main: "New"}, shown=2) == 3
     db.run(works.delete_row, stage.one, **here, number=2, shown=3)
     assert rows_of(stage, stage.one) == [(1, "霧"), (3, "New")]
     with pytest.raises(StaleDataError):
@@ -165,13 +172,15 @@ def test_single_rows_are_changed_added_and_deleted(stage):
             works.save_row,
             stage.one,
             **here,
-            cells={Column.title_main: "", Column.isbn: "1"},
+            cells={WorkField.title_main: "", WorkField.isbn: "1"},
             number=1,
             shown=4,
         )
     assert {p.where for p in refused.value.problems} == {"title", "isbn"}
     found = stage.submit(stage.one)
-    assert [row.title for row in db.read(lambda s, _a: works.submission_rows(s, found.id), stage.one)] == [
+    assert [
+        row.title for row in db.read(lambda s, _a: works.load_submission_rows(s, found.id), stage.one)
+    ] == [
         "霧",
         "New",
     ]
@@ -192,27 +201,30 @@ def test_the_whole_way_of_a_list(stage):
         with pytest.raises(Conflict):
             change()
     with pytest.raises(ValidationError):
-        db.run(works.return_, stage.staff, **here, submission_id=first.id, reason=" ")
+        db.run(works.return_submission, stage.staff, **here, submission_id=first.id, reason=" ")
     returned = db.run(
-        works.return_, stage.staff, **here, submission_id=first.id, reason="The year is missing."
+        works.return_submission, stage.staff, **here, submission_id=first.id, reason="The year is missing."
     )
     assert returned.state is ListState.returned
     assert (stage.list(stage.one).reason, stage.list(stage.one).open) == ("The year is missing.", True)
     stage.fill(stage.one, MIST, ROCKET)
     assert stage.list(stage.one).state is ListState.draft
     latest = db.read(
-        lambda s, _a: works.latest_submission(s, stage.campaign_id, stage.one.member_id), stage.staff
+        lambda s, _a: works.get_latest_submission(s, stage.campaign_id, stage.one.member_id), stage.staff
     )
     assert (latest.id, latest.state) == (first.id, ListState.returned)  # until the next one
     second = stage.submit(stage.one)
     assert (second.number, second.count, stage.list(stage.one).reason) == (2, 2, None)
     with pytest.raises(StaleDataError):
-        db.run(works.accept, stage.staff, **here, submission_id=first.id)
-    assert db.run(works.accept, stage.staff, **here, submission_id=second.id).state is ListState.accepted
+        db.run(works.accept_submission, stage.staff, **here, submission_id=first.id)
+    assert (
+        db.run(works.accept_submission, stage.staff, **here, submission_id=second.id).state
+        is ListState.accepted
+    )
     with pytest.raises(Conflict):
-        db.run(works.accept, stage.staff, **here, submission_id=second.id)
-    assert [one.number for one in db.read(works.history, stage.one, **here)] == [2, 1]
-    assert db.read(lambda s, _a: works.submission_rows(s, first.id), stage.staff)[0].title == MIST.title
+        db.run(works.accept_submission, stage.staff, **here, submission_id=second.id)
+    assert [one.number for one in db.read(works.list_submission_history, stage.one, **here)] == [2, 1]
+    assert db.read(lambda s, _a: works.load_submission_rows(s, first.id), stage.staff)[0].title == MIST.title
     assert db.read(kinds, stage.staff) == [
         "works:list:filled", "works:list:submitted", "works:list:returned", "works:list:filled", "works:list:submitted", "works:list:accepted",
     ]  # fmt: skip
@@ -231,7 +243,9 @@ def test_whoever_can_mend_a_returned_list_is_told(lite, tmp_path):
             insert(session, "seat", person_id=act.person_id, member_id=member, roles=roles, title={})
 
     db.run(seats, lite.staff)
-    db.run(works.return_, lite.staff, **lite.here(lite.one), submission_id=found.id, reason="The year?")
+    db.run(
+        works.return_submission, lite.staff, **lite.here(lite.one), submission_id=found.id, reason="The year?"
+    )
     query = sa.text("SELECT recipient, template FROM message")
     address = sa.text("SELECT email FROM person WHERE id = :p")
     expected = db.read(lambda s, _a: s.scalar(address, {"p": lite.one.person_id}), lite.staff)
@@ -240,20 +254,20 @@ def test_whoever_can_mend_a_returned_list_is_told(lite, tmp_path):
 
 def test_a_returned_list_may_be_submitted_unchanged(lite):
     first = lite.give(lite.one, MIST)
-    db.run(works.return_, lite.staff, **lite.here(lite.one), submission_id=first.id, reason="Why?")
+    db.run(works.return_submission, lite.staff, **lite.here(lite.one), submission_id=first.id, reason="Why?")
     assert lite.submit(lite.one).digest == first.digest
 
 
 def test_what_is_submitted_is_what_was_shown(lite):
     lite.fill(lite.one, MIST)
-    digests, count = db.read(works.what_would_be_submitted, lite.one, **lite.here(lite.one))
+    digests, count = db.read(works.preview_submission_digests, lite.one, **lite.here(lite.one))
     version = lite.list(lite.one).version
     lite.fill(lite.one, ROCKET)
     with pytest.raises(StaleDataError):
         lite.submit(lite.one, shown=version)
     lite.fill(lite.one, MIST)
     found = lite.submit(lite.one, shown=version + 2)
-    assert (found.digest, found.count) == (digests[Listing.public], count)
+    assert (found.digest, found.count) == (digests[WorkListing.public], count)
 
 
 @pytest.mark.parametrize("consent", ["", "everywhere", None])
@@ -319,7 +333,7 @@ def test_the_life_of_a_list(old, new):
         ("accepted", "returned"),
         ("returned", "draft"),
     }
-    assert (new in LIST_MOVES[old]) == ((old.value, new.value) in allowed)
+    assert (new in LIST_TRANSITIONS[old]) == ((old.value, new.value) in allowed)
 
 
 # --- who may --------------------------------------------------------------------------------------
@@ -328,28 +342,28 @@ def test_the_life_of_a_list(old, new):
 def uses(stage, whose):
     here = stage.here(whose)
     return {
-        "list": lambda act: db.read(works.works_list, act, **here),
-        "rows": lambda act: db.read(works.rows, act, **here),
+        "list": lambda act: db.read(works.get_works_list, act, **here),
+        "rows": lambda act: db.read(works.get_draft_page, act, **here),
         "row": lambda act: db.read(works.get_row, act, **here, number=1),
-        "all": lambda act: db.read(works.all_rows, act, **here),
-        "preview": lambda act: db.read(works.preview, act, **here),
-        "history": lambda act: db.read(works.history, act, **here),
-        "claims": lambda act: db.read(works.own_claims, act, **here),
+        "all": lambda act: db.read(works.get_draft_works, act, **here),
+        "preview": lambda act: db.read(works.get_upload_preview, act, **here),
+        "history": lambda act: db.read(works.list_submission_history, act, **here),
+        "claims": lambda act: db.read(works.list_own_claims, act, **here),
         "upload": lambda act: db.run(
-            works.keep_upload, act, **here, file_name="x", data=CSV, result=read(CSV)
+            works.save_upload, act, **here, file_name="x", data=CSV, result=read_works_file(CSV)
         ),
         "confirm": lambda act: db.run(works.confirm_upload, act, **here, shown="x"),
         "discard": lambda act: db.run(works.discard_upload, act, **here),
         "fill": lambda act: db.run(works.replace_rows, act, **here, rows=[MIST]),
-        "save": lambda act: db.run(works.save_row, act, **here, cells={Column.title_main: "A"}, shown=1),
+        "save": lambda act: db.run(works.save_row, act, **here, cells={WorkField.title_main: "A"}, shown=1),
         "delete": lambda act: db.run(works.delete_row, act, **here, number=1, shown=1),
-        "submit": lambda act: db.run(works.submit, act, **here, consent="public"),
-        "would": lambda act: db.read(works.what_would_be_submitted, act, **here),
+        "submit": lambda act: db.run(works.submit_list, act, **here, consent="public"),
+        "would": lambda act: db.read(works.preview_submission_digests, act, **here),
         "mark": lambda act: db.run(works.mark_joint, act, **here, keys=[]),
     }
 
 
-@pytest.mark.parametrize("name", uses(Stage("", *[make_act()] * 5), make_act()))
+@pytest.mark.parametrize("name", uses(WorksScenario("", *[make_act()] * 5), make_act()))
 def test_another_members_list_does_not_exist(lite, name):
     lite.fill(lite.one, MIST)
     upload(lite, lite.one)
@@ -389,7 +403,7 @@ def test_a_draft_is_not_the_associations(lite, name):
                 roles=frozenset(Role) - {Role.system} - {Role.contributor, Role.signatory, Role.manager},
             )
         )
-    view = db.read(works.works_list, lite.staff, **lite.here(lite.one))
+    view = db.read(works.get_works_list, lite.staff, **lite.here(lite.one))
     assert (view.count, view.upload) == (0, None)
 
 
@@ -398,23 +412,28 @@ def test_a_submission_is_read_by_its_member_and_by_staff_only(lite):
     lite.give(lite.other, ROCKET)
     here = lite.here(lite.one)
     for act in (lite.one, lite.staff):
-        page = db.read(works.submitted_page, act, **here, submission_id=found.id)
+        page = db.read(works.get_submission_page, act, **here, submission_id=found.id)
         assert [one.row.title for one in page.rows] == [MIST.title]
     for act in (lite.other, lite.asked, lite.stranger):
         with pytest.raises(NotFound):
-            db.read(works.submitted_page, act, **here, submission_id=found.id)
+            db.read(works.get_submission_page, act, **here, submission_id=found.id)
         with pytest.raises(NotFound):
-            db.read(works.submitted_rows, act, **{**here, "member_id": act.member_id}, submission_id=found.id)
+            db.read(
+                works.get_submitted_rows, act, **{**here, "member_id": act.member_id}, submission_id=found.id
+            )
 
 
-@pytest.mark.parametrize("use_case", [works.accept, works.return_, works.settle, works.claims])
+@pytest.mark.parametrize(
+    "use_case",
+    [works.accept_submission, works.return_submission, works.settle_claims, works.list_work_claims],
+)
 def test_members_do_not_review(lite, use_case):
     found = lite.give(lite.one, MIST)
     kw = {
-        works.accept: {**lite.here(lite.one), "submission_id": found.id},
-        works.return_: {**lite.here(lite.one), "submission_id": found.id, "reason": "x"},
-        works.settle: {"campaign_id": lite.campaign_id, "reason": "x"},
-        works.claims: {"campaign_id": lite.campaign_id},
+        works.accept_submission: {**lite.here(lite.one), "submission_id": found.id},
+        works.return_submission: {**lite.here(lite.one), "submission_id": found.id, "reason": "x"},
+        works.settle_claims: {"campaign_id": lite.campaign_id, "reason": "x"},
+        works.list_work_claims: {"campaign_id": lite.campaign_id},
     }[use_case]
     with pytest.raises((Forbidden, NotFound)):
         db.run(use_case, lite.one, **kw)

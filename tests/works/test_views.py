@@ -10,17 +10,17 @@ from flask import Flask
 
 from portal import db
 from portal.works import service as works
-from portal.works.fields.work import Kind, WorkRow
-from portal.works.formats.spreadsheet import read
+from portal.works.fields.work import WorkKind, WorkRow
+from portal.works.formats.spreadsheet import read_works_file
 from tests.application.html_checks import page, text_of
-from tests.application.small_app import seated, submit
-from tests.works.sample_lists import MIST, ROCKET, Stage, set_stage
-from tests.works.workbooks import workbook
+from tests.application.small_app import client_with_new_seat, submit
+from tests.works.sample_lists import MIST, ROCKET, WorksScenario, make_works_scenario
+from tests.works.workbooks import build_xlsx
 
 
 @pytest.fixture
-def stage(app: Flask) -> Stage:
-    return set_stage()
+def stage(app: Flask) -> WorksScenario:
+    return make_works_scenario()
 
 
 def shown(answer) -> str:
@@ -40,7 +40,7 @@ CSV = (
 
 
 def test_a_member_uploads_looks_confirms_mends_and_submits(app, stage):
-    one, home = seated(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
+    one, home = client_with_new_seat(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
     assert "There is no work in the list yet." in shown(one.get(home))
     answer = upload(one, home, CSV)
     assert answer.status_code == 303
@@ -106,7 +106,7 @@ def test_a_member_uploads_looks_confirms_mends_and_submits(app, stage):
 
 def test_staff_accept_the_chosen_lists_at_once(app, stage):
     """All that are chosen, or none: one that was replaced meanwhile is looked at first."""
-    staff, home = seated(app, stage.staff), f"/campaigns/{stage.campaign_id}/works"
+    staff, home = client_with_new_seat(app, stage.staff), f"/campaigns/{stage.campaign_id}/works"
     found = []
     for seat, work in ((stage.one, MIST), (stage.other, ROCKET)):
         stage.fill(seat, work)
@@ -125,7 +125,7 @@ def test_staff_accept_the_chosen_lists_at_once(app, stage):
 
 
 def test_staff_accept_and_return(app, stage):
-    one, staff = seated(app, stage.one), seated(app, stage.staff)
+    one, staff = client_with_new_seat(app, stage.one), client_with_new_seat(app, stage.staff)
     home = f"/campaigns/{stage.campaign_id}/works"
     review = f"{home}/members/{stage.one.member_id}"
     assert "Nothing submitted" in shown(staff.get(home))
@@ -152,20 +152,20 @@ def test_staff_accept_and_return(app, stage):
 
 
 def test_lists_are_taken_along_and_come_back(app, stage):
-    one, staff = seated(app, stage.one), seated(app, stage.staff)
+    one, staff = client_with_new_seat(app, stage.one), client_with_new_seat(app, stage.staff)
     home = f"/campaigns/{stage.campaign_id}/works"
-    rows = (WorkRow("=1+1", kind=Kind.tv), MIST)
+    rows = (WorkRow("=1+1", kind=WorkKind.tv), MIST)
     stage.fill(stage.one, *rows)
     for kind in ("csv", "xlsx"):
         answer = one.get(f"{home}/works.{kind}")
         assert answer.headers["Content-Disposition"] == f'attachment; filename="works.{kind}"'
-        assert [row.title for row in read(answer.data).rows] == ["=1+1", MIST.title]
+        assert [row.title for row in read_works_file(answer.data).rows] == ["=1+1", MIST.title]
     assert one.get(f"{home}/works.exe").status_code == 404
-    assert read(one.get("/works/template.csv").data + b"x,A\r\n").rows[0].title == "A"
+    assert read_works_file(one.get("/works/template.csv").data + b"x,A\r\n").rows[0].title == "A"
     found = stage.submit(stage.one)
     file = f"{home}/members/{stage.one.member_id}/submissions/{found.id}.csv"
-    assert [row.title for row in read(staff.get(file).data).rows] == ["=1+1", MIST.title]
-    assert seated(app, stage.other).get(file).status_code == 404
+    assert [row.title for row in read_works_file(staff.get(file).data).rows] == ["=1+1", MIST.title]
+    assert client_with_new_seat(app, stage.other).get(file).status_code == 404
 
 
 @pytest.mark.parametrize(
@@ -178,7 +178,7 @@ def test_lists_are_taken_along_and_come_back(app, stage):
 )
 def test_a_file_that_cannot_be_read_changes_nothing(app, stage, data, name, words):
     stage.fill(stage.one, MIST)
-    one, home = seated(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
+    one, home = client_with_new_seat(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
     answer = upload(one, home, data, name)
     assert answer.status_code == 422
     assert words in text_of(page(answer.text))
@@ -187,8 +187,8 @@ def test_a_file_that_cannot_be_read_changes_nothing(app, stage, data, name, word
 
 
 def test_a_workbook_goes_in(app, stage):
-    one, home = seated(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
-    assert upload(one, home, workbook([["題名", "年"], ["霧", 2014.0]]), "作品.xlsx").status_code == 303
+    one, home = client_with_new_seat(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
+    assert upload(one, home, build_xlsx([["題名", "年"], ["霧", 2014.0]]), "作品.xlsx").status_code == 303
     text = shown(one.get(f"{home}/preview"))
     assert "2014" in text
     assert "作品.xlsx" in text
@@ -203,19 +203,21 @@ def test_no_page_shows_another_members_works(app, stage):
     stage.fill(stage.one, CANARY)
     data = "題名\nカナリア Canary 2\n".encode()
     db.run(
-        works.keep_upload,
+        works.save_upload,
         stage.one,
         **stage.here(stage.one),
         file_name="canary.csv",
         data=data,
-        result=read(data),
+        result=read_works_file(data),
     )
     db.run(works.discard_upload, stage.one, **stage.here(stage.one))
     found = stage.submit(stage.one)
     stage.fill(stage.other, ROCKET)
     home, mine = f"/campaigns/{stage.campaign_id}/works", f"members/{stage.one.member_id}"
     paths = ["", "?q=canary", "/preview", "/rows/1", "/rows/2", "/submit", "/works.csv", "/claims", f"/{mine}", f"/{mine}?submission={found.id}", f"/{mine}/submissions/{found.id}.csv", f"/members/{stage.other.member_id}?submission={found.id}", f"/members/{stage.other.member_id}/submissions/{found.id}.csv"]  # fmt: skip
-    clients = {act.member_id: seated(app, act) for act in (stage.other, stage.asked, stage.stranger)}
+    clients = {
+        act.member_id: client_with_new_seat(app, act) for act in (stage.other, stage.asked, stage.stranger)
+    }
     for act in (stage.other, stage.asked, stage.stranger):
         client = clients[act.member_id]
         for path in paths:
@@ -233,19 +235,19 @@ def test_no_page_shows_another_members_works(app, stage):
 
 @pytest.mark.usefixtures("forgetful")
 def test_statements_do_not_grow_with_the_list(app, stage):
-    one, home = seated(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
+    one, home = client_with_new_seat(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
 
     def statements(query: str) -> int:
         count: list[int] = []
         listener = lambda *_: count.append(1)  # noqa: E731
-        sa.event.listen(db.current().read, "before_cursor_execute", listener)
+        sa.event.listen(db.get_database().read, "before_cursor_execute", listener)
         assert one.get(home + query).status_code == 200
-        sa.event.remove(db.current().read, "before_cursor_execute", listener)
+        sa.event.remove(db.get_database().read, "before_cursor_execute", listener)
         return len(count)
 
     looks = ("", "?q=Work", "?sort=title&page=2", "?kind=tv")
-    stage.fill(stage.one, *(WorkRow(f"Work {n}", kind=Kind.tv) for n in range(60)))
+    stage.fill(stage.one, *(WorkRow(f"Work {n}", kind=WorkKind.tv) for n in range(60)))
     statements("")  # the first of a process asks for what is kept then
     few = [statements(query) for query in looks]
-    stage.fill(stage.one, *(WorkRow(f"Work {n}", kind=Kind.tv) for n in range(2_000)))
+    stage.fill(stage.one, *(WorkRow(f"Work {n}", kind=WorkKind.tv) for n in range(2_000)))
     assert [statements(query) for query in looks] == few

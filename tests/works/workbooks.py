@@ -29,22 +29,22 @@ BOOK_RELS = (
 )
 
 
-def cell(reference: str, text: str) -> str:
+def xlsx_cell(reference: str, text: str) -> str:
     return f'<c r="{reference}" t="inlineStr"><is><t>{text}</t></is></c>'
 
 
-def sheet(rows: str) -> str:
+def xlsx_sheet(rows: str) -> str:
     return (
         '<?xml version="1.0" encoding="UTF-8"?><worksheet xmlns="http://schemas.openxmlformats.org/spreadsheetml/2006/main">'
         f"<sheetData>{rows}</sheetData></worksheet>"
     )
 
 
-HEAD = f'<row r="1">{cell("A1", "Title")}</row>'
+HEADER_ROW = f'<row r="1">{xlsx_cell("A1", "Title")}</row>'
 
 
-def by_hand(
-    rows: str = HEAD, *, extra: dict[str, bytes | str] | None = None, sheet_xml: str | None = None
+def build_raw_xlsx(
+    rows: str = HEADER_ROW, *, extra: dict[str, bytes | str] | None = None, sheet_xml: str | None = None
 ) -> bytes:
     """Build a minimal workbook from these XML rows and *extra* parts."""
     out = io.BytesIO()
@@ -54,7 +54,7 @@ def by_hand(
             "_rels/.rels": RELS,
             "xl/workbook.xml": BOOK,
             "xl/_rels/workbook.xml.rels": BOOK_RELS,
-            "xl/worksheets/sheet1.xml": sheet(rows) if sheet_xml is None else sheet_xml,
+            "xl/worksheets/sheet1.xml": xlsx_sheet(rows) if sheet_xml is None else sheet_xml,
             **(extra or {}),
         }
         for name, content in parts.items():
@@ -62,7 +62,7 @@ def by_hand(
     return out.getvalue()
 
 
-def workbook(*sheets: list[list[object]], hidden: tuple[int, ...] = ()) -> bytes:
+def build_xlsx(*sheets: list[list[object]], hidden: tuple[int, ...] = ()) -> bytes:
     """Build a workbook as a spreadsheet program would write it."""
     out = io.BytesIO()
     with xlsxwriter.Workbook(out, {"in_memory": True, "default_date_format": "yyyy-mm-dd"}) as book:
@@ -79,15 +79,17 @@ def workbook(*sheets: list[list[object]], hidden: tuple[int, ...] = ()) -> bytes
     return out.getvalue()
 
 
-def rows(*some: list[str]) -> str:
+def xlsx_rows(*some: list[str]) -> str:
     """Return the XML of XLSX rows that contain only text cells."""
     return "".join(
-        f'<row r="{r}">' + "".join(cell(f"{chr(65 + c)}{r}", text) for c, text in enumerate(texts)) + "</row>"
+        f'<row r="{r}">'
+        + "".join(xlsx_cell(f"{chr(65 + c)}{r}", text) for c, text in enumerate(texts))
+        + "</row>"
         for r, texts in enumerate(some, start=1)
     )
 
 
-def zipped(parts: dict[str, bytes | str], method: int = zipfile.ZIP_DEFLATED) -> bytes:
+def build_raw_zip(parts: dict[str, bytes | str], method: int = zipfile.ZIP_DEFLATED) -> bytes:
     """Build a ZIP archive of arbitrary parts."""
     out = io.BytesIO()
     with zipfile.ZipFile(out, "w", method) as archive:
@@ -105,7 +107,7 @@ NAMESPACES = " ".join(
 ODS = "application/vnd.oasis.opendocument.spreadsheet"
 
 
-def ods(
+def build_ods(
     *sheets: str, styles: str = "", extra: dict[str, bytes | str] | None = None, kind: str = ODS
 ) -> bytes:
     """Build an OpenDocument spreadsheet from these XML sheets (see `ods_sheet`)."""
@@ -114,7 +116,7 @@ def ods(
         f"<office:automatic-styles>{styles}</office:automatic-styles><office:body><office:spreadsheet>"
         f"{''.join(sheets)}</office:spreadsheet></office:body></office:document-content>"
     )
-    return zipped({"mimetype": kind, "content.xml": content, **(extra or {})})
+    return build_raw_zip({"mimetype": kind, "content.xml": content, **(extra or {})})
 
 
 def ods_sheet(*some: list[str], name: str = "Works", about: str = "") -> str:

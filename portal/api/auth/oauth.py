@@ -14,18 +14,18 @@ from flask import Response
 
 from portal import db
 from portal.api.auth import tokens
-from portal.api.auth.bearer import enter
+from portal.api.auth.bearer import authenticate_token
 from portal.api.models import TokenKind
 from portal.web.context import current_actor
 
-_METHODS: Final = ("client_secret_basic", "client_secret_post")
+_AUTH_METHODS: Final = ("client_secret_basic", "client_secret_post")
 
 # At DEBUG level, Authlib logs every token that it issues.
 logging.getLogger(ClientCredentialsGrant.__module__).setLevel(logging.INFO)
 
 
 class _Grant(ClientCredentialsGrant):  # type: ignore[misc]  # authlib ships no types
-    TOKEN_ENDPOINT_AUTH_METHODS = _METHODS
+    TOKEN_ENDPOINT_AUTH_METHODS = _AUTH_METHODS
 
 
 class _Client:
@@ -36,14 +36,14 @@ class _Client:
 
     def check_client_secret(self, secret: str) -> bool:
         try:
-            caller = enter(current_actor(), secret, TokenKind.client)
-        except tokens.TokenNeeded:
+            caller = authenticate_token(current_actor(), secret, TokenKind.client)
+        except tokens.InvalidTokenError:
             return False
         self.scopes = caller.scopes
         return caller.token_id == self.id
 
     def check_endpoint_auth_method(self, method: str, _endpoint: str) -> bool:
-        return method in _METHODS
+        return method in _AUTH_METHODS
 
     def check_grant_type(self, grant_type: str) -> bool:
         return grant_type == "client_credentials"
@@ -54,21 +54,23 @@ class _Client:
         return " ".join(sorted(requested)) if requested <= self.scopes else None
 
 
-def _keep(token: Mapping[str, Any], request: Any) -> None:
+def _save_token(token: Mapping[str, Any], request: Any) -> None:
     secret, scopes = token["access_token"], token["scope"].split()
-    db.run(tokens.keep_access, current_actor(), token_id=request.client.id, secret=secret, scopes=scopes)
+    db.run(
+        tokens.save_access_token, current_actor(), token_id=request.client.id, secret=secret, scopes=scopes
+    )
 
 
-def token_response() -> Response:
+def create_token_response() -> Response:
     """Respond to a token request with an access token (§5.1) or an error (§5.2).
 
     Raises `RateLimitExceeded` after too many failed attempts.
     """
-    server = AuthorizationServer(query_client=_Client, save_token=_keep)
+    server = AuthorizationServer(query_client=_Client, save_token=_save_token)
     server.register_grant(_Grant)
-    seconds = int(tokens.ACCESS.total_seconds())
+    seconds = int(tokens.ACCESS_TOKEN_LIFETIME.total_seconds())
     server.register_token_generator(
-        "default", BearerTokenGenerator(lambda **_: tokens.new_secret(), None, seconds)
+        "default", BearerTokenGenerator(lambda **_: tokens.generate_token_secret(), None, seconds)
     )
     try:
         answer = server.create_token_response()

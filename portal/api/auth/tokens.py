@@ -20,7 +20,7 @@ from portal import db
 from portal.api.models import AccessToken, ApiToken, TokenKind
 from portal.api.rest.scopes import Scope
 from portal.audit import log
-from portal.core.actor import Actor, about_typed, require_permission, step_up_binding
+from portal.core.actor import Actor, require_permission, step_up_binding, step_up_binding_with_input
 from portal.core.digest import digest_bytes
 from portal.core.errors import Conflict, FieldError, Forbidden, NotFound, PortalError, ValidationError
 from portal.core.i18n.messages import msg
@@ -29,21 +29,21 @@ from portal.core.permissions import Permission, Role
 from portal.identity import service as identity
 from portal.members import service as members
 
-PREFIX: Final = "rensho_"
+TOKEN_PREFIX: Final = "rensho_"  # noqa: S105 - a prefix, not a secret
 """Lets secret scanners recognize a leaked token."""
-LONGEST: Final = timedelta(days=366)
-ACCESS: Final = timedelta(hours=1)
+MAX_TOKEN_LIFETIME: Final = timedelta(days=366)
+ACCESS_TOKEN_LIFETIME: Final = timedelta(hours=1)
 """The lifetime of an OAuth access token."""
-NOTED_EVERY: Final = timedelta(minutes=1)
+LAST_USED_RESOLUTION: Final = timedelta(minutes=1)
 """The resolution of the last-used time, which avoids a database write on every read request."""
-_TAKEN_BACK: Final = identity.taken_back_since(ApiToken.created_by, ApiToken.created_at)
+_PREDATES_ACCOUNT_RESET: Final = identity.account_secured_since(ApiToken.created_by, ApiToken.created_at)
 """Matches tokens that predate a credential reset or a disabling of their account.
 
 An intruder may have created them.
 """
 
 
-class TokenNeeded(PortalError):
+class InvalidTokenError(PortalError):
     """The token is missing, unknown, revoked or expired."""
 
     status: ClassVar[int] = 401
@@ -56,7 +56,7 @@ class TokenNeeded(PortalError):
 
 
 @dataclass(frozen=True)
-class Made:
+class CreatedToken:
     """A new token with its secret, which cannot be retrieved later. ``id`` is the OAuth ``client_id``."""
 
     id: str
@@ -80,7 +80,7 @@ class TokenView:
 
 
 @dataclass(frozen=True)
-class Caller:
+class ApiCaller:
     """An authenticated API client. ``is_noted`` is True if its last-used time is up to date."""
 
     token_id: str
@@ -92,7 +92,7 @@ class Caller:
 # --- Token management ---
 
 
-def create(
+def create_token(
     session: Session,
     act: Actor,
     *,
@@ -100,72 +100,76 @@ def create(
     valid_for: timedelta,
     scopes: Collection[Scope],
     client: bool = False,
-) -> Made:
+) -> CreatedToken:
     """Create a bearer token, or an OAuth *client*, for the actor's seat.
 
     Raises `ValidationError` for an invalid name, no scopes or a lifetime of more than 366 days.
     """
-    require_permission(act, Permission.token_manage, about=about_typed(step_up_binding("new"), scopes))
+    require_permission(
+        act, Permission.token_manage, about=step_up_binding_with_input(step_up_binding("new"), scopes)
+    )
     if not name.strip() or len(name) > 200:
         raise ValidationError(
             [FieldError("name", msg("Say in at most 200 characters what the token is for."))]
         )
-    if not timedelta(0) < valid_for <= LONGEST:
+    if not timedelta(0) < valid_for <= MAX_TOKEN_LIFETIME:
         raise ValidationError([FieldError("days", msg("A token is valid for at most a year."))])
     if not scopes:
         raise ValidationError(
             [FieldError("scopes", msg("Choose at least one thing that the program may do."))]
         )
-    return _add(
+    return _insert_token(
         session, act, TokenKind.client if client else TokenKind.bearer, name.strip(), valid_for, scopes
     )
 
 
-def revoke(session: Session, act: Actor, *, token_id: str) -> None:
+def revoke_token(session: Session, act: Actor, *, token_id: str) -> None:
     """Revoke one of the actor's tokens. An administrator may revoke anyone's.
 
     Raises `NotFound`, or `Conflict` if the token is already revoked.
     """
     require_permission(act, Permission.token_manage, about=step_up_binding(token_id))
-    row = db.lock(session, ApiToken, token_id)
-    if row.created_by != act.person_id and not _oversees(act):
+    row = db.lock_row(session, ApiToken, token_id)
+    if row.created_by != act.person_id and not _can_manage_all_tokens(act):
         raise NotFound
     if row.revoked_at is not None:
         raise Conflict(msg("This token was revoked before."))
-    _revoke(session, act, row)
+    _mark_revoked(session, act, row)
 
 
-def tokens(session: Session, act: Actor) -> tuple[TokenView, ...]:
+def list_tokens(session: Session, act: Actor) -> tuple[TokenView, ...]:
     """Return the actor's tokens and OAuth clients, newest first. An administrator sees everyone's."""
     require_permission(act, Permission.token_manage, to_look=True)
     query = sa.select(ApiToken).where(ApiToken.kind != TokenKind.calendar).order_by(ApiToken.id.desc())
-    if not _oversees(act):
+    if not _can_manage_all_tokens(act):
         query = query.where(ApiToken.created_by == act.person_id)
-    return tuple(_view(session, act, row) for row in session.scalars(query).all())
+    return tuple(_build_token_view(session, act, row) for row in session.scalars(query).all())
 
 
-def subscribe(session: Session, act: Actor) -> Made:
+def create_calendar_token(session: Session, act: Actor) -> CreatedToken:
     """Create the seat's calendar feed token, valid for a year, and revoke the previous one."""
-    unsubscribe(session, act)
-    return _add(session, act, TokenKind.calendar, "", LONGEST, ())
+    revoke_calendar_token(session, act)
+    return _insert_token(session, act, TokenKind.calendar, "", MAX_TOKEN_LIFETIME, ())
 
 
-def unsubscribe(session: Session, act: Actor) -> None:
+def revoke_calendar_token(session: Session, act: Actor) -> None:
     """Revoke the seat's calendar feed token, if it has one."""
-    for row in session.scalars(_calendars(session, act)).all():
-        _revoke(session, act, row)
+    for row in session.scalars(_select_calendar_tokens(session, act)).all():
+        _mark_revoked(session, act, row)
 
 
-def subscription(session: Session, act: Actor) -> TokenView | None:
+def get_calendar_token(session: Session, act: Actor) -> TokenView | None:
     """Return the seat's calendar feed token, or None if it has no unexpired, unrevoked one."""
-    row = session.scalars(_calendars(session, act)).first()
-    return _view(session, act, row) if row else None
+    row = session.scalars(_select_calendar_tokens(session, act)).first()
+    return _build_token_view(session, act, row) if row else None
 
 
 # --- Authentication ---
 
 
-def caller(session: Session, act: Actor, *, secret: str, kind: TokenKind = TokenKind.bearer) -> Caller:
+def resolve_caller(
+    session: Session, act: Actor, *, secret: str, kind: TokenKind = TokenKind.bearer
+) -> ApiCaller:
     """Resolve *secret* to its caller. *act* supplies the request's time and origin.
 
     An OAuth access token counts as a bearer token while its client is valid. Raises `InvalidTokenError`.
@@ -175,8 +179,8 @@ def caller(session: Session, act: Actor, *, secret: str, kind: TokenKind = Token
     access = session.get(AccessToken, digest) if row is None and kind is TokenKind.bearer else None
     if access is not None and act.at < access.expires_at:
         row = session.get_one(ApiToken, access.token_id)
-    if row is None or (seat := _seat_in_force(session, row, act.at)) is None:
-        raise TokenNeeded
+    if row is None or (seat := _find_active_seat(session, row, act.at)) is None:
+        raise InvalidTokenError
     acting = replace(
         act,
         person_id=seat.person_id,
@@ -188,16 +192,18 @@ def caller(session: Session, act: Actor, *, secret: str, kind: TokenKind = Token
         proof=None,
         language=seat.language if kind is TokenKind.calendar else act.language,
     )
-    is_noted = row.last_used_at is not None and act.at - row.last_used_at < NOTED_EVERY
-    return Caller(row.id, acting, frozenset(access.scopes if access else row.scopes), is_noted)
+    is_noted = row.last_used_at is not None and act.at - row.last_used_at < LAST_USED_RESOLUTION
+    return ApiCaller(row.id, acting, frozenset(access.scopes if access else row.scopes), is_noted)
 
 
-def note_use(session: Session, act: Actor, *, token_id: str) -> None:
+def record_token_use(session: Session, act: Actor, *, token_id: str) -> None:
     """Update the token's last-used time."""
     session.execute(sa.update(ApiToken).where(ApiToken.id == token_id).values(last_used_at=act.at))
 
 
-def keep_access(session: Session, act: Actor, *, token_id: str, secret: str, scopes: Collection[str]) -> None:
+def save_access_token(
+    session: Session, act: Actor, *, token_id: str, secret: str, scopes: Collection[str]
+) -> None:
     """Store *secret* as an access token of the OAuth client *token_id*, and delete its expired ones.
 
     The access token is valid for `ACCESS_TOKEN_LIFETIME`.
@@ -207,35 +213,40 @@ def keep_access(session: Session, act: Actor, *, token_id: str, secret: str, sco
     )
     digest = digest_bytes(secret.encode())
     session.add(
-        AccessToken(token_hash=digest, token_id=token_id, scopes=sorted(scopes), expires_at=act.at + ACCESS)
+        AccessToken(
+            token_hash=digest,
+            token_id=token_id,
+            scopes=sorted(scopes),
+            expires_at=act.at + ACCESS_TOKEN_LIFETIME,
+        )
     )
 
 
-def new_secret() -> str:
+def generate_token_secret() -> str:
     """Generate a secret of 256 random bits that is safe in headers and URLs."""
-    return PREFIX + secrets.token_urlsafe(32)
+    return TOKEN_PREFIX + secrets.token_urlsafe(32)
 
 
 # --- Background jobs ---
 
 
-def has_forfeited(session: Session, act: Actor) -> bool:
+def has_compromised_tokens(session: Session, act: Actor) -> bool:
     """Return True if `revoke_compromised_tokens` has anything to revoke."""
-    return bool(_forfeited(session, act))
+    return bool(_list_compromised_tokens(session, act))
 
 
-def revoke_forfeited(session: Session, act: Actor) -> None:
+def revoke_compromised_tokens(session: Session, act: Actor) -> None:
     """Revoke the tokens that predate a credential reset or a disabling of their account.
 
     They are already rejected, but a token can outlive the record of that event.
     """
-    for row in _forfeited(session, act):
-        _revoke(session, act, row)
+    for row in _list_compromised_tokens(session, act):
+        _mark_revoked(session, act, row)
 
 
-def _forfeited(session: Session, act: Actor) -> Sequence[ApiToken]:
+def _list_compromised_tokens(session: Session, act: Actor) -> Sequence[ApiToken]:
     query = sa.select(ApiToken).where(
-        ApiToken.revoked_at.is_(None), ApiToken.expires_at > act.at, _TAKEN_BACK
+        ApiToken.revoked_at.is_(None), ApiToken.expires_at > act.at, _PREDATES_ACCOUNT_RESET
     )
     return session.scalars(query).all()
 
@@ -243,17 +254,17 @@ def _forfeited(session: Session, act: Actor) -> Sequence[ApiToken]:
 # --- Helpers ---
 
 
-def _add(
+def _insert_token(
     session: Session, act: Actor, kind: TokenKind, name: str, valid_for: timedelta, scopes: Collection[Scope]
-) -> Made:
-    secret = new_secret()
+) -> CreatedToken:
+    secret = generate_token_secret()
     row = ApiToken(
         id=new_id(),
         kind=kind,
         token_hash=digest_bytes(secret.encode()),
         name=name,
         scopes=sorted({scope.value for scope in scopes}),
-        seat_id=_own_seat(session, act),
+        seat_id=_get_actor_seat_id(session, act),
         created_by=act.person_id,
         created_at=act.at,
         expires_at=act.at + valid_for,
@@ -262,36 +273,36 @@ def _add(
     session.flush()
     details = {"days": valid_for.days, "kind": kind.value, "scopes": row.scopes}
     log.append(session, act, "api:token:created", row.id, details)
-    return Made(row.id, kind, secret)
+    return CreatedToken(row.id, kind, secret)
 
 
-def _revoke(session: Session, act: Actor, row: ApiToken) -> None:
+def _mark_revoked(session: Session, act: Actor, row: ApiToken) -> None:
     row.revoked_at = act.at
     log.append(session, act, "api:token:revoked", row.id, {})
 
 
-def _oversees(act: Actor) -> bool:
+def _can_manage_all_tokens(act: Actor) -> bool:
     return bool(act.roles & {Role.administrator, Role.system})
 
 
-def _own_seat(session: Session, act: Actor) -> str:
-    for seat in members.seats_of(session, act.person_id or ""):
+def _get_actor_seat_id(session: Session, act: Actor) -> str:
+    for seat in members.list_person_seats(session, act.person_id or ""):
         if seat.member_id == act.member_id:
             return seat.id
     raise Forbidden
 
 
-def _calendars(session: Session, act: Actor) -> sa.Select[ApiToken]:
+def _select_calendar_tokens(session: Session, act: Actor) -> sa.Select[ApiToken]:
     require_permission(act, Permission.calendar_subscribe)
     return sa.select(ApiToken).where(
-        ApiToken.seat_id == _own_seat(session, act),
+        ApiToken.seat_id == _get_actor_seat_id(session, act),
         ApiToken.kind == TokenKind.calendar,
         ApiToken.revoked_at.is_(None),
         ApiToken.expires_at > act.at,
     )
 
 
-def _seat_in_force(session: Session, row: ApiToken, at: datetime) -> members.SeatView | None:
+def _find_active_seat(session: Session, row: ApiToken, at: datetime) -> members.SeatView | None:
     """Return the token's seat, or None if the token is no longer valid.
 
     That is the case if the token is revoked or expired, the seat has ended, the account is disabled, or the
@@ -299,14 +310,14 @@ def _seat_in_force(session: Session, row: ApiToken, at: datetime) -> members.Sea
     """
     if row.seat_id is None or row.revoked_at is not None or row.expires_at <= at:
         return None
-    seat = members.seat(session, row.seat_id)
-    if session.scalar(sa.select(ApiToken.id).where(ApiToken.id == row.id, _TAKEN_BACK)):
+    seat = members.load_seat(session, row.seat_id)
+    if session.scalar(sa.select(ApiToken.id).where(ApiToken.id == row.id, _PREDATES_ACCOUNT_RESET)):
         return None
     return seat if seat.ended_at is None and not seat.rests else None
 
 
-def _view(session: Session, act: Actor, row: ApiToken) -> TokenView:
-    owner = identity.people(session, [row.created_by])[row.created_by].name if row.created_by else ""
+def _build_token_view(session: Session, act: Actor, row: ApiToken) -> TokenView:
+    owner = identity.get_people(session, [row.created_by])[row.created_by].name if row.created_by else ""
     return TokenView(
         row.id,
         TokenKind(row.kind),
@@ -316,5 +327,5 @@ def _view(session: Session, act: Actor, row: ApiToken) -> TokenView:
         row.expires_at,
         row.revoked_at,
         row.last_used_at,
-        _seat_in_force(session, row, act.at) is not None,
+        _find_active_seat(session, row, act.at) is not None,
     )

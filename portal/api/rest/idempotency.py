@@ -15,16 +15,16 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.api.models import KeptAnswer
+from portal.api.models import IdempotentResponse
 from portal.core.actor import Actor
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import msg
 
-KEPT: Final = timedelta(hours=24)
+RESPONSE_RETENTION: Final = timedelta(hours=24)
 
 
 @dataclass(frozen=True)
-class Key:
+class IdempotencyKey:
     """An idempotency key, scoped to one token, with the digest of its request."""
 
     token_id: str
@@ -32,18 +32,22 @@ class Key:
     request: str
 
 
-def once(session: Session, act: Actor, key: Key, do: Callable[[], str]) -> tuple[str, bool]:
+def run_idempotently(
+    session: Session, act: Actor, key: IdempotencyKey, do: Callable[[], str]
+) -> tuple[str, bool]:
     """Run *do* at most once per key. Return the response and whether it is a replay.
 
     Raises `ValidationError` if the key was used for a different request.
     """
     # Serialize concurrent retries, so that the second gets the stored response instead of a conflict.
-    db.in_turn(session, f"api:{key.token_id}:{key.text}")
-    stored = session.get(KeptAnswer, (key.token_id, key.text))
+    db.acquire_advisory_lock(session, f"api:{key.token_id}:{key.text}")
+    stored = session.get(IdempotentResponse, (key.token_id, key.text))
     if stored is None:
         answer = do()
         session.add(
-            KeptAnswer(token_id=key.token_id, key=key.text, request=key.request, answer=answer, at=act.at)
+            IdempotentResponse(
+                token_id=key.token_id, key=key.text, request=key.request, answer=answer, at=act.at
+            )
         )
         return answer, False
     if stored.request != key.request:
@@ -53,11 +57,18 @@ def once(session: Session, act: Actor, key: Key, do: Callable[[], str]) -> tuple
     return stored.answer, True
 
 
-def is_past(session: Session, act: Actor) -> bool:
+def has_expired_responses(session: Session, act: Actor) -> bool:
     """Return True if `delete_expired_responses` has anything to delete."""
-    return session.scalar(sa.select(KeptAnswer.key).where(KeptAnswer.at < act.at - KEPT).limit(1)) is not None
+    return (
+        session.scalar(
+            sa.select(IdempotentResponse.key)
+            .where(IdempotentResponse.at < act.at - RESPONSE_RETENTION)
+            .limit(1)
+        )
+        is not None
+    )
 
 
-def sweep(session: Session, act: Actor) -> None:
+def delete_expired_responses(session: Session, act: Actor) -> None:
     """Delete the stored responses that are older than `RESPONSE_RETENTION`."""
-    session.execute(sa.delete(KeptAnswer).where(KeptAnswer.at < act.at - KEPT))
+    session.execute(sa.delete(IdempotentResponse).where(IdempotentResponse.at < act.at - RESPONSE_RETENTION))

@@ -19,11 +19,11 @@ from portal.api.rest.scopes import Scope
 from portal.core.actor import Actor
 from portal.core.i18n.messages import LazyMessage
 
-PREFIX: Final = "/api/v1"
+API_PREFIX: Final = "/api/v1"
 TOKEN_PATH: Final = "/api/oauth/token"  # noqa: S105 - a URL path, not a secret
-KEY: Final = r"^[!-~]{1,200}$"
+IDEMPOTENCY_KEY_PATTERN: Final = r"^[!-~]{1,200}$"
 """The pattern of a valid ``Idempotency-Key``."""
-WITH_FILE: Final = 64 << 20
+MAX_UPLOAD_REQUEST_BYTES: Final = 64 << 20
 """The size limit of a request that contains a file, in bytes."""
 
 F = TypeVar("F", bound=Callable[..., ResponseModel | Download | None])
@@ -101,7 +101,7 @@ class Operation:
 
 
 @dataclass(frozen=True)
-class Group:
+class OperationGroup:
     """The operations on one type of resource. ``name`` is their OpenAPI tag."""
 
     name: str

@@ -12,14 +12,14 @@ from pydantic_core import ErrorDetails
 
 from portal.api.rest.schemas import RequestModel
 from portal.core.errors import FieldError, NotFound
-from portal.core.errors import ValidationError as Invalid
+from portal.core.errors import ValidationError as PortalValidationError
 from portal.core.i18n.messages import LazyMessage, msg
 
 G = TypeVar("G", bound=RequestModel)
-_TOLD: Final = 50
+_MAX_ERRORS: Final = 50
 """The maximum number of errors in one response."""
 _CONTROL: Final = re.compile(r"[\x00-\x08\x0b\x0c\x0e-\x1f\x7f-\x9f]")
-_SENTENCES: Final = {
+_ERROR_MESSAGES: Final = {
     "missing": msg("Please fill this in."),
     "string_too_short": msg("Please fill this in."),
     "extra_forbidden": msg("There is no field of this name."),
@@ -27,14 +27,14 @@ _SENTENCES: Final = {
 }
 
 
-class Malformed(Invalid):
+class MalformedRequestError(PortalValidationError):
     """The request does not match the OpenAPI document. One that matches may still fail validation."""
 
     status = 400
     code = "malformed"
 
 
-def body(shape: type[G], data: bytes) -> G:
+def parse_request_body(shape: type[G], data: bytes) -> G:
     """Parse a JSON body strictly, without type coercion.
 
     Raises `MalformedRequestError` for a schema violation, and `Invalid` for control characters or an
@@ -43,13 +43,13 @@ def body(shape: type[G], data: bytes) -> G:
     try:
         model = shape.model_validate_json(data, strict=True)
     except ValidationError as error:
-        raise _malformed(error) from None
-    if problems := list(_unkept(model.model_dump(), ())):
-        raise Invalid(problems[:_TOLD])
+        raise _convert_error(error) from None
+    if problems := list(_find_invalid_values(model.model_dump(), ())):
+        raise PortalValidationError(problems[:_MAX_ERRORS])
     return model
 
 
-def query(shape: type[G], values: Mapping[str, Sequence[str]]) -> G:
+def parse_query_parameters(shape: type[G], values: Mapping[str, Sequence[str]]) -> G:
     """Parse query parameters, each of which may appear only once. Raises `MalformedRequestError`."""
     try:
         return shape.model_validate(
@@ -59,10 +59,10 @@ def query(shape: type[G], values: Mapping[str, Sequence[str]]) -> G:
             }
         )
     except ValidationError as error:
-        raise _malformed(error) from None
+        raise _convert_error(error) from None
 
 
-def path(shapes: Mapping[str, TypeAdapter[str]], parts: Mapping[str, str]) -> dict[str, str]:
+def parse_path_parameters(shapes: Mapping[str, TypeAdapter[str]], parts: Mapping[str, str]) -> dict[str, str]:
     """Validate path parameters. Raises `NotFound`, because a malformed id identifies nothing."""
     try:
         return {name: shape.validate_python(parts[name]) for name, shape in shapes.items()}
@@ -70,26 +70,30 @@ def path(shapes: Mapping[str, TypeAdapter[str]], parts: Mapping[str, str]) -> di
         raise NotFound from None
 
 
-def unfit(rule: str) -> LazyMessage:
+def describe_schema_violation(rule: str) -> LazyMessage:
     """Return the message for a value that violates *rule* of the OpenAPI document."""
     return msg("This value is not as the description of the API asks (%(rule)s).", rule=rule)
 
 
-def _malformed(error: ValidationError) -> Malformed:
-    errors = error.errors(include_input=False)[:_TOLD]
-    return Malformed(FieldError(".".join(map(str, details["loc"])), _sentence(details)) for details in errors)
+def _convert_error(error: ValidationError) -> MalformedRequestError:
+    errors = error.errors(include_input=False)[:_MAX_ERRORS]
+    return MalformedRequestError(
+        FieldError(".".join(map(str, details["loc"])), _describe_error(details)) for details in errors
+    )
 
 
-def _sentence(error: ErrorDetails) -> LazyMessage:
+def _describe_error(error: ErrorDetails) -> LazyMessage:
     kind = error["type"]
-    return _SENTENCES.get(kind) or unfit(" ".join(map(str, [kind, *error.get("ctx", {}).values()])))
+    return _ERROR_MESSAGES.get(kind) or describe_schema_violation(
+        " ".join(map(str, [kind, *error.get("ctx", {}).values()]))
+    )
 
 
-def _unkept(value: object, path: tuple[str, ...]) -> Iterator[FieldError]:
+def _find_invalid_values(value: object, path: tuple[str, ...]) -> Iterator[FieldError]:
     """Yield errors for control characters and implausible years, which the web forms also keep out."""
     if isinstance(value, dict | list):
         for key, item in value.items() if isinstance(value, dict) else enumerate(value):
-            yield from _unkept(item, (*path, str(key)))
+            yield from _find_invalid_values(item, (*path, str(key)))
     elif isinstance(value, str) and _CONTROL.search(value):
         yield FieldError(
             ".".join(path), msg("There are invisible control characters in this text; type it again.")

@@ -15,23 +15,23 @@ from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, WithJsonSche
 from portal.core.digest import digest_bytes
 from portal.core.errors import FieldError, PortalError, ValidationError
 from portal.core.i18n.messages import msg
-from portal.core.parsing import instant_of
+from portal.core.parsing import parse_instant
 
-MOST: Final = 500
+MAX_PAGE_SIZE: Final = 500
 """The maximum number of items on a page."""
 _LANGUAGE: Final = r"^[a-z]{2,3}(-[A-Za-z0-9]{2,8}){0,2}$"
 _RFC_3339: Final = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:[0-5]\d)", re.ASCII)
 
 
-def _instant(value: object) -> datetime:
+def _parse_instant(value: object) -> datetime:
     # Pydantic's own parser would also accept numbers, and times without seconds.
     if not isinstance(value, str) or not _RFC_3339.fullmatch(value.upper()):
         raise ValueError("RFC 3339")
     at = datetime.fromisoformat(value.upper())
-    return instant_of(at) or at  # Convert to UTC; `portal.api.rest.parsing` reports out-of-range years.
+    return parse_instant(at) or at  # Convert to UTC; `portal.api.rest.parsing` reports out-of-range years.
 
 
-def _by_language(value: dict[str, Any]) -> WithJsonSchema:
+def _build_language_map_schema(value: dict[str, Any]) -> WithJsonSchema:
     """Return the JSON schema of an object keyed by language tag.
 
     Pydantic would emit ``patternProperties``, which allows other keys and which code generators ignore.
@@ -41,21 +41,28 @@ def _by_language(value: dict[str, Any]) -> WithJsonSchema:
     )
 
 
-WHOLE: Final = BeforeValidator(
+ACCEPT_WHOLE_FLOAT: Final = BeforeValidator(
     lambda value: int(value) if isinstance(value, float) and value.is_integer() else value
 )
 """Accept ``2.0`` for an integer field, as JSON Schema does."""
 Id = Annotated[str, Field(pattern=r"^[0-9a-f]{32}$")]
-Instant = Annotated[datetime, BeforeValidator(_instant)]
-Line = Annotated[str, Field(max_length=200)]
-Prose = Annotated[str, Field(min_length=1, max_length=2_000)]
+Instant = Annotated[datetime, BeforeValidator(_parse_instant)]
+ShortText = Annotated[str, Field(max_length=200)]
+LongText = Annotated[str, Field(min_length=1, max_length=2_000)]
 _Language = Annotated[str, Field(pattern=_LANGUAGE)]
-_LINE: Final = {"type": "string", "maxLength": 200}
-Lines = Annotated[dict[_Language, Line], _by_language(_LINE), Field(examples=[{"en": "Example", "ja": "例"}])]
-Address = Annotated[dict[_Language, list[Line]], _by_language({"type": "array", "items": _LINE})]
-Paragraphs = Annotated[
+_SHORT_TEXT_SCHEMA: Final = {"type": "string", "maxLength": 200}
+LocalizedShortText = Annotated[
+    dict[_Language, ShortText],
+    _build_language_map_schema(_SHORT_TEXT_SCHEMA),
+    Field(examples=[{"en": "Example", "ja": "例"}]),
+]
+LocalizedAddress = Annotated[
+    dict[_Language, list[ShortText]],
+    _build_language_map_schema({"type": "array", "items": _SHORT_TEXT_SCHEMA}),
+]
+LocalizedLongText = Annotated[
     dict[_Language, Annotated[str, Field(max_length=4_000)]],
-    _by_language({"type": "string", "maxLength": 4_000}),
+    _build_language_map_schema({"type": "string", "maxLength": 4_000}),
 ]
 Texts = Annotated[dict[str, str], Field(description="By language (BCP 47).")]
 
@@ -82,7 +89,7 @@ class ResponseModel(BaseModel):
 class Reason(RequestModel):
     """A reason, which is shown to the members concerned."""
 
-    reason: Prose
+    reason: LongText
 
 
 class Upload(RequestModel):
@@ -127,7 +134,7 @@ class Page(ResponseModel, Generic[S]):
 class Paging(RequestModel):
     """Cursor pagination. The cursor is the last item's key, so insertions do not shift pages."""
 
-    limit: Annotated[int, Field(ge=1, le=MOST, description="Items at most.")] = 100
+    limit: Annotated[int, Field(ge=1, le=MAX_PAGE_SIZE, description="Items at most.")] = 100
     cursor: Annotated[
         str, Field(pattern=r"^[0-9A-Za-z-]{0,64}$", description="`next_cursor` of the page before.")
     ] = ""
@@ -158,7 +165,7 @@ class Counting(Paging):
 # --- Conditional requests (RFC 9110 §13.1.1) ---
 
 
-class Moved(PortalError):
+class PreconditionFailedError(PortalError):
     """The resource has changed since the client read it."""
 
     status: ClassVar[int] = 412
@@ -168,12 +175,12 @@ class Moved(PortalError):
         super().__init__(msg("It has changed since you read it. Read it again, and send its new ETag."))
 
 
-def json_text(shown: ResponseModel) -> str:
+def serialize_response(shown: ResponseModel) -> str:
     """Serialize a response model to JSON."""
     return shown.model_dump_json(serialize_as_any=True)
 
 
-def etag_of(text: str) -> str:
+def compute_etag(text: str) -> str:
     """Return the unquoted entity tag of a JSON response. Key order does not affect it."""
     return digest_bytes(json.dumps(json.loads(text), sort_keys=True).encode())[-32:]
 
@@ -185,6 +192,6 @@ class IfMatch:
     holds_for: Callable[[str], bool]
 
     def require(self, present: ResponseModel) -> None:
-        """Raise `Moved` (412) unless *present*, the current GET representation, matches."""
-        if not self.holds_for(etag_of(json_text(present))):
-            raise Moved
+        """Raise `PreconditionFailedError` (412) unless *present*, the current GET representation, matches."""
+        if not self.holds_for(compute_etag(serialize_response(present))):
+            raise PreconditionFailedError

@@ -27,7 +27,7 @@ class Scope(StrEnum):
     log_read = "log:read"
 
 
-WORDS: Final[Mapping[Scope, LazyMessage]] = {
+SCOPE_LABELS: Final[Mapping[Scope, LazyMessage]] = {
     Scope.members_read: msg("Read members, seats and invitations"),
     Scope.members_write: msg("Change the registry, follow invitations up"),
     Scope.campaigns_read: msg("Read campaigns and exhibits"),

@@ -9,20 +9,20 @@ from typing import Any, Final, get_args
 from portal.api.rest.schemas import ResponseModel
 from portal.core.errors import Conflict
 from portal.core.i18n.messages import LANGUAGES, msg
-from portal.lib.spreadsheets.writer import workbook
-from portal.works.formats.spreadsheet import csv_file
+from portal.lib.spreadsheets.writer import write_workbook
+from portal.works.formats.spreadsheet import write_safe_csv
 
-TYPES: Final = {
+EXPORT_MEDIA_TYPES: Final = {
     "csv": "text/csv",
     "xlsx": "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet",
 }
-_SHEET_ROWS: Final = 1_048_576
-_CELL_CHARACTERS: Final = 32_767
+_MAX_SHEET_ROWS: Final = 1_048_576
+_MAX_CELL_CHARACTERS: Final = 32_767
 
 Items = Sequence[Mapping[str, Any]]
 
 
-def columns(shape: type[ResponseModel], items: Items) -> Iterator[str]:
+def list_export_columns(shape: type[ResponseModel], items: Items) -> Iterator[str]:
     """Yield the column names of a schema, such as ``id``, ``names.ja`` and ``proof.name``.
 
     An empty list has columns too. A multilingual text gets one column for each portal language and for any
@@ -36,29 +36,31 @@ def columns(shape: type[ResponseModel], items: Items) -> Iterator[str]:
             others = {language for texts in nested for language in texts} - set(LANGUAGES)
             yield from (f"{name}.{language}" for language in (*LANGUAGES, *sorted(others)))
         elif isinstance(kind, type) and issubclass(kind, ResponseModel):
-            yield from (f"{name}.{inner}" for inner in columns(kind, nested))
+            yield from (f"{name}.{inner}" for inner in list_export_columns(kind, nested))
         else:
             yield name
 
 
-def rows(headings: Sequence[str], items: Items) -> list[list[str]]:
+def build_export_rows(headings: Sequence[str], items: Items) -> list[list[str]]:
     """Return the cells under *headings*: strings unchanged, null as empty, and anything else as JSON."""
-    return [[_cell(item, heading) for heading in headings] for item in items]
+    return [[_format_cell(item, heading) for heading in headings] for item in items]
 
 
-def _cell(value: Any, heading: str) -> str:
+def _format_cell(value: Any, heading: str) -> str:
     for name in heading.split("."):
         value = (value or {}).get(name)
     return "" if value is None else value if isinstance(value, str) else json.dumps(value, ensure_ascii=False)
 
 
-def file(kind: str, name: str, headings: Sequence[str], cells: Sequence[Sequence[str]]) -> bytes:
+def write_export_file(kind: str, name: str, headings: Sequence[str], cells: Sequence[Sequence[str]]) -> bytes:
     """Write a file of a *kind* in `EXPORT_MEDIA_TYPES`, without executable formulas.
 
     Raises `Conflict` if the data exceeds XLSX's row or cell size limit.
     """
     if kind == "csv":
-        return csv_file([headings, *cells])
-    if len(cells) >= _SHEET_ROWS or any(len(cell) > _CELL_CHARACTERS for row in cells for cell in row):
+        return write_safe_csv([headings, *cells])
+    if len(cells) >= _MAX_SHEET_ROWS or any(
+        len(cell) > _MAX_CELL_CHARACTERS for row in cells for cell in row
+    ):
         raise Conflict(msg("This is more than a sheet or one of its cells holds. Take CSV."))
-    return workbook(name, headings, cells)
+    return write_workbook(name, headings, cells)

@@ -6,21 +6,21 @@ from typing import Annotated, Any
 from pydantic import Field
 from sqlalchemy.orm import Session
 
-from portal.api.rest.operations import WITH_FILE, Group
+from portal.api.rest.operations import MAX_UPLOAD_REQUEST_BYTES, OperationGroup
 from portal.api.rest.schemas import (
-    Address,
     Download,
     Id,
     IfMatch,
     Instant,
-    Line,
-    Lines,
+    LocalizedAddress,
+    LocalizedLongText,
+    LocalizedShortText,
+    LongText,
     Page,
     Paging,
-    Paragraphs,
-    Prose,
     RequestModel,
     ResponseModel,
+    ShortText,
     Texts,
     Upload,
 )
@@ -34,25 +34,25 @@ from portal.evidence import service as evidence
 from portal.letters.installation import Installation
 from portal.members import service as members
 
-api = Group("campaigns", msg("Campaigns"))
+api = OperationGroup("campaigns", msg("Campaigns"))
 READ, WRITE = Scope.campaigns_read, Scope.campaigns_write
 
 
 class AddresseeEntry(RequestModel):
     """The addressee of a campaign's letters. Texts are keyed by language."""
 
-    names: Lines
-    office: Lines = Field(default_factory=dict)
-    person: Lines = Field(default_factory=dict)
-    address: Address = Field(default_factory=dict)
+    names: LocalizedShortText
+    office: LocalizedShortText = Field(default_factory=dict)
+    person: LocalizedShortText = Field(default_factory=dict)
+    address: LocalizedAddress = Field(default_factory=dict)
     email: Annotated[str, Field(max_length=320)] | None = None
 
 
 class CampaignEntry(RequestModel):
     """A campaign's complete details. Texts are keyed by language."""
 
-    title: Lines
-    summary: Paragraphs = Field(default_factory=dict)
+    title: LocalizedShortText
+    summary: LocalizedLongText = Field(default_factory=dict)
     addressee: AddresseeEntry
     order_rule: members.OrderRule = members.OrderRule.gojuon
 
@@ -119,13 +119,13 @@ class Participant(ResponseModel):
 class ExhibitEntry(RequestModel):
     """An observed output and its file. Texts are keyed by language."""
 
-    title: Lines
+    title: LocalizedShortText
     captured_at: Instant
     file: Upload
-    note: Paragraphs = Field(default_factory=dict)
-    url: Prose | None = None
+    note: LocalizedLongText = Field(default_factory=dict)
+    url: LongText | None = None
     prompt: Annotated[str, Field(max_length=10_000)] | None = None
-    product: Line | None = None
+    product: ShortText | None = None
     pictured: Annotated[bool, Field(description="Whether the letter shows the file, if it is a picture.")] = (
         True
     )
@@ -148,7 +148,7 @@ class Exhibit(ResponseModel):
     sha256: str
 
 
-def _campaign(view: campaigns.CampaignView) -> Campaign:
+def _serialize_campaign(view: campaigns.CampaignView) -> Campaign:
     texts = {key: view.addressee.get(key) or {} for key in ("names", "office", "person", "address")}
     return Campaign.of(view, addressee={**texts, "email": view.addressee.get("email")})
 
@@ -156,19 +156,19 @@ def _campaign(view: campaigns.CampaignView) -> Campaign:
 @api.at("GET /campaigns", READ, msg("List the campaigns"))
 def list_campaigns(session: Session, act: Actor, paging: Paging) -> Page[Campaign]:
     """List the campaigns, oldest first."""
-    return paging.page(map(_campaign, campaigns.list_for(session, act)))
+    return paging.page(map(_serialize_campaign, campaigns.list_campaigns(session, act)))
 
 
 @api.at("POST /campaigns", WRITE, msg("Open a campaign"), creates="/campaigns/{id}")
 def create_campaign(session: Session, act: Actor, body: CampaignEntry) -> Campaign:
     """Create a campaign at the quiet outreach stage. Members are not notified yet."""
-    return _campaign(campaigns.create(session, act, **body.values()))
+    return _serialize_campaign(campaigns.create_campaign(session, act, **body.values()))
 
 
 @api.at("GET /campaigns/{campaign_id}", READ, msg("Read a campaign"))
 def get_campaign(session: Session, act: Actor, campaign_id: Id) -> Campaign:
     """Return a campaign with its addressee and stage."""
-    return _campaign(campaigns.get(session, act, campaign_id))
+    return _serialize_campaign(campaigns.get_campaign(session, act, campaign_id))
 
 
 @api.at("PUT /campaigns/{campaign_id}", WRITE, msg("Change a campaign"))
@@ -178,20 +178,24 @@ def edit_campaign(
     """Replace the campaign's details. An open vote keeps the addressee that it was opened with."""
     campaigns.lock_campaign(session, campaign_id)
     if_match.require(get_campaign(session, act, campaign_id))
-    return _campaign(campaigns.edit(session, act, campaign_id=campaign_id, **body.values()))
+    return _serialize_campaign(
+        campaigns.update_campaign(session, act, campaign_id=campaign_id, **body.values())
+    )
 
 
 @api.at("POST /campaigns/{campaign_id}/stage", WRITE, msg("Move a campaign to another stage"))
 def move_stage(session: Session, act: Actor, campaign_id: Id, body: StageMove) -> Campaign:
     """Change the campaign's stage. Returns 409 if the transition is not allowed."""
-    return _campaign(campaigns.move_stage(session, act, campaign_id=campaign_id, **body.model_dump()))
+    return _serialize_campaign(
+        campaigns.move_stage(session, act, campaign_id=campaign_id, **body.model_dump())
+    )
 
 
 @api.at("GET /campaigns/{campaign_id}/participants", READ, msg("List who was asked to take part"))
 def list_participants(session: Session, act: Actor, campaign_id: Id, paging: Paging) -> Page[Participant]:
     """List the invited members and their answers."""
     require_permission(act, Permission.board_read)
-    participants = campaigns.participants(session, campaigns.get(session, act, campaign_id).id)
+    participants = campaigns.list_participants(session, campaigns.get_campaign(session, act, campaign_id).id)
     names = members.member_names(session, [participant.member_id for participant in participants])
     items = (
         Participant.of(participant, campaign_id=campaign_id, names=names[participant.member_id])
@@ -203,7 +207,7 @@ def list_participants(session: Session, act: Actor, campaign_id: Id, paging: Pag
 @api.at("POST /campaigns/{campaign_id}/participants", WRITE, msg("Ask members to take part"))
 def ask_members(session: Session, act: Actor, campaign_id: Id, body: Asking) -> Asked:
     """Invite members and email their users. Members that were already invited are skipped."""
-    if set(body.member_ids) - members.members(session, body.member_ids).keys():
+    if set(body.member_ids) - members.load_members(session, body.member_ids).keys():
         raise ValidationError([FieldError("member_ids", msg("There is no such member in the registry."))])
     return Asked(
         asked=campaigns.invite_members(session, act, campaign_id=campaign_id, member_ids=body.member_ids)
@@ -221,24 +225,26 @@ def list_exhibits(session: Session, act: Actor, campaign_id: Id, paging: Paging)
     WRITE,
     msg("Add an exhibit"),
     creates="/exhibits/{id}",
-    most_bytes=WITH_FILE,
+    most_bytes=MAX_UPLOAD_REQUEST_BYTES,
 )
 def add_exhibit(
     session: Session, act: Actor, campaign_id: Id, body: ExhibitEntry, house: Installation
 ) -> Exhibit:
     """Add an exhibit. It gets the next number and cannot be changed later."""
     values = body.model_dump(exclude={"file"}) | {"data": body.file.read(), "file_name": body.file.safe_name}
-    return Exhibit.of(evidence.add(session, act, campaign_id=campaign_id, files=house.files, **values))
+    return Exhibit.of(
+        evidence.add_exhibit(session, act, campaign_id=campaign_id, files=house.files, **values)
+    )
 
 
 @api.at("GET /exhibits/{exhibit_id}", READ, msg("Read an exhibit"))
 def get_exhibit(session: Session, act: Actor, exhibit_id: Id) -> Exhibit:
     """Return an exhibit's details, without its file."""
-    return Exhibit.of(evidence.exhibit(session, act, exhibit_id=exhibit_id))
+    return Exhibit.of(evidence.get_exhibit(session, act, exhibit_id=exhibit_id))
 
 
 @api.at("GET /exhibits/{exhibit_id}/file", READ, msg("Download an exhibit’s file"))
 def download_exhibit(session: Session, act: Actor, exhibit_id: Id) -> Download:
     """Download the exhibit's file exactly as it was uploaded."""
-    view = evidence.exhibit(session, act, exhibit_id=exhibit_id)
+    view = evidence.get_exhibit(session, act, exhibit_id=exhibit_id)
     return Download(view.file_name, view.sha256)

@@ -7,17 +7,17 @@ from zoneinfo import ZoneInfo
 from pydantic import Field
 from sqlalchemy.orm import Session
 
-from portal.api.rest.operations import WITH_FILE, Group
+from portal.api.rest.operations import MAX_UPLOAD_REQUEST_BYTES, OperationGroup
 from portal.api.rest.schemas import (
-    WHOLE,
+    ACCEPT_WHOLE_FLOAT,
     Id,
     Instant,
-    Line,
+    LongText,
     Page,
     Paging,
-    Prose,
     RequestModel,
     ResponseModel,
+    ShortText,
     Texts,
     Upload,
 )
@@ -29,17 +29,17 @@ from portal.core.permissions import Permission
 from portal.correspondence import service as correspondence
 from portal.letters.installation import Installation
 
-api = Group("deliveries", msg("Correspondence"))
+api = OperationGroup("deliveries", msg("Correspondence"))
 READ, WRITE = Scope.deliveries_read, Scope.deliveries_write
 
 
 class Preparing(RequestModel):
     """How a letter will be sent. `to_text` is the address on the envelope; `note` is for staff only."""
 
-    channel: correspondence.Channel
-    to_text: Prose
-    tracking: Line | None = None
-    note: Prose | None = None
+    channel: correspondence.DeliveryChannel
+    to_text: LongText
+    tracking: ShortText | None = None
+    note: LongText | None = None
 
 
 class Dispatching(RequestModel):
@@ -47,7 +47,7 @@ class Dispatching(RequestModel):
 
     at: Instant
     slip: Upload | None = None
-    tracking: Line | None = None
+    tracking: ShortText | None = None
 
 
 class Confirming(RequestModel):
@@ -61,13 +61,13 @@ class Failing(RequestModel):
     """The time at which the delivery was known to have failed, and the reason."""
 
     at: Instant
-    note: Prose
+    note: LongText
 
 
 class Assessing(RequestModel):
     """An assessment of how a response answers the demand with this number."""
 
-    demand: Annotated[int, Field(ge=1, le=1_000), WHOLE]
+    demand: Annotated[int, Field(ge=1, le=1_000), ACCEPT_WHOLE_FLOAT]
     assessment: correspondence.Assessment
 
 
@@ -75,7 +75,7 @@ class Receiving(RequestModel):
     """A response, with one assessment for each demand of the letter."""
 
     received_at: Instant
-    from_text: Prose
+    from_text: LongText
     summary: Annotated[str, Field(min_length=1, max_length=8_000)]
     assessed: list[Assessing]
     file: Upload | None = None
@@ -93,7 +93,7 @@ class Delivery(ResponseModel):
 
     id: str
     issue_id: str
-    channel: correspondence.Channel
+    channel: correspondence.DeliveryChannel
     state: correspondence.DeliveryState
     to_text: str
     tracking: str | None
@@ -145,14 +145,14 @@ class Inquiry(ResponseModel):
     answered_at: datetime | None
 
 
-def _whole(
+def _load_correspondence(
     session: Session, act: Actor, campaign_id: str, house: Installation
 ) -> correspondence.CorrespondenceView:
     today = act.at.astimezone(ZoneInfo(house.settings.timezone)).date()
-    return correspondence.correspondence(session, act, campaign_id=campaign_id, today=today)
+    return correspondence.get_correspondence(session, act, campaign_id=campaign_id, today=today)
 
 
-def _kept(upload: Upload | None, house: Installation) -> correspondence.Attachment | None:
+def _store_attachment(upload: Upload | None, house: Installation) -> correspondence.Attachment | None:
     return correspondence.Attachment(upload.safe_name, house.files.put(upload.read())) if upload else None
 
 
@@ -161,7 +161,7 @@ def list_deliveries(
     session: Session, act: Actor, campaign_id: Id, paging: Paging, house: Installation
 ) -> Page[Delivery]:
     """List the deliveries of all of the campaign's letters, oldest first."""
-    issues = _whole(session, act, campaign_id, house).issues
+    issues = _load_correspondence(session, act, campaign_id, house).issues
     return paging.page(Delivery.of(delivery) for issue in issues for delivery in issue.deliveries)
 
 
@@ -174,21 +174,21 @@ def prepare_delivery(session: Session, act: Actor, issue_id: Id, body: Preparing
 @api.at("GET /deliveries/{delivery_id}", READ, msg("Read a delivery"))
 def get_delivery(session: Session, act: Actor, delivery_id: Id) -> Delivery:
     """Return a delivery, including the digest of its proof."""
-    return Delivery.of(correspondence.delivery(session, act, delivery_id=delivery_id))
+    return Delivery.of(correspondence.get_delivery(session, act, delivery_id=delivery_id))
 
 
 @api.at(
     "POST /deliveries/{delivery_id}/dispatch",
     WRITE,
     msg("Record that a delivery has left"),
-    most_bytes=WITH_FILE,
+    most_bytes=MAX_UPLOAD_REQUEST_BYTES,
 )
 def dispatch_delivery(
     session: Session, act: Actor, delivery_id: Id, body: Dispatching, house: Installation
 ) -> Delivery:
     """Mark a delivery as dispatched. Returns 409 unless its state is prepared."""
     require_permission(act, Permission.delivery_record)  # Check before storing the file.
-    values = body.model_dump() | {"slip": _kept(body.slip, house)}
+    values = body.model_dump() | {"slip": _store_attachment(body.slip, house)}
     return Delivery.of(correspondence.dispatch_delivery(session, act, delivery_id=delivery_id, **values))
 
 
@@ -196,14 +196,14 @@ def dispatch_delivery(
     "POST /deliveries/{delivery_id}/confirm",
     WRITE,
     msg("Record that a delivery has arrived"),
-    most_bytes=WITH_FILE,
+    most_bytes=MAX_UPLOAD_REQUEST_BYTES,
 )
 def confirm_delivery(
     session: Session, act: Actor, delivery_id: Id, body: Confirming, house: Installation
 ) -> Delivery:
     """Mark a delivery as confirmed. Returns 409 unless its state is dispatched."""
     require_permission(act, Permission.delivery_record)  # Check before storing the file.
-    proof = _kept(body.proof, house)
+    proof = _store_attachment(body.proof, house)
     return Delivery.of(
         correspondence.confirm_delivery(session, act, delivery_id=delivery_id, at=body.at, proof=proof)
     )
@@ -222,7 +222,7 @@ def list_responses(
     session: Session, act: Actor, campaign_id: Id, paging: Paging, house: Installation
 ) -> Page[LetterResponse]:
     """List the responses to all of the campaign's letters, in the order in which they were recorded."""
-    issues = _whole(session, act, campaign_id, house).issues
+    issues = _load_correspondence(session, act, campaign_id, house).issues
     return paging.page(LetterResponse.of(response) for issue in issues for response in issue.responses)
 
 
@@ -231,7 +231,7 @@ def list_responses(
     WRITE,
     msg("Record a response"),
     creates="/responses/{id}",
-    most_bytes=WITH_FILE,
+    most_bytes=MAX_UPLOAD_REQUEST_BYTES,
 )
 def record_response(
     session: Session, act: Actor, issue_id: Id, body: Receiving, house: Installation
@@ -244,14 +244,14 @@ def record_response(
     assessed = {item.demand: item.assessment for item in body.assessed}
     if len(assessed) < len(body.assessed):
         raise ValidationError([FieldError("assessed", msg("Assess each demand once."))])
-    values = body.model_dump() | {"assessed": assessed, "file": _kept(body.file, house)}
+    values = body.model_dump() | {"assessed": assessed, "file": _store_attachment(body.file, house)}
     return LetterResponse.of(correspondence.record_response(session, act, issue_id=issue_id, **values))
 
 
 @api.at("GET /responses/{response_id}", READ, msg("Read a response"))
 def get_response(session: Session, act: Actor, response_id: Id) -> LetterResponse:
     """Return a response, including the digest of its file."""
-    return LetterResponse.of(correspondence.response(session, act, response_id=response_id))
+    return LetterResponse.of(correspondence.get_response(session, act, response_id=response_id))
 
 
 @api.at("GET /campaigns/{campaign_id}/demands", READ, msg("List how the demands stand"))
@@ -259,7 +259,7 @@ def list_demands(
     session: Session, act: Actor, campaign_id: Id, paging: Paging, house: Installation
 ) -> Page[Demand]:
     """List the demands and their status. Deadlines are dates in the association's time zone."""
-    issues = _whole(session, act, campaign_id, house).issues
+    issues = _load_correspondence(session, act, campaign_id, house).issues
     demands = (
         Demand.of(demand, issue_id=letter.issue.id, **vars(demand.demand))
         for letter in issues
@@ -273,4 +273,4 @@ def list_inquiries(
     session: Session, act: Actor, campaign_id: Id, paging: Paging, house: Installation
 ) -> Page[Inquiry]:
     """List the members' inquiries, oldest first."""
-    return paging.page(map(Inquiry.of, _whole(session, act, campaign_id, house).inquiries))
+    return paging.page(map(Inquiry.of, _load_correspondence(session, act, campaign_id, house).inquiries))

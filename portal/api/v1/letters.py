@@ -6,15 +6,15 @@ from typing import Annotated, Any, Literal
 from pydantic import Field
 from sqlalchemy.orm import Session
 
-from portal.api.rest.operations import Group
+from portal.api.rest.operations import OperationGroup
 from portal.api.rest.schemas import (
-    WHOLE,
+    ACCEPT_WHOLE_FLOAT,
     Download,
     Id,
     IfMatch,
+    LongText,
     Page,
     Paging,
-    Prose,
     RequestModel,
     ResponseModel,
     Texts,
@@ -32,7 +32,7 @@ from portal.drafting.composition import library
 from portal.drafting.discussion import comments, proposal_queries
 from portal.letters import service as letters
 
-api = Group("letters", msg("Letters"))
+api = OperationGroup("letters", msg("Letters"))
 READ, WRITE = Scope.letters_read, Scope.letters_write
 
 
@@ -71,8 +71,8 @@ class Rewording(RequestModel):
 class Publishing(RequestModel):
     """The working copy versions to publish as a revision, and a note that tells members what changed."""
 
-    versions: dict[str, Annotated[int, WHOLE]]
-    note: Prose
+    versions: dict[str, Annotated[int, ACCEPT_WHOLE_FLOAT]]
+    note: LongText
 
 
 class Revision(ResponseModel):
@@ -172,21 +172,21 @@ class Issue(ResponseModel):
     editions: list[Edition]
 
 
-def _copy(copies: dict[str, drafting.WorkingCopyText]) -> WorkingCopy:
+def _serialize_working_copy(copies: dict[str, drafting.WorkingCopyText]) -> WorkingCopy:
     return WorkingCopy(
         texts={language: copy.text for language, copy in copies.items()},
         versions={language: copy.version for language, copy in copies.items()},
     )
 
 
-def _revision(view: drafting.RevisionView) -> RevisionText:
+def _serialize_revision(view: drafting.RevisionView) -> RevisionText:
     return RevisionText.of(view, document=view.document.as_json())
 
 
 @api.at("GET /campaigns/{campaign_id}/drafts", READ, msg("List the drafts"))
 def list_drafts(session: Session, act: Actor, campaign_id: Id, paging: Paging) -> Page[Draft]:
     """List the drafts, including issued and abandoned ones."""
-    return paging.page(map(Draft.of, drafting.letters_of(session, act, campaign_id=campaign_id)))
+    return paging.page(map(Draft.of, drafting.list_letters(session, act, campaign_id=campaign_id)))
 
 
 @api.at(
@@ -194,31 +194,31 @@ def list_drafts(session: Session, act: Actor, campaign_id: Id, paging: Paging) -
 )
 def create_draft(session: Session, act: Actor, campaign_id: Id, body: Briefing) -> Draft:
     """Compose a draft from a brief. Members cannot see it until its first revision is published."""
-    brief = briefs.read_toml(body.brief.encode(), "brief")
+    brief = briefs.brief_from_toml(body.brief.encode(), "brief")
     return Draft.of(drafting.create_letter(session, act, campaign_id=campaign_id, brief=brief))
 
 
 @api.at("GET /drafts/{letter_id}", READ, msg("Read a draft"))
 def get_draft(session: Session, act: Actor, letter_id: Id) -> Draft:
     """Return a draft's details, without its text."""
-    return Draft.of(drafting.letter(session, act, letter_id=letter_id))
+    return Draft.of(drafting.get_letter(session, act, letter_id=letter_id))
 
 
 @api.at("GET /drafts/{letter_id}/text", READ, msg("Read the working copy"))
 def get_text(session: Session, act: Actor, letter_id: Id) -> WorkingCopy:
     """Return the working copy. Requires a seat that may edit it."""
-    return _copy(drafting.working_copy(session, act, letter_id=letter_id))
+    return _serialize_working_copy(drafting.get_working_copy(session, act, letter_id=letter_id))
 
 
 @api.at("PUT /drafts/{letter_id}/text", WRITE, msg("Change the working copy"))
 def edit_text(session: Session, act: Actor, letter_id: Id, body: Rewording, if_match: IfMatch) -> WorkingCopy:
     """Save the working copy. The text is validated when it is published."""
-    drafting.hold(session, letter_id)
+    drafting.lock_letter(session, letter_id)
     present = get_text(session, act, letter_id)
     if_match.require(present)
     if body.texts.keys() - present.texts.keys():
         raise ValidationError([FieldError("texts", msg("The letter is not written in this language."))])
-    return _copy(
+    return _serialize_working_copy(
         drafting.save_texts(session, act, letter_id=letter_id, texts=body.texts, versions=present.versions)
     )
 
@@ -226,7 +226,7 @@ def edit_text(session: Session, act: Actor, letter_id: Id, body: Rewording, if_m
 @api.at("GET /drafts/{letter_id}/revisions", READ, msg("List the revisions"))
 def list_revisions(session: Session, act: Actor, letter_id: Id, paging: Paging) -> Page[Revision]:
     """List the revisions, oldest first."""
-    return paging.page(map(Revision.of, drafting.letter(session, act, letter_id=letter_id).revisions))
+    return paging.page(map(Revision.of, drafting.get_letter(session, act, letter_id=letter_id).revisions))
 
 
 @api.at("POST /drafts/{letter_id}/revisions", WRITE, msg("Publish a revision"), creates="/revisions/{id}")
@@ -235,22 +235,22 @@ def publish_revision(session: Session, act: Actor, letter_id: Id, body: Publishi
 
     Returns 409 if `versions` does not match the working copy.
     """
-    return _revision(
-        drafting.publish(session, act, letter_id=letter_id, versions=body.versions, note=body.note)
+    return _serialize_revision(
+        drafting.publish_revision(session, act, letter_id=letter_id, versions=body.versions, note=body.note)
     )
 
 
 @api.at("GET /revisions/{revision_id}", READ, msg("Read a revision"))
 def get_revision(session: Session, act: Actor, revision_id: Id) -> RevisionText:
     """Return a revision in all of its languages."""
-    return _revision(drafting.revision(session, act, revision_id=revision_id))
+    return _serialize_revision(drafting.get_revision(session, act, revision_id=revision_id))
 
 
 @api.at("GET /drafts/{letter_id}/comments", READ, msg("List the comments"))
 def list_comments(session: Session, act: Actor, letter_id: Id, paging: Paging) -> Page[Comment]:
     """List the comments on all revisions that the token's seat is allowed to read."""
-    latest = drafting.letter(session, act, letter_id=letter_id).latest
-    threads = comments.threads(session, act, revision_id=latest.id) if latest else ()
+    latest = drafting.get_letter(session, act, letter_id=letter_id).latest
+    threads = comments.list_threads(session, act, revision_id=latest.id) if latest else ()
     return paging.page(
         Comment.of(thread, **vars(comment), member_id=comment.author.member_id)
         for thread in threads
@@ -261,8 +261,8 @@ def list_comments(session: Session, act: Actor, letter_id: Id, paging: Paging) -
 @api.at("GET /drafts/{letter_id}/proposals", READ, msg("List the proposals"))
 def list_proposals(session: Session, act: Actor, letter_id: Id, paging: Paging) -> Page[Proposal]:
     """List the proposals for all revisions that the token's seat is allowed to read."""
-    latest = drafting.letter(session, act, letter_id=letter_id).latest
-    proposals = proposal_queries.proposals(session, act, revision_id=latest.id) if latest else ()
+    latest = drafting.get_letter(session, act, letter_id=letter_id).latest
+    proposals = proposal_queries.list_proposals(session, act, revision_id=latest.id) if latest else ()
     return paging.page(
         Proposal.of(proposal, member_id=proposal.author.member_id, kind=proposal.change.kind)
         for proposal in proposals
@@ -274,7 +274,7 @@ def list_clauses(session: Session, act: Actor, paging: Paging) -> Page[Clause]:
     """List the built-in clauses and the association's own, in a stable but arbitrary order."""
     clauses = (
         Clause.of(entry.clause, waiting=entry.waiting.text if entry.waiting else {})
-        for entry in library.entries(session, act)
+        for entry in library.list_clause_entries(session, act)
     )
     return paging.page(
         clauses, lambda entry: digest_of(entry.id)[-32:]
@@ -285,14 +285,14 @@ def list_clauses(session: Session, act: Actor, paging: Paging) -> Page[Clause]:
 def list_issues(session: Session, act: Actor, campaign_id: Id, paging: Paging) -> Page[Issue]:
     """List the issued letters, published or not."""
     require_permission(act, Permission.record_read)
-    issues = letters.issues_of_campaign(session, campaigns.get(session, act, campaign_id).id)
+    issues = letters.list_campaign_issues(session, campaigns.get_campaign(session, act, campaign_id).id)
     return paging.page(map(Issue.of, issues))
 
 
 @api.at("GET /issues/{issue_id}", READ, msg("Read an issued letter"))
 def get_issue(session: Session, act: Actor, issue_id: Id) -> Issue:
     """Return an issued letter. It has editions once it is sealed."""
-    return Issue.of(letters.issue(session, act, issue_id))
+    return Issue.of(letters.get_issue(session, act, issue_id))
 
 
 @api.at("GET /issues/{issue_id}/editions/{edition}", READ, msg("Download a sealed PDF"))
@@ -300,11 +300,11 @@ def download_edition(
     session: Session, act: Actor, issue_id: Id, edition: Literal["addressee", "public"]
 ) -> Download:
     """Download the registered original of an edition."""
-    view, projection = letters.edition(session, act, issue_id=issue_id, name=edition)
+    view, projection = letters.get_edition(session, act, issue_id=issue_id, name=edition)
     return Download(f"{projection['reference']}.{edition}.pdf", view.file_digest)
 
 
 @api.at("POST /issues/{issue_id}/publish", WRITE, msg("Publish an issued letter"))
 def publish_issue(session: Session, act: Actor, issue_id: Id) -> Issue:
     """Publish the public edition permanently. Returns 409 while the letter is under embargo."""
-    return Issue.of(letters.publish(session, act, issue_id=issue_id))
+    return Issue.of(letters.publish_issue(session, act, issue_id=issue_id))

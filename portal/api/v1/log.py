@@ -6,7 +6,7 @@ from typing import Annotated, Any
 from pydantic import Field
 from sqlalchemy.orm import Session
 
-from portal.api.rest.operations import Group
+from portal.api.rest.operations import OperationGroup
 from portal.api.rest.schemas import Counting, Page, Paging, ResponseModel
 from portal.api.rest.scopes import Scope
 from portal.audit import log
@@ -16,7 +16,7 @@ from portal.core.i18n.messages import msg
 from portal.letters.installation import Installation
 from portal.notifications import outbox
 
-api = Group("log", msg("Log"))
+api = OperationGroup("log", msg("Log"))
 
 
 class LogEntry(ResponseModel):
@@ -58,9 +58,9 @@ def list_log(session: Session, act: Actor, paging: Counting) -> Page[LogEntry]:
 
     To follow the log, pass the last position seen as `cursor`.
     """
-    size = log.size(session)
+    size = log.get_log_size(session)
     end = min(size, paging.first + paging.limit)
-    entries = reversed(log.entries(session, act, before=end, limit=end - paging.first))
+    entries = reversed(log.list_log_entries(session, act, before=end, limit=end - paging.first))
     items = [LogEntry.of(entry, leaf=entry.leaf.hex()) for entry in entries if entry.position >= paging.first]
     return Page[LogEntry](items=items, next_cursor=str(end - 1) if end < size else None)
 
@@ -68,7 +68,7 @@ def list_log(session: Session, act: Actor, paging: Counting) -> Page[LogEntry]:
 @api.at("GET /log/checkpoint", None, msg("Read the latest checkpoint"))
 def get_checkpoint(session: Session, _act: Actor, house: Installation) -> Checkpoint:
     """Return the latest checkpoint. Returns 404 if none has been signed yet."""
-    signed = log.latest_checkpoint(session)
+    signed = log.get_latest_checkpoint(session)
     if signed is None:
         raise NotFound(msg("No checkpoint has been signed yet."))
     return Checkpoint.of(signed, origin=house.log_key.origin, vkey=house.log_key.vkey, checkpoint=signed.text)
@@ -77,5 +77,5 @@ def get_checkpoint(session: Session, _act: Actor, house: Installation) -> Checkp
 @api.at("GET /messages", Scope.log_read, msg("List the portal’s mail"))
 def list_messages(session: Session, act: Actor, paging: Paging) -> Page[Message]:
     """List the portal's email messages, oldest first."""
-    messages = outbox.messages_after(session, act, after=paging.cursor, limit=paging.limit + 1)
+    messages = outbox.list_messages_after(session, act, after=paging.cursor, limit=paging.limit + 1)
     return paging.cut([Message.of(message) for message in messages], lambda message: message.id)

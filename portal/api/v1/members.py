@@ -6,16 +6,16 @@ from typing import Annotated, Literal
 from pydantic import Field
 from sqlalchemy.orm import Session
 
-from portal.api.rest.operations import Group
+from portal.api.rest.operations import OperationGroup
 from portal.api.rest.schemas import (
-    WHOLE,
+    ACCEPT_WHOLE_FLOAT,
     Id,
     IfMatch,
-    Line,
     Page,
     Paging,
     RequestModel,
     ResponseModel,
+    ShortText,
     Texts,
     Upload,
 )
@@ -25,29 +25,29 @@ from portal.core.errors import NotFound, ValidationError
 from portal.core.i18n.messages import msg
 from portal.members import service as members
 
-api = Group("members", msg("Members and people"))
+api = OperationGroup("members", msg("Members and people"))
 READ, WRITE = Scope.members_read, Scope.members_write
 
 
 class Names(RequestModel):
     """The legal name in Latin script, Japanese script or both."""
 
-    en: Line = ""
-    ja: Line = ""
+    en: ShortText = ""
+    ja: ShortText = ""
 
 
 class MemberEntry(RequestModel):
     """A member's complete registry entry."""
 
-    code: Line | None = None
+    code: ShortText | None = None
     names: Names
-    reading: Annotated[Line, Field(description="In katakana; needed with a Japanese name.")] = ""
+    reading: Annotated[ShortText, Field(description="In katakana; needed with a Japanese name.")] = ""
     kind: Literal["company", "association"] = "company"
     category: Annotated[str, Field(min_length=1, max_length=64, examples=["animation"])]
     country: Annotated[str, Field(pattern="^[A-Z]{2}$", description="ISO 3166-1.")] = "JP"
-    weight: Annotated[int, Field(ge=1, le=1_000_000), WHOLE] = 1
-    corporate_number: Line | None = None
-    lei: Line | None = None
+    weight: Annotated[int, Field(ge=1, le=1_000_000), ACCEPT_WHOLE_FLOAT] = 1
+    corporate_number: ShortText | None = None
+    lei: ShortText | None = None
     contact_email: Annotated[str, Field(max_length=320)] = ""
 
     def row(self) -> members.MemberRow:
@@ -87,7 +87,7 @@ class RegistryFile(RequestModel):
 class RegistryImport(RegistryFile):
     """A table of members that has already been compared with the registry."""
 
-    digest: Annotated[Line, Field(description="That of the difference.")]
+    digest: Annotated[ShortText, Field(description="That of the difference.")]
 
 
 class Change(ResponseModel):
@@ -167,45 +167,47 @@ class Invitation(ResponseModel):
     undelivered: bool
 
 
-def _member(view: members.MemberView) -> Member:
+def _serialize_member(view: members.MemberView) -> Member:
     return Member.of(view, code=view.slug)
 
 
-def _seats(session: Session, act: Actor, member_id: str | None) -> list[Seat]:
+def _list_seat_models(session: Session, act: Actor, member_id: str | None) -> list[Seat]:
     return [
         Seat.of(seat, roles=sorted(seat.roles))
         for seat in members.list_seats(session, act, member_id=member_id)
     ]
 
 
-def _invitation(view: members.InvitationView) -> Invitation:
+def _serialize_invitation(view: members.InvitationView) -> Invitation:
     return Invitation.of(view, roles=sorted(view.roles))
 
 
 @api.at("GET /members", READ, msg("List the members"))
 def list_members(session: Session, act: Actor, paging: Paging) -> Page[Member]:
     """List the members, excluding those that have left."""
-    return paging.page(map(_member, members.list_members(session, act)))
+    return paging.page(map(_serialize_member, members.list_members(session, act)))
 
 
 @api.at("POST /members", WRITE, msg("Enter a member"), creates="/members/{id}")
 def create_member(session: Session, act: Actor, body: MemberEntry) -> Member:
     """Create a member. Returns 409 if another member has the same code, corporate number or LEI."""
-    return _member(members.create_member(session, act, row=body.row()))
+    return _serialize_member(members.create_member(session, act, row=body.row()))
 
 
 @api.at("GET /members/{member_id}", READ, msg("Read a member"))
 def get_member(session: Session, act: Actor, member_id: Id) -> Member:
     """Return a member, even if it has left."""
-    return _member(members.get_member(session, act, member_id=member_id))
+    return _serialize_member(members.get_member(session, act, member_id=member_id))
 
 
 @api.at("PUT /members/{member_id}", WRITE, msg("Change a member"))
 def edit_member(session: Session, act: Actor, member_id: Id, body: MemberEntry, if_match: IfMatch) -> Member:
     """Replace the member's entire entry. Documents that are already signed keep the old names."""
     view = members.get_member(session, act, member_id=member_id)
-    if_match.require(_member(view))
-    return _member(members.edit_member(session, act, member_id=member_id, row=body.row(), shown=view.digest))
+    if_match.require(_serialize_member(view))
+    return _serialize_member(
+        members.edit_member(session, act, member_id=member_id, row=body.row(), shown=view.digest)
+    )
 
 
 @api.at(
@@ -231,20 +233,20 @@ def compare_registry(session: Session, act: Actor, body: RegistryFile) -> Differ
 def import_registry(session: Session, act: Actor, body: RegistryImport) -> Imported:
     """Import all rows or none. Returns 409 if the difference no longer matches `digest`."""
     imported = members.import_members(session, act, data=body.file.read(), shown=body.digest)
-    return Imported(members=[_member(member) for member in imported])
+    return Imported(members=[_serialize_member(member) for member in imported])
 
 
 @api.at("GET /members/{member_id}/seats", READ, msg("List a member’s seats"))
 def list_seats(session: Session, act: Actor, member_id: Id, paging: Paging) -> Page[Seat]:
     """List a member's seats, excluding those that have ended."""
     members.get_member(session, act, member_id=member_id)
-    return paging.page(_seats(session, act, member_id))
+    return paging.page(_list_seat_models(session, act, member_id))
 
 
 @api.at("GET /association/seats", READ, msg("List the association’s seats"))
 def list_staff(session: Session, act: Actor, paging: Paging) -> Page[Seat]:
     """List the association's seats, excluding those that have ended."""
-    return paging.page(_seats(session, act, None))
+    return paging.page(_list_seat_models(session, act, None))
 
 
 @api.at("GET /authorities", READ, msg("List the claims of authority"))
@@ -258,7 +260,7 @@ def list_authorities(session: Session, act: Actor, paging: Paging) -> Page[Autho
             person_name=claim.seat.person_name,
             **vars(claim.basis),
         )
-        for claim in members.claims_after(session, act, after=paging.cursor, limit=paging.limit + 1)
+        for claim in members.list_claims_after(session, act, after=paging.cursor, limit=paging.limit + 1)
     ]
     return paging.cut(authorities, lambda claim: claim.id)
 
@@ -268,7 +270,9 @@ def list_invitations(session: Session, act: Actor, member_id: Id, paging: Paging
     """List a member's invitations, excluding withdrawn ones."""
     members.get_member(session, act, member_id=member_id)
     invitations = members.list_invitations(session, act, member_id=member_id)
-    return paging.page(_invitation(invitation) for invitation in invitations if invitation.state != "revoked")
+    return paging.page(
+        _serialize_invitation(invitation) for invitation in invitations if invitation.state != "revoked"
+    )
 
 
 @api.at("GET /invitations/{invitation_id}", READ, msg("Read an invitation"))
@@ -277,14 +281,14 @@ def get_invitation(session: Session, act: Actor, invitation_id: Id) -> Invitatio
     view, *_earlier = members.get_invitation(session, act, invitation_id=invitation_id)
     if view.state == "revoked":
         raise NotFound
-    return _invitation(view)
+    return _serialize_invitation(view)
 
 
 @api.at("POST /invitations/{invitation_id}/resend", WRITE, msg("Send an invitation again"))
 def resend_invitation(session: Session, act: Actor, invitation_id: Id) -> Invitation:
     """Resend the invitation with a new link. The old link stops working."""
     get_invitation(session, act, invitation_id)
-    return _invitation(members.resend_invitation(session, act, invitation_id=invitation_id))
+    return _serialize_invitation(members.resend_invitation(session, act, invitation_id=invitation_id))
 
 
 @api.at("DELETE /invitations/{invitation_id}", WRITE, msg("Withdraw an invitation"))

@@ -6,14 +6,14 @@ from typing import Annotated, Any
 from pydantic import Field
 from sqlalchemy.orm import Session
 
-from portal.api.rest.operations import Group
+from portal.api.rest.operations import OperationGroup
 from portal.api.rest.schemas import Page, Paging, RequestModel, ResponseModel, Texts
 from portal.core.actor import Actor
 from portal.core.i18n.messages import msg
 from portal.letters import service as letters
 from portal.letters.verification import service as verification
 
-api = Group("public", msg("Published letters"))
+api = OperationGroup("public", msg("Published letters"))
 
 
 class PublishedLetter(ResponseModel):
@@ -122,7 +122,7 @@ def list_letters(session: Session, _act: Actor, paging: Paging) -> Page[Publishe
             association=letter.association_names,
             members=letter.total,
         )
-        for letter in letters.public_letters(session)
+        for letter in letters.list_public_letters(session)
     )
     return paging.page(published, lambda letter: letter.reference)
 
@@ -132,7 +132,7 @@ def get_letter(
     session: Session, _act: Actor, reference: Annotated[str, Field(pattern="^[A-Z0-9-]{1,40}$")]
 ) -> PublishedRecord:
     """Return a published letter, limited to what its public edition shows."""
-    page = letters.public_letter(session, reference)
+    page = letters.get_public_letter(session, reference)
     public = page.edition
     return PublishedRecord.of(
         page.issue,
@@ -151,7 +151,7 @@ def get_letter(
     msg("Ask whether a file is a letter"),
     asks=True,
     most_bytes=10_000,
-    counted=verification.count_check,
+    counted=verification.count_verification,
 )
 def verify(session: Session, _act: Actor, body: FileDigest) -> Registration:
     """Check whether a digest matches a registered original, and whether that letter is still in effect.
@@ -159,7 +159,7 @@ def verify(session: Session, _act: Actor, body: FileDigest) -> Registration:
     Send the digest only, not the file.
     """
     digest = "sha256:" + body.sha256.removeprefix("sha256:").lower()
-    entry = letters.register_lookup(session, digest)
+    entry = letters.find_by_digest(session, digest)
     if entry is None:
         return Registration(sha256=digest, registered=False)
     return Registration.of(

@@ -6,9 +6,9 @@ from typing import Annotated, Any
 from pydantic import Field
 from sqlalchemy.orm import Session
 
-from portal.api.rest.operations import Group
+from portal.api.rest.operations import OperationGroup
 from portal.api.rest.schemas import (
-    WHOLE,
+    ACCEPT_WHOLE_FLOAT,
     Id,
     IfMatch,
     Instant,
@@ -31,7 +31,7 @@ from portal.signoffs import tally
 from portal.signoffs.rounds import reminders
 from portal.signoffs.rounds.readiness import SealFacts
 
-api = Group("rounds", msg("Votes"))
+api = OperationGroup("rounds", msg("Votes"))
 READ, WRITE = Scope.rounds_read, Scope.rounds_write
 
 
@@ -48,7 +48,7 @@ class Opening(RequestModel):
     ]
     deadline: Instant
     visibility: signoffs.Visibility = signoffs.Visibility.nothing
-    officers_needed: Annotated[int, Field(ge=1, le=20), WHOLE] = 1
+    officers_needed: Annotated[int, Field(ge=1, le=20), ACCEPT_WHOLE_FLOAT] = 1
 
 
 class Extending(Reason):
@@ -114,11 +114,11 @@ class Reminded(ResponseModel):
     sent: int
 
 
-def _round(view: signoffs.RoundView) -> Round:
+def _serialize_round(view: signoffs.RoundView) -> Round:
     return Round.of(view, countersigning=view.countersigning and view.countersigning.state)
 
 
-def _answer(signoff: signoffs.SignoffView | None) -> dict[str, object]:
+def _serialize_answer(signoff: signoffs.SignoffView | None) -> dict[str, object]:
     return {
         "decision": signoff and signoff.decision,
         "naming": signoff and signoff.consents and signoff.consents.naming,
@@ -127,7 +127,7 @@ def _answer(signoff: signoffs.SignoffView | None) -> dict[str, object]:
     }
 
 
-def _counted_at(session: Session, act: Actor, round_id: str) -> datetime:
+def _get_tally_time(session: Session, act: Actor, round_id: str) -> datetime:
     require_permission(act, Permission.board_read)
     return signoffs.get_round(session, act, round_id=round_id).counted_at(act.at)
 
@@ -135,7 +135,9 @@ def _counted_at(session: Session, act: Actor, round_id: str) -> datetime:
 @api.at("GET /campaigns/{campaign_id}/rounds", READ, msg("List the votes"))
 def list_rounds(session: Session, act: Actor, campaign_id: Id, paging: Paging) -> Page[Round]:
     """List the votes on all of the campaign's letters, oldest first."""
-    return paging.page(map(_round, signoffs.rounds_of_campaign(session, act, campaign_id=campaign_id)))
+    return paging.page(
+        map(_serialize_round, signoffs.list_campaign_rounds(session, act, campaign_id=campaign_id))
+    )
 
 
 @api.at(
@@ -146,19 +148,19 @@ def open_round(session: Session, act: Actor, revision_id: Id, body: Opening, hou
 
     Returns 409 with the reason if something prevents it, such as a newer revision.
     """
-    letter_id = drafting.revision(session, act, revision_id=revision_id).letter_id
+    letter_id = drafting.get_revision(session, act, revision_id=revision_id).letter_id
     seal = SealFacts(house.sealer.not_after, house.sealer.problem(act.at))
     view = signoffs.open_round(session, act, letter_id=letter_id, seal=seal, **body.model_dump())
     # Checked under the letter's lock; the error rolls the new round back.
     if view.revision_id != revision_id:
         raise StaleDataError(msg("There is a newer revision. Only the latest is put to the vote."))
-    return _round(view)
+    return _serialize_round(view)
 
 
 @api.at("GET /rounds/{round_id}", READ, msg("Read a vote"))
 def get_round(session: Session, act: Actor, round_id: Id) -> Round:
     """Return a vote's terms and state. The ETag does not change when a member answers."""
-    return _round(signoffs.get_round(session, act, round_id=round_id))
+    return _serialize_round(signoffs.get_round(session, act, round_id=round_id))
 
 
 @api.at("PATCH /rounds/{round_id}", WRITE, msg("Extend a vote"))
@@ -166,7 +168,7 @@ def extend_round(session: Session, act: Actor, round_id: Id, body: Extending, if
     """Extend the deadline and notify everyone on the roll."""
     present = get_round(session, act, round_id)
     if_match.require(present)
-    return _round(
+    return _serialize_round(
         signoffs.extend_round(session, act, round_id=round_id, shown=present.deadline, **body.model_dump())
     )
 
@@ -174,7 +176,7 @@ def extend_round(session: Session, act: Actor, round_id: Id, body: Extending, if
 @api.at("GET /rounds/{round_id}/quorum", READ, msg("Count a vote"))
 def get_quorum(session: Session, act: Actor, round_id: Id) -> Quorum:
     """Return the current tally, or the final one if the vote lapsed or was cancelled."""
-    verdict = signoffs.verdict(session, round_id, _counted_at(session, act, round_id))
+    verdict = signoffs.get_verdict(session, round_id, _get_tally_time(session, act, round_id))
     missing = [message.render(act.language) for message in verdict.missing]
     return Quorum.of(verdict.tally, reached=verdict.reached, missing=missing)
 
@@ -185,17 +187,17 @@ def list_signoffs(session: Session, act: Actor, round_id: Id, paging: Paging) ->
 
     A member that withdrew before the letter was numbered counts as unanswered.
     """
-    at = _counted_at(session, act, round_id)
-    answers = tally.answers(session, round_id)
-    states = tally.bearings(session, round_id, answers, at)
+    at = _get_tally_time(session, act, round_id)
+    answers = tally.get_latest_answers(session, round_id)
+    states = tally.get_answer_validities(session, round_id, answers, at)
     lines = (
         SignoffState.of(
             member,
             round_id=round_id,
             state=states.get(member.member_id, "unanswered"),
-            **_answer(answers.get(member.member_id)),
+            **_serialize_answer(answers.get(member.member_id)),
         )
-        for member in signoffs.roll(session, round_id)
+        for member in signoffs.get_roll(session, round_id)
     )
     return paging.page(lines, lambda member: member.member_id)
 
@@ -206,16 +208,16 @@ def remind_round(session: Session, act: Actor, round_id: Id) -> Reminded:
 
     No member is reminded twice within a day, or more often than the association allows.
     """
-    return Reminded.of(reminders.remind(session, act, round_id=round_id))
+    return Reminded.of(reminders.send_manual_reminder_batch(session, act, round_id=round_id))
 
 
 @api.at("POST /rounds/{round_id}/close", WRITE, msg("Declare a vote carried"))
 def close_round(session: Session, act: Actor, round_id: Id) -> Round:
     """Declare the vote carried. Returns 409 with what is missing if the quorum has not been reached."""
-    return _round(signoffs.close_round(session, act, round_id=round_id))
+    return _serialize_round(signoffs.close_round(session, act, round_id=round_id))
 
 
 @api.at("POST /rounds/{round_id}/cancel", WRITE, msg("Cancel a vote"))
 def cancel_round(session: Session, act: Actor, round_id: Id, body: Reason) -> Round:
     """Cancel the vote and notify everyone on the roll."""
-    return _round(signoffs.cancel_round(session, act, round_id=round_id, reason=body.reason))
+    return _serialize_round(signoffs.cancel_round(session, act, round_id=round_id, reason=body.reason))

@@ -6,7 +6,7 @@ from typing import Annotated, Any
 from pydantic import Field
 from sqlalchemy.orm import Session
 
-from portal.api.rest.operations import Group
+from portal.api.rest.operations import OperationGroup
 from portal.api.rest.schemas import Counting, Id, Page, Paging, Reason, ResponseModel
 from portal.api.rest.scopes import Scope
 from portal.campaigns import service as campaigns
@@ -16,7 +16,7 @@ from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.works import service as works
 
-api = Group("works", msg("Works lists"))
+api = OperationGroup("works", msg("Works lists"))
 READ, WRITE = Scope.works_read, Scope.works_write
 
 
@@ -51,7 +51,7 @@ class Work(ResponseModel):
     title_en: str
     romanised: str
     reading: str
-    kind: works.Kind
+    kind: works.WorkKind
     published: str
     identifiers: list[Identifier]
     co_owners: list[str]
@@ -74,12 +74,12 @@ class Claim(ResponseModel):
     reason: str | None
 
 
-def _claim(claim: works.Claim, campaign_id: str) -> Claim:
+def _serialize_claim(claim: works.WorkClaim, campaign_id: str) -> Claim:
     titles, key = [row.title for row in claim.rows.values()], digest_of([campaign_id, claim.key])[-32:]
     return Claim.of(claim, id=key, campaign_id=campaign_id, member_ids=list(claim.rows), titles=titles)
 
 
-def _work(numbered: works.NumberedRow) -> Work:
+def _serialize_work(numbered: works.NumberedRow) -> Work:
     owners, details = (
         [str(owner) for owner in numbered.row.co_owners],
         numbered.row.as_json().get("details", {}),
@@ -91,34 +91,38 @@ def _work(numbered: works.NumberedRow) -> Work:
 def list_submissions(session: Session, act: Actor, campaign_id: Id, paging: Paging) -> Page[Submission]:
     """List each member's latest submission."""
     require_permission(act, Permission.board_read)
-    latest = works.submissions(session, campaigns.get(session, act, campaign_id).id)
+    latest = works.get_latest_submissions(session, campaigns.get_campaign(session, act, campaign_id).id)
     return paging.page(map(Submission.of, latest.values()))
 
 
 @api.at("GET /submissions/{submission_id}/works", READ, msg("List the works of a list"))
 def list_works(session: Session, act: Actor, submission_id: Id, paging: Counting) -> Page[Work]:
     """List a submission's works, ordered by number."""
-    rows = works.submitted_from(
+    rows = works.get_submitted_range(
         session, act, submission_id=submission_id, first=paging.first, limit=paging.limit + 1
     )
-    return paging.cut([_work(work) for work in rows], lambda work: str(work.number))
+    return paging.cut([_serialize_work(work) for work in rows], lambda work: str(work.number))
 
 
 @api.at("POST /submissions/{submission_id}/accept", WRITE, msg("Accept a works list"))
 def accept_submission(session: Session, act: Actor, submission_id: Id) -> Submission:
     """Accept a submission. Returns 409 if the member has submitted a newer one."""
-    return Submission.of(works.accept(session, act, **works.place_of(session, act, submission_id)))
+    return Submission.of(
+        works.accept_submission(session, act, **works.get_submission_scope(session, act, submission_id))
+    )
 
 
 @api.at("POST /submissions/{submission_id}/return", WRITE, msg("Return a works list"))
 def return_submission(session: Session, act: Actor, submission_id: Id, body: Reason) -> Submission:
     """Return a submission to the member, who is notified by email and can edit the list again."""
-    target = works.place_of(session, act, submission_id)
-    return Submission.of(works.return_(session, act, reason=body.reason, **target))
+    target = works.get_submission_scope(session, act, submission_id)
+    return Submission.of(works.return_submission(session, act, reason=body.reason, **target))
 
 
 @api.at("GET /campaigns/{campaign_id}/claims", READ, msg("List the works that several members list"))
 def list_claims(session: Session, act: Actor, campaign_id: Id, paging: Paging) -> Page[Claim]:
     """List the works that several members claim. A work is left out of the letter until it is settled."""
-    campaign_claims = works.claims(session, act, campaign_id=campaigns.get(session, act, campaign_id).id)
-    return paging.page(_claim(claim, campaign_id) for claim in campaign_claims)
+    campaign_claims = works.list_work_claims(
+        session, act, campaign_id=campaigns.get_campaign(session, act, campaign_id).id
+    )
+    return paging.page(_serialize_claim(claim, campaign_id) for claim in campaign_claims)

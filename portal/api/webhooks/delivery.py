@@ -19,9 +19,9 @@ from portal import db
 from portal.api.models import WebhookAttempt, WebhookEndpoint
 from portal.api.webhooks import service as webhooks
 from portal.audit import log
-from portal.audit.commitment import time_text
+from portal.audit.commitment import format_entry_time
 from portal.core.actor import Actor, require_permission
-from portal.core.digest import canonical
+from portal.core.digest import canonical_json
 from portal.core.encryption import Secrets
 from portal.core.errors import NotFound, ValidationError
 from portal.core.ids import new_id
@@ -29,24 +29,24 @@ from portal.core.permissions import Permission
 from portal.jobs import queue
 from portal.lib import http_client
 from portal.lib.http_client import EgressPolicy
-from portal.web.components.tables import Slice, cut
+from portal.web.components.tables import TablePage, get_page_bounds
 
-JOB: Final = "api.webhook"
-BATCH: Final = 500
+WEBHOOK_JOB: Final = "api.webhook"
+WEBHOOK_BATCH_SIZE: Final = 500
 """The maximum number of log entries processed per endpoint in one run."""
 TIMEOUT: Final = 15.0
 """In seconds. The Standard Webhooks specification recommends 15 to 30."""
-RETRIES: Final = (
+WEBHOOK_RETRY_DELAYS: Final = (
     timedelta(seconds=5),
     *(timedelta(minutes=n) for n in (5, 30)),
     *(timedelta(hours=n) for n in (2, 5, 10, 14, 20, 24)),
 )
 """The specification's retry schedule: three days, to outlast a weekend. The queue's own lasts minutes."""
-_PAGE: Final = 50
+_PAGE_SIZE: Final = 50
 
 
 @dataclass(frozen=True)
-class Attempt:
+class WebhookAttemptView:
     """One delivery attempt. ``detail`` explains a missing response; ``again_at`` is the next retry."""
 
     id: str
@@ -59,32 +59,34 @@ class Attempt:
 
     @property
     def taken(self) -> bool:
-        return _is_taken(self.status)
+        return _is_success(self.status)
 
 
-def _is_taken(status: int | None) -> bool:
+def _is_success(status: int | None) -> bool:
     return status is not None and 200 <= status < 300
 
 
 # --- Administration ---
 
 
-def attempts(session: Session, act: Actor, *, endpoint_id: str, page: int = 1) -> Slice[Attempt]:
+def list_webhook_attempts(
+    session: Session, act: Actor, *, endpoint_id: str, page: int = 1
+) -> TablePage[WebhookAttemptView]:
     """Return a page of the endpoint's delivery attempts, newest first."""
     require_permission(act, Permission.webhook_replay)
     query = sa.select(WebhookAttempt).where(WebhookAttempt.endpoint_id == endpoint_id)
     total = session.scalar(sa.select(sa.func.count()).select_from(query.subquery())) or 0
-    page, pages, first = cut(total, page, _PAGE)
-    rows = session.scalars(query.order_by(WebhookAttempt.id.desc()).offset(first).limit(_PAGE)).all()
+    page, pages, first = get_page_bounds(total, page, _PAGE_SIZE)
+    rows = session.scalars(query.order_by(WebhookAttempt.id.desc()).offset(first).limit(_PAGE_SIZE)).all()
     views = tuple(
-        Attempt(row.id, row.position, entry.kind, row.at, row.status, row.detail, row.again_at)
+        WebhookAttemptView(row.id, row.position, entry.kind, row.at, row.status, row.detail, row.again_at)
         for row in rows
-        if (entry := log.entry(session, act, position=row.position))
+        if (entry := log.get_log_entry(session, act, position=row.position))
     )
-    return Slice(views, page, pages, total)
+    return TablePage(views, page, pages, total)
 
 
-def given_up(session: Session, act: Actor, *, endpoint_id: str) -> list[int]:
+def list_failed_positions(session: Session, act: Actor, *, endpoint_id: str) -> list[int]:
     """Return the log positions whose delivery to the endpoint has permanently failed."""
     require_permission(act, Permission.webhook_replay)
     latest = (
@@ -99,22 +101,22 @@ def given_up(session: Session, act: Actor, *, endpoint_id: str) -> list[int]:
     return sorted(session.scalars(query))
 
 
-def replay(session: Session, act: Actor, *, endpoint_id: str, attempt_id: str | None = None) -> int:
+def replay_webhooks(session: Session, act: Actor, *, endpoint_id: str, attempt_id: str | None = None) -> int:
     """Redeliver one attempt's log entry, or all permanently failed ones if *attempt_id* is None.
 
     The message ids stay the same. Return the number of deliveries enqueued. Raises `NotFound`, or `Conflict`
     if the endpoint is disabled.
     """
     require_permission(act, Permission.webhook_replay)
-    webhooks.in_use(session, endpoint_id)
+    webhooks.lock_enabled_endpoint(session, endpoint_id)
     if attempt_id is None:
-        positions = given_up(session, act, endpoint_id=endpoint_id)
+        positions = list_failed_positions(session, act, endpoint_id=endpoint_id)
     elif (row := session.get(WebhookAttempt, attempt_id)) and row.endpoint_id == endpoint_id:
         positions = [row.position]
     else:
         raise NotFound
     for position in positions:
-        _queue(session, {"endpoint": endpoint_id, "position": position, "replay": new_id()}, act.at)
+        _enqueue_job(session, {"endpoint": endpoint_id, "position": position, "replay": new_id()}, act.at)
     log.append(session, act, "api:webhook:replayed", endpoint_id, {"calls": len(positions)})
     return len(positions)
 
@@ -122,92 +124,94 @@ def replay(session: Session, act: Actor, *, endpoint_id: str, attempt_id: str | 
 # --- Background jobs ---
 
 
-def is_behind(session: Session, _act: Actor) -> bool:
+def has_pending_webhooks(session: Session, _act: Actor) -> bool:
     """Return True if `enqueue_webhooks` has new log entries to process for any endpoint."""
     query = sa.select(WebhookEndpoint.id).where(
-        WebhookEndpoint.disabled_at.is_(None), WebhookEndpoint.sent_to < log.size(session)
+        WebhookEndpoint.disabled_at.is_(None), WebhookEndpoint.sent_to < log.get_log_size(session)
     )
     return session.scalar(query.limit(1)) is not None
 
 
-def queue_calls(session: Session, act: Actor) -> int:
+def enqueue_webhooks(session: Session, act: Actor) -> int:
     """Enqueue a job for each new log entry and subscribed endpoint. Return the number of jobs.
 
     Idempotent: a job is keyed by endpoint and position, and the endpoint's position is saved in the same
     transaction.
     """
-    size, queued = log.size(session), 0
+    size, queued = log.get_log_size(session), 0
     query = sa.select(WebhookEndpoint).where(
         WebhookEndpoint.disabled_at.is_(None), WebhookEndpoint.sent_to < size
     )
     for row in session.scalars(query.with_for_update()):
-        upto = min(size, row.sent_to + BATCH)
-        for entry in reversed(log.entries(session, act, before=upto, limit=upto - row.sent_to)):
+        upto = min(size, row.sent_to + WEBHOOK_BATCH_SIZE)
+        for entry in reversed(log.list_log_entries(session, act, before=upto, limit=upto - row.sent_to)):
             if not row.kinds or entry.kind.startswith(tuple(row.kinds)):
-                _queue(session, {"endpoint": row.id, "position": entry.position}, act.at)
+                _enqueue_job(session, {"endpoint": row.id, "position": entry.position}, act.at)
                 queued += 1
         row.sent_to = upto
     return queued
 
 
-def _queue(session: Session, payload: Mapping[str, Any], at: datetime) -> None:
+def _enqueue_job(session: Session, payload: Mapping[str, Any], at: datetime) -> None:
     parts = [str(payload[name]) for name in ("endpoint", "position", "replay", "tried") if name in payload]
-    queue.add(session, JOB, ":".join([JOB, *parts]), payload, at)
+    queue.enqueue_job(session, WEBHOOK_JOB, ":".join([WEBHOOK_JOB, *parts]), payload, at)
 
 
-def deliverer(secret_key: Secrets, *, loopback: bool = False) -> Callable[[Actor, Mapping[str, Any]], None]:
+def make_webhook_handler(
+    secret_key: Secrets, *, loopback: bool = False
+) -> Callable[[Actor, Mapping[str, Any]], None]:
     """Return the handler of `WEBHOOK_JOB`. *loopback* allows loopback URLs and is for tests only."""
 
     def deliver(act: Actor, payload: Mapping[str, Any]) -> None:
-        if call := db.read(_call, act, payload, secret_key):
-            status, detail = post(*call, loopback=loopback)
-            db.run(_note_attempt, act, payload=payload, status=status, detail=detail)
+        if call := db.read(_build_request, act, payload, secret_key):
+            status, detail = post_webhook(*call, loopback=loopback)
+            db.run(_record_attempt, act, payload=payload, status=status, detail=detail)
 
     return deliver
 
 
-def _call(
+def _build_request(
     session: Session, act: Actor, payload: Mapping[str, Any], secret_key: Secrets
 ) -> tuple[str, dict[str, str], bytes] | None:
     """Return the URL, headers and body of a delivery, or None if it is no longer needed."""
     row = session.get(WebhookEndpoint, payload["endpoint"])
-    entry = log.entry(session, act, position=payload["position"])
+    entry = log.get_log_entry(session, act, position=payload["position"])
     if row is None or row.disabled_at is not None or entry is None:
         return None
-    body = canonical(
+    body = canonical_json(
         {
             # The specification recommends full stops in event types.
             "type": entry.kind.replace(":", "."),
-            "timestamp": time_text(entry.at),
+            "timestamp": format_entry_time(entry.at),
             "data": {"subject": entry.subject, "position": entry.position},
         }
     )
     # Retries share the id, so that the receiver can detect duplicates. It must not contain a full stop.
     message_id, timestamp = f"msg_{row.id}_{entry.position}", int(act.at.timestamp())
-    signing_secrets = webhooks.secrets_of(row, act.at, secret_key)
+    signing_secrets = webhooks.get_signing_secrets(row, act.at, secret_key)
     headers = {
         "content-type": "application/json",
         "user-agent": "Rensho",
         "webhook-id": message_id,
         "webhook-timestamp": str(timestamp),
         "webhook-signature": " ".join(
-            webhooks.signature(secret, message_id, timestamp, body) for secret in signing_secrets
+            webhooks.sign_webhook(secret, message_id, timestamp, body) for secret in signing_secrets
         ),
     }
     return row.url, headers, body
 
 
-def _note_attempt(
+def _record_attempt(
     session: Session, act: Actor, *, payload: Mapping[str, Any], status: int | None, detail: str
 ) -> None:
     tried, again_at = payload.get("tried", 0), None
     if status == 410:  # Gone: the specification says to disable the endpoint.
-        row = db.lock(session, WebhookEndpoint, payload["endpoint"])
+        row = db.lock_row(session, WebhookEndpoint, payload["endpoint"])
         if row.disabled_at is None:
-            webhooks.disable(session, act, endpoint_id=row.id)
-    elif not _is_taken(status) and tried < len(RETRIES):
-        again_at = act.at + RETRIES[tried]
-        _queue(session, {**payload, "tried": tried + 1}, again_at)
+            webhooks.disable_endpoint(session, act, endpoint_id=row.id)
+    elif not _is_success(status) and tried < len(WEBHOOK_RETRY_DELAYS):
+        again_at = act.at + WEBHOOK_RETRY_DELAYS[tried]
+        _enqueue_job(session, {**payload, "tried": tried + 1}, again_at)
     session.add(
         WebhookAttempt(
             id=new_id(),
@@ -224,7 +228,7 @@ def _note_attempt(
 # --- HTTP ---
 
 
-def post(
+def post_webhook(
     url: str, headers: Mapping[str, str], body: bytes, *, loopback: bool = False
 ) -> tuple[int | None, str]:
     """POST *body* through `portal.lib.http_client`.
@@ -232,7 +236,7 @@ def post(
     Return the status and an empty string, or None and the reason why there was no response.
     """
     try:
-        answer = http_client.call(
+        answer = http_client.send_request(
             "POST", url, headers=headers, body=body, reach=EgressPolicy(loopback=loopback), seconds=TIMEOUT
         )
     except ValidationError:

@@ -22,16 +22,16 @@ from portal import db
 from portal.api.models import WebhookAttempt, WebhookEndpoint
 from portal.audit import log
 from portal.core.actor import Actor, require_permission, step_up_binding
-from portal.core.encryption import Secrets, box
+from portal.core.encryption import Secrets, create_cipher
 from portal.core.errors import Conflict, NotFound
 from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
-from portal.lib.http_client import checked_url
+from portal.lib.http_client import validate_url
 
-OVERLAP: Final = timedelta(hours=24)
+SECRET_OVERLAP: Final = timedelta(hours=24)
 """How long the previous secret continues to sign after a rotation."""
-ROTATE: Final = "rotate"
+ROTATE_BINDING: Final = "rotate"
 """The step-up binding of a secret rotation, together with the endpoint's id."""
 _SECRET_PREFIX: Final = "whsec_"  # noqa: S105 - the specification's prefix, not a secret
 
@@ -54,7 +54,7 @@ class EndpointView:
 # --- Signing ---
 
 
-def signature(secret: str, message_id: str, timestamp: int, body: bytes) -> str:
+def sign_webhook(secret: str, message_id: str, timestamp: int, body: bytes) -> str:
     """Return a ``webhook-signature`` value: ``v1,`` and base64. *timestamp* is in Unix seconds."""
     key = base64.b64decode(secret.removeprefix(_SECRET_PREFIX), validate=True)
     content = f"{message_id}.{timestamp}.".encode() + body
@@ -64,7 +64,7 @@ def signature(secret: str, message_id: str, timestamp: int, body: bytes) -> str:
 # --- Endpoints ---
 
 
-def register(
+def register_endpoint(
     session: Session,
     act: Actor,
     *,
@@ -79,15 +79,15 @@ def register(
     installation's *secret_key*.
     """
     require_permission(act, Permission.webhook_manage, about=step_up_binding("new"))
-    checked_url(url, loopback=loopback)
+    validate_url(url, loopback=loopback)
     kinds = tuple(kind.replace(".", ":") for kind in kinds)  # Receivers see kinds with full stops.
-    secret = _new_secret()
+    secret = _generate_secret()
     row = WebhookEndpoint(
         id=new_id(),
         url=url.strip(),
-        secret=box(secret_key, "webhooks").encrypt(secret.encode()),
+        secret=create_cipher(secret_key, "webhooks").encrypt(secret.encode()),
         kinds=list(kinds),
-        sent_to=log.size(session),
+        sent_to=log.get_log_size(session),
         created_by=act.person_id,
         created_at=act.at,
     )
@@ -97,7 +97,7 @@ def register(
     return secret
 
 
-def rotate(
+def rotate_endpoint_secret(
     session: Session, act: Actor, *, endpoint_id: str, secret_key: Secrets, at_once: bool = False
 ) -> str:
     """Replace the endpoint's signing secret and return the new one, which is shown only once.
@@ -105,66 +105,66 @@ def rotate(
     Unless *at_once*, the previous secret also signs for `SECRET_OVERLAP`. Raises `Conflict` if the endpoint
     is disabled.
     """
-    require_permission(act, Permission.webhook_manage, about=step_up_binding(ROTATE, endpoint_id))
-    row, secret = in_use(session, endpoint_id), _new_secret()
+    require_permission(act, Permission.webhook_manage, about=step_up_binding(ROTATE_BINDING, endpoint_id))
+    row, secret = lock_enabled_endpoint(session, endpoint_id), _generate_secret()
     # Store both in one value, so that rotating the installation's key re-encrypts both.
-    plaintext = secret if at_once else f"{secret} {secrets_of(row, act.at, secret_key)[0]}"
-    row.secret = box(secret_key, "webhooks").encrypt(plaintext.encode())
-    row.both_until = None if at_once else act.at + OVERLAP
+    plaintext = secret if at_once else f"{secret} {get_signing_secrets(row, act.at, secret_key)[0]}"
+    row.secret = create_cipher(secret_key, "webhooks").encrypt(plaintext.encode())
+    row.both_until = None if at_once else act.at + SECRET_OVERLAP
     log.append(session, act, "api:webhook:rotated", row.id, {"at_once": at_once})
     return secret
 
 
-def disable(session: Session, act: Actor, *, endpoint_id: str) -> None:
+def disable_endpoint(session: Session, act: Actor, *, endpoint_id: str) -> None:
     """Disable the endpoint. Raises `Conflict` if it is already disabled."""
     require_permission(act, Permission.webhook_manage, about=step_up_binding(endpoint_id))
-    row = in_use(session, endpoint_id)
+    row = lock_enabled_endpoint(session, endpoint_id)
     row.disabled_at = act.at
     log.append(session, act, "api:webhook:disabled", row.id, {})
 
 
-def endpoints(session: Session, act: Actor) -> tuple[EndpointView, ...]:
+def list_endpoints(session: Session, act: Actor) -> tuple[EndpointView, ...]:
     """Return all endpoints, newest first."""
     require_permission(act, Permission.webhook_manage, to_look=True)
     rows = session.scalars(sa.select(WebhookEndpoint).order_by(WebhookEndpoint.id.desc()))
-    return tuple(_view(session, row, act.at) for row in rows)
+    return tuple(_build_endpoint_view(session, row, act.at) for row in rows)
 
 
-def endpoint(session: Session, act: Actor, *, endpoint_id: str) -> EndpointView:
+def get_endpoint(session: Session, act: Actor, *, endpoint_id: str) -> EndpointView:
     """Return an endpoint. Raises `NotFound`."""
     require_permission(act, Permission.webhook_manage, to_look=True)
     row = session.get(WebhookEndpoint, endpoint_id)
     if row is None:
         raise NotFound
-    return _view(session, row, act.at)
+    return _build_endpoint_view(session, row, act.at)
 
 
 # --- Helpers ---
 
 
-def in_use(session: Session, endpoint_id: str) -> WebhookEndpoint:
+def lock_enabled_endpoint(session: Session, endpoint_id: str) -> WebhookEndpoint:
     """Lock and return the endpoint. Raises `NotFound`, or `Conflict` if it is disabled."""
-    row = db.lock(session, WebhookEndpoint, endpoint_id)
+    row = db.lock_row(session, WebhookEndpoint, endpoint_id)
     if row.disabled_at is not None:
         raise Conflict(msg("This endpoint is disabled already."))
     return row
 
 
-def secrets_of(row: WebhookEndpoint, at: datetime, secret_key: Secrets) -> list[str]:
+def get_signing_secrets(row: WebhookEndpoint, at: datetime, secret_key: Secrets) -> list[str]:
     """Return the signing secrets that are valid at *at*, newest first."""
-    stored = box(secret_key, "webhooks").decrypt(row.secret).decode().split()
-    return stored if _both_until(row, at) else stored[:1]
+    stored = create_cipher(secret_key, "webhooks").decrypt(row.secret).decode().split()
+    return stored if _get_overlap_end(row, at) else stored[:1]
 
 
-def _both_until(row: WebhookEndpoint, at: datetime) -> datetime | None:
+def _get_overlap_end(row: WebhookEndpoint, at: datetime) -> datetime | None:
     return row.both_until if row.both_until and at < row.both_until else None
 
 
-def _new_secret() -> str:
+def _generate_secret() -> str:
     return _SECRET_PREFIX + base64.b64encode(secrets.token_bytes(32)).decode()
 
 
-def _view(session: Session, row: WebhookEndpoint, at: datetime) -> EndpointView:
+def _build_endpoint_view(session: Session, row: WebhookEndpoint, at: datetime) -> EndpointView:
     last = session.scalar(
         sa.select(WebhookAttempt)
         .where(WebhookAttempt.endpoint_id == row.id)
@@ -177,7 +177,7 @@ def _view(session: Session, row: WebhookEndpoint, at: datetime) -> EndpointView:
         tuple(row.kinds),
         row.created_at,
         row.disabled_at,
-        _both_until(row, at),
+        _get_overlap_end(row, at),
         last.at if last else None,
         last.status if last else None,
         last.detail if last else None,

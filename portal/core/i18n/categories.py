@@ -12,7 +12,7 @@ from typing import Final
 
 from portal.core.i18n.messages import LazyMessage, msg
 
-_KNOWN: Final[tuple[tuple[LazyMessage, tuple[str, ...]], ...]] = (
+_KNOWN_CATEGORIES: Final[tuple[tuple[LazyMessage, tuple[str, ...]], ...]] = (
     (msg("animation"), ("anime", "アニメ", "アニメーション")),
     (msg("publishing"), ("publisher", "publishers", "books", "出版", "出版社", "書籍")),
     (msg("manga"), ("comic", "comics", "漫画", "マンガ", "まんが", "コミック")),
@@ -35,31 +35,33 @@ _KNOWN: Final[tuple[tuple[LazyMessage, tuple[str, ...]], ...]] = (
     (msg("other"), ("others", "その他")),
 )
 
-_NO_FIELD: Final = frozenset({"association", "other"})
+_NON_INDUSTRY_CATEGORIES: Final = frozenset({"association", "other"})
 
 
-def _key(text: str) -> str:
+def _normalize_category(text: str) -> str:
     return " ".join(unicodedata.normalize("NFKC", text).casefold().split())
 
 
 _BY_KEY: Final[Mapping[str, LazyMessage]] = {
-    _key(word): label for label, synonyms in _KNOWN for word in (label.msgid, *synonyms)
+    _normalize_category(word): label
+    for label, synonyms in _KNOWN_CATEGORIES
+    for word in (label.msgid, *synonyms)
 }
 
 
 @dataclass(frozen=True)
-class Typed(LazyMessage):
+class VerbatimMessage(LazyMessage):
     """Text entered by the association, which is the same in every language."""
 
     def render(self, language: str) -> str:  # noqa: ARG002 - the text is not translated
         return self.msgid
 
 
-def category_words(category: str) -> LazyMessage:
+def get_category_label(category: str) -> LazyMessage:
     """Return the translatable label of a category. ``publishing`` and ``出版`` give the same label."""
-    return _BY_KEY.get(_key(category)) or Typed(category)
+    return _BY_KEY.get(_normalize_category(category)) or VerbatimMessage(category)
 
 
-def is_field(category: str) -> bool:
+def is_industry_category(category: str) -> bool:
     """Return whether a category names an industry, unlike "association" and "other"."""
-    return category_words(category).msgid not in _NO_FIELD
+    return get_category_label(category).msgid not in _NON_INDUSTRY_CATEGORIES

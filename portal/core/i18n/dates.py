@@ -16,34 +16,34 @@ from babel import Locale, UnknownLocaleError
 from babel.core import get_global
 from babel.dates import format_date, format_skeleton, format_time, get_datetime_format
 
-from portal.core.i18n.era import era_date
-from portal.core.i18n.messages import SOURCE, LazyMessage
+from portal.core.i18n.era import format_era_date
+from portal.core.i18n.messages import SOURCE_LANGUAGE, LazyMessage
 
 CALENDARS: Final = ("western", "era")
 """The ways to number years in a Japanese date: 2026年 or 令和8年."""
-_AS_WRITTEN: Final = {"en": "en_150"}
+_LOCALE_OVERRIDES: Final = {"en": "en_150"}
 
 
 @dataclass(frozen=True)
-class Style:
+class DateStyle:
     """A user's date preferences: a BCP 47 tag, an IANA zone, and whether to use Japanese eras."""
 
-    language: str = SOURCE
+    language: str = SOURCE_LANGUAGE
     zone: str = "Asia/Tokyo"
     era: bool = False
 
 
 @lru_cache(maxsize=64)
-def locale_of(tag: str) -> Locale:
+def get_babel_locale(tag: str) -> Locale:
     """Return the Babel locale for a BCP 47 tag, falling back to English."""
     try:
-        return Locale.parse(_AS_WRITTEN.get(tag, tag).replace("-", "_"))
+        return Locale.parse(_LOCALE_OVERRIDES.get(tag, tag).replace("-", "_"))
     except (UnknownLocaleError, ValueError):
-        return Locale.parse(_AS_WRITTEN[SOURCE])
+        return Locale.parse(_LOCALE_OVERRIDES[SOURCE_LANGUAGE])
 
 
 @lru_cache(maxsize=1)
-def zones() -> tuple[str, ...]:
+def list_time_zones() -> tuple[str, ...]:
     """Return the time zones that a user can choose: geographic IANA names and UTC."""
     names = (name for name in available_timezones() if name.partition("/")[0] in _REGIONS and "/" in name)
     return (*sorted(names), "UTC")
@@ -54,12 +54,14 @@ _REGIONS: Final = frozenset(
 )
 
 
-def zone_of_country(code: str, at: datetime) -> str | None:
+def get_country_time_zone(code: str, at: datetime) -> str | None:
     """Return the time zone of a country (ISO 3166-1 alpha-2).
 
     Returns None unless all of the country's zones have the same UTC offset at *at*.
     """
-    zone_names = [name for name in get_global("territory_zones").get(code.upper(), ()) if name in zones()]
+    zone_names = [
+        name for name in get_global("territory_zones").get(code.upper(), ()) if name in list_time_zones()
+    ]
     return (
         zone_names[0]
         if len({at.astimezone(ZoneInfo(name)).utcoffset() for name in zone_names}) == 1
@@ -67,26 +69,26 @@ def zone_of_country(code: str, at: datetime) -> str | None:
     )
 
 
-def write_day(day: date, style: Style, *, weekday: bool = False) -> str:
+def format_day(day: date, style: DateStyle, *, weekday: bool = False) -> str:
     """Format *day* as ``26 Nov 2026``, ``2026年11月26日`` or ``令和8年11月26日``, with optional weekday."""
-    locale = locale_of(style.language)
+    locale = get_babel_locale(style.language)
     if locale.language != "ja":
         return (
             str(format_skeleton("yMMMEd", day, locale=locale))
             if weekday
             else str(format_date(day, "medium", locale=locale))
         )
-    text = (style.era and era_date(day)) or f"{day.year}年{day.month}月{day.day}日"
+    text = (style.era and format_era_date(day)) or f"{day.year}年{day.month}月{day.day}日"
     return f"{text}（{format_date(day, 'EEEEE', locale=locale)}）" if weekday else text
 
 
-def write_time(local: datetime, style: Style) -> str:
+def format_time_of_day(local: datetime, style: DateStyle) -> str:
     """Format the hour and minute of *local*, which must already be in the user's zone."""
-    locale = locale_of(style.language)
+    locale = get_babel_locale(style.language)
     return str(format_time(local.time(), "short", locale=locale))
 
 
-def zone_name(local: datetime) -> str:
+def format_zone_name(local: datetime) -> str:
     """Return the zone's abbreviation (``JST``), or its offset (``UTC+4``) if it has none."""
     name = local.tzname() or ""
     if name[:1].isalpha():
@@ -96,7 +98,7 @@ def zone_name(local: datetime) -> str:
     return f"UTC{'−' if minutes < 0 else '+'}{hours}" + (f":{rest:02d}" if rest else "")
 
 
-def localised(instant: datetime, style: Style) -> datetime:
+def to_local_time(instant: datetime, style: DateStyle) -> datetime:
     """Convert an aware datetime to the user's zone, or to UTC if that zone is unknown."""
     try:
         return instant.astimezone(ZoneInfo(style.zone))
@@ -104,26 +106,26 @@ def localised(instant: datetime, style: Style) -> datetime:
         return instant.astimezone(ZoneInfo("UTC"))
 
 
-def write_instant(instant: datetime, style: Style, *, weekday: bool = False) -> tuple[str, str]:
+def format_instant(instant: datetime, style: DateStyle, *, weekday: bool = False) -> tuple[str, str]:
     """Format an aware datetime as (date and time, zone): ``("26 Nov 2026, 18:30", "JST")``."""
-    local = localised(instant, style)
+    local = to_local_time(instant, style)
     # The pattern is "{1}, {0}" in English and "{1} {0}" in Japanese, where a full-width bracket needs no
     # space after it.
-    pattern = str(get_datetime_format("medium", locale_of(style.language))).replace("'", "")
-    text = pattern.replace("{1}", write_day(local.date(), style, weekday=weekday)).replace("） ", "）")
-    return text.replace("{0}", write_time(local, style)), zone_name(local)
+    pattern = str(get_datetime_format("medium", get_babel_locale(style.language))).replace("'", "")
+    text = pattern.replace("{1}", format_day(local.date(), style, weekday=weekday)).replace("） ", "）")
+    return text.replace("{0}", format_time_of_day(local, style)), format_zone_name(local)
 
 
 @dataclass(frozen=True)
-class Day(LazyMessage):
+class LazyDate(LazyMessage):
     """A date that is formatted in the language of the enclosing message."""
 
     day: date = date.min
 
     def render(self, language: str) -> str:
-        return write_day(self.day, Style(language))
+        return format_day(self.day, DateStyle(language))
 
 
-def on(day: date) -> Day:
+def lazy_date(day: date) -> LazyDate:
     """Wrap *day* as a message parameter that is formatted in the reader's language."""
-    return Day("%(day)s", day=day)
+    return LazyDate("%(day)s", day=day)

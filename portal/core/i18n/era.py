@@ -25,23 +25,23 @@ ERAS: Final = (
     ("明治", date(1868, 10, 23)),
 )
 """Each era's name and first day, newest first."""
-GREGORIAN: Final = date(1873, 1, 1)
+GREGORIAN_ADOPTION: Final = date(1873, 1, 1)
 
 
-def era_year(day: date) -> tuple[str, int] | None:
+def get_era_year(day: date) -> tuple[str, int] | None:
     """Return the era name and year (from 1) of *day*, or None before 1873.
 
     Era years follow calendar years: year 2 starts on 1 January, however short year 1 was.
     """
-    if day < GREGORIAN:
+    if day < GREGORIAN_ADOPTION:
         return None
     name, first = next((name, first) for name, first in ERAS if first <= day)
     return name, day.year - first.year + 1
 
 
-def era_date(day: date) -> str:
+def format_era_date(day: date) -> str:
     """Format *day* as ``令和8年11月26日``, with 元年 for year 1. Return "" before 1873."""
-    era = era_year(day)
+    era = get_era_year(day)
     if era is None:
         return ""
     name, year = era

@@ -21,7 +21,7 @@ from typing import Final
 
 from portal.core.i18n.messages import LazyMessage, msg
 
-FIELDS: Final[Mapping[str, LazyMessage]] = {
+ERROR_FIELD_LABELS: Final[Mapping[str, LazyMessage]] = {
     "addressee": msg("Addressee"),
     "answer": msg("Answer"),
     "association": msg("The association"),
@@ -96,29 +96,31 @@ _NUMBERED: Final[tuple[tuple[re.Pattern[str], LazyMessage], ...]] = (
 )
 
 
-def words_of(place: str) -> str | LazyMessage:
+def describe_error_location(place: str) -> str | LazyMessage:
     """Return the human-readable label for a location. An empty location gives an empty label."""
     cell = re.fullmatch(r"(?:(.*), )?(line \d+), column (.*)", place, re.DOTALL)
     if cell:
         # The text after "column" is the user's own header. It may contain commas and is left unchanged.
-        label = _pair(_part(cell[2]), msg("column %(column)s", column=cell[3]))
-        return _pair(_part(cell[1]), label) if cell[1] else label
+        label = _join_labels(_describe_part(cell[2]), msg("column %(column)s", column=cell[3]))
+        return _join_labels(_describe_part(cell[1]), label) if cell[1] else label
     language, slash, rest = place.partition("/")
-    if slash and language in FIELDS:
-        return _pair(FIELDS[language], words_of(rest))
+    if slash and language in ERROR_FIELD_LABELS:
+        return _join_labels(ERROR_FIELD_LABELS[language], describe_error_location(rest))
     first, comma, rest = place.partition(", ")
-    return _pair(_part(first), words_of(rest)) if comma else _part(place)
+    return (
+        _join_labels(_describe_part(first), describe_error_location(rest)) if comma else _describe_part(place)
+    )
 
 
-def _pair(first: str | LazyMessage, second: str | LazyMessage) -> LazyMessage:
+def _join_labels(first: str | LazyMessage, second: str | LazyMessage) -> LazyMessage:
     return msg("%(place)s, %(part)s", place=first, part=second)
 
 
-def _part(place: str) -> str | LazyMessage:
+def _describe_part(place: str) -> str | LazyMessage:
     for pattern, message in _NUMBERED:
         if match := pattern.fullmatch(place):
             return msg(message.msgid, line=match[1], number=match[1])
     path = _PATH.fullmatch(place)
-    if path and path[1] in FIELDS:
-        return msg("%(what)s (%(path)s)", what=FIELDS[path[1]], path=place)
-    return FIELDS.get(place, place)
+    if path and path[1] in ERROR_FIELD_LABELS:
+        return msg("%(what)s (%(path)s)", what=ERROR_FIELD_LABELS[path[1]], path=place)
+    return ERROR_FIELD_LABELS.get(place, place)

@@ -17,25 +17,28 @@ from typing import Any
 from portal.core.paths import PACKAGE_DIR
 
 TRANSLATIONS = PACKAGE_DIR / "translations"
-SOURCE = "en"
+SOURCE_LANGUAGE = "en"
 """The language of the messages in the source code. It needs no catalogue."""
 
 
-def discovered(folder: Path) -> tuple[str, ...]:
+def discover_languages(folder: Path) -> tuple[str, ...]:
     """Return the interface languages as BCP 47 tags: the source language, then one per catalogue.
 
     A catalogue is a file ``<code>/LC_MESSAGES/messages.po`` in *folder*, with a gettext-style code (``ja``,
     ``pt_BR``). There is no other list of languages.
     """
     codes = sorted(path.parent.parent.name for path in folder.glob("*/LC_MESSAGES/messages.po"))
-    return (SOURCE, *(tag for tag in (code.replace("_", "-") for code in codes) if tag != SOURCE))
+    return (
+        SOURCE_LANGUAGE,
+        *(tag for tag in (code.replace("_", "-") for code in codes) if tag != SOURCE_LANGUAGE),
+    )
 
 
-LANGUAGES: tuple[str, ...] = discovered(TRANSLATIONS)
+LANGUAGES: tuple[str, ...] = discover_languages(TRANSLATIONS)
 """The interface languages as BCP 47 tags, starting with the source language."""
 
 
-def fitting(tag: str, languages: tuple[str, ...] = LANGUAGES) -> str | None:
+def match_language(tag: str, languages: tuple[str, ...] = LANGUAGES) -> str | None:
     """Return the best match for *tag* among *languages* (``pt`` for ``pt-BR``), or None."""
     folded = {language.casefold(): language for language in languages}
     candidate = tag.replace("_", "-").casefold()
@@ -46,20 +49,20 @@ def fitting(tag: str, languages: tuple[str, ...] = LANGUAGES) -> str | None:
     return None
 
 
-def text_in(texts: Mapping[str, Any] | None, language: str) -> Any:
+def get_localized_text(texts: Mapping[str, Any] | None, language: str) -> Any:
     """Return the entry of *texts* for *language*.
 
     Falls back to the primary language subtag, then English, then any non-empty entry, then "".
     """
     texts = texts or {}
-    for tag in (language, language.partition("-")[0], SOURCE):
+    for tag in (language, language.partition("-")[0], SOURCE_LANGUAGE):
         if texts.get(tag):
             return texts[tag]
     return next((text for text in texts.values() if text), "")
 
 
 @lru_cache(maxsize=32)
-def catalogue(language: str) -> gettext.NullTranslations:
+def load_catalogue(language: str) -> gettext.NullTranslations:
     """Load the translations for *language*. Missing messages fall back to English."""
     code = language.replace("-", "_")
     return gettext.translation("messages", str(TRANSLATIONS), languages=[code], fallback=True)
@@ -79,7 +82,7 @@ class LazyMessage:
 
     def render(self, language: str) -> str:
         """Return the text in *language*, or in English if there is no translation."""
-        translations = catalogue(language)
+        translations = load_catalogue(language)
         if self.plural is not None and self.n is not None:
             text = translations.ngettext(self.msgid, self.plural, self.n)
         else:
@@ -96,37 +99,37 @@ class LazyMessage:
         return {language: self.render(language) for language in languages}
 
     def __str__(self) -> str:
-        return self.render(SOURCE)
+        return self.render(SOURCE_LANGUAGE)
 
     def as_json(self) -> dict[str, Any]:
         """Serialize the message so that it can be stored and rendered later. See `message_from_json`."""
-        values = {key: _plain(value) for key, value in self.params.items()}
+        values = {key: _param_to_json(value) for key, value in self.params.items()}
         return {"msgid": self.msgid, "params": values, "plural": self.plural, "n": self.n}
 
 
 @dataclass(frozen=True)
-class _InLanguages(LazyMessage):
+class _MultilingualMessage(LazyMessage):
     texts: Mapping[str, str] = field(default_factory=dict)
 
     def render(self, language: str) -> str:
-        return str(text_in(self.texts, language))
+        return str(get_localized_text(self.texts, language))
 
 
-def in_languages(texts: Mapping[str, str]) -> LazyMessage:
+def multilingual_message(texts: Mapping[str, str]) -> LazyMessage:
     """Wrap already translated texts as a message parameter. The result cannot be stored as JSON."""
-    return _InLanguages("", texts=texts)
+    return _MultilingualMessage("", texts=texts)
 
 
-def _plain(value: object) -> object:
+def _param_to_json(value: object) -> object:
     if isinstance(value, LazyMessage):
         return value.as_json()
     return value if isinstance(value, int) else str(value)
 
 
-def from_json(value: Mapping[str, Any]) -> LazyMessage:
+def message_from_json(value: Mapping[str, Any]) -> LazyMessage:
     """Rebuild a message from the output of `LazyMessage.as_json`."""
     params = {
-        key: from_json(param) if isinstance(param, Mapping) else param
+        key: message_from_json(param) if isinstance(param, Mapping) else param
         for key, param in value["params"].items()
     }
     return LazyMessage(value["msgid"], MappingProxyType(params), value["plural"], value["n"])

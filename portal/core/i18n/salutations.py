@@ -18,45 +18,45 @@ from typing import Final
 
 from babel.lists import format_list
 
-from portal.core.i18n.dates import locale_of
-from portal.core.i18n.messages import SOURCE, LazyMessage, msg
+from portal.core.i18n.dates import get_babel_locale
+from portal.core.i18n.messages import SOURCE_LANGUAGE, LazyMessage, msg
 
-TO_PERSON: Final = "様"
-TO_COMPANY: Final = "御中"
-_TITLES: Final = ("様", "さま", "さん", "殿", "先生", "閣下", "御中", "各位", "宛")
+PERSON_HONORIFIC: Final = "様"
+COMPANY_HONORIFIC: Final = "御中"
+_HONORIFICS: Final = ("様", "さま", "さん", "殿", "先生", "閣下", "御中", "各位", "宛")
 """Suffixes showing that a name was entered with an honorific."""
 
 
-def honoured(name: str, language: str, title: str) -> str:
+def add_honorific(name: str, language: str, title: str) -> str:
     """Append *title* (様, 御中) to *name* in Japanese, unless it already has an honorific."""
     name = name.strip()
-    if language.partition("-")[0] != "ja" or not name or name.endswith(_TITLES):
+    if language.partition("-")[0] != "ja" or not name or name.endswith(_HONORIFICS):
         return name
     return f"{name} {title}"
 
 
-def addressee_block(company: str, office: str, person: str, language: str) -> list[str]:
+def build_addressee_block(company: str, office: str, person: str, language: str) -> list[str]:
     """Return the non-empty lines of an address block: company, office, person.
 
     Only the last line gets an honorific.
     """
     lines = [company.strip(), office.strip(), person.strip()]
-    title = TO_PERSON if lines[2] else TO_COMPANY
+    title = PERSON_HONORIFIC if lines[2] else COMPANY_HONORIFIC
     filled = [line for line in lines if line]
-    return [*filled[:-1], *(honoured(line, language, title) for line in filled[-1:])]
+    return [*filled[:-1], *(add_honorific(line, language, title) for line in filled[-1:])]
 
 
-def bare(name: str) -> str:
+def strip_honorific(name: str) -> str:
     """Remove a trailing honorific from *name*, so that a message can add its own."""
-    for title in (TO_PERSON, "さま", "殿", TO_COMPANY):
+    for title in (PERSON_HONORIFIC, "さま", "殿", COMPANY_HONORIFIC):
         if name.endswith(title) and name != title:
             return name.removesuffix(title).rstrip()
     return name
 
 
-def salutation(company: str, person: str) -> LazyMessage | None:
+def build_salutation(company: str, person: str) -> LazyMessage | None:
     """Return the opening of an email to a person at a company, or None if both names are empty."""
-    company, person = bare(company), bare(person)
+    company, person = strip_honorific(company), strip_honorific(person)
     if company and person:
         return msg("To %(member)s\nDear %(name)s,", member=company, name=person)
     if person:
@@ -78,7 +78,7 @@ _SCRIPTS: Final = (
     ("CYRILLIC", "ru"),
     ("LATIN", "en"),
 )
-_OF_SCRIPT: Final[Mapping[str, frozenset[str]]] = {
+_LANGUAGES_BY_SCRIPT: Final[Mapping[str, frozenset[str]]] = {
     "CJK": frozenset({"ja", "zh", "ko"}),
     "HIRAGANA": frozenset({"ja"}),
     "KATAKANA": frozenset({"ja"}),
@@ -91,7 +91,7 @@ _OF_SCRIPT: Final[Mapping[str, frozenset[str]]] = {
 }
 
 
-def _scripts(text: str) -> tuple[str, ...]:
+def _detect_scripts(text: str) -> tuple[str, ...]:
     scripts = []
     for char in text:
         if char.isalpha():
@@ -101,52 +101,52 @@ def _scripts(text: str) -> tuple[str, ...]:
 
 
 @lru_cache(maxsize=4_096)
-def name_language(name: str, given: str = "") -> str:
+def detect_name_language(name: str, given: str = "") -> str:
     """Return the ``lang`` tag for *name*, preferring *given* if that language uses the name's script.
 
     A Latin-script name given as ``ja`` is tagged ``ja-Latn``, and a kanji name given as ``en`` is tagged
     ``ja``. Fonts and screen readers depend on the tag. A kanji-only name is assumed to be Japanese unless
     *given* is Chinese or Korean.
     """
-    scripts, primary = _scripts(name), given.partition("-")[0]
+    scripts, primary = _detect_scripts(name), given.partition("-")[0]
     non_latin = [script for script in scripts if script != "LATIN"]
     if not non_latin:
         non_latin_languages = {
             "ja",
             "zh",
             "ko",
-            *(language for languages in _OF_SCRIPT.values() for language in languages),
+            *(language for languages in _LANGUAGES_BY_SCRIPT.values() for language in languages),
         }
-        return f"{primary}-Latn" if scripts and primary in non_latin_languages else given or SOURCE
-    if given and any(primary in _OF_SCRIPT[script] for script in non_latin):
+        return f"{primary}-Latn" if scripts and primary in non_latin_languages else given or SOURCE_LANGUAGE
+    if given and any(primary in _LANGUAGES_BY_SCRIPT[script] for script in non_latin):
         return given
     return next(tag for script, tag in _SCRIPTS if script in non_latin)
 
 
-def runs_to_left(tag: str) -> bool:
+def is_right_to_left(tag: str) -> bool:
     """Return whether a language is written from right to left."""
     return tag.partition("-")[0] in {"ar", "fa", "ur", "he", "yi"} and not tag.endswith("-Latn")
 
 
-def in_order(names: Mapping[str, str], language: str) -> Sequence[tuple[str, str]]:
+def order_names_for_language(names: Mapping[str, str], language: str) -> Sequence[tuple[str, str]]:
     """Return (tag, name) for each distinct name: the one in *language*, the Latin one, then the rest."""
     primary = language.partition("-")[0]
-    keys: Iterable[str] = dict.fromkeys([language, primary, SOURCE, *names])
+    keys: Iterable[str] = dict.fromkeys([language, primary, SOURCE_LANGUAGE, *names])
     language_by_name: dict[str, str] = {}
     for key in keys:
         name = names.get(key)
         if name and name not in language_by_name:
             language_by_name[name] = key
-    return [(name_language(name, key), name) for name, key in language_by_name.items()]
+    return [(detect_name_language(name, key), name) for name, key in language_by_name.items()]
 
 
-def listed(names: Sequence[str], language: str) -> str:
+def join_names(names: Sequence[str], language: str) -> str:
     """Join names as a list in *language*: ``A Inc., B K.K. and C``, ``甲社、乙社、丙社``.
 
     Semicolons are used if any name contains a comma: ``A Co., Ltd.; B K.K. and C``.
     """
     placeholders = [f"\0{number}\0" for number in range(len(names))]
-    joined = str(format_list(placeholders, locale=locale_of(language)))
+    joined = str(format_list(placeholders, locale=get_babel_locale(language)))
     if any("," in name for name in names):
         joined = joined.replace(", ", "; ")
     for placeholder, name in zip(placeholders, names, strict=True):
@@ -155,10 +155,10 @@ def listed(names: Sequence[str], language: str) -> str:
 
 
 @dataclass(frozen=True)
-class Row(LazyMessage):
+class LazyNameList(LazyMessage):
     """A list of names that is joined in the language of the enclosing message."""
 
     names: tuple[LazyMessage, ...] = ()
 
     def render(self, language: str) -> str:
-        return listed([name.render(language) for name in self.names], language)
+        return join_names([name.render(language) for name in self.names], language)

@@ -25,13 +25,21 @@ from portal.letters.bundles import tasks as bundle_tasks
 from portal.letters.installation import Installation
 from portal.members import service as members
 from portal.tasks import service as tasks
-from portal.tasks.service import File, NextLink, Progress, Step, TaskResult, Unit, Work
+from portal.tasks.service import (
+    NextLink,
+    ProgressUnit,
+    TaskFile,
+    TaskHandler,
+    TaskProgress,
+    TaskResult,
+    TaskStep,
+)
 
-CASE_FILE: Final = "correspondence.case_file"
+CASE_FILE_TASK: Final = "correspondence.case_file"
 
 
 @dataclass(frozen=True)
-class _Event:
+class _ChronologyEntry:
     """An entry in the chronology. ``at`` is None if it has not happened. ``details`` is verbatim input."""
 
     at: datetime | None
@@ -40,106 +48,124 @@ class _Event:
     files: tuple[Attachment | None, ...] = ()
 
 
-def ask(session: Session, act: Actor, *, campaign_id: str) -> str:
+def enqueue_case_file(session: Session, act: Actor, *, campaign_id: str) -> str:
     """Enqueue a task to export the case file and return its ID. Raise `Conflict` if no letter is sealed."""
     require_permission(act, Permission.record_read)
-    if not service.correspondence(session, act, campaign_id=campaign_id, today=act.at.date()).issues:
+    if not service.get_correspondence(session, act, campaign_id=campaign_id, today=act.at.date()).issues:
         raise Conflict(msg("No letter of this campaign has been sealed yet."))
-    return tasks.ask(
+    return tasks.enqueue_task(
         session,
         act,
-        kind=CASE_FILE,
-        key=f"{CASE_FILE}:{campaign_id}",
+        kind=CASE_FILE_TASK,
+        key=f"{CASE_FILE_TASK}:{campaign_id}",
         title=msg("File for litigation"),
-        steps=(Step(msg("Collect the files"), 1), Step(msg("Put them together"), 4, Unit.files)),
+        steps=(
+            TaskStep(msg("Collect the files"), 1),
+            TaskStep(msg("Put them together"), 4, ProgressUnit.files),
+        ),
         payload={"campaign_id": campaign_id},
         onward=NextLink(f"/campaigns/{campaign_id}/next", msg("What can be done next")),
     )
 
 
-def filer(house: Installation) -> Work:
+def make_case_file_handler(house: Installation) -> TaskHandler:
     """Return the read-only task handler that builds the case file with the requester's permissions.
 
     The ZIP file includes ``SHA256SUMS`` for use with ``sha256sum -c``.
     """
 
-    def make(act: Actor, payload: Mapping[str, Any], progress: Progress) -> TaskResult:
+    def make(act: Actor, payload: Mapping[str, Any], progress: TaskProgress) -> TaskResult:
         progress.step(0)
-        paths = db.read(_collect, act, campaign_id=payload["campaign_id"], house=house)
+        paths = db.read(_collect_files, act, campaign_id=payload["campaign_id"], house=house)
         sums = [f"{digest_bytes(paths[path]()).removeprefix('sha256:')}  {path}\n" for path in sorted(paths)]
         paths["SHA256SUMS"] = "".join(sums).encode
         progress.step(1)
-        data = archive.zipped(paths, act.at, progress)
-        file = File(house.passing.put(data), "litigation-file.zip", "application/zip", len(data))
+        data = archive.build_zip(paths, act.at, progress)
+        file = TaskFile(house.passing.put(data), "litigation-file.zip", "application/zip", len(data))
         message = msg_plural("The bundle has %(n)s file.", "The bundle has %(n)s files.", len(paths))
         return TaskResult(lambda _session, _act: message, file)
 
     return make
 
 
-def _collect(
+def _collect_files(
     session: Session, act: Actor, *, campaign_id: str, house: Installation
 ) -> dict[str, bundle_tasks.Fetch]:
     require_permission(act, Permission.record_read)
-    view = service.correspondence(session, act, campaign_id=campaign_id, today=act.at.date())
+    view = service.get_correspondence(session, act, campaign_id=campaign_id, today=act.at.date())
     paths: dict[str, bundle_tasks.Fetch] = {}
-    events = [event for inquiry in view.inquiries for event in _of_inquiry(session, act, inquiry)]
+    events = [event for inquiry in view.inquiries for event in _iter_inquiry_events(session, act, inquiry)]
     for entry in view.issues:
-        *_, bundle_paths = bundle_tasks.collect(session, act, issue_id=entry.issue.id, house=house)
+        *_, bundle_paths = bundle_tasks.collect_bundle_files(
+            session, act, issue_id=entry.issue.id, house=house
+        )
         paths |= {
-            f"{archive.safe_name(entry.issue.reference)}/{path}": fetch
+            f"{archive.sanitize_file_name(entry.issue.reference)}/{path}": fetch
             for path, fetch in bundle_paths.items()
         }
-        events += [*_of_letter(session, act, entry.issue), *_of_correspondence(entry)]
+        events += [*_iter_letter_events(session, act, entry.issue), *_iter_correspondence_events(entry)]
     for event in events:
-        paths |= {_path(file): partial(house.files.get, file.digest) for file in event.files if file}
+        paths |= {
+            _get_attachment_path(file): partial(house.files.get, file.digest) for file in event.files if file
+        }
     return paths | {
-        f"chronology.{language}.txt": "\n".join(_lines(events, language)).encode for language in LANGUAGES
+        f"chronology.{language}.txt": "\n".join(_format_chronology(events, language)).encode
+        for language in LANGUAGES
     }
 
 
-def _of_letter(session: Session, act: Actor, issue: letters.IssueView) -> Iterator[_Event]:
+def _iter_letter_events(session: Session, act: Actor, issue: letters.IssueView) -> Iterator[_ChronologyEntry]:
     reference = issue.reference
-    yield _Event(issue.sealed_at, msg("%(reference)s issued", reference=reference))
-    yield _Event(issue.published_at, msg("%(reference)s published", reference=reference))
+    yield _ChronologyEntry(issue.sealed_at, msg("%(reference)s issued", reference=reference))
+    yield _ChronologyEntry(issue.published_at, msg("%(reference)s published", reference=reference))
     # Record the letter's status at the time of the export.
-    addenda = letters.sequel(session, act, issue_id=issue.id, name="addressee")
-    yield from (_Event(act.at, message, (reference,)) for message in addenda.sentences(withdrawals=True))
+    addenda = letters.get_addenda(session, act, issue_id=issue.id, name="addressee")
+    yield from (
+        _ChronologyEntry(act.at, message, (reference,)) for message in addenda.sentences(withdrawals=True)
+    )
     if not issue.stands:
-        yield _Event(act.at, msg("This letter no longer stands."), (reference, issue.end_reason))
+        yield _ChronologyEntry(act.at, msg("This letter no longer stands."), (reference, issue.end_reason))
 
 
-def _of_correspondence(entry: IssueCorrespondence) -> Iterator[_Event]:
+def _iter_correspondence_events(entry: IssueCorrespondence) -> Iterator[_ChronologyEntry]:
     letter = {"reference": entry.issue.reference}
     for sent in entry.deliveries:
         how = (sent.channel.value, sent.to_text, sent.tracking)
-        yield _Event(sent.dispatched_at, msg("%(reference)s sent", **letter), how, (sent.slip,))
-        yield _Event(sent.confirmed_at, msg("%(reference)s delivered", **letter), how, (sent.proof,))
-        yield _Event(sent.failed_at, msg("%(reference)s did not arrive", **letter), (*how, sent.note))
+        yield _ChronologyEntry(sent.dispatched_at, msg("%(reference)s sent", **letter), how, (sent.slip,))
+        yield _ChronologyEntry(
+            sent.confirmed_at, msg("%(reference)s delivered", **letter), how, (sent.proof,)
+        )
+        yield _ChronologyEntry(
+            sent.failed_at, msg("%(reference)s did not arrive", **letter), (*how, sent.note)
+        )
     for answer in entry.responses:
         details = (answer.from_text, answer.summary)
-        yield _Event(answer.received_at, msg("%(reference)s answered", **letter), details, (answer.file,))
+        yield _ChronologyEntry(
+            answer.received_at, msg("%(reference)s answered", **letter), details, (answer.file,)
+        )
 
 
-def _of_inquiry(session: Session, act: Actor, inquiry: InquiryView) -> Iterator[_Event]:
+def _iter_inquiry_events(session: Session, act: Actor, inquiry: InquiryView) -> Iterator[_ChronologyEntry]:
     member_names = " / ".join(members.get_member(session, act, member_id=inquiry.member_id).names.values())
-    files = tuple(service.inquiry_exhibits(session, act, inquiry_id=inquiry.id).values())
-    yield _Event(inquiry.raised_at, msg("Inquiry raised"), (member_names, inquiry.text, inquiry.url), files)
-    yield _Event(inquiry.forwarded_at, msg("Inquiry forwarded"), (member_names,))
-    yield _Event(inquiry.answered_at, msg("Inquiry answered"), (member_names, inquiry.answer))
+    files = tuple(service.get_inquiry_exhibits(session, act, inquiry_id=inquiry.id).values())
+    yield _ChronologyEntry(
+        inquiry.raised_at, msg("Inquiry raised"), (member_names, inquiry.text, inquiry.url), files
+    )
+    yield _ChronologyEntry(inquiry.forwarded_at, msg("Inquiry forwarded"), (member_names,))
+    yield _ChronologyEntry(inquiry.answered_at, msg("Inquiry answered"), (member_names, inquiry.answer))
 
 
-def _path(file: Attachment) -> str:
+def _get_attachment_path(file: Attachment) -> str:
     """Return a file's path in the ZIP, based on its digest because the original name is untrusted."""
-    return f"correspondence/{file.digest.removeprefix('sha256:')[:32]}{archive.extension(file.name)}"
+    return f"correspondence/{file.digest.removeprefix('sha256:')[:32]}{archive.get_safe_extension(file.name)}"
 
 
-def _lines(events: list[_Event], language: str) -> Iterator[str]:
+def _format_chronology(events: list[_ChronologyEntry], language: str) -> Iterator[str]:
     yield archive.FOLDERS["association"].render(language) + "\n"
     for at, event in sorted(
         ((candidate.at, candidate) for candidate in events if candidate.at), key=lambda pair: pair[0]
     ):
         yield f"{at:%Y-%m-%d %H:%M} UTC  {event.said.render(language)}"
         yield from (f"    {line}" for detail in event.details if detail for line in detail.splitlines())
-        yield from (f"    {_path(file)} ({file.name})" for file in event.files if file)
+        yield from (f"    {_get_attachment_path(file)} ({file.name})" for file in event.files if file)
         yield ""

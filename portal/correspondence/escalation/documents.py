@@ -11,42 +11,42 @@ from dataclasses import dataclass, replace
 from datetime import date
 from typing import Any, Final
 
-from portal.core.i18n.messages import LazyMessage, in_languages, msg, msg_plural
-from portal.correspondence.demand_status import Assessment, Standing
-from portal.drafting.text.document import Block, BlockKind, Document, Section, from_json
-from portal.drafting.text.markup import escaped, plain
-from portal.letters.pdf.labels import western
-from portal.letters.register.addenda import Sequel
+from portal.core.i18n.messages import LazyMessage, msg, msg_plural, multilingual_message
+from portal.correspondence.demand_status import Assessment, DemandStatus
+from portal.drafting.text.document import Block, BlockKind, Document, Section, document_from_json
+from portal.drafting.text.markup import escape_markup, strip_markup
+from portal.letters.pdf.labels import format_western_date
+from portal.letters.register.addenda import LetterAddenda
 
 LANGUAGES: Final = ("en", "ja")
 """The languages of generated documents, regardless of the letter's. A follow-up uses the letter's."""
 
 Text = Mapping[str, str]
-Part = tuple[LazyMessage, Sequence[LazyMessage]]
+DocumentPart = tuple[LazyMessage, Sequence[LazyMessage]]
 """A heading and its paragraphs."""
 
 
-def _day(day: date) -> LazyMessage:
-    return in_languages({language: western(day, language) for language in LANGUAGES})
+def _format_date(day: date) -> LazyMessage:
+    return multilingual_message({language: format_western_date(day, language) for language in LANGUAGES})
 
 
 @dataclass(frozen=True)
-class Case:
+class EscalationCase:
     """The input for a document: the public edition's projection, its addenda and its demand statuses."""
 
     letter: Mapping[str, Any]
-    sequel: Sequel
-    demands: Sequence[Standing]
+    sequel: LetterAddenda
+    demands: Sequence[DemandStatus]
 
     @property
     def who(self) -> dict[str, object]:
         """The placeholder values that most messages use."""
         return {
-            "association": in_languages(self.letter["association"]["names"]),
-            "addressee": in_languages(self.letter["addressee"]["names"]),
-            "subject": in_languages(self.letter["subject"]),
+            "association": multilingual_message(self.letter["association"]["names"]),
+            "addressee": multilingual_message(self.letter["addressee"]["names"]),
+            "subject": multilingual_message(self.letter["subject"]),
             "reference": self.letter["reference"],
-            "day": _day(date.fromisoformat(self.letter["date"])),
+            "day": _format_date(date.fromisoformat(self.letter["date"])),
         }
 
     @property
@@ -62,26 +62,39 @@ class Case:
         )
 
 
-def press_statement(case: Case) -> Document:
+def build_press_statement(case: EscalationCase) -> Document:
     """Build the press statement. It omits the addressee's responses, which are not public."""
-    demands = [_demand(status) for status in case.demands]
+    demands = [_describe_demand(status) for status in case.demands]
     title = msg("%(association)s writes to %(addressee)s: “%(subject)s”", **case.who)
-    return _document(
-        case, title, [_about(case), (msg("What is asked"), demands), _backers(case), _check(case)]
+    return _build_document(
+        case,
+        title,
+        [
+            _build_summary_part(case),
+            (msg("What is asked"), demands),
+            _build_supporters_part(case),
+            _build_verification_part(case),
+        ],
     )
 
 
-def public_statement(case: Case) -> Document:
+def build_public_statement(case: EscalationCase) -> Document:
     """Build a statement on how the addressee responded, which the association may choose to publish."""
     position = msg(
         "We welcome technology that respects the rights of those who create. We expect each of our demands "
         "to be met, and remain ready to talk."
     )
-    parts = [_about(case), _outcome(case), (msg("Our position"), [position]), _backers(case), _check(case)]
-    return _document(case, msg("Statement on our letter to %(addressee)s", **case.who), parts)
+    parts = [
+        _build_summary_part(case),
+        _build_outcome_part(case),
+        (msg("Our position"), [position]),
+        _build_supporters_part(case),
+        _build_verification_part(case),
+    ]
+    return _build_document(case, msg("Statement on our letter to %(addressee)s", **case.who), parts)
 
 
-def to_regulator(case: Case) -> Document:
+def build_regulator_letter(case: EscalationCase) -> Document:
     """Build the association's own letter to a ministry or regulator, naming only public signatories."""
     request = [
         msg(
@@ -92,11 +105,18 @@ def to_regulator(case: Case) -> Document:
         msg("The association makes this request in its own name. It is ready to present the exhibits."),
     ]
     to = (msg("Addressee"), [msg("(Fill in: the ministry or authority, and its office.)")])
-    parts = [to, _about(case), _outcome(case), (msg("Our request"), request), _backers(case), _check(case)]
-    return _document(case, msg("Request to examine the conduct of %(addressee)s", **case.who), parts)
+    parts = [
+        to,
+        _build_summary_part(case),
+        _build_outcome_part(case),
+        (msg("Our request"), request),
+        _build_supporters_part(case),
+        _build_verification_part(case),
+    ]
+    return _build_document(case, msg("Request to examine the conduct of %(addressee)s", **case.who), parts)
 
 
-_TERMS: Final[Sequence[Part]] = (
+_TERMS: Final[Sequence[DocumentPart]] = (
     (msg("Works and uses"), [msg("(Fill in: which works; training, output or both; where; how long.)")]),
     (msg("Safeguards"), [msg("(Fill in: filters, credit, reports, audit, and how a work is taken out.)")]),
     (msg("Past use"), [msg("(Fill in: what is disclosed and what is deleted.) No claim is waived here.")]),
@@ -106,24 +126,31 @@ _TERMS: Final[Sequence[Part]] = (
 )
 
 
-def term_sheet(case: Case, mandators: Sequence[Text]) -> Document:
+def build_term_sheet(case: EscalationCase, mandators: Sequence[Text]) -> Document:
     """Build a licence term sheet for the members that gave the mandate. It has no common price."""
     parties = msg("%(association)s negotiates with %(addressee)s for these members only:", **case.who)
-    parts = [(msg("Parties"), [parties, *map(in_languages, mandators)]), *_TERMS]
-    return _document(case, msg("Term sheet for a licence to %(addressee)s", **case.who), parts)
+    parts = [(msg("Parties"), [parties, *map(multilingual_message, mandators)]), *_TERMS]
+    return _build_document(case, msg("Term sheet for a licence to %(addressee)s", **case.who), parts)
 
 
-def to_addressee(case: Case, gone: Sequence[Text]) -> Document:
+def build_addressee_notice(case: EscalationCase, gone: Sequence[Text]) -> Document:
     """Build the notice of addenda for the addressee. *gone* lists the withdrawn members it may name."""
-    parts = [_about(case), (msg("Companies that withdrew"), [*map(in_languages, gone)]), _check(case)]
-    return _document(case, msg("Supplement to %(reference)s", **case.who), parts)
+    parts = [
+        _build_summary_part(case),
+        (msg("Companies that withdrew"), [*map(multilingual_message, gone)]),
+        _build_verification_part(case),
+    ]
+    return _build_document(case, msg("Supplement to %(reference)s", **case.who), parts)
 
 
-def follow_up(case: Case, deadline: date) -> Document:
+def build_follow_up_letter(case: EscalationCase, deadline: date) -> Document:
     """Build a follow-up that reuses the opening and closing, and repeats unmet demands with *deadline*."""
-    first = from_json(case.letter)
+    first = document_from_json(case.letter)
     unmet = [status for status in case.demands if status.assessment is not Assessment.met]
-    recalled = (msg("Our earlier letter"), [case.lead, *(_stands(status) for status in case.demands)])
+    recalled = (
+        msg("Our earlier letter"),
+        [case.lead, *(_describe_demand_status(status) for status in case.demands)],
+    )
 
     def sections(language: str) -> Iterator[Section]:
         texts = {demand.number: demand.text for demand in first.demands(language)}
@@ -132,7 +159,7 @@ def follow_up(case: Case, deadline: date) -> Document:
             for number, status in enumerate(unmet, start=1)
         )
         yield from (section for section in first.sections[language] if section.id == "standing")
-        yield _section("earlier", recalled, language)
+        yield _build_section("earlier", recalled, language)
         yield Section("demands", msg("What we ask again").render(language), again)
         yield from (section for section in first.sections[language] if section.id in {"talks", "rights"})
 
@@ -144,10 +171,10 @@ def follow_up(case: Case, deadline: date) -> Document:
     )
 
 
-def as_text(document: Document, language: str) -> str:
+def render_document_text(document: Document, language: str) -> str:
     """Render one language of a document as plain text, with one paragraph per line."""
     parts = (
-        "\n".join([section.heading, *(plain(block.text) for block in section.blocks)])
+        "\n".join([section.heading, *(strip_markup(block.text) for block in section.blocks)])
         for section in document.sections[language]
     )
     return "\n\n".join([document.subject[language], *parts]) + "\n"
@@ -156,13 +183,13 @@ def as_text(document: Document, language: str) -> str:
 # --- Sections ---
 
 
-def _about(case: Case) -> Part:
+def _build_summary_part(case: EscalationCase) -> DocumentPart:
     return msg("The letter"), [case.lead, *case.sequel.sentences(withdrawals=True)]
 
 
-def _backers(case: Case) -> Part:
+def _build_supporters_part(case: EscalationCase) -> DocumentPart:
     names = case.sequel.backers
-    paragraphs = [*map(in_languages, names)]
+    paragraphs = [*map(multilingual_message, names)]
     if unnamed := case.sequel.total - len(names):
         paragraphs.append(
             msg_plural(
@@ -172,7 +199,7 @@ def _backers(case: Case) -> Part:
     return msg("Who stands behind it"), paragraphs
 
 
-def _check(case: Case) -> Part:
+def _build_verification_part(case: EscalationCase) -> DocumentPart:
     paragraphs = [
         msg("Anyone can check the letter, and how it stands, at %(url)s", url=case.letter["verify_url"])
     ]
@@ -181,17 +208,21 @@ def _check(case: Case) -> Part:
     return msg("How to check it"), paragraphs
 
 
-def _outcome(case: Case) -> Part:
+def _build_outcome_part(case: EscalationCase) -> DocumentPart:
     return msg("What was asked, and what came of it"), [
-        message for status in case.demands for message in (_demand(status), _stands(status))
+        message
+        for status in case.demands
+        for message in (_describe_demand(status), _describe_demand_status(status))
     ]
 
 
-def _demand(status: Standing) -> LazyMessage:
-    return msg("Demand %(n)s: %(text)s", n=status.demand.number, text=in_languages(status.demand.text))
+def _describe_demand(status: DemandStatus) -> LazyMessage:
+    return msg(
+        "Demand %(n)s: %(text)s", n=status.demand.number, text=multilingual_message(status.demand.text)
+    )
 
 
-def _stands(status: Standing) -> LazyMessage:
+def _describe_demand_status(status: DemandStatus) -> LazyMessage:
     n = status.demand.number
     return {
         Assessment.met: msg("Demand %(n)s has been met.", n=n),
@@ -201,21 +232,21 @@ def _stands(status: Standing) -> LazyMessage:
     }[status.assessment]
 
 
-def _section(section_id: str, part: Part, language: str) -> Section:
+def _build_section(section_id: str, part: DocumentPart, language: str) -> Section:
     heading, paragraphs = part
     blocks = (
-        Block(f"p{number}", BlockKind.paragraph, escaped(paragraph.render(language)))
+        Block(f"p{number}", BlockKind.paragraph, escape_markup(paragraph.render(language)))
         for number, paragraph in enumerate(paragraphs, start=1)
     )
     return Section(section_id, heading.render(language), tuple(blocks))
 
 
-def _document(case: Case, title: LazyMessage, parts: Sequence[Part]) -> Document:
+def _build_document(case: EscalationCase, title: LazyMessage, parts: Sequence[DocumentPart]) -> Document:
     """Assemble a document, omitting sections that have no paragraphs."""
     stamp = "予行 / REHEARSAL " if case.letter["rehearsal"] else ""
     filled = [part for part in parts if part[1]]
     sections = {
-        language: tuple(_section(f"s{n}", part, language) for n, part in enumerate(filled, start=1))
+        language: tuple(_build_section(f"s{n}", part, language) for n, part in enumerate(filled, start=1))
         for language in LANGUAGES
     }
     return Document(LANGUAGES, LANGUAGES[0], {tag: stamp + title.render(tag) for tag in LANGUAGES}, sections)

@@ -23,11 +23,11 @@ from portal.core.errors import Conflict, StaleDataError
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.correspondence import validators
-from portal.correspondence.models import Mandate, Opinion
-from portal.correspondence.visibility import require_part
+from portal.correspondence.models import NegotiationMandate, NegotiationOpinion
+from portal.correspondence.visibility import require_participant
 from portal.members import service as members
 
-WORDS: Final = msg(
+MANDATE_WORDING: Final = msg(
     "We authorise the association to negotiate with the addressee of this campaign, in our name, the "
     "framework of a licence. It may not agree on prices, conclude a contract or settle for us. We stay free "
     "to negotiate by ourselves, and may revoke this mandate at any time."
@@ -38,7 +38,7 @@ _NO_MANDATE: Final = msg(
 
 
 @dataclass(frozen=True)
-class Gate:
+class NegotiationClearance:
     """The members that gave the mandate (names by language), their digest, and counsel's opinion.
 
     ``cleared`` is None until counsel has given an opinion on this set of members.
@@ -59,28 +59,28 @@ class Gate:
         return None
 
 
-def own_mandate(session: Session, act: Actor, *, campaign_id: str) -> datetime | None:
+def get_mandate_time(session: Session, act: Actor, *, campaign_id: str) -> datetime | None:
     """Return when (UTC) the actor's member gave its current mandate, or None if it has none.
 
     Raise `NotFound` unless the member takes part in the campaign.
     """
     require_permission(act, Permission.correspondence_read)
-    require_part(session, act, campaign_id)
-    return _standing(session, campaign_id).get(act.member_id or "")
+    require_participant(session, act, campaign_id)
+    return _get_active_mandates(session, campaign_id).get(act.member_id or "")
 
 
-def place_mandate(session: Session, act: Actor, *, campaign_id: str, given: bool) -> None:
+def set_mandate(session: Session, act: Actor, *, campaign_id: str, given: bool) -> None:
     """Give or revoke the mandate of the actor's member. This is idempotent."""
     require_permission(act, Permission.mandate_give, about=step_up_binding(campaign_id, str(given)))
     campaigns.lock_campaign(session, campaign_id)
-    if (own_mandate(session, act, campaign_id=campaign_id) is not None) == given:
+    if (get_mandate_time(session, act, campaign_id=campaign_id) is not None) == given:
         return
-    row = Mandate(
+    row = NegotiationMandate(
         campaign_id=campaign_id,
-        number=_next(session, Mandate, campaign_id),
+        number=_get_next_number(session, NegotiationMandate, campaign_id),
         member_id=act.member_id,
         given=given,
-        words=WORDS.render(act.language),
+        words=MANDATE_WORDING.render(act.language),
         at=act.at,
         placed_by=act.person_id,
     )
@@ -89,24 +89,28 @@ def place_mandate(session: Session, act: Actor, *, campaign_id: str, given: bool
     log.append(session, act, kind, campaign_id, {"member": act.member_id, "words": digest_of(row.words)})
 
 
-def gate(session: Session, act: Actor, *, campaign_id: str) -> Gate:
+def get_negotiation_clearance(session: Session, act: Actor, *, campaign_id: str) -> NegotiationClearance:
     """Return the clearance status, for staff. A mandate ends when its member leaves the campaign."""
     require_permission(act, Permission.board_read)
     joined = {
         participant.member_id
-        for participant in campaigns.participants(session, campaign_id)
+        for participant in campaigns.list_participants(session, campaign_id)
         if participant.state == "joined"
     }
-    ids = sorted(joined & _standing(session, campaign_id).keys())
+    ids = sorted(joined & _get_active_mandates(session, campaign_id).keys())
     names, circle = tuple(member.names for member in members.roll_members(session, ids)), digest_of(ids)
-    query = sa.select(Opinion).where(Opinion.campaign_id == campaign_id).order_by(Opinion.number.desc())
+    query = (
+        sa.select(NegotiationOpinion)
+        .where(NegotiationOpinion.campaign_id == campaign_id)
+        .order_by(NegotiationOpinion.number.desc())
+    )
     opinion = session.scalar(query.limit(1))
     if opinion is None or opinion.circle != circle:
-        return Gate(names, circle)
-    return Gate(names, circle, opinion.cleared, opinion.reason)
+        return NegotiationClearance(names, circle)
+    return NegotiationClearance(names, circle, opinion.cleared, opinion.reason)
 
 
-def decide(
+def record_negotiation_opinion(
     session: Session, act: Actor, *, campaign_id: str, circle: str, cleared: bool, reason: str
 ) -> None:
     """Record counsel's opinion on the set of members that was displayed, identified by *circle*.
@@ -116,19 +120,19 @@ def decide(
     """
     require_permission(act, Permission.wording_clear)
     campaigns.lock_campaign(session, campaign_id)
-    clearance = gate(session, act, campaign_id=campaign_id)
+    clearance = get_negotiation_clearance(session, act, campaign_id=campaign_id)
     if not clearance.names:
         raise Conflict(_NO_MANDATE)
     if clearance.circle != circle:
         raise StaleDataError(
             msg("A mandate was given or revoked after you opened this page. Read the names again.")
         )
-    row = Opinion(
+    row = NegotiationOpinion(
         campaign_id=campaign_id,
-        number=_next(session, Opinion, campaign_id),
+        number=_get_next_number(session, NegotiationOpinion, campaign_id),
         circle=circle,
         cleared=cleared,
-        reason=validators.text("reason", reason),
+        reason=validators.validate_required_text("reason", reason),
         at=act.at,
         decided_by=act.person_id,
     )
@@ -137,12 +141,18 @@ def decide(
     log.append(session, act, "correspondence:negotiation:decided", campaign_id, payload)
 
 
-def _standing(session: Session, campaign_id: str) -> dict[str, datetime]:
-    query = sa.select(Mandate).where(Mandate.campaign_id == campaign_id).order_by(Mandate.number)
+def _get_active_mandates(session: Session, campaign_id: str) -> dict[str, datetime]:
+    query = (
+        sa.select(NegotiationMandate)
+        .where(NegotiationMandate.campaign_id == campaign_id)
+        .order_by(NegotiationMandate.number)
+    )
     latest = {row.member_id: row for row in session.scalars(query)}
     return {member_id: row.at for member_id, row in latest.items() if row.given}
 
 
-def _next(session: Session, table: type[Mandate | Opinion], campaign_id: str) -> int:
+def _get_next_number(
+    session: Session, table: type[NegotiationMandate | NegotiationOpinion], campaign_id: str
+) -> int:
     last = session.scalar(sa.select(sa.func.max(table.number)).where(table.campaign_id == campaign_id))
     return (last or 0) + 1

@@ -11,8 +11,8 @@ from sqlalchemy.orm import Session
 
 from portal.core.actor import Actor
 from portal.core.errors import Conflict
-from portal.core.i18n.dates import Style, write_instant
-from portal.core.i18n.messages import msg, text_in
+from portal.core.i18n.dates import DateStyle, format_instant
+from portal.core.i18n.messages import get_localized_text, msg
 from portal.correspondence import demand_status
 from portal.correspondence.escalation import documents
 from portal.letters import service as letters
@@ -21,49 +21,50 @@ from portal.letters.installation import Installation
 from portal.letters.service import PublicLetterPage
 
 
-def case_of(page: PublicLetterPage) -> documents.Case:
+def build_public_case(page: PublicLetterPage) -> documents.EscalationCase:
     """Return the letter's data as the public knows it, without any responses."""
-    demands = demand_status.standing(
-        demand_status.demands_of(page.projection), (), date.fromisoformat(page.projection["date"])
+    demands = demand_status.compute_demand_statuses(
+        demand_status.extract_demands(page.projection), (), date.fromisoformat(page.projection["date"])
     )
-    return documents.Case(page.projection, page.sequel, demands)
+    return documents.EscalationCase(page.projection, page.sequel, demands)
 
 
-def preview(page: PublicLetterPage, language: str) -> str:
+def build_link_preview(page: PublicLetterPage, language: str) -> str:
     """Return the text for a link preview of the letter."""
     ended = [] if page.sequel.stands else [msg("This letter no longer stands.")]
-    messages = [*ended, case_of(page).lead, *page.sequel.sentences()[-1:]]
+    messages = [*ended, build_public_case(page).lead, *page.sequel.sentences()[-1:]]
     return " ".join(message.render(language) for message in messages)
 
 
-def kit(session: Session, _act: Actor, *, page: PublicLetterPage, house: Installation) -> bytes:
+def build_press_kit(session: Session, _act: Actor, *, page: PublicLetterPage, house: Installation) -> bytes:
     """Build the press kit as a ZIP file.
 
     It holds the statement and the signatories' names (one per line) in each language, and the sealed PDF and
     record of the letter and each published supplement. Raise `Conflict` if the letter is no longer in force.
     """
-    letters.require_standing(page.issue)
+    letters.require_in_force(page.issue)
     if (first := page.sequel.first) and not first.stands:
         raise Conflict(msg("%(reference)s no longer stands.", reference=first.reference))
-    statement = documents.press_statement(case_of(page))
+    statement = documents.build_press_statement(build_public_case(page))
     paths: dict[str, Callable[[], bytes]] = {}
     for language in documents.LANGUAGES:
-        names = "".join(f"{text_in(supporter, language)}\n" for supporter in page.sequel.backers)
+        names = "".join(f"{get_localized_text(supporter, language)}\n" for supporter in page.sequel.backers)
         paths[f"statement.{language}.txt"] = (
-            _held(page, language, house.settings.timezone) + documents.as_text(statement, language)
+            _format_embargo_line(page, language, house.settings.timezone)
+            + documents.render_document_text(statement, language)
         ).encode
         paths[f"signatories.{language}.txt"] = names.encode
-    joined = [letters.public_letter(session, reference) for reference in page.sequel.joined]
+    joined = [letters.get_public_letter(session, reference) for reference in page.sequel.joined]
     for letter in (page, *joined):
-        stem = archive.safe_name(letter.issue.reference)
+        stem = archive.sanitize_file_name(letter.issue.reference)
         paths[f"{stem}.public.pdf"] = partial(house.files.get, letter.edition.file_digest)
         paths[f"{stem}.record.public.json"] = json.dumps(
             letter.projection, ensure_ascii=False, indent=1
         ).encode
-    return archive.zipped(paths, page.issue.reserved_at, lambda _done, _of: None)
+    return archive.build_zip(paths, page.issue.reserved_at, lambda _done, _of: None)
 
 
-def _held(page: PublicLetterPage, language: str, zone: str) -> str:
+def _format_embargo_line(page: PublicLetterPage, language: str, zone: str) -> str:
     """Return the embargo line that heads a statement distributed before publication."""
     if page.issue.published_at:
         return ""
@@ -71,6 +72,6 @@ def _held(page: PublicLetterPage, language: str, zone: str) -> str:
     if page.embargo:
         notice = msg(
             "Under embargo: not to be reported before %(time)s.",
-            time=" ".join(write_instant(page.embargo, Style(language, zone))),
+            time=" ".join(format_instant(page.embargo, DateStyle(language, zone))),
         )
     return f"{notice.render(language)}\n\n"

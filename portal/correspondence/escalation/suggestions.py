@@ -10,10 +10,10 @@ from collections.abc import Sequence
 from enum import StrEnum
 
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.correspondence.demand_status import Assessment, Standing
+from portal.correspondence.demand_status import Assessment, DemandStatus
 
 
-class Step(StrEnum):
+class EscalationStep(StrEnum):
     """An action that the association can take after its letter."""
 
     follow_up = "follow-up"
@@ -23,22 +23,29 @@ class Step(StrEnum):
     terms = "terms"
 
 
-def suggested(stage: str, demands: Sequence[Standing]) -> dict[Step, LazyMessage]:
+def suggest_escalation_steps(
+    stage: str, demands: Sequence[DemandStatus]
+) -> dict[EscalationStep, LazyMessage]:
     """Return the suitable steps with their reasons. *stage* is a `portal.campaigns.service.Stage` value."""
     reached = msg("The campaign has reached this stage.")
     if stage == "settlement":
-        return {Step.terms: reached}
+        return {EscalationStep.terms: reached}
     if stage == "litigation":
-        return {Step.litigation: reached}
+        return {EscalationStep.litigation: reached}
     assessments = {status.assessment for status in demands}
-    steps: dict[Step, LazyMessage] = {}
-    harsher = (Step.statement, Step.litigation if stage == "regulator" else Step.regulator)
+    steps: dict[EscalationStep, LazyMessage] = {}
+    harsher = (
+        EscalationStep.statement,
+        EscalationStep.litigation if stage == "regulator" else EscalationStep.regulator,
+    )
     if Assessment.partly in assessments:
-        steps[Step.follow_up] = msg("A demand is met only in part.")
+        steps[EscalationStep.follow_up] = msg("A demand is met only in part.")
     if any(status.overdue for status in demands):
-        steps |= dict.fromkeys((Step.follow_up, *harsher), msg("A deadline has passed without an answer."))
+        steps |= dict.fromkeys(
+            (EscalationStep.follow_up, *harsher), msg("A deadline has passed without an answer.")
+        )
     if Assessment.refused in assessments:
         steps |= dict.fromkeys(harsher, msg("A demand was refused."))
     if assessments == {Assessment.met}:
-        return {Step.terms: msg("All demands are met.")}
-    return steps | ({Step.regulator: reached} if stage == "regulator" else {})
+        return {EscalationStep.terms: msg("All demands are met.")}
+    return steps | ({EscalationStep.regulator: reached} if stage == "regulator" else {})

@@ -10,51 +10,51 @@ from zoneinfo import ZoneInfo
 
 from flask import Blueprint, Response
 
-from portal.core.errors import Conflict, FieldError, ProofNeeded, ValidationError
-from portal.identity.views.base import keep_problems
-from portal.letters.views.base import house
+from portal.core.errors import Conflict, FieldError, StepUpRequiredError, ValidationError
+from portal.identity.views.base import attach_field_errors
+from portal.letters.views.base import current_installation
 from portal.web.forms import Form
-from portal.web.jinja.filters import reader_zone
-from portal.web.responses import as_file
+from portal.web.jinja.filters import get_user_timezone
+from portal.web.responses import build_content_disposition
 
 bp = Blueprint("correspondence", __name__)
 _Result = TypeVar("_Result")
 
 
-def today() -> date:
+def get_association_date() -> date:
     """Return the current date in the association's time zone."""
-    return datetime.now(ZoneInfo(house().settings.timezone)).date()
+    return datetime.now(ZoneInfo(current_installation().settings.timezone)).date()
 
 
-def instant(local: datetime | None) -> datetime:
+def form_time_to_utc(local: datetime | None) -> datetime:
     """Convert a time entered in the user's time zone to UTC."""
     assert local is not None  # Guaranteed by InputRequired.
-    return local.replace(tzinfo=reader_zone()).astimezone(UTC)
+    return local.replace(tzinfo=get_user_timezone()).astimezone(UTC)
 
 
-def as_download(data: bytes, name: str, mimetype: str) -> Response:
+def make_download_response(data: bytes, name: str, mimetype: str) -> Response:
     """Return a response that downloads *data* as a file called *name*."""
-    return Response(data, mimetype=mimetype, headers={"Content-Disposition": as_file(name)})
+    return Response(data, mimetype=mimetype, headers={"Content-Disposition": build_content_disposition(name)})
 
 
 @dataclass(frozen=True)
-class Undone:
+class FormRedisplay:
     """The HTTP status and non-field errors of a form that must be displayed or redisplayed."""
 
     status: int
     problems: tuple[FieldError, ...] = ()
 
 
-def attempt(form: Form, do: Callable[[], _Result]) -> _Result | Undone:
+def submit_form(form: Form, do: Callable[[], _Result]) -> _Result | FormRedisplay:
     """Return the result of *do* if the form was submitted and accepted, or else a `FormRedisplay`.
 
     The form keeps the user's input.
     """
     if not form.validate_on_submit():
-        return Undone(422 if form.errors else 200)
+        return FormRedisplay(422 if form.errors else 200)
     try:
         return do()
     except ValidationError as error:
-        return Undone(error.status, keep_problems(form, error))
-    except (Conflict, ProofNeeded) as error:
-        return Undone(error.status, (FieldError("", error.sentence),))
+        return FormRedisplay(error.status, attach_field_errors(form, error))
+    except (Conflict, StepUpRequiredError) as error:
+        return FormRedisplay(error.status, (FieldError("", error.sentence),))

@@ -11,16 +11,21 @@ from portal.core.errors import NotFound, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.correspondence import forms, service
-from portal.correspondence.models import Channel, DeliveryState, InquiryState, MemberAccess
+from portal.correspondence.models import DeliveryChannel, DeliveryState, InquiryState, MemberAccess
 from portal.correspondence.service import Attachment
-from portal.correspondence.views.base import as_download, bp, instant, today
+from portal.correspondence.views.base import (
+    bp,
+    form_time_to_utc,
+    get_association_date,
+    make_download_response,
+)
 from portal.identity import service as identity
-from portal.letters.views.base import house
+from portal.letters.views.base import current_installation
 from portal.members import service as members
 from portal.web.access import route
 from portal.web.context import current_actor
 from portal.web.forms import Form
-from portal.web.parameters import name_sent
+from portal.web.parameters import get_upload_name
 from portal.web.responses import flash_and_redirect
 
 STATE_TONES = {
@@ -32,7 +37,7 @@ STATE_TONES = {
     InquiryState.forwarded: "info",
     InquiryState.answered: "good",
 }
-STATE_WORDS = {
+STATE_LABELS = {
     DeliveryState.prepared: msg("Prepared"),
     DeliveryState.dispatched: msg("Dispatched"),
     DeliveryState.confirmed: msg("Confirmed"),
@@ -43,22 +48,26 @@ STATE_WORDS = {
 }
 
 
-def _status(form: Form, problems: tuple[object, ...] = ()) -> int:
+def _get_form_status(form: Form, problems: tuple[object, ...] = ()) -> int:
     return 422 if form.errors or problems else 200
 
 
-def _stored(upload: FileStorage | None) -> Attachment | None:
+def _store_upload(upload: FileStorage | None) -> Attachment | None:
     """Store an upload before the row that refers to it is written. Return None if there is no file."""
     if upload is None or not upload.filename:
         return None
-    return Attachment(name_sent(upload) or "file", house().files.put(upload.stream.read()))
+    return Attachment(
+        get_upload_name(upload) or "file", current_installation().files.put(upload.stream.read())
+    )
 
 
-def _download(attachment: Attachment | None) -> Response:
+def _send_attachment(attachment: Attachment | None) -> Response:
     if attachment is None:
         raise NotFound
     # Force a download, so that untrusted content never runs in the portal's origin.
-    return as_download(house().files.get(attachment.digest), attachment.name, "application/octet-stream")
+    return make_download_response(
+        current_installation().files.get(attachment.digest), attachment.name, "application/octet-stream"
+    )
 
 
 # --- Campaign correspondence ---
@@ -67,34 +76,41 @@ def _download(attachment: Attachment | None) -> Response:
 @route(bp, "/campaigns/<campaign_id>/correspondence", Permission.correspondence_read)
 def index(campaign_id: str) -> ResponseReturnValue:
     """Show a campaign's letters, deliveries, responses, demand deadlines and inquiries."""
-    view = db.read(service.correspondence, current_actor(), campaign_id=campaign_id, today=today())
+    view = db.read(
+        service.get_correspondence, current_actor(), campaign_id=campaign_id, today=get_association_date()
+    )
     return render_template(
         "correspondence/index.html",
         view=view,
         act=current_actor(),
         tones=STATE_TONES,
-        words=STATE_WORDS,
-        channels=forms.CHANNEL_WORDS,
-        assessments=forms.ASSESSMENT_WORDS,
+        words=STATE_LABELS,
+        channels=forms.CHANNEL_LABELS,
+        assessments=forms.ASSESSMENT_LABELS,
         P=Permission,
-        sight_form=forms.SightForm(sight=view.sight.value),
+        sight_form=forms.MemberAccessForm(sight=view.sight.value),
     )
 
 
 @route(bp, "/campaigns/<campaign_id>/correspondence/sight", Permission.campaign_edit, methods=("POST",))
 def sight(campaign_id: str) -> ResponseReturnValue:
     """Set how much of the correspondence members may see."""
-    form = forms.SightForm()
+    form = forms.MemberAccessForm()
     if not form.validate_on_submit():
         raise ValidationError([], msg("Choose what members see."))
-    db.run(service.set_sight, current_actor(), campaign_id=campaign_id, sight=MemberAccess(form.sight.data))
+    db.run(
+        service.set_member_access,
+        current_actor(),
+        campaign_id=campaign_id,
+        sight=MemberAccess(form.sight.data),
+    )
     return flash_and_redirect(msg("Saved: members see this from now on."), ".index", campaign_id=campaign_id)
 
 
 @route(bp, "/issues/<issue_id>/deliveries/new", Permission.delivery_record, methods=("GET", "POST"))
 def prepare(issue_id: str) -> ResponseReturnValue:
     """Prepare a delivery of a sealed letter."""
-    issue = db.read(service.issue, current_actor(), issue_id=issue_id)
+    issue = db.read(service.get_correspondence_issue, current_actor(), issue_id=issue_id)
     form = forms.DeliveryForm()
     problems: tuple[object, ...] = ()
     if form.validate_on_submit():
@@ -103,7 +119,7 @@ def prepare(issue_id: str) -> ResponseReturnValue:
                 service.prepare_delivery,
                 current_actor(),
                 issue_id=issue_id,
-                channel=Channel(form.channel.data),
+                channel=DeliveryChannel(form.channel.data),
                 to_text=form.to_text.data or "",
                 note=form.note.data,
             )
@@ -111,26 +127,28 @@ def prepare(issue_id: str) -> ResponseReturnValue:
         except ValidationError as error:
             problems = error.problems
     page = render_template("correspondence/prepare.html", form=form, issue=issue, problems=problems)
-    return page, _status(form, problems)
+    return page, _get_form_status(form, problems)
 
 
 @route(bp, "/deliveries/<delivery_id>", Permission.delivery_record)
 def delivery(delivery_id: str) -> ResponseReturnValue:
     """Show a delivery with the forms for its next step."""
-    return _delivery_page(delivery_id)
+    return _render_delivery_page(delivery_id)
 
 
-def _delivery_page(
+def _render_delivery_page(
     delivery_id: str,
     *,
     dispatch_form: forms.DispatchForm | None = None,
-    confirm_form: forms.ConfirmForm | None = None,
-    fail_form: forms.FailForm | None = None,
+    confirm_form: forms.ConfirmDeliveryForm | None = None,
+    fail_form: forms.FailDeliveryForm | None = None,
     problems: tuple[object, ...] = (),
 ) -> ResponseReturnValue:
-    view = db.read(service.delivery, current_actor(), delivery_id=delivery_id)
-    issue = db.read(service.issue, current_actor(), issue_id=view.issue_id)
-    senders = db.read(lambda s, _a: identity.people(s, filter(None, [view.dispatched_by])), current_actor())
+    view = db.read(service.get_delivery, current_actor(), delivery_id=delivery_id)
+    issue = db.read(service.get_correspondence_issue, current_actor(), issue_id=view.issue_id)
+    senders = db.read(
+        lambda s, _a: identity.get_people(s, filter(None, [view.dispatched_by])), current_actor()
+    )
     submitted = [form for form in (dispatch_form, confirm_form, fail_form) if form is not None]
     page = render_template(
         "correspondence/delivery.html",
@@ -139,11 +157,11 @@ def _delivery_page(
         problems=problems,
         senders=senders,
         dispatch_form=dispatch_form or forms.DispatchForm(formdata=None),
-        confirm_form=confirm_form or forms.ConfirmForm(formdata=None),
-        fail_form=fail_form or forms.FailForm(formdata=None),
+        confirm_form=confirm_form or forms.ConfirmDeliveryForm(formdata=None),
+        fail_form=fail_form or forms.FailDeliveryForm(formdata=None),
         tones=STATE_TONES,
-        words=STATE_WORDS,
-        channels=forms.CHANNEL_WORDS,
+        words=STATE_LABELS,
+        channels=forms.CHANNEL_LABELS,
     )
     return page, 422 if submitted else 200
 
@@ -153,72 +171,72 @@ def dispatch(delivery_id: str) -> ResponseReturnValue:
     """Record that a delivery was sent."""
     form = forms.DispatchForm()
     if not form.validate_on_submit():
-        return _delivery_page(delivery_id, dispatch_form=form)
+        return _render_delivery_page(delivery_id, dispatch_form=form)
     try:
         db.run(
             service.dispatch_delivery,
             current_actor(),
             delivery_id=delivery_id,
-            at=instant(form.at.data),
+            at=form_time_to_utc(form.at.data),
             tracking=form.tracking.data,
-            slip=_stored(form.slip.data),
+            slip=_store_upload(form.slip.data),
         )
     except ValidationError as error:
-        return _delivery_page(delivery_id, dispatch_form=form, problems=error.problems)
+        return _render_delivery_page(delivery_id, dispatch_form=form, problems=error.problems)
     return flash_and_redirect(msg("Recorded: it has left the house."), ".delivery", delivery_id=delivery_id)
 
 
 @route(bp, "/deliveries/<delivery_id>/confirm", Permission.delivery_record, methods=("POST",))
 def confirm(delivery_id: str) -> ResponseReturnValue:
     """Record that a delivery arrived, with its proof."""
-    form = forms.ConfirmForm()
+    form = forms.ConfirmDeliveryForm()
     if not form.validate_on_submit():
-        return _delivery_page(delivery_id, confirm_form=form)
+        return _render_delivery_page(delivery_id, confirm_form=form)
     try:
         db.run(
             service.confirm_delivery,
             current_actor(),
             delivery_id=delivery_id,
-            at=instant(form.at.data),
-            proof=_stored(form.proof.data),
+            at=form_time_to_utc(form.at.data),
+            proof=_store_upload(form.proof.data),
         )
     except ValidationError as error:
-        return _delivery_page(delivery_id, confirm_form=form, problems=error.problems)
+        return _render_delivery_page(delivery_id, confirm_form=form, problems=error.problems)
     return flash_and_redirect(msg("Recorded: it has arrived."), ".delivery", delivery_id=delivery_id)
 
 
 @route(bp, "/deliveries/<delivery_id>/fail", Permission.delivery_record, methods=("POST",))
 def fail(delivery_id: str) -> ResponseReturnValue:
     """Record that a delivery failed."""
-    form = forms.FailForm()
+    form = forms.FailDeliveryForm()
     if not form.validate_on_submit():
-        return _delivery_page(delivery_id, fail_form=form)
+        return _render_delivery_page(delivery_id, fail_form=form)
     try:
         db.run(
             service.fail_delivery,
             current_actor(),
             delivery_id=delivery_id,
-            at=instant(form.at.data),
+            at=form_time_to_utc(form.at.data),
             note=form.note.data or "",
         )
     except ValidationError as error:
-        return _delivery_page(delivery_id, fail_form=form, problems=error.problems)
+        return _render_delivery_page(delivery_id, fail_form=form, problems=error.problems)
     return flash_and_redirect(msg("Recorded: it did not arrive."), ".delivery", delivery_id=delivery_id)
 
 
 @route(bp, "/deliveries/<delivery_id>/proof", Permission.correspondence_read)
 def proof(delivery_id: str) -> ResponseReturnValue:
     """Download a delivery's proof of arrival or, with ``?of=dispatch``, its proof of dispatch."""
-    view = db.read(service.delivery, current_actor(), delivery_id=delivery_id)
-    return _download(view.slip if request.args.get("of") == "dispatch" else view.proof)
+    view = db.read(service.get_delivery, current_actor(), delivery_id=delivery_id)
+    return _send_attachment(view.slip if request.args.get("of") == "dispatch" else view.proof)
 
 
 @route(bp, "/issues/<issue_id>/responses/new", Permission.response_record, methods=("GET", "POST"))
 def respond(issue_id: str) -> ResponseReturnValue:
     """Record a response and how it addresses each demand."""
-    issue = db.read(service.issue, current_actor(), issue_id=issue_id)
-    demands = db.read(service.demands, current_actor(), issue_id=issue_id)
-    form = forms.response_form(demands)
+    issue = db.read(service.get_correspondence_issue, current_actor(), issue_id=issue_id)
+    demands = db.read(service.list_issue_demands, current_actor(), issue_id=issue_id)
+    form = forms.build_response_form(demands)
     problems: tuple[object, ...] = ()
     if form.validate_on_submit():
         try:
@@ -226,11 +244,11 @@ def respond(issue_id: str) -> ResponseReturnValue:
                 service.record_response,
                 current_actor(),
                 issue_id=issue_id,
-                received_at=instant(form.received_at.data),
+                received_at=form_time_to_utc(form.received_at.data),
                 from_text=form.from_text.data or "",
                 summary=form.summary.data or "",
                 assessed=form.assessed(),
-                file=_stored(form.file.data),
+                file=_store_upload(form.file.data),
             )
             return flash_and_redirect(
                 msg("The response is recorded."), ".index", campaign_id=issue.campaign_id
@@ -240,13 +258,13 @@ def respond(issue_id: str) -> ResponseReturnValue:
     page = render_template(
         "correspondence/respond.html", form=form, issue=issue, demands=demands, problems=problems
     )
-    return page, _status(form, problems)
+    return page, _get_form_status(form, problems)
 
 
 @route(bp, "/responses/<response_id>/file", Permission.correspondence_read)
 def response(response_id: str) -> ResponseReturnValue:
     """Download a response's original file."""
-    return _download(db.read(service.response, current_actor(), response_id=response_id).file)
+    return _send_attachment(db.read(service.get_response, current_actor(), response_id=response_id).file)
 
 
 # --- Inquiries ---
@@ -256,7 +274,7 @@ def response(response_id: str) -> ResponseReturnValue:
 def inquire(campaign_id: str) -> ResponseReturnValue:
     """Submit an inquiry on behalf of the user's member."""
     db.read(
-        service.correspondence, current_actor(), campaign_id=campaign_id, today=today()
+        service.get_correspondence, current_actor(), campaign_id=campaign_id, today=get_association_date()
     )  # Raises 404 if the member has no access.
     form = forms.InquiryForm()
     problems: tuple[object, ...] = ()
@@ -268,7 +286,7 @@ def inquire(campaign_id: str) -> ResponseReturnValue:
                 campaign_id=campaign_id,
                 text=form.text.data or "",
                 url=form.url.data,
-                exhibits=[*filter(None, map(_stored, form.exhibits.data or ()))],
+                exhibits=[*filter(None, map(_store_upload, form.exhibits.data or ()))],
             )
             return flash_and_redirect(
                 msg("Your inquiry is with the secretariat."), ".inquiry", inquiry_id=created.id
@@ -278,34 +296,36 @@ def inquire(campaign_id: str) -> ResponseReturnValue:
     page = render_template(
         "correspondence/inquire.html", form=form, campaign_id=campaign_id, problems=problems
     )
-    return page, _status(form, problems)
+    return page, _get_form_status(form, problems)
 
 
 @route(bp, "/inquiries/<inquiry_id>", Permission.correspondence_read)
 def inquiry(inquiry_id: str) -> ResponseReturnValue:
     """Show an inquiry and its answer."""
-    return _inquiry_page(inquiry_id, forms.AnswerForm(formdata=None))
+    return _render_inquiry_page(inquiry_id, forms.InquiryAnswerForm(formdata=None))
 
 
-def _inquiry_page(inquiry_id: str, form: forms.AnswerForm) -> ResponseReturnValue:
-    view = db.read(service.inquiry, current_actor(), inquiry_id=inquiry_id)
+def _render_inquiry_page(inquiry_id: str, form: forms.InquiryAnswerForm) -> ResponseReturnValue:
+    view = db.read(service.get_inquiry, current_actor(), inquiry_id=inquiry_id)
     page = render_template(
         "correspondence/inquiry.html",
         view=view,
         form=form,
         tones=STATE_TONES,
-        words=STATE_WORDS,
-        exhibits=db.read(service.inquiry_exhibits, current_actor(), inquiry_id=inquiry_id),
+        words=STATE_LABELS,
+        exhibits=db.read(service.get_inquiry_exhibits, current_actor(), inquiry_id=inquiry_id),
         member=db.read(lambda s, _a: members.roll_members(s, [view.member_id])[0], current_actor()),
         handles=current_actor().may(Permission.inquiry_handle),
     )
-    return page, _status(form)
+    return page, _get_form_status(form)
 
 
 @route(bp, "/inquiries/<inquiry_id>/exhibits/<int:number>", Permission.correspondence_read)
 def inquiry_exhibit(inquiry_id: str, number: int) -> ResponseReturnValue:
     """Download a file attached to an inquiry."""
-    return _download(db.read(service.inquiry_exhibits, current_actor(), inquiry_id=inquiry_id).get(number))
+    return _send_attachment(
+        db.read(service.get_inquiry_exhibits, current_actor(), inquiry_id=inquiry_id).get(number)
+    )
 
 
 @route(bp, "/inquiries/<inquiry_id>/forward", Permission.inquiry_handle, methods=("POST",))
@@ -318,8 +338,8 @@ def forward(inquiry_id: str) -> ResponseReturnValue:
 @route(bp, "/inquiries/<inquiry_id>/answer", Permission.inquiry_handle, methods=("POST",))
 def answer(inquiry_id: str) -> ResponseReturnValue:
     """Record the answer to an inquiry."""
-    form = forms.AnswerForm()
+    form = forms.InquiryAnswerForm()
     if not form.validate_on_submit():
-        return _inquiry_page(inquiry_id, form)
+        return _render_inquiry_page(inquiry_id, form)
     db.run(service.answer_inquiry, current_actor(), inquiry_id=inquiry_id, answer=form.answer.data or "")
     return flash_and_redirect(msg("The answer is recorded."), ".inquiry", inquiry_id=inquiry_id)

@@ -13,8 +13,14 @@ from portal.correspondence import forms, service
 from portal.correspondence.escalation import case_file as escalation_case_file
 from portal.correspondence.escalation import mandates
 from portal.correspondence.escalation import service as escalation
-from portal.correspondence.escalation.suggestions import suggested
-from portal.correspondence.views.base import Undone, as_download, attempt, bp, today
+from portal.correspondence.escalation.suggestions import suggest_escalation_steps
+from portal.correspondence.views.base import (
+    FormRedisplay,
+    bp,
+    get_association_date,
+    make_download_response,
+    submit_form,
+)
 from portal.drafting.docx import writer
 from portal.web.access import route
 from portal.web.context import current_actor
@@ -25,15 +31,15 @@ from portal.web.responses import flash_and_redirect
 def steps(campaign_id: str) -> ResponseReturnValue:
     """Show the escalation options for the newest letter that is in force and has demands."""
     act = current_actor()
-    campaign = db.read(campaigns.get, act, campaign_id)
-    view = db.read(service.correspondence, act, campaign_id=campaign_id, today=today())
+    campaign = db.read(campaigns.get_campaign, act, campaign_id)
+    view = db.read(service.get_correspondence, act, campaign_id=campaign_id, today=get_association_date())
     last = next((entry for entry in reversed(view.issues) if entry.demands and entry.issue.stands), None)
     return render_template(
         "correspondence/steps.html",
         campaign=campaign,
         last=last,
-        why=suggested(campaign.stage, last.demands if last else ()),
-        gate=db.read(mandates.gate, act, campaign_id=campaign_id),
+        why=suggest_escalation_steps(campaign.stage, last.demands if last else ()),
+        gate=db.read(mandates.get_negotiation_clearance, act, campaign_id=campaign_id),
     )
 
 
@@ -41,11 +47,17 @@ def steps(campaign_id: str) -> ResponseReturnValue:
 def prepared(issue_id: str, purpose: str) -> ResponseReturnValue:
     """Show a prepared draft or, with ``?as=docx``, download it as a Word file."""
     act = current_actor()
-    issue = db.read(service.issue, act, issue_id=issue_id)
-    document = db.read(escalation.draft, act, issue_id=issue_id, purpose=purpose, today=today())
+    issue = db.read(service.get_correspondence_issue, act, issue_id=issue_id)
+    document = db.read(
+        escalation.build_escalation_draft,
+        act,
+        issue_id=issue_id,
+        purpose=purpose,
+        today=get_association_date(),
+    )
     if request.args.get("as") == "docx":
-        data = writer.write(document, writer.About(0, 0, act.at))
-        return as_download(data, f"{issue.reference}.{purpose}.docx", writer.MIMETYPE)
+        data = writer.write_docx(document, writer.DocxMetadata(0, 0, act.at))
+        return make_download_response(data, f"{issue.reference}.{purpose}.docx", writer.MIMETYPE)
     return render_template("correspondence/prepared.html", issue=issue, document=document, purpose=purpose)
 
 
@@ -53,14 +65,18 @@ def prepared(issue_id: str, purpose: str) -> ResponseReturnValue:
 def follow_up(issue_id: str) -> ResponseReturnValue:
     """Start a follow-up letter that repeats the unmet demands."""
     act, form = current_actor(), forms.FollowUpForm()
-    issue = db.read(service.issue, act, issue_id=issue_id)
-    result = attempt(
+    issue = db.read(service.get_correspondence_issue, act, issue_id=issue_id)
+    result = submit_form(
         form,
         lambda: db.run(
-            escalation.follow_up, act, issue_id=issue_id, deadline=form.deadline.data, today=today()
+            escalation.start_follow_up_letter,
+            act,
+            issue_id=issue_id,
+            deadline=form.deadline.data,
+            today=get_association_date(),
         ),
     )
-    if isinstance(result, Undone):
+    if isinstance(result, FormRedisplay):
         page = render_template(
             "correspondence/follow_up.html", issue=issue, form=form, problems=result.problems
         )
@@ -73,28 +89,28 @@ def follow_up(issue_id: str) -> ResponseReturnValue:
 @route(bp, "/campaigns/<campaign_id>/litigation-file", Permission.record_read, methods=("POST",))
 def case_file(campaign_id: str) -> ResponseReturnValue:
     """Enqueue the export of the litigation case file."""
-    task_id = db.run(escalation_case_file.ask, current_actor(), campaign_id=campaign_id)
+    task_id = db.run(escalation_case_file.enqueue_case_file, current_actor(), campaign_id=campaign_id)
     return redirect(url_for("errands.show", errand_id=task_id), 303)
 
 
 @route(bp, "/campaigns/<campaign_id>/mandate", Permission.mandate_give, methods=("GET", "POST"))
 def mandate(campaign_id: str) -> ResponseReturnValue:
     """Let a member give or revoke the mandate to negotiate."""
-    since = db.read(mandates.own_mandate, current_actor(), campaign_id=campaign_id)
+    since = db.read(mandates.get_mandate_time, current_actor(), campaign_id=campaign_id)
     # Follow the button, not the current state, so that submitting twice does not undo the change.
     is_giving = request.form.get("do") == "give" if request.method == "POST" else since is None
     form = forms.MandateForm().binds(campaign_id, str(is_giving))
-    result = attempt(
-        form, lambda: db.run(mandates.place_mandate, form.prove(), campaign_id=campaign_id, given=is_giving)
+    result = submit_form(
+        form, lambda: db.run(mandates.set_mandate, form.prove(), campaign_id=campaign_id, given=is_giving)
     )
-    if isinstance(result, Undone):
+    if isinstance(result, FormRedisplay):
         return render_template(
             "correspondence/mandate.html",
             campaign_id=campaign_id,
             form=form,
             since=since,
             given=is_giving,
-            words=mandates.WORDS,
+            words=mandates.MANDATE_WORDING,
             problems=result.problems,
         ), result.status
     message = msg("The mandate is given.") if is_giving else msg("The mandate is revoked.")
@@ -105,22 +121,24 @@ def mandate(campaign_id: str) -> ResponseReturnValue:
 def opinion(campaign_id: str) -> ResponseReturnValue:
     """Let counsel decide whether the members that gave the mandate may negotiate jointly."""
     act, form = current_actor(), forms.OpinionForm()
-    db.read(campaigns.get, act, campaign_id)
+    db.read(campaigns.get_campaign, act, campaign_id)
     fields = {
         "circle": form.circle.data,
         "cleared": form.decision.data == "cleared",
         "reason": form.reason.data,
     }
-    result = attempt(form, lambda: db.run(mandates.decide, act, campaign_id=campaign_id, **fields))
-    if not isinstance(result, Undone):
+    result = submit_form(
+        form, lambda: db.run(mandates.record_negotiation_opinion, act, campaign_id=campaign_id, **fields)
+    )
+    if not isinstance(result, FormRedisplay):
         return flash_and_redirect(msg("Your opinion is recorded."), ".steps", campaign_id=campaign_id)
-    gate = db.read(mandates.gate, act, campaign_id=campaign_id)
+    gate = db.read(mandates.get_negotiation_clearance, act, campaign_id=campaign_id)
     form.circle.data = gate.circle
     return render_template(
         "correspondence/opinion.html",
         campaign_id=campaign_id,
         form=form,
         gate=gate,
-        words=mandates.WORDS,
+        words=mandates.MANDATE_WORDING,
         problems=result.problems,
     ), result.status

@@ -9,7 +9,7 @@ from portal import db
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.correspondence import forms, service
-from portal.correspondence.views.base import Undone, attempt, bp
+from portal.correspondence.views.base import FormRedisplay, bp, submit_form
 from portal.letters import supplements as letter_supplements
 from portal.web.access import route
 from portal.web.context import current_actor
@@ -20,16 +20,16 @@ from portal.web.responses import flash_and_redirect
 def supplements(issue_id: str) -> ResponseReturnValue:
     """Show a letter's addenda, and offer to add a supplement or a notice."""
     act = current_actor()
-    view = db.read(letter_supplements.outlook, act, issue_id=issue_id)
+    view = db.read(letter_supplements.get_supplement_options, act, issue_id=issue_id)
     form = forms.NoticeForm(kind="withdrawal" if view.unentered else "correction").binds(issue_id)
     text = {"ja": form.text_ja.data or "", "en": form.text_en.data or ""}
-    result = attempt(
+    result = submit_form(
         form,
         lambda: db.run(
-            letter_supplements.enter, form.prove(), issue_id=issue_id, kind=form.kind.data, text=text
+            letter_supplements.add_notice, form.prove(), issue_id=issue_id, kind=form.kind.data, text=text
         ),
     )
-    if isinstance(result, Undone):
+    if isinstance(result, FormRedisplay):
         page = render_template(
             "correspondence/supplements.html", view=view, form=form, problems=result.problems
         )
@@ -41,7 +41,7 @@ def supplements(issue_id: str) -> ResponseReturnValue:
 @route(bp, "/issues/<issue_id>/joining", Permission.letter_create, methods=("POST",))
 def joining(issue_id: str) -> ResponseReturnValue:
     """Start a supplement through which more members can join the letter."""
-    letter_id = db.run(letter_supplements.begin, current_actor(), issue_id=issue_id)
+    letter_id = db.run(letter_supplements.start_supplement, current_actor(), issue_id=issue_id)
     return flash_and_redirect(
         msg("The supplement is ready for its vote."), "signoffs.open", letter_id=letter_id
     )
@@ -50,10 +50,12 @@ def joining(issue_id: str) -> ResponseReturnValue:
 @route(bp, "/issues/<issue_id>/name", Permission.name_withdraw, methods=("GET", "POST"))
 def withdraw_name(issue_id: str) -> ResponseReturnValue:
     """Let a member remove its name from the letter's public page."""
-    issue = db.read(service.issue, current_actor(), issue_id=issue_id)
-    form = forms.NameForm().binds(issue_id)
-    result = attempt(form, lambda: db.run(letter_supplements.withdraw_name, form.prove(), issue_id=issue_id))
-    if isinstance(result, Undone):
+    issue = db.read(service.get_correspondence_issue, current_actor(), issue_id=issue_id)
+    form = forms.NameRemovalForm().binds(issue_id)
+    result = submit_form(
+        form, lambda: db.run(letter_supplements.withdraw_name, form.prove(), issue_id=issue_id)
+    )
+    if isinstance(result, FormRedisplay):
         page = render_template(
             "correspondence/withdraw_name.html", issue=issue, form=form, problems=result.problems
         )

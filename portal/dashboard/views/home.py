@@ -13,25 +13,23 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.campaigns.forms import AnswerForm
-from portal.campaigns.service import STAGE_WORDS
+from portal.campaigns.forms import InvitationResponseForm
+from portal.campaigns.service import STAGE_LABELS
 from portal.core.actor import Actor
 from portal.core.errors import NotFound
 from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 from portal.core.permissions import Permission
-from portal.dashboard import charts, exports, ical, progress
-from portal.dashboard import stats as gathered
-from portal.dashboard import todo as days
-from portal.dashboard.progress import Steps
-from portal.dashboard.todo import Today
+from portal.dashboard import charts, exports, ical, progress, stats, todo
+from portal.dashboard.progress import MemberChecklist
+from portal.dashboard.todo import CampaignTodos
 from portal.dashboard.views.base import bp
 from portal.letters import service as letters
 from portal.letters.views.letters import VerifyForm
 from portal.members import service as members
 from portal.web.access import public, route
-from portal.web.context import current_actor, signed_in
-from portal.web.jinja.filters import plain
-from portal.works.formats.spreadsheet import csv_file
+from portal.web.context import current_actor, get_signed_in_user
+from portal.web.jinja.filters import format_deadline_text
+from portal.works.formats.spreadsheet import write_safe_csv
 
 
 @public(bp, "/")
@@ -39,71 +37,73 @@ def home() -> ResponseReturnValue:
     """Show the home page for an anonymous user, a member or staff."""
     act = current_actor()
     if not current_user.is_authenticated:
-        published = db.read(lambda s, _a: letters.public_letters(s), act)
+        published = db.read(lambda s, _a: letters.list_public_letters(s), act)
         return render_template("desk/stranger.html", letters=published[:5], form=VerifyForm())
-    if signed_in().seat_id is None:
+    if get_signed_in_user().seat_id is None:
         return redirect(url_for("members.seats"), 303)
-    if signed_in().lacks_factor:
+    if get_signed_in_user().lacks_factor:
         return redirect(url_for("identity.second_factor", next=url_for("desk.home")), 303)
-    visible_campaigns = db.read(campaigns.list_for, act)
-    invitations = db.read(members.invitation_tasks, act)
+    visible_campaigns = db.read(campaigns.list_campaigns, act)
+    invitations = db.read(members.list_invitations_needing_action, act)
     if act.is_staff:
-        lines = [db.read(_today, act, view.id) for view in visible_campaigns]
+        lines = [db.read(_load_campaign_todos, act, view.id) for view in visible_campaigns]
         return render_template(
             "desk/staff.html",
-            lines=days.pressing_first(lines),
-            stages=STAGE_WORDS,
-            elsewhere=db.read(days.elsewhere, act),
+            lines=todo.sort_by_urgency(lines),
+            stages=STAGE_LABELS,
+            elsewhere=db.read(todo.list_general_todos, act),
             invitations=invitations,
         )
     if len(visible_campaigns) == 1 and not invitations:
         return redirect(url_for("desk.campaign", campaign_id=visible_campaigns[0].id), 303)
-    checklists = [db.read(progress.steps, act, view.id) for view in visible_campaigns]
+    checklists = [db.read(progress.get_member_checklist, act, view.id) for view in visible_campaigns]
     return render_template(
-        "desk/member.html", steps=checklists, tasks=_tasks, now=act.at, invitations=invitations
+        "desk/member.html", steps=checklists, tasks=_build_checklist, now=act.at, invitations=invitations
     )
 
 
-def _today(session: Session, act: Actor, campaign_id: str) -> Today:
-    return days.today(session, act, progress.situation(session, act, campaign_id))
+def _load_campaign_todos(session: Session, act: Actor, campaign_id: str) -> CampaignTodos:
+    return todo.get_campaign_todos(session, act, progress.get_campaign_status(session, act, campaign_id))
 
 
 @route(bp, "/campaigns/<campaign_id>/steps", Permission.steps_read)
 def campaign(campaign_id: str) -> ResponseReturnValue:
     """Show a member's checklist for one campaign."""
     act = current_actor()
-    steps = db.read(progress.steps, act, campaign_id)
-    can_answer = steps.own.state == "invited" and campaigns.may_answer(act)
+    steps = db.read(progress.get_member_checklist, act, campaign_id)
+    can_answer = steps.own.state == "invited" and campaigns.may_answer_invitation(act)
     tally = steps.ballot.tally if steps.ballot else None
     return render_template(
         "desk/campaign.html",
         steps=steps,
-        tasks=_tasks(steps),
+        tasks=_build_checklist(steps),
         now=datetime.now(UTC),
-        standing=charts.standing(tally) if tally else None,
-        answer_form=AnswerForm() if can_answer else None,
+        standing=charts.build_tally_chart(tally) if tally else None,
+        answer_form=InvitationResponseForm() if can_answer else None,
     )
 
 
 @route(bp, "/campaigns/<campaign_id>/tables", Permission.board_read, methods=("POST",))
 def make_tables(campaign_id: str) -> ResponseReturnValue:
     """Start the export of all of the campaign's tables."""
-    task_id = db.run(exports.ask, current_actor(), campaign_id=campaign_id)
+    task_id = db.run(exports.request_campaign_export, current_actor(), campaign_id=campaign_id)
     return redirect(url_for("errands.show", errand_id=task_id), 303)
 
 
-def _csv(rows: Iterable[Sequence[str | int]], name: str) -> Response:
+def _build_csv_response(rows: Iterable[Sequence[str | int]], name: str) -> Response:
     disposition = {"Content-Disposition": f"attachment; filename={name}.csv"}
-    return Response(csv_file(rows), mimetype="text/csv", headers=disposition)
+    return Response(write_safe_csv(rows), mimetype="text/csv", headers=disposition)
 
 
 @route(bp, "/campaigns/<campaign_id>/figures", Permission.board_read)
 def figures(campaign_id: str) -> ResponseReturnValue:
     """Show the campaign's charts, each with its data table and a CSV link."""
     act = current_actor()
-    campaign_stats = db.read(gathered.gather, act, campaign_id)
+    campaign_stats = db.read(stats.collect_campaign_stats, act, campaign_id)
     return render_template(
-        "desk/figures.html", figures=campaign_stats, shown=charts.every(campaign_stats, act.at)
+        "desk/figures.html",
+        figures=campaign_stats,
+        shown=charts.build_campaign_charts(campaign_stats, act.at),
     )
 
 
@@ -111,22 +111,24 @@ def figures(campaign_id: str) -> ResponseReturnValue:
 def export_figures(campaign_id: str, name: str) -> ResponseReturnValue:
     """Export one chart's data as CSV."""
     act = current_actor()
-    chart = charts.every(db.read(gathered.gather, act, campaign_id), act.at).get(name)
+    chart = charts.build_campaign_charts(db.read(stats.collect_campaign_stats, act, campaign_id), act.at).get(
+        name
+    )
     if chart is None:
         raise NotFound
-    return _csv(chart.table.plain(), name)
+    return _build_csv_response(chart.table.plain(), name)
 
 
 @route(bp, "/calendar.ics", Permission.desk_open)
 def calendar() -> ResponseReturnValue:
     """Download the current deadlines as an iCalendar file (RFC 5545)."""
-    return Response(db.read(ical.deadlines, current_actor()), mimetype="text/calendar")
+    return Response(db.read(ical.build_deadline_calendar, current_actor()), mimetype="text/calendar")
 
 
 # --- Member checklist ---
 
 
-def _tasks(steps: Steps) -> list[dict[str, Any]]:
+def _build_checklist(steps: MemberChecklist) -> list[dict[str, Any]]:
     """Return a member's checklist: take part, submit works, read the draft, sign off, download the letter."""
     campaign_id = steps.campaign.id
     joined = steps.own.state == "joined"
@@ -135,27 +137,27 @@ def _tasks(steps: Steps) -> list[dict[str, Any]]:
     answered = steps.ballot and steps.ballot.answered and steps.ballot.round.revision_id
     read = bool(steps.read_at or (steps.revision and answered == steps.revision.id))
     items: list[dict[str, Any]] = [
-        _part_task(steps),
+        _build_participation_item(steps),
         {
             "title": msg("Give your works"),
-            "text": _works_text(steps),
+            "text": _describe_works_status(steps),
             "state": "done" if submitted else ("now" if joined else "later"),
             "href": url_for("works.show", campaign_id=campaign_id) if joined else None,
             "action": msg("Open the works list") if joined else None,
         },
         {
             "title": msg("Read the draft"),
-            "text": _read_text(steps),
+            "text": _describe_draft_status(steps),
             "state": "done" if read else ("now" if joined and steps.revision else "later"),
-            **_read_link(steps),
+            **_build_draft_link(steps),
         },
     ]
-    items.append(_sign_task(steps))
-    items.append(_letter_task(steps))
+    items.append(_build_signoff_item(steps))
+    items.append(_build_letter_item(steps))
     return items
 
 
-def _part_task(steps: Steps) -> dict[str, Any]:
+def _build_participation_item(steps: MemberChecklist) -> dict[str, Any]:
     """Return the participation item. A member that declined may still join; one that left may not."""
     state = steps.own.state.value
     labels: dict[str, tuple[LazyMessage, LazyMessage | None]] = {
@@ -174,7 +176,7 @@ def _part_task(steps: Steps) -> dict[str, Any]:
     }
 
 
-def _works_text(steps: Steps) -> LazyMessage:
+def _describe_works_status(steps: MemberChecklist) -> LazyMessage:
     if steps.submission is None:
         return msg("A table of the works for which you ask respect; CSV or XLSX.")
     if steps.submission.state == "returned":
@@ -188,7 +190,7 @@ def _works_text(steps: Steps) -> LazyMessage:
     return msg_plural("%(n)s work submitted.", "%(n)s works submitted.", steps.submission.count)
 
 
-def _read_link(steps: Steps) -> dict[str, Any]:
+def _build_draft_link(steps: MemberChecklist) -> dict[str, Any]:
     """Return a link to the latest revision, or to the changes since the one that the member signed."""
     if steps.revision is None or steps.own.state != "joined":
         return {"href": None, "action": msg("Read")}
@@ -199,7 +201,7 @@ def _read_link(steps: Steps) -> dict[str, Any]:
     return {"href": href, "action": msg("Read what has changed since you signed")}
 
 
-def _read_text(steps: Steps) -> LazyMessage:
+def _describe_draft_status(steps: MemberChecklist) -> LazyMessage:
     if steps.own.state != "joined":
         return msg("Companies that take part read it here.")
     if steps.revision is None:
@@ -213,7 +215,7 @@ def _read_text(steps: Steps) -> LazyMessage:
     return msg("Revision %(n)s is the latest.", n=steps.revision.number)
 
 
-def _sign_task(steps: Steps) -> dict[str, Any]:
+def _build_signoff_item(steps: MemberChecklist) -> dict[str, Any]:
     ballot = steps.ballot
     task: dict[str, Any] = {"title": msg("Sign off"), "state": "later", "href": None, "action": None}
     if ballot is None:
@@ -231,7 +233,7 @@ def _sign_task(steps: Steps) -> dict[str, Any]:
             "text": msg("Your company has answered."),
         }
     if ballot.round.takes_acts(datetime.now(UTC)):
-        text = msg("Open until %(date)s.", date=plain(ballot.round.deadline))
+        text = msg("Open until %(date)s.", date=format_deadline_text(ballot.round.deadline))
         return {**task, "state": "now", "href": href, "action": msg("Sign off"), "text": text}
     return {
         **task,
@@ -240,7 +242,7 @@ def _sign_task(steps: Steps) -> dict[str, Any]:
     }
 
 
-def _letter_task(steps: Steps) -> dict[str, Any]:
+def _build_letter_item(steps: MemberChecklist) -> dict[str, Any]:
     task: dict[str, Any] = {
         "title": msg("Download the letter"),
         "state": "later",

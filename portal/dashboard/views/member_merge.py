@@ -7,21 +7,21 @@ from flask.typing import ResponseReturnValue
 from wtforms import HiddenField
 
 from portal import db
-from portal.core.errors import Conflict, FieldError, ProofNeeded, RateLimitExceeded, ValidationError
+from portal.core.errors import Conflict, FieldError, RateLimitExceeded, StepUpRequiredError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.dashboard import member_merge
 from portal.dashboard.views.base import bp
-from portal.identity.views.base import keep_problems
+from portal.identity.views.base import attach_field_errors
 from portal.members import service as members
-from portal.members.views.affiliates import looked_for
+from portal.members.views.affiliates import search_other_members
 from portal.web.access import route
 from portal.web.context import current_actor
 from portal.web.forms import StepUpForm
 from portal.web.responses import flash_and_redirect
 
 
-class MergeForm(StepUpForm):
+class MemberMergeForm(StepUpForm):
     """The duplicate entry to merge, and the digest of the reviewed preview."""
 
     permission = Permission.member_merge
@@ -36,33 +36,33 @@ def merge(member_id: str) -> ResponseReturnValue:
     view = db.read(members.get_member, act, member_id=member_id)
     twin_id = request.form.get("twin", "") or request.args.get("twin", "")
     if not twin_id:
-        text, matches = looked_for(frozenset({member_id}))
-        alike = db.read(members.same_name, act, names=list(view.names.values()), besides=member_id)
+        text, matches = search_other_members(frozenset({member_id}))
+        alike = db.read(members.find_members_by_name, act, names=list(view.names.values()), besides=member_id)
         return render_template(
             "desk/merge.html", member=view, plan=None, alike=alike, text=text, found=matches
         )
-    plan = db.read(member_merge.plan, act, kept_id=member_id, twin_id=twin_id)
-    form = MergeForm()
+    plan = db.read(member_merge.preview_member_merge, act, kept_id=member_id, twin_id=twin_id)
+    form = MemberMergeForm()
     form.binds(member_id, twin_id, form.shown.data or plan.digest)
     problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
         try:
             db.run(
-                member_merge.merge,
+                member_merge.merge_members,
                 form.prove(),
                 kept_id=member_id,
                 twin_id=twin_id,
                 shown=form.shown.data or "",
             )
         except ValidationError as error:
-            problems = keep_problems(form, error)
-        except (Conflict, ProofNeeded, RateLimitExceeded) as error:
+            problems = attach_field_errors(form, error)
+        except (Conflict, StepUpRequiredError, RateLimitExceeded) as error:
             problems = (FieldError("", error.sentence),)
         else:
             return flash_and_redirect(
                 msg("The two entries are one now."), "members.show", member_id=member_id
             )
-    plan = db.read(member_merge.plan, current_actor(), kept_id=member_id, twin_id=twin_id)
+    plan = db.read(member_merge.preview_member_merge, current_actor(), kept_id=member_id, twin_id=twin_id)
     form.twin.data, form.shown.data = twin_id, plan.digest
     form.binds(member_id, twin_id, plan.digest)
     page = render_template("desk/merge.html", member=view, plan=plan, form=form, problems=problems)

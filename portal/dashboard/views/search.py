@@ -6,9 +6,9 @@ from flask import make_response, render_template, request
 from flask.typing import ResponseReturnValue
 
 from portal import db
-from portal.campaigns.service import STAGE_WORDS
+from portal.campaigns.service import STAGE_LABELS
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.core.normalization import Words
+from portal.core.normalization import SearchTerms
 from portal.core.permissions import Permission
 from portal.dashboard import search as dashboard_search
 from portal.dashboard.views.base import bp
@@ -16,19 +16,19 @@ from portal.members import service as members
 from portal.web.access import route
 from portal.web.components import tables
 from portal.web.context import current_actor
-from portal.web.parameters import whole_number
+from portal.web.parameters import get_int_parameter
 from portal.works import service as works
 
-FEW_SUGGESTIONS = 8
-KIND_WORDS: dict[dashboard_search.Kind, LazyMessage] = {
-    dashboard_search.Kind.campaigns: msg("Campaigns"),
-    dashboard_search.Kind.letters: msg("Letters"),
-    dashboard_search.Kind.members: msg("Members"),
-    dashboard_search.Kind.people: msg("People"),
-    dashboard_search.Kind.works: msg("Works"),
-    dashboard_search.Kind.exhibits: msg("Exhibits"),
+MAX_SUGGESTIONS = 8
+KIND_LABELS: dict[dashboard_search.SearchKind, LazyMessage] = {
+    dashboard_search.SearchKind.campaigns: msg("Campaigns"),
+    dashboard_search.SearchKind.letters: msg("Letters"),
+    dashboard_search.SearchKind.members: msg("Members"),
+    dashboard_search.SearchKind.people: msg("People"),
+    dashboard_search.SearchKind.works: msg("Works"),
+    dashboard_search.SearchKind.exhibits: msg("Exhibits"),
 }
-ISSUE_WORDS: dict[str, tuple[LazyMessage, str]] = {
+ISSUE_LABELS: dict[str, tuple[LazyMessage, str]] = {
     "reserved": (msg("being sealed"), "wait"),
     "sealed": (msg("issued"), "good"),
     "published": (msg("published"), "good"),
@@ -42,24 +42,25 @@ def search() -> ResponseReturnValue:
     """Show the search results that the actor may see: a few of every kind, or a page of one kind."""
     act, text = current_actor(), request.args.get("q", "").strip()
     kind = next(
-        (candidate for candidate in dashboard_search.Kind if candidate == request.args.get("kind")), None
+        (candidate for candidate in dashboard_search.SearchKind if candidate == request.args.get("kind")),
+        None,
     )
-    error = dashboard_search.trouble(text) if text else None
-    page = whole_number("page", 1, most=1_000)
+    error = dashboard_search.check_search_text(text) if text else None
+    page = get_int_parameter("page", 1, most=1_000)
     results = None
     if text and error is None:
-        results = db.read(dashboard_search.search, act, text=text, kind=kind, page=page)
+        results = db.read(dashboard_search.search_all, act, text=text, kind=kind, page=page)
     total = next((group.found for group in results.groups), 0) if results else 0
-    _page, pages, _first = tables.cut(total, page, dashboard_search.PAGE)
+    _page, pages, _first = tables.get_page_bounds(total, page, dashboard_search.SEARCH_PAGE_SIZE)
     return render_template(
         "desk/search.html",
-        text=text[: dashboard_search.LONGEST],
+        text=text[: dashboard_search.MAX_QUERY_LENGTH],
         why=error,
         results=results,
         kind=kind,
         page=min(page, pages),
         pages=pages,
-        **_words(),
+        **_get_template_context(),
     ), 422 if error else 200
 
 
@@ -67,25 +68,27 @@ def search() -> ResponseReturnValue:
 def suggest() -> ResponseReturnValue:
     """Show a few results as a plain list: a fragment for htmx, otherwise a full page."""
     act, text = current_actor(), request.args.get("q", "").strip()
-    hits: list[tuple[dashboard_search.Group, object]] = []
-    words: Words = ()
-    if text and dashboard_search.trouble(text) is None:
-        results = db.read(dashboard_search.search, act, text=text, few=FEW_SUGGESTIONS)
-        hits, words = list(dashboard_search.flat(results, FEW_SUGGESTIONS)), results.words
+    hits: list[tuple[dashboard_search.SearchResultGroup, object]] = []
+    words: SearchTerms = ()
+    if text and dashboard_search.check_search_text(text) is None:
+        results = db.read(dashboard_search.search_all, act, text=text, few=MAX_SUGGESTIONS)
+        hits, words = list(dashboard_search.select_top_hits(results, MAX_SUGGESTIONS)), results.words
     is_fragment = request.headers.get("HX-Request") == "true"
     template = "desk/suggestions.html" if is_fragment else "desk/suggest.html"
-    response = make_response(render_template(template, text=text, hits=hits, words=words, **_words()))
+    response = make_response(
+        render_template(template, text=text, hits=hits, words=words, **_get_template_context())
+    )
     response.headers["Vary"] = "HX-Request, Cookie"
     return response
 
 
-def _words() -> dict[str, object]:
+def _get_template_context() -> dict[str, object]:
     return {
-        "kinds": KIND_WORDS,
-        "stages": STAGE_WORDS,
-        "issue_words": ISSUE_WORDS,
-        "few": dashboard_search.FEW,
-        "work_kinds": works.KIND_WORDS,
-        "roles": members.ROLE_WORDS,
+        "kinds": KIND_LABELS,
+        "stages": STAGE_LABELS,
+        "issue_words": ISSUE_LABELS,
+        "few": dashboard_search.RESULTS_PER_KIND,
+        "work_kinds": works.KIND_LABELS,
+        "roles": members.ROLE_LABELS,
         "is_staff": current_actor().is_staff,
     }

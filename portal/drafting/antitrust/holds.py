@@ -18,11 +18,16 @@ from portal.core.errors import Conflict, FieldError, NotFound, ValidationError
 from portal.core.i18n.messages import msg, msg_plural
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
-from portal.drafting.antitrust.screening import Concern, Finding, from_json, touched
+from portal.drafting.antitrust.screening import (
+    AntitrustConcern,
+    ScreeningFinding,
+    finding_from_json,
+    screen_text,
+)
 from portal.drafting.models import WordingDecision, WordingHold
 from portal.drafting.text.document import Document
 
-LETTER: Final = "letter"
+LETTER_KIND: Final = "letter"
 """The ``kind`` of a hold on a letter's text, as opposed to a comment or proposal."""
 MAX_REASON: Final = 2_000
 """Maximum length of counsel's reason, in characters."""
@@ -38,7 +43,7 @@ class HoldView:
     campaign_id: str
     text: str
     language: str
-    findings: tuple[Finding, ...]
+    findings: tuple[ScreeningFinding, ...]
     asked_at: datetime
     asked_by_name: str
     decision: WordingDecision | None
@@ -51,7 +56,7 @@ class HoldView:
         return self.decision is WordingDecision.cleared
 
     @property
-    def concerns(self) -> tuple[Concern, ...]:
+    def concerns(self) -> tuple[AntitrustConcern, ...]:
         """The distinct concerns raised by the text."""
         return tuple(dict.fromkeys(concern for finding in self.findings for concern in finding.concerns))
 
@@ -66,7 +71,7 @@ class HoldView:
         yield self.text[end:], False
 
 
-def hold(
+def hold_if_flagged(
     session: Session, act: Actor, *, kind: str, thing_id: str, campaign_id: str, text: str, language: str
 ) -> HoldView | None:
     """Hold *text* for counsel if screening flags it. Return None if it is not flagged or already cleared.
@@ -74,17 +79,17 @@ def hold(
     The caller stores the text and checks access. Idempotent: the same text on the same object is submitted
     once, and keeps its decision.
     """
-    findings = touched(text, language)
+    findings = screen_text(text, language)
     if not findings:
         return None
-    row = _row(session, kind, thing_id, text)
+    row = _find_hold(session, kind, thing_id, text)
     if row is None:
         row = WordingHold(
             id=new_id(),
             kind=kind,
             thing_id=thing_id,
             campaign_id=campaign_id,
-            digest=_digest(text),
+            digest=_digest_text(text),
             text=text,
             language=language,
             findings=[finding.as_json() for finding in findings],
@@ -95,27 +100,27 @@ def hold(
         session.add(row)
         session.flush()
         log.append(session, act, "drafting:wording:held", row.id, {"kind": kind, "thing": thing_id})
-    view = _view(row)
+    view = _to_hold_view(row)
     return None if view.is_clear else view
 
 
-def is_clear(session: Session, kind: str, thing_id: str, text: str) -> bool:
+def is_text_cleared(session: Session, kind: str, thing_id: str, text: str) -> bool:
     """Return True if *text* is not flagged, or counsel has cleared it for this object."""
-    if not touched(text, ""):
+    if not screen_text(text, ""):
         return True
-    row = _row(session, kind, thing_id, text)
+    row = _find_hold(session, kind, thing_id, text)
     return row is not None and row.decision is WordingDecision.cleared
 
 
-def decisions(session: Session, kind: str, thing_id: str) -> dict[str, HoldView]:
+def load_holds_by_text(session: Session, kind: str, thing_id: str) -> dict[str, HoldView]:
     """Return the holds on one letter, comment or proposal, keyed by text."""
     rows = session.scalars(
         sa.select(WordingHold).where(WordingHold.kind == kind, WordingHold.thing_id == thing_id)
     )
-    return {row.text: _view(row) for row in rows}
+    return {row.text: _to_hold_view(row) for row in rows}
 
 
-def texts_of(document: Document) -> Iterator[tuple[str, str]]:
+def iter_screened_texts(document: Document) -> Iterator[tuple[str, str]]:
     """Yield (language, text) for the subject and for every heading and block of a letter."""
     for language in document.languages:
         yield language, document.subject[language]
@@ -124,12 +129,12 @@ def texts_of(document: Document) -> Iterator[tuple[str, str]]:
             yield from ((language, block.text) for block in section.blocks)
 
 
-def require_clear(session: Session, letter_id: str, document: Document) -> None:
+def require_cleared_text(session: Session, letter_id: str, document: Document) -> None:
     """Raise `Conflict` if flagged text is not cleared. Published revisions are read by competitors."""
-    flagged = [text for language, text in texts_of(document) if touched(text, language)]
+    flagged = [text for language, text in iter_screened_texts(document) if screen_text(text, language)]
     if not flagged:
         return
-    decided = decisions(session, LETTER, letter_id)
+    decided = load_holds_by_text(session, LETTER_KIND, letter_id)
     blocked = [text for text in flagged if text not in decided or not decided[text].is_clear]
     if blocked:
         raise Conflict(
@@ -141,7 +146,7 @@ def require_clear(session: Session, letter_id: str, document: Document) -> None:
         )
 
 
-def holds(session: Session, act: Actor, *, campaign_id: str) -> tuple[HoldView, ...]:
+def list_holds(session: Session, act: Actor, *, campaign_id: str) -> tuple[HoldView, ...]:
     """Return a campaign's holds, pending ones first, and otherwise oldest first."""
     require_permission(act, Permission.comment_moderate)
     rows = session.scalars(
@@ -149,37 +154,37 @@ def holds(session: Session, act: Actor, *, campaign_id: str) -> tuple[HoldView, 
         .where(WordingHold.campaign_id == campaign_id)
         .order_by(WordingHold.asked_at, WordingHold.id)
     )
-    return tuple(sorted((_view(row) for row in rows), key=lambda view: view.decision is not None))
+    return tuple(sorted((_to_hold_view(row) for row in rows), key=lambda view: view.decision is not None))
 
 
-def waiting(session: Session, act: Actor, *, campaign_id: str) -> tuple[HoldView, ...]:
+def list_pending_holds(session: Session, act: Actor, *, campaign_id: str) -> tuple[HoldView, ...]:
     """Return a campaign's pending holds, oldest first."""
-    return tuple(view for view in holds(session, act, campaign_id=campaign_id) if view.decision is None)
+    return tuple(view for view in list_holds(session, act, campaign_id=campaign_id) if view.decision is None)
 
 
 @db.cached_query
-def count_waiting(session: Session, campaign_id: str) -> int:
+def count_pending_holds(session: Session, campaign_id: str) -> int:
     """Count a campaign's pending holds. No access check."""
     waiting_ = sa.and_(WordingHold.campaign_id == campaign_id, WordingHold.decision.is_(None))
     return session.scalar(sa.select(sa.func.count()).select_from(WordingHold).where(waiting_)) or 0
 
 
-def get(session: Session, act: Actor, *, hold_id: str) -> HoldView:
+def get_hold(session: Session, act: Actor, *, hold_id: str) -> HoldView:
     """Return a hold, or raise `NotFound`."""
     require_permission(act, Permission.comment_moderate)
     row = session.get(WordingHold, hold_id)
     if row is None:
         raise NotFound
-    return _view(row)
+    return _to_hold_view(row)
 
 
-def decide(session: Session, act: Actor, *, hold_id: str, clear: bool, reason: str) -> HoldView:
+def decide_hold(session: Session, act: Actor, *, hold_id: str, clear: bool, reason: str) -> HoldView:
     """Record that counsel clears or refuses the text, replacing any earlier decision.
 
     Raises `NotFound`, or `ValidationError` if the reason is missing or too long.
     """
     require_permission(act, Permission.wording_clear)
-    row = db.lock(session, WordingHold, hold_id)
+    row = db.lock_row(session, WordingHold, hold_id)
     reason = reason.strip()
     if not reason or len(reason) > MAX_REASON:
         raise ValidationError(
@@ -190,25 +195,27 @@ def decide(session: Session, act: Actor, *, hold_id: str, clear: bool, reason: s
     row.reason = reason
     payload = {"kind": row.kind, "thing": row.thing_id, "text": row.digest}
     log.append(session, act, f"drafting:wording:{row.decision.value}", row.id, payload)
-    return _view(row)
+    return _to_hold_view(row)
 
 
 # --- Helpers ---
 
 
-def _digest(text: str) -> str:
+def _digest_text(text: str) -> str:
     return digest_bytes(text.encode("utf-8"))
 
 
-def _row(session: Session, kind: str, thing_id: str, text: str) -> WordingHold | None:
+def _find_hold(session: Session, kind: str, thing_id: str, text: str) -> WordingHold | None:
     return session.scalar(
         sa.select(WordingHold).where(
-            WordingHold.kind == kind, WordingHold.thing_id == thing_id, WordingHold.digest == _digest(text)
+            WordingHold.kind == kind,
+            WordingHold.thing_id == thing_id,
+            WordingHold.digest == _digest_text(text),
         )
     )
 
 
-def _view(row: WordingHold) -> HoldView:
+def _to_hold_view(row: WordingHold) -> HoldView:
     return HoldView(
         id=row.id,
         kind=row.kind,
@@ -216,7 +223,7 @@ def _view(row: WordingHold) -> HoldView:
         campaign_id=row.campaign_id,
         text=row.text,
         language=row.language,
-        findings=tuple(from_json(finding) for finding in row.findings),
+        findings=tuple(finding_from_json(finding) for finding in row.findings),
         asked_at=row.asked_at,
         asked_by_name=row.asked_by_name,
         decision=row.decision,

@@ -19,10 +19,10 @@ from typing import Any, Final
 from portal.core.i18n.messages import LazyMessage, msg
 
 FILE: Final = Path(__file__).resolve().with_suffix(".toml")
-_PLAINER: Final = {"’": "'", "‘": "'", "‐": "-", "‑": "-", "–": "-", "—": "-"}
+_ASCII_PUNCTUATION: Final = {"’": "'", "‘": "'", "‐": "-", "‑": "-", "–": "-", "—": "-"}
 
 
-class Concern(StrEnum):
+class AntitrustConcern(StrEnum):
     """A competition-law risk that a phrase may indicate."""
 
     prices = "prices"
@@ -33,23 +33,23 @@ class Concern(StrEnum):
     exchange = "exchange"
 
 
-MEANINGS: Final[Mapping[Concern, LazyMessage]] = {
-    Concern.prices: msg("agreeing on prices or rates"),
-    Concern.terms: msg("agreeing on terms of business"),
-    Concern.boycott: msg("a boycott"),
-    Concern.refusal: msg("refusing together to license or to deal"),
-    Concern.sharing: msg("sharing markets or customers"),
-    Concern.exchange: msg("telling competitors what each keeps to itself"),
+CONCERN_LABELS: Final[Mapping[AntitrustConcern, LazyMessage]] = {
+    AntitrustConcern.prices: msg("agreeing on prices or rates"),
+    AntitrustConcern.terms: msg("agreeing on terms of business"),
+    AntitrustConcern.boycott: msg("a boycott"),
+    AntitrustConcern.refusal: msg("refusing together to license or to deal"),
+    AntitrustConcern.sharing: msg("sharing markets or customers"),
+    AntitrustConcern.exchange: msg("telling competitors what each keeps to itself"),
 }
 
 
 @dataclass(frozen=True)
-class Finding:
+class ScreeningFinding:
     """A flagged range of characters, ``start`` to ``end``, and the concerns that it raises."""
 
     start: int
     end: int
-    concerns: tuple[Concern, ...]
+    concerns: tuple[AntitrustConcern, ...]
 
     def as_json(self) -> dict[str, Any]:
         return {
@@ -59,9 +59,11 @@ class Finding:
         }
 
 
-def from_json(value: Mapping[str, Any]) -> Finding:
+def finding_from_json(value: Mapping[str, Any]) -> ScreeningFinding:
     """Build a finding from the output of `ScreeningFinding.as_json`."""
-    return Finding(value["start"], value["end"], tuple(Concern(concern) for concern in value["concerns"]))
+    return ScreeningFinding(
+        value["start"], value["end"], tuple(AntitrustConcern(concern) for concern in value["concerns"])
+    )
 
 
 @dataclass(frozen=True)
@@ -70,11 +72,11 @@ class _Phrase:
 
     language: str
     pattern: re.Pattern[str]
-    concerns: tuple[Concern, ...]
+    concerns: tuple[AntitrustConcern, ...]
 
 
 @lru_cache(maxsize=1)
-def _phrases() -> tuple[_Phrase, ...]:
+def _load_phrases() -> tuple[_Phrase, ...]:
     value = tomllib.loads(FILE.read_text(encoding="utf-8"))
     parts: dict[str, str] = value["parts"]
 
@@ -86,24 +88,24 @@ def _phrases() -> tuple[_Phrase, ...]:
         _Phrase(
             entry["language"],
             compiled(entry["pattern"], entry["language"]),
-            tuple(Concern(name) for name in entry.get("concerns", ())),
+            tuple(AntitrustConcern(name) for name in entry.get("concerns", ())),
         )
         for entry in (*value["phrases"], *value["quiet"])
     )
 
 
 @lru_cache(maxsize=2048)
-def touched(text: str, language: str) -> tuple[Finding, ...]:
+def screen_text(text: str, language: str) -> tuple[ScreeningFinding, ...]:
     """Return the ranges of *text* that counsel must review, in order and without overlaps.
 
     The phrase lists of all languages apply, because people mix languages. Where matches overlap, the concerns
     for *language* (BCP 47) come first.
     """
-    plain, places = _folded(text)
+    plain, places = _normalize_with_offsets(text)
     base_language = language.partition("-")[0]
-    hits: list[tuple[bool, int, int, tuple[Concern, ...]]] = []
+    hits: list[tuple[bool, int, int, tuple[AntitrustConcern, ...]]] = []
     exceptions: list[tuple[int, int]] = []
-    for phrase in _phrases():
+    for phrase in _load_phrases():
         for hit in phrase.pattern.finditer(plain):
             if phrase.concerns:
                 hits.append((phrase.language != base_language, hit.start(), hit.end(), phrase.concerns))
@@ -113,16 +115,16 @@ def touched(text: str, language: str) -> tuple[Finding, ...]:
         hit for hit in hits if not any(start < hit[2] and hit[1] < end for start, end in exceptions)
     ]
     return tuple(
-        Finding(places[start][0], places[end - 1][1], concerns)
-        for start, end, concerns in _apart(unsuppressed)
+        ScreeningFinding(places[start][0], places[end - 1][1], concerns)
+        for start, end, concerns in _merge_overlapping(unsuppressed)
     )
 
 
-def _apart(
-    hits: Sequence[tuple[bool, int, int, tuple[Concern, ...]]],
-) -> Iterator[tuple[int, int, tuple[Concern, ...]]]:
+def _merge_overlapping(
+    hits: Sequence[tuple[bool, int, int, tuple[AntitrustConcern, ...]]],
+) -> Iterator[tuple[int, int, tuple[AntitrustConcern, ...]]]:
     """Merge overlapping matches and combine their concerns, those of the text's own language first."""
-    group: list[tuple[bool, int, int, tuple[Concern, ...]]] = []
+    group: list[tuple[bool, int, int, tuple[AntitrustConcern, ...]]] = []
     end = -1
     for hit in [*sorted(hits, key=lambda hit: hit[1:3]), None]:
         if group and (hit is None or hit[1] >= end):
@@ -134,7 +136,7 @@ def _apart(
             end = max(end, hit[2])
 
 
-def _folded(text: str) -> tuple[str, list[tuple[int, int]]]:
+def _normalize_with_offsets(text: str) -> tuple[str, list[tuple[int, int]]]:
     """Normalize *text* for matching, and return each resulting character's range in the original.
 
     Character width, case, invisible characters, emphasis and line breaks must not hide a phrase.
@@ -145,7 +147,7 @@ def _folded(text: str) -> tuple[str, list[tuple[int, int]]]:
     for match in re.finditer(r"[\s\S][\uff9e\uff9f]*", text):
         if match[0] in {"*", "\\"} or unicodedata.category(match[0][0]) == "Cf":
             continue
-        for char in unicodedata.normalize("NFKC", _PLAINER.get(match[0], match[0])).lower():
+        for char in unicodedata.normalize("NFKC", _ASCII_PUNCTUATION.get(match[0], match[0])).lower():
             if char.isspace() and (not result or result[-1] == " " or result[-1] > "\u2e80"):
                 continue
             result.append(" " if char.isspace() else char)

@@ -15,7 +15,7 @@ from typing import Any, Final, TypeVar
 
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import msg
-from portal.drafting.composition.brief_parser import Reader, Text, parse_toml, place_in
+from portal.drafting.composition.brief_parser import BriefFieldReader, Text, locate_toml_field, parse_toml
 from portal.drafting.text.document import LANGUAGE
 
 FORMAT: Final = "rensho/brief/1"
@@ -34,7 +34,7 @@ class Tone(StrEnum):
     warning = "warning"
 
 
-class Basis(StrEnum):
+class FactBasis(StrEnum):
     """Whether a fact was observed, which requires an exhibit, or is only believed."""
 
     observed = "observed"
@@ -49,13 +49,13 @@ class Publication(StrEnum):
     names = "names"
 
 
-class Paper(StrEnum):
+class PaperSize(StrEnum):
     """A paper size other than the default A4. US Letter is used in the United States and Canada."""
 
     letter = "letter"
 
 
-class Translation(StrEnum):
+class TranslationLayout(StrEnum):
     """The placement of non-prevailing languages. By default, they are equal parts of the letter."""
 
     annex = "annex"
@@ -82,7 +82,7 @@ class Coalition:
 
 
 @dataclass(frozen=True)
-class Agent:
+class ServiceAgent:
     """The addressee's agent for service. ``address`` holds lines by language."""
 
     names: Text
@@ -97,7 +97,7 @@ class Addressee:
     office: Text | None
     person: Text | None
     address: Mapping[str, tuple[str, ...]]
-    agent: Agent | None = None
+    agent: ServiceAgent | None = None
     language: str | None = None
 
 
@@ -117,7 +117,7 @@ class Fact:
     """A statement about the product, with the numbers of the supporting exhibits."""
 
     text: Text
-    basis: Basis
+    basis: FactBasis
     exhibits: tuple[int, ...]
 
 
@@ -169,8 +169,8 @@ class Brief:
     coalition: Coalition = Coalition()
     channel: Text | None = None
     publication: Publication | None = None
-    paper: Paper | None = None
-    translation: Translation | None = None
+    paper: PaperSize | None = None
+    translation: TranslationLayout | None = None
 
     @property
     def jurisdiction(self) -> str:
@@ -179,22 +179,22 @@ class Brief:
 
     def as_json(self) -> dict[str, Any]:
         """Serialize the brief to JSON; the inverse of `brief_from_json`."""
-        value = _plain(self)
+        value = _to_json_value(self)
         assert isinstance(value, dict)
         return {"format": FORMAT, **value}
 
 
-def _plain(value: object) -> Any:
+def _to_json_value(value: object) -> Any:
     if is_dataclass(value):
         return {
-            key: _plain(item)
+            key: _to_json_value(item)
             for key, item in vars(value).items()
             if item is not None and not (isinstance(value, Brief) and item == ())
         }
     if isinstance(value, Mapping):
-        return {key: _plain(item) for key, item in value.items()}
+        return {key: _to_json_value(item) for key, item in value.items()}
     if isinstance(value, tuple):
-        return [_plain(item) for item in value]
+        return [_to_json_value(item) for item in value]
     if isinstance(value, datetime):
         return value.isoformat().replace("+00:00", "Z")
     if isinstance(value, date):
@@ -202,18 +202,18 @@ def _plain(value: object) -> Any:
     return value
 
 
-def read_toml(data: bytes, name: str = "brief.toml") -> Brief:
+def brief_from_toml(data: bytes, name: str = "brief.toml") -> Brief:
     """Parse a brief from UTF-8 TOML. *name* is the file name used in error messages.
 
     Raises `ValidationError`. Each error's ``where`` gives the file, the line if known, and the field.
     """
     text, value = parse_toml(data, name, MAX_BYTES)
     try:
-        return from_json(value)
+        return brief_from_json(value)
     except ValidationError as error:
         raise ValidationError(
             [
-                FieldError(place_in(text, name, str(problem.where)), problem.sentence)
+                FieldError(locate_toml_field(text, name, str(problem.where)), problem.sentence)
                 for problem in error.problems
             ]
         ) from error
@@ -222,50 +222,52 @@ def read_toml(data: bytes, name: str = "brief.toml") -> Brief:
 # --- Parsing ---
 
 
-def from_json(value: Mapping[str, Any]) -> Brief:
+def brief_from_json(value: Mapping[str, Any]) -> Brief:
     """Build a brief from parsed JSON or TOML.
 
     Raises `ValidationError` with all errors. ``where`` is the field's path, such as ``demands[2].deadline``.
     """
-    reader = Reader(_languages(value.get("languages")))
+    reader = BriefFieldReader(_parse_languages(value.get("languages")))
     if value.get("format") != FORMAT:
         reader.refuse("format", msg("The format must be “%(format)s”.", format=FORMAT))
     reader.known(value, "", {"format", "jurisdiction", *Brief.__dataclass_fields__})
     exhibits = tuple(
-        _exhibit(reader, table, n) for n, table in enumerate(reader.tables(value, "exhibits", least=0), 1)
+        _parse_exhibit(reader, table, n)
+        for n, table in enumerate(reader.tables(value, "exhibits", least=0), 1)
     )
     brief = Brief(
         languages=reader.languages,
         prevails=reader.choice(value, "prevails", "prevails", reader.languages),
-        jurisdictions=_jurisdictions(reader, value),
+        jurisdictions=_parse_jurisdictions(reader, value),
         tone=Tone(reader.choice(value, "tone", "tone", tuple(Tone))),
         title=reader.text(value, "title", "title", most=200),
         fields=reader.text(value, "fields", "fields", most=200),
-        addressee=_addressee(reader, reader.table(value, "addressee", "addressee")),
+        addressee=_parse_addressee(reader, reader.table(value, "addressee", "addressee")),
         delivery=reader.text(value, "delivery", "delivery", most=200),
-        product=_product(reader, reader.table(value, "product", "product")),
+        product=_parse_product(reader, reader.table(value, "product", "product")),
         facts=tuple(
-            _fact(reader, table, n, {exhibit.number for exhibit in exhibits})
+            _parse_fact(reader, table, n, {exhibit.number for exhibit in exhibits})
             for n, table in enumerate(reader.tables(value, "facts", least=1), 1)
         ),
         exhibits=exhibits,
         frames=reader.words(value, "frames", "frames"),
         demands=tuple(
-            _demand(reader, table, n) for n, table in enumerate(reader.tables(value, "demands", least=1), 1)
+            _parse_demand(reader, table, n)
+            for n, table in enumerate(reader.tables(value, "demands", least=1), 1)
         ),
         clauses=reader.words(value, "clauses", "clauses"),
-        coalition=_coalition(reader, value),
+        coalition=_parse_coalition(reader, value),
         channel=reader.text_if_any(value, "channel", "channel", most=200),
-        publication=_choice_if_any(reader, value, "publication", Publication),
-        paper=_choice_if_any(reader, value, "paper", Paper),
-        translation=_choice_if_any(reader, value, "translation", Translation),
+        publication=_parse_optional_choice(reader, value, "publication", Publication),
+        paper=_parse_optional_choice(reader, value, "paper", PaperSize),
+        translation=_parse_optional_choice(reader, value, "translation", TranslationLayout),
     )
     if reader.problems:
         raise ValidationError(reader.problems)
     return brief
 
 
-def _languages(value: object) -> tuple[str, ...]:
+def _parse_languages(value: object) -> tuple[str, ...]:
     """Parse the letter's languages. Raises `ValidationError` at once, as the other fields depend on them."""
     if (
         not isinstance(value, list)
@@ -279,7 +281,7 @@ def _languages(value: object) -> tuple[str, ...]:
     return tuple(value)
 
 
-def _jurisdictions(reader: Reader, value: Mapping[str, Any]) -> tuple[str, ...]:
+def _parse_jurisdictions(reader: BriefFieldReader, value: Mapping[str, Any]) -> tuple[str, ...]:
     """Parse either ``jurisdiction`` (a single value) or ``jurisdictions`` (a list)."""
     if "jurisdictions" not in value:
         return (reader.choice(value, "jurisdiction", "jurisdiction", JURISDICTIONS),)
@@ -294,15 +296,15 @@ def _jurisdictions(reader: Reader, value: Mapping[str, Any]) -> tuple[str, ...]:
     return codes or JURISDICTIONS[:1]
 
 
-def _choice_if_any(
-    reader: Reader, value: Mapping[str, Any], key: str, choices: type[_Choice]
+def _parse_optional_choice(
+    reader: BriefFieldReader, value: Mapping[str, Any], key: str, choices: type[_Choice]
 ) -> _Choice | None:
     if value.get(key) is None:
         return None
     return choices(reader.choice(value, key, key, tuple(choices)))
 
 
-def _coalition(reader: Reader, value: Mapping[str, Any]) -> Coalition:
+def _parse_coalition(reader: BriefFieldReader, value: Mapping[str, Any]) -> Coalition:
     if value.get("coalition") is None:
         return Coalition()
     table = reader.table(value, "coalition", "coalition")
@@ -321,13 +323,13 @@ def _coalition(reader: Reader, value: Mapping[str, Any]) -> Coalition:
     return Coalition(categories is True, tuple(flagships))
 
 
-def _addressee(reader: Reader, value: Mapping[str, Any]) -> Addressee:
+def _parse_addressee(reader: BriefFieldReader, value: Mapping[str, Any]) -> Addressee:
     reader.known(value, "addressee.", set(Addressee.__dataclass_fields__))
     agent = None
     if value.get("agent") is not None:
         agent_table = reader.table(value, "agent", "addressee.agent")
         reader.known(agent_table, "addressee.agent.", {"names", "address"})
-        agent = Agent(
+        agent = ServiceAgent(
             names=reader.text(agent_table, "names", "addressee.agent.names", most=200),
             address=reader.address(agent_table, "addressee.agent.address"),
         )
@@ -344,7 +346,7 @@ def _addressee(reader: Reader, value: Mapping[str, Any]) -> Addressee:
     )
 
 
-def _product(reader: Reader, value: Mapping[str, Any]) -> Product:
+def _parse_product(reader: BriefFieldReader, value: Mapping[str, Any]) -> Product:
     reader.known(value, "product.", set(Product.__dataclass_fields__))
     launched = reader.day(value, "launched", "product.launched")
     if launched is None:
@@ -358,10 +360,12 @@ def _product(reader: Reader, value: Mapping[str, Any]) -> Product:
     )
 
 
-def _fact(reader: Reader, value: Mapping[str, Any], n: int, exhibit_numbers: set[int]) -> Fact:
+def _parse_fact(
+    reader: BriefFieldReader, value: Mapping[str, Any], n: int, exhibit_numbers: set[int]
+) -> Fact:
     where = f"facts[{n}]"
     reader.known(value, f"{where}.", {"text", "basis", "exhibits"})
-    basis = Basis(reader.choice(value, "basis", f"{where}.basis", tuple(Basis)))
+    basis = FactBasis(reader.choice(value, "basis", f"{where}.basis", tuple(FactBasis)))
     exhibits = value.get("exhibits", [])
     if not isinstance(exhibits, list) or any(not isinstance(item, int) for item in exhibits):
         reader.refuse(f"{where}.exhibits", msg("List the numbers of the exhibits, as in [1, 2]."))
@@ -369,7 +373,7 @@ def _fact(reader: Reader, value: Mapping[str, Any], n: int, exhibit_numbers: set
     for number in exhibits:
         if number not in exhibit_numbers:
             reader.refuse(f"{where}.exhibits", msg("There is no exhibit %(n)s in this brief.", n=number))
-    if basis is Basis.observed and not exhibits:
+    if basis is FactBasis.observed and not exhibits:
         reader.refuse(
             f"{where}.exhibits",
             msg("What was observed needs an exhibit. Without one, say that the members believe it."),
@@ -377,7 +381,7 @@ def _fact(reader: Reader, value: Mapping[str, Any], n: int, exhibit_numbers: set
     return Fact(reader.text(value, "text", f"{where}.text"), basis, tuple(exhibits))
 
 
-def _exhibit(reader: Reader, value: Mapping[str, Any], n: int) -> BriefExhibit:
+def _parse_exhibit(reader: BriefFieldReader, value: Mapping[str, Any], n: int) -> BriefExhibit:
     where = f"exhibits[{n}]"
     reader.known(value, f"{where}.", set(BriefExhibit.__dataclass_fields__))
     if value.get("number") != n:
@@ -400,7 +404,7 @@ def _exhibit(reader: Reader, value: Mapping[str, Any], n: int) -> BriefExhibit:
     )
 
 
-def _demand(reader: Reader, value: Mapping[str, Any], n: int) -> Demand:
+def _parse_demand(reader: BriefFieldReader, value: Mapping[str, Any], n: int) -> Demand:
     where = f"demands[{n}]"
     reader.known(value, f"{where}.", {"clause", "text", "deadline"})
     clause = reader.line(value, "clause", f"{where}.clause")

@@ -12,7 +12,7 @@ import tomli_w
 
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.core.parsing import instant_of
+from portal.core.parsing import parse_instant
 from portal.drafting.text.document import check_text
 
 Text = Mapping[str, str]
@@ -43,7 +43,7 @@ def parse_toml(data: bytes, name: str, max_bytes: int) -> tuple[str, dict[str, A
         ) from error
 
 
-def place_in(text: str, name: str, path: str) -> str:
+def locate_toml_field(text: str, name: str, path: str) -> str:
     """Return a field's location, such as ``brief.toml, line 31, demands[2].deadline``.
 
     tomllib does not record line numbers, so the field is searched for in *text*.
@@ -62,7 +62,7 @@ def place_in(text: str, name: str, path: str) -> str:
     return f"{name}, {path}" if line_index is None else f"{name}, line {line_index + 1}, {path}"
 
 
-def toml_of(value: Mapping[str, Any], within: str = "") -> str:
+def dump_toml(value: Mapping[str, Any], within: str = "") -> str:
     """Serialize a JSON object without nulls as TOML. *within* is a dotted prefix for its tables' names."""
     if not within:
         return tomli_w.dumps(value)
@@ -72,7 +72,7 @@ def toml_of(value: Mapping[str, Any], within: str = "") -> str:
     return tomli_w.dumps(value).removeprefix(f"[{path}]\n")
 
 
-class Reader:
+class BriefFieldReader:
     """A field validator that collects errors in ``problems``. Methods return a usable value on error too."""
 
     def __init__(self, languages: tuple[str, ...]) -> None:
@@ -176,7 +176,7 @@ class Reader:
 
     def instant(self, value: Mapping[str, Any], key: str, where: str) -> datetime | None:
         raw = value.get(key)
-        at = instant_of(raw) if isinstance(raw, str | datetime) else None
+        at = parse_instant(raw) if isinstance(raw, str | datetime) else None
         if at is not None:
             return at
         self.refuse(where, msg("This is not a time with its zone, like 2026-10-01T03:04:05Z."))

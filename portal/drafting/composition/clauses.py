@@ -19,7 +19,7 @@ from pathlib import Path
 from typing import Final
 
 from portal.core.digest import digest_of
-from portal.core.i18n.dates import on as day_on
+from portal.core.i18n.dates import lazy_date
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.drafting.composition.brief import Tone
 
@@ -35,7 +35,7 @@ NOTES: Final = ("citation", "source", "verified_by", "contested_by")
 """Metadata fields that a file gives in English, with translations in a table named after the language."""
 
 
-class Purpose(StrEnum):
+class ClausePurpose(StrEnum):
     """The role of a clause in the letter, in order of appearance."""
 
     subject = "subject"
@@ -52,7 +52,7 @@ class Purpose(StrEnum):
     rights = "rights"
 
 
-class State(StrEnum):
+class ClauseStatus(StrEnum):
     """Whether a clause is verified against its source, released by counsel, or neither."""
 
     verified = "verified"
@@ -74,7 +74,7 @@ class Clause:
     """
 
     id: str
-    purpose: Purpose
+    purpose: ClausePurpose
     jurisdiction: str
     tones: frozenset[Tone]
     order: int
@@ -110,11 +110,11 @@ class Clause:
         )
 
     @property
-    def state(self) -> State:
+    def state(self) -> ClauseStatus:
         """The review status. Verification takes precedence over counsel's release."""
         if self.verified_on is not None:
-            return State.verified
-        return State.unverified if self.released_on is None else State.released
+            return ClauseStatus.verified
+        return ClauseStatus.unverified if self.released_on is None else ClauseStatus.released
 
     def note(self, name: str, language: str) -> str:
         """Return the metadata field *name* (see `NOTES`) in *language*, falling back to English."""
@@ -122,29 +122,29 @@ class Clause:
         return self.notes.get(language, {}).get(name, english)
 
 
-def usable(clause: Clause, on: date) -> LazyMessage | None:
+def check_clause_usable(clause: Clause, on: date) -> LazyMessage | None:
     """Return the reason why a letter dated *on* cannot use *clause*, or None if it can."""
-    if clause.state is State.unverified:
+    if clause.state is ClauseStatus.unverified:
         return msg("Nobody has verified this clause against its source, and counsel has not released it.")
     if clause.valid_from is not None and on < clause.valid_from:
-        return msg("This clause holds only from %(day)s on.", day=day_on(clause.valid_from))
+        return msg("This clause holds only from %(day)s on.", day=lazy_date(clause.valid_from))
     if clause.valid_until is not None and on > clause.valid_until:
         return msg(
-            "This clause held until %(day)s and has to be looked at again.", day=day_on(clause.valid_until)
+            "This clause held until %(day)s and has to be looked at again.", day=lazy_date(clause.valid_until)
         )
     return None
 
 
-def parse(data: str, jurisdiction: str) -> Clause:
+def parse_clause(data: str, jurisdiction: str) -> Clause:
     """Parse a built-in clause file. Raises `ValueError`, as these files are code rather than user input."""
     value = tomllib.loads(data)
-    text = {language: one_line(words, language) for language, words in value["text"].items()}
+    text = {language: collapse_whitespace(words, language) for language, words in value["text"].items()}
     notes = {
         key: table for key, table in value.items() if isinstance(table, dict) and key not in {"text", "keep"}
     }
     clause = Clause(
         id=value["id"],
-        purpose=Purpose(value["purpose"]),
+        purpose=ClausePurpose(value["purpose"]),
         jurisdiction=jurisdiction,
         tones=frozenset(Tone(tone) for tone in value.get("tones", list(Tone))),
         order=value.get("order", 50),
@@ -164,7 +164,7 @@ def parse(data: str, jurisdiction: str) -> Clause:
     if unknown_fields:
         raise ValueError(f"{clause.id} has unknown fields: {', '.join(sorted(unknown_fields))}")
     for language, words in text.items():
-        if unknown := strange_places(words):
+        if unknown := find_unknown_slots(words):
             raise ValueError(f"{clause.id} ({language}) has unknown places: {', '.join(unknown)}")
     for language, required in clause.keep.items():
         if missing := [phrase for phrase in required if phrase not in text.get(language, "")]:
@@ -172,12 +172,12 @@ def parse(data: str, jurisdiction: str) -> Clause:
     return clause
 
 
-def strange_places(words: str) -> list[str]:
+def find_unknown_slots(words: str) -> list[str]:
     """Return the unknown placeholders and stray braces in *words*."""
     return sorted({*SLOT.findall(words)} - SLOTS) + sorted(set(re.findall(r"[{}]", SLOT.sub("", words))))
 
 
-def one_line(words: str, language: str) -> str:
+def collapse_whitespace(words: str, language: str) -> str:
     """Collapse whitespace so that *words* forms a single line.
 
     In Japanese, spaces are removed except between ASCII characters.
@@ -187,10 +187,11 @@ def one_line(words: str, language: str) -> str:
 
 
 @lru_cache(maxsize=1)
-def library() -> tuple[Clause, ...]:
+def load_builtin_clauses() -> tuple[Clause, ...]:
     """Return all built-in clauses, sorted by id."""
     clauses = [
-        parse(path.read_text(encoding="utf-8"), path.parent.name) for path in sorted(FOLDER.glob("*/*.toml"))
+        parse_clause(path.read_text(encoding="utf-8"), path.parent.name)
+        for path in sorted(FOLDER.glob("*/*.toml"))
     ]
     ids = {clause.id for clause in clauses}
     if len(ids) != len(clauses):
@@ -201,9 +202,9 @@ def library() -> tuple[Clause, ...]:
     return tuple(sorted(clauses, key=lambda clause: clause.id))
 
 
-def chosen(
+def select_clauses(
     clauses: Iterable[Clause],
-    purpose: Purpose,
+    purpose: ClausePurpose,
     jurisdiction: str,
     tone: Tone,
     named: Collection[str] = (),

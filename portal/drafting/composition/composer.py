@@ -13,12 +13,19 @@ from datetime import date
 from typing import Any, Final
 
 from portal.core.errors import FieldError, ValidationError
-from portal.core.i18n.messages import LazyMessage, msg, text_in
-from portal.drafting.composition.brief import Basis, Brief, Demand, Fact
-from portal.drafting.composition.clauses import SLOT, Clause, Purpose, chosen, library, usable
-from portal.drafting.composition.headings import heading
-from portal.drafting.text.document import Block, BlockKind, Document, Section, check
-from portal.drafting.text.markup import escaped
+from portal.core.i18n.messages import LazyMessage, get_localized_text, msg
+from portal.drafting.composition.brief import Brief, Demand, Fact, FactBasis
+from portal.drafting.composition.clauses import (
+    SLOT,
+    Clause,
+    ClausePurpose,
+    check_clause_usable,
+    load_builtin_clauses,
+    select_clauses,
+)
+from portal.drafting.composition.headings import get_section_heading
+from portal.drafting.text.document import Block, BlockKind, Document, Section, validate_document
+from portal.drafting.text.markup import escape_markup
 
 MONTHS: Final = (
     "January",
@@ -34,9 +41,9 @@ MONTHS: Final = (
     "November",
     "December",
 )
-PUBLIC: Final = "any-publication-"
+PUBLICATION_CLAUSE_PREFIX: Final = "any-publication-"
 """Id prefix of the clauses that tell the addressee what will be published. The suffix is a `Publication`."""
-ARGUMENTS: Final[Mapping[str, LazyMessage]] = {
+ARGUMENT_LABELS: Final[Mapping[str, LazyMessage]] = {
     "opt-out": msg("Rightholders can ask for exclusion afterwards (opt-out)"),
     "publicly-available": msg("The works are publicly available on the internet"),
     "style": msg("It is only a style, and style is free"),
@@ -47,7 +54,7 @@ ARGUMENTS: Final[Mapping[str, LazyMessage]] = {
 }
 """Labels of the other side's arguments, keyed by the name used in clause ids (see `get_argument_name`)."""
 
-Passage = tuple[Block, Mapping[str, str]]
+ComposedBlock = tuple[Block, Mapping[str, str]]
 """A block without its text, and the text by language."""
 
 
@@ -59,7 +66,7 @@ class Composition:
     origins: Mapping[str, str]
 
 
-def compose(
+def compose_draft(
     brief: Brief, association: Mapping[str, str], clauses: Iterable[Clause] | None = None, *, on: date
 ) -> Composition:
     """Compose the draft for *brief* as of the date *on*. *association* holds its names by language.
@@ -67,7 +74,9 @@ def compose(
     *clauses* defaults to the built-in clauses. Raises `ValidationError` if a required clause is missing,
     lacks one of the letter's languages or is not usable on that date, or if two clauses exclude each other.
     """
-    return _Composer(brief, association, tuple(library() if clauses is None else clauses), on).run()
+    return _Composer(
+        brief, association, tuple(load_builtin_clauses() if clauses is None else clauses), on
+    ).run()
 
 
 @dataclass
@@ -82,15 +91,15 @@ class _Composer:
 
     def run(self) -> Composition:
         subject = self.subject()
-        parts: list[tuple[str, str, list[Passage]]] = [
-            ("standing", "standing", self.passages("standing", Purpose.standing)),
+        parts: list[tuple[str, str, list[ComposedBlock]]] = [
+            ("standing", "standing", self.passages("standing", ClausePurpose.standing)),
             ("facts", "facts", self.facts()),
-            ("finding", "finding", self.passages("finding", Purpose.finding)),
+            ("finding", "finding", self.passages("finding", ClausePurpose.finding)),
             *self.laws(),
             ("frame", "frame" if self.brief.frames == ("opt-out",) else "frames", self.frames()),
             ("demands", f"demands-{self.brief.tone}", self.demands()),
-            ("talks", "talks", self.passages("talks", Purpose.talks)),
-            ("rights", "rights", self.passages("rights", Purpose.rights)),
+            ("talks", "talks", self.passages("talks", ClausePurpose.talks)),
+            ("rights", "rights", self.passages("rights", ClausePurpose.rights)),
         ]
         self.exclusions()
         if self.problems:
@@ -101,11 +110,11 @@ class _Composer:
             prevails=self.brief.prevails,
             subject={language: subject[language] for language in languages},
             sections={
-                language: tuple(_section(*part, language) for part in parts if part[2])
+                language: tuple(_build_section(*part, language) for part in parts if part[2])
                 for language in languages
             },
         )
-        return Composition(check(document), self.origins)
+        return Composition(validate_document(document), self.origins)
 
     def refuse(self, where: str, sentence: LazyMessage) -> None:
         """Record an error, ignoring duplicates: a clause may be used several times."""
@@ -115,18 +124,18 @@ class _Composer:
 
     # --- Clauses ---
 
-    def fitting(self, purpose: Purpose, jurisdictions: Sequence[str] = ()) -> tuple[Clause, ...]:
+    def fitting(self, purpose: ClausePurpose, jurisdictions: Sequence[str] = ()) -> tuple[Clause, ...]:
         """Return the clauses for *purpose* under *jurisdictions*, by default the governing one.
 
         A clause that the brief requests replaces the default clauses that it excludes.
         """
-        named = {*self.brief.clauses, f"{PUBLIC}{self.brief.publication}"}
+        named = {*self.brief.clauses, f"{PUBLICATION_CLAUSE_PREFIX}{self.brief.publication}"}
         displaced = {
             other for clause in self.clauses if clause.id in named for other in clause.not_with
         } - named
         selected: dict[str, Clause] = {}
         for jurisdiction in jurisdictions or (self.brief.jurisdiction,):
-            for clause in chosen(self.clauses, purpose, jurisdiction, self.brief.tone, named):
+            for clause in select_clauses(self.clauses, purpose, jurisdiction, self.brief.tone, named):
                 if clause.id not in displaced:
                     selected[clause.id] = clause
         return tuple(selected.values())
@@ -134,7 +143,7 @@ class _Composer:
     def words(self, clause: Clause, *, marks: bool = True) -> dict[str, str]:
         """Fill in the clause's placeholders in each language. With *marks*, escape markup in the values."""
         self.used[clause.id] = clause
-        reason = usable(clause, self.on)
+        reason = check_clause_usable(clause, self.on)
         if reason is not None:
             self.refuse(clause.id, reason)
         result = {}
@@ -147,8 +156,8 @@ class _Composer:
                 if not slots[place]:
                     self.refuse(place, msg("The letter speaks of this; say it in the brief."))
             if marks:
-                slots = {place: escaped(words) for place, words in slots.items()}
-            result[language] = _filled(clause.text[language], slots)
+                slots = {place: escape_markup(words) for place, words in slots.items()}
+            result[language] = _fill_slots(clause.text[language], slots)
         return result
 
     def slots(self, language: str) -> dict[str, str]:
@@ -157,9 +166,9 @@ class _Composer:
             "association": self.association.get(language) or next(iter(self.association.values()), ""),
             "addressee": self.brief.addressee.names[language],
             "product": product.names[language],
-            "release": release_in_words(product.names[language], product.version, language),
+            "release": format_release(product.names[language], product.version, language),
             "kind": product.kind[language],
-            "launched": day_in_words(product.launched, language),
+            "launched": format_letter_date(product.launched, language),
             "fields": self.brief.fields[language],
             "channel": (self.brief.channel or {}).get(language, ""),
         }
@@ -178,10 +187,10 @@ class _Composer:
     # --- Sections ---
 
     def subject(self) -> Mapping[str, str]:
-        clauses = self.found("subject", Purpose.subject)
+        clauses = self.found("subject", ClausePurpose.subject)
         return self.words(clauses[0], marks=False) if clauses else {}
 
-    def found(self, section: str, purpose: Purpose, jurisdiction: str = "") -> tuple[Clause, ...]:
+    def found(self, section: str, purpose: ClausePurpose, jurisdiction: str = "") -> tuple[Clause, ...]:
         """Return the matching clauses, recording an error if there are none."""
         under = jurisdiction or self.brief.jurisdiction
         clauses = self.fitting(purpose, (under,))
@@ -196,66 +205,66 @@ class _Composer:
             )
         return clauses
 
-    def passages(self, section: str, purpose: Purpose) -> list[Passage]:
+    def passages(self, section: str, purpose: ClausePurpose) -> list[ComposedBlock]:
         return self.paragraphs(section, self.found(section, purpose))
 
-    def paragraphs(self, section: str, clauses: Iterable[Clause], after: int = 0) -> list[Passage]:
+    def paragraphs(self, section: str, clauses: Iterable[Clause], after: int = 0) -> list[ComposedBlock]:
         return [
             self.paragraph(section, n, self.words(clause), clause.id)
             for n, clause in enumerate(clauses, after + 1)
         ]
 
-    def paragraph(self, section: str, n: int, text: Mapping[str, str], clause: str) -> Passage:
+    def paragraph(self, section: str, n: int, text: Mapping[str, str], clause: str) -> ComposedBlock:
         self.origins[f"{section}/p{n}"] = clause
         return Block(f"p{n}", BlockKind.paragraph, ""), text
 
-    def laws(self) -> list[tuple[str, str, list[Passage]]]:
+    def laws(self) -> list[tuple[str, str, list[ComposedBlock]]]:
         """Return a section per jurisdiction. The governing one comes first and has the id ``law``."""
         first, *others = self.brief.jurisdictions
         if not others:
-            return [("law", "law", self.passages("law", Purpose.law))]
-        result = [("law", f"law-{first}", self.passages("law", Purpose.law))]
+            return [("law", "law", self.passages("law", ClausePurpose.law))]
+        result = [("law", f"law-{first}", self.passages("law", ClausePurpose.law))]
         for jurisdiction in others:
             section = f"law-{jurisdiction}"
             clauses = [
                 clause
-                for clause in self.found(section, Purpose.law, jurisdiction)
+                for clause in self.found(section, ClausePurpose.law, jurisdiction)
                 if clause.id not in self.used
             ]
             result.append((section, section, self.paragraphs(section, clauses)))
         return result
 
-    def facts(self) -> list[Passage]:
-        result = self.passages("facts", Purpose.trigger)
+    def facts(self) -> list[ComposedBlock]:
+        result = self.passages("facts", ClausePurpose.trigger)
         for fact in self.brief.facts:
             result.append(self.paragraph("facts", len(result) + 1, self.fact(fact), ""))
         if self.brief.exhibits:
-            result += self.paragraphs("facts", self.fitting(Purpose.capture), len(result))
+            result += self.paragraphs("facts", self.fitting(ClausePurpose.capture), len(result))
         return result
 
     def fact(self, fact: Fact) -> dict[str, str]:
         """Return the fact's text, followed by its exhibit references and any statement of belief."""
         ending: Mapping[str, str] = {}
-        if fact.basis is Basis.belief:
-            ending = self.words(self.found("facts", Purpose.belief)[0])
+        if fact.basis is FactBasis.belief:
+            ending = self.words(self.found("facts", ClausePurpose.belief)[0])
         result = {}
         for language in self.brief.languages:
-            text = escaped(fact.text[language])
+            text = escape_markup(fact.text[language])
             if fact.exhibits:
-                text = _with_reference(text, exhibits_in_words(fact.exhibits, language), language)
+                text = _with_reference(text, format_exhibit_numbers(fact.exhibits, language), language)
             extra = ending.get(language, "")
             result[language] = text + (("" if language == "ja" else " ") + extra if extra else "")
         return result
 
-    def frames(self) -> list[Passage]:
+    def frames(self) -> list[ComposedBlock]:
         """Return the rebuttals of the other side's arguments, both general and jurisdiction-specific."""
-        result: list[Passage] = []
+        result: list[ComposedBlock] = []
         for n, frame in enumerate(self.brief.frames, 1):
             rebuttals = sorted(
                 (
                     clause
-                    for clause in self.fitting(Purpose.frame, self.brief.jurisdictions)
-                    if argument_of(clause) == frame
+                    for clause in self.fitting(ClausePurpose.frame, self.brief.jurisdictions)
+                    if get_argument_name(clause) == frame
                 ),
                 key=lambda clause: (
                     clause.order,
@@ -268,14 +277,14 @@ class _Composer:
                     f"frames[{n}]",
                     msg(
                         "The library has no answer to “%(argument)s” under the laws that the letter pleads.",
-                        argument=ARGUMENTS.get(frame, frame),
+                        argument=ARGUMENT_LABELS.get(frame, frame),
                     ),
                 )
             result += self.paragraphs("frame", rebuttals, len(result))
         return result
 
-    def demands(self) -> list[Passage]:
-        result = self.passages("demands", Purpose.demands)
+    def demands(self) -> list[ComposedBlock]:
+        result = self.passages("demands", ClausePurpose.demands)
         for number, demand in enumerate(self.brief.demands, 1):
             self.origins[f"demands/d{number}"] = demand.clause or ""
             block = Block(f"d{number}", BlockKind.demand, "", number, demand.deadline)
@@ -284,8 +293,8 @@ class _Composer:
 
     def demand(self, demand: Demand, number: int) -> Mapping[str, str]:
         if demand.text is not None:
-            return {language: escaped(text) for language, text in demand.text.items()}
-        available = self.fitting(Purpose.demand, self.brief.jurisdictions)
+            return {language: escape_markup(text) for language, text in demand.text.items()}
+        available = self.fitting(ClausePurpose.demand, self.brief.jurisdictions)
         for clause in available:
             if clause.id == demand.clause:
                 return self.words(clause)
@@ -300,16 +309,16 @@ class _Composer:
         return {}
 
 
-def argument_of(clause: Clause) -> str:
+def get_argument_name(clause: Clause) -> str:
     """Return the argument that *clause* rebuts, such as ``opt-out`` for ``any-frame-opt-out-2``."""
     match = re.fullmatch(r"[a-z]+-frame-(.+?)(-\d+)?", clause.id)
     return match[1] if match else clause.id
 
 
-def _section(id_: str, head: str, blocks: Sequence[Passage], language: str) -> Section:
+def _build_section(id_: str, head: str, blocks: Sequence[ComposedBlock], language: str) -> Section:
     return Section(
         id_,
-        heading(head, language),
+        get_section_heading(head, language),
         tuple(
             Block(block.id, block.kind, text[language], block.number, block.deadline)
             for block, text in blocks
@@ -317,35 +326,35 @@ def _section(id_: str, head: str, blocks: Sequence[Passage], language: str) -> S
     )
 
 
-def _filled(text: str, slots: Mapping[str, str]) -> str:
+def _fill_slots(text: str, slots: Mapping[str, str]) -> str:
     """Fill in the placeholders in a single pass, so that substituted values are never expanded."""
     return SLOT.sub(lambda match: slots[match.group(1)], text)
 
 
-def day_in_words(day: date, language: str) -> str:
+def format_letter_date(day: date, language: str) -> str:
     """Format a date as "30 September 2026" or "2026年9月30日"."""
     if language == "ja":
         return f"{day.year}年{day.month}月{day.day}日"
     return f"{day.day} {MONTHS[day.month - 1]} {day.year}"
 
 
-def due_in_words(day: date | str, language: str) -> str:
+def format_deadline(day: date | str, language: str) -> str:
     """Format a deadline as "By 18 December 2026." or "期限：2026年12月18日".
 
     *day* may be an ISO 8601 string, as stored in a record.
     """
-    words = day_in_words(date.fromisoformat(day) if isinstance(day, str) else day, language)
+    words = format_letter_date(date.fromisoformat(day) if isinstance(day, str) else day, language)
     return f"期限：{words}" if language == "ja" else f"By {words}."
 
 
-def release_in_words(name: str, version: str | None, language: str) -> str:
+def format_release(name: str, version: str | None, language: str) -> str:
     """Format a release as "version 3 of Playsmith" or "「Playsmith」バージョン3", or the name alone."""
     if language == "ja":
         return f"「{name}」バージョン{version}" if version else f"「{name}」"
     return f"version {version} of {name}" if version else name
 
 
-def exhibits_in_words(numbers: Sequence[int], language: str) -> str:
+def format_exhibit_numbers(numbers: Sequence[int], language: str) -> str:
     """Format exhibit numbers as "Exhibit 1", "Exhibits 1, 2 and 3" or "証拠1・2・3"."""
     if not numbers:
         return ""
@@ -363,7 +372,9 @@ def _with_reference(text: str, reference: str, language: str) -> str:
     return f"{text.removesuffix('.')} ({reference})."
 
 
-def addressed(address: Mapping[str, Sequence[str]], agent: Mapping[str, Any] | None) -> dict[str, list[str]]:
+def format_address_with_agent(
+    address: Mapping[str, Sequence[str]], agent: Mapping[str, Any] | None
+) -> dict[str, list[str]]:
     """Return the addressee's address lines by language, followed by any agent for service."""
     if not agent:
         return {language: list(lines) for language, lines in address.items()}
@@ -371,8 +382,8 @@ def addressed(address: Mapping[str, Sequence[str]], agent: Mapping[str, Any] | N
     return {
         language: [
             *lines,
-            words.get(language, "Agent for service: ") + str(text_in(agent["names"], language)),
-            *text_in(agent["address"], language),
+            words.get(language, "Agent for service: ") + str(get_localized_text(agent["names"], language)),
+            *get_localized_text(agent["address"], language),
         ]
         for language, lines in address.items()
     }

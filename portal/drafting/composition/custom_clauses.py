@@ -10,7 +10,7 @@ from typing import Any, Final
 from portal.core.errors import FieldError
 from portal.core.i18n.messages import msg
 from portal.drafting.composition.brief import Tone
-from portal.drafting.composition.clauses import JURISDICTIONS, SLOT, Clause, Purpose, strange_places
+from portal.drafting.composition.clauses import JURISDICTIONS, SLOT, Clause, ClausePurpose, find_unknown_slots
 from portal.drafting.text.document import check_text
 from portal.drafting.text.markup import check_marks
 
@@ -23,7 +23,7 @@ MAX_NOTE: Final = 1_000
 """Maximum length of a clause's citation, source or other metadata, in characters."""
 
 
-def as_json(clause: Clause) -> dict[str, Any]:
+def clause_to_json(clause: Clause) -> dict[str, Any]:
     """Serialize a custom clause to JSON, without any verification or release."""
     return {
         "id": clause.id,
@@ -44,11 +44,11 @@ def as_json(clause: Clause) -> dict[str, Any]:
     }
 
 
-def from_json(value: Mapping[str, Any]) -> Clause:
+def clause_from_json(value: Mapping[str, Any]) -> Clause:
     """Build an unverified clause from the output of `clause_to_json`."""
     return Clause(
         id=value["id"],
-        purpose=Purpose(value["purpose"]),
+        purpose=ClausePurpose(value["purpose"]),
         jurisdiction=value["jurisdiction"],
         tones=frozenset(Tone(tone) for tone in value["tones"]),
         order=value["order"],
@@ -67,22 +67,22 @@ def from_json(value: Mapping[str, Any]) -> Clause:
     )
 
 
-def problems(clause: Clause, known: Collection[str]) -> tuple[FieldError, ...]:
+def find_clause_errors(clause: Clause, known: Collection[str]) -> tuple[FieldError, ...]:
     """Return all validation errors of *clause*. *known* holds the ids of the existing clauses.
 
     ``where`` is the field's name, with a language suffix for texts (``text_ja``).
     """
-    return (*_identity(clause), *_words(clause), *_grounds(clause, known))
+    return (*_check_identity(clause), *_check_texts(clause), *_check_metadata(clause, known))
 
 
-def _identity(clause: Clause) -> Iterator[FieldError]:
+def _check_identity(clause: Clause) -> Iterator[FieldError]:
     if not ID.fullmatch(clause.id) or len(clause.id) > MAX_ID:
         yield FieldError(
             "id",
             msg("Use small letters and digits in parts joined by hyphens, as in us-voice."),
         )
     beginning = f"{clause.jurisdiction}-frame-"
-    if clause.purpose is Purpose.frame and not clause.id.startswith(beginning):
+    if clause.purpose is ClausePurpose.frame and not clause.id.startswith(beginning):
         yield FieldError(
             "id", msg("The name of an answer to an argument begins with “%(words)s”.", words=beginning)
         )
@@ -94,14 +94,14 @@ def _identity(clause: Clause) -> Iterator[FieldError]:
         yield FieldError("tones", msg("Choose at least one kind of letter."))
 
 
-def _words(clause: Clause) -> Iterator[FieldError]:
+def _check_texts(clause: Clause) -> Iterator[FieldError]:
     if not clause.text:
         yield FieldError("text", msg("Write the clause in at least one language."))
     places = {frozenset(SLOT.findall(words)) for words in clause.text.values()}
     for language, words in clause.text.items():
         where = f"text_{language}"
         error = check_text(SLOT.sub("x", words), MAX_TEXT) or check_marks(words)
-        if unknown := strange_places(words):
+        if unknown := find_unknown_slots(words):
             error = msg(
                 "These are no places that the portal can fill: %(places)s.", places=", ".join(unknown)
             )
@@ -116,7 +116,7 @@ def _words(clause: Clause) -> Iterator[FieldError]:
                 )
 
 
-def _grounds(clause: Clause, known: Collection[str]) -> Iterator[FieldError]:
+def _check_metadata(clause: Clause, known: Collection[str]) -> Iterator[FieldError]:
     if clause.jurisdiction != "any" and not clause.citation:
         yield FieldError("citation", msg("Name the provision or the judgment that the clause pleads."))
     if clause.jurisdiction != "any" and not clause.source:

@@ -24,6 +24,6 @@ HEADINGS: Final[Mapping[str, Mapping[str, str]]] = {
 }
 
 
-def heading(which: str, language: str) -> str:
+def get_section_heading(which: str, language: str) -> str:
     """Return a heading from `HEADINGS` in *language*, falling back to English."""
     return HEADINGS[which].get(language, HEADINGS[which]["en"])

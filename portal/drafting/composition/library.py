@@ -16,7 +16,7 @@ from portal.core.errors import Conflict, FieldError, NotFound, StaleDataError, V
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.drafting.composition import custom_clauses
-from portal.drafting.composition.clauses import Clause, State, library
+from portal.drafting.composition.clauses import Clause, ClauseStatus, load_builtin_clauses
 from portal.drafting.models import ClauseRelease, ClauseVersion, ReleaseKind
 
 MAX_REASON: Final = 2_000
@@ -24,7 +24,7 @@ MAX_REASON: Final = 2_000
 
 
 @dataclass(frozen=True)
-class Decision:
+class ClauseDecision:
     """Counsel's decision on the wording with this digest. ``at`` is in UTC."""
 
     digest: str
@@ -35,7 +35,7 @@ class Decision:
 
 
 @dataclass(frozen=True)
-class Version:
+class ClauseVersionView:
     """One version of a clause. Version 0 is the built-in one."""
 
     number: int
@@ -46,7 +46,7 @@ class Version:
 
 
 @dataclass(frozen=True)
-class Entry:
+class ClauseEntry:
     """A library entry: the clause used in letters, and any newer wording that awaits counsel's release.
 
     For an unreleased clause with no built-in version, both have the same wording.
@@ -58,15 +58,15 @@ class Entry:
 
 
 @dataclass(frozen=True)
-class History:
+class ClauseHistory:
     """A clause's entry, with its versions and counsel's decisions, newest first."""
 
-    entry: Entry
-    versions: tuple[Version, ...]
-    decisions: tuple[Decision, ...]
+    entry: ClauseEntry
+    versions: tuple[ClauseVersionView, ...]
+    decisions: tuple[ClauseDecision, ...]
 
     @property
-    def newest(self) -> Version:
+    def newest(self) -> ClauseVersionView:
         """The version that editing starts from and that counsel releases."""
         return self.versions[0]
 
@@ -74,52 +74,52 @@ class History:
 # --- Queries ---
 
 
-def clauses_now(session: Session) -> tuple[Clause, ...]:
+def load_current_clauses(session: Session) -> tuple[Clause, ...]:
     """Return the clauses for composing letters: built-in ones and the newest custom versions, sorted by id.
 
     A custom version replaces a built-in clause once counsel releases it. An unreleased custom clause is
     always treated as optional, so it cannot block composition; if a brief requests it,
     `clauses.check_clause_usable` explains why it is unavailable.
     """
-    return tuple(entry.clause for entry in _entries(session))
+    return tuple(entry.clause for entry in _load_entries(session))
 
 
-def entries(session: Session, act: Actor) -> tuple[Entry, ...]:
+def list_clause_entries(session: Session, act: Actor) -> tuple[ClauseEntry, ...]:
     """Return all library entries, sorted by id."""
     require_permission(act, Permission.clause_read)
-    return _entries(session)
+    return _load_entries(session)
 
 
-def history(session: Session, act: Actor, *, clause_id: str) -> History:
+def get_clause_history(session: Session, act: Actor, *, clause_id: str) -> ClauseHistory:
     """Return a clause with its versions and counsel's decisions, or raise `NotFound`."""
     require_permission(act, Permission.clause_read)
-    return _history(session, clause_id)
+    return _load_history(session, clause_id)
 
 
 # --- Changes ---
 
 
-def add_version(session: Session, act: Actor, *, clause: Clause, after: int | None, note: str) -> None:
+def add_clause_version(session: Session, act: Actor, *, clause: Clause, after: int | None, note: str) -> None:
     """Add a new clause (*after* is None), or the version that follows the one that the user edited.
 
     Raises `ValidationError` with all errors, `StaleDataError` if *after* is no longer the newest version, and
     `Conflict` if nothing has changed.
     """
     require_permission(act, Permission.clause_edit)
-    entries_by_id = {entry.clause.id: entry for entry in _entries(session)}
-    problems = [*custom_clauses.problems(clause, entries_by_id), *_no_reason("note", note)]
+    entries_by_id = {entry.clause.id: entry for entry in _load_entries(session)}
+    problems = [*custom_clauses.find_clause_errors(clause, entries_by_id), *_check_reason("note", note)]
     if after is None and clause.id in entries_by_id:
         problems.append(FieldError("id", msg("There is a clause with this name already.")))
     if problems:
         raise ValidationError(problems)
     number = 1
     if after is not None:
-        newest = _history(session, clause.id).newest
+        newest = _load_history(session, clause.id).newest
         if newest.number != after:
             raise StaleDataError(
                 msg("Somebody else wrote a new version of this clause meanwhile. Read it first.")
             )
-        if custom_clauses.as_json(newest.clause) == custom_clauses.as_json(clause):
+        if custom_clauses.clause_to_json(newest.clause) == custom_clauses.clause_to_json(clause):
             raise Conflict(msg("Nothing has changed since the newest version."))
         number = after + 1
     session.add(
@@ -127,7 +127,7 @@ def add_version(session: Session, act: Actor, *, clause: Clause, after: int | No
             clause_id=clause.id,
             number=number,
             digest=clause.digest,
-            clause=custom_clauses.as_json(clause),
+            clause=custom_clauses.clause_to_json(clause),
             note=note.strip(),
             written_at=act.at,
             written_by=act.person_id,
@@ -140,37 +140,39 @@ def add_version(session: Session, act: Actor, *, clause: Clause, after: int | No
     )
 
 
-def release(session: Session, act: Actor, *, clause_id: str, digest: str, reason: str) -> None:
+def release_clause(session: Session, act: Actor, *, clause_id: str, digest: str, reason: str) -> None:
     """Record counsel's release of a clause's newest wording, which must match *digest*.
 
     Raises `StaleDataError` if the wording has changed, and `Conflict` if it is already verified or released.
     """
-    newest = _decided(session, act, clause_id, digest, reason)
-    if newest.state is not State.unverified:
+    newest = _get_reviewed_clause(session, act, clause_id, digest, reason)
+    if newest.state is not ClauseStatus.unverified:
         raise Conflict(msg("Letters may have this clause already."))
-    _decide(session, act, newest, ReleaseKind.released, reason)
+    _record_decision(session, act, newest, ReleaseKind.released, reason)
 
 
-def withdraw_release(session: Session, act: Actor, *, clause_id: str, digest: str, reason: str) -> None:
+def withdraw_clause_release(
+    session: Session, act: Actor, *, clause_id: str, digest: str, reason: str
+) -> None:
     """Withdraw a release. New letters cannot use this wording; published ones are not affected."""
-    newest = _decided(session, act, clause_id, digest, reason)
-    if newest.state is not State.released:
+    newest = _get_reviewed_clause(session, act, clause_id, digest, reason)
+    if newest.state is not ClauseStatus.released:
         raise Conflict(msg("These words are not released."))
-    _decide(session, act, newest, ReleaseKind.withdrawn, reason)
+    _record_decision(session, act, newest, ReleaseKind.withdrawn, reason)
 
 
-def _decided(session: Session, act: Actor, clause_id: str, digest: str, reason: str) -> Clause:
+def _get_reviewed_clause(session: Session, act: Actor, clause_id: str, digest: str, reason: str) -> Clause:
     """Check the permission and reason, and return the newest wording if it is the one counsel reviewed."""
     require_permission(act, Permission.clause_release)
-    newest = _history(session, clause_id).newest.clause
+    newest = _load_history(session, clause_id).newest.clause
     if newest.digest != digest:
         raise StaleDataError(msg("The clause has other words by now. Read them first."))
-    if problems := _no_reason("reason", reason):
+    if problems := _check_reason("reason", reason):
         raise ValidationError(problems)
     return newest
 
 
-def _decide(session: Session, act: Actor, clause: Clause, kind: ReleaseKind, reason: str) -> None:
+def _record_decision(session: Session, act: Actor, clause: Clause, kind: ReleaseKind, reason: str) -> None:
     about = sa.and_(ClauseRelease.clause_id == clause.id, ClauseRelease.digest == clause.digest)
     earlier = session.scalar(sa.select(sa.func.max(ClauseRelease.number)).where(about))
     session.add(
@@ -189,7 +191,7 @@ def _decide(session: Session, act: Actor, clause: Clause, kind: ReleaseKind, rea
     log.append(session, act, f"drafting:clause:{kind.value}", clause.id, {"digest": clause.digest})
 
 
-def _no_reason(where: str, reason: str) -> list[FieldError]:
+def _check_reason(where: str, reason: str) -> list[FieldError]:
     if 0 < len(reason.strip()) <= MAX_REASON:
         return []
     message: LazyMessage = msg("Say why, in at most %(most)s characters.", most=MAX_REASON)
@@ -199,7 +201,7 @@ def _no_reason(where: str, reason: str) -> list[FieldError]:
 # --- Helpers ---
 
 
-def _entries(session: Session) -> tuple[Entry, ...]:
+def _load_entries(session: Session) -> tuple[ClauseEntry, ...]:
     newest = (
         sa.select(ClauseVersion.clause_id, sa.func.max(ClauseVersion.number).label("number"))
         .group_by(ClauseVersion.clause_id)
@@ -209,67 +211,73 @@ def _entries(session: Session) -> tuple[Entry, ...]:
         newest,
         sa.and_(ClauseVersion.clause_id == newest.c.clause_id, ClauseVersion.number == newest.c.number),
     )
-    latest = _standing(_decisions(session))
-    shipped = {clause.id: _released(clause, latest) for clause in library()}
-    entries_by_id = {clause.id: Entry(clause, None, own=False) for clause in shipped.values()}
+    latest = _index_latest_decisions(_load_decisions(session))
+    shipped = {clause.id: _with_release(clause, latest) for clause in load_builtin_clauses()}
+    entries_by_id = {clause.id: ClauseEntry(clause, None, own=False) for clause in shipped.values()}
     for row in session.scalars(query):
-        entries_by_id[row.clause_id] = _entry(
-            _released(custom_clauses.from_json(row.clause), latest), shipped.get(row.clause_id)
+        entries_by_id[row.clause_id] = _build_custom_entry(
+            _with_release(custom_clauses.clause_from_json(row.clause), latest), shipped.get(row.clause_id)
         )
     return tuple(entries_by_id[clause_id] for clause_id in sorted(entries_by_id))
 
 
-def _entry(own: Clause, shipped: Clause | None) -> Entry:
+def _build_custom_entry(own: Clause, shipped: Clause | None) -> ClauseEntry:
     """Build the entry for a custom clause, which may override the built-in clause *shipped*."""
-    if own.state is State.released:
-        return Entry(own, None, own=True)
-    return Entry(shipped or replace(own, optional=True), own, own=True)
+    if own.state is ClauseStatus.released:
+        return ClauseEntry(own, None, own=True)
+    return ClauseEntry(shipped or replace(own, optional=True), own, own=True)
 
 
-def _history(session: Session, clause_id: str) -> History:
-    decisions = _decisions(session, clause_id)
-    latest = _standing(decisions)
+def _load_history(session: Session, clause_id: str) -> ClauseHistory:
+    decisions = _load_decisions(session, clause_id)
+    latest = _index_latest_decisions(decisions)
     rows = session.scalars(
         sa.select(ClauseVersion)
         .where(ClauseVersion.clause_id == clause_id)
         .order_by(ClauseVersion.number.desc())
     )
     versions = [
-        Version(
+        ClauseVersionView(
             row.number,
-            _released(custom_clauses.from_json(row.clause), latest),
+            _with_release(custom_clauses.clause_from_json(row.clause), latest),
             row.note,
             row.written_at,
             row.written_by_name,
         )
         for row in rows
     ]
-    shipped = next((_released(clause, latest) for clause in library() if clause.id == clause_id), None)
+    shipped = next(
+        (_with_release(clause, latest) for clause in load_builtin_clauses() if clause.id == clause_id), None
+    )
     if shipped is not None:
-        versions.append(Version(0, shipped, "", None, ""))
+        versions.append(ClauseVersionView(0, shipped, "", None, ""))
     if not versions:
         raise NotFound
     newest = versions[0]
-    entry = _entry(newest.clause, shipped) if newest.number else Entry(newest.clause, None, own=False)
+    entry = (
+        _build_custom_entry(newest.clause, shipped)
+        if newest.number
+        else ClauseEntry(newest.clause, None, own=False)
+    )
     history_items = [
-        _decision(row) for row in sorted(decisions, key=lambda row: row.decided_at, reverse=True)
+        _to_decision(row) for row in sorted(decisions, key=lambda row: row.decided_at, reverse=True)
     ]
-    return History(entry, tuple(versions), tuple(history_items))
+    return ClauseHistory(entry, tuple(versions), tuple(history_items))
 
 
-def _decisions(session: Session, clause_id: str | None = None) -> list[ClauseRelease]:
+def _load_decisions(session: Session, clause_id: str | None = None) -> list[ClauseRelease]:
     query = sa.select(ClauseRelease).order_by(ClauseRelease.number)
     return list(
         session.scalars(query if clause_id is None else query.where(ClauseRelease.clause_id == clause_id))
     )
 
 
-def _standing(decisions: Iterable[ClauseRelease]) -> Mapping[tuple[str, str], ClauseRelease]:
+def _index_latest_decisions(decisions: Iterable[ClauseRelease]) -> Mapping[tuple[str, str], ClauseRelease]:
     """Map (clause id, digest) to its latest decision. *decisions* must be sorted oldest first."""
     return {(decision.clause_id, decision.digest): decision for decision in decisions}
 
 
-def _released(clause: Clause, latest: Mapping[tuple[str, str], ClauseRelease]) -> Clause:
+def _with_release(clause: Clause, latest: Mapping[tuple[str, str], ClauseRelease]) -> Clause:
     """Return *clause* with the details of the current release of its exact wording, if any."""
     decision = latest.get((clause.id, clause.digest))
     if decision is None or decision.kind is ReleaseKind.withdrawn:
@@ -277,5 +285,5 @@ def _released(clause: Clause, latest: Mapping[tuple[str, str], ClauseRelease]) -
     return replace(clause, released_by=decision.decided_by_name, released_on=decision.decided_at.date())
 
 
-def _decision(row: ClauseRelease) -> Decision:
-    return Decision(row.digest, row.kind, row.reason, row.decided_at, row.decided_by_name)
+def _to_decision(row: ClauseRelease) -> ClauseDecision:
+    return ClauseDecision(row.digest, row.kind, row.reason, row.decided_at, row.decided_by_name)

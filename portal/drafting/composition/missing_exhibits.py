@@ -6,20 +6,22 @@ from sqlalchemy.orm import Session
 
 from portal.core.actor import Actor
 from portal.drafting import service
-from portal.drafting.composition.brief import from_json
+from portal.drafting.composition.brief import brief_from_json
 from portal.evidence import service as evidence
 
 
-def described(session: Session, act: Actor, campaign_id: str) -> tuple[evidence.Described, ...]:
+def list_missing_exhibits(
+    session: Session, act: Actor, campaign_id: str
+) -> tuple[evidence.ExpectedExhibit, ...]:
     """Return the missing exhibits of the newest letter that is not abandoned, matched by exhibit number."""
-    all_letters = service.letters_of(session, act, campaign_id=campaign_id)
+    all_letters = service.list_letters(session, act, campaign_id=campaign_id)
     letters = [letter for letter in all_letters if letter.abandoned_at is None]
     if not letters:
         return ()
-    existing = {exhibit.number for exhibit in evidence.exhibits(session, campaign_id)}
+    existing = {exhibit.number for exhibit in evidence.load_exhibits(session, campaign_id)}
     newest = max(letters, key=lambda letter: letter.number)
     return tuple(
-        evidence.Described(
+        evidence.ExpectedExhibit(
             number=exhibit.number,
             title=exhibit.title,
             captured_at=exhibit.captured_at,
@@ -29,6 +31,6 @@ def described(session: Session, act: Actor, campaign_id: str) -> tuple[evidence.
             product=exhibit.version,
             sha256=exhibit.sha256,
         )
-        for exhibit in from_json(newest.brief).exhibits
+        for exhibit in brief_from_json(newest.brief).exhibits
         if exhibit.number not in existing
     )

@@ -20,40 +20,40 @@ from portal.core.ids import new_id
 from portal.core.permissions import Permission
 from portal.core.state_machine import transition
 from portal.drafting import service
-from portal.drafting.discussion.passages import Passages, passage
+from portal.drafting.discussion.passages import PassageTracker, get_passage
 from portal.drafting.discussion.policy import (
-    Author,
-    Rules,
-    authors,
-    common,
-    held_of,
-    hold,
-    lock,
-    reads_all,
-    rules,
-    share,
-    tell,
-    visible,
-    words,
+    ContributionAuthor,
+    DiscussionRules,
+    build_common_columns,
+    can_read_all,
+    clean_comment_text,
+    get_discussion_rules,
+    list_visible_contributions,
+    load_authors,
+    load_uncleared_holds,
+    lock_contribution,
+    moderate_contribution,
+    notify_author,
+    screen_contribution,
 )
-from portal.drafting.models import THREAD, Comment, ThreadState
+from portal.drafting.models import THREAD_TRANSITIONS, Comment, ThreadState
 from portal.drafting.service import LetterView
 from portal.drafting.text import markup
-from portal.drafting.text.alignment import Place
-from portal.drafting.visibility import Audience, Sharing
+from portal.drafting.text.alignment import PassageLocation
+from portal.drafting.visibility import Audience, SharingState
 
 __all__ = [
     "Audience",
     "CommentView",
     "ThreadView",
-    "answer",
-    "answered",
-    "comment",
-    "moderate",
-    "reopen",
-    "resolve",
-    "threads",
-    "withdraw",
+    "add_comment",
+    "count_answered_threads",
+    "list_threads",
+    "moderate_comment",
+    "reopen_thread",
+    "reply_to_comment",
+    "resolve_thread",
+    "withdraw_comment",
 ]
 
 
@@ -68,11 +68,11 @@ class CommentView:
 
     id: str
     answers: str | None
-    author: Author
+    author: ContributionAuthor
     written_at: datetime
     text: str
     audience: Audience
-    sharing: Sharing
+    sharing: SharingState
     sharing_reason: str
     is_held: bool
     held_reason: str
@@ -91,7 +91,7 @@ class ThreadView:
 
     id: str
     language: str
-    place: Place | None
+    place: PassageLocation | None
     heading: str
     passage: str
     quote: str
@@ -113,18 +113,22 @@ class ThreadView:
     @property
     def is_waiting(self) -> bool:
         """Whether any comment awaits moderation."""
-        return any(item.sharing is Sharing.waiting and item.withdrawn_at is None for item in self.comments)
+        return any(
+            item.sharing is SharingState.waiting and item.withdrawn_at is None for item in self.comments
+        )
 
     @property
     def to_answer(self) -> str:
         """The id of the comment to reply to: the last one that is not an internal staff note."""
         addressed = [
-            item for item in self.comments if not (item.author.is_staff and item.sharing is Sharing.staff)
+            item
+            for item in self.comments
+            if not (item.author.is_staff and item.sharing is SharingState.staff)
         ]
         return (addressed or self.comments)[-1].id
 
     @property
-    def authors(self) -> tuple[Author, ...]:
+    def authors(self) -> tuple[ContributionAuthor, ...]:
         """The author of each comment."""
         return tuple(item.author for item in self.comments)
 
@@ -132,13 +136,13 @@ class ThreadView:
 # --- Writing ---
 
 
-def comment(
+def add_comment(
     session: Session,
     act: Actor,
     *,
     revision_id: str,
     language: str,
-    place: Place,
+    place: PassageLocation,
     quote: str,
     text: str,
     audience: Audience,
@@ -150,44 +154,50 @@ def comment(
     quote. Raises `ValidationError`, or `NotFound` if the passage or parent does not exist.
     """
     require_permission(act, Permission.comment_write)
-    revision = service.revision(session, act, revision_id=revision_id)
-    letter = service.letter_of(session, revision.letter_id)
-    service.require_alive(letter)
-    settings = rules(session, act, campaign_id=letter.campaign_id)
-    parent = _answered(session, act, letter, settings, answers)
+    revision = service.get_revision(session, act, revision_id=revision_id)
+    letter = service.load_letter(session, revision.letter_id)
+    service.require_not_abandoned(letter)
+    settings = get_discussion_rules(session, act, campaign_id=letter.campaign_id)
+    parent = _get_parent(session, act, letter, settings, answers)
     if parent is not None:
-        revision = service.revision_of(session, parent.revision_id)
+        revision = service.load_revision(session, parent.revision_id)
         language, place, quote = parent.language, (parent.section_id, parent.block_id), parent.quote
-    _check_quote(quote, passage(revision.document, language, place).source)
+    _check_quote(quote, get_passage(revision.document, language, place).source)
     row = Comment(
         id=new_id(),
         answers=answers,
         quote=quote,
-        text=words(text, "text"),
+        text=clean_comment_text(text, "text"),
         state=ThreadState.open,
         settled_by_name="",
-        **common(act, revision=revision, language=language, place=place, audience=audience, how=settings),
+        **build_common_columns(
+            act, revision=revision, language=language, place=place, audience=audience, how=settings
+        ),
     )
     session.add(row)
     session.flush()
     payload = {"letter": letter.id, "text": digest_bytes(row.text.encode()), "audience": audience.value}
     log.append(session, act, "drafting:comment:written", row.id, payload)
-    hold(session, act, row, letter=letter, text=row.text, language=act.language)
-    held = held_of(session, [row.id])
+    screen_contribution(session, act, row, letter=letter, text=row.text, language=act.language)
+    held = load_uncleared_holds(session, [row.id])
     if parent is not None:
-        _reopen(session, act, parent)
-        if row.sharing is Sharing.shared and act.is_staff and not held:
-            tell(session, act, parent, template="drafting/answered", about=row.id, letter=letter, context={})
-    return _comment(act, row, authors(session, act, [row], settings)[row.id], held)
+        _reopen_on_reply(session, act, parent)
+        if row.sharing is SharingState.shared and act.is_staff and not held:
+            notify_author(
+                session, act, parent, template="drafting/answered", about=row.id, letter=letter, context={}
+            )
+    return _to_comment_view(act, row, load_authors(session, act, [row], settings)[row.id], held)
 
 
-def answer(session: Session, act: Actor, *, comment_id: str, text: str, audience: Audience) -> CommentView:
+def reply_to_comment(
+    session: Session, act: Actor, *, comment_id: str, text: str, audience: Audience
+) -> CommentView:
     """Reply to a comment. Other members can read the reply only if they can read that comment."""
     require_permission(act, Permission.comment_write)
     parent = session.get(Comment, comment_id)
     if parent is None:
         raise NotFound
-    return comment(
+    return add_comment(
         session,
         act,
         revision_id=parent.revision_id,
@@ -200,13 +210,20 @@ def answer(session: Session, act: Actor, *, comment_id: str, text: str, audience
     )
 
 
-def _answered(
-    session: Session, act: Actor, letter: LetterView, how: Rules, answers: str | None
+def _get_parent(
+    session: Session, act: Actor, letter: LetterView, how: DiscussionRules, answers: str | None
 ) -> Comment | None:
     """Return the parent comment, if any. Raises `NotFound` unless the actor may read it."""
     if answers is None:
         return None
-    parent = next((row for row in visible(session, act, Comment, letter, how)[0] if row.id == answers), None)
+    parent = next(
+        (
+            row
+            for row in list_visible_contributions(session, act, Comment, letter, how)[0]
+            if row.id == answers
+        ),
+        None,
+    )
     if parent is None:
         raise NotFound
     return parent
@@ -214,14 +231,14 @@ def _answered(
 
 def _check_quote(quote: str, source: str) -> None:
     """Raise `ValidationError` unless *quote* occurs in the passage's source or displayed text."""
-    if quote not in source and not any(quote in span.text for span in markup.spans(source)):
+    if quote not in source and not any(quote in span.text for span in markup.parse_spans(source)):
         raise ValidationError([FieldError("quote", msg("These words do not stand in the passage."))])
 
 
-def withdraw(session: Session, act: Actor, *, comment_id: str) -> None:
+def withdraw_comment(session: Session, act: Actor, *, comment_id: str) -> None:
     """Withdraw one of the actor's member's comments, leaving a placeholder. Idempotent."""
     require_permission(act, Permission.comment_write)
-    row, _letter = lock(session, act, Comment, comment_id)
+    row, _letter = lock_contribution(session, act, Comment, comment_id)
     if row.member_id != act.member_id:
         raise NotFound
     if row.withdrawn_at is None:
@@ -232,51 +249,51 @@ def withdraw(session: Session, act: Actor, *, comment_id: str) -> None:
 # --- Moderation and thread state ---
 
 
-def moderate(session: Session, act: Actor, *, comment_id: str, let: bool, reason: str = "") -> None:
+def moderate_comment(session: Session, act: Actor, *, comment_id: str, let: bool, reason: str = "") -> None:
     """Share a comment with the participants, or withhold it with a *reason*.
 
     Raises `Conflict` if the comment was addressed only to the secretariat.
     """
     require_permission(act, Permission.comment_moderate)
-    row, letter = lock(session, act, Comment, comment_id)
-    share(session, act, row, letter=letter, let=let, reason=reason)
+    row, letter = lock_contribution(session, act, Comment, comment_id)
+    moderate_contribution(session, act, row, letter=letter, let=let, reason=reason)
 
 
-def resolve(session: Session, act: Actor, *, comment_id: str) -> None:
+def resolve_thread(session: Session, act: Actor, *, comment_id: str) -> None:
     """Resolve the thread that contains the comment."""
-    _settle(session, act, comment_id, ThreadState.resolved)
+    _set_thread_state(session, act, comment_id, ThreadState.resolved)
 
 
-def reopen(session: Session, act: Actor, *, comment_id: str) -> None:
+def reopen_thread(session: Session, act: Actor, *, comment_id: str) -> None:
     """Reopen the thread that contains the comment."""
-    _settle(session, act, comment_id, ThreadState.open)
+    _set_thread_state(session, act, comment_id, ThreadState.open)
 
 
-def _settle(session: Session, act: Actor, comment_id: str, state: ThreadState) -> None:
+def _set_thread_state(session: Session, act: Actor, comment_id: str, state: ThreadState) -> None:
     """Set a thread's state. Staff may change any thread, and a member only those that it started."""
     require_permission(act, Permission.comment_write)
-    row, _letter = lock(session, act, Comment, comment_id)
-    row = _first(session, row)
+    row, _letter = lock_contribution(session, act, Comment, comment_id)
+    row = _get_root_comment(session, row)
     if not act.is_staff and row.member_id != act.member_id:
         raise NotFound
-    _move(session, act, row, state)
+    _transition_thread(session, act, row, state)
 
 
-def _reopen(session: Session, act: Actor, parent: Comment) -> None:
+def _reopen_on_reply(session: Session, act: Actor, parent: Comment) -> None:
     """Reopen a resolved thread when a member replies, so that the reply is not overlooked."""
-    first = _first(session, parent)
+    first = _get_root_comment(session, parent)
     if first.state is ThreadState.resolved and not act.is_staff:
-        _move(session, act, first, ThreadState.open)
+        _transition_thread(session, act, first, ThreadState.open)
 
 
-def _move(session: Session, act: Actor, row: Comment, state: ThreadState) -> None:
-    row.state = transition(THREAD, row.state, state, msg("The comment"))
+def _transition_thread(session: Session, act: Actor, row: Comment, state: ThreadState) -> None:
+    row.state = transition(THREAD_TRANSITIONS, row.state, state, msg("The comment"))
     row.settled_at, row.settled_by_name = act.at, act.person_name
     verb = "resolved" if state is ThreadState.resolved else "reopened"
     log.append(session, act, f"drafting:comment:{verb}", row.id, {})
 
 
-def _first(session: Session, row: Comment) -> Comment:
+def _get_root_comment(session: Session, row: Comment) -> Comment:
     """Return the first comment of the thread."""
     while row.answers is not None:
         row = session.get_one(Comment, row.answers)
@@ -286,40 +303,40 @@ def _first(session: Session, row: Comment) -> Comment:
 # --- Queries ---
 
 
-def threads(session: Session, act: Actor, *, revision_id: str) -> tuple[ThreadView, ...]:
+def list_threads(session: Session, act: Actor, *, revision_id: str) -> tuple[ThreadView, ...]:
     """Return the threads on this and earlier revisions that the actor may read, oldest first."""
     require_permission(act, Permission.comment_read)
-    revision = service.revision(session, act, revision_id=revision_id)
-    letter = service.letter_of(session, revision.letter_id)
-    settings = rules(session, act, campaign_id=letter.campaign_id)
-    rows, held = visible(session, act, Comment, letter, settings)
-    authors_by_id = authors(session, act, rows, settings)
-    passages = Passages(session, letter, revision)
+    revision = service.get_revision(session, act, revision_id=revision_id)
+    letter = service.load_letter(session, revision.letter_id)
+    settings = get_discussion_rules(session, act, campaign_id=letter.campaign_id)
+    rows, held = list_visible_contributions(session, act, Comment, letter, settings)
+    authors_by_id = load_authors(session, act, rows, settings)
+    passages = PassageTracker(session, letter, revision)
     rows_by_thread: dict[str, list[Comment]] = defaultdict(list)
     for row in rows:
-        rows_by_thread[_first(session, row).id].append(row)
+        rows_by_thread[_get_root_comment(session, row).id].append(row)
     return tuple(
-        _thread(
+        _to_thread_view(
             session,
             passages,
             thread_rows[0],
-            tuple(_comment(act, row, authors_by_id[row.id], held) for row in thread_rows),
+            tuple(_to_comment_view(act, row, authors_by_id[row.id], held) for row in thread_rows),
         )
         for thread_rows in rows_by_thread.values()
         if passages.has(thread_rows[0])
     )
 
 
-def answered(session: Session, act: Actor, *, letter_id: str) -> int:
+def count_answered_threads(session: Session, act: Actor, *, letter_id: str) -> int:
     """Count the open threads of the actor's member whose last comment is a staff reply."""
     require_permission(act, Permission.comment_read)
-    letter = service.letter(session, act, letter_id=letter_id)
-    if not _has_open(session, letter_id, act.member_id):
+    letter = service.get_letter(session, act, letter_id=letter_id)
+    if not _select_open_comment(session, letter_id, act.member_id):
         return 0
-    settings = rules(session, act, campaign_id=letter.campaign_id)
+    settings = get_discussion_rules(session, act, campaign_id=letter.campaign_id)
     last: dict[str, Comment] = {}
-    for row in visible(session, act, Comment, letter, settings)[0]:
-        last[_first(session, row).id] = row
+    for row in list_visible_contributions(session, act, Comment, letter, settings)[0]:
+        last[_get_root_comment(session, row).id] = row
     firsts = {key: session.get_one(Comment, key) for key in last}
     return sum(
         last[key].member_id is None and first.member_id == act.member_id and first.state is ThreadState.open
@@ -327,14 +344,14 @@ def answered(session: Session, act: Actor, *, letter_id: str) -> int:
     )
 
 
-@db.prepared
-def _has_open(letter_id: str, member_id: str | None) -> sa.Executable:
+@db.prepared_query
+def _select_open_comment(letter_id: str, member_id: str | None) -> sa.Executable:
     conditions = Comment.letter_id == letter_id, Comment.member_id.is_not_distinct_from(member_id)
     return sa.select(Comment.id).where(*conditions, Comment.state == ThreadState.open).limit(1)
 
 
-def _thread(
-    session: Session, passages: Passages, row: Comment, comments: tuple[CommentView, ...]
+def _to_thread_view(
+    session: Session, passages: PassageTracker, row: Comment, comments: tuple[CommentView, ...]
 ) -> ThreadView:
     original = passages.then(row)
     return ThreadView(
@@ -346,13 +363,15 @@ def _thread(
         quote=row.quote,
         revision_id=row.revision_id,
         revision_number=passages.numbers[row.revision_id],
-        is_resolved=_first(session, row).state is ThreadState.resolved,
+        is_resolved=_get_root_comment(session, row).state is ThreadState.resolved,
         comments=comments,
     )
 
 
-def _comment(act: Actor, row: Comment, author: Author, held: Mapping[str, str]) -> CommentView:
-    is_privileged = reads_all(act) or author.is_mine
+def _to_comment_view(
+    act: Actor, row: Comment, author: ContributionAuthor, held: Mapping[str, str]
+) -> CommentView:
+    is_privileged = can_read_all(act) or author.is_mine
     return CommentView(
         id=row.id,
         answers=row.answers,

@@ -10,37 +10,37 @@ from portal.core.errors import NotFound
 from portal.drafting import service
 from portal.drafting.models import Comment, Proposal
 from portal.drafting.service import LetterView, RevisionView
-from portal.drafting.text.alignment import Place, followed
+from portal.drafting.text.alignment import PassageLocation, track_passage
 from portal.drafting.text.document import Document
-from portal.drafting.text.edits import source_at
+from portal.drafting.text.edits import get_passage_source
 from portal.drafting.text.plain_text import ParsedText
 
 
 @dataclass(frozen=True)
-class Passage:
+class PassageText:
     """A passage's source and the heading of its section, which is empty for the subject."""
 
     heading: str
     source: str
 
 
-def text_of(document: Document, language: str) -> ParsedText:
+def get_language_text(document: Document, language: str) -> ParsedText:
     """Return one language of a document, or raise `NotFound`."""
     if language not in document.languages:
         raise NotFound
     return ParsedText(document.subject[language], document.sections[language])
 
 
-def passage(document: Document, language: str, place: Place) -> Passage:
+def get_passage(document: Document, language: str, place: PassageLocation) -> PassageText:
     """Return the passage at *place*, or raise `NotFound`."""
-    text = text_of(document, language)
-    source = source_at(text, place)
+    text = get_language_text(document, language)
+    source = get_passage_source(text, place)
     if source is None:
         raise NotFound
-    return Passage(source_at(text, (place[0], "")) or "" if place[0] else "", source)
+    return PassageText(get_passage_source(text, (place[0], "")) or "" if place[0] else "", source)
 
 
-class Passages:
+class PassageTracker:
     """A cache that locates a letter's comments and proposals in one of its revisions."""
 
     def __init__(self, session: Session, letter: LetterView, revision: RevisionView) -> None:
@@ -50,31 +50,31 @@ class Passages:
             summary.id for summary in reversed(letter.revisions) if summary.number <= revision.number
         ]
         self._documents = {revision.id: revision.document}
-        self._now: dict[tuple[str, str, Place], Place | None] = {}
+        self._now: dict[tuple[str, str, PassageLocation], PassageLocation | None] = {}
 
     def has(self, row: Comment | Proposal) -> bool:
         """Return True if *row* refers to this revision or an earlier one."""
         return row.revision_id in self._ids
 
-    def then(self, row: Comment | Proposal) -> Passage:
+    def then(self, row: Comment | Proposal) -> PassageText:
         """Return the passage as it was in the revision that *row* refers to."""
-        return passage(self._document(row.revision_id), row.language, (row.section_id, row.block_id))
+        return get_passage(self._document(row.revision_id), row.language, (row.section_id, row.block_id))
 
     def text(self, row: Comment | Proposal) -> ParsedText:
         """Return the full text that *row* refers to, in its language."""
-        return text_of(self._document(row.revision_id), row.language)
+        return get_language_text(self._document(row.revision_id), row.language)
 
-    def now(self, row: Comment | Proposal) -> Place | None:
+    def now(self, row: Comment | Proposal) -> PassageLocation | None:
         """Return the passage's location in this revision, or None if it was deleted."""
         place = (row.section_id, row.block_id)
         key = (row.revision_id, row.language, place)
         if key not in self._now:
             between = self._ids[self._ids.index(row.revision_id) :]
             texts = [self._document(revision_id).sections[row.language] for revision_id in between]
-            self._now[key] = followed(place, texts)
+            self._now[key] = track_passage(place, texts)
         return self._now[key]
 
     def _document(self, revision_id: str) -> Document:
         if revision_id not in self._documents:
-            self._documents[revision_id] = service.revision_of(self._session, revision_id).document
+            self._documents[revision_id] = service.load_revision(self._session, revision_id).document
         return self._documents[revision_id]

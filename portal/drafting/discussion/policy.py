@@ -23,7 +23,7 @@ from portal.drafting import service
 from portal.drafting.antitrust import holds
 from portal.drafting.models import (
     Comment,
-    Discussion,
+    DiscussionSettings,
     Proposal,
     ProposalState,
     ThreadState,
@@ -31,28 +31,36 @@ from portal.drafting.models import (
     WordingHold,
 )
 from portal.drafting.service import LetterView, RevisionView
-from portal.drafting.text.alignment import Place
-from portal.drafting.text.document import unprintable
-from portal.drafting.visibility import SHARING, Audience, SharedWhen, Sharing, Written, at_first, readable
+from portal.drafting.text.alignment import PassageLocation
+from portal.drafting.text.document import find_unprintable
+from portal.drafting.visibility import (
+    SHARING_TRANSITIONS,
+    Audience,
+    ContributionVisibility,
+    SharingMode,
+    SharingState,
+    filter_readable_ids,
+    get_initial_sharing,
+)
 from portal.members import service as members
 from portal.notifications import outbox
 
-MAX_WORDS = 4_000
+MAX_COMMENT_LENGTH = 4_000
 """Maximum length of a comment or reason, in characters."""
 
 Row = TypeVar("Row", Comment, Proposal)
 
 
 @dataclass(frozen=True)
-class Rules:
+class DiscussionRules:
     """A campaign's discussion settings. If ``named``, participants see which member wrote what."""
 
-    shared: SharedWhen = SharedWhen.nobody
+    shared: SharingMode = SharingMode.nobody
     named: bool = False
 
 
 @dataclass(frozen=True)
-class Author:
+class ContributionAuthor:
     """The author of a comment or proposal, limited to what the reader may know.
 
     ``member`` holds the member's names by language, or None if the author is the association or is not
@@ -69,42 +77,46 @@ class Author:
 # --- Campaign settings ---
 
 
-def rules(session: Session, act: Actor, *, campaign_id: str) -> Rules:
+def get_discussion_rules(session: Session, act: Actor, *, campaign_id: str) -> DiscussionRules:
     """Return the campaign's discussion settings."""
     require_permission(act, Permission.comment_read)
-    campaigns.get(session, act, campaign_id)
-    row = db.row(session, Discussion, campaign_id)
-    return Rules() if row is None else Rules(row.shared, row.named)
+    campaigns.get_campaign(session, act, campaign_id)
+    row = db.get_row(session, DiscussionSettings, campaign_id)
+    return DiscussionRules() if row is None else DiscussionRules(row.shared, row.named)
 
 
-def set_rules(session: Session, act: Actor, *, campaign_id: str, shared: SharedWhen, named: bool) -> Rules:
+def set_discussion_rules(
+    session: Session, act: Actor, *, campaign_id: str, shared: SharingMode, named: bool
+) -> DiscussionRules:
     """Change who can read members' contributions. This applies immediately, also to existing ones."""
     require_permission(act, Permission.comment_moderate)
     campaigns.lock_campaign(session, campaign_id)
-    row = session.get(Discussion, campaign_id)
+    row = session.get(DiscussionSettings, campaign_id)
     if row is None:
-        session.add(Discussion(campaign_id=campaign_id, shared=shared, named=named))
+        session.add(DiscussionSettings(campaign_id=campaign_id, shared=shared, named=named))
     else:
         row.shared, row.named = shared, named
     session.flush()
     payload = {"shared": shared.value, "named": named}
     log.append(session, act, "drafting:discussion:set", campaign_id, payload)
-    return Rules(shared, named)
+    return DiscussionRules(shared, named)
 
 
 # --- Writing ---
 
 
-def words(text: str, field: str, *, may_be_empty: bool = False) -> str:
+def clean_comment_text(text: str, field: str, *, may_be_empty: bool = False) -> str:
     """Strip *text*, normalize its line endings and validate it. Raises `ValidationError` for *field*."""
     text = text.replace("\r\n", "\n").replace("\r", "\n").strip()
-    code_point = unprintable(text.replace("\n", " ").replace("\t", " "))
+    code_point = find_unprintable(text.replace("\n", " ").replace("\t", " "))
     sentence = None
     if not text and not may_be_empty:
         sentence = msg("It is empty.")
-    elif len(text) > MAX_WORDS:
+    elif len(text) > MAX_COMMENT_LENGTH:
         sentence = msg(
-            "It has %(have)s characters; at most %(most)s are possible.", have=len(text), most=MAX_WORDS
+            "It has %(have)s characters; at most %(most)s are possible.",
+            have=len(text),
+            most=MAX_COMMENT_LENGTH,
         )
     elif code_point is not None:
         sentence = msg("It has an invisible or control character (%(code)s); remove it.", code=code_point)
@@ -113,8 +125,14 @@ def words(text: str, field: str, *, may_be_empty: bool = False) -> str:
     return text
 
 
-def common(
-    act: Actor, *, revision: RevisionView, language: str, place: Place, audience: Audience, how: Rules
+def build_common_columns(
+    act: Actor,
+    *,
+    revision: RevisionView,
+    language: str,
+    place: PassageLocation,
+    audience: Audience,
+    how: DiscussionRules,
 ) -> dict[str, Any]:
     """Return the column values common to a new comment and a new proposal.
 
@@ -131,7 +149,7 @@ def common(
         "written_by_name": act.person_name,
         "written_at": act.at,
         "audience": audience,
-        "sharing": at_first(audience, how.shared, by_staff=act.is_staff),
+        "sharing": get_initial_sharing(audience, how.shared, by_staff=act.is_staff),
         "sharing_reason": "",
     }
 
@@ -139,7 +157,7 @@ def common(
 # --- Access and moderation ---
 
 
-def reads_all(act: Actor) -> bool:
+def can_read_all(act: Actor) -> bool:
     """Return True for the secretariat and the auditor, who can read every contribution.
 
     Officers are mostly executives of members, and so competitors of the authors. They have the same access as
@@ -148,8 +166,8 @@ def reads_all(act: Actor) -> bool:
     return act.is_staff and (act.may(Permission.comment_moderate) or Role.auditor in act.roles)
 
 
-def visible(
-    session: Session, act: Actor, model: type[Row], letter: LetterView, how: Rules
+def list_visible_contributions(
+    session: Session, act: Actor, model: type[Row], letter: LetterView, how: DiscussionRules
 ) -> tuple[tuple[Row, ...], dict[str, str]]:
     """Return the letter's comments or proposals that the actor may read, oldest first, and the holds.
 
@@ -157,25 +175,27 @@ def visible(
     function.
     """
     rows = tuple(session.scalars(sa.select(model).where(model.letter_id == letter.id).order_by(model.id)))
-    held = held_of(session, [row.id for row in rows])
-    if reads_all(act):
+    held = load_uncleared_holds(session, [row.id for row in rows])
+    if can_read_all(act):
         return rows, held
     written = [
-        Written(row.id, getattr(row, "answers", None), row.member_id, row.sharing, row.id in held)
+        ContributionVisibility(
+            row.id, getattr(row, "answers", None), row.member_id, row.sharing, row.id in held
+        )
         for row in rows
     ]
-    readable_ids = readable(written, act.member_id or "", how.shared)
+    readable_ids = filter_readable_ids(written, act.member_id or "", how.shared)
     return tuple(row for row in rows if row.id in readable_ids), held
 
 
-def to_do(session: Session, act: Actor, *, letter_id: str) -> int:
+def count_open_contributions(session: Session, act: Actor, *, letter_id: str) -> int:
     """Return the number of members' open threads plus open proposals. Requires moderation permission."""
     require_permission(act, Permission.comment_moderate)
-    return sum(_open(session, letter_id)[0])
+    return sum(_select_open_counts(session, letter_id)[0])
 
 
-@db.prepared
-def _open(letter_id: str) -> sa.Executable:
+@db.prepared_query
+def _select_open_counts(letter_id: str) -> sa.Executable:
     comments = sa.and_(
         Comment.answers.is_(None),
         Comment.member_id.is_not(None),
@@ -192,14 +212,14 @@ def _open(letter_id: str) -> sa.Executable:
     )
 
 
-def held_of(session: Session, ids: Sequence[str]) -> dict[str, str]:
+def load_uncleared_holds(session: Session, ids: Sequence[str]) -> dict[str, str]:
     """Map the contributions that counsel has not cleared to the reason for refusal, or "" if pending."""
     condition = sa.and_(WordingHold.thing_id.in_(ids), WordingHold.kind.in_(("comment", "proposal")))
     rows = session.scalars(sa.select(WordingHold).where(condition))
     return {row.thing_id: row.reason or "" for row in rows if row.decision is not WordingDecision.cleared}
 
 
-def hold(
+def screen_contribution(
     session: Session, act: Actor, row: Comment | Proposal, *, letter: LetterView, text: str, language: str
 ) -> None:
     """Screen a contribution and hold it for counsel if flagged. Internal staff notes are exempt."""
@@ -207,51 +227,53 @@ def hold(
         return
     kind = "comment" if isinstance(row, Comment) else "proposal"
     campaign_id = letter.campaign_id
-    holds.hold(
+    holds.hold_if_flagged(
         session, act, kind=kind, thing_id=row.id, campaign_id=campaign_id, text=text, language=language
     )
 
 
-def authors(
-    session: Session, act: Actor, rows: Sequence[Comment | Proposal], how: Rules
-) -> dict[str, Author]:
+def load_authors(
+    session: Session, act: Actor, rows: Sequence[Comment | Proposal], how: DiscussionRules
+) -> dict[str, ContributionAuthor]:
     """Map the id of each of *rows* to its author, limited to what the actor may know."""
     names = members.member_names(session, {row.member_id for row in rows if row.member_id})
-    return {row.id: _author(act, row, names, how) for row in rows}
+    return {row.id: _to_author(act, row, names, how) for row in rows}
 
 
-def _author(
-    act: Actor, row: Comment | Proposal, names: Mapping[str, Mapping[str, str]], how: Rules
-) -> Author:
+def _to_author(
+    act: Actor, row: Comment | Proposal, names: Mapping[str, Mapping[str, str]], how: DiscussionRules
+) -> ContributionAuthor:
     is_mine = row.member_id == act.member_id
     if row.member_id is None:
-        return Author(is_mine, True, None, None, row.written_by_name if reads_all(act) else "")
-    if not (is_mine or reads_all(act)):
+        return ContributionAuthor(is_mine, True, None, None, row.written_by_name if can_read_all(act) else "")
+    if not (is_mine or can_read_all(act)):
         # Never disclose the person, and disclose the company only if the campaign allows it.
-        return Author(False, False, None, names.get(row.member_id) if how.named else None, "")
-    return Author(is_mine, False, row.member_id, names.get(row.member_id), row.written_by_name)
+        return ContributionAuthor(False, False, None, names.get(row.member_id) if how.named else None, "")
+    return ContributionAuthor(is_mine, False, row.member_id, names.get(row.member_id), row.written_by_name)
 
 
-def share(
+def moderate_contribution(
     session: Session, act: Actor, row: Comment | Proposal, *, letter: LetterView, let: bool, reason: str
 ) -> None:
     """Share a contribution with the participants, or withhold it and notify the author of the reason."""
-    new = Sharing.shared if let else Sharing.kept
-    row.sharing = transition(SHARING, row.sharing, new, msg("What was written"))
-    row.sharing_reason = "" if let else words(reason, "reason")
+    new = SharingState.shared if let else SharingState.kept
+    row.sharing = transition(SHARING_TRANSITIONS, row.sharing, new, msg("What was written"))
+    row.sharing_reason = "" if let else clean_comment_text(reason, "reason")
     payload = {"reason": digest_bytes(row.sharing_reason.encode()) if row.sharing_reason else None}
     thing = "comment" if isinstance(row, Comment) else "proposal"
     log.append(session, act, f"drafting:{thing}:{new.value}", row.id, payload)
     if not let:
         context = {"reason": row.sharing_reason}
         about = f"{row.id}:{new_id()}"
-        tell(session, act, row, template="drafting/kept", about=about, letter=letter, context=context)
+        notify_author(
+            session, act, row, template="drafting/kept", about=about, letter=letter, context=context
+        )
 
 
 # --- Merging duplicate members ---
 
 
-def count_said(session: Session, member_id: str) -> int:
+def count_member_contributions(session: Session, member_id: str) -> int:
     """Count a member's comments and proposals, for `portal.dashboard.member_merge`."""
     return sum(
         session.scalar(sa.select(sa.func.count()).where(model.member_id == member_id)) or 0
@@ -259,7 +281,7 @@ def count_said(session: Session, member_id: str) -> int:
     )
 
 
-def move_member(session: Session, _act: Actor, *, twin_id: str, kept_id: str) -> None:
+def reassign_contributions(session: Session, _act: Actor, *, twin_id: str, kept_id: str) -> None:
     """Reassign the contributions of *twin_id* to *kept_id*, for `portal.dashboard.member_merge`."""
     for model in (Comment, Proposal):
         session.execute(sa.update(model).where(model.member_id == twin_id).values(member_id=kept_id))
@@ -268,7 +290,7 @@ def move_member(session: Session, _act: Actor, *, twin_id: str, kept_id: str) ->
 # --- Notifications ---
 
 
-def tell(
+def notify_author(
     session: Session,
     act: Actor,
     row: Comment | Proposal,
@@ -284,9 +306,9 @@ def tell(
     """
     if row.member_id is None or row.written_by == act.person_id:
         return
-    for seat in members.live_seats(session, row.member_id):
+    for seat in members.list_active_seats(session, row.member_id):
         if seat.person_id == row.written_by:
-            outbox.add(
+            outbox.enqueue_message(
                 session,
                 act,
                 key=f"{template}:{about}:{seat.id}",
@@ -297,26 +319,30 @@ def tell(
                     "member": dict(seat.member_names or {}),
                     "reader": seat.person_name,
                     "subject": dict(letter.title),
-                    "path": path_of(row.revision_id, (row.section_id, row.block_id)),
+                    "path": build_passage_path(row.revision_id, (row.section_id, row.block_id)),
                     **context,
                 },
             )
 
 
-def path_of(revision_id: str, place: Place) -> str:
+def build_passage_path(revision_id: str, place: PassageLocation) -> str:
     """Return the URL path of a passage's page, with "-" for an empty section or block id."""
     return f"/revisions/{revision_id}/passages/{place[0] or '-'}/{place[1] or '-'}"
 
 
-def lock(session: Session, act: Actor, model: type[Row], thing_id: str) -> tuple[Row, LetterView]:
+def lock_contribution(
+    session: Session, act: Actor, model: type[Row], thing_id: str
+) -> tuple[Row, LetterView]:
     """Lock and return a contribution and its letter. Raises `NotFound` unless the actor may read it."""
     row = session.get(model, thing_id)
     if row is None:
         raise NotFound
-    letter = service.letter(session, act, letter_id=row.letter_id)
-    letter = service.hold(session, letter.id)
-    row = db.lock(session, model, thing_id)
-    settings = rules(session, act, campaign_id=letter.campaign_id)
-    if all(other.id != row.id for other in visible(session, act, model, letter, settings)[0]):
+    letter = service.get_letter(session, act, letter_id=row.letter_id)
+    letter = service.lock_letter(session, letter.id)
+    row = db.lock_row(session, model, thing_id)
+    settings = get_discussion_rules(session, act, campaign_id=letter.campaign_id)
+    if all(
+        other.id != row.id for other in list_visible_contributions(session, act, model, letter, settings)[0]
+    ):
         raise NotFound
     return row, letter

@@ -14,16 +14,23 @@ from sqlalchemy.orm import Session
 from portal.core.actor import Actor, require_permission
 from portal.core.permissions import Permission
 from portal.drafting import service
-from portal.drafting.discussion.comments import ThreadView, threads
-from portal.drafting.discussion.passages import Passages
-from portal.drafting.discussion.policy import Author, authors, held_of, reads_all, rules, visible
+from portal.drafting.discussion.comments import ThreadView, list_threads
+from portal.drafting.discussion.passages import PassageTracker
+from portal.drafting.discussion.policy import (
+    ContributionAuthor,
+    can_read_all,
+    get_discussion_rules,
+    list_visible_contributions,
+    load_authors,
+    load_uncleared_holds,
+)
 from portal.drafting.models import Proposal, ProposalState
 from portal.drafting.service import LetterView, RevisionView
 from portal.drafting.text import redline
-from portal.drafting.text.alignment import Place
-from portal.drafting.text.edits import Change, ChangeKind, source_at
+from portal.drafting.text.alignment import PassageLocation
+from portal.drafting.text.edits import ChangeKind, TextChange, get_passage_source
 from portal.drafting.text.plain_text import ParsedText
-from portal.drafting.visibility import Audience, Sharing
+from portal.drafting.visibility import Audience, SharingState
 
 
 @dataclass(frozen=True)
@@ -38,11 +45,11 @@ class ProposalView:
     """
 
     id: str
-    author: Author
+    author: ContributionAuthor
     written_at: datetime
     language: str
-    change: Change
-    place: Place | None
+    change: TextChange
+    place: PassageLocation | None
     heading: str
     passage: str
     after: str
@@ -52,7 +59,7 @@ class ProposalView:
     reason: str
     source: str
     audience: Audience
-    sharing: Sharing
+    sharing: SharingState
     sharing_reason: str
     is_held: bool
     held_reason: str
@@ -62,13 +69,13 @@ class ProposalView:
     taken: str
 
     @cached_property
-    def pieces(self) -> tuple[redline.Piece, ...]:
+    def pieces(self) -> tuple[redline.DiffPiece, ...]:
         """The diff of the passage.
 
         It is computed lazily, because a Word file can create thousands of proposals and most pages only count
         them.
         """
-        return redline.diff("" if self.change.kind is ChangeKind.insert else self.passage, self.after)
+        return redline.diff_text("" if self.change.kind is ChangeKind.insert else self.passage, self.after)
 
     @property
     def is_open(self) -> bool:
@@ -78,50 +85,57 @@ class ProposalView:
     @property
     def is_waiting(self) -> bool:
         """Whether the proposal awaits moderation."""
-        return self.is_open and self.sharing is Sharing.waiting
+        return self.is_open and self.sharing is SharingState.waiting
 
     @property
-    def authors(self) -> tuple[Author, ...]:
+    def authors(self) -> tuple[ContributionAuthor, ...]:
         """The author as a tuple, to match `ThreadView.authors`."""
         return (self.author,)
 
 
-def proposals(session: Session, act: Actor, *, revision_id: str) -> tuple[ProposalView, ...]:
+def list_proposals(session: Session, act: Actor, *, revision_id: str) -> tuple[ProposalView, ...]:
     """Return the proposals on this and earlier revisions that the actor may read, oldest first."""
     require_permission(act, Permission.comment_read)
-    revision = service.revision(session, act, revision_id=revision_id)
-    letter = service.letter_of(session, revision.letter_id)
-    settings = rules(session, act, campaign_id=letter.campaign_id)
-    rows, _held = visible(session, act, Proposal, letter, settings)
-    return views(session, act, letter, revision, rows)
+    revision = service.get_revision(session, act, revision_id=revision_id)
+    letter = service.load_letter(session, revision.letter_id)
+    settings = get_discussion_rules(session, act, campaign_id=letter.campaign_id)
+    rows, _held = list_visible_contributions(session, act, Proposal, letter, settings)
+    return build_proposal_views(session, act, letter, revision, rows)
 
 
-def said_at(session: Session, act: Actor, *, revision_id: str) -> Counter[Place]:
+def count_open_by_passage(session: Session, act: Actor, *, revision_id: str) -> Counter[PassageLocation]:
     """Count the open threads and proposals that the actor may read, for each passage of a revision."""
     contributions: tuple[ThreadView | ProposalView, ...] = (
-        *threads(session, act, revision_id=revision_id),
-        *proposals(session, act, revision_id=revision_id),
+        *list_threads(session, act, revision_id=revision_id),
+        *list_proposals(session, act, revision_id=revision_id),
     )
     return Counter(item.place for item in contributions if item.is_open and item.place is not None)
 
 
-def views(
+def build_proposal_views(
     session: Session, act: Actor, letter: LetterView, revision: RevisionView, rows: Sequence[Proposal]
 ) -> tuple[ProposalView, ...]:
     """Build the actor's views of *rows* relative to *revision*. The caller checks that they are readable."""
-    settings = rules(session, act, campaign_id=letter.campaign_id)
-    authors_by_id, held = authors(session, act, rows, settings), held_of(session, [row.id for row in rows])
-    passages = Passages(session, letter, revision)
-    return tuple(_view(act, row, passages, authors_by_id[row.id], held) for row in rows if passages.has(row))
+    settings = get_discussion_rules(session, act, campaign_id=letter.campaign_id)
+    authors_by_id, held = (
+        load_authors(session, act, rows, settings),
+        load_uncleared_holds(session, [row.id for row in rows]),
+    )
+    passages = PassageTracker(session, letter, revision)
+    return tuple(
+        _to_proposal_view(act, row, passages, authors_by_id[row.id], held)
+        for row in rows
+        if passages.has(row)
+    )
 
 
-def _view(
-    act: Actor, row: Proposal, passages: Passages, author: Author, held: Mapping[str, str]
+def _to_proposal_view(
+    act: Actor, row: Proposal, passages: PassageTracker, author: ContributionAuthor, held: Mapping[str, str]
 ) -> ProposalView:
-    change, original = change_of(row.change), passages.then(row)
+    change, original = change_from_json(row.change), passages.then(row)
     text = passages.text(row)
-    after = after_change(text, change)
-    is_privileged = reads_all(act) or author.is_mine
+    after = get_source_after_change(text, change)
+    is_privileged = can_read_all(act) or author.is_mine
     return ProposalView(
         id=row.id,
         author=author,
@@ -132,7 +146,7 @@ def _view(
         heading=original.heading,
         passage=original.source,
         after=after,
-        behind="" if change.behind is None else source_at(text, change.behind) or "",
+        behind="" if change.behind is None else get_passage_source(text, change.behind) or "",
         revision_id=row.revision_id,
         revision_number=passages.numbers[row.revision_id],
         reason=row.reason,
@@ -146,19 +160,19 @@ def _view(
         decided_at=row.decided_at,
         answer=row.answer if is_privileged else "",
         # The working copy is confidential to staff until it is published.
-        taken=row.taken or "" if reads_all(act) else "",
+        taken=row.taken or "" if can_read_all(act) else "",
     )
 
 
-def after_change(text: ParsedText, change: Change) -> str:
+def get_source_after_change(text: ParsedText, change: TextChange) -> str:
     """Return the passage's source after *change*: the new block for an insertion, "" for a removal."""
-    before = source_at(text, change.place) or ""
+    before = get_passage_source(text, change.place) or ""
     if change.kind is ChangeKind.reword:
         return before[: change.start] + change.text + before[change.end :]
     return {ChangeKind.insert: change.text, ChangeKind.remove: "", ChangeKind.move: before}[change.kind]
 
 
-def json_of(change: Change) -> dict[str, Any]:
+def change_to_json(change: TextChange) -> dict[str, Any]:
     """Serialize a change for storage."""
     return {
         "kind": change.kind.value,
@@ -171,10 +185,10 @@ def json_of(change: Change) -> dict[str, Any]:
     }
 
 
-def change_of(kept: Mapping[str, Any]) -> Change:
+def change_from_json(kept: Mapping[str, Any]) -> TextChange:
     """Build a change from the output of `change_to_json`."""
     (section_id, block_id), behind = kept["place"], kept["behind"]
-    return Change(
+    return TextChange(
         ChangeKind(kept["kind"]),
         (section_id, block_id),
         kept["start"],

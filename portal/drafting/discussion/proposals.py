@@ -15,22 +15,39 @@ from portal.core.ids import new_id
 from portal.core.permissions import Permission
 from portal.core.state_machine import transition
 from portal.drafting import service
-from portal.drafting.discussion.passages import text_of
-from portal.drafting.discussion.policy import common, held_of, hold, lock, rules, share, tell, words
+from portal.drafting.discussion.passages import get_language_text
+from portal.drafting.discussion.policy import (
+    build_common_columns,
+    clean_comment_text,
+    get_discussion_rules,
+    load_uncleared_holds,
+    lock_contribution,
+    moderate_contribution,
+    notify_author,
+    screen_contribution,
+)
 from portal.drafting.discussion.proposal_queries import (
     ProposalView,
-    after_change,
-    change_of,
-    json_of,
-    proposals,
-    views,
+    build_proposal_views,
+    change_from_json,
+    change_to_json,
+    get_source_after_change,
+    list_proposals,
 )
-from portal.drafting.models import PROPOSAL, Proposal, ProposalState
+from portal.drafting.models import PROPOSAL_TRANSITIONS, Proposal, ProposalState
 from portal.drafting.service import LetterView
 from portal.drafting.text import markup, plain_text
-from portal.drafting.text.alignment import followed
+from portal.drafting.text.alignment import track_passage
 from portal.drafting.text.document import DEADLINE_MARK, MAX_LINE, MAX_TEXT, check_text
-from portal.drafting.text.edits import Change, ChangeKind, Clash, applied, carried, reworded, source_at
+from portal.drafting.text.edits import (
+    ChangeKind,
+    EditConflict,
+    TextChange,
+    apply_changes,
+    get_passage_source,
+    make_rewording,
+    rebase_change,
+)
 from portal.drafting.text.plain_text import ParsedText
 from portal.drafting.visibility import Audience
 
@@ -38,14 +55,14 @@ __all__ = [
     "PassageChanged",
     "ProposalState",
     "ProposalView",
-    "accept",
-    "adapt",
-    "decline",
-    "moderate",
-    "now",
-    "proposals",
-    "propose",
-    "withdraw",
+    "accept_proposal",
+    "adapt_proposal",
+    "create_proposals",
+    "decline_proposal",
+    "get_proposal_with_passage",
+    "list_proposals",
+    "moderate_proposal",
+    "withdraw_proposal",
 ]
 
 
@@ -69,13 +86,13 @@ class PassageChanged(Conflict):
 # --- Proposing ---
 
 
-def propose(
+def create_proposals(
     session: Session,
     act: Actor,
     *,
     revision_id: str,
     language: str,
-    changes: Sequence[Change],
+    changes: Sequence[TextChange],
     reason: str,
     audience: Audience,
     source: str = "",
@@ -86,24 +103,27 @@ def propose(
     effect or produces invalid text.
     """
     require_permission(act, Permission.comment_write)
-    revision = service.revision(session, act, revision_id=revision_id)
-    letter = service.letter_of(session, revision.letter_id)
-    service.require_alive(letter)
-    service.require_own_text(letter)
-    settings = rules(session, act, campaign_id=letter.campaign_id)
-    text, reason = text_of(revision.document, language), words(reason, "reason", may_be_empty=True)
+    revision = service.get_revision(session, act, revision_id=revision_id)
+    letter = service.load_letter(session, revision.letter_id)
+    service.require_not_abandoned(letter)
+    service.require_editable_text(letter)
+    settings = get_discussion_rules(session, act, campaign_id=letter.campaign_id)
+    text, reason = (
+        get_language_text(revision.document, language),
+        clean_comment_text(reason, "reason", may_be_empty=True),
+    )
     rows = []
     for change in changes:
-        _check(text, change)
+        _validate_change(text, change)
         row = Proposal(
             id=new_id(),
-            change=json_of(change),
+            change=change_to_json(change),
             reason=reason,
             source=source,
             state=ProposalState.open,
             decided_by_name="",
             answer="",
-            **common(
+            **build_common_columns(
                 act, revision=revision, language=language, place=change.place, audience=audience, how=settings
             ),
         )
@@ -111,22 +131,22 @@ def propose(
         session.flush()
         payload = {"letter": letter.id, "change": digest_of(row.change), "audience": audience.value}
         log.append(session, act, "drafting:proposal:made", row.id, payload)
-        screened_text = f"{after_change(text, change)}\n{reason}".strip()
-        hold(session, act, row, letter=letter, text=screened_text, language=language)
+        screened_text = f"{get_source_after_change(text, change)}\n{reason}".strip()
+        screen_contribution(session, act, row, letter=letter, text=screened_text, language=language)
         rows.append(row)
-    return views(session, act, letter, revision, rows)
+    return build_proposal_views(session, act, letter, revision, rows)
 
 
-def _check(text: ParsedText, change: Change) -> None:
+def _validate_change(text: ParsedText, change: TextChange) -> None:
     """Raise `NotFound` if the change does not apply, or `ValidationError` if it is invalid or a no-op."""
     problem = None
     try:
-        applied(text, [change])
-    except Clash as error:
+        apply_changes(text, [change])
+    except EditConflict as error:
         raise NotFound from error
     if change.kind is ChangeKind.insert and not change.place[0]:
         raise NotFound  # Every block must be in a section, so none can follow the subject.
-    before, after = source_at(text, change.place) or "", after_change(text, change)
+    before, after = get_passage_source(text, change.place) or "", get_source_after_change(text, change)
     if change.kind in {ChangeKind.reword, ChangeKind.insert}:
         is_block = change.kind is ChangeKind.insert or bool(change.place[1])
         # Strip first: one imported change may leave a space that another one removes.
@@ -140,26 +160,28 @@ def _check(text: ParsedText, change: Change) -> None:
         raise ValidationError([FieldError("text", problem)])
 
 
-def withdraw(session: Session, act: Actor, *, proposal_id: str) -> None:
+def withdraw_proposal(session: Session, act: Actor, *, proposal_id: str) -> None:
     """Withdraw one of the actor's member's proposals. Raises `Conflict` if it is no longer open."""
     require_permission(act, Permission.comment_write)
-    row, _letter = lock(session, act, Proposal, proposal_id)
+    row, _letter = lock_contribution(session, act, Proposal, proposal_id)
     if row.member_id != act.member_id:
         raise NotFound
-    _decide(session, act, row, ProposalState.withdrawn, "")
+    _record_decision(session, act, row, ProposalState.withdrawn, "")
 
 
 # --- Staff decisions ---
 
 
-def moderate(session: Session, act: Actor, *, proposal_id: str, let: bool, reason: str = "") -> None:
+def moderate_proposal(session: Session, act: Actor, *, proposal_id: str, let: bool, reason: str = "") -> None:
     """Share or withhold a proposal. See `portal.drafting.discussion.comments.moderate_comment`."""
     require_permission(act, Permission.comment_moderate)
-    row, letter = lock(session, act, Proposal, proposal_id)
-    share(session, act, row, letter=letter, let=let, reason=reason)
+    row, letter = lock_contribution(session, act, Proposal, proposal_id)
+    moderate_contribution(session, act, row, letter=letter, let=let, reason=reason)
 
 
-def now(session: Session, act: Actor, *, proposal_id: str) -> tuple[ProposalView, str | None]:
+def get_proposal_with_passage(
+    session: Session, act: Actor, *, proposal_id: str
+) -> tuple[ProposalView, str | None]:
     """Return a proposal and its passage's source in the working copy, or None for a deleted passage.
 
     Raises `ValidationError` if the working copy cannot be parsed.
@@ -168,30 +190,34 @@ def now(session: Session, act: Actor, *, proposal_id: str) -> tuple[ProposalView
     row = session.get(Proposal, proposal_id)
     if row is None:
         raise NotFound
-    letter = service.letter(session, act, letter_id=row.letter_id)
-    change, published, working = _texts(session, act, letter, row)
-    (view,) = views(session, act, letter, service.revision_of(session, row.revision_id), [row])
-    return view, _said_now(change, published, working)
+    letter = service.get_letter(session, act, letter_id=row.letter_id)
+    change, published, working = _load_texts(session, act, letter, row)
+    (view,) = build_proposal_views(
+        session, act, letter, service.load_revision(session, row.revision_id), [row]
+    )
+    return view, _get_current_source(change, published, working)
 
 
-def accept(session: Session, act: Actor, *, proposal_id: str) -> None:
+def accept_proposal(session: Session, act: Actor, *, proposal_id: str) -> None:
     """Apply the proposal to the working copy, at the passage's current location.
 
     Raises `PassageChanged` if the affected words were edited, `Conflict` if the proposal is already decided
     or is held for counsel, and `ValidationError` if the working copy cannot be parsed.
     """
     require_permission(act, Permission.proposal_decide)
-    row, letter = _undecided(session, act, proposal_id)
-    change, published, working = _texts(session, act, letter, row)
-    rebased = carried(change, published, working)
+    row, letter = _lock_open_proposal(session, act, proposal_id)
+    change, published, working = _load_texts(session, act, letter, row)
+    rebased = rebase_change(change, published, working)
     if rebased is None:
-        raise _changed(change, published, working)
-    _write(session, act, letter, row.language, applied(working, [rebased]))
-    _decide(session, act, row, ProposalState.accepted, "", taken=after_change(working, rebased))
-    _tell(session, act, row, letter)
+        raise _make_conflict(change, published, working)
+    _save_working_text(session, act, letter, row.language, apply_changes(working, [rebased]))
+    _record_decision(
+        session, act, row, ProposalState.accepted, "", taken=get_source_after_change(working, rebased)
+    )
+    _notify_decision(session, act, row, letter)
 
 
-def adapt(
+def adapt_proposal(
     session: Session, act: Actor, *, proposal_id: str, text: str, instead_of: str, reason: str = ""
 ) -> None:
     """Accept a proposal with different wording, writing *text* to the working copy instead.
@@ -199,45 +225,45 @@ def adapt(
     *instead_of* is the passage as it was shown to the user. Raises `PassageChanged` if it has changed since.
     """
     require_permission(act, Permission.proposal_decide)
-    row, letter = _undecided(session, act, proposal_id)
-    change, published, working = _texts(session, act, letter, row)
-    place = followed(change.place, (published.sections, working.sections))
-    source = None if place is None else source_at(working, place)
+    row, letter = _lock_open_proposal(session, act, proposal_id)
+    change, published, working = _load_texts(session, act, letter, row)
+    place = track_passage(change.place, (published.sections, working.sections))
+    source = None if place is None else get_passage_source(working, place)
     if change.kind not in {ChangeKind.reword, ChangeKind.insert}:
         raise Conflict(msg("There are no words to adapt: accept the proposal or decline it."))
     if place is None or source is None or source != instead_of:
-        raise _changed(change, published, working)
-    adapted = Change(ChangeKind.insert, place, text=text.strip(), demand=change.demand)
+        raise _make_conflict(change, published, working)
+    adapted = TextChange(ChangeKind.insert, place, text=text.strip(), demand=change.demand)
     if change.kind is ChangeKind.reword:
-        adapted = reworded(place, source, text.strip())
-    _check(working, adapted)
-    _write(session, act, letter, row.language, applied(working, [adapted]))
-    reason = words(reason, "reason", may_be_empty=True)
-    _decide(session, act, row, ProposalState.adapted, reason, taken=text.strip())
-    _tell(session, act, row, letter)
+        adapted = make_rewording(place, source, text.strip())
+    _validate_change(working, adapted)
+    _save_working_text(session, act, letter, row.language, apply_changes(working, [adapted]))
+    reason = clean_comment_text(reason, "reason", may_be_empty=True)
+    _record_decision(session, act, row, ProposalState.adapted, reason, taken=text.strip())
+    _notify_decision(session, act, row, letter)
 
 
-def decline(session: Session, act: Actor, *, proposal_id: str, reason: str) -> None:
+def decline_proposal(session: Session, act: Actor, *, proposal_id: str, reason: str) -> None:
     """Decline the proposal and notify its author of the reason."""
     require_permission(act, Permission.proposal_decide)
-    row, letter = _undecided(session, act, proposal_id, also_held=True)
-    _decide(session, act, row, ProposalState.declined, words(reason, "reason"))
-    _tell(session, act, row, letter)
+    row, letter = _lock_open_proposal(session, act, proposal_id, also_held=True)
+    _record_decision(session, act, row, ProposalState.declined, clean_comment_text(reason, "reason"))
+    _notify_decision(session, act, row, letter)
 
 
-def _undecided(
+def _lock_open_proposal(
     session: Session, act: Actor, proposal_id: str, *, also_held: bool = False
 ) -> tuple[Proposal, LetterView]:
     """Lock an open proposal and its letter, so that the second of two concurrent decisions fails."""
-    row, letter = lock(session, act, Proposal, proposal_id)
-    service.require_alive(letter)
-    transition(PROPOSAL, row.state, ProposalState.accepted, msg("The proposal"))
-    if not also_held and row.id in held_of(session, [row.id]):
+    row, letter = lock_contribution(session, act, Proposal, proposal_id)
+    service.require_not_abandoned(letter)
+    transition(PROPOSAL_TRANSITIONS, row.state, ProposalState.accepted, msg("The proposal"))
+    if not also_held and row.id in load_uncleared_holds(session, [row.id]):
         raise Conflict(msg("This wording waits for counsel; it can be accepted once counsel has cleared it."))
     return row, letter
 
 
-def _decide(
+def _record_decision(
     session: Session,
     act: Actor,
     row: Proposal,
@@ -246,45 +272,52 @@ def _decide(
     *,
     taken: str | None = None,
 ) -> None:
-    row.state = transition(PROPOSAL, row.state, state, msg("The proposal"))
+    row.state = transition(PROPOSAL_TRANSITIONS, row.state, state, msg("The proposal"))
     row.decided_at, row.decided_by, row.decided_by_name = act.at, act.person_id, act.person_name
     row.answer, row.taken = answer, taken
     payload = {"answer": digest_bytes(answer.encode()) if answer else None}
     log.append(session, act, f"drafting:proposal:{state.value}", row.id, payload)
 
 
-def _tell(session: Session, act: Actor, row: Proposal, letter: LetterView) -> None:
+def _notify_decision(session: Session, act: Actor, row: Proposal, letter: LetterView) -> None:
     context = {"outcome": row.state.value, "reason": row.answer}
-    tell(session, act, row, template="drafting/decided", about=row.id, letter=letter, context=context)
+    notify_author(
+        session, act, row, template="drafting/decided", about=row.id, letter=letter, context=context
+    )
 
 
-def _texts(
+def _load_texts(
     session: Session, act: Actor, letter: LetterView, row: Proposal
-) -> tuple[Change, ParsedText, ParsedText]:
+) -> tuple[TextChange, ParsedText, ParsedText]:
     """Return the change, the published text that it refers to, and the parsed working copy."""
-    published = text_of(service.revision_of(session, row.revision_id).document, row.language)
-    copy = service.working_copy(session, act, letter_id=letter.id)
-    return change_of(row.change), published, plain_text.parse(copy[row.language].text)
+    published = get_language_text(service.load_revision(session, row.revision_id).document, row.language)
+    copy = service.get_working_copy(session, act, letter_id=letter.id)
+    return change_from_json(row.change), published, plain_text.parse_source(copy[row.language].text)
 
 
-def _changed(change: Change, published: ParsedText, working: ParsedText) -> PassageChanged:
-    then, wanted = source_at(published, change.place) or "", after_change(published, change)
-    return PassageChanged(then, _said_now(change, published, working), wanted)
+def _make_conflict(change: TextChange, published: ParsedText, working: ParsedText) -> PassageChanged:
+    then, wanted = (
+        get_passage_source(published, change.place) or "",
+        get_source_after_change(published, change),
+    )
+    return PassageChanged(then, _get_current_source(change, published, working), wanted)
 
 
-def _said_now(change: Change, published: ParsedText, working: ParsedText) -> str | None:
+def _get_current_source(change: TextChange, published: ParsedText, working: ParsedText) -> str | None:
     """Return the working copy's source of the affected passage, or None if it was deleted."""
-    place = followed(change.place, (published.sections, working.sections))
-    return None if place is None else source_at(working, place)
+    place = track_passage(change.place, (published.sections, working.sections))
+    return None if place is None else get_passage_source(working, place)
 
 
-def _write(session: Session, act: Actor, letter: LetterView, language: str, text: ParsedText) -> None:
+def _save_working_text(
+    session: Session, act: Actor, letter: LetterView, language: str, text: ParsedText
+) -> None:
     """Save one language of the working copy. Concurrent editors get an edit conflict on their next save."""
-    copy = service.working_copy(session, act, letter_id=letter.id)
+    copy = service.get_working_copy(session, act, letter_id=letter.id)
     service.save_texts(
         session,
         act,
         letter_id=letter.id,
-        texts={language: plain_text.written(text, language)},
+        texts={language: plain_text.text_to_source(text, language)},
         versions={language: copy[language].version},
     )

@@ -15,36 +15,36 @@ from typing import Final
 from rapidfuzz.distance import Indel
 
 from portal.drafting.docx.char_stream import ChangeAuthor, ChangeState, TrackedChar
-from portal.drafting.docx.structure import Passage, PassageKind
-from portal.drafting.text.alignment import ALIKE, Place, continued
+from portal.drafting.docx.structure import DocxPassage, PassageKind
+from portal.drafting.text.alignment import MIN_SIMILARITY, PassageLocation, match_blocks
 from portal.drafting.text.document import Block, BlockKind, Section
-from portal.drafting.text.redline import tokens
+from portal.drafting.text.redline import split_tokens
 
-_MOST_PAIRS: Final = 100_000
+_MAX_PAIRS: Final = 100_000
 """Maximum paragraph-passage pairs for fuzzy matching. More would be slow and imply a different text."""
 _STATES_BEFORE: Final = (ChangeState.same, ChangeState.gone)
 
 
-def placed(
+def align_char_stream(
     stream: Sequence[TrackedChar],
-    some: Sequence[Passage],
-    names: Mapping[tuple[str, Place], str],
+    some: Sequence[DocxPassage],
+    names: Mapping[tuple[str, PassageLocation], str],
     untracked: ChangeAuthor,
 ) -> list[TrackedChar]:
     """Link the stream's characters to their passages, attributing untracked changes to *untracked*."""
-    paragraphs = _before(stream)
-    texts = [_text(chars) for chars in paragraphs]
-    matched = _in_order(_matched(paragraphs, texts, some, names))
+    paragraphs = _split_original_paragraphs(stream)
+    texts = [_get_original_text(chars) for chars in paragraphs]
+    matched = _keep_ordered_matches(_match_paragraphs(paragraphs, texts, some, names))
     aligned: list[TrackedChar] = []
     for number, paragraph in enumerate(paragraphs):
         if number in matched:
-            aligned += _tied(paragraph, texts[number], some[matched[number]], untracked)
+            aligned += _link_to_passage(paragraph, texts[number], some[matched[number]], untracked)
         else:
-            aligned += _strange(paragraph, untracked)
+            aligned += _mark_as_inserted(paragraph, untracked)
     return aligned
 
 
-def _before(stream: Sequence[TrackedChar]) -> list[list[TrackedChar]]:
+def _split_original_paragraphs(stream: Sequence[TrackedChar]) -> list[list[TrackedChar]]:
     """Split the stream into paragraphs as they were before the tracked changes."""
     paragraphs: list[list[TrackedChar]] = [[]]
     for atom in stream:
@@ -54,15 +54,15 @@ def _before(stream: Sequence[TrackedChar]) -> list[list[TrackedChar]]:
     return [paragraph for paragraph in paragraphs if paragraph]
 
 
-def _text(paragraph: Sequence[TrackedChar]) -> str:
+def _get_original_text(paragraph: Sequence[TrackedChar]) -> str:
     return "".join(char.text for char in paragraph if char.ends is None and char.state in _STATES_BEFORE)
 
 
-def _matched(
+def _match_paragraphs(
     paragraphs: Sequence[Sequence[TrackedChar]],
     texts: Sequence[str],
-    passages: Sequence[Passage],
-    names: Mapping[tuple[str, Place], str],
+    passages: Sequence[DocxPassage],
+    names: Mapping[tuple[str, PassageLocation], str],
 ) -> dict[int, int]:
     """Map paragraph indexes to passage indexes: by bookmark, then by equal text, then by similarity."""
     matches: dict[int, int] = {}
@@ -81,7 +81,7 @@ def _matched(
             bookmarked = passages[numbers[name]]
             if texts[number] and (
                 bookmarked.kind is PassageKind.guide
-                or Indel.normalized_similarity(texts[number], bookmarked.text) >= ALIKE
+                or Indel.normalized_similarity(texts[number], bookmarked.text) >= MIN_SIMILARITY
             ):
                 take(number, numbers[name])
     equal: dict[str, list[int]] = defaultdict(list)
@@ -90,20 +90,20 @@ def _matched(
     for number, text in enumerate(texts):
         if number not in matches and equal.get(text):
             take(number, equal[text].pop(0))
-    for number, passage in _alike(texts, passages, matches, unmatched):
+    for number, passage in _match_by_similarity(texts, passages, matches, unmatched):
         take(number, passage)
     return matches
 
 
-def _alike(
+def _match_by_similarity(
     texts: Sequence[str],
-    passages: Sequence[Passage],
+    passages: Sequence[DocxPassage],
     matches: Mapping[int, int],
-    unmatched: Mapping[int, Passage],
+    unmatched: Mapping[int, DocxPassage],
 ) -> Iterator[tuple[int, int]]:
     """Yield (paragraph index, passage index) for the remaining paragraphs, matched by similarity."""
 
-    def section(candidate: Passage) -> str:
+    def section(candidate: DocxPassage) -> str:
         return f"{candidate.language}/{candidate.place[0]}"
 
     old: dict[str, list[Block]] = defaultdict(list)
@@ -116,17 +116,17 @@ def _alike(
             current_section = section(passages[matches[number]])
         elif text.strip():
             new[current_section].append(Block(str(number), BlockKind.paragraph, text))
-    if len(unmatched) * (len(texts) - len(matches)) > _MOST_PAIRS:
+    if len(unmatched) * (len(texts) - len(matches)) > _MAX_PAIRS:
         return
-    for (_, number_), (_, passage) in continued(_sections(old), _sections(new)).items():
+    for (_, number_), (_, passage) in match_blocks(_to_sections(old), _to_sections(new)).items():
         yield int(number_), int(passage)
 
 
-def _sections(blocks: Mapping[str, Sequence[Block]]) -> list[Section]:
+def _to_sections(blocks: Mapping[str, Sequence[Block]]) -> list[Section]:
     return [Section(name, "", tuple(section_blocks)) for name, section_blocks in blocks.items()]
 
 
-def _in_order(matched: Mapping[int, int]) -> dict[int, int]:
+def _keep_ordered_matches(matched: Mapping[int, int]) -> dict[int, int]:
     """Return the largest subset of *matched* that is in the letter's order. The rest were moved."""
     ends: list[int] = []
     chains: list[tuple[tuple[int, int], int | None]] = []
@@ -144,7 +144,7 @@ def _in_order(matched: Mapping[int, int]) -> dict[int, int]:
     return ordered
 
 
-def _strange(paragraph: Sequence[TrackedChar], untracked: ChangeAuthor) -> Iterator[TrackedChar]:
+def _mark_as_inserted(paragraph: Sequence[TrackedChar], untracked: ChangeAuthor) -> Iterator[TrackedChar]:
     """Mark a paragraph that matches no passage as an untracked insertion."""
     for atom in paragraph:
         if atom.state is ChangeState.same:
@@ -154,8 +154,8 @@ def _strange(paragraph: Sequence[TrackedChar], untracked: ChangeAuthor) -> Itera
             yield atom
 
 
-def _tied(
-    paragraph: Sequence[TrackedChar], text: str, passage: Passage, untracked: ChangeAuthor
+def _link_to_passage(
+    paragraph: Sequence[TrackedChar], text: str, passage: DocxPassage, untracked: ChangeAuthor
 ) -> Iterator[TrackedChar]:
     """Link a paragraph's characters to those of *passage*, marking differences as untracked changes."""
     if passage.kind is PassageKind.guide:  # Its wording may have changed since the export.
@@ -163,18 +163,18 @@ def _tied(
             atom.passage = passage if atom.state is ChangeState.same else None
             yield atom
         return
-    steps = differences(passage.text, text)
+    steps = diff_char_states(passage.text, text)
     for atom in paragraph:
         if atom.state is ChangeState.added:
             yield atom
         elif atom.ends is not None:
-            yield from _lost(steps, passage, untracked)
+            yield from _mark_as_deleted(steps, passage, untracked)
             atom.passage = passage
             yield atom
         else:
             state, place = next(steps)
             while state is ChangeState.gone:
-                yield from _lost([(state, place)], passage, untracked)
+                yield from _mark_as_deleted([(state, place)], passage, untracked)
                 state, place = next(steps)
             if state is ChangeState.same:
                 atom.passage, atom.char = passage, passage.chars[place]
@@ -183,11 +183,11 @@ def _tied(
                 atom.state, atom.by = ChangeState.added, untracked
                 yield atom
             # Otherwise an untracked insertion was removed by a tracked deletion.
-    yield from _lost(steps, passage, untracked)
+    yield from _mark_as_deleted(steps, passage, untracked)
 
 
-def _lost(
-    steps: Iterable[tuple[ChangeState, int]], passage: Passage, by: ChangeAuthor
+def _mark_as_deleted(
+    steps: Iterable[tuple[ChangeState, int]], passage: DocxPassage, by: ChangeAuthor
 ) -> Iterator[TrackedChar]:
     """Yield deletions for the characters of the passage that are missing from the file."""
     for _state, place in steps:
@@ -195,17 +195,17 @@ def _lost(
         yield TrackedChar(char.text, ChangeState.gone, by, passage=passage, char=char)
 
 
-_TOO_SHORT: Final = 3
+_MIN_UNCHANGED_LENGTH: Final = 3
 """Two changes separated by fewer unchanged characters are merged, as people replace whole phrases."""
 
 
-def differences(old: str, new: str) -> Iterator[tuple[ChangeState, int]]:
+def diff_char_states(old: str, new: str) -> Iterator[tuple[ChangeState, int]]:
     """Diff by word and yield (state, index in *old*) per character. The index is 0 for insertions."""
-    before, after = tokens(old), tokens(new)
+    before, after = split_tokens(old), split_tokens(new)
     at, steps = 0, list(Indel.opcodes(before, after))
     for number, step in enumerate(steps):
         text = "".join(before[step.src_start : step.src_end])
-        between = 0 < number < len(steps) - 1 and len(text.strip()) < _TOO_SHORT
+        between = 0 < number < len(steps) - 1 and len(text.strip()) < _MIN_UNCHANGED_LENGTH
         if step.tag == "equal" and not between:
             yield from ((ChangeState.same, at + n) for n in range(len(text)))
         else:

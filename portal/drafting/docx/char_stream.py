@@ -11,13 +11,13 @@ from datetime import datetime
 from enum import StrEnum
 from typing import Any, Final
 
-from portal.core.parsing import instant_of
-from portal.drafting.docx.structure import NOTE_MARK, Char, Passage, W
-from portal.drafting.text.document import unprintable
+from portal.core.parsing import parse_instant
+from portal.drafting.docx.structure import NOTE_MARK, DocxPassage, SourceChar, W
+from portal.drafting.text.document import find_unprintable
 
 MAX_CHARACTERS: Final = 500_000
 """Maximum number of characters read from a file. A letter has at most 120,000 per language."""
-MAX_REMARKED: Final = 20 * MAX_CHARACTERS
+MAX_COMMENTED_CHARACTERS: Final = 20 * MAX_CHARACTERS
 """Maximum total length of the ranges that comments refer to, in characters."""
 _UTC: Final = "{http://schemas.microsoft.com/office/word/2023/wordml/word16du}dateUtc"
 
@@ -51,13 +51,13 @@ class TrackedChar:
     by: ChangeAuthor | None = None
     emphasis: bool = False
     note: list[TrackedChar] | None = None
-    ends: Ending | None = None
-    passage: Passage | None = None
-    char: Char | None = None
+    ends: ParagraphMark | None = None
+    passage: DocxPassage | None = None
+    char: SourceChar | None = None
 
 
 @dataclass(frozen=True)
-class Ending:
+class ParagraphMark:
     """A paragraph's style, numbering list and bookmark names."""
 
     style: str
@@ -66,7 +66,7 @@ class Ending:
 
 
 @dataclass
-class Remark:
+class DocxComment:
     """A Word comment and the characters that it refers to."""
 
     text: str
@@ -75,45 +75,45 @@ class Remark:
 
 
 @dataclass(frozen=True)
-class Loose:
+class FloatingContent:
     """Content outside the letter's paragraphs: a text box, or an image (then ``text`` is empty)."""
 
     text: str
     by: ChangeAuthor | None
 
 
-def tag(element: Any) -> str:
+def get_local_name(element: Any) -> str:
     """Return an element's local name, or "" if it is not in the WordprocessingML namespace."""
     name = element.tag
     return name.removeprefix(f"{{{W}}}") if isinstance(name, str) and name.startswith(f"{{{W}}}") else ""
 
 
-def value(parent: Any, *path: str) -> str:
+def get_val_attribute(parent: Any, *path: str) -> str:
     """Return the ``w:val`` attribute of the element at *path* under *parent*, or ""."""
     element = None if parent is None else parent.find("/".join(f"{{{W}}}{name}" for name in path))
     return "" if element is None else element.get(f"{{{W}}}val", "")
 
 
-def words_of(element: Any) -> str:
+def extract_element_text(element: Any) -> str:
     """Return all text in an element, without invisible characters."""
     text = "".join(node.text or "" for node in element.iter(f"{{{W}}}t"))
-    return "".join(char for char in text if unprintable(char) is None)
+    return "".join(char for char in text if find_unprintable(char) is None)
 
 
-def by_of(element: Any) -> ChangeAuthor:
+def parse_change_author(element: Any) -> ChangeAuthor:
     """Return the author and time of a tracked change or comment."""
-    author = "".join(char for char in element.get(f"{{{W}}}author", "") if unprintable(char) is None)
+    author = "".join(char for char in element.get(f"{{{W}}}author", "") if find_unprintable(char) is None)
     # Word writes local time as if it were UTC. Newer versions add the real UTC time in ``dateUtc``.
     timestamp = element.get(_UTC) or element.get(f"{{{W}}}date") or ""
-    return ChangeAuthor(author.strip()[:200], instant_of(timestamp) or instant_of(f"{timestamp}Z"))
+    return ChangeAuthor(author.strip()[:200], parse_instant(timestamp) or parse_instant(f"{timestamp}Z"))
 
 
-_INSIDE: Final = frozenset(
+_CONTAINER_TAGS: Final = frozenset(
     {"hyperlink", "smartTag", "sdt", "sdtContent", "fldSimple", "customXml", "bdo", "dir", "ruby", "rubyBase"}
 )
-_SIGNS: Final = {"tab": " ", "ptab": " ", "br": " ", "cr": " ", "noBreakHyphen": "-", "sym": "�"}
+_SPECIAL_CHARACTERS: Final = {"tab": " ", "ptab": " ", "br": " ", "cr": " ", "noBreakHyphen": "-", "sym": "�"}
 """Text equivalents of special run elements. A symbol in a custom font cannot be decoded."""
-_PICTURES: Final = frozenset({"drawing", "pict", "object"})
+_IMAGE_TAGS: Final = frozenset({"drawing", "pict", "object"})
 _EMPHASISED: Final = frozenset({"Emphasis", "Strong"})
 _CHANGES: Final = {
     "ins": ChangeState.added,
@@ -124,15 +124,15 @@ _CHANGES: Final = {
 _OFF: Final = frozenset({"0", "false", "off", "none"})
 
 
-class Reader:
+class CharStreamReader:
     """A reader for a document body. It also fills in the range of each of *remarks*, keyed by comment id."""
 
-    def __init__(self, notes: Mapping[str, Any], remarks: Mapping[str, Remark]) -> None:
+    def __init__(self, notes: Mapping[str, Any], remarks: Mapping[str, DocxComment]) -> None:
         self._notes, self._remarks = dict(notes), remarks
         self._open: set[str] = set()
         self._names: list[str] = []
         self._last: TrackedChar | None = None
-        self.loose: list[Loose] = []
+        self.loose: list[FloatingContent] = []
         self.hidden = 0
         """The number of invisible characters that were dropped."""
         self.read = self._remarked = 0
@@ -141,9 +141,9 @@ class Reader:
         """Return the characters of all paragraphs in document order, including those in tables."""
         chars: list[TrackedChar] = []
         for element in body.iter(f"{{{W}}}p", f"{{{W}}}bookmarkStart"):
-            if tag(element) == "bookmarkStart":
+            if get_local_name(element) == "bookmarkStart":
                 self._names.append(element.get(f"{{{W}}}name", ""))
-            elif any(tag(ancestor) == "p" for ancestor in element.iterancestors()):
+            elif any(get_local_name(ancestor) == "p" for ancestor in element.iterancestors()):
                 self._box(element)
             else:
                 chars += self.paragraph(element)
@@ -152,40 +152,42 @@ class Reader:
     def _box(self, paragraph: Any) -> None:
         """Record a paragraph in a text box, skipping the fallback copy that Word writes for old versions."""
         if all("Fallback" not in str(ancestor.tag) for ancestor in paragraph.iterancestors()):
-            self.loose.append(Loose(words_of(paragraph), None))
+            self.loose.append(FloatingContent(extract_element_text(paragraph), None))
 
     def paragraph(self, element: Any) -> list[TrackedChar]:
         """Return a paragraph's characters, followed by its paragraph mark."""
         properties = element.find(f"{{{W}}}pPr")
         names = [child.get(f"{{{W}}}name", "") for child in element.iter(f"{{{W}}}bookmarkStart")]
-        ending = Ending(
-            value(properties, "pStyle"), value(properties, "numPr", "numId"), (*self._names, *names)
+        ending = ParagraphMark(
+            get_val_attribute(properties, "pStyle"),
+            get_val_attribute(properties, "numPr", "numId"),
+            (*self._names, *names),
         )
         self._names.clear()
         chars = list(self._inline(element, ChangeState.same, None))
         mark = TrackedChar("\n", ChangeState.same, ends=ending)
         of_mark = None if properties is None else properties.find(f"{{{W}}}rPr")
         for child in () if of_mark is None else of_mark:
-            state = _CHANGES.get(tag(child), ChangeState.same)
+            state = _CHANGES.get(get_local_name(child), ChangeState.same)
             if ChangeState.same not in {state, mark.state} and state is not mark.state:
                 return chars  # The mark was inserted and then deleted, so neither version has it.
             if state is not ChangeState.same:
-                mark.state, mark.by = state, by_of(child)
+                mark.state, mark.by = state, parse_change_author(child)
         return [*chars, mark]
 
     def _inline(self, parent: Any, state: ChangeState, by: ChangeAuthor | None) -> Iterator[TrackedChar]:
         for element in parent:
-            name = tag(element)
+            name = get_local_name(element)
             if name == "r":
                 yield from self._run(element, state, by)
             elif name in _CHANGES:
                 inner = _CHANGES[name]
                 if state is ChangeState.same:
-                    yield from self._inline(element, inner, by_of(element))
+                    yield from self._inline(element, inner, parse_change_author(element))
                 elif inner is state:
                     yield from self._inline(element, state, by)
                 # Otherwise it was inserted and then deleted, so neither version has it.
-            elif name in _INSIDE:
+            elif name in _CONTAINER_TAGS:
                 yield from self._inline(element, state, by)
             elif name == "commentRangeStart":
                 self._open.add(element.get(f"{{{W}}}id", ""))
@@ -194,7 +196,7 @@ class Reader:
 
     def _run(self, element: Any, state: ChangeState, by: ChangeAuthor | None) -> Iterator[TrackedChar]:
         properties = element.find(f"{{{W}}}rPr")
-        emphasis = value(properties, "rStyle") in _EMPHASISED or any(
+        emphasis = get_val_attribute(properties, "rStyle") in _EMPHASISED or any(
             child.get(f"{{{W}}}val", "1") not in _OFF
             for name in ("b", "i")
             for child in (() if properties is None else properties.findall(f"{{{W}}}{name}"))
@@ -204,7 +206,7 @@ class Reader:
             for atom in self._atoms(child, state, by):
                 atom.emphasis = emphasis
                 self._remarked += len(open_remarks)
-                if self._remarked > MAX_REMARKED:
+                if self._remarked > MAX_COMMENTED_CHARACTERS:
                     raise OverflowError
                 for remark in open_remarks:
                     remark.atoms.append(atom)
@@ -213,19 +215,19 @@ class Reader:
 
     def _atoms(self, element: Any, state: ChangeState, by: ChangeAuthor | None) -> Iterator[TrackedChar]:
         """Yield the characters for one child element of a run."""
-        name = tag(element)
+        name = get_local_name(element)
         if name in {"t", "delText"}:
             yield from self._words(element.text or "", state, by)
-        elif name in _SIGNS:
-            yield TrackedChar(_SIGNS[name], state, by)
+        elif name in _SPECIAL_CHARACTERS:
+            yield TrackedChar(_SPECIAL_CHARACTERS[name], state, by)
         elif name in {"footnoteReference", "endnoteReference"}:
             # Read each note only once, so that notes referring to notes cannot cause endless recursion.
             note = self._notes.pop(f"{name[:-9]}s/{element.get(f'{{{W}}}id')}", None)
             yield TrackedChar(NOTE_MARK, state, by, note=[] if note is None else self._note(note))
-        elif name in _INSIDE:
+        elif name in _CONTAINER_TAGS:
             yield from self._inline(element, state, by)
-        elif name in _PICTURES and element.find(f".//{{{W}}}txbxContent") is None:
-            self.loose.append(Loose("", by))
+        elif name in _IMAGE_TAGS and element.find(f".//{{{W}}}txbxContent") is None:
+            self.loose.append(FloatingContent("", by))
         elif name == "commentReference":
             remark = self._remarks.get(element.get(f"{{{W}}}id", ""))
             if remark is not None and not remark.atoms and self._last is not None:
@@ -237,7 +239,7 @@ class Reader:
             raise OverflowError
         plain = text.isprintable()  # Fast path: most text is entirely printable.
         for character in text:
-            if plain or unprintable(character) is None:
+            if plain or find_unprintable(character) is None:
                 yield TrackedChar(character, state, by)
             else:
                 self.hidden += 1

@@ -10,18 +10,18 @@ from portal.core.actor import Actor, require_permission
 from portal.core.permissions import Permission
 from portal.drafting.discussion import comments as discussion_comments
 from portal.drafting.discussion import proposals
-from portal.drafting.docx.accepted_text import Found
-from portal.drafting.docx.reader import Comment
+from portal.drafting.docx.accepted_text import ImportedChange
+from portal.drafting.docx.reader import ImportedComment
 from portal.drafting.visibility import Audience
 
 
-def take(
+def import_word_edits(
     session: Session,
     act: Actor,
     *,
     revision_id: str,
-    changes: Sequence[Found],
-    comments: Sequence[Comment],
+    changes: Sequence[ImportedChange],
+    comments: Sequence[ImportedComment],
     audience: Audience,
     file_name: str,
 ) -> None:
@@ -31,7 +31,7 @@ def take(
     """
     require_permission(act, Permission.comment_write)
     for language in dict.fromkeys(item.language for item in changes):
-        proposals.propose(
+        proposals.create_proposals(
             session,
             act,
             revision_id=revision_id,
@@ -42,7 +42,7 @@ def take(
             source=file_name,
         )
     for item in comments:
-        discussion_comments.comment(
+        discussion_comments.add_comment(
             session,
             act,
             revision_id=revision_id,

@@ -25,17 +25,17 @@ MAX_BYTES: Final = 10 * 2**20
 MAX_READ: Final = 30 * 2**20
 """Maximum total uncompressed bytes of the parts that are read. A 100-page letter has 1 to 2 MB."""
 MAX_PARTS: Final = 1_000
-_HARMLESS: Final = frozenset({"hyperlink", "attachedTemplate"})
+_ALLOWED_EXTERNAL_TYPES: Final = frozenset({"hyperlink", "attachedTemplate"})
 """External relationships that are normal in Word files. Other types would load content on opening."""
 
 
-def refused(sentence: LazyMessage) -> ValidationError:
+def make_file_error(sentence: LazyMessage) -> ValidationError:
     """Return the `ValidationError` that rejects the file with the message *sentence*."""
     return ValidationError([FieldError("file", sentence)], sentence)
 
 
 @dataclass(frozen=True)
-class Opened:
+class DocxParts:
     """The parsed XML parts of a file. ``about`` holds its document properties by name."""
 
     body: Any
@@ -45,12 +45,12 @@ class Opened:
     about: Mapping[str, str] = field(default_factory=dict)
 
 
-def opened(data: bytes) -> Opened:
+def open_docx(data: bytes) -> DocxParts:
     """Parse the parts of a .docx file. Raises `ValidationError` if it is not a Word file or is unsafe."""
     if len(data) > MAX_BYTES:
-        raise refused(msg("The file is larger than %(most)s MB.", most=MAX_BYTES // 2**20))
+        raise make_file_error(msg("The file is larger than %(most)s MB.", most=MAX_BYTES // 2**20))
     if data.startswith(b"\xd0\xcf\x11\xe0"):
-        raise refused(
+        raise make_file_error(
             msg(
                 "This is an old Word file (.doc) or one with a password. Save it as .docx without a password."
             )
@@ -59,7 +59,7 @@ def opened(data: bytes) -> Opened:
         with zipfile.ZipFile(io.BytesIO(data)) as archive:
             return _Package(archive).opened()
     except (zipfile.BadZipFile, zlib.error, EOFError, NotImplementedError, OSError, ValueError) as error:
-        raise refused(msg("This is no Word file (.docx), or it is damaged.")) from error
+        raise make_file_error(msg("This is no Word file (.docx), or it is damaged.")) from error
 
 
 class _Package:
@@ -68,17 +68,17 @@ class _Package:
         self._names = archive.namelist()
         self._left = MAX_READ
         if len(self._names) > MAX_PARTS or len(set(self._names)) != len(self._names):
-            raise refused(msg("The file has too many parts, or one of them twice."))
+            raise make_file_error(msg("The file has too many parts, or one of them twice."))
         if any(info.flag_bits & 1 for info in archive.infolist()):
-            raise refused(msg("The file has a password. Save it without one."))
+            raise make_file_error(msg("The file has a password. Save it without one."))
 
-    def opened(self) -> Opened:
+    def opened(self) -> DocxParts:
         self._refuse_macros()
         main = next((path for kind, path in self._relations("") if kind == "officeDocument"), "")
         document = self._xml(main) if main in self._names else None
         body = None if document is None else document.find(f"{{{W}}}body")
         if body is None:
-            raise refused(msg("This is no Word file (.docx), or it is damaged."))
+            raise make_file_error(msg("This is no Word file (.docx), or it is damaged."))
         parts: dict[str, list[Any]] = {}
         for kind, path in self._relations(main):
             if kind in {"footnotes", "endnotes", "comments", "header", "footer"} and path in self._names:
@@ -90,17 +90,19 @@ class _Package:
             for note in root
         }
         others = (*parts.get("header", ()), *parts.get("footer", ()))
-        return Opened(body, notes, next(iter(parts.get("comments", ())), None), others, self._about())
+        return DocxParts(body, notes, next(iter(parts.get("comments", ())), None), others, self._about())
 
     def _refuse_macros(self) -> None:
         if "[Content_Types].xml" not in self._names:
-            raise refused(msg("This is no Word file (.docx), or it is damaged."))
+            raise make_file_error(msg("This is no Word file (.docx), or it is damaged."))
         types = self._xml("[Content_Types].xml")
         kinds = [element.get("ContentType", "") for element in types.iter(f"{{{CONTENT_TYPES}}}*")]
         if any("macroEnabled" in kind or "vbaProject" in kind for kind in kinds) or any(
             name.lower().endswith("vbaproject.bin") for name in self._names
         ):
-            raise refused(msg("The file has macros. Save it as a Word document without macros (.docx)."))
+            raise make_file_error(
+                msg("The file has macros. Save it as a Word document without macros (.docx).")
+            )
 
     def _relations(self, part: str) -> Iterator[tuple[str, str]]:
         """Yield (type, path) for each internal relationship of *part*.
@@ -115,8 +117,8 @@ class _Package:
             kind, target = relationship.get("Type", "").rpartition("/")[2], relationship.get("Target", "")
             if relationship.get("TargetMode") != "External":
                 yield kind, posixpath.normpath(posixpath.join("/", folder, target)).lstrip("/")
-            elif kind not in _HARMLESS:
-                raise refused(
+            elif kind not in _ALLOWED_EXTERNAL_TYPES:
+                raise make_file_error(
                     msg(
                         "The file would load something from outside: %(what)s. Take it out and save again.",
                         what="".join(c for c in target if c.isprintable())[:200],
@@ -139,7 +141,7 @@ class _Package:
             data = file.read(self._left + 1)
         self._left -= len(data)  # A part that is read repeatedly counts each time.
         if self._left < 0:
-            raise refused(msg("The file has far more text than a letter can have."))
+            raise make_file_error(msg("The file has far more text than a letter can have."))
         parser = etree.XMLParser(
             resolve_entities=False,
             no_network=True,
@@ -151,9 +153,9 @@ class _Package:
         try:
             root = etree.fromstring(data, parser)
         except etree.XMLSyntaxError as error:
-            raise refused(msg("A part of the file cannot be read: %(name)s.", name=name)) from error
+            raise make_file_error(msg("A part of the file cannot be read: %(name)s.", name=name)) from error
         if root.getroottree().docinfo.internalDTD is not None:
-            raise refused(
+            raise make_file_error(
                 msg("A part of the file has a document type, which no Word file has: %(name)s.", name=name)
             )
         return root

@@ -6,23 +6,29 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Final
 
-from portal.core.gc_pause import no_search_for_cycles
+from portal.core.gc_pause import pause_gc
 from portal.core.i18n.messages import msg
-from portal.drafting.docx.accepted_text import Found, Text, Unplaced
-from portal.drafting.docx.alignment import placed
+from portal.drafting.docx.accepted_text import AcceptedText, ImportedChange, UnplacedContent
+from portal.drafting.docx.alignment import align_char_stream
 from portal.drafting.docx.char_stream import (
     ChangeAuthor,
-    Loose,
-    Reader,
-    Remark,
+    CharStreamReader,
+    DocxComment,
+    FloatingContent,
     TrackedChar,
-    by_of,
-    tag,
-    words_of,
+    extract_element_text,
+    get_local_name,
+    parse_change_author,
 )
-from portal.drafting.docx.package import Opened, refused
-from portal.drafting.docx.structure import DIGEST_NAME, PassageKind, W, bookmarks, passages
-from portal.drafting.text.alignment import Place
+from portal.drafting.docx.package import DocxParts, make_file_error
+from portal.drafting.docx.structure import (
+    DIGEST_NAME,
+    PassageKind,
+    W,
+    assign_bookmark_names,
+    list_docx_passages,
+)
+from portal.drafting.text.alignment import PassageLocation
 from portal.drafting.text.document import Document
 
 MAX_PARAGRAPHS: Final = 5_000
@@ -34,64 +40,73 @@ _FORMATTING: Final = tuple(
 
 
 @dataclass(frozen=True)
-class Comment:
+class ImportedComment:
     """A comment on the passage at ``place``. ``quoted`` is the text that it refers to."""
 
     language: str
-    place: Place
+    place: PassageLocation
     quoted: str
     text: str
     by: ChangeAuthor
 
 
 @dataclass(frozen=True)
-class Reading:
+class DocxImportResult:
     """Everything extracted from an edited file.
 
     ``missing`` lists the languages absent from the file, for which no changes are reported. ``formatting``
     and ``hidden`` count the formatting changes and invisible characters that were ignored.
     """
 
-    changes: tuple[Found, ...]
-    comments: tuple[Comment, ...]
-    unplaced: tuple[Unplaced, ...]
+    changes: tuple[ImportedChange, ...]
+    comments: tuple[ImportedComment, ...]
+    unplaced: tuple[UnplacedContent, ...]
     missing: tuple[str, ...]
     formatting: int
     hidden: int
 
 
-def written_from(file: Opened) -> str | None:
+def get_source_digest(file: DocxParts) -> str | None:
     """Return the digest of the revision that the file was exported from, if the file still has it."""
     return file.about.get(DIGEST_NAME)
 
 
-@no_search_for_cycles()
-def read(file: Opened, document: Document, revision: int) -> Reading:
+@pause_gc()
+def read_docx_edits(file: DocxParts, document: Document, revision: int) -> DocxImportResult:
     """Extract the changes and comments made since *document* (number *revision*) was exported as *file*.
 
     Passing all changes of a language to `edits.apply_changes` gives the file's text with all tracked changes
     accepted. Raises `ValidationError` if the file is too long or contains a different text.
     """
-    remarks = _remarks(file.comments)
-    reader = Reader(file.notes, remarks)
+    remarks = _parse_comments(file.comments)
+    reader = CharStreamReader(file.notes, remarks)
     try:
         stream = reader.stream(file.body)
     except OverflowError as error:
-        raise refused(msg("The file has far more text than a letter can have.")) from error
+        raise make_file_error(msg("The file has far more text than a letter can have.")) from error
     if sum(char.ends is not None for char in stream) > MAX_PARAGRAPHS:
-        raise refused(msg("The file has far more text than a letter can have."))
-    docx_passages = passages(document, revision)
+        raise make_file_error(msg("The file has far more text than a letter can have."))
+    docx_passages = list_docx_passages(document, revision)
     untracked = ChangeAuthor(file.about.get("lastModifiedBy", ""), None, tracked=False)
-    text = Text(docx_passages, placed(stream, docx_passages, bookmarks(docx_passages), untracked), untracked)
+    text = AcceptedText(
+        docx_passages,
+        align_char_stream(stream, docx_passages, assign_bookmark_names(docx_passages), untracked),
+        untracked,
+    )
     if not text.languages:
-        raise refused(msg("This is another text: none of the letter’s passages is in the file."))
+        raise make_file_error(msg("This is another text: none of the letter’s passages is in the file."))
     text.settle()
     changes = sorted(text.changes(), key=lambda item: item[0])
-    comments, lost = _comments(remarks, text)
-    return Reading(
+    comments, lost = _place_comments(remarks, text)
+    return DocxImportResult(
         tuple(change for _, change in changes),
         tuple(comments),
-        (*text.unplaced, *lost, *_loose(reader.loose), *_elsewhere(file.others)),
+        (
+            *text.unplaced,
+            *lost,
+            *_report_floating_content(reader.loose),
+            *_report_header_insertions(file.others),
+        ),
         tuple(language for language in document.languages if language not in text.languages),
         sum(1 for _ in file.body.iter(*_FORMATTING)),
         reader.hidden,
@@ -101,39 +116,45 @@ def read(file: Opened, document: Document, revision: int) -> Reading:
 # --- Comments and content outside the body ---
 
 
-def _remarks(comments: Any) -> dict[str, Remark]:
+def _parse_comments(comments: Any) -> dict[str, DocxComment]:
     """Return the file's comments by id, in order."""
-    remarks: dict[str, Remark] = {}
+    remarks: dict[str, DocxComment] = {}
     for element in () if comments is None else comments:
-        if tag(element) == "comment":
-            lines = [words_of(line) for line in element.iter(f"{{{W}}}p")]
-            remarks[element.get(f"{{{W}}}id", "")] = Remark("\n".join(lines).strip(), by_of(element))
+        if get_local_name(element) == "comment":
+            lines = [extract_element_text(line) for line in element.iter(f"{{{W}}}p")]
+            remarks[element.get(f"{{{W}}}id", "")] = DocxComment(
+                "\n".join(lines).strip(), parse_change_author(element)
+            )
     return remarks
 
 
-def _comments(remarks: Mapping[str, Remark], text: Text) -> tuple[list[Comment], list[Unplaced]]:
+def _place_comments(
+    remarks: Mapping[str, DocxComment], text: AcceptedText
+) -> tuple[list[ImportedComment], list[UnplacedContent]]:
     inside = {id(atom): segment for segment in text.segments for atom in segment.atoms} if remarks else {}
     comments, unplaced = [], []
     for remark in remarks.values():
         passage = next((char.passage for char in remark.atoms if char.passage is not None), None)
-        words = _quoted([char for char in remark.atoms if char.passage is passage])
+        words = _extract_quote([char for char in remark.atoms if char.passage is passage])
         if passage is None:  # A comment on new text goes to the passage that contains or precedes it.
             near = next((inside[id(char)] for char in remark.atoms if id(char) in inside), None)
             number = None if near is None else near.before if near.passage is None else near.passage
             passage = None if number is None else text.some[number]
         if passage is None or passage.kind is PassageKind.guide:
             unplaced.append(
-                Unplaced(remark.text, msg("The comment is on nothing that is in the letter."), remark.by)
+                UnplacedContent(
+                    remark.text, msg("The comment is on nothing that is in the letter."), remark.by
+                )
             )
         elif len(remark.text) > MAX_COMMENT:
             why = msg("A comment has at most %(most)s characters.", most=MAX_COMMENT)
-            unplaced.append(Unplaced(remark.text, why, remark.by))
+            unplaced.append(UnplacedContent(remark.text, why, remark.by))
         elif remark.text:
-            comments.append(Comment(passage.language, passage.place, words, remark.text, remark.by))
+            comments.append(ImportedComment(passage.language, passage.place, words, remark.text, remark.by))
     return comments, unplaced
 
 
-def _quoted(atoms: Sequence[TrackedChar]) -> str:
+def _extract_quote(atoms: Sequence[TrackedChar]) -> str:
     """Return the longest part of the commented text that is contiguous in the revision's source."""
     pieces = [""]
     last: int | None = None
@@ -149,17 +170,19 @@ def _quoted(atoms: Sequence[TrackedChar]) -> str:
     return max(pieces, key=len).strip()
 
 
-def _loose(items: Sequence[Loose]) -> Iterator[Unplaced]:
+def _report_floating_content(items: Sequence[FloatingContent]) -> Iterator[UnplacedContent]:
     for item in items:
         if item.text.strip():
-            yield Unplaced(item.text.strip(), msg("It stands in a text box."), item.by)
+            yield UnplacedContent(item.text.strip(), msg("It stands in a text box."), item.by)
         elif not item.text:
-            yield Unplaced("", msg("A letter has no pictures."), item.by)
+            yield UnplacedContent("", msg("A letter has no pictures."), item.by)
 
 
-def _elsewhere(parts: Sequence[Any]) -> Iterator[Unplaced]:
+def _report_header_insertions(parts: Sequence[Any]) -> Iterator[UnplacedContent]:
     """Report insertions in headers and footers, which are regenerated on every export."""
     for part in parts:
         for insertion in part.iter(f"{{{W}}}ins"):
-            if text := words_of(insertion).strip():
-                yield Unplaced(text, msg("It stands in the head or foot of the page."), by_of(insertion))
+            if text := extract_element_text(insertion).strip():
+                yield UnplacedContent(
+                    text, msg("It stands in the head or foot of the page."), parse_change_author(insertion)
+                )

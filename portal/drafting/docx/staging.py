@@ -8,10 +8,10 @@ from typing import Final
 from portal.core.actor import Actor
 from portal.lib.storage.store import FileStore
 
-KEPT: Final = timedelta(days=1)
+UPLOAD_RETENTION: Final = timedelta(days=1)
 
 
-class Waiting:
+class WordUploadStore:
     """The area of the temporary file store for Word uploads. Nothing else refers to these files."""
 
     def __init__(self, passing: FileStore) -> None:
@@ -23,8 +23,8 @@ class Waiting:
 
     def is_past(self, act: Actor) -> bool:
         """Return True if `sweep` would delete anything. Read-only."""
-        return self._files.has_older(act.at - KEPT)
+        return self._files.has_older(act.at - UPLOAD_RETENTION)
 
     def sweep(self, act: Actor) -> None:
         """Delete uploads that were not confirmed or discarded in time."""
-        self._files.forget_older(act.at - KEPT)
+        self._files.forget_older(act.at - UPLOAD_RETENTION)

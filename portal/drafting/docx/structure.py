@@ -9,9 +9,9 @@ from enum import StrEnum
 from typing import Final
 
 from portal.core.i18n.messages import msg
-from portal.drafting.text.alignment import Place
+from portal.drafting.text.alignment import PassageLocation
 from portal.drafting.text.document import Block, BlockKind, Document
-from portal.drafting.text.markup import SpanKind, spans
+from portal.drafting.text.markup import SpanKind, parse_spans
 
 W: Final = "http://schemas.openxmlformats.org/wordprocessingml/2006/main"
 R: Final = "http://schemas.openxmlformats.org/officeDocument/2006/relationships"
@@ -34,7 +34,7 @@ class PassageKind(StrEnum):
 
 
 @dataclass(frozen=True)
-class Char:
+class SourceChar:
     """A displayed character of a passage, or a footnote (then ``note`` is set and ``text`` is its mark).
 
     ``start`` and ``end`` give its range in the source. They are None for a demand's deadline, which is not
@@ -45,18 +45,18 @@ class Char:
     start: int | None
     end: int | None
     emphasis: bool = False
-    note: tuple[Char, ...] | None = None
+    note: tuple[SourceChar, ...] | None = None
 
 
 @dataclass(frozen=True)
-class Passage:
+class DocxPassage:
     """A paragraph of the file: its language, location in the letter, source and displayed characters."""
 
     language: str
-    place: Place
+    place: PassageLocation
     kind: PassageKind
     source: str
-    chars: tuple[Char, ...]
+    chars: tuple[SourceChar, ...]
 
     @property
     def text(self) -> str:
@@ -67,7 +67,7 @@ NOTE_MARK: Final = "\ufffc"
 """The placeholder for a footnote in a passage's text."""
 
 
-def guide(language: str, revision: int) -> str:
+def render_return_instructions(language: str, revision: int) -> str:
     """Return the instruction for returning the file, which starts each language's part."""
     return msg(
         "Change the text here as you are used to, with changes tracked, and comment where you like. Then"
@@ -76,63 +76,67 @@ def guide(language: str, revision: int) -> str:
     ).render(language)
 
 
-def passages(document: Document, revision: int) -> tuple[Passage, ...]:
+def list_docx_passages(document: Document, revision: int) -> tuple[DocxPassage, ...]:
     """Return all paragraphs of the file in order, one language after another."""
     return tuple(
-        passage for language in document.languages for passage in _of_language(document, language, revision)
+        passage
+        for language in document.languages
+        for passage in _iter_language_passages(document, language, revision)
     )
 
 
-def _of_language(document: Document, language: str, revision: int) -> Iterator[Passage]:
-    def plain(place: Place, kind: PassageKind, text: str) -> Passage:
-        return Passage(language, place, kind, text, _plain(text))
+def _iter_language_passages(document: Document, language: str, revision: int) -> Iterator[DocxPassage]:
+    def plain(place: PassageLocation, kind: PassageKind, text: str) -> DocxPassage:
+        return DocxPassage(language, place, kind, text, _to_plain_chars(text))
 
-    yield plain(("", "guide"), PassageKind.guide, guide(language, revision))
+    yield plain(("", "guide"), PassageKind.guide, render_return_instructions(language, revision))
     yield plain(("", ""), PassageKind.subject, document.subject[language])
     for section in document.sections[language]:
         yield plain((section.id, ""), PassageKind.heading, section.heading)
         for block in section.blocks:
-            chars = chars_of(block.text) + tuple(
-                Char(char, None, None) for char in deadline_words(block, language)
+            chars = map_source_chars(block.text) + tuple(
+                SourceChar(char, None, None) for char in format_deadline_suffix(block, language)
             )
-            yield Passage(language, (section.id, block.id), PassageKind(block.kind.value), block.text, chars)
+            yield DocxPassage(
+                language, (section.id, block.id), PassageKind(block.kind.value), block.text, chars
+            )
 
 
-def deadline_words(block: Block, language: str) -> str:
+def format_deadline_suffix(block: Block, language: str) -> str:
     """Return the suffix that shows a demand's deadline, as in the editing format."""
     if block.kind is BlockKind.paragraph or block.deadline is None:
         return ""
     return f" [{'期限' if language == 'ja' else 'by'} {block.deadline.isoformat()}]"
 
 
-def _plain(text: str) -> tuple[Char, ...]:
-    return tuple(Char(char, n, n + 1) for n, char in enumerate(text))
+def _to_plain_chars(text: str) -> tuple[SourceChar, ...]:
+    return tuple(SourceChar(char, n, n + 1) for n, char in enumerate(text))
 
 
-def chars_of(source: str) -> tuple[Char, ...]:
+def map_source_chars(source: str) -> tuple[SourceChar, ...]:
     """Return a paragraph's displayed characters, each with its range in *source*."""
-    chars: list[Char] = []
+    chars: list[SourceChar] = []
     at = 0
-    for span in spans(source):
+    for span in parse_spans(source):
         if span.kind is SpanKind.words:
-            span_chars, at = _taken(source, span.text, at)
+            span_chars, at = _locate_chars(source, span.text, at)
             chars += span_chars
             continue
-        span_chars, end = _taken(source, span.text, at + (2 if span.kind is SpanKind.note else 1))
+        span_chars, end = _locate_chars(source, span.text, at + (2 if span.kind is SpanKind.note else 1))
         if span.kind is SpanKind.note:
-            chars.append(Char(NOTE_MARK, at, end + 1, note=span_chars))
+            chars.append(SourceChar(NOTE_MARK, at, end + 1, note=span_chars))
         else:
-            chars += [Char(char.text, char.start, char.end, emphasis=True) for char in span_chars]
+            chars += [SourceChar(char.text, char.start, char.end, emphasis=True) for char in span_chars]
         at = end + 1
     return tuple(chars)
 
 
-def _taken(source: str, text: str, at: int) -> tuple[tuple[Char, ...], int]:
+def _locate_chars(source: str, text: str, at: int) -> tuple[tuple[SourceChar, ...], int]:
     """Locate the possibly escaped characters of *text* in *source* from *at*. Return them and the end."""
     chars = []
     for char in text:
         end = at + 1 if source[at] == char and not _is_escape(source, at) else at + 2
-        chars.append(Char(char, at, end))
+        chars.append(SourceChar(char, at, end))
         at = end
     return tuple(chars), at
 
@@ -141,13 +145,13 @@ def _is_escape(source: str, at: int) -> bool:
     return source[at] == "\\" and source[at + 1 : at + 2] in {"\\", "*", "^", "[", "]"}
 
 
-def bookmarks(some: tuple[Passage, ...]) -> Mapping[tuple[str, Place], str]:
+def assign_bookmark_names(some: tuple[DocxPassage, ...]) -> Mapping[tuple[str, PassageLocation], str]:
     """Return a bookmark name for each passage, made of its language, section and block (``ja_demands_d1``).
 
     Word allows at most 40 letters, digits and underscores. Longer or duplicate names are truncated and
     numbered.
     """
-    names: dict[tuple[str, Place], str] = {}
+    names: dict[tuple[str, PassageLocation], str] = {}
     for number, passage in enumerate(some):
         name = re.sub(r"[^A-Za-z0-9]", "_", "_".join(filter(None, (passage.language, *passage.place))))
         if passage.kind is PassageKind.subject:

@@ -5,17 +5,19 @@ from typing import Final
 _FONTS: Final = (
     'w:ascii="Times New Roman" w:hAnsi="Times New Roman" w:cs="Times New Roman" w:eastAsia="Yu Mincho"'
 )
-_HEADS: Final = 'w:ascii="Arial" w:hAnsi="Arial" w:cs="Arial" w:eastAsia="Yu Gothic"'
+_HEADING_FONTS: Final = 'w:ascii="Arial" w:hAnsi="Arial" w:cs="Arial" w:eastAsia="Yu Gothic"'
 
 
-def _style(kind: str, name: str, known_as: str, inside: str, *, more: str = "") -> str:
+def _build_style(kind: str, name: str, known_as: str, inside: str, *, more: str = "") -> str:
     return f'<w:style w:type="{kind}" w:styleId="{name}"{more}><w:name w:val="{known_as}"/>{inside}</w:style>'
 
 
-def _paragraph(name: str, known_as: str, paragraph: str, run: str = "", following: str = "") -> str:
+def _build_paragraph_style(
+    name: str, known_as: str, paragraph: str, run: str = "", following: str = ""
+) -> str:
     after = f'<w:next w:val="{following}"/>' if following else ""
     inside = f'<w:basedOn w:val="Normal"/>{after}<w:qFormat/><w:pPr>{paragraph}</w:pPr><w:rPr>{run}</w:rPr>'
-    return _style("paragraph", name, known_as, inside)
+    return _build_style("paragraph", name, known_as, inside)
 
 
 STYLES: Final = (
@@ -25,46 +27,46 @@ STYLES: Final = (
     '<w:lang w:val="en-GB" w:eastAsia="ja-JP"/></w:rPr></w:rPrDefault>'
     '<w:pPrDefault><w:pPr><w:spacing w:after="140" w:line="300" w:lineRule="auto"/></w:pPr></w:pPrDefault>'
     "</w:docDefaults>"
-    + _style("paragraph", "Normal", "Normal", "<w:qFormat/>", more=' w:default="1"')
-    + _paragraph("BodyText", "Body Text", "")
-    + _paragraph(
+    + _build_style("paragraph", "Normal", "Normal", "<w:qFormat/>", more=' w:default="1"')
+    + _build_paragraph_style("BodyText", "Body Text", "")
+    + _build_paragraph_style(
         "Title",
         "Title",
         '<w:keepNext/><w:spacing w:before="240" w:after="280"/>',
-        f'<w:rFonts {_HEADS}/><w:b/><w:sz w:val="30"/>',
+        f'<w:rFonts {_HEADING_FONTS}/><w:b/><w:sz w:val="30"/>',
         "BodyText",
     )
-    + _paragraph(
+    + _build_paragraph_style(
         "Heading1",
         "heading 1",
         '<w:keepNext/><w:spacing w:before="320" w:after="120"/><w:outlineLvl w:val="0"/>',
-        f'<w:rFonts {_HEADS}/><w:b/><w:sz w:val="23"/>',
+        f'<w:rFonts {_HEADING_FONTS}/><w:b/><w:sz w:val="23"/>',
         "BodyText",
     )
-    + _paragraph("ListNumber", "List Number", "")
-    + _paragraph(
+    + _build_paragraph_style("ListNumber", "List Number", "")
+    + _build_paragraph_style(
         "Guide",
         "Guide",
         '<w:pBdr><w:left w:val="single" w:sz="18" w:space="8" w:color="5B6B7B"/></w:pBdr>'
         '<w:spacing w:after="240"/><w:ind w:left="170"/>',
-        f'<w:rFonts {_HEADS}/><w:color w:val="44515E"/><w:sz w:val="17"/>',
+        f'<w:rFonts {_HEADING_FONTS}/><w:color w:val="44515E"/><w:sz w:val="17"/>',
     )
-    + _paragraph(
+    + _build_paragraph_style(
         "Header",
         "header",
         '<w:tabs><w:tab w:val="right" w:pos="9070"/></w:tabs><w:spacing w:after="0" w:line="240"/>',
-        f'<w:rFonts {_HEADS}/><w:color w:val="44515E"/><w:sz w:val="16"/>',
+        f'<w:rFonts {_HEADING_FONTS}/><w:color w:val="44515E"/><w:sz w:val="16"/>',
     )
-    + _paragraph(
+    + _build_paragraph_style(
         "FootnoteText", "footnote text", '<w:spacing w:after="40" w:line="240"/>', '<w:sz w:val="17"/>'
     )
-    + _style(
+    + _build_style(
         "character",
         "FootnoteReference",
         "footnote reference",
         '<w:rPr><w:vertAlign w:val="superscript"/></w:rPr>',
     )
-    + _style("character", "Emphasis", "Emphasis", "<w:qFormat/><w:rPr><w:i/></w:rPr>")
-    + _style("character", "Strong", "Strong", "<w:qFormat/><w:rPr><w:b/></w:rPr>")
+    + _build_style("character", "Emphasis", "Emphasis", "<w:qFormat/><w:rPr><w:i/></w:rPr>")
+    + _build_style("character", "Strong", "Strong", "<w:qFormat/><w:rPr><w:b/></w:rPr>")
     + "</w:styles>\n"
 )

@@ -12,18 +12,18 @@ from enum import StrEnum
 from itertools import groupby, pairwise
 from typing import Final
 
-from portal.drafting.docx.alignment import differences
+from portal.drafting.docx.alignment import diff_char_states
 from portal.drafting.docx.char_stream import ChangeAuthor, ChangeState, TrackedChar
-from portal.drafting.docx.structure import Char, Passage, PassageKind, chars_of
+from portal.drafting.docx.structure import DocxPassage, PassageKind, SourceChar, map_source_chars
 from portal.drafting.text import markup
-from portal.drafting.text.edits import Change, ChangeKind, Clash, applied, reworded
+from portal.drafting.text.edits import ChangeKind, EditConflict, TextChange, apply_changes, make_rewording
 from portal.drafting.text.markup import Span, SpanKind
 from portal.drafting.text.plain_text import ParsedText
 
 _SUBJECT: Final = ("", "")
 
 
-class Marks(StrEnum):
+class MarkupMode(StrEnum):
     """The markup allowed in a piece of source."""
 
     none = "none"
@@ -32,47 +32,49 @@ class Marks(StrEnum):
     """Inside a footnote, where all markup characters are literal."""
 
 
-NOBODY: Final = ChangeAuthor("", None, tracked=False)
+UNKNOWN_AUTHOR: Final = ChangeAuthor("", None, tracked=False)
 
 
 @dataclass(frozen=True)
-class Step:
+class CharEdit:
     """One unchanged, deleted or inserted character. ``char`` is the passage's original character, if any."""
 
     state: ChangeState
     text: str
     by: ChangeAuthor | None = None
-    char: Char | None = None
+    char: SourceChar | None = None
     emphasis: bool = False
     note: Sequence[TrackedChar] | None = None
 
 
-def step_of(atom: TrackedChar) -> Step:
+def to_char_edit(atom: TrackedChar) -> CharEdit:
     """Convert a character of the file to an edit."""
     emphasis = atom.emphasis if atom.char is None else atom.char.emphasis
-    return Step(atom.state, atom.text, atom.by, atom.char, emphasis, atom.note)
+    return CharEdit(atom.state, atom.text, atom.by, atom.char, emphasis, atom.note)
 
 
-def steps_between(chars: Sequence[Char], atoms: Sequence[TrackedChar], by: ChangeAuthor) -> list[Step]:
+def diff_char_edits(
+    chars: Sequence[SourceChar], atoms: Sequence[TrackedChar], by: ChangeAuthor
+) -> list[CharEdit]:
     """Diff *chars* against *atoms*. *by* is the author of the edits that the file does not attribute."""
     edits, after = [], iter(atoms)
-    for state, place in differences(
+    for state, place in diff_char_states(
         "".join(item.text for item in chars), "".join(item.text for item in atoms)
     ):
         if state is ChangeState.added:
             atom = next(after)
-            edits.append(Step(state, atom.text, atom.by or by, None, atom.emphasis, atom.note))
+            edits.append(CharEdit(state, atom.text, atom.by or by, None, atom.emphasis, atom.note))
         else:
             note = next(after).note if state is ChangeState.same else None
             char = chars[place]
-            edits.append(Step(state, char.text, by, char, char.emphasis, note))
+            edits.append(CharEdit(state, char.text, by, char, char.emphasis, note))
     return edits
 
 
 # --- Building source text ---
 
 
-def source_of(steps: Sequence[Step], kind: PassageKind) -> str:
+def edits_to_source(steps: Sequence[CharEdit], kind: PassageKind) -> str:
     """Return the stripped source of the text that remains after *steps*, with emphasis and footnotes."""
     left = [item for item in steps if item.state is not ChangeState.gone]
     if kind in {PassageKind.subject, PassageKind.heading}:
@@ -80,7 +82,7 @@ def source_of(steps: Sequence[Step], kind: PassageKind) -> str:
     pieces: list[Span] = []
     for (is_note, emphasis), group in groupby(left, lambda item: (item.note is not None, item.emphasis)):
         if is_note:
-            pieces += [Span(SpanKind.note, text) for item in group if (text := note_text(item))]
+            pieces += [Span(SpanKind.note, text) for item in group if (text := get_footnote_text(item))]
             continue
         text = "".join(item.text for item in group)
         inner = text.strip()
@@ -89,54 +91,56 @@ def source_of(steps: Sequence[Step], kind: PassageKind) -> str:
             continue
         before, after = text[: text.index(inner)], text[text.index(inner) + len(inner) :]
         pieces += [Span(SpanKind.words, before), Span(SpanKind.emphasis, inner), Span(SpanKind.words, after)]
-    return markup.written(tuple(item for item in pieces if item.text)).strip()
+    return markup.spans_to_source(tuple(item for item in pieces if item.text)).strip()
 
 
-def note_text(step: Step) -> str:
+def get_footnote_text(step: CharEdit) -> str:
     """Return a footnote's text with all changes accepted."""
     return "".join(
         char.text for char in step.note or () if char.state is not ChangeState.gone and not char.note
     ).strip()
 
 
-def _left(steps: Sequence[Step]) -> list[str]:
+def _list_remaining_chars(steps: Sequence[CharEdit]) -> list[str]:
     """Return the characters that remain after *steps*, with each footnote represented by its text."""
     left = [step for step in steps if step.state is not ChangeState.gone]
-    return [step.text if step.note is None else f"^{note_text(step)}" for step in left]
+    return [step.text if step.note is None else f"^{get_footnote_text(step)}" for step in left]
 
 
-def _read(source: str, *, marked: bool) -> list[str]:
+def _list_source_chars(source: str, *, marked: bool) -> list[str]:
     """Return the characters of *source*, in the same form as `_list_remaining_chars`."""
     if not marked:
         return list(source)
     return [
         char.text if char.note is None else "^" + "".join(inner.text for inner in char.note)
-        for char in chars_of(source)
+        for char in map_source_chars(source)
     ]
 
 
 # --- Changes ---
 
 
-def rewordings(passage: Passage, steps: Sequence[Step]) -> list[tuple[Change, ChangeAuthor]]:
+def extract_rewordings(
+    passage: DocxPassage, steps: Sequence[CharEdit]
+) -> list[tuple[TextChange, ChangeAuthor]]:
     """Convert *steps* to changes of the passage, one for each contiguous edit by the same author."""
-    steps = _trimmed(steps)
+    steps = _trim_edits(steps)
     marked = passage.kind in {PassageKind.paragraph, PassageKind.demand}
-    changes = list(_changes(passage, steps, Marks.all if marked else Marks.none))
+    changes = list(_iter_changes(passage, steps, MarkupMode.all if marked else MarkupMode.none))
     if not changes:
         return []
     try:
-        after = changed(passage.source, *(item for item, _ in changes))
-        separately = [changed(passage.source, item) for item, _ in changes]
-    except Clash:
+        after = apply_to_source(passage.source, *(item for item, _ in changes))
+        separately = [apply_to_source(passage.source, item) for item, _ in changes]
+    except EditConflict:
         after, separately = "", []
     sound = all(
         text.strip() and (not marked or not markup.check_marks(text)) for text in (after, *separately)
     )
-    if sound and _read(after, marked=marked) == _left(steps):
+    if sound and _list_source_chars(after, marked=marked) == _list_remaining_chars(steps):
         return changes
     # Fall back to a single change: separate ones would break emphasis markup or empty the passage.
-    change = reworded(passage.place, passage.source, source_of(steps, passage.kind))
+    change = make_rewording(passage.place, passage.source, edits_to_source(steps, passage.kind))
     people = list(dict.fromkeys(by for _, by in changes))
     by = replace(
         people[-1], author=", ".join(dict.fromkeys(person.author for person in people if person.author))
@@ -144,12 +148,14 @@ def rewordings(passage: Passage, steps: Sequence[Step]) -> list[tuple[Change, Ch
     return [(change, by)]
 
 
-def changed(source: str, *changes: Change) -> str:
+def apply_to_source(source: str, *changes: TextChange) -> str:
     """Apply *changes* to *source*, ignoring their locations. Raises `EditConflict`."""
-    return applied(ParsedText(source, ()), [replace(change, place=_SUBJECT) for change in changes]).subject
+    return apply_changes(
+        ParsedText(source, ()), [replace(change, place=_SUBJECT) for change in changes]
+    ).subject
 
 
-def _trimmed(steps: Sequence[Step]) -> list[Step]:
+def _trim_edits(steps: Sequence[CharEdit]) -> list[CharEdit]:
     """Remove leading and trailing whitespace, attributing its deletion to the adjacent edit."""
     result = list(steps)
     for order in (range(len(result)), range(len(result) - 1, -1, -1)):
@@ -163,48 +169,53 @@ def _trimmed(steps: Sequence[Step]) -> list[Step]:
                     result[place] = replace(step, text="", state=ChangeState.gone)
                 else:
                     result[place] = replace(
-                        step, state=ChangeState.gone, by=by or _next_by(result, place, order.step)
+                        step, state=ChangeState.gone, by=by or _find_next_author(result, place, order.step)
                     )
             by = step.by or by
     return [step for step in result if step.text]
 
 
-def _next_by(steps: Sequence[Step], place: int, way: int) -> ChangeAuthor:
+def _find_next_author(steps: Sequence[CharEdit], place: int, way: int) -> ChangeAuthor:
     """Return the author of the nearest edit from index *place* in the direction *way*."""
     rest = steps[place:] if way > 0 else steps[place::-1]
     return next(
-        (step.by for step in rest if step.by is not None and step.state is not ChangeState.same), NOBODY
+        (step.by for step in rest if step.by is not None and step.state is not ChangeState.same),
+        UNKNOWN_AUTHOR,
     )
 
 
-def _changes(passage: Passage, steps: Sequence[Step], marks: Marks) -> Iterator[tuple[Change, ChangeAuthor]]:
-    before: Char | None = None
+def _iter_changes(
+    passage: DocxPassage, steps: Sequence[CharEdit], marks: MarkupMode
+) -> Iterator[tuple[TextChange, ChangeAuthor]]:
+    before: SourceChar | None = None
     originals = [step.char for step in steps if step.char is not None]
     at = 0
-    for by, grouped in groupby(steps, lambda step: None if step.state is ChangeState.same else _who(step.by)):
+    for by, grouped in groupby(
+        steps, lambda step: None if step.state is ChangeState.same else _get_author_key(step.by)
+    ):
         group = list(grouped)
         count = sum(step.char is not None for step in group)
         if by is None:
             for step in group:
                 if step.char is not None and step.char.note is not None:
-                    yield from _note_changes(passage, step)
+                    yield from _iter_footnote_changes(passage, step)
         else:
             after = originals[at + count] if at + count < len(originals) else None
-            change = _change(passage, group, before, after, marks)
+            change = _build_change(passage, group, before, after, marks)
             latest = max(
-                (step.by for step in group if step.by), key=lambda step: str(step.at), default=NOBODY
+                (step.by for step in group if step.by), key=lambda step: str(step.at), default=UNKNOWN_AUTHOR
             )
             yield change, latest
         at += count
         before = originals[at - 1] if at else None
 
 
-def _who(by: ChangeAuthor | None) -> tuple[str, bool]:
+def _get_author_key(by: ChangeAuthor | None) -> tuple[str, bool]:
     """Return the key that groups adjacent edits by the same author into one change."""
     return (by.author, by.tracked) if by else ("", False)
 
 
-def _note_changes(passage: Passage, step: Step) -> Iterator[tuple[Change, ChangeAuthor]]:
+def _iter_footnote_changes(passage: DocxPassage, step: CharEdit) -> Iterator[tuple[TextChange, ChangeAuthor]]:
     """Yield the changes within a footnote whose reference mark was kept."""
     assert step.char is not None
     assert step.char.note is not None
@@ -213,55 +224,61 @@ def _note_changes(passage: Passage, step: Step) -> Iterator[tuple[Change, Change
     if "".join(item.text for item in before).strip() == "".join(item.text for item in chars):
         originals = iter(chars)
         steps = [
-            step_of(item) if item.state is ChangeState.added else replace(step_of(item), char=char)
+            to_char_edit(item) if item.state is ChangeState.added else replace(to_char_edit(item), char=char)
             for item in atoms
             if (char := None if item.state is ChangeState.added else next(originals, None))
             or item.state is ChangeState.added
         ]
     else:
-        steps = steps_between(chars, [item for item in atoms if item.state is not ChangeState.gone], NOBODY)
-    if note_text(step):
-        yield from _changes(passage, _trimmed(steps), Marks.inside)
+        steps = diff_char_edits(
+            chars, [item for item in atoms if item.state is not ChangeState.gone], UNKNOWN_AUTHOR
+        )
+    if get_footnote_text(step):
+        yield from _iter_changes(passage, _trim_edits(steps), MarkupMode.inside)
     else:
-        by = next((item.by for item in atoms if item.by), NOBODY)
+        by = next((item.by for item in atoms if item.by), UNKNOWN_AUTHOR)
         start, end = step.char.start, step.char.end
         assert start is not None
         assert end is not None
-        yield Change(ChangeKind.reword, passage.place, start, end, ""), by
+        yield TextChange(ChangeKind.reword, passage.place, start, end, ""), by
 
 
-def _change(
-    passage: Passage, group: Sequence[Step], before: Char | None, after: Char | None, marks: Marks
-) -> Change:
+def _build_change(
+    passage: DocxPassage,
+    group: Sequence[CharEdit],
+    before: SourceChar | None,
+    after: SourceChar | None,
+    marks: MarkupMode,
+) -> TextChange:
     """Build one replacement. *before* and *after* are the passage's characters on either side of it."""
     gone = [step.char for step in group if step.char is not None]
     added = [step for step in group if step.state is ChangeState.added]
-    if marks is not Marks.all:
+    if marks is not MarkupMode.all:
         start = gone[0].start if gone else before.end if before else after.start if after else 0
         end = gone[-1].end if gone else start
         text = "".join(step.text for step in added if step.note is None)
-        text = source_between(added, inside=True) if marks is Marks.inside else text
-        return Change(ChangeKind.reword, passage.place, start or 0, end or 0, text)
-    start, end, closes, opens, inside = _range(
+        text = insertion_to_source(added, inside=True) if marks is MarkupMode.inside else text
+        return TextChange(ChangeKind.reword, passage.place, start or 0, end or 0, text)
+    start, end, closes, opens, inside = _find_source_range(
         gone, before, after, emphasis=any(step.emphasis for step in added)
     )
-    text = source_between(added, inside=inside)
-    return Change(ChangeKind.reword, passage.place, start, end, "*" * closes + text + "*" * opens)
+    text = insertion_to_source(added, inside=inside)
+    return TextChange(ChangeKind.reword, passage.place, start, end, "*" * closes + text + "*" * opens)
 
 
-def source_between(added: Sequence[Step], *, inside: bool) -> str:
+def insertion_to_source(added: Sequence[CharEdit], *, inside: bool) -> str:
     """Return the source for inserted text. *inside* means within an emphasis or footnote."""
     if inside:
-        return markup.written((Span(SpanKind.emphasis, "".join(step.text for step in added)),))[1:-1]
+        return markup.spans_to_source((Span(SpanKind.emphasis, "".join(step.text for step in added)),))[1:-1]
     text = "".join(step.text for step in added)
     if not text.strip() or all(step.note is None and not step.emphasis for step in added):
-        return markup.escaped(text)
+        return markup.escape_markup(text)
     lead, tail = text[: len(text) - len(text.lstrip())], text[len(text.rstrip()) :]
-    return lead + source_of(added, PassageKind.paragraph) + tail
+    return lead + edits_to_source(added, PassageKind.paragraph) + tail
 
 
-def _range(
-    gone: Sequence[Char], before: Char | None, after: Char | None, *, emphasis: bool
+def _find_source_range(
+    gone: Sequence[SourceChar], before: SourceChar | None, after: SourceChar | None, *, emphasis: bool
 ) -> tuple[int, int, bool, bool, bool]:
     """Return (start, end, closes, opens, inside) for a replacement of the characters *gone*.
 
@@ -270,12 +287,12 @@ def _range(
     inside one.
     """
     if not gone:
-        start, inside = _gap(before, after, emphasis=emphasis)
+        start, inside = _find_insertion_point(before, after, emphasis=emphasis)
         return start, start, False, False, inside
     first, last = gone[0], gone[-1]
-    begins = first.emphasis and not _together(before, first)
-    ends = last.emphasis and not _together(last, after)
-    whole = all(_together(char, other) for char, other in pairwise(gone))
+    begins = first.emphasis and not _share_emphasis(before, first)
+    ends = last.emphasis and not _share_emphasis(last, after)
+    whole = all(_share_emphasis(char, other) for char, other in pairwise(gone))
     start, end = first.start or 0, last.end or 0
     if first.emphasis and whole:
         return (
@@ -285,7 +302,7 @@ def _range(
     return start - begins, end + ends, closes, opens, False
 
 
-def _together(char: Char | None, other: Char | None) -> bool:
+def _share_emphasis(char: SourceChar | None, other: SourceChar | None) -> bool:
     """Return True if two adjacent characters are in the same emphasis span."""
     return (
         char is not None
@@ -296,10 +313,12 @@ def _together(char: Char | None, other: Char | None) -> bool:
     )
 
 
-def _gap(before: Char | None, after: Char | None, *, emphasis: bool) -> tuple[int, bool]:
+def _find_insertion_point(
+    before: SourceChar | None, after: SourceChar | None, *, emphasis: bool
+) -> tuple[int, bool]:
     """Return the source offset for an insertion between two characters, and whether it is in an emphasis."""
     if before is not None and before.end is not None:
-        if before.emphasis and (emphasis or _together(before, after)):
+        if before.emphasis and (emphasis or _share_emphasis(before, after)):
             return before.end, True
         if not (emphasis and after is not None and after.emphasis):
             return before.end + before.emphasis, False

@@ -24,16 +24,16 @@ from portal.drafting.docx.structure import (
     DIGEST_NAME,
     RELATIONS,
     VALUES,
-    Char,
-    Passage,
+    DocxPassage,
     PassageKind,
     R,
+    SourceChar,
     W,
-    bookmarks,
-    passages,
+    assign_bookmark_names,
+    list_docx_passages,
 )
 from portal.drafting.docx.styles import STYLES
-from portal.drafting.text.alignment import Place
+from portal.drafting.text.alignment import PassageLocation
 from portal.drafting.text.document import Document
 
 MIMETYPE: Final = "application/vnd.openxmlformats-officedocument.wordprocessingml.document"
@@ -42,16 +42,16 @@ _CORE: Final = "http://schemas.openxmlformats.org/package/2006/metadata/core-pro
 _DC: Final = "http://purl.org/dc/elements/1.1/"
 _TERMS: Final = "http://purl.org/dc/terms/"
 _XSI: Final = "http://www.w3.org/2001/XMLSchema-instance"
-_PROPERTIES: Final = "{D5CDD505-2E9C-101B-9397-08002B2CF9AE}"
+_CUSTOM_PROPERTY_FMTID: Final = "{D5CDD505-2E9C-101B-9397-08002B2CF9AE}"
 """The format id that the standard requires for every custom property."""
-_WORDS: Final = {"en": "en-GB", "ja": "ja-JP"}
+_LOCALES: Final = {"en": "en-GB", "ja": "ja-JP"}
 """Word needs a language tag with a region for spell checking and line breaking."""
 
 _w: Final = ElementMaker(namespace=W, nsmap={"w": W, "r": R})
 
 
 @dataclass(frozen=True)
-class About:
+class DocxMetadata:
     """The file's metadata: letter number, revision number and publication time.
 
     Both numbers are 0 for a draft that is not a revision and will not be imported again.
@@ -62,12 +62,12 @@ class About:
     published_at: datetime
 
 
-def write(document: Document, about: About) -> bytes:
+def write_docx(document: Document, about: DocxMetadata) -> bytes:
     """Return the revision as a .docx file, with its languages in sequence, each with its own header."""
-    docx_passages = passages(document, about.revision)
+    docx_passages = list_docx_passages(document, about.revision)
     if not about.revision:
         docx_passages = tuple(passage for passage in docx_passages if passage.kind is not PassageKind.guide)
-    names = bookmarks(docx_passages)
+    names = assign_bookmark_names(docx_passages)
     body = _Body(names)
     for number, language in enumerate(document.languages, 1):
         for passage in docx_passages:
@@ -75,23 +75,23 @@ def write(document: Document, about: About) -> bytes:
                 body.add(passage, number)
         body.end_part(number, last=number == len(document.languages))
     headers = {
-        f"word/header{number}.xml": _header(document.subject[language], language, about.revision)
+        f"word/header{number}.xml": _build_header(document.subject[language], language, about.revision)
         for number, language in enumerate(document.languages, 1)
     }
-    return _packed(
+    return _pack_parts(
         {
-            "[Content_Types].xml": _content_types(list(headers)),
-            "_rels/.rels": _relations(
+            "[Content_Types].xml": _build_content_types(list(headers)),
+            "_rels/.rels": _build_relationships(
                 [
                     ("officeDocument", "word/document.xml"),
                     ("custom-properties", "docProps/custom.xml"),
                     ("core-properties", "docProps/core.xml"),
                 ]
             ),
-            "docProps/core.xml": _core(document, about),
-            "docProps/custom.xml": _custom(document, about),
+            "docProps/core.xml": _build_core_properties(document, about),
+            "docProps/custom.xml": _build_custom_properties(document, about),
             "word/document.xml": _w.document(body.root),
-            "word/_rels/document.xml.rels": _relations(
+            "word/_rels/document.xml.rels": _build_relationships(
                 [
                     *(("header", name.removeprefix("word/")) for name in headers),
                     ("styles", "styles.xml"),
@@ -100,16 +100,16 @@ def write(document: Document, about: About) -> bytes:
                     ("footnotes", "footnotes.xml"),
                 ]
             ),
-            "word/footnotes.xml": _w.footnotes(*_separators(), *body.notes),
-            "word/numbering.xml": _numbering(document.languages),
-            "word/settings.xml": _settings(document.prevails),
+            "word/footnotes.xml": _w.footnotes(*_build_separators(), *body.notes),
+            "word/numbering.xml": _build_numbering(document.languages),
+            "word/settings.xml": _build_settings(document.prevails),
             "word/styles.xml": STYLES,
             **headers,
         }
     )
 
 
-def _packed(parts: Mapping[str, Any]) -> bytes:
+def _pack_parts(parts: Mapping[str, Any]) -> bytes:
     """Pack the parts into a ZIP archive with fixed timestamps."""
     file = io.BytesIO()
     with zipfile.ZipFile(file, "w") as archive:
@@ -132,25 +132,25 @@ def _packed(parts: Mapping[str, Any]) -> bytes:
 class _Body:
     """A builder for the document body and its footnotes, which are numbered in order of appearance."""
 
-    def __init__(self, names: Mapping[tuple[str, Place], str]) -> None:
+    def __init__(self, names: Mapping[tuple[str, PassageLocation], str]) -> None:
         self.root = _w.body()
         self.notes: list[Any] = []
         self._names = names
         self._marks = count(1)
 
-    def add(self, one: Passage, part: int) -> None:
+    def add(self, one: DocxPassage, part: int) -> None:
         """Append a bookmarked paragraph. *part* is the position of its language, starting at 1."""
         mark = str(next(self._marks))
-        start = _set(_w.bookmarkStart(), id=mark, name=self._names[one.language, one.place])
-        end = _set(_w.bookmarkEnd(), id=mark)
+        start = _set_attributes(_w.bookmarkStart(), id=mark, name=self._names[one.language, one.place])
+        end = _set_attributes(_w.bookmarkEnd(), id=mark)
         runs = self._runs(one.chars, one.language)
-        self.root.append(_w.p(_properties(one.kind, part), start, *runs, end))
+        self.root.append(_w.p(_build_paragraph_properties(one.kind, part), start, *runs, end))
 
-    def _runs(self, chars: Sequence[Char], language: str) -> Iterator[Any]:
+    def _runs(self, chars: Sequence[SourceChar], language: str) -> Iterator[Any]:
         text, emphasis = "", False
         for char in chars:
             if text and (char.note is not None or char.emphasis != emphasis):
-                yield run(text, language, emphasis=emphasis)
+                yield build_text_run(text, language, emphasis=emphasis)
                 text = ""
             emphasis = char.emphasis
             if char.note is None:
@@ -158,27 +158,27 @@ class _Body:
             else:
                 yield self._note(char.note, language)
         if text:
-            yield run(text, language, emphasis=emphasis)
+            yield build_text_run(text, language, emphasis=emphasis)
 
-    def _note(self, chars: Sequence[Char], language: str) -> Any:
+    def _note(self, chars: Sequence[SourceChar], language: str) -> Any:
         """Add a footnote and return the run with its reference mark."""
         number = str(len(self.notes) + 1)
-        words = run(" " + "".join(char.text for char in chars), language)
-        itself = _w.r(_w.rPr(_val("rStyle", "FootnoteReference")), _w.footnoteRef())
-        paragraph = _w.p(_w.pPr(_val("pStyle", "FootnoteText")), itself, words)
-        self.notes.append(_set(_w.footnote(paragraph), id=number))
-        mark = _set(_w.footnoteReference(), id=number)
-        return _w.r(_w.rPr(_val("rStyle", "FootnoteReference")), mark)
+        words = build_text_run(" " + "".join(char.text for char in chars), language)
+        itself = _w.r(_w.rPr(_build_val_element("rStyle", "FootnoteReference")), _w.footnoteRef())
+        paragraph = _w.p(_w.pPr(_build_val_element("pStyle", "FootnoteText")), itself, words)
+        self.notes.append(_set_attributes(_w.footnote(paragraph), id=number))
+        mark = _set_attributes(_w.footnoteReference(), id=number)
+        return _w.r(_w.rPr(_build_val_element("rStyle", "FootnoteReference")), mark)
 
     def end_part(self, number: int, *, last: bool) -> None:
         """End a language's section, setting its header and page size. The next starts on a new page."""
-        reference = _set(_w.headerReference(), type="default")
+        reference = _set_attributes(_w.headerReference(), type="default")
         reference.set(f"{{{R}}}id", f"rId{number}")
         section = _w.sectPr(
             reference,
-            _val("type", "nextPage"),
-            _set(_w.pgSz(), w="11906", h="16838"),
-            _set(
+            _build_val_element("type", "nextPage"),
+            _set_attributes(_w.pgSz(), w="11906", h="16838"),
+            _set_attributes(
                 _w.pgMar(),
                 top="1701",
                 right="1418",
@@ -195,20 +195,20 @@ class _Body:
             self.root[-1].find(f"{{{W}}}pPr").append(section)
 
 
-def run(text: str, language: str, *, emphasis: bool = False) -> Any:
+def build_text_run(text: str, language: str, *, emphasis: bool = False) -> Any:
     """Return a text run tagged with its language, using the fonts for its script."""
     japanese = language.partition("-")[0] == "ja"
     properties = _w.rPr()
     if emphasis:
         # Use bold in Japanese, which has no italics; slanted text looks broken.
-        properties.append(_val("rStyle", "Strong" if japanese else "Emphasis"))
+        properties.append(_build_val_element("rStyle", "Strong" if japanese else "Emphasis"))
     if japanese:
-        properties.append(_set(_w.rFonts(), hint="eastAsia"))
-    properties.append(_set(_w.lang(), val=_WORDS.get(language, language), eastAsia="ja-JP"))
-    return _w.r(properties, _text(text))
+        properties.append(_set_attributes(_w.rFonts(), hint="eastAsia"))
+    properties.append(_set_attributes(_w.lang(), val=_LOCALES.get(language, language), eastAsia="ja-JP"))
+    return _w.r(properties, _build_text(text))
 
 
-def _text(text: str) -> Any:
+def _build_text(text: str) -> Any:
     element = _w.t(text)
     element.set("{http://www.w3.org/XML/1998/namespace}space", "preserve")
     return element
@@ -223,20 +223,20 @@ _STYLE_OF: Final = {
 }
 
 
-def _properties(kind: PassageKind, part: int) -> Any:
+def _build_paragraph_properties(kind: PassageKind, part: int) -> Any:
     """Return a paragraph's style and numbering properties. Numbering restarts for each language."""
-    properties = _w.pPr(_val("pStyle", _STYLE_OF[kind]))
+    properties = _w.pPr(_build_val_element("pStyle", _STYLE_OF[kind]))
     if kind in {PassageKind.heading, PassageKind.demand}:
         number = 2 * part - (kind is PassageKind.heading)
-        properties.append(_w.numPr(_val("ilvl", "0"), _val("numId", str(number))))
+        properties.append(_w.numPr(_build_val_element("ilvl", "0"), _build_val_element("numId", str(number))))
     return properties
 
 
-def _val(tag: str, value: str) -> Any:
-    return _set(_w(tag), val=value)
+def _build_val_element(tag: str, value: str) -> Any:
+    return _set_attributes(_w(tag), val=value)
 
 
-def _set(element: Any, **attributes: str) -> Any:
+def _set_attributes(element: Any, **attributes: str) -> Any:
     for name, value in attributes.items():
         element.set(f"{{{W}}}{name}", value)
     return element
@@ -245,26 +245,28 @@ def _set(element: Any, **attributes: str) -> Any:
 # --- Other parts ---
 
 
-def _separators() -> Iterator[Any]:
+def _build_separators() -> Iterator[Any]:
     """Yield the footnote separators, without which Word reports the file as corrupt."""
     for number, kind in (("-1", "separator"), ("0", "continuationSeparator")):
-        yield _set(_w.footnote(_w.p(_w.r(_w(kind)))), type=kind, id=number)
+        yield _set_attributes(_w.footnote(_w.p(_w.r(_w(kind)))), type=kind, id=number)
 
 
-def _header(subject: str, language: str, revision: int) -> Any:
+def _build_header(subject: str, language: str, revision: int) -> Any:
     """Build a header with the revision and subject on the left and the page number on the right."""
     label = msg("Revision %(n)s", n=revision) if revision else msg("Draft")
     left = f"{label.render(language)} · {subject}"
     pages: list[Any] = []
     for name, before in (("PAGE", ""), ("NUMPAGES", " / ")):
         if before:
-            pages.append(run(before, language))
-        pages.append(_set(_w.fldSimple(run("1", language)), instr=name))
+            pages.append(build_text_run(before, language))
+        pages.append(_set_attributes(_w.fldSimple(build_text_run("1", language)), instr=name))
     tab = _w.r(_w.tab())
-    return _w.hdr(_w.p(_w.pPr(_val("pStyle", "Header")), run(left, language), tab, *pages))
+    return _w.hdr(
+        _w.p(_w.pPr(_build_val_element("pStyle", "Header")), build_text_run(left, language), tab, *pages)
+    )
 
 
-def _numbering(languages: Sequence[str]) -> Any:
+def _build_numbering(languages: Sequence[str]) -> Any:
     """Define two numbering lists per language: sections (I., 第1) and demands (1.)."""
     definitions, numbers = [], []
     for part, language in enumerate(languages, 1):
@@ -272,33 +274,37 @@ def _numbering(languages: Sequence[str]) -> Any:
         heading = ("decimal", "第%1") if japanese else ("upperRoman", "%1.")
         for number, (format_, text) in ((2 * part - 1, heading), (2 * part, ("decimal", "%1."))):
             level = _w.lvl(
-                _val("start", "1"),
-                _val("numFmt", format_),
-                _val("lvlText", text),
-                _val("lvlJc", "left"),
-                _w.pPr(_set(_w.ind(), left="567", hanging="567")),
+                _build_val_element("start", "1"),
+                _build_val_element("numFmt", format_),
+                _build_val_element("lvlText", text),
+                _build_val_element("lvlJc", "left"),
+                _w.pPr(_set_attributes(_w.ind(), left="567", hanging="567")),
             )
-            definition = _w.abstractNum(_val("multiLevelType", "singleLevel"), _set(level, ilvl="0"))
-            definitions.append(_set(definition, abstractNumId=str(number)))
-            numbers.append(_set(_w.num(_val("abstractNumId", str(number))), numId=str(number)))
+            definition = _w.abstractNum(
+                _build_val_element("multiLevelType", "singleLevel"), _set_attributes(level, ilvl="0")
+            )
+            definitions.append(_set_attributes(definition, abstractNumId=str(number)))
+            numbers.append(
+                _set_attributes(_w.num(_build_val_element("abstractNumId", str(number))), numId=str(number))
+            )
     return _w.numbering(*definitions, *numbers)
 
 
-def _settings(prevails: str) -> Any:
-    compatible = _set(
+def _build_settings(prevails: str) -> Any:
+    compatible = _set_attributes(
         _w.compatSetting(), name="compatibilityMode", uri="http://schemas.microsoft.com/office/word", val="15"
     )
     return _w.settings(
         _w.trackRevisions(),
-        _val("defaultTabStop", "567"),
-        _val("characterSpacingControl", "doNotCompress"),
-        _w.footnotePr(_set(_w.footnote(), id="-1"), _set(_w.footnote(), id="0")),
+        _build_val_element("defaultTabStop", "567"),
+        _build_val_element("characterSpacingControl", "doNotCompress"),
+        _w.footnotePr(_set_attributes(_w.footnote(), id="-1"), _set_attributes(_w.footnote(), id="0")),
         _w.compat(compatible),
-        _set(_w.themeFontLang(), val=_WORDS.get(prevails, prevails), eastAsia="ja-JP"),
+        _set_attributes(_w.themeFontLang(), val=_LOCALES.get(prevails, prevails), eastAsia="ja-JP"),
     )
 
 
-def _core(document: Document, about: About) -> Any:
+def _build_core_properties(document: Document, about: DocxMetadata) -> Any:
     make = ElementMaker(namespace=_CORE, nsmap={"cp": _CORE, "dc": _DC, "dcterms": _TERMS, "xsi": _XSI})
     dc = ElementMaker(namespace=_DC)
     at = about.published_at.strftime("%Y-%m-%dT%H:%M:%SZ")
@@ -312,7 +318,7 @@ def _core(document: Document, about: About) -> Any:
     )
 
 
-def _custom(document: Document, about: About) -> Any:
+def _build_custom_properties(document: Document, about: DocxMetadata) -> Any:
     make = ElementMaker(namespace=CUSTOM, nsmap={None: CUSTOM, "vt": VALUES})
     value = ElementMaker(namespace=VALUES)
     properties = {
@@ -322,13 +328,13 @@ def _custom(document: Document, about: About) -> Any:
     }
     return make.Properties(
         *(
-            make.property(value.lpwstr(text), fmtid=_PROPERTIES, pid=str(number), name=name)
+            make.property(value.lpwstr(text), fmtid=_CUSTOM_PROPERTY_FMTID, pid=str(number), name=name)
             for number, (name, text) in enumerate(properties.items(), 2)
         )
     )
 
 
-def _relations(targets: Sequence[tuple[str, str]]) -> Any:
+def _build_relationships(targets: Sequence[tuple[str, str]]) -> Any:
     """Build a relationships part, with ids ``rId1``, ``rId2`` … in the given order."""
     make = ElementMaker(namespace=RELATIONS, nsmap={None: RELATIONS})
     package = "http://schemas.openxmlformats.org/package/2006/relationships/metadata"
@@ -342,7 +348,7 @@ def _relations(targets: Sequence[tuple[str, str]]) -> Any:
     )
 
 
-def _content_types(headers: Sequence[str]) -> Any:
+def _build_content_types(headers: Sequence[str]) -> Any:
     make = ElementMaker(namespace=CONTENT_TYPES, nsmap={None: CONTENT_TYPES})
     words = f"{_OFFICE}.wordprocessingml"
     types = {

@@ -18,27 +18,31 @@ from wtforms.validators import DataRequired, InputRequired, Length, NumberRange,
 from wtforms.widgets import CheckboxInput, HiddenInput, ListWidget
 
 from portal.drafting.composition.brief import Tone
-from portal.drafting.composition.clauses import Clause, Purpose, one_line
+from portal.drafting.composition.clauses import Clause, ClausePurpose, collapse_whitespace
 from portal.drafting.composition.custom_clauses import MAX_ID, MAX_NOTE, MAX_TEXT
 from portal.drafting.composition.library import MAX_REASON
-from portal.drafting.filters import JURISDICTION_WORDS, PURPOSE_WORDS, TONE_WORDS
-from portal.web.context import language
+from portal.drafting.filters import JURISDICTION_LABELS, PURPOSE_LABELS, TONE_LABELS
+from portal.web.context import current_language
 from portal.web.forms import Form, validate_year
 
 LANGUAGES: Final = ("en", "ja")
 """The languages in which custom clauses can be written."""
-_MOST: Final = 2 * MAX_TEXT  # Allow for line breaks; the real limit applies after they are removed.
+_MAX_INPUT_LENGTH: Final = (
+    2 * MAX_TEXT
+)  # Allow for line breaks; the real limit applies after they are removed.
 
 
-def _text(label: Any, code: str) -> TextAreaField:
-    return TextAreaField(label, [Optional(), Length(max=_MOST)], render_kw={"lang": code, "class": "text"})
+def _make_text_field(label: Any, code: str) -> TextAreaField:
+    return TextAreaField(
+        label, [Optional(), Length(max=_MAX_INPUT_LENGTH)], render_kw={"lang": code, "class": "text"}
+    )
 
 
-def _kept(label: Any, code: str) -> TextAreaField:
+def _make_keep_field(label: Any, code: str) -> TextAreaField:
     return TextAreaField(label, [Optional(), Length(max=MAX_NOTE)], render_kw={"lang": code})
 
 
-def _line(typed: str | None) -> str:
+def _collapse_spaces(typed: str | None) -> str:
     return " ".join((typed or "").split())
 
 
@@ -53,10 +57,10 @@ class ClauseForm(Form):
     tones = SelectMultipleField(
         _l("Kinds of letter"), widget=ListWidget(prefix_label=False), option_widget=CheckboxInput()
     )
-    text_en = _text(_l("English text"), "en")
-    text_ja = _text(_l("Japanese text"), "ja")
-    keep_en = _kept(_l("English words that must stay"), "en")
-    keep_ja = _kept(_l("Japanese words that must stay"), "ja")
+    text_en = _make_text_field(_l("English text"), "en")
+    text_ja = _make_text_field(_l("Japanese text"), "ja")
+    keep_en = _make_keep_field(_l("English words that must stay"), "en")
+    keep_ja = _make_keep_field(_l("Japanese words that must stay"), "ja")
     citation = StringField(_l("Provision or judgment"), [Optional(), Length(max=MAX_NOTE)])
     source = StringField(_l("Where it was read"), [Optional(), Length(max=MAX_NOTE)])
     source_url = StringField(_l("Its web address"), [Optional(), Length(max=MAX_NOTE)])
@@ -75,15 +79,15 @@ class ClauseForm(Form):
 
     def offer(self) -> None:
         """Set the choices, translated into the user's language."""
-        user_language = language()
+        user_language = current_language()
         self.purpose.choices = [
-            (option.value, label.render(user_language)) for option, label in PURPOSE_WORDS.items()
+            (option.value, label.render(user_language)) for option, label in PURPOSE_LABELS.items()
         ]
         self.jurisdiction.choices = [
-            (option, label.render(user_language)) for option, label in JURISDICTION_WORDS.items()
+            (option, label.render(user_language)) for option, label in JURISDICTION_LABELS.items()
         ]
         self.tones.choices = [
-            (option.value, label.render(user_language)) for option, label in TONE_WORDS.items()
+            (option.value, label.render(user_language)) for option, label in TONE_LABELS.items()
         ]
         self.optional.choices = [
             ("no", _l("every letter of its purpose, law and kind")),
@@ -106,11 +110,11 @@ class ClauseForm(Form):
     @property
     def clause(self) -> Clause:
         """The submitted clause, not yet validated by `custom_clauses.find_clause_errors`."""
-        texts = {code: one_line(self[f"text_{code}"].data or "", code) for code in LANGUAGES}
+        texts = {code: collapse_whitespace(self[f"text_{code}"].data or "", code) for code in LANGUAGES}
         required_lines = {code: (self[f"keep_{code}"].data or "").splitlines() for code in LANGUAGES}
         return Clause(
             id=(self.id.data or "").strip(),
-            purpose=Purpose(self.purpose.data),
+            purpose=ClausePurpose(self.purpose.data),
             jurisdiction=self.jurisdiction.data,
             tones=frozenset(Tone(tone) for tone in self.tones.data or ()),
             order=self.order.data,
@@ -126,14 +130,14 @@ class ClauseForm(Form):
                 if (words := tuple(line.strip() for line in required_lines[code] if line.strip()))
             },
             optional=self.optional.data == "yes",
-            citation=_line(self.citation.data),
-            source=_line(self.source.data),
-            source_url=_line(self.source_url.data),
-            contested_by=_line(self.contested_by.data),
+            citation=_collapse_spaces(self.citation.data),
+            source=_collapse_spaces(self.source.data),
+            source_url=_collapse_spaces(self.source_url.data),
+            contested_by=_collapse_spaces(self.contested_by.data),
         )
 
 
-class ReasonForm(Form):
+class ClauseDecisionForm(Form):
     """Counsel's reason for releasing a clause or withdrawing a release."""
 
     reason = TextAreaField(_l("Reason"), [DataRequired(_l("Say why.")), Length(max=MAX_REASON)])

@@ -15,20 +15,27 @@ from wtforms.widgets import CheckboxInput, HiddenInput, ListWidget
 from portal.core.errors import FieldError
 from portal.core.i18n.messages import LazyMessage
 from portal.drafting.composition.brief import MAX_BYTES
-from portal.drafting.wizard.fields import CHOOSE, Group, Kind, Question, concerned, typed_of
+from portal.drafting.wizard.fields import (
+    EMPTY_CHOICE_LABEL,
+    QuestionGroup,
+    QuestionKind,
+    WizardQuestion,
+    find_question_for_error,
+    to_form_value,
+)
 from portal.web.forms import Form
 
-_FEW = 4
+_MAX_RADIO_OPTIONS = 4
 """Maximum number of options shown as radio buttons. More are shown in a drop-down list."""
 
 
-class StartForm(Form):
+class WizardStartForm(Form):
     """The wizard's starting point: an earlier letter of the campaign, an example, or an empty brief."""
 
     source = SelectField(_l("Begin from"), validate_choice=False)
 
 
-def form_of(groups: Iterable[Group], version: int, language: str) -> Form:
+def build_step_form(groups: Iterable[QuestionGroup], version: int, language: str) -> Form:
     """Build a form with a field per question (named `WizardQuestion.name`) and a hidden version field."""
 
     class StepForm(Form):
@@ -38,20 +45,20 @@ def form_of(groups: Iterable[Group], version: int, language: str) -> Form:
 
     questions = [question for group in groups for question in group.questions]
     for question in questions:
-        setattr(StepForm, question.name, _field(question, language))
+        setattr(StepForm, question.name, _build_field(question, language))
     return StepForm(
-        data={"version": version, **{question.name: typed_of(question) for question in questions}}
+        data={"version": version, **{question.name: to_form_value(question) for question in questions}}
     )
 
 
-def _field(question: Question, language: str) -> Any:
+def _build_field(question: WizardQuestion, language: str) -> Any:
     label = question.label.render(language)
     options: dict[str, Any] = {"description": question.hint.render(language) if question.hint else ""}
-    choices = [(value, _words(words, language)) for value, words in question.options]
+    choices = [(value, _render_label(words, language)) for value, words in question.options]
     lang = {"lang": question.language} if question.language else {}
-    if question.kind is Kind.yes:
+    if question.kind is QuestionKind.yes:
         return BooleanField(label, **options)
-    if question.kind in {Kind.many, Kind.numbers}:
+    if question.kind in {QuestionKind.many, QuestionKind.numbers}:
         return SelectMultipleField(
             label,
             choices=choices,
@@ -60,32 +67,32 @@ def _field(question: Question, language: str) -> Any:
             widget=ListWidget(prefix_label=False),
             **options,
         )
-    if question.kind is Kind.one:
-        side_by_side = len(choices) <= _FEW and question.options[0][1] != CHOOSE
+    if question.kind is QuestionKind.one:
+        side_by_side = len(choices) <= _MAX_RADIO_OPTIONS and question.options[0][1] != EMPTY_CHOICE_LABEL
         kind = RadioField if side_by_side else SelectField
         return kind(label, choices=choices, validate_choice=False, **options)
-    if question.kind is Kind.day:
+    if question.kind is QuestionKind.day:
         return StringField(label, render_kw={"type": "date"}, **options)
-    kind = StringField if question.kind is Kind.line else AreaField
+    kind = StringField if question.kind is QuestionKind.line else AreaField
     return kind(label, validators=[Length(max=MAX_BYTES)], render_kw=lang, **options)
 
 
-def _words(words: str | LazyMessage, language: str) -> str:
+def _render_label(words: str | LazyMessage, language: str) -> str:
     return words.render(language) if isinstance(words, LazyMessage) else words
 
 
-def answers_of(form: Form, groups: Iterable[Group]) -> dict[str, Any]:
+def read_form_answers(form: Form, groups: Iterable[QuestionGroup]) -> dict[str, Any]:
     """Return the submitted values, keyed by question name."""
     return {question.name: form[question.name].data for group in groups for question in group.questions}
 
 
-def tell(
-    form: Form, groups: Sequence[Group], problems: Iterable[FieldError], language: str
+def attach_step_errors(
+    form: Form, groups: Sequence[QuestionGroup], problems: Iterable[FieldError], language: str
 ) -> list[FieldError]:
     """Attach each error to its field, and return the errors that belong to no field."""
     unassigned = []
     for problem in problems:
-        question = concerned(groups, problem)
+        question = find_question_for_error(groups, problem)
         if question is None:
             unassigned.append(problem)
         else:
@@ -93,32 +100,32 @@ def tell(
     return unassigned
 
 
-def is_answered_badly(groups: Sequence[Group], problems: Iterable[FieldError]) -> bool:
+def has_invalid_answer(groups: Sequence[QuestionGroup], problems: Iterable[FieldError]) -> bool:
     """Return True if an error concerns an entered value rather than a missing one."""
     return any(
         question is not None and question.value
-        for question in (concerned(groups, problem) for problem in problems)
+        for question in (find_question_for_error(groups, problem) for problem in problems)
     )
 
 
-def sent_rows(path: str) -> int:
+def count_submitted_rows(path: str) -> int:
     """Return the number of rows that the submitted form has for the list at *path*."""
     prefix = path.replace(".", "-") + "-"
     places = (name.removeprefix(prefix).partition("-")[0] for name in request.form if name.startswith(prefix))
     return max((int(place) for place in places if place.isdecimal() and len(place) <= 2), default=0)
 
 
-def differing(
-    mine: Sequence[Group], theirs: Sequence[Group]
+def list_differing_answers(
+    mine: Sequence[QuestionGroup], theirs: Sequence[QuestionGroup]
 ) -> list[tuple[LazyMessage, LazyMessage | None, Any]]:
     """Return (label, group heading, values) for each answer in *theirs* that differs from *mine*."""
     typed: Mapping[str, Any] = {
-        question.path: typed_of(question) for group in mine for question in group.questions
+        question.path: to_form_value(question) for group in mine for question in group.questions
     }
     differences = []
     for group in theirs:
         for question in group.questions:
-            value = typed_of(question)
+            value = to_form_value(question)
             if value != typed.get(question.path):
                 labels = dict(question.options)
                 values = [labels.get(item, item) for item in (value if isinstance(value, list) else [value])]

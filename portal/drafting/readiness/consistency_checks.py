@@ -10,27 +10,27 @@ from typing import Final
 
 import holidays
 
-from portal.core.i18n.dates import locale_of, on
+from portal.core.i18n.dates import get_babel_locale, lazy_date
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.drafting.antitrust.screening import MEANINGS, touched
-from portal.drafting.composition.clauses import usable
+from portal.drafting.antitrust.screening import CONCERN_LABELS, screen_text
+from portal.drafting.composition.clauses import check_clause_usable
 from portal.drafting.readiness.context import (
     CheckContext,
+    CheckedPassage,
     CheckResult,
-    Given,
-    Passage,
+    ReadinessInput,
     Severity,
-    admissions,
-    folded,
-    line_item,
-    matches,
-    pattern,
+    get_pattern,
+    list_admission_patterns,
+    make_heading_result,
+    matches_pattern,
+    normalize_for_matching,
 )
 
 # --- Facts ---
 
 
-def facts(reading: CheckContext) -> Iterator[CheckResult]:
+def check_facts(reading: CheckContext) -> Iterator[CheckResult]:
     """Check that each custom paragraph in a factual section cites an exhibit or is stated as a belief."""
     for language in reading.languages:
         passages = [passage for passage in reading.of(language) if not passage.is_demand]
@@ -41,13 +41,13 @@ def facts(reading: CheckContext) -> Iterator[CheckResult]:
                 passage.source is None
                 and passage.section.id in fact_sections
                 and passage.place not in with_exhibits
-                and not matches("belief", passage)
+                and not matches_pattern("belief", passage)
             ):
                 sentence = msg("Name the exhibit that shows this, or say that the members believe it.")
                 yield passage.item("facts", Severity.mind, sentence)
 
 
-def exhibits(reading: CheckContext) -> Iterator[CheckResult]:
+def check_exhibits(reading: CheckContext) -> Iterator[CheckResult]:
     """Check that every cited exhibit exists."""
     for passage in reading.passages:
         for number in sorted(passage.exhibits - reading.given.exhibits):
@@ -55,26 +55,26 @@ def exhibits(reading: CheckContext) -> Iterator[CheckResult]:
             yield passage.item("exhibits", Severity.stop, sentence, "exhibits")
 
 
-def slots(reading: CheckContext) -> Iterator[CheckResult]:
+def check_placeholders(reading: CheckContext) -> Iterator[CheckResult]:
     """Check that no placeholder is left unfilled."""
-    empty = pattern("slots", "any")
+    empty = get_pattern("slots", "any")
     assert empty is not None
     for line in reading.lines:
-        if match := empty.search(folded(line[1])):
-            yield line_item("slots", Severity.stop, _open(match), line)
+        if match := empty.search(normalize_for_matching(line[1])):
+            yield make_heading_result("slots", Severity.stop, _describe_placeholder(match), line)
     for passage in reading.passages:
         if match := empty.search(passage.text):
-            yield passage.item("slots", Severity.stop, _open(match))
+            yield passage.item("slots", Severity.stop, _describe_placeholder(match))
 
 
-def _open(match: re.Match[str]) -> LazyMessage:
+def _describe_placeholder(match: re.Match[str]) -> LazyMessage:
     return msg("“%(words)s” is still to be filled in.", words=match[0])
 
 
 # --- Languages ---
 
 
-def languages(reading: CheckContext) -> Iterator[CheckResult]:
+def check_translations(reading: CheckContext) -> Iterator[CheckResult]:
     """Check that every language in the brief is present, has the same structure and is fully translated."""
     document = reading.given.document
     first, *others = reading.languages
@@ -99,14 +99,14 @@ def languages(reading: CheckContext) -> Iterator[CheckResult]:
                 yield only.item(
                     "languages", Severity.stop, msg("This passage stands in one of the languages only.")
                 )
-            elif _shape(original) != _shape(translation):
+            elif _get_structure(original) != _get_structure(translation):
                 sentence = msg("The number or the deadline is another one in the other language.")
                 yield translation.item("languages", Severity.stop, sentence)
             elif original.text == translation.text or not _is_written_in(language, translation.text):
                 yield translation.item("languages", Severity.stop, msg("This passage is not translated."))
 
 
-def _shape(passage: Passage) -> tuple[object, ...]:
+def _get_structure(passage: CheckedPassage) -> tuple[object, ...]:
     return passage.block.kind, passage.block.number, passage.block.deadline
 
 
@@ -118,7 +118,7 @@ def _is_written_in(language: str, text: str) -> bool:
     return language.partition("-")[0] != "en" or kana * 4 < len(text)
 
 
-def numbers(reading: CheckContext) -> Iterator[CheckResult]:
+def check_quantities(reading: CheckContext) -> Iterator[CheckResult]:
     """Check that a section's dates, articles, exhibits, amounts and periods agree in all languages."""
     keys_by_section = {
         (language, section.id): {
@@ -148,19 +148,19 @@ def numbers(reading: CheckContext) -> Iterator[CheckResult]:
 # --- Clauses ---
 
 
-def clauses(reading: CheckContext) -> Iterator[CheckResult]:
+def check_source_clauses(reading: CheckContext) -> Iterator[CheckResult]:
     """Check that every source clause is verified or released, and valid today."""
     for passage in reading.of(reading.languages[0]):
-        reason = None if passage.source is None else usable(passage.source, reading.given.today)
+        reason = None if passage.source is None else check_clause_usable(passage.source, reading.given.today)
         if reason is not None:
             yield passage.item("clauses", Severity.stop, reason, "clauses")
 
 
-def hedges(reading: CheckContext) -> Iterator[CheckResult]:
+def check_hedges(reading: CheckContext) -> Iterator[CheckResult]:
     """Check that the qualifying words for contested points of law have not been removed."""
     for passage in reading.passages:
         for words in passage.source.keep.get(passage.language, ()) if passage.source else ():
-            if folded(words) not in passage.text:
+            if normalize_for_matching(words) not in passage.text:
                 sentence = msg(
                     "“%(words)s” was taken out; without it the letter says more than the law does.",
                     words=words,
@@ -171,7 +171,7 @@ def hedges(reading: CheckContext) -> Iterator[CheckResult]:
 # --- Deadlines ---
 
 
-def deadlines(reading: CheckContext) -> Iterator[CheckResult]:
+def check_deadlines(reading: CheckContext) -> Iterator[CheckResult]:
     """Check that each deadline is after the letter can be sent, and on a working day for the addressee."""
     inputs = reading.given
     for passage in reading.of(reading.languages[0]):
@@ -179,19 +179,19 @@ def deadlines(reading: CheckContext) -> Iterator[CheckResult]:
         if day is None:
             continue
         if day <= inputs.today:
-            sentence = msg("It is due on %(day)s, before the letter can be sent.", day=on(day))
+            sentence = msg("It is due on %(day)s, before the letter can be sent.", day=lazy_date(day))
             yield passage.item("deadlines", Severity.stop, sentence)
         elif inputs.due is not None and day <= inputs.due:
-            sentence = msg("It is due on %(day)s, before the vote ends.", day=on(day))
+            sentence = msg("It is due on %(day)s, before the vote ends.", day=lazy_date(day))
             yield passage.item("deadlines", Severity.mind, sentence)
         elif not is_working_day(day, inputs.country):
-            sentence = msg("It is due on %(day)s, when the addressee does not work.", day=on(day))
+            sentence = msg("It is due on %(day)s, when the addressee does not work.", day=lazy_date(day))
             yield passage.item("deadlines", Severity.mind, sentence)
 
 
 def is_working_day(day: date, country: str) -> bool:
     """Return True if *day* is a working day in *country* (ISO 3166-1), or Monday to Friday if unknown."""
-    if country not in _countries():
+    if country not in _list_holiday_countries():
         return day.weekday() < SATURDAY
     return bool(holidays.country_holidays(country, years=day.year).is_working_day(day))
 
@@ -200,29 +200,33 @@ SATURDAY: Final = 5
 
 
 @lru_cache(maxsize=1)
-def _countries() -> frozenset[str]:
+def _list_holiday_countries() -> frozenset[str]:
     return frozenset(holidays.list_supported_countries(include_aliases=False))
 
 
-def country_of(address: Mapping[str, Sequence[str]]) -> str:
+def detect_country(address: Mapping[str, Sequence[str]]) -> str:
     """Return the code of the country in the last two lines of an address (lines by language), or "".
 
     An address with a Japanese postal mark (〒) defaults to Japan.
     """
     for language, lines in address.items():
         for line in reversed(lines[-2:]):
-            if country := _names_of_countries(language).get(folded(line).rstrip(".")):
+            if country := _load_country_names(language).get(normalize_for_matching(line).rstrip(".")):
                 return country
     return "JP" if any("〒" in line for lines in address.values() for line in lines) else ""
 
 
 @lru_cache(maxsize=16)
-def _names_of_countries(language: str) -> Mapping[str, str]:
-    names = {folded(name): code for code, name in locale_of(language).territories.items() if len(code) == 2}
-    return names | _USUAL
+def _load_country_names(language: str) -> Mapping[str, str]:
+    names = {
+        normalize_for_matching(name): code
+        for code, name in get_babel_locale(language).territories.items()
+        if len(code) == 2
+    }
+    return names | _COUNTRY_ALIASES
 
 
-_USUAL: Final = {
+_COUNTRY_ALIASES: Final = {
     "usa": "US",
     "u.s.a": "US",
     "united states of america": "US",
@@ -241,62 +245,64 @@ _USUAL: Final = {
 # --- Risky wording ---
 
 
-def admitted(reading: CheckContext) -> Iterator[CheckResult]:
+def check_admissions(reading: CheckContext) -> Iterator[CheckResult]:
     """Check for admissions, waivers, and wording that would keep the letter from being shown in court."""
-    for entry in admissions():
+    for entry in list_admission_patterns():
         for line in reading.lines:
-            if match := entry.pattern.search(folded(line[1])):
-                yield line_item("admits", entry.standing, _risky(match), line)
+            if match := entry.pattern.search(normalize_for_matching(line[1])):
+                yield make_heading_result("admits", entry.standing, _describe_admission(match), line)
         for passage in reading.passages:
             if match := entry.pattern.search(passage.text):
-                yield passage.item("admits", entry.standing, _risky(match))
+                yield passage.item("admits", entry.standing, _describe_admission(match))
 
 
-def _risky(match: re.Match[str]) -> LazyMessage:
+def _describe_admission(match: re.Match[str]) -> LazyMessage:
     return msg("“%(words)s” can be read as giving something up; have it looked at.", words=match[0])
 
 
-def competition(reading: CheckContext) -> Iterator[CheckResult]:
+def check_competition_law(reading: CheckContext) -> Iterator[CheckResult]:
     """Check that counsel has cleared every passage flagged under competition law."""
     inputs = reading.given
     for line in reading.lines:
-        if sentence := _not_clear(line[1], line[0], inputs):
-            yield line_item("competition", Severity.stop, sentence, line, _whose_turn(line[1], inputs))
+        if sentence := _describe_hold(line[1], line[0], inputs):
+            yield make_heading_result(
+                "competition", Severity.stop, sentence, line, _get_fix_target(line[1], inputs)
+            )
     for passage in reading.passages:
-        if sentence := _not_clear(passage.block.text, passage.language, inputs):
+        if sentence := _describe_hold(passage.block.text, passage.language, inputs):
             yield passage.item(
-                "competition", Severity.stop, sentence, _whose_turn(passage.block.text, inputs)
+                "competition", Severity.stop, sentence, _get_fix_target(passage.block.text, inputs)
             )
 
 
-def _whose_turn(text: str, inputs: Given) -> str:
+def _get_fix_target(text: str, inputs: ReadinessInput) -> str:
     """Return the ``fix`` for flagged text: rewrite it if refused, wait if pending, otherwise ask counsel."""
     if text in inputs.refused:
         return "text"
     return "wording" if text in inputs.asked else "counsel"
 
 
-def _not_clear(text: str, language: str, inputs: Given) -> LazyMessage | None:
+def _describe_hold(text: str, language: str, inputs: ReadinessInput) -> LazyMessage | None:
     """Return the reason why *text* cannot be put to a vote under competition law, or None."""
-    findings = touched(text, language)
+    findings = screen_text(text, language)
     if not findings or text in inputs.cleared:
         return None
     if text in inputs.refused:
         return msg("Counsel refused these words: %(reason)s", reason=inputs.refused[text])
-    meaning = MEANINGS[findings[0].concerns[0]]
+    meaning = CONCERN_LABELS[findings[0].concerns[0]]
     if text in inputs.asked:
         return msg("This could be read as %(meaning)s; it waits for counsel.", meaning=meaning)
     return msg("This could be read as %(meaning)s; counsel has to clear it.", meaning=meaning)
 
 
-def flagships(reading: CheckContext) -> Iterator[CheckResult]:
+def check_flagships(reading: CheckContext) -> Iterator[CheckResult]:
     """Check that the brief highlights well-known members, and that they have joined the campaign."""
     chosen = reading.given.brief.coalition.flagships
     if not chosen:
         sentence = msg("No well-known member or work is highlighted; a letter with such names is read first.")
         yield CheckResult("flagships", Severity.mind, sentence, "brief")
-    joined = {folded(name) for names in reading.given.members for name in names.values()}
+    joined = {normalize_for_matching(name) for names in reading.given.members for name in names.values()}
     for flagship in chosen:
-        if folded(flagship.member) not in joined:
+        if normalize_for_matching(flagship.member) not in joined:
             sentence = msg("%(name)s is to be named early on but does not take part.", name=flagship.member)
             yield CheckResult("flagships", Severity.mind, sentence, "brief")

@@ -7,23 +7,26 @@ from collections.abc import Callable, Iterator
 from typing import Final
 
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.drafting.composition.clauses import Purpose
+from portal.drafting.composition.clauses import ClausePurpose
 from portal.drafting.readiness.context import (
     CheckContext,
+    CheckedPassage,
     CheckResult,
-    Passage,
     Severity,
-    folded,
-    matches,
-    pattern,
+    get_pattern,
+    matches_pattern,
+    normalize_for_matching,
 )
 
-FEW: Final = 6
+MAX_RECOMMENDED_DEMANDS: Final = 6
 """The recommended maximum number of demands. With more, the addressee answers only the easiest."""
 
 
-def _lacking(
-    context: CheckContext, code: str, sentence: LazyMessage, has: Callable[[tuple[Passage, ...], str], bool]
+def _warn_if_missing(
+    context: CheckContext,
+    code: str,
+    sentence: LazyMessage,
+    has: Callable[[tuple[CheckedPassage, ...], str], bool],
 ) -> Iterator[CheckResult]:
     """Yield a warning for the first language whose passages fail the test *has*."""
     for language in context.languages:
@@ -32,72 +35,78 @@ def _lacking(
             return
 
 
-def sender(reading: CheckContext) -> Iterator[CheckResult]:
+def check_sender(reading: CheckContext) -> Iterator[CheckResult]:
     """Check that the letter names the association and says that it writes on behalf of others."""
-    names = {folded(name) for name in reading.given.association.values()}
+    names = {normalize_for_matching(name) for name in reading.given.association.values()}
 
-    def has(passages: tuple[Passage, ...], _language: str) -> bool:
-        candidates = [passage for passage in passages if passage.is_of(Purpose.standing)]
+    def has(passages: tuple[CheckedPassage, ...], _language: str) -> bool:
+        candidates = [passage for passage in passages if passage.is_of(ClausePurpose.standing)]
         named = any(name in passage.text for passage in candidates for name in names)
-        return named and any(matches("elements.sender", passage) for passage in candidates)
+        return named and any(matches_pattern("elements.sender", passage) for passage in candidates)
 
     sentence = msg("The letter does not say who writes, and on whose behalf.")
-    yield from _lacking(reading, "sender", sentence, has)
+    yield from _warn_if_missing(reading, "sender", sentence, has)
 
 
-def categories(reading: CheckContext) -> Iterator[CheckResult]:
+def check_categories(reading: CheckContext) -> Iterator[CheckResult]:
     """Check that the members' fields of business are in the text or will be printed from the record."""
     if reading.given.brief.coalition.categories:
         return
 
-    def has(passages: tuple[Passage, ...], language: str) -> bool:
-        fields = re.split(r",|、|\band\b|および|及び|・", folded(reading.given.brief.fields[language]))
+    def has(passages: tuple[CheckedPassage, ...], language: str) -> bool:
+        fields = re.split(
+            r",|、|\band\b|および|及び|・", normalize_for_matching(reading.given.brief.fields[language])
+        )
         fact_sections = _sections_with_exhibits(passages)
         text = " ".join(
             passage.text
             for passage in passages
-            if passage.is_of(Purpose.standing) and passage.section.id not in fact_sections
+            if passage.is_of(ClausePurpose.standing) and passage.section.id not in fact_sections
         )
         return any(field.strip() in text for field in fields if field.strip())
 
     sentence = msg("The letter does not say in which fields the members work.")
-    yield from _lacking(reading, "categories", sentence, has)
+    yield from _warn_if_missing(reading, "categories", sentence, has)
 
 
-def product(reading: CheckContext) -> Iterator[CheckResult]:
+def check_product(reading: CheckContext) -> Iterator[CheckResult]:
     """Check that the letter names the product together with a date."""
     names = reading.given.brief.product.names
 
-    def has(passages: tuple[Passage, ...], language: str) -> bool:
+    def has(passages: tuple[CheckedPassage, ...], language: str) -> bool:
         return any(
-            folded(names[language]) in passage.text
+            normalize_for_matching(names[language]) in passage.text
             and any(figure.kind == "date" for figure in passage.figures)
             for passage in passages
-            if passage.is_of(Purpose.trigger)
+            if passage.is_of(ClausePurpose.trigger)
         )
 
     sentence = msg(
         "The letter does not name the product that is its reason together with the day of its release."
     )
-    yield from _lacking(reading, "product", sentence, has)
+    yield from _warn_if_missing(reading, "product", sentence, has)
 
 
-def example(reading: CheckContext) -> Iterator[CheckResult]:
+def check_example(reading: CheckContext) -> Iterator[CheckResult]:
     """Check that a paragraph cites an exhibit."""
 
-    def has(passages: tuple[Passage, ...], _language: str) -> bool:
+    def has(passages: tuple[CheckedPassage, ...], _language: str) -> bool:
         return any(passage.exhibits for passage in passages if not passage.is_demand)
 
-    yield from _lacking(reading, "example", msg("The letter has no observed example with its exhibit."), has)
+    yield from _warn_if_missing(
+        reading, "example", msg("The letter has no observed example with its exhibit."), has
+    )
 
 
-def law(reading: CheckContext) -> Iterator[CheckResult]:
+def check_law(reading: CheckContext) -> Iterator[CheckResult]:
     """Check that the letter names the law and cites a provision for each jurisdiction in the brief."""
     for jurisdiction in reading.given.brief.jurisdictions:
 
-        def has(passages: tuple[Passage, ...], _language: str, name: str = f"laws.{jurisdiction}") -> bool:
-            candidates = [passage for passage in passages if passage.is_of(Purpose.law)]
-            sections = {passage.section.id for passage in candidates if matches(name, passage)}
+        def has(
+            passages: tuple[CheckedPassage, ...], _language: str, name: str = f"laws.{jurisdiction}"
+        ) -> bool:
+            candidates = [passage for passage in passages if passage.is_of(ClausePurpose.law)]
+            sections = {passage.section.id for passage in candidates if matches_pattern(name, passage)}
             return any(
                 figure.kind == "article"
                 for passage in candidates
@@ -105,11 +114,13 @@ def law(reading: CheckContext) -> Iterator[CheckResult]:
                 for figure in passage.figures
             )
 
-        sentence = msg("The letter names no provision of the law it pleads: %(law)s.", law=LAWS[jurisdiction])
-        yield from _lacking(reading, "law", sentence, has)
+        sentence = msg(
+            "The letter names no provision of the law it pleads: %(law)s.", law=LAW_NAMES[jurisdiction]
+        )
+        yield from _warn_if_missing(reading, "law", sentence, has)
 
 
-LAWS: Final = {
+LAW_NAMES: Final = {
     "jp": msg("the law of Japan"),
     "eu": msg("the law of the European Union"),
     "uk": msg("the law of the United Kingdom"),
@@ -117,18 +128,18 @@ LAWS: Final = {
 }
 
 
-def frame(reading: CheckContext) -> Iterator[CheckResult]:
+def check_counter_arguments(reading: CheckContext) -> Iterator[CheckResult]:
     """Check that the letter answers each counter-argument in the brief, or at least one if it lists none."""
     for wanted in reading.given.brief.frames or ("any",):
 
-        def has(passages: tuple[Passage, ...], language: str, wanted: str = wanted) -> bool:
+        def has(passages: tuple[CheckedPassage, ...], language: str, wanted: str = wanted) -> bool:
             fact_sections = _sections_with_exhibits(passages)
-            name = f"frames.{wanted}" if pattern(f"frames.{wanted}", language) else "frames.any"
+            name = f"frames.{wanted}" if get_pattern(f"frames.{wanted}", language) else "frames.any"
             return any(
                 f"-frame-{wanted}" in f"{passage.source.id}-"
-                or (wanted == "any" and passage.source.purpose is Purpose.frame)
+                or (wanted == "any" and passage.source.purpose is ClausePurpose.frame)
                 if passage.source is not None
-                else passage.section.id not in fact_sections and matches(name, passage)
+                else passage.section.id not in fact_sections and matches_pattern(name, passage)
                 for passage in passages
                 if not passage.is_demand
             )
@@ -138,48 +149,54 @@ def frame(reading: CheckContext) -> Iterator[CheckResult]:
             if wanted == "any"
             else msg("The letter does not answer an argument that the brief names: %(frame)s.", frame=wanted)
         )
-        yield from _lacking(reading, "frame", sentence, has)
+        yield from _warn_if_missing(reading, "frame", sentence, has)
 
 
-def _sections_with_exhibits(passages: tuple[Passage, ...]) -> set[str]:
+def _sections_with_exhibits(passages: tuple[CheckedPassage, ...]) -> set[str]:
     """Return the factual sections, which may quote the other side's arguments without answering them."""
     return {passage.section.id for passage in passages if passage.exhibits}
 
 
-def talks(reading: CheckContext) -> Iterator[CheckResult]:
+def check_talks_offer(reading: CheckContext) -> Iterator[CheckResult]:
     """Check that the letter offers talks."""
 
-    def has(passages: tuple[Passage, ...], _language: str) -> bool:
-        return any(matches("elements.talks", passage) for passage in passages if passage.is_of(Purpose.talks))
+    def has(passages: tuple[CheckedPassage, ...], _language: str) -> bool:
+        return any(
+            matches_pattern("elements.talks", passage)
+            for passage in passages
+            if passage.is_of(ClausePurpose.talks)
+        )
 
-    yield from _lacking(reading, "talks", msg("The letter offers no talks."), has)
+    yield from _warn_if_missing(reading, "talks", msg("The letter offers no talks."), has)
 
 
-def demands(reading: CheckContext) -> Iterator[CheckResult]:
+def check_demand_count(reading: CheckContext) -> Iterator[CheckResult]:
     """Check that there are demands, but not too many. Document validation checks their numbering."""
     count = len(reading.given.document.demands(reading.languages[0]))
     if not count:
         yield CheckResult("demands", Severity.stop, msg("The letter demands nothing."), "text")
-    elif count > FEW:
+    elif count > MAX_RECOMMENDED_DEMANDS:
         sentence = msg(
             "The letter has %(n)s demands; the fewer there are, the harder it is to pass one over.", n=count
         )
         yield CheckResult("demands", Severity.mind, sentence, "text")
 
 
-def concrete(reading: CheckContext) -> Iterator[CheckResult]:
+def check_concrete_demands(reading: CheckContext) -> Iterator[CheckResult]:
     """Check that each custom demand names an action and its object, without vague wording."""
     for passage in reading.passages:
         if not passage.is_demand or passage.source is not None:
             continue
-        vague = pattern("vague", passage.language)
+        vague = get_pattern("vague", passage.language)
         match = vague.search(passage.text) if vague else None
         if match:
             sentence = msg("“%(words)s” leaves open what is asked for; say it.", words=match[0].strip())
             yield passage.item("concrete", Severity.mind, sentence)
-        elif not matches("verbs", passage) or len(passage.text) < _SHORTEST.get(passage.language, 0):
+        elif not matches_pattern("verbs", passage) or len(passage.text) < _MIN_DEMAND_LENGTH.get(
+            passage.language, 0
+        ):
             yield passage.item("concrete", Severity.mind, msg("Say what is to be done, and to what."))
 
 
-_SHORTEST: Final = {"en": 20, "ja": 10}
+_MIN_DEMAND_LENGTH: Final = {"en": 20, "ja": 10}
 """Minimum length, in characters, of a demand that has a verb and an object."""

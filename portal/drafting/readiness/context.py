@@ -17,14 +17,14 @@ from rapidfuzz import fuzz
 
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.drafting.composition.brief import Brief
-from portal.drafting.composition.clauses import SLOT, Clause, Purpose
-from portal.drafting.text.alignment import Place
+from portal.drafting.composition.clauses import SLOT, Clause, ClausePurpose
+from portal.drafting.text.alignment import PassageLocation
 from portal.drafting.text.document import Block, BlockKind, Document, Section
-from portal.drafting.text.markup import SpanKind, spans
-from portal.drafting.text.quantities import Figure, figures
+from portal.drafting.text.markup import SpanKind, parse_spans
+from portal.drafting.text.quantities import Quantity, extract_quantities
 
 FILE: Final = Path(__file__).resolve().with_name("strength.toml")
-ALIKE: Final = 65
+MIN_CLAUSE_SIMILARITY: Final = 65
 """Minimum similarity (0 to 100) for a passage to count as its clause. Unrelated texts score up to 50."""
 
 
@@ -61,7 +61,7 @@ class CheckResult:
 
 
 @dataclass(frozen=True)
-class Given:
+class ReadinessInput:
     """The input to the readiness checks.
 
     - ``association``: the association's names by language.
@@ -90,7 +90,7 @@ class Given:
 
 
 @dataclass(frozen=True)
-class Passage:
+class CheckedPassage:
     """A block in one language. ``text`` is normalized, and ``number`` is the position in its section."""
 
     language: str
@@ -101,9 +101,9 @@ class Passage:
     source: Clause | None
 
     @cached_property
-    def figures(self) -> tuple[Figure, ...]:
+    def figures(self) -> tuple[Quantity, ...]:
         """The passage's dates, articles, exhibits, amounts and periods."""
-        return figures(_all_words(self.block.text), self.language)
+        return extract_quantities(_inline_footnotes(self.block.text), self.language)
 
     @property
     def exhibits(self) -> frozenset[int]:
@@ -111,14 +111,14 @@ class Passage:
         return frozenset(int(figure.value) for figure in self.figures if figure.kind == "exhibit")
 
     @property
-    def place(self) -> Place:
+    def place(self) -> PassageLocation:
         return self.section.id, self.block.id
 
     @property
     def is_demand(self) -> bool:
         return self.block.kind is BlockKind.demand
 
-    def is_of(self, purpose: Purpose) -> bool:
+    def is_of(self, purpose: ClausePurpose) -> bool:
         """Return True for a paragraph that is custom text or comes from a clause with this *purpose*."""
         return not self.is_demand and (self.source is None or self.source.purpose is purpose)
 
@@ -136,28 +136,28 @@ class Passage:
 class CheckContext:
     """A letter prepared for the checks, with cached views of its text."""
 
-    given: Given
+    given: ReadinessInput
 
     @cached_property
-    def passages(self) -> tuple[Passage, ...]:
+    def passages(self) -> tuple[CheckedPassage, ...]:
         """Every passage in every language, in the order of the letter."""
         return tuple(self._passages())
 
-    def _passages(self) -> Iterator[Passage]:
+    def _passages(self) -> Iterator[CheckedPassage]:
         document = self.given.document
         for language in document.languages:
             for section in document.sections[language]:
                 for number, block in enumerate(section.blocks, 1):
-                    text = folded(_all_words(block.text))
+                    text = normalize_for_matching(_inline_footnotes(block.text))
                     source = self._source(f"{section.id}/{block.id}", text, language)
-                    yield Passage(language, section, block, number, text, source)
+                    yield CheckedPassage(language, section, block, number, text, source)
 
     def _source(self, place: str, text: str, language: str) -> Clause | None:
         """Return the letter's source clause that the passage still matches, trying its own origin first."""
         origins = self.given.origins
         for clause_id in dict.fromkeys([origins.get(place, ""), *origins.values()]):
             clause = self.given.clauses.get(clause_id)
-            if clause and _is_still(folded(clause.text.get(language, "")), text):
+            if clause and _matches_clause(normalize_for_matching(clause.text.get(language, "")), text):
                 return clause
         return None
 
@@ -178,58 +178,63 @@ class CheckContext:
     def languages(self) -> tuple[str, ...]:
         return self.given.document.languages
 
-    def of(self, language: str) -> tuple[Passage, ...]:
+    def of(self, language: str) -> tuple[CheckedPassage, ...]:
         """Return the passages in one language."""
         return tuple(passage for passage in self.passages if passage.language == language)
 
 
-def _is_still(clause: str, text: str) -> bool:
+def _matches_clause(clause: str, text: str) -> bool:
     """Return True if *text* mostly matches the clause, even if long values fill its placeholders."""
     pieces = [piece for piece in SLOT.split(clause)[::2] if piece]  # The odd items are placeholder names.
     matched = sum(len(piece) for piece in pieces if piece in text)
-    return 100 * matched >= ALIKE * max(1, sum(map(len, pieces))) or fuzz.ratio(clause, text) >= ALIKE
+    return (
+        100 * matched >= MIN_CLAUSE_SIMILARITY * max(1, sum(map(len, pieces)))
+        or fuzz.ratio(clause, text) >= MIN_CLAUSE_SIMILARITY
+    )
 
 
-def _all_words(source: str) -> str:
+def _inline_footnotes(source: str) -> str:
     """Strip markup and inline the footnotes in brackets, so that they are checked too."""
-    return "".join(f" ({span.text})" if span.kind is SpanKind.note else span.text for span in spans(source))
+    return "".join(
+        f" ({span.text})" if span.kind is SpanKind.note else span.text for span in parse_spans(source)
+    )
 
 
-def line_item(
+def make_heading_result(
     code: str, standing: Severity, sentence: LazyMessage, line: tuple[str, str], fix: str = "text"
 ) -> CheckResult:
     """Return a check result located at the subject or a heading (see `CheckContext.lines`)."""
     return CheckResult(code, standing, sentence, fix, msg("“%(text)s”", text=line[1]), line[0])
 
 
-def folded(text: str) -> str:
+def normalize_for_matching(text: str) -> str:
     """Normalize *text* for matching: NFKC, lower case, straight apostrophes and single spaces."""
     return " ".join(unicodedata.normalize("NFKC", text).replace("’", "'").lower().split())
 
 
 @lru_cache(maxsize=1)
-def _words() -> dict[str, Any]:
+def _load_patterns() -> dict[str, Any]:
     return tomllib.loads(FILE.read_text(encoding="utf-8"))
 
 
 @lru_cache(maxsize=256)
-def pattern(name: str, language: str) -> re.Pattern[str] | None:
+def get_pattern(name: str, language: str) -> re.Pattern[str] | None:
     """Return the pattern *name* (such as ``laws.jp``) for *language* from ``strength.toml``, or None."""
-    value: Any = _words()
+    value: Any = _load_patterns()
     for key in name.split("."):
         value = value.get(key, {})
     regex = value.get(language.partition("-")[0], value.get("any"))
     return re.compile(regex) if regex else None
 
 
-def matches(name: str, passage: Passage) -> bool:
+def matches_pattern(name: str, passage: CheckedPassage) -> bool:
     """Return True if the passage matches the pattern *name*, or if its language has no such pattern."""
-    regex = pattern(name, passage.language)
+    regex = get_pattern(name, passage.language)
     return regex is None or bool(regex.search(passage.text))
 
 
 @dataclass(frozen=True)
-class Admission:
+class AdmissionPattern:
     """A pattern for wording that admits something or waives a right."""
 
     language: str
@@ -238,9 +243,9 @@ class Admission:
 
 
 @lru_cache(maxsize=1)
-def admissions() -> tuple[Admission, ...]:
+def list_admission_patterns() -> tuple[AdmissionPattern, ...]:
     """Return the admission and waiver patterns from ``strength.toml``."""
     return tuple(
-        Admission(entry["language"], re.compile(entry["pattern"]), Severity(entry["weigh"]))
-        for entry in _words()["admits"]
+        AdmissionPattern(entry["language"], re.compile(entry["pattern"]), Severity(entry["weigh"]))
+        for entry in _load_patterns()["admits"]
     )

@@ -12,17 +12,17 @@ from portal.core.permissions import Permission
 from portal.drafting import service
 from portal.drafting.antitrust import holds
 from portal.drafting.composition import brief as briefs
-from portal.drafting.composition.library import clauses_now
+from portal.drafting.composition.library import load_current_clauses
 from portal.drafting.readiness import checks
-from portal.drafting.readiness.consistency_checks import country_of
-from portal.drafting.readiness.context import CheckResult, Given
+from portal.drafting.readiness.consistency_checks import detect_country
+from portal.drafting.readiness.context import CheckResult, ReadinessInput
 from portal.drafting.service import LetterView
 from portal.drafting.text.document import Document
 from portal.evidence import service as evidence
 from portal.members import service as members
 
 
-def looked_at(
+def check_letter_readiness(
     session: Session, act: Actor, *, letter: LetterView, document: Document, due: date | None = None
 ) -> tuple[CheckResult, ...]:
     """Run all readiness checks on *document*, a version of *letter*. The caller checks access.
@@ -32,24 +32,24 @@ def looked_at(
     """
     if letter.supplements:
         return ()
-    campaign = campaigns.get(session, act, letter.campaign_id)
+    campaign = campaigns.get_campaign(session, act, letter.campaign_id)
     joined = [
         participant.member_id
-        for participant in campaigns.participants(session, campaign.id)
+        for participant in campaigns.list_participants(session, campaign.id)
         if participant.state == "joined"
     ]
-    brief = briefs.from_json(letter.brief)
-    decided = holds.decisions(session, holds.LETTER, letter.id)
-    return checks.check(
-        Given(
+    brief = briefs.brief_from_json(letter.brief)
+    decided = holds.load_holds_by_text(session, holds.LETTER_KIND, letter.id)
+    return checks.run_readiness_checks(
+        ReadinessInput(
             document=document,
             brief=brief,
-            association=members.association(session).names,
+            association=members.get_association(session).names,
             origins=letter.origins,
-            clauses={clause.id: clause for clause in clauses_now(session)},
-            exhibits=frozenset(exhibit.number for exhibit in evidence.exhibits(session, campaign.id)),
+            clauses={clause.id: clause for clause in load_current_clauses(session)},
+            exhibits=frozenset(exhibit.number for exhibit in evidence.load_exhibits(session, campaign.id)),
             members=tuple(member.names for member in members.roll_members(session, joined)),
-            country=country_of(campaign.addressee.get("address") or brief.addressee.address),
+            country=detect_country(campaign.addressee.get("address") or brief.addressee.address),
             today=act.at.date(),
             due=due,
             cleared=frozenset(text for text, hold in decided.items() if hold.is_clear),
@@ -59,27 +59,29 @@ def looked_at(
     )
 
 
-def draft_items(session: Session, act: Actor, *, letter_id: str) -> tuple[CheckResult, ...]:
+def check_working_copy(session: Session, act: Actor, *, letter_id: str) -> tuple[CheckResult, ...]:
     """Run the readiness checks on the working copy. Raises `ValidationError` if it is invalid."""
-    document = service.draft(session, act, letter_id=letter_id)
-    return looked_at(session, act, letter=service.letter_of(session, letter_id), document=document)
+    document = service.parse_working_copy(session, act, letter_id=letter_id)
+    return check_letter_readiness(
+        session, act, letter=service.load_letter(session, letter_id), document=document
+    )
 
 
-def ask_counsel(session: Session, act: Actor, *, letter_id: str) -> int:
+def screen_working_copy(session: Session, act: Actor, *, letter_id: str) -> int:
     """Hold the working copy's flagged passages for counsel, and return how many are not cleared."""
     require_permission(act, Permission.text_edit)
-    document = service.draft(session, act, letter_id=letter_id)
-    campaign_id = service.letter_of(session, letter_id).campaign_id
+    document = service.parse_working_copy(session, act, letter_id=letter_id)
+    campaign_id = service.load_letter(session, letter_id).campaign_id
     held = [
-        holds.hold(
+        holds.hold_if_flagged(
             session,
             act,
-            kind=holds.LETTER,
+            kind=holds.LETTER_KIND,
             thing_id=letter_id,
             campaign_id=campaign_id,
             text=text,
             language=language,
         )
-        for language, text in holds.texts_of(document)
+        for language, text in holds.iter_screened_texts(document)
     ]
     return sum(hold is not None for hold in held)

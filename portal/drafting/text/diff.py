@@ -37,21 +37,21 @@ _PHRASE: Final = re.compile(
     re.DOTALL,
 )
 _WIDE: Final = re.compile(r"[⺀-鿿豈-﫿\U00020000-\U0003ffff]")
-_LITTLE: Final = 3
+_MAX_FILLER_WEIGHT: Final = 3
 """Maximum weight (see `_weigh_words`) of a word that can count as a filler word."""
-_OFTEN: Final = 2
+_MIN_FILLER_COUNT: Final = 2
 """Minimum number of occurrences for a short word to count as a filler word."""
-_ISLAND: Final = 9
+_MAX_ISLAND_WEIGHT: Final = 9
 """Maximum weight (see `_weigh_words`) of unchanged text that is merged into the changes around it."""
 
-_MOST_PAIRS: Final = 20_000
+_MAX_PAIRS: Final = 20_000
 """Maximum number of equal token pairs for `SequenceMatcher`, which takes a minute for a million.
 
 Larger inputs use a faster algorithm whose result is less readable.
 """
 
 
-class Change(StrEnum):
+class DiffKind(StrEnum):
     """The diff status of a piece or line. `changed`, `moved` (to here) and `left` apply only to lines."""
 
     same = "same"
@@ -63,16 +63,16 @@ class Change(StrEnum):
 
 
 @dataclass(frozen=True)
-class Piece:
+class DiffPiece:
     """A run of unchanged, removed or added text."""
 
-    change: Change
+    change: DiffKind
     text: str
     emphasis: bool = False
 
 
 @dataclass(frozen=True)
-class Step:
+class DiffOpcode:
     """Old tokens ``start`` to ``end`` and the new tokens ``first`` to ``last`` that match or replace them."""
 
     same: bool
@@ -82,71 +82,73 @@ class Step:
     last: int
 
 
-def tokens(text: str) -> list[str]:
+def split_tokens(text: str) -> list[str]:
     """Split *text* losslessly into words, runs of whitespace and single characters."""
     return _TOKEN.findall(text)
 
 
-def phrases(text: str) -> list[str]:
+def split_phrases(text: str) -> list[str]:
     """Split like `split_tokens`, but group Japanese by script and separate particles: 会員|の|著作物|を."""
     return _PHRASE.findall(text)
 
 
-def diff(old: str, new: str) -> tuple[Piece, ...]:
+def diff_text(old: str, new: str) -> tuple[DiffPiece, ...]:
     """Return the pieces that turn *old* into *new*. Adjacent pieces of the same kind are joined."""
     if old == new:
-        return (Piece(Change.same, old),) if old else ()
-    before, after = phrases(old), phrases(new)
-    pieces: list[Piece] = []
-    for step in steps(before, after, before, after):
+        return (DiffPiece(DiffKind.same, old),) if old else ()
+    before, after = split_phrases(old), split_phrases(new)
+    pieces: list[DiffPiece] = []
+    for step in diff_tokens(before, after, before, after):
         if step.same:
-            pieces.append(Piece(Change.same, "".join(before[step.start : step.end])))
+            pieces.append(DiffPiece(DiffKind.same, "".join(before[step.start : step.end])))
             continue
         if step.end > step.start:
-            pieces.append(Piece(Change.removed, "".join(before[step.start : step.end])))
+            pieces.append(DiffPiece(DiffKind.removed, "".join(before[step.start : step.end])))
         if step.last > step.first:
-            pieces.append(Piece(Change.added, "".join(after[step.first : step.last])))
+            pieces.append(DiffPiece(DiffKind.added, "".join(after[step.first : step.last])))
     return tuple(pieces)
 
 
-def old_text(pieces: Sequence[Piece]) -> str:
+def rebuild_old_text(pieces: Sequence[DiffPiece]) -> str:
     """Rebuild the old text from the unchanged and removed pieces."""
-    return "".join(piece.text for piece in pieces if piece.change is not Change.added)
+    return "".join(piece.text for piece in pieces if piece.change is not DiffKind.added)
 
 
-def new_text(pieces: Sequence[Piece]) -> str:
+def rebuild_new_text(pieces: Sequence[DiffPiece]) -> str:
     """Rebuild the new text from the unchanged and added pieces."""
-    return "".join(piece.text for piece in pieces if piece.change is not Change.removed)
+    return "".join(piece.text for piece in pieces if piece.change is not DiffKind.removed)
 
 
-def steps(
+def diff_tokens(
     old: Sequence[Hashable], new: Sequence[Hashable], old_words: Sequence[str], new_words: Sequence[str]
-) -> tuple[Step, ...]:
+) -> tuple[DiffOpcode, ...]:
     """Return the opcodes that turn *old* into *new*. No two changes are adjacent.
 
     *old_words* and *new_words* give the text of each token. A word or two of unchanged text between two
     changes (an island) is merged with them, because a sentence with several islands is harder to read than
     one that is struck through and rewritten.
     """
-    frequent = {token for token, times in Counter(new).items() if times >= _OFTEN}
+    frequent = {token for token, times in Counter(new).items() if times >= _MIN_FILLER_COUNT}
     filler = {
         token
         for token, word in zip(new, new_words, strict=True)
-        if token in frequent and _letters(word) <= _LITTLE
+        if token in frequent and _weigh_word(word) <= _MAX_FILLER_WEIGHT
     }
-    opcodes = list(_steps(old, new, filler))
+    opcodes = list(_compute_opcodes(old, new, filler))
     at = 1
     while at < len(opcodes) - 1:
         before, island, after = opcodes[at - 1 : at + 2]
         if not (island.same and _is_island(before, island, after, old_words, new_words)):
             at += 1
             continue
-        opcodes[at - 1 : at + 2] = [Step(False, before.start, after.end, before.first, after.last)]
+        opcodes[at - 1 : at + 2] = [DiffOpcode(False, before.start, after.end, before.first, after.last)]
         at = max(1, at - 2)  # The merged change may absorb the previous island too.
     return tuple(opcodes)
 
 
-def _steps(old: Sequence[Hashable], new: Sequence[Hashable], filler: AbstractSet[Hashable]) -> Iterator[Step]:
+def _compute_opcodes(
+    old: Sequence[Hashable], new: Sequence[Hashable], filler: AbstractSet[Hashable]
+) -> Iterator[DiffOpcode]:
     """Yield raw opcodes. The common prefix and suffix are skipped first, as most changes are small.
 
     *filler* tokens, such as spaces, "of" and の, match only next to other matches.
@@ -156,26 +158,26 @@ def _steps(old: Sequence[Hashable], new: Sequence[Hashable], filler: AbstractSet
     remaining = shorter - head
     tail = next((n for n in range(remaining) if old[-1 - n] != new[-1 - n]), remaining)
     if head:
-        yield Step(True, 0, head, 0, head)
+        yield DiffOpcode(True, 0, head, 0, head)
     middle = old[head : len(old) - tail], new[head : len(new) - tail]
     start, first = head, head
-    for old_at, new_at, size in _common(*middle, filler):
+    for old_at, new_at, size in _find_matching_blocks(*middle, filler):
         old_index, new_index = head + old_at, head + new_at
         if (old_index, new_index) != (start, first):
-            yield Step(False, start, old_index, first, new_index)
+            yield DiffOpcode(False, start, old_index, first, new_index)
         if size:
-            yield Step(True, old_index, old_index + size, new_index, new_index + size)
+            yield DiffOpcode(True, old_index, old_index + size, new_index, new_index + size)
         start, first = old_index + size, new_index + size
     if tail:
-        yield Step(True, len(old) - tail, len(old), len(new) - tail, len(new))
+        yield DiffOpcode(True, len(old) - tail, len(old), len(new) - tail, len(new))
 
 
-def _common(
+def _find_matching_blocks(
     old: Sequence[Hashable], new: Sequence[Hashable], filler: AbstractSet[Hashable]
 ) -> Iterator[tuple[int, int, int]]:
     """Yield matching blocks as (old index, new index, length), ending with a zero-length sentinel."""
     times = Counter(old)
-    if sum(times[token] for token in new if token not in filler) <= _MOST_PAIRS:
+    if sum(times[token] for token in new if token not in filler) <= _MAX_PAIRS:
         yield from SequenceMatcher(filler.__contains__, old, new, autojunk=False).get_matching_blocks()
         return
     for step in Indel.opcodes(old, new):
@@ -185,25 +187,32 @@ def _common(
 
 
 def _is_island(
-    before: Step, island: Step, after: Step, old_words: Sequence[str], new_words: Sequence[str]
+    before: DiffOpcode,
+    island: DiffOpcode,
+    after: DiffOpcode,
+    old_words: Sequence[str],
+    new_words: Sequence[str],
 ) -> bool:
     """Return True if the unchanged text between two changes is short enough to merge them."""
     removes = before.end > before.start or after.end > after.start
     adds = before.last > before.first or after.last > after.first
     if not (removes and adds):
         return False
-    size = _weight(old_words[island.start : island.end])
-    return size <= _ISLAND and size <= min(
-        max(_weight(old_words[change.start : change.end]), _weight(new_words[change.first : change.last]))
+    size = _weigh_words(old_words[island.start : island.end])
+    return size <= _MAX_ISLAND_WEIGHT and size <= min(
+        max(
+            _weigh_words(old_words[change.start : change.end]),
+            _weigh_words(new_words[change.first : change.last]),
+        )
         for change in (before, after)
     )
 
 
-def _weight(words: Sequence[str]) -> int:
+def _weigh_words(words: Sequence[str]) -> int:
     """Count letters and digits, with a Japanese character counting as three."""
-    return sum(map(_letters, words))
+    return sum(map(_weigh_word, words))
 
 
 @lru_cache(maxsize=8192)
-def _letters(word: str) -> int:
+def _weigh_word(word: str) -> int:
     return sum(3 if _WIDE.match(letter) else 1 for letter in word if letter.isalnum())

@@ -115,7 +115,7 @@ class Document:
         )
 
 
-def from_json(value: Mapping[str, Any]) -> Document:
+def document_from_json(value: Mapping[str, Any]) -> Document:
     """Build a document from its canonical form, or from a record, whose other fields are ignored.
 
     Raises `ValidationError` if the value does not match the schema.
@@ -126,7 +126,7 @@ def from_json(value: Mapping[str, Any]) -> Document:
             prevails=value["prevails"],
             subject=dict(value["subject"]),
             sections={
-                language: tuple(_section(section) for section in value["sections"][language])
+                language: tuple(_section_from_json(section) for section in value["sections"][language])
                 for language in value["languages"]
             },
         )
@@ -134,11 +134,11 @@ def from_json(value: Mapping[str, Any]) -> Document:
         raise ValidationError([FieldError("document", msg("This is not the text of a letter."))]) from error
 
 
-def _section(value: Mapping[str, Any]) -> Section:
-    return Section(value["id"], value["heading"], tuple(_block(block) for block in value["blocks"]))
+def _section_from_json(value: Mapping[str, Any]) -> Section:
+    return Section(value["id"], value["heading"], tuple(_block_from_json(block) for block in value["blocks"]))
 
 
-def _block(value: Mapping[str, Any]) -> Block:
+def _block_from_json(value: Mapping[str, Any]) -> Block:
     deadline = value.get("deadline")
     return Block(
         id=value["id"],
@@ -152,7 +152,7 @@ def _block(value: Mapping[str, Any]) -> Block:
 # --- Validation ---
 
 
-def unprintable(text: str) -> str | None:
+def find_unprintable(text: str) -> str | None:
     """Return the first character that is not allowed in a letter, as ``U+202E``, or None.
 
     Control characters (NUL, line breaks), surrogates, and private-use and unassigned code points are
@@ -173,7 +173,7 @@ def check_text(text: str, max_characters: int) -> LazyMessage | None:
         return msg(
             "It has %(have)s characters; at most %(most)s are possible.", have=len(text), most=max_characters
         )
-    code_point = unprintable(text)
+    code_point = find_unprintable(text)
     if code_point is not None:
         return msg("It has an invisible or control character (%(code)s); remove it.", code=code_point)
     if text != text.strip():
@@ -183,25 +183,25 @@ def check_text(text: str, max_characters: int) -> LazyMessage | None:
     return None
 
 
-def check_letters(text: str) -> LazyMessage | None:
+def check_font_coverage(text: str) -> LazyMessage | None:
     """Return an error message if the PDF fonts lack a character of *text*, otherwise None.
 
     *text* must not contain control characters. This is checked early because, by the time a letter is issued,
     its text is signed and its reference number assigned.
     """
-    if all(_is_common(char) for char in text):
+    if all(_is_common_character(char) for char in text):
         return None
-    from portal.lib.pdf.text.font_fallback import unprintable as missing
+    from portal.lib.pdf.text.font_fallback import find_unprintable_char
 
     for style in ("serif", "serif-bold", "serif-italic"):
-        code = missing(text, style)
+        code = find_unprintable_char(text, style)
         if code:
             return msg("No typeface of the letter has the character %(code)s; write it otherwise.", code=code)
     return None
 
 
 @lru_cache(maxsize=8_192)
-def _is_common(char: str) -> bool:
+def _is_common_character(char: str) -> bool:
     """Return True for characters in cp1252 or cp932, except ≒, the only one that the fonts lack."""
     for encoding in ("cp1252", "cp932"):
         try:
@@ -212,7 +212,7 @@ def _is_common(char: str) -> bool:
     return False
 
 
-def problems(document: Document) -> tuple[FieldError, ...]:
+def find_document_errors(document: Document) -> tuple[FieldError, ...]:
     """Return all errors that prevent publication, each with its location (``ja/demands/d1``)."""
     if not document.languages or len(set(document.languages)) != len(document.languages):
         return (FieldError("languages", msg("Name each language of the letter once.")),)
@@ -227,21 +227,21 @@ def problems(document: Document) -> tuple[FieldError, ...]:
         return (FieldError("languages", msg("The text is missing in one of the languages.")),)
     errors: list[FieldError] = []
     for language in document.languages:
-        errors += _text_problems(document, language)
-        errors += _structure_problems(document.sections[language], language)
-    errors += _difference_problems(document)
+        errors += _find_text_errors(document, language)
+        errors += _find_structure_errors(document.sections[language], language)
+    errors += _find_language_mismatches(document)
     return tuple(errors)
 
 
-def check(document: Document) -> Document:
+def validate_document(document: Document) -> Document:
     """Return *document*, or raise `ValidationError` with all errors from `find_document_errors`."""
-    errors = problems(document)
+    errors = find_document_errors(document)
     if errors:
         raise ValidationError(errors)
     return document
 
 
-def _text_problems(document: Document, language: str) -> Iterator[FieldError]:
+def _find_text_errors(document: Document, language: str) -> Iterator[FieldError]:
     total = 0
     texts: list[tuple[str, str, int]] = [(f"{language}/subject", document.subject[language], MAX_LINE)]
     for section in document.sections[language]:
@@ -252,7 +252,7 @@ def _text_problems(document: Document, language: str) -> Iterator[FieldError]:
         message = (
             check_text(text, max_length)
             or (check_marks(text) if max_length == MAX_TEXT else None)
-            or check_letters(text)
+            or check_font_coverage(text)
         )
         if message is not None:
             yield FieldError(where, message)
@@ -262,7 +262,7 @@ def _text_problems(document: Document, language: str) -> Iterator[FieldError]:
         yield FieldError(language, msg("The letter has more than %(most)s characters.", most=MAX_TOTAL))
 
 
-def _structure_problems(sections: Sequence[Section], language: str) -> Iterator[FieldError]:
+def _find_structure_errors(sections: Sequence[Section], language: str) -> Iterator[FieldError]:
     if not sections:
         yield FieldError(language, msg("The letter has no section."))
     if len(sections) > MAX_SECTIONS:
@@ -285,10 +285,10 @@ def _structure_problems(sections: Sequence[Section], language: str) -> Iterator[
             yield FieldError(
                 where, msg("Two paragraphs of the section have the same id, or one has a bad one.")
             )
-    yield from _number_problems(sections, language)
+    yield from _find_numbering_errors(sections, language)
 
 
-def _number_problems(sections: Sequence[Section], language: str) -> Iterator[FieldError]:
+def _find_numbering_errors(sections: Sequence[Section], language: str) -> Iterator[FieldError]:
     """Yield errors unless the demands are numbered 1, 2, 3 … across all sections."""
     expected = 1
     for section in sections:
@@ -307,7 +307,7 @@ def _number_problems(sections: Sequence[Section], language: str) -> Iterator[Fie
         yield FieldError(language, msg("The letter has more than %(most)s demands.", most=MAX_DEMANDS))
 
 
-def _difference_problems(document: Document) -> Iterator[FieldError]:
+def _find_language_mismatches(document: Document) -> Iterator[FieldError]:
     """Yield errors where a language's sections, blocks, numbers or deadlines differ from the first's."""
     first, *others = document.languages
     model = document.sections[first]

@@ -11,7 +11,7 @@ from dataclasses import dataclass, replace
 from enum import StrEnum
 
 from portal.drafting.text import redline
-from portal.drafting.text.alignment import Place, continued
+from portal.drafting.text.alignment import PassageLocation, match_blocks
 from portal.drafting.text.document import Block, BlockKind, Section
 from portal.drafting.text.plain_text import ParsedText
 
@@ -26,7 +26,7 @@ class ChangeKind(StrEnum):
 
 
 @dataclass(frozen=True)
-class Change:
+class TextChange:
     """One change to a text.
 
     ``place`` is the affected passage or, for an insertion, the passage that the new block follows
@@ -36,28 +36,28 @@ class Change:
     """
 
     kind: ChangeKind
-    place: Place
+    place: PassageLocation
     start: int = 0
     end: int = 0
     text: str = ""
     demand: bool = False
-    behind: Place | None = None
+    behind: PassageLocation | None = None
 
 
-class Clash(ValueError):  # noqa: N818 - an expected outcome, not a fault
+class EditConflict(ValueError):
     """Two changes overlap, or a change refers to a passage that does not exist."""
 
 
-def reworded(place: Place, old: str, new: str) -> Change:
+def make_rewording(place: PassageLocation, old: str, new: str) -> TextChange:
     """Return the shortest single replacement that turns *old*, the source at *place*, into *new*."""
     shorter = min(len(old), len(new))
     start = next((n for n in range(shorter) if old[n] != new[n]), shorter)
     most = shorter - start
     tail = next((n for n in range(most) if old[-1 - n] != new[-1 - n]), most)
-    return Change(ChangeKind.reword, place, start, len(old) - tail, new[start : len(new) - tail])
+    return TextChange(ChangeKind.reword, place, start, len(old) - tail, new[start : len(new) - tail])
 
 
-def source_at(text: ParsedText, place: Place) -> str | None:
+def get_passage_source(text: ParsedText, place: PassageLocation) -> str | None:
     """Return the source of the block, heading or subject at *place*, or None if it does not exist."""
     section_id, block_id = place
     if not section_id:
@@ -70,64 +70,64 @@ def source_at(text: ParsedText, place: Place) -> str | None:
     return None
 
 
-def applied(text: ParsedText, changes: Sequence[Change]) -> ParsedText:
+def apply_changes(text: ParsedText, changes: Sequence[TextChange]) -> ParsedText:
     """Apply *changes* to *text* and renumber the demands.
 
     All locations and offsets refer to the original *text*. Raises `EditConflict`.
     """
     places = {(section.id, block.id): block for section in text.sections for block in section.blocks}
-    changes_by_place: dict[Place, list[Change]] = defaultdict(list)
-    outgoing: set[Place] = set()
+    changes_by_place: dict[PassageLocation, list[TextChange]] = defaultdict(list)
+    outgoing: set[PassageLocation] = set()
     for change in changes:
-        if source_at(text, change.place) is None:
-            raise Clash(change.place)
+        if get_passage_source(text, change.place) is None:
+            raise EditConflict(change.place)
         if change.kind is ChangeKind.reword:
             changes_by_place[change.place].append(change)
         elif change.kind is not ChangeKind.insert:
             if change.place in outgoing or change.place not in places:
-                raise Clash(change.place)
+                raise EditConflict(change.place)
             outgoing.add(change.place)
     texts = {
-        place: _replaced(source_at(text, place) or "", rewordings)
+        place: _replace_ranges(get_passage_source(text, place) or "", rewordings)
         for place, rewordings in changes_by_place.items()
     }
-    incoming: dict[Place, list[Block]] = defaultdict(list)
+    incoming: dict[PassageLocation, list[Block]] = defaultdict(list)
     for change in changes:
         if change.kind is ChangeKind.insert:
             kind = BlockKind.demand if change.demand else BlockKind.paragraph
             incoming[change.place].append(Block("", kind, change.text))
         elif change.kind is ChangeKind.move:
-            if change.behind is None or source_at(text, change.behind) is None:
-                raise Clash(change.place)
+            if change.behind is None or get_passage_source(text, change.behind) is None:
+                raise EditConflict(change.place)
             block = places[change.place]
             incoming[change.behind].append(replace(block, id="", text=texts.get(change.place, block.text)))
     sections = [
         replace(
             section,
             heading=texts.get((section.id, ""), section.heading),
-            blocks=tuple(_blocks(section, texts, incoming, outgoing)),
+            blocks=tuple(_rebuild_blocks(section, texts, incoming, outgoing)),
         )
         for section in text.sections
     ]
-    return ParsedText(texts.get(("", ""), text.subject), _numbered(sections))
+    return ParsedText(texts.get(("", ""), text.subject), _renumber_blocks(sections))
 
 
-def _replaced(source: str, changes: Sequence[Change]) -> str:
+def _replace_ranges(source: str, changes: Sequence[TextChange]) -> str:
     """Replace each range in *source*. Insertions at the same offset keep their order."""
     result, end = "", 0
     for change in sorted(changes, key=lambda edit: (edit.start, edit.end)):
         if change.start < end or not change.start <= change.end <= len(source):
-            raise Clash(change.place)
+            raise EditConflict(change.place)
         result += source[end : change.start] + change.text
         end = change.end
     return result + source[end:]
 
 
-def _blocks(
+def _rebuild_blocks(
     section: Section,
-    texts: Mapping[Place, str],
-    incoming: Mapping[Place, Sequence[Block]],
-    outgoing: set[Place],
+    texts: Mapping[PassageLocation, str],
+    incoming: Mapping[PassageLocation, Sequence[Block]],
+    outgoing: set[PassageLocation],
 ) -> Iterator[Block]:
     yield from incoming.get((section.id, ""), ())
     for block in section.blocks:
@@ -137,7 +137,7 @@ def _blocks(
         yield from incoming.get(place, ())
 
 
-def _numbered(sections: Sequence[Section]) -> tuple[Section, ...]:
+def _renumber_blocks(sections: Sequence[Section]) -> tuple[Section, ...]:
     """Renumber the demands and assign an id to each block that has none."""
     number, result = 0, []
     for section in sections:
@@ -158,19 +158,20 @@ def _numbered(sections: Sequence[Section]) -> tuple[Section, ...]:
     return tuple(result)
 
 
-def carried(change: Change, published: ParsedText, working: ParsedText) -> Change | None:
+def rebase_change(change: TextChange, published: ParsedText, working: ParsedText) -> TextChange | None:
     """Translate *change* from the *published* text to the *working* copy, which was edited since.
 
     Return None if the affected words or block no longer exist; a user must then resolve the conflict.
     """
     rebased = {
-        old_place: rebased for rebased, old_place in continued(published.sections, working.sections).items()
+        old_place: rebased
+        for rebased, old_place in match_blocks(published.sections, working.sections).items()
     }
 
-    def now(place: Place) -> Place | None:
+    def now(place: PassageLocation) -> PassageLocation | None:
         if place[1]:
             return rebased.get(place)
-        return place if source_at(working, place) is not None else None
+        return place if get_passage_source(working, place) is not None else None
 
     place = now(change.place)
     if place is None:
@@ -179,22 +180,22 @@ def carried(change: Change, published: ParsedText, working: ParsedText) -> Chang
         behind = now(change.behind) if change.behind is not None else None
         return None if behind is None else replace(change, place=place, behind=behind)
     if change.kind is ChangeKind.reword:
-        old, new = source_at(published, change.place) or "", source_at(working, place) or ""
-        moved = range_after(old, new, change.start, change.end)
+        old, new = get_passage_source(published, change.place) or "", get_passage_source(working, place) or ""
+        moved = map_range(old, new, change.start, change.end)
         return None if moved is None else replace(change, place=place, start=moved[0], end=moved[1])
     return replace(change, place=place)
 
 
-def range_after(old: str, new: str, start: int, end: int) -> tuple[int, int] | None:
+def map_range(old: str, new: str, start: int, end: int) -> tuple[int, int] | None:
     """Map the range *start* to *end* of *old* to *new*. Return None if the range itself was changed."""
     before = after = 0
-    for piece in redline.diff(old, new):
-        if piece.change is redline.Change.same:
+    for piece in redline.diff_text(old, new):
+        if piece.change is redline.DiffKind.same:
             if before <= start and end <= before + len(piece.text):
                 return start - before + after, end - before + after
             before += len(piece.text)
             after += len(piece.text)
-        elif piece.change is redline.Change.removed:
+        elif piece.change is redline.DiffKind.removed:
             before += len(piece.text)
         else:
             after += len(piece.text)

@@ -41,7 +41,7 @@ class Span:
     text: str
 
 
-def spans(source: str) -> tuple[Span, ...]:
+def parse_spans(source: str) -> tuple[Span, ...]:
     """Parse a paragraph's source into spans. Adjacent plain text forms a single span."""
     parsed: list[Span] = []
     words, end = "", 0
@@ -62,33 +62,33 @@ def spans(source: str) -> tuple[Span, ...]:
     return tuple(parsed)
 
 
-def plain(source: str) -> str:
+def strip_markup(source: str) -> str:
     """Return a paragraph without markup or footnotes, for titles, email and search."""
-    return "".join(span.text for span in spans(source) if span.kind is not SpanKind.note)
+    return "".join(span.text for span in parse_spans(source) if span.kind is not SpanKind.note)
 
 
-def escaped(words: str) -> str:
+def escape_markup(words: str) -> str:
     """Escape external text so that it is parsed as a single plain span."""
     return _SPECIAL.sub(r"\\\g<0>", words)
 
 
-def written(pieces: tuple[Span, ...]) -> str:
+def spans_to_source(pieces: tuple[Span, ...]) -> str:
     """Serialize spans to source; the inverse of `parse_spans`."""
     return "".join(
-        escaped(span.text)
+        escape_markup(span.text)
         if span.kind is SpanKind.words
-        else f"^[{_inside(span.text)}]"
+        else f"^[{_escape_span_content(span.text)}]"
         if span.kind is SpanKind.note
-        else f"*{_inside(span.text)}*"
+        else f"*{_escape_span_content(span.text)}*"
         for span in pieces
     )
 
 
-def _inside(words: str) -> str:
+def _escape_span_content(words: str) -> str:
     return re.sub(r"[\\*^\[\]]", r"\\\g<0>", words)
 
 
-_OTHER_MARKS: Final[tuple[tuple[re.Pattern[str], LazyMessage], ...]] = (
+_UNSUPPORTED_MARKUP: Final[tuple[tuple[re.Pattern[str], LazyMessage], ...]] = (
     (re.compile(r"\*\*|__(?=\S)"), msg("There is one kind of emphasis: *like this*.")),
     (
         re.compile(r"\[[^\[\]]*+\]\([^()]*+[()]"),
@@ -100,16 +100,16 @@ _OTHER_MARKS: Final[tuple[tuple[re.Pattern[str], LazyMessage], ...]] = (
         msg("A paragraph has words, *emphasis* and footnotes."),
     ),
 )
-_OPEN: Final = re.compile(r"(?<!\S)\*(?=\S)|(?<=\S)\*(?!\S)|\^\[")
+_UNCLOSED_MARKUP: Final = re.compile(r"(?<!\S)\*(?=\S)|(?<=\S)\*(?!\S)|\^\[")
 
 
 def check_marks(source: str) -> LazyMessage | None:
     """Return an error message for unsupported or unclosed markup, otherwise None."""
-    for pattern, sentence in _OTHER_MARKS:
+    for pattern, sentence in _UNSUPPORTED_MARKUP:
         if pattern.search(source):
             return sentence
     left = _MARK.sub("", source)
-    if _OPEN.search(left):
+    if _UNCLOSED_MARKUP.search(left):
         return msg("An emphasis (*) or a footnote (^[) is not closed. Write \\* for an asterisk.")
     if "^[]" in source:
         return msg("A footnote is empty.")

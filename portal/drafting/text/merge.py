@@ -12,15 +12,15 @@ from dataclasses import dataclass
 from difflib import SequenceMatcher
 from typing import Final
 
-from portal.drafting.text.diff import Change, diff
-from portal.drafting.text.plain_text import passages
-from portal.drafting.text.redline import Line
+from portal.drafting.text.diff import DiffKind, diff_text
+from portal.drafting.text.plain_text import split_passages
+from portal.drafting.text.redline import RedlineRow
 
 _NUMBER: Final = re.compile(r"\A\d{1,3}[.．]\s*")
 
 
 @dataclass(frozen=True)
-class Merged:
+class MergeResult:
     """The merged source and its conflicts. ``touching`` holds (theirs, yours) pairs for a user to resolve."""
 
     text: str
@@ -37,53 +37,56 @@ class _Edit:
     new: tuple[str, ...]
 
 
-def merged(base: str, theirs: str, yours: str) -> Merged:
+def merge_texts(base: str, theirs: str, yours: str) -> MergeResult:
     """Merge two edits of *base* and renumber the demands. In a conflict, *theirs* comes first."""
     if theirs in {base, yours}:
-        return Merged(yours)
+        return MergeResult(yours)
     if yours == base:
-        return Merged(theirs)
-    old = _passages(base)
+        return MergeResult(theirs)
+    old = _split_normalized(base)
     edits = sorted(
-        [*_edits(old, _passages(theirs), 0), *_edits(old, _passages(yours), 1)],
+        [*_find_edits(old, _split_normalized(theirs), 0), *_find_edits(old, _split_normalized(yours), 1)],
         key=lambda edit: (edit.start, edit.end, edit.who),
     )
     result: list[str] = []
     conflicts: list[tuple[str, str]] = []
     at = 0
-    for group in _groups(edits):
+    for group in _group_overlapping(edits):
         start, end = group[0].start, max(edit.end for edit in group)
         result += old[at:start]
         at = end
-        first, second = (_made(old, group, who, start, end) for who in (0, 1))
+        first, second = (_apply_side(old, group, who, start, end) for who in (0, 1))
         if len({edit.who for edit in group}) == 1:
-            result += _made(old, group, group[0].who, start, end)
+            result += _apply_side(old, group, group[0].who, start, end)
         elif first == second:
             result += first
         else:
             result += first + second
             if end > start:
                 conflicts.append(("\n\n".join(first), "\n\n".join(second)))
-    return Merged(_written([*result, *old[at:]]), tuple(conflicts))
+    return MergeResult(_join_renumbered([*result, *old[at:]]), tuple(conflicts))
 
 
-def changed(old: str, new: str) -> tuple[Line, ...]:
+def list_changed_passages(old: str, new: str) -> tuple[RedlineRow, ...]:
     """Return a redline row for each edit between two sources in the editing format."""
-    before = _passages(old)
+    before = _split_normalized(old)
     return tuple(
-        Line(
-            "", "paragraph", Change.changed, diff(" ".join(before[edit.start : edit.end]), " ".join(edit.new))
+        RedlineRow(
+            "",
+            "paragraph",
+            DiffKind.changed,
+            diff_text(" ".join(before[edit.start : edit.end]), " ".join(edit.new)),
         )
-        for edit in _edits(before, _passages(new), 0)
+        for edit in _find_edits(before, _split_normalized(new), 0)
     )
 
 
-def _passages(text: str) -> list[str]:
+def _split_normalized(text: str) -> list[str]:
     """Split into passages, numbering every demand 1 so that renumbering does not count as a change."""
-    return [_NUMBER.sub("1. ", passage) for passage in passages(text)]
+    return [_NUMBER.sub("1. ", passage) for passage in split_passages(text)]
 
 
-def _written(parts: Sequence[str]) -> str:
+def _join_renumbered(parts: Sequence[str]) -> str:
     number, result = 0, []
     for passage in parts:
         number += _NUMBER.match(passage) is not None
@@ -91,7 +94,7 @@ def _written(parts: Sequence[str]) -> str:
     return "\n\n".join(result) + "\n"
 
 
-def _edits(old: Sequence[str], new: Sequence[str], who: int) -> Iterator[_Edit]:
+def _find_edits(old: Sequence[str], new: Sequence[str], who: int) -> Iterator[_Edit]:
     """Yield the edits from *old* to *new*. Replacing n passages with n others gives n separate edits."""
     for tag, start, end, first, last in SequenceMatcher(None, old, new, autojunk=False).get_opcodes():
         if tag == "equal":
@@ -103,7 +106,7 @@ def _edits(old: Sequence[str], new: Sequence[str], who: int) -> Iterator[_Edit]:
             yield _Edit(start, end, who, tuple(new[first:last]))
 
 
-def _groups(edits: Sequence[_Edit]) -> Iterator[list[_Edit]]:
+def _group_overlapping(edits: Sequence[_Edit]) -> Iterator[list[_Edit]]:
     """Group edits that overlap or that insert at the same position."""
     group: list[_Edit] = []
     end = -1
@@ -120,7 +123,7 @@ def _groups(edits: Sequence[_Edit]) -> Iterator[list[_Edit]]:
         yield group
 
 
-def _made(old: Sequence[str], group: Sequence[_Edit], who: int, start: int, end: int) -> list[str]:
+def _apply_side(old: Sequence[str], group: Sequence[_Edit], who: int, start: int, end: int) -> list[str]:
     """Return passages *start* to *end* with only the edits of *who* applied."""
     result: list[str] = []
     for edit in group:

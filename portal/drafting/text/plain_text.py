@@ -54,7 +54,7 @@ class _Chunk:
     text: str
 
 
-def parse(source: str) -> ParsedText:
+def parse_source(source: str) -> ParsedText:
     """Parse one language's source into its subject and sections.
 
     Raises `ValidationError` with locations such as ``line 12``. Limits, allowed characters and consistency
@@ -64,13 +64,13 @@ def parse(source: str) -> ParsedText:
         raise ValidationError(
             [FieldError("line 1", msg("The text has more than %(most)s characters.", most=MAX_SOURCE))]
         )
-    reader = _Reader()
-    for chunk in _chunks(source):
+    reader = _SourceParser()
+    for chunk in _split_chunks(source):
         reader.take(chunk)
     return reader.result()
 
 
-class _Reader:
+class _SourceParser:
     """A parser that assembles chunks into sections and collects errors."""
 
     def __init__(self) -> None:
@@ -141,7 +141,7 @@ class _Reader:
         )
 
 
-def _chunks(source: str) -> Iterator[_Chunk]:
+def _split_chunks(source: str) -> Iterator[_Chunk]:
     """Yield the headings, paragraphs and demands of *source*, each with its first line number."""
     lines: list[str] = []
     start = 1
@@ -149,7 +149,7 @@ def _chunks(source: str) -> Iterator[_Chunk]:
         line = raw.strip()
         alone = line.startswith("#")
         if lines and (not line or alone or _DEMAND.match(line)):
-            yield _Chunk(start, _join(lines))
+            yield _Chunk(start, _join_lines(lines))
             lines = []
         if alone:
             yield _Chunk(number, line)
@@ -158,15 +158,15 @@ def _chunks(source: str) -> Iterator[_Chunk]:
                 start = number
             lines.append(line)
     if lines:
-        yield _Chunk(start, _join(lines))
+        yield _Chunk(start, _join_lines(lines))
 
 
-def passages(source: str) -> list[str]:
+def split_passages(source: str) -> list[str]:
     """Return the subject, headings, paragraphs and demands of *source*, unparsed and each on one line."""
-    return [chunk.text for chunk in _chunks(source)]
+    return [chunk.text for chunk in _split_chunks(source)]
 
 
-def _join(lines: Sequence[str]) -> str:
+def _join_lines(lines: Sequence[str]) -> str:
     """Join wrapped lines, without a space in Japanese."""
     text = lines[0]
     for line in lines[1:]:
@@ -175,12 +175,12 @@ def _join(lines: Sequence[str]) -> str:
     return text
 
 
-def write(document: Document, language: str) -> str:
+def document_to_source(document: Document, language: str) -> str:
     """Serialize one language of *document* to the editing format; the inverse of `parse_source`."""
-    return written(ParsedText(document.subject[language], document.sections[language]), language)
+    return text_to_source(ParsedText(document.subject[language], document.sections[language]), language)
 
 
-def written(text: ParsedText, language: str) -> str:
+def text_to_source(text: ParsedText, language: str) -> str:
     """Serialize a `ParsedText` to the editing format."""
     parts = [f"# {text.subject}"]
     for section in text.sections:
@@ -204,7 +204,7 @@ def _write_block(block: Block, language: str, place: int) -> str:
     return text if block.id == usual else f"{text} {{#{block.id}}}"
 
 
-def document_of(languages: Sequence[str], prevails: str, sources: dict[str, str]) -> Document:
+def parse_document(languages: Sequence[str], prevails: str, sources: dict[str, str]) -> Document:
     """Parse *sources*, keyed by language, into a document.
 
     Raises `ValidationError` with locations such as ``ja/line 12``.
@@ -213,7 +213,7 @@ def document_of(languages: Sequence[str], prevails: str, sources: dict[str, str]
     parsed: dict[str, ParsedText] = {}
     for language in languages:
         try:
-            parsed[language] = parse(sources.get(language, ""))
+            parsed[language] = parse_source(sources.get(language, ""))
         except ValidationError as error:
             problems += [
                 FieldError(f"{language}/{problem.where}", problem.sentence) for problem in error.problems

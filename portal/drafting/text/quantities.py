@@ -31,7 +31,7 @@ MONTHS: Final = (
     "november",
     "december",
 )
-_WORDS: Final[Mapping[str, int]] = {
+_SPELLED_NUMBERS: Final[Mapping[str, int]] = {
     "two": 2, "three": 3, "four": 4, "five": 5, "six": 6, "seven": 7, "eight": 8, "nine": 9, "ten": 10,
     "twelve": 12, "fourteen": 14, "fifteen": 15, "twenty": 20, "thirty": 30, "sixty": 60, "ninety": 90,
 }  # fmt: skip
@@ -55,7 +55,7 @@ _UNITS: Final[Mapping[str, tuple[str, int]]] = {
 
 
 @dataclass(frozen=True, order=True)
-class Figure:
+class Quantity:
     """A quantity in language-neutral form (``date``, ``2026-12-18``), with its original wording."""
 
     kind: str
@@ -86,7 +86,7 @@ _ENGLISH: Final = re.compile(
     | (?P<amount2>{_N})(?:\ (?P<scale2>thousand|million|billion))?
       \ (?P<currency2>yen|dollars?|euros?|pounds?)\b
     | (?P<percent>{_N})\ ?(?:%|per\ ?cent\b)
-    | (?P<count>{_COUNT}|{"|".join(_WORDS)})[ -](?:business\ |working\ |calendar\ )?
+    | (?P<count>{_COUNT}|{"|".join(_SPELLED_NUMBERS)})[ -](?:business\ |working\ |calendar\ )?
       (?P<unit>day|week|month|year)s?\b
     """,
     re.VERBOSE | re.IGNORECASE,
@@ -107,57 +107,59 @@ _JAPANESE: Final = re.compile(
 )
 
 
-def figures(text: str, language: str) -> tuple[Figure, ...]:
+def extract_quantities(text: str, language: str) -> tuple[Quantity, ...]:
     """Return the quantities in *text*, in order. Languages other than Japanese use the English rules."""
     plain = unicodedata.normalize("NFKC", text)
     if language.partition("-")[0] == "ja":
-        return tuple(_japanese(_in_digits(plain)))
-    return tuple(_english(plain))
+        return tuple(_extract_japanese(_kanji_to_digits(plain)))
+    return tuple(_extract_english(plain))
 
 
-def _english(text: str) -> Iterator[Figure]:
+def _extract_english(text: str) -> Iterator[Quantity]:
     for match in _ENGLISH.finditer(text):
         groups = {name: value and value.lower() for name, value in match.groupdict().items()}
         written = match[0]
         month = groups["month"] or groups["month2"]
         if month:
-            day = _day(
+            day = _format_date(
                 groups["year"] or groups["year2"], MONTHS.index(month) + 1, groups["day"] or groups["day2"]
             )
-            yield Figure("date", day, written)
+            yield Quantity("date", day, written)
         elif groups["iso"]:
-            yield Figure("date", groups["iso"], written)
+            yield Quantity("date", groups["iso"], written)
         elif groups["named"]:
             kind = "exhibit" if groups["named"].startswith("exhibit") else "article"
             for number in re.findall(r"(?<![\w(-])\d+[a-z]?(?:-\d+)?", groups["numbers"]):
-                yield Figure(kind, number, written)
+                yield Quantity(kind, number, written)
         elif groups["currency"] or groups["currency2"]:
             scale = _SCALES.get(groups["scale"] or groups["scale2"] or "", 1)
-            value = _value(groups["amount"] or groups["amount2"]) * scale
-            yield Figure("amount", _money(value, groups["currency"] or groups["currency2"]), written)
+            value = _parse_number(groups["amount"] or groups["amount2"]) * scale
+            yield Quantity("amount", _format_money(value, groups["currency"] or groups["currency2"]), written)
         elif groups["percent"]:
-            yield Figure("percent", f"{_value(groups['percent']):g}", written)
+            yield Quantity("percent", f"{_parse_number(groups['percent']):g}", written)
         else:
-            yield _period(_WORDS.get(groups["count"]) or int(groups["count"]), groups["unit"], written)
+            yield _make_period(
+                _SPELLED_NUMBERS.get(groups["count"]) or int(groups["count"]), groups["unit"], written
+            )
 
 
-def _japanese(text: str) -> Iterator[Figure]:
+def _extract_japanese(text: str) -> Iterator[Quantity]:
     year = month = 0
     for match in _JAPANESE.finditer(text):
         groups = {name: value and value.lower() for name, value in match.groupdict().items()}
         if groups["era"] or groups["year"] or groups["same"]:
-            year = _year(groups) or year
+            year = _parse_year(groups) or year
             month = int(groups["month"] or (month if groups["same"] == "同月" else 0))
             if month and groups["day"]:
-                yield Figure("date", _day(year, month, groups["day"]), match[0])
+                yield Quantity("date", _format_date(year, month, groups["day"]), match[0])
         elif groups["exhibits"]:
             for number in re.findall(r"\d+", groups["exhibits"]):
-                yield Figure("exhibit", number, match[0])
+                yield Quantity("exhibit", number, match[0])
         else:
-            yield _other(groups, match[0])
+            yield _parse_other_quantity(groups, match[0])
 
 
-def _year(groups: Mapping[str, str | None]) -> int | None:
+def _parse_year(groups: Mapping[str, str | None]) -> int | None:
     """Return the year of a Japanese date, or None if it refers to the last-mentioned year (同年)."""
     if groups["era"]:
         first = next(day for name, day in ERAS if name == groups["era"])
@@ -165,28 +167,30 @@ def _year(groups: Mapping[str, str | None]) -> int | None:
     return int(groups["year"]) if groups["year"] else None
 
 
-def _other(groups: Mapping[str, str | None], written: str) -> Figure:
+def _parse_other_quantity(groups: Mapping[str, str | None], written: str) -> Quantity:
     """Parse a Japanese quantity other than a written-out date or an exhibit number."""
     if groups["iso"]:
-        return Figure("date", groups["iso"], written)
+        return Quantity("date", groups["iso"], written)
     if groups["article"]:
-        return Figure(
+        return Quantity(
             "article", groups["article"] + (f"-{groups['branch']}" if groups["branch"] else ""), written
         )
     if groups["recital"]:
-        return Figure("article", groups["recital"], written)
+        return Quantity("article", groups["recital"], written)
     if groups["currency"]:
-        return Figure("amount", _money(_myriads(groups["amount"] or ""), groups["currency"]), written)
+        return Quantity(
+            "amount", _format_money(_parse_myriads(groups["amount"] or ""), groups["currency"]), written
+        )
     if groups["percent"]:
-        return Figure("percent", f"{_value(groups['percent']):g}", written)
-    return _period(int(groups["count"] or 0), groups["unit"] or "", written)
+        return Quantity("percent", f"{_parse_number(groups['percent']):g}", written)
+    return _make_period(int(groups["count"] or 0), groups["unit"] or "", written)
 
 
-def _money(value: float, currency: str) -> str:
+def _format_money(value: float, currency: str) -> str:
     return f"{value:.2f} {_CURRENCIES[currency]}"
 
 
-def _day(year: str | int, month: int, day: str) -> str:
+def _format_date(year: str | int, month: int, day: str) -> str:
     """Format a date as ``2026-12-18``. An invalid date is left as is, so that it equals only itself."""
     try:
         return date(int(year), month, int(day)).isoformat()
@@ -194,23 +198,23 @@ def _day(year: str | int, month: int, day: str) -> str:
         return f"{year}-{month}-{day}"
 
 
-def _period(count: int, unit: str, written: str) -> Figure:
+def _make_period(count: int, unit: str, written: str) -> Quantity:
     name, times = _UNITS[unit]
-    return Figure("period", f"{count * times} {name}", written)
+    return Quantity("period", f"{count * times} {name}", written)
 
 
-def _value(number: str) -> float:
+def _parse_number(number: str) -> float:
     return float(number.replace(",", ""))
 
 
-def _myriads(number: str) -> float:
+def _parse_myriads(number: str) -> float:
     """Parse a number with Japanese multipliers, such as 1億2000万, 3千万 or 500."""
     total = 0.0
     for digits, scale in re.findall(r"([\d.,]+)((?:[千百]?[億万]|[千百])?)", number):
         times = 1
         for multiplier in scale:
             times *= {"百": 10**2, "千": 10**3, "万": 10**4, "億": 10**8}[multiplier]
-        total += _value(digits.rstrip(",.") or "0") * times
+        total += _parse_number(digits.rstrip(",.") or "0") * times
     return total
 
 
@@ -219,19 +223,19 @@ _KANJI: Final = re.compile(
 )
 
 
-def _in_digits(text: str) -> str:
+def _kanji_to_digits(text: str) -> str:
     """Convert kanji numerals that precede a unit to digits: 第三十条の四 becomes 第30条の4."""
     return _KANJI.sub(
-        lambda match: str(kanji_value(match[0])),
-        re.sub(r"(条の)([一二三四五六七八九十]{1,20})", _branch, text),
+        lambda match: str(parse_kanji_number(match[0])),
+        re.sub(r"(条の)([一二三四五六七八九十]{1,20})", _convert_branch_number, text),
     )
 
 
-def _branch(match: re.Match[str]) -> str:
-    return f"{match[1]}{kanji_value(match[2])}"
+def _convert_branch_number(match: re.Match[str]) -> str:
+    return f"{match[1]}{parse_kanji_number(match[2])}"
 
 
-def kanji_value(numerals: str) -> int:
+def parse_kanji_number(numerals: str) -> int:
     """Parse kanji numerals such as 二〇二六, 三十 or 千二百."""
     total, digit = 0, None
     if not re.search("[十百千]", numerals):

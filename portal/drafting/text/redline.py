@@ -15,34 +15,43 @@ from operator import itemgetter
 from typing import Final
 
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.drafting.text.alignment import Place, continued
-from portal.drafting.text.diff import Change, Piece, diff, new_text, old_text, phrases, steps, tokens
+from portal.drafting.text.alignment import PassageLocation, match_blocks
+from portal.drafting.text.diff import (
+    DiffKind,
+    DiffPiece,
+    diff_text,
+    diff_tokens,
+    rebuild_new_text,
+    rebuild_old_text,
+    split_phrases,
+    split_tokens,
+)
 from portal.drafting.text.document import Block, BlockKind, Document, Section
-from portal.drafting.text.markup import SpanKind, spans
+from portal.drafting.text.markup import SpanKind, parse_spans
 
 __all__ = [
-    "Change",
-    "Line",
-    "Piece",
-    "Spot",
-    "Stretch",
-    "as_read",
-    "compare",
-    "diff",
-    "folded",
-    "new_text",
-    "old_text",
-    "tokens",
+    "DiffKind",
+    "DiffPiece",
+    "PassagePosition",
+    "RedlineGroup",
+    "RedlineRow",
+    "compare_documents",
+    "diff_text",
+    "group_redline_rows",
+    "rebuild_new_text",
+    "rebuild_old_text",
+    "render_block_runs",
+    "split_tokens",
 ]
 
-Words = tuple[tuple[str, bool], ...]
+StyledRuns = tuple[tuple[str, bool], ...]
 """A passage as displayed: runs of text, each with an emphasis flag."""
-Key = tuple[bool, str]
+MergeKey = tuple[bool, str]
 """An id, paired with True for an item of the new text or False for one that left its old position."""
 
-_OPENING: Final = 60
+_EXCERPT_LENGTH: Final = 60
 """Number of characters shown of a moved passage at its old position."""
-_MOVED: Final[Mapping[tuple[str, bool], LazyMessage]] = {
+_MOVE_MESSAGES: Final[Mapping[tuple[str, bool], LazyMessage]] = {
     ("paragraph", True): msg("Moved here; it was paragraph %(n)s of “%(heading)s”."),
     ("paragraph", False): msg("Moved away; it is now paragraph %(n)s of “%(heading)s”."),
     ("demand", True): msg("Moved here; it was demand %(n)s."),
@@ -53,7 +62,7 @@ _MOVED: Final[Mapping[tuple[str, bool], LazyMessage]] = {
 
 
 @dataclass(frozen=True)
-class Spot:
+class PassagePosition:
     """The position of a passage in the old or new text, as described to the reader.
 
     ``kind`` is ``paragraph`` (numbered within its section), ``demand`` (numbered within the letter) or
@@ -66,7 +75,7 @@ class Spot:
 
 
 @dataclass(frozen=True)
-class Line:
+class RedlineRow:
     """One line of a redline, combining the old and new versions of a passage.
 
     ``kind`` is ``subject``, ``heading``, ``paragraph`` or ``demand``. For a moved passage, ``other`` is the
@@ -75,47 +84,52 @@ class Line:
 
     section_id: str
     kind: str
-    change: Change
-    pieces: tuple[Piece, ...]
-    other: Spot | None = None
+    change: DiffKind
+    pieces: tuple[DiffPiece, ...]
+    other: PassagePosition | None = None
 
     @property
     def is_new(self) -> bool:
         """Whether the new text has this line at this position."""
-        return self.change not in {Change.removed, Change.left}
+        return self.change not in {DiffKind.removed, DiffKind.left}
 
     @property
     def is_old(self) -> bool:
         """Whether the old text had this line at this position."""
-        return self.change not in {Change.added, Change.moved}
+        return self.change not in {DiffKind.added, DiffKind.moved}
 
     @property
     def told(self) -> LazyMessage | None:
         """A message giving the origin or destination of a moved passage, otherwise None."""
         if self.other is None:
             return None
-        here = self.change is Change.moved
+        here = self.change is DiffKind.moved
         where = {"heading": self.other.heading, "n": self.other.number}
-        return replace(_MOVED[self.other.kind, here], params=where)
+        return replace(_MOVE_MESSAGES[self.other.kind, here], params=where)
 
     @property
-    def shown(self) -> tuple[Piece, ...]:
+    def shown(self) -> tuple[DiffPiece, ...]:
         """The pieces to display. A moved passage is truncated at its old position."""
-        if self.change is not Change.left:
+        if self.change is not DiffKind.left:
             return self.pieces
-        text = old_text(self.pieces)
-        return (Piece(Change.removed, text if len(text) <= _OPENING else text[:_OPENING].rstrip() + "…"),)
+        text = rebuild_old_text(self.pieces)
+        return (
+            DiffPiece(
+                DiffKind.removed,
+                text if len(text) <= _EXCERPT_LENGTH else text[:_EXCERPT_LENGTH].rstrip() + "…",
+            ),
+        )
 
 
 @dataclass(frozen=True)
-class Stretch:
+class RedlineGroup:
     """Consecutive redline rows. A group with ``same`` set is unchanged and can be collapsed."""
 
     same: bool
-    lines: tuple[Line, ...]
+    lines: tuple[RedlineRow, ...]
 
 
-def compare(old: Document, new: Document, language: str) -> tuple[Line, ...]:
+def compare_documents(old: Document, new: Document, language: str) -> tuple[RedlineRow, ...]:
     """Return the redline of a letter in one language, in the order of the new text.
 
     A document that lacks the language is treated as empty.
@@ -124,25 +138,25 @@ def compare(old: Document, new: Document, language: str) -> tuple[Line, ...]:
     return tuple(_Comparison(before, after).lines())
 
 
-def folded(lines: Sequence[Line]) -> tuple[Stretch, ...]:
+def group_redline_rows(lines: Sequence[RedlineRow]) -> tuple[RedlineGroup, ...]:
     """Group lines into changed runs, including their section headings, and unchanged runs.
 
     A single unchanged line is merged into the adjacent changed run.
     """
-    changed = {line.section_id for line in lines if line.change is not Change.same}
+    changed = {line.section_id for line in lines if line.change is not DiffKind.same}
     marked = [
-        (line.change is Change.same and not (line.kind == "heading" and line.section_id in changed), line)
+        (line.change is DiffKind.same and not (line.kind == "heading" and line.section_id in changed), line)
         for line in lines
     ]
     runs = [(same, [line for _, line in group]) for same, group in groupby(marked, itemgetter(0))]
     long = [(same and len(group) > 1, group) for same, group in runs]
     return tuple(
-        Stretch(same, tuple(line for _, run in group for line in run))
+        RedlineGroup(same, tuple(line for _, run in group for line in run))
         for same, group in groupby(long, itemgetter(0))
     )
 
 
-def as_read(block: Block, language: str = "en") -> Words:
+def render_block_runs(block: Block, language: str = "en") -> StyledRuns:
     """Return a block as displayed, including a demand's number and deadline so that they are compared.
 
     Footnotes are shown inline, in brackets.
@@ -151,7 +165,7 @@ def as_read(block: Block, language: str = "en") -> Words:
     words: list[tuple[str, bool]] = []
     if block.kind is BlockKind.demand:
         words.append((f"{block.number}. ", False))
-    for span in spans(block.text):
+    for span in parse_spans(block.text):
         text = f"{opens}{span.text}{closes}" if span.kind is SpanKind.note else span.text
         words.append((text, span.kind is SpanKind.emphasis))
     if block.deadline is not None:
@@ -165,7 +179,7 @@ class _Side:
     def __init__(self, document: Document, language: str) -> None:
         self.here = language in document.languages
         self.language = language
-        self.subject: Words = ((document.subject[language], False),) if self.here else ()
+        self.subject: StyledRuns = ((document.subject[language], False),) if self.here else ()
         self.sections: Mapping[str, Section] = (
             {section.id: section for section in document.sections[language]} if self.here else {}
         )
@@ -173,16 +187,16 @@ class _Side:
             (section.id, block.id): block for section in self.sections.values() for block in section.blocks
         }
 
-    def spot(self, place: Place) -> Spot:
+    def spot(self, place: PassageLocation) -> PassagePosition:
         """Return the position of a block, or of a section for a location such as ``("facts", "")``."""
         section = self.sections[place[0]]
         if not place[1]:
-            return Spot(section.heading, "heading", list(self.sections).index(place[0]) + 1)
+            return PassagePosition(section.heading, "heading", list(self.sections).index(place[0]) + 1)
         block = self.blocks[place]
         if block.kind is BlockKind.demand:
-            return Spot(section.heading, "demand", block.number or 0)
+            return PassagePosition(section.heading, "demand", block.number or 0)
         paragraphs = [sibling.id for sibling in section.blocks if sibling.kind is BlockKind.paragraph]
-        return Spot(section.heading, "paragraph", paragraphs.index(block.id) + 1)
+        return PassagePosition(section.heading, "paragraph", paragraphs.index(block.id) + 1)
 
 
 class _Comparison:
@@ -190,110 +204,116 @@ class _Comparison:
 
     def __init__(self, old: _Side, new: _Side) -> None:
         self.old, self.new = old, new
-        self.source = continued(tuple(old.sections.values()), tuple(new.sections.values()))
+        self.source = match_blocks(tuple(old.sections.values()), tuple(new.sections.values()))
         self.target = {old_place: new_place for new_place, old_place in self.source.items()}
         weights = [len(section.blocks) for section in new.sections.values()]
-        self.staying = _staying(list(old.sections), list(new.sections), weights)
+        self.staying = _find_unmoved(list(old.sections), list(new.sections), weights)
 
-    def lines(self) -> Iterator[Line]:
+    def lines(self) -> Iterator[RedlineRow]:
         if self.old.here or self.new.here:
-            yield _line(("", "subject"), self.old.subject, self.new.subject)
+            yield _build_row(("", "subject"), self.old.subject, self.new.subject)
         old = [(section_id in self.staying, section_id) for section_id in self.old.sections]
-        for in_new_text, section_id in _woven(old, [(True, section_id) for section_id in self.new.sections]):
+        for in_new_text, section_id in _interleave_keys(
+            old, [(True, section_id) for section_id in self.new.sections]
+        ):
             if in_new_text:
                 yield self._heading(section_id)
                 yield from self._blocks(section_id)
             elif section_id in self.new.sections:
-                gone = (Piece(Change.removed, self.old.sections[section_id].heading),)
-                yield Line(section_id, "heading", Change.left, gone, self.new.spot((section_id, "")))
+                gone = (DiffPiece(DiffKind.removed, self.old.sections[section_id].heading),)
+                yield RedlineRow(section_id, "heading", DiffKind.left, gone, self.new.spot((section_id, "")))
             else:
-                yield _line((section_id, "heading"), ((self.old.sections[section_id].heading, False),), ())
+                yield _build_row(
+                    (section_id, "heading"), ((self.old.sections[section_id].heading, False),), ()
+                )
                 for block in self.old.sections[section_id].blocks:
                     yield self._gone((section_id, block.id))
 
-    def _heading(self, section_id: str) -> Line:
-        heading: Words = ((self.new.sections[section_id].heading, False),)
+    def _heading(self, section_id: str) -> RedlineRow:
+        heading: StyledRuns = ((self.new.sections[section_id].heading, False),)
         if section_id not in self.old.sections:
-            return _line((section_id, "heading"), (), heading)
-        before: Words = ((self.old.sections[section_id].heading, False),)
+            return _build_row((section_id, "heading"), (), heading)
+        before: StyledRuns = ((self.old.sections[section_id].heading, False),)
         moved = None if section_id in self.staying else self.old.spot((section_id, ""))
-        return _line((section_id, "heading"), before, heading, moved)
+        return _build_row((section_id, "heading"), before, heading, moved)
 
-    def _blocks(self, section_id: str) -> Iterator[Line]:
+    def _blocks(self, section_id: str) -> Iterator[RedlineRow]:
         """Yield the lines of a section of the new text, including blocks that were removed or moved away."""
         before = self.old.sections[section_id].blocks if section_id in self.old.sections else ()
         after = self.new.sections[section_id].blocks
         later = [self.target.get((section_id, block.id), ("", "")) for block in before]
         # Compare by new ids: a block may have been given a new id within its section.
         order = [target[1] if target[0] == section_id else "" for target in later]
-        staying = _staying(order, [block.id for block in after], [len(block.text) for block in after])
+        staying = _find_unmoved(order, [block.id for block in after], [len(block.text) for block in after])
         old = [
             (True, new_id) if new_id in staying else (False, block.id)
             for new_id, block in zip(order, before, strict=True)
         ]
-        for in_new_text, block_id in _woven(old, [(True, block.id) for block in after]):
+        for in_new_text, block_id in _interleave_keys(old, [(True, block.id) for block in after]):
             if in_new_text:
                 yield self._here((section_id, block_id), stays=block_id in staying)
             else:
                 yield self._gone((section_id, block_id))
 
-    def _here(self, place: Place, *, stays: bool) -> Line:
+    def _here(self, place: PassageLocation, *, stays: bool) -> RedlineRow:
         block, source = self.new.blocks[place], self.source.get(place)
-        words = as_read(block, self.new.language)
+        words = render_block_runs(block, self.new.language)
         if source is None:
-            return _line((place[0], block.kind.value), (), words)
-        before = as_read(self.old.blocks[source], self.old.language)
+            return _build_row((place[0], block.kind.value), (), words)
+        before = render_block_runs(self.old.blocks[source], self.old.language)
         moved = None if stays else self.old.spot(source)
-        return _line((place[0], block.kind.value), before, words, moved)
+        return _build_row((place[0], block.kind.value), before, words, moved)
 
-    def _gone(self, place: Place) -> Line:
+    def _gone(self, place: PassageLocation) -> RedlineRow:
         block, target = self.old.blocks[place], self.target.get(place)
-        line = _line((place[0], block.kind.value), as_read(block, self.old.language), ())
+        line = _build_row((place[0], block.kind.value), render_block_runs(block, self.old.language), ())
         if target is None:
             return line
-        return Line(line.section_id, line.kind, Change.left, line.pieces, self.new.spot(target))
+        return RedlineRow(line.section_id, line.kind, DiffKind.left, line.pieces, self.new.spot(target))
 
 
-def _line(what: tuple[str, str], old: Words, new: Words, moved: Spot | None = None) -> Line:
+def _build_row(
+    what: tuple[str, str], old: StyledRuns, new: StyledRuns, moved: PassagePosition | None = None
+) -> RedlineRow:
     """Build the line for a (section id, kind) pair. Pass ``()`` for the side that lacks the passage."""
     change = (
-        Change.moved
+        DiffKind.moved
         if moved is not None
-        else Change.added
+        else DiffKind.added
         if not old
-        else Change.removed
+        else DiffKind.removed
         if not new
-        else Change.same
+        else DiffKind.same
         if old == new
-        else Change.changed
+        else DiffKind.changed
     )
-    return Line(*what, change, _pieces(old, new), moved)
+    return RedlineRow(*what, change, _diff_runs(old, new), moved)
 
 
-def _pieces(old: Words, new: Words) -> tuple[Piece, ...]:
+def _diff_runs(old: StyledRuns, new: StyledRuns) -> tuple[DiffPiece, ...]:
     """Diff like `diff_text`, but also treat a change of emphasis as a change."""
     if old == new:
-        return tuple(Piece(Change.same, text, strong) for text, strong in new)
-    before = [(word, strong) for text, strong in old for word in phrases(text)]
-    after = [(word, strong) for text, strong in new for word in phrases(text)]
-    pieces: list[Piece] = []
-    for step in steps(before, after, [word for word, _ in before], [word for word, _ in after]):
+        return tuple(DiffPiece(DiffKind.same, text, strong) for text, strong in new)
+    before = [(word, strong) for text, strong in old for word in split_phrases(text)]
+    after = [(word, strong) for text, strong in new for word in split_phrases(text)]
+    pieces: list[DiffPiece] = []
+    for step in diff_tokens(before, after, [word for word, _ in before], [word for word, _ in after]):
         if step.same:
-            pieces += _joined(Change.same, before[step.start : step.end])
+            pieces += _join_words(DiffKind.same, before[step.start : step.end])
         else:
-            pieces += _joined(Change.removed, before[step.start : step.end])
-            pieces += _joined(Change.added, after[step.first : step.last])
+            pieces += _join_words(DiffKind.removed, before[step.start : step.end])
+            pieces += _join_words(DiffKind.added, after[step.first : step.last])
     return tuple(pieces)
 
 
-def _joined(change: Change, words: Sequence[tuple[str, bool]]) -> Iterator[Piece]:
+def _join_words(change: DiffKind, words: Sequence[tuple[str, bool]]) -> Iterator[DiffPiece]:
     for strong, group in groupby(words, itemgetter(1)):
-        yield Piece(change, "".join(word for word, _ in group), strong)
+        yield DiffPiece(change, "".join(word for word, _ in group), strong)
 
 
-def _woven(old: Sequence[Key], new: Sequence[Key]) -> Iterator[Key]:
+def _interleave_keys(old: Sequence[MergeKey], new: Sequence[MergeKey]) -> Iterator[MergeKey]:
     """Yield the new keys in order, with each departed old key after the key that it used to follow."""
-    new_keys, behind, last = set(new), defaultdict[Key | None, list[Key]](list), None
+    new_keys, behind, last = set(new), defaultdict[MergeKey | None, list[MergeKey]](list), None
     for key in old:
         if key in new_keys:
             last = key
@@ -305,7 +325,7 @@ def _woven(old: Sequence[Key], new: Sequence[Key]) -> Iterator[Key]:
         yield from behind[key]
 
 
-def _staying(old: Sequence[str], new: Sequence[str], weights: Sequence[int]) -> set[str]:
+def _find_unmoved(old: Sequence[str], new: Sequence[str], weights: Sequence[int]) -> set[str]:
     """Return the items of *new* that count as unmoved.
 
     They are the heaviest subsequence common to *old* and *new*. *weights* is parallel to *new*.

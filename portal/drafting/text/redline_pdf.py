@@ -10,26 +10,34 @@ from dataclasses import dataclass, field, replace
 from datetime import datetime
 from typing import Any, Final
 
-from portal.core.i18n.dates import Style, write_instant
-from portal.core.i18n.messages import LazyMessage, msg, text_in
-from portal.drafting.text.redline import Change, Line, Piece
-from portal.lib.pdf.canvas import BLACK, GREY, HAIR, Colour, PdfCanvas, sans, serif
-from portal.lib.pdf.metadata import About, Node
-from portal.lib.pdf.pagination import Block, Frame, NewPage, Text, draw, paginate
+from portal.core.i18n.dates import DateStyle, format_instant
+from portal.core.i18n.messages import LazyMessage, get_localized_text, msg
+from portal.drafting.text.redline import DiffKind, DiffPiece, RedlineRow
+from portal.lib.pdf.canvas import (
+    BLACK,
+    GREY,
+    HAIRLINE_GREY,
+    Colour,
+    PdfCanvas,
+    get_sans_family,
+    get_serif_family,
+)
+from portal.lib.pdf.metadata import PdfMetadata, StructureNode
+from portal.lib.pdf.pagination import FlowBlock, PageBreak, PageFrame, TextBlock, draw_pages, paginate_blocks
 from portal.lib.pdf.text import line_breaks
-from portal.lib.pdf.text.font_fallback import Family, clusters, total_width, unprintable
+from portal.lib.pdf.text.font_fallback import FontFamily, find_unprintable_char, split_clusters, total_width
 
 SIZE: Final = 10.5
 WIDTH: Final = 43 * SIZE
 PAGE: Final = (595.276, 841.89)
 LEFT: Final = (PAGE[0] - WIDTH) / 2
-FRAME: Final = Frame(left=LEFT, right=LEFT + WIDTH, bottom=74, top=PAGE[1] - 80, first_top=PAGE[1] - 66)
+FRAME: Final = PageFrame(left=LEFT, right=LEFT + WIDTH, bottom=74, top=PAGE[1] - 80, first_top=PAGE[1] - 66)
 INK: Final[Colour] = (0.10, 0.17, 0.30)
-COLOURS: Final[Mapping[Change, Colour]] = {
-    Change.added: (0.04, 0.30, 0.17),
-    Change.removed: (0.62, 0.0, 0.02),
+COLOURS: Final[Mapping[DiffKind, Colour]] = {
+    DiffKind.added: (0.04, 0.30, 0.17),
+    DiffKind.removed: (0.62, 0.0, 0.02),
 }
-RULES: Final[Mapping[Change, float]] = {Change.added: -0.16, Change.removed: 0.27}
+RULE_OFFSETS: Final[Mapping[DiffKind, float]] = {DiffKind.added: -0.16, DiffKind.removed: 0.27}
 """Offset of the underline or strikethrough above the baseline, as a fraction of the font size."""
 REHEARSAL: Final = "予行 / REHEARSAL"
 GETA: Final = "〓"
@@ -37,7 +45,7 @@ GETA: Final = "〓"
 
 
 @dataclass(frozen=True)
-class Edition:
+class ComparedRevision:
     """One of the two compared revisions. ``published_at`` is in UTC."""
 
     number: int
@@ -46,7 +54,7 @@ class Edition:
 
 
 @dataclass(frozen=True)
-class Printed:
+class RedlinePdfContent:
     """The content of a redline PDF.
 
     ``notes`` holds (number, note) for the revisions after the old one. ``style`` is the reader's date and
@@ -55,11 +63,11 @@ class Printed:
 
     association: Mapping[str, str]
     subject: Mapping[str, str]
-    old: Edition
-    new: Edition
+    old: ComparedRevision
+    new: ComparedRevision
     notes: Sequence[tuple[int, str]]
-    lines: Mapping[str, Sequence[Line]]
-    style: Style
+    lines: Mapping[str, Sequence[RedlineRow]]
+    style: DateStyle
     rehearsal: bool = False
 
     def says(self, sentence: LazyMessage) -> str:
@@ -72,53 +80,57 @@ class Printed:
         )
 
 
-def redline_pdf(printed: Printed) -> bytes:
+def render_redline_pdf(printed: RedlinePdfContent) -> bytes:
     """Render the redline as a tagged PDF. Characters that no font covers are printed as 〓."""
-    about = About(
+    about = PdfMetadata(
         title=f"{REHEARSAL} {printed.title}" if printed.rehearsal else printed.title,
-        author=str(text_in(printed.association, printed.style.language)),
+        author=str(get_localized_text(printed.association, printed.style.language)),
         language=printed.style.language,
         made_at=printed.new.published_at,
-        subject=str(text_in(printed.subject, printed.style.language)),
+        subject=str(get_localized_text(printed.subject, printed.style.language)),
     )
     sheet = PdfCanvas(about, PAGE)
-    draw(sheet, paginate(_blocks(printed), FRAME), FRAME, _Furniture(printed))
+    draw_pages(sheet, paginate_blocks(_build_blocks(printed), FRAME), FRAME, _HeaderFooter(printed))
     return sheet.finish()
 
 
-def _blocks(printed: Printed) -> Iterator[Block | NewPage]:
+def _build_blocks(printed: RedlinePdfContent) -> Iterator[FlowBlock | PageBreak]:
     language = printed.style.language
-    yield small(text_in(printed.association, language), language, colour=GREY, after=10)
-    bold = serif(language, bold=True)
-    yield Text(printed.title, bold, 16, 23, tag="H1", colour=INK, after=4, keep=True)
-    yield small(text_in(printed.subject, language), language, size=SIZE, colour=BLACK, after=8)
+    yield make_small_text(get_localized_text(printed.association, language), language, colour=GREY, after=10)
+    bold = get_serif_family(language, bold=True)
+    yield TextBlock(printed.title, bold, 16, 23, tag="H1", colour=INK, after=4, keep=True)
+    yield make_small_text(
+        get_localized_text(printed.subject, language), language, size=SIZE, colour=BLACK, after=8
+    )
     for revision in (printed.old, printed.new):
-        at = " ".join(write_instant(revision.published_at, printed.style))
+        at = " ".join(format_instant(revision.published_at, printed.style))
         label = msg("Revision %(n)s", n=revision.number)
-        yield small(f"{printed.says(label)}   {at}   {revision.digest}", language)
+        yield make_small_text(f"{printed.says(label)}   {at}   {revision.digest}", language)
     for number, note in printed.notes:
         label = msg("What changed and why, in revision %(n)s:", n=number)
-        yield small(f"{printed.says(label)} {note}", language, size=9, colour=BLACK, before=5)
+        yield make_small_text(f"{printed.says(label)} {note}", language, size=9, colour=BLACK, before=5)
     legend = msg("New words are underlined, words that are gone are struck through.")
-    yield small(printed.says(legend), language, before=5, after=12)
+    yield make_small_text(printed.says(legend), language, before=5, after=12)
     for number, (code, lines) in enumerate(printed.lines.items()):
         if number:
-            yield NewPage()
+            yield PageBreak()
         for line in lines:
-            yield from passage(line, code, language)
+            yield from lay_out_redline_row(line, code, language)
 
 
-def passage(line: Line, code: str, language: str) -> Iterator[Block]:
+def lay_out_redline_row(line: RedlineRow, code: str, language: str) -> Iterator[FlowBlock]:
     """Lay out a line in the letter's language *code*, below any move notice in the reader's *language*."""
     is_heading = line.kind in {"subject", "heading"}
     if line.told is not None:
         move_notice = line.told.render(language)
-        yield small(move_notice, language, colour=INK, keep=True, before=10 if is_heading else 2, after=1)
-    pieces = [replace(piece, text=printable(piece.text, code)) for piece in line.shown]
+        yield make_small_text(
+            move_notice, language, colour=INK, keep=True, before=10 if is_heading else 2, after=1
+        )
+    pieces = [replace(piece, text=replace_missing_glyphs(piece.text, code)) for piece in line.shown]
     size = 13.0 if line.kind == "subject" else 11.5 if is_heading else SIZE
-    yield Marked(
+    yield RedlineParagraph(
         pieces,
-        serif(code, bold=is_heading),
+        get_serif_family(code, bold=is_heading),
         size,
         size * (1.66 if code == "ja" else 1.43),
         tag={"subject": "H2", "heading": "H3"}.get(line.kind, "P"),
@@ -129,29 +141,34 @@ def passage(line: Line, code: str, language: str) -> Iterator[Block]:
     )
 
 
-def small(text: str, language: str, **options: Any) -> Text:
+def make_small_text(text: str, language: str, **options: Any) -> TextBlock:
     """Return a block of small type for labels and metadata."""
     size = options.pop("size", 8.5)
     attributes: dict[str, Any] = {"colour": GREY, "after": 2.0, **options}
-    return Text(printable(text, language), sans(language), size, size * 1.5, **attributes)
+    return TextBlock(
+        replace_missing_glyphs(text, language), get_sans_family(language), size, size * 1.5, **attributes
+    )
 
 
-def printable(text: str, language: str) -> str:
+def replace_missing_glyphs(text: str, language: str) -> str:
     """Replace each character that no font covers with 〓."""
-    if not unprintable(text, "serif", language):
+    if not find_unprintable_char(text, "serif", language):
         return text
-    return "".join(GETA if unprintable(cluster, "serif", language) else cluster for cluster in clusters(text))
+    return "".join(
+        GETA if find_unprintable_char(cluster, "serif", language) else cluster
+        for cluster in split_clusters(text)
+    )
 
 
 @dataclass
-class Marked:
+class RedlineParagraph:
     """A layout block with underlined and struck-through pieces. ``bar`` draws a bar in the left margin.
 
     Lengths are in points. Old and new pieces are wrapped as one text, so both versions can be read.
     """
 
-    pieces: Sequence[Piece]
-    style: Family
+    pieces: Sequence[DiffPiece]
+    style: FontFamily
     size: float
     leading: float
     tag: str = "P"
@@ -159,16 +176,16 @@ class Marked:
     after: float = 0.0
     keep: bool = False
     bar: bool = False
-    _lines: list[list[Piece]] = field(default_factory=list)
-    _node: Node | None = None
+    _lines: list[list[DiffPiece]] = field(default_factory=list)
+    _node: StructureNode | None = None
 
     def measure(self, width: float) -> list[float]:
         text = "".join(piece.text for piece in self.pieces)
         self._lines = []
         at = 0
-        for line in line_breaks.lines(text, self.style.width, width * 1000 / self.size):
+        for line in line_breaks.break_lines(text, self.style.width, width * 1000 / self.size):
             end = at + len(line.rstrip(" \u3000\n"))
-            self._lines.append(list(_between(self.pieces, at, end)))
+            self._lines.append(list(_slice_pieces(self.pieces, at, end)))
             at += len(line)
         return [self.leading] * len(self._lines)
 
@@ -196,8 +213,8 @@ class Marked:
                     runs = self._family(piece).runs(piece.text)
                     sheet.text(left, y, runs, self.size, colour=colour)
                     right = left + total_width(runs) * self.size / 1000
-                    if piece.change in RULES:
-                        rules.append((left, y + RULES[piece.change] * self.size, right, colour))
+                    if piece.change in RULE_OFFSETS:
+                        rules.append((left, y + RULE_OFFSETS[piece.change] * self.size, right, colour))
                     left = right
         # Rules are PDF artifacts, which must be outside the tagged text.
         for left, y, right, colour in rules:
@@ -207,11 +224,11 @@ class Marked:
             with sheet.artifact():
                 sheet.put(f"0.10 0.17 0.30 rg {x - 9:.2f} {low:.2f} 1.6 {top - low:.2f} re f")
 
-    def _family(self, piece: Piece) -> Family:
-        return serif(self.style.language, bold=True) if piece.emphasis else self.style
+    def _family(self, piece: DiffPiece) -> FontFamily:
+        return get_serif_family(self.style.language, bold=True) if piece.emphasis else self.style
 
 
-def _between(pieces: Sequence[Piece], start: int, end: int) -> Iterator[Piece]:
+def _slice_pieces(pieces: Sequence[DiffPiece], start: int, end: int) -> Iterator[DiffPiece]:
     """Yield the parts of *pieces* between offsets *start* and *end* of their joined text."""
     at = 0
     for piece in pieces:
@@ -221,24 +238,30 @@ def _between(pieces: Sequence[Piece], start: int, end: int) -> Iterator[Piece]:
         at += len(piece.text)
 
 
-class _Furniture:
+class _HeaderFooter:
     """The header and footer: revision numbers, page number and rehearsal stamp."""
 
-    def __init__(self, printed: Printed) -> None:
+    def __init__(self, printed: RedlinePdfContent) -> None:
         self._printed = printed
 
     def __call__(self, sheet: PdfCanvas, page: int, pages: int) -> None:
         printed = self._printed
-        style = sans(printed.style.language)
+        style = get_sans_family(printed.style.language)
         with sheet.artifact("Pagination"):
             if printed.rehearsal:
-                middle, alarm = PAGE[0] / 2, COLOURS[Change.removed]
+                middle, alarm = PAGE[0] / 2, COLOURS[DiffKind.removed]
                 sheet.words(
-                    middle, PAGE[1] - 32, REHEARSAL, 10, style=sans("ja"), align="centre", colour=alarm
+                    middle,
+                    PAGE[1] - 32,
+                    REHEARSAL,
+                    10,
+                    style=get_sans_family("ja"),
+                    align="centre",
+                    colour=alarm,
                 )
             if page > 1:
                 sheet.words(FRAME.left, PAGE[1] - 52, printed.title, 8.5, style=style, colour=GREY)
             foot = printed.says(msg("Page %(page)s of %(pages)s", page=page, pages=pages))
             sheet.words(FRAME.right, 42, foot, 8.5, style=style, align="right", colour=GREY)
         if page > 1:
-            sheet.rule(FRAME.left, PAGE[1] - 58, FRAME.right, weight=0.4, colour=HAIR)
+            sheet.rule(FRAME.left, PAGE[1] - 58, FRAME.right, weight=0.4, colour=HAIRLINE_GREY)

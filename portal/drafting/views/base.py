@@ -2,9 +2,9 @@
 
 from flask import Blueprint
 
-from portal.drafting.composition.composer import due_in_words
-from portal.drafting.text.markup import spans
+from portal.drafting.composition.composer import format_deadline
+from portal.drafting.text.markup import parse_spans
 
 bp = Blueprint("drafting", __name__)
-bp.add_app_template_filter(spans, "spans")  # Used by every page that shows a letter's text.
-bp.add_app_template_filter(due_in_words, "due_in_words")
+bp.add_app_template_filter(parse_spans, "spans")  # Used by every page that shows a letter's text.
+bp.add_app_template_filter(format_deadline, "due_in_words")

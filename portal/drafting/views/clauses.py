@@ -13,72 +13,72 @@ from portal.core.errors import Conflict, FieldError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.drafting.composition import library
-from portal.drafting.composition.clauses import SLOTS, usable
-from portal.drafting.composition.library import Version
+from portal.drafting.composition.clauses import SLOTS, check_clause_usable
+from portal.drafting.composition.library import ClauseVersionView
 from portal.drafting.filters import (
-    JURISDICTION_WORDS,
-    PURPOSE_WORDS,
-    SPEC,
-    STATE_WORDS,
-    TONE_WORDS,
-    beginning,
-    newest,
-    shown,
+    CLAUSE_TABLE,
+    JURISDICTION_LABELS,
+    PURPOSE_LABELS,
+    STATE_LABELS,
+    TONE_LABELS,
+    filter_clause_table,
+    get_first_sentence,
+    get_newest_clause,
 )
-from portal.drafting.forms.clauses import LANGUAGES, ClauseForm, ReasonForm
-from portal.drafting.service import languages_first
+from portal.drafting.forms.clauses import LANGUAGES, ClauseDecisionForm, ClauseForm
+from portal.drafting.service import order_languages
 from portal.drafting.text import redline
 from portal.drafting.views.base import bp
 from portal.web.access import route
-from portal.web.components.table_view import listing
-from portal.web.context import current_actor, language
+from portal.web.components.table_view import get_table_listing
+from portal.web.context import current_actor, current_language
 from portal.web.responses import flash_and_redirect
 
-WORDS = {
-    "purposes": PURPOSE_WORDS,
-    "jurisdictions": JURISDICTION_WORDS,
-    "states": STATE_WORDS,
-    "tones": TONE_WORDS,
+TEMPLATE_LABELS = {
+    "purposes": PURPOSE_LABELS,
+    "jurisdictions": JURISDICTION_LABELS,
+    "states": STATE_LABELS,
+    "tones": TONE_LABELS,
 }
 
 
 @dataclass(frozen=True)
-class Changed:
+class ClauseDiff:
     """A version's changes in one language, rendered like a redline row."""
 
-    pieces: tuple[redline.Piece, ...]
+    pieces: tuple[redline.DiffPiece, ...]
 
 
 @route(bp, "/clauses", Permission.clause_read)
 def clauses() -> ResponseReturnValue:
     """List the clause library."""
-    table = listing(SPEC)
-    page = shown(table.wanted, db.read(library.entries, current_actor()))
+    table = get_table_listing(CLAUSE_TABLE)
+    page = filter_clause_table(table.wanted, db.read(library.list_clause_entries, current_actor()))
     return render_template(
         "drafting/clauses.html",
         entries=page.rows,
         table=table.of(page),
-        newest=newest,
-        beginning=beginning,
-        **WORDS,
+        newest=get_newest_clause,
+        beginning=get_first_sentence,
+        **TEMPLATE_LABELS,
     )
 
 
 @route(bp, "/clauses/<clause_id>", Permission.clause_read)
 def clause(clause_id: str) -> ResponseReturnValue:
     """Show a clause with its legal basis, review status and versions."""
-    return _clause(clause_id, ReasonForm())
+    return _render_clause(clause_id, ClauseDecisionForm())
 
 
 @route(bp, "/clauses/<clause_id>/decision", Permission.clause_release, methods=("POST",))
 def decide_clause(clause_id: str) -> ResponseReturnValue:
     """Release the wording that counsel reviewed, or withdraw its release."""
-    form = ReasonForm()
+    form = ClauseDecisionForm()
     if not form.validate_on_submit():
-        return _clause(clause_id, form)
+        return _render_clause(clause_id, form)
     release = request.form.get("do") == "release"
     db.run(
-        library.release if release else library.withdraw_release,
+        library.release_clause if release else library.withdraw_clause_release,
         current_actor(),
         clause_id=clause_id,
         digest=request.form.get("shown", ""),
@@ -88,27 +88,27 @@ def decide_clause(clause_id: str) -> ResponseReturnValue:
     return flash_and_redirect(message, "drafting.clause", clause_id=clause_id)
 
 
-def _clause(clause_id: str, form: ReasonForm) -> ResponseReturnValue:
+def _render_clause(clause_id: str, form: ClauseDecisionForm) -> ResponseReturnValue:
     act = current_actor()
-    history = db.read(library.history, act, clause_id=clause_id)
+    history = db.read(library.get_clause_history, act, clause_id=clause_id)
     page = render_template(
         "drafting/clause.html",
         history=history,
         clause=history.newest.clause,
-        obstacle=usable(history.newest.clause, act.at.date()),
-        codes=languages_first(tuple(history.newest.clause.text), language()),
-        changes=_changes(history.versions),
+        obstacle=check_clause_usable(history.newest.clause, act.at.date()),
+        codes=order_languages(tuple(history.newest.clause.text), current_language()),
+        changes=_diff_versions(history.versions),
         form=form,
-        **WORDS,
+        **TEMPLATE_LABELS,
     )
     return page, 422 if form.errors else 200
 
 
-def _changes(versions: tuple[Version, ...]) -> dict[int, dict[str, Changed]]:
+def _diff_versions(versions: tuple[ClauseVersionView, ...]) -> dict[int, dict[str, ClauseDiff]]:
     """Return the diffs by version number and language. The first version has none."""
     return {
         new.number: {
-            code: Changed(redline.diff(old.clause.text.get(code, ""), new.clause.text.get(code, "")))
+            code: ClauseDiff(redline.diff_text(old.clause.text.get(code, ""), new.clause.text.get(code, "")))
             for code in dict.fromkeys((*new.clause.text, *old.clause.text))
         }
         for new, old in pairwise(versions)
@@ -124,30 +124,32 @@ def new_clause() -> ResponseReturnValue:
     form = ClauseForm()
     form.offer()
     if request.method == "GET":
-        form.tones.data = [tone.value for tone in TONE_WORDS]
-    return _write(form, None)
+        form.tones.data = [tone.value for tone in TONE_LABELS]
+    return _handle_clause_form(form, None)
 
 
 @route(bp, "/clauses/<clause_id>/edit", Permission.clause_edit, methods=("GET", "POST"))
 def edit_clause(clause_id: str) -> ResponseReturnValue:
     """Create the next version of a clause."""
-    history = db.read(library.history, current_actor(), clause_id=clause_id)
+    history = db.read(library.get_clause_history, current_actor(), clause_id=clause_id)
     form = ClauseForm()
     form.offer()
     if request.method == "GET":
         form.show(history.newest.clause, history.newest.number)
     form.id.data = clause_id  # The id cannot be changed, whatever is submitted.
-    return _write(form, history)
+    return _handle_clause_form(form, history)
 
 
-def _write(form: ClauseForm, history: library.History | None) -> ResponseReturnValue:
+def _handle_clause_form(form: ClauseForm, history: library.ClauseHistory | None) -> ResponseReturnValue:
     problems: tuple[FieldError, ...] = ()
     conflict = None
     if form.validate_on_submit():
         clause = form.clause
         after = None if history is None else form.after.data or 0
         try:
-            db.run(library.add_version, current_actor(), clause=clause, after=after, note=form.note.data)
+            db.run(
+                library.add_clause_version, current_actor(), clause=clause, after=after, note=form.note.data
+            )
         except ValidationError as error:
             problems = error.problems
         except Conflict as error:
@@ -161,7 +163,7 @@ def _write(form: ClauseForm, history: library.History | None) -> ResponseReturnV
         history=history,
         problems=problems,
         conflict=conflict,
-        codes=languages_first(LANGUAGES, language()),
+        codes=order_languages(LANGUAGES, current_language()),
         filled=" ".join(f"{{{slot}}}" for slot in sorted(SLOTS)),
     )
     return page, 409 if conflict else 422 if form.errors or problems else 200

@@ -14,28 +14,28 @@ from wtforms.validators import DataRequired, Length, Optional
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.core.errors import NotFound, ValidationError
-from portal.core.i18n.messages import LazyMessage, msg, text_in
+from portal.core.i18n.messages import LazyMessage, get_localized_text, msg
 from portal.core.permissions import Permission
 from portal.drafting import service
 from portal.drafting.discussion import comments, policy, proposals
 from portal.drafting.discussion.comments import ThreadView
-from portal.drafting.discussion.policy import MAX_WORDS
+from portal.drafting.discussion.policy import MAX_COMMENT_LENGTH
 from portal.drafting.discussion.proposals import PassageChanged, ProposalView
 from portal.drafting.service import RevisionView
 from portal.drafting.text.document import MAX_TEXT
 from portal.drafting.views.base import bp
-from portal.drafting.visibility import Audience, SharedWhen
+from portal.drafting.visibility import Audience, SharingMode
 from portal.web.access import route
-from portal.web.components.table_view import listing
-from portal.web.components.tables import Choice, Column, Spec, arranged
-from portal.web.context import current_actor, language
+from portal.web.components.table_view import get_table_listing
+from portal.web.components.tables import TableColumn, TableFilter, TableSpec, sort_and_paginate
+from portal.web.context import current_actor, current_language
 from portal.web.forms import Form
-from portal.web.parameters import local_path
+from portal.web.parameters import validate_local_path
 from portal.web.responses import flash_and_redirect
 
-Said = ThreadView | ProposalView
+DiscussionItem = ThreadView | ProposalView
 
-_STATES: Final[dict[str, tuple[LazyMessage, Callable[[Said], bool]]]] = {
+_STATES: Final[dict[str, tuple[LazyMessage, Callable[[DiscussionItem], bool]]]] = {
     "open": (msg("Open"), lambda item: item.is_open),
     "share": (msg("Waits to be let through"), lambda item: item.is_waiting),
     "counsel": (msg("Waits for counsel"), lambda item: item.is_held),
@@ -47,18 +47,20 @@ _STATES: Final[dict[str, tuple[LazyMessage, Callable[[Said], bool]]]] = {
 def discussion(letter_id: str) -> ResponseReturnValue:
     """List the letter's comments and proposals, open ones first, in the order of the latest revision."""
     act = current_actor()
-    letter = db.read(service.letter, act, letter_id=letter_id)
+    letter = db.read(service.get_letter, act, letter_id=letter_id)
     if letter.latest is None:
         raise NotFound
-    revision = db.read(service.revision, act, revision_id=letter.latest.id)
-    items: list[Said] = [
-        *db.read(comments.threads, act, revision_id=revision.id),
-        *db.read(proposals.proposals, act, revision_id=revision.id),
+    revision = db.read(service.get_revision, act, revision_id=letter.latest.id)
+    items: list[DiscussionItem] = [
+        *db.read(comments.list_threads, act, revision_id=revision.id),
+        *db.read(proposals.list_proposals, act, revision_id=revision.id),
     ]
-    places = _order(revision)
+    places = _index_passages(revision)
     items.sort(key=lambda item: (not item.is_open, places.get(item.place or ("?", ""), len(places))))
-    table = listing(_spec(revision, items))
-    page = arranged(table.spec, table.wanted, _chosen(items, table.wanted.chosen), {"place": lambda _one: 0})
+    table = get_table_listing(_build_table_spec(revision, items))
+    page = sort_and_paginate(
+        table.spec, table.wanted, _filter_items(items, table.wanted.chosen), {"place": lambda _one: 0}
+    )
     return render_template(
         "drafting/discussion.html",
         letter=letter,
@@ -67,12 +69,12 @@ def discussion(letter_id: str) -> ResponseReturnValue:
         table=table.of(page),
         some=bool(items),
         address=request.full_path.rstrip("?"),
-        headings=_headings(revision),
-        how=db.read(policy.rules, act, campaign_id=letter.campaign_id),
+        headings=_get_headings(revision),
+        how=db.read(policy.get_discussion_rules, act, campaign_id=letter.campaign_id),
     )
 
 
-def _order(revision: RevisionView) -> dict[tuple[str, str], int]:
+def _index_passages(revision: RevisionView) -> dict[tuple[str, str], int]:
     """Map each passage's location to its position in reading order."""
     places = [("", "")]
     for section in revision.document.sections[revision.document.languages[0]]:
@@ -80,35 +82,35 @@ def _order(revision: RevisionView) -> dict[tuple[str, str], int]:
     return {place: number for number, place in enumerate(places)}
 
 
-def _headings(revision: RevisionView) -> dict[str, str]:
+def _get_headings(revision: RevisionView) -> dict[str, str]:
     """Return the section headings by id, in the user's language if the letter has it."""
     languages = revision.document.languages
-    code = language() if language() in languages else languages[0]
+    code = current_language() if current_language() in languages else languages[0]
     return {section.id: section.heading for section in revision.document.sections[code]}
 
 
-def _spec(revision: RevisionView, said: Sequence[Said]) -> Spec:
+def _build_table_spec(revision: RevisionView, said: Sequence[DiscussionItem]) -> TableSpec:
     """Build the table definition, with filters for state, member (staff only) and section."""
     members = {
-        author.member_id: text_in(author.member or {}, language())
+        author.member_id: get_localized_text(author.member or {}, current_language())
         for item in said
         for author in item.authors
         if author.member_id and current_actor().is_staff
     }
     by_name = tuple(sorted(members.items(), key=lambda item: item[1]))
-    return Spec(
-        columns=(Column("place", msg("Passage")),),
+    return TableSpec(
+        columns=(TableColumn("place", msg("Passage")),),
         sort="place",
         choices=(
-            Choice("state", _l("State"), tuple((key, words) for key, (words, _is) in _STATES.items())),
-            *((Choice("member", _l("Member"), by_name),) if by_name else ()),
-            Choice("section", _l("Section"), tuple(_headings(revision).items())),
+            TableFilter("state", _l("State"), tuple((key, words) for key, (words, _is) in _STATES.items())),
+            *((TableFilter("member", _l("Member"), by_name),) if by_name else ()),
+            TableFilter("section", _l("Section"), tuple(_get_headings(revision).items())),
         ),
         size=30,
     )
 
 
-def _chosen(said: Sequence[Said], chosen: Any) -> list[Said]:
+def _filter_items(said: Sequence[DiscussionItem], chosen: Any) -> list[DiscussionItem]:
     """Return the items that match the selected filters."""
     return [
         item
@@ -122,10 +124,10 @@ def _chosen(said: Sequence[Said], chosen: Any) -> list[Said]:
 # --- Actions ---
 
 
-def _back(sentence: LazyMessage) -> ResponseReturnValue:
+def _redirect_back(sentence: LazyMessage) -> ResponseReturnValue:
     """Flash *sentence* and redirect to the originating page, preserving its filters."""
-    flash(sentence.render(language()), "done")
-    return redirect(local_path(request.form.get("back")) or url_for("desk.home"), 303)
+    flash(sentence.render(current_language()), "done")
+    return redirect(validate_local_path(request.form.get("back")) or url_for("desk.home"), 303)
 
 
 @route(bp, "/comments/<comment_id>/answer", Permission.comment_write, methods=("POST",))
@@ -133,48 +135,48 @@ def answer(comment_id: str) -> ResponseReturnValue:
     """Reply to a comment."""
     audience = Audience.participants if request.form.get("audience") == "participants" else Audience.staff
     text = request.form.get("text", "")
-    db.run(comments.answer, current_actor(), comment_id=comment_id, text=text, audience=audience)
-    return _back(msg("Your answer stands with the comment."))
+    db.run(comments.reply_to_comment, current_actor(), comment_id=comment_id, text=text, audience=audience)
+    return _redirect_back(msg("Your answer stands with the comment."))
 
 
 @route(bp, "/comments/<comment_id>/resolve", Permission.comment_write, methods=("POST",))
 def resolve(comment_id: str) -> ResponseReturnValue:
     """Resolve a thread."""
-    db.run(comments.resolve, current_actor(), comment_id=comment_id)
-    return _back(msg("Marked as done. Whoever has more to say can open it again."))
+    db.run(comments.resolve_thread, current_actor(), comment_id=comment_id)
+    return _redirect_back(msg("Marked as done. Whoever has more to say can open it again."))
 
 
 @route(bp, "/comments/<comment_id>/reopen", Permission.comment_write, methods=("POST",))
 def reopen(comment_id: str) -> ResponseReturnValue:
     """Reopen a thread."""
-    db.run(comments.reopen, current_actor(), comment_id=comment_id)
-    return _back(msg("The comment is open again."))
+    db.run(comments.reopen_thread, current_actor(), comment_id=comment_id)
+    return _redirect_back(msg("The comment is open again."))
 
 
 @route(bp, "/comments/<comment_id>/withdraw", Permission.comment_write, methods=("POST",))
 def withdraw_comment(comment_id: str) -> ResponseReturnValue:
     """Withdraw one of the actor's member's comments."""
-    db.run(comments.withdraw, current_actor(), comment_id=comment_id)
-    return _back(msg("Your comment is withdrawn."))
+    db.run(comments.withdraw_comment, current_actor(), comment_id=comment_id)
+    return _redirect_back(msg("Your comment is withdrawn."))
 
 
 @route(bp, "/comments/<comment_id>/moderate", Permission.comment_moderate, methods=("POST",))
 def moderate_comment(comment_id: str) -> ResponseReturnValue:
     """Share a comment with the participants, or withhold it."""
     let, reason = "let" in request.form, request.form.get("reason", "")
-    db.run(comments.moderate, current_actor(), comment_id=comment_id, let=let, reason=reason)
-    return _back(_moderated(let=let))
+    db.run(comments.moderate_comment, current_actor(), comment_id=comment_id, let=let, reason=reason)
+    return _redirect_back(_describe_moderation(let=let))
 
 
 @route(bp, "/proposals/<proposal_id>/moderate", Permission.comment_moderate, methods=("POST",))
 def moderate_proposal(proposal_id: str) -> ResponseReturnValue:
     """Share a proposal with the participants, or withhold it."""
     let, reason = "let" in request.form, request.form.get("reason", "")
-    db.run(proposals.moderate, current_actor(), proposal_id=proposal_id, let=let, reason=reason)
-    return _back(_moderated(let=let))
+    db.run(proposals.moderate_proposal, current_actor(), proposal_id=proposal_id, let=let, reason=reason)
+    return _redirect_back(_describe_moderation(let=let))
 
 
-def _moderated(*, let: bool) -> LazyMessage:
+def _describe_moderation(*, let: bool) -> LazyMessage:
     if let:
         return msg("All members that take part can read it now.")
     return msg("Only the secretariat reads it; whoever wrote it is told why.")
@@ -183,28 +185,35 @@ def _moderated(*, let: bool) -> LazyMessage:
 @route(bp, "/proposals/<proposal_id>/withdraw", Permission.comment_write, methods=("POST",))
 def withdraw_proposal(proposal_id: str) -> ResponseReturnValue:
     """Withdraw one of the actor's member's proposals."""
-    db.run(proposals.withdraw, current_actor(), proposal_id=proposal_id)
-    return _back(msg("Your proposal is withdrawn."))
+    db.run(proposals.withdraw_proposal, current_actor(), proposal_id=proposal_id)
+    return _redirect_back(msg("Your proposal is withdrawn."))
 
 
 @route(bp, "/proposals/<proposal_id>/decline", Permission.proposal_decide, methods=("POST",))
 def decline(proposal_id: str) -> ResponseReturnValue:
     """Decline a proposal."""
-    db.run(proposals.decline, current_actor(), proposal_id=proposal_id, reason=request.form.get("reason", ""))
-    return _back(msg("Declined. Whoever proposed it is told why."))
+    db.run(
+        proposals.decline_proposal,
+        current_actor(),
+        proposal_id=proposal_id,
+        reason=request.form.get("reason", ""),
+    )
+    return _redirect_back(msg("Declined. Whoever proposed it is told why."))
 
 
 @route(bp, "/proposals/<proposal_id>/accept", Permission.proposal_decide, methods=("POST",))
 def accept(proposal_id: str) -> ResponseReturnValue:
     """Accept a proposal as written. If the passage has changed since, show both texts instead."""
     try:
-        db.run(proposals.accept, current_actor(), proposal_id=proposal_id)
+        db.run(proposals.accept_proposal, current_actor(), proposal_id=proposal_id)
     except PassageChanged as error:
-        return _adapting(proposal_id, clash=error)
-    return _back(_TAKEN)
+        return _render_adapt_page(proposal_id, clash=error)
+    return _redirect_back(_ACCEPTED_MESSAGE)
 
 
-_TAKEN: Final = msg("The wording stands in the working copy. Look whether the other languages need it too.")
+_ACCEPTED_MESSAGE: Final = msg(
+    "The wording stands in the working copy. Look whether the other languages need it too."
+)
 
 
 class AdaptForm(Form):
@@ -214,7 +223,9 @@ class AdaptForm(Form):
         _l("The wording to accept"),
         validators=[DataRequired(_l("Write the wording to accept.")), Length(max=MAX_TEXT)],
     )
-    reason = TextAreaField(_l("What the proposer is told"), validators=[Optional(), Length(max=MAX_WORDS)])
+    reason = TextAreaField(
+        _l("What the proposer is told"), validators=[Optional(), Length(max=MAX_COMMENT_LENGTH)]
+    )
     instead_of = HiddenField()
     back = HiddenField()
 
@@ -224,10 +235,10 @@ def adapt(proposal_id: str) -> ResponseReturnValue:
     """Accept a proposal with different wording."""
     form = AdaptForm()
     if not form.validate_on_submit():
-        return _adapting(proposal_id, form=form if form.is_submitted() else None)
+        return _render_adapt_page(proposal_id, form=form if form.is_submitted() else None)
     try:
         db.run(
-            proposals.adapt,
+            proposals.adapt_proposal,
             current_actor(),
             proposal_id=proposal_id,
             text=" ".join(form.text.data.split()),
@@ -235,13 +246,13 @@ def adapt(proposal_id: str) -> ResponseReturnValue:
             reason=form.reason.data or "",
         )
     except PassageChanged as error:
-        return _adapting(proposal_id, form=form, clash=error)
+        return _render_adapt_page(proposal_id, form=form, clash=error)
     except ValidationError as error:
-        return _adapting(proposal_id, form=form, problems=error.problems)
-    return _back(_TAKEN)
+        return _render_adapt_page(proposal_id, form=form, problems=error.problems)
+    return _redirect_back(_ACCEPTED_MESSAGE)
 
 
-def _adapting(
+def _render_adapt_page(
     proposal_id: str,
     *,
     form: AdaptForm | None = None,
@@ -249,12 +260,12 @@ def _adapting(
     problems: tuple[Any, ...] = (),
 ) -> ResponseReturnValue:
     """Render the form in which staff rewrite the passage, next to its current wording."""
-    view, now = db.read(proposals.now, current_actor(), proposal_id=proposal_id)
+    view, now = db.read(proposals.get_proposal_with_passage, current_actor(), proposal_id=proposal_id)
     adapt_form = form or AdaptForm(None, text=view.after)
-    adapt_form.back.data = local_path(request.values.get("back")) or ""
+    adapt_form.back.data = validate_local_path(request.values.get("back")) or ""
     adapt_form.instead_of.data = now or ""  # The next submission is checked against the wording shown here.
-    revision = db.read(service.revision, current_actor(), revision_id=view.revision_id)
-    letter = db.read(service.letter, current_actor(), letter_id=revision.letter_id)
+    revision = db.read(service.get_revision, current_actor(), revision_id=view.revision_id)
+    letter = db.read(service.get_letter, current_actor(), letter_id=revision.letter_id)
     page = render_template(
         "drafting/adapt.html",
         proposal=view,
@@ -270,15 +281,15 @@ def _adapting(
 # --- Discussion settings ---
 
 
-class RulesForm(Form):
+class DiscussionRulesForm(Form):
     """A campaign's discussion settings."""
 
     shared = RadioField(
         _l("What members write for all members"),
         choices=[
-            (SharedWhen.nobody.value, _l("They cannot: only the secretariat reads what members write")),
-            (SharedWhen.moderated.value, _l("Others read it once the secretariat has let it through")),
-            (SharedWhen.at_once.value, _l("Others read it at once")),
+            (SharingMode.nobody.value, _l("They cannot: only the secretariat reads what members write")),
+            (SharingMode.moderated.value, _l("Others read it once the secretariat has let it through")),
+            (SharingMode.at_once.value, _l("Others read it at once")),
         ],
     )
     named = BooleanField(_l("Members are told which company wrote it"))
@@ -288,12 +299,14 @@ class RulesForm(Form):
 def rules(campaign_id: str) -> ResponseReturnValue:
     """Set whether members may write to each other about a campaign's drafts."""
     act = current_actor()
-    campaign = db.read(campaigns.get, act, campaign_id)
-    settings = db.read(policy.rules, act, campaign_id=campaign_id)
-    form = RulesForm(shared=settings.shared.value, named=settings.named)
+    campaign = db.read(campaigns.get_campaign, act, campaign_id)
+    settings = db.read(policy.get_discussion_rules, act, campaign_id=campaign_id)
+    form = DiscussionRulesForm(shared=settings.shared.value, named=settings.named)
     if form.validate_on_submit():
-        shared = SharedWhen(form.shared.data)
-        db.run(policy.set_rules, act, campaign_id=campaign_id, shared=shared, named=form.named.data)
+        shared = SharingMode(form.shared.data)
+        db.run(
+            policy.set_discussion_rules, act, campaign_id=campaign_id, shared=shared, named=form.named.data
+        )
         return flash_and_redirect(
             msg("Saved. It holds from now on, also for what was written before."),
             ".letters",

@@ -19,38 +19,37 @@ from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.drafting import service
 from portal.drafting.discussion import policy
-from portal.drafting.discussion.passages import passage
-from portal.drafting.discussion.policy import Rules
+from portal.drafting.discussion.passages import get_passage
+from portal.drafting.discussion.policy import DiscussionRules
 from portal.drafting.docx import importer, package, reader, writer
-from portal.drafting.docx.accepted_text import Found
-from portal.drafting.docx.reader import Reading
-from portal.drafting.docx.staging import Waiting
-from portal.drafting.docx.writer import MIMETYPE, About
+from portal.drafting.docx.accepted_text import ImportedChange
+from portal.drafting.docx.reader import DocxImportResult
+from portal.drafting.docx.staging import WordUploadStore
+from portal.drafting.docx.writer import MIMETYPE, DocxMetadata
 from portal.drafting.service import RevisionView
 from portal.drafting.text.edits import ChangeKind
-from portal.drafting.text.redline import Change as Kind
-from portal.drafting.text.redline import Piece
+from portal.drafting.text.redline import DiffKind, DiffPiece
 from portal.drafting.views.base import bp
-from portal.drafting.views.passage import Heard
+from portal.drafting.views.passage import AudienceForm
 from portal.drafting.visibility import Audience
 from portal.lib.storage.store import FileStore
 from portal.web.access import route
 from portal.web.context import current_actor
 from portal.web.forms import Form
-from portal.web.parameters import name_sent
-from portal.web.responses import as_file, flash_and_redirect
+from portal.web.parameters import get_upload_name
+from portal.web.responses import build_content_disposition, flash_and_redirect
 
-AROUND: Final = 70
+CONTEXT_LENGTH: Final = 70
 """Number of characters of context shown on each side of a change."""
 
 
-class WordForm(Form):
+class WordUploadForm(Form):
     """The upload form for an edited Word file."""
 
     file = FileField(_l("The Word file (.docx)"), render_kw={"accept": ".docx", "required": True})
 
 
-class TakeForm(Heard):
+class WordImportForm(AudienceForm):
     """The import confirmation, with the previewed file's digest (without "sha256:") and name."""
 
     file = HiddenField(validators=[Regexp(r"[0-9a-f]{64}\Z")])
@@ -58,12 +57,12 @@ class TakeForm(Heard):
 
 
 @dataclass(frozen=True)
-class Shown:
+class ChangePreview:
     """An imported change with some surrounding text, for the preview page."""
 
-    found: Found
+    found: ImportedChange
     heading: str
-    pieces: tuple[Piece, ...]
+    pieces: tuple[DiffPiece, ...]
     behind: str
 
 
@@ -74,12 +73,12 @@ class Shown:
 def word_file(revision_id: str) -> ResponseReturnValue:
     """Download the revision as a Word file."""
     act = current_actor()
-    revision = db.read(service.revision, act, revision_id=revision_id)
-    letter = db.read(service.letter, act, letter_id=revision.letter_id)
-    about = About(letter.number, revision.number, revision.published_at)
-    response = Response(writer.write(revision.document, about), mimetype=MIMETYPE)
+    revision = db.read(service.get_revision, act, revision_id=revision_id)
+    letter = db.read(service.get_letter, act, letter_id=revision.letter_id)
+    about = DocxMetadata(letter.number, revision.number, revision.published_at)
+    response = Response(writer.write_docx(revision.document, about), mimetype=MIMETYPE)
     subject = re.sub(r"[^\w ]+", "", revision.document.subject[revision.document.prevails])[:60].strip()
-    response.headers["Content-Disposition"] = as_file(f"{subject} ({revision.number}).docx")
+    response.headers["Content-Disposition"] = build_content_disposition(f"{subject} ({revision.number}).docx")
     return response
 
 
@@ -89,32 +88,36 @@ def word_file(revision_id: str) -> ResponseReturnValue:
 @route(bp, "/revisions/<revision_id>/word", Permission.comment_write, methods=("GET", "POST"))
 def word(revision_id: str) -> ResponseReturnValue:
     """Upload a Word file and preview its contents. Nothing is proposed until the user confirms."""
-    act, form = current_actor(), WordForm()
-    revision = db.read(service.revision, act, revision_id=revision_id)
+    act, form = current_actor(), WordUploadForm()
+    revision = db.read(service.get_revision, act, revision_id=revision_id)
     upload = request.files.get("file")
     if form.validate_on_submit():
         data = upload.read(package.MAX_BYTES + 1) if upload is not None else b""
         try:
-            revision = _written_from(act, revision, data)
-            _read(revision, data)
+            revision = _find_source_revision(act, revision, data)
+            _read_upload(revision, data)
         except ValidationError as error:
-            return _page(act, revision, form, error.problems), 422
-        name = name_sent(upload)
-        digest = _files(act).put(data).removeprefix("sha256:")
+            return _render_page(act, revision, form, error.problems), 422
+        name = get_upload_name(upload)
+        digest = _get_upload_store(act).put(data).removeprefix("sha256:")
         return redirect(url_for(".word", revision_id=revision.id, file=digest, name=name), 303)
-    return _page(act, revision, form)
+    return _render_page(act, revision, form)
 
 
-def _page(act: Actor, revision: RevisionView, form: WordForm, problems: tuple[FieldError, ...] = ()) -> str:
+def _render_page(
+    act: Actor, revision: RevisionView, form: WordUploadForm, problems: tuple[FieldError, ...] = ()
+) -> str:
     """Render the upload form, or the preview if a file has been uploaded."""
-    letter = db.read(service.letter, act, letter_id=revision.letter_id)
+    letter = db.read(service.get_letter, act, letter_id=revision.letter_id)
     file, reading = request.args.get("file", ""), None
     if file and not problems:
         try:
-            reading = _read(revision, _files(act).get(f"sha256:{file}"))
+            reading = _read_upload(revision, _get_upload_store(act).get(f"sha256:{file}"))
         except NotFound:
             problems = (FieldError("file", msg("The file is not here any more. Choose it again.")),)
-    take_form = TakeForm(None, file=file, name=request.args.get("name", "")).heard_by(_rules(act, revision))
+    take_form = WordImportForm(None, file=file, name=request.args.get("name", "")).heard_by(
+        _get_rules(act, revision)
+    )
     return render_template(
         "drafting/word.html",
         revision=revision,
@@ -123,11 +126,11 @@ def _page(act: Actor, revision: RevisionView, form: WordForm, problems: tuple[Fi
         problems=problems,
         reading=reading,
         take_form=take_form,
-        changes=_shown(revision, reading) if reading else (),
+        changes=_build_previews(revision, reading) if reading else (),
         headings={}
         if reading is None
         else {
-            (comment.language, comment.place): passage(
+            (comment.language, comment.place): get_passage(
                 revision.document, comment.language, comment.place
             ).heading
             for comment in reading.comments
@@ -139,22 +142,22 @@ def _page(act: Actor, revision: RevisionView, form: WordForm, problems: tuple[Fi
 def take_word(revision_id: str) -> ResponseReturnValue:
     """Import the selected changes and comments, or discard the file."""
     act = current_actor()
-    revision = db.read(service.revision, act, revision_id=revision_id)
-    form = TakeForm().heard_by(_rules(act, revision))
+    revision = db.read(service.get_revision, act, revision_id=revision_id)
+    form = WordImportForm().heard_by(_get_rules(act, revision))
     if not form.validate_on_submit():
         return redirect(url_for(".word", revision_id=revision_id), 303)
     digest = f"sha256:{form.file.data}"
     if request.form.get("do") == "discard":
-        _files(act).remove(digest)
+        _get_upload_store(act).remove(digest)
         return flash_and_redirect(
             msg("The file is thrown away; nothing was proposed."), ".revision", revision_id=revision_id
         )
-    reading = _read(revision, _files(act).get(digest))
+    reading = _read_upload(revision, _get_upload_store(act).get(digest))
     chosen = set(request.form.getlist("take"))
     changes = [change for number, change in enumerate(reading.changes) if f"change-{number}" in chosen]
     comments = [comment for number, comment in enumerate(reading.comments) if f"comment-{number}" in chosen]
     db.run(
-        importer.take,
+        importer.import_word_edits,
         act,
         revision_id=revision_id,
         changes=changes,
@@ -162,67 +165,69 @@ def take_word(revision_id: str) -> ResponseReturnValue:
         audience=Audience(form.audience.data),
         file_name=form.name.data,
     )
-    _files(act).remove(digest)
+    _get_upload_store(act).remove(digest)
     message = msg("Proposals made: %(n)s. Comments written: %(m)s.", n=len(changes), m=len(comments))
     return flash_and_redirect(message, ".discussion", letter_id=revision.letter_id)
 
 
-def _files(act: Actor) -> FileStore:
+def _get_upload_store(act: Actor) -> FileStore:
     """Return the store for the pending uploads of the actor's member."""
-    return Waiting(current_app.extensions["rensho-passing"]).of(act)
+    return WordUploadStore(current_app.extensions["rensho-passing"]).of(act)
 
 
-def _rules(act: Actor, revision: RevisionView) -> Rules:
-    letter = db.read(service.letter, act, letter_id=revision.letter_id)
-    return db.read(policy.rules, act, campaign_id=letter.campaign_id)
+def _get_rules(act: Actor, revision: RevisionView) -> DiscussionRules:
+    letter = db.read(service.get_letter, act, letter_id=revision.letter_id)
+    return db.read(policy.get_discussion_rules, act, campaign_id=letter.campaign_id)
 
 
-def _read(revision: RevisionView, data: bytes) -> Reading:
-    return reader.read(package.opened(data), revision.document, revision.number)
+def _read_upload(revision: RevisionView, data: bytes) -> DocxImportResult:
+    return reader.read_docx_edits(package.open_docx(data), revision.document, revision.number)
 
 
-def _written_from(act: Actor, revision: RevisionView, data: bytes) -> RevisionView:
+def _find_source_revision(act: Actor, revision: RevisionView, data: bytes) -> RevisionView:
     """Return the revision of this letter that the file was exported from, or *revision* if unknown."""
-    digest = reader.written_from(package.opened(data))
-    letter = db.read(service.letter, act, letter_id=revision.letter_id)
+    digest = reader.get_source_digest(package.open_docx(data))
+    letter = db.read(service.get_letter, act, letter_id=revision.letter_id)
     revision_id = next((summary.id for summary in letter.revisions if summary.digest == digest), revision.id)
-    return db.read(service.revision, act, revision_id=revision_id)
+    return db.read(service.get_revision, act, revision_id=revision_id)
 
 
 # --- Change previews ---
 
 
-def _shown(revision: RevisionView, reading: Reading) -> tuple[Shown, ...]:
-    return tuple(_show(revision, change) for change in reading.changes)
+def _build_previews(revision: RevisionView, reading: DocxImportResult) -> tuple[ChangePreview, ...]:
+    return tuple(_build_preview(revision, change) for change in reading.changes)
 
 
-def _show(revision: RevisionView, imported: Found) -> Shown:
+def _build_preview(revision: RevisionView, imported: ImportedChange) -> ChangePreview:
     change = imported.change
-    target = passage(revision.document, imported.language, change.place)
+    target = get_passage(revision.document, imported.language, change.place)
     behind = ""
     if change.kind is ChangeKind.insert:
-        pieces: tuple[Any, ...] = ((Kind.added, change.text),)
+        pieces: tuple[Any, ...] = ((DiffKind.added, change.text),)
     elif change.kind is ChangeKind.remove:
-        pieces = ((Kind.removed, target.source),)
+        pieces = ((DiffKind.removed, target.source),)
     elif change.kind is ChangeKind.move and change.behind is not None:
-        pieces = ((Kind.same, target.source),)
-        after = passage(revision.document, imported.language, change.behind)
+        pieces = ((DiffKind.same, target.source),)
+        after = get_passage(revision.document, imported.language, change.behind)
         behind = after.source or after.heading
     else:
         before, rest = target.source[: change.start], target.source[change.end :]
         pieces = (
-            (Kind.same, _last_words(before)),
-            (Kind.removed, target.source[change.start : change.end]),
-            (Kind.added, change.text),
-            (Kind.same, _last_words(rest[::-1])[::-1]),
+            (DiffKind.same, _truncate_start(before)),
+            (DiffKind.removed, target.source[change.start : change.end]),
+            (DiffKind.added, change.text),
+            (DiffKind.same, _truncate_start(rest[::-1])[::-1]),
         )
-    return Shown(imported, target.heading, tuple(Piece(*piece) for piece in pieces if piece[1]), behind)
+    return ChangePreview(
+        imported, target.heading, tuple(DiffPiece(*piece) for piece in pieces if piece[1]), behind
+    )
 
 
-def _last_words(text: str) -> str:
+def _truncate_start(text: str) -> str:
     """Return the end of *text*, starting at a word boundary if there is one nearby."""
-    if len(text) <= AROUND:
+    if len(text) <= CONTEXT_LENGTH:
         return text
-    end = text[-AROUND:]
+    end = text[-CONTEXT_LENGTH:]
     first, _, others = end.partition(" ")
-    return "…" + (others if others and len(first) < AROUND // 3 else end)
+    return "…" + (others if others and len(first) < CONTEXT_LENGTH // 3 else end)

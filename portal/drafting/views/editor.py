@@ -15,16 +15,16 @@ from portal import db
 from portal.core.actor import Actor
 from portal.core.errors import Conflict, FieldError, ValidationError
 from portal.core.i18n.messages import msg
-from portal.core.parsing import number_of
+from portal.core.parsing import parse_form_number
 from portal.core.permissions import Permission
 from portal.drafting import presence, service
-from portal.drafting.service import LetterView, StaleText, WorkingCopyText
+from portal.drafting.service import LetterView, StaleTextError, WorkingCopyText
 from portal.drafting.text import merge, plain_text
 from portal.drafting.text.plain_text import MAX_SOURCE
-from portal.drafting.text.redline import folded
+from portal.drafting.text.redline import group_redline_rows
 from portal.drafting.views.base import bp
 from portal.web.access import route
-from portal.web.context import current_actor, is_by_itself
+from portal.web.context import current_actor, is_polling_request
 from portal.web.forms import Form
 from portal.web.responses import flash_and_redirect
 
@@ -41,12 +41,12 @@ class PublishForm(Form):
     )
 
 
-def _line_ends(text: str | None) -> str | None:
+def _normalize_newlines(text: str | None) -> str | None:
     """Convert line endings to LF, as stored; browsers send CR LF."""
     return text and text.replace("\r\n", "\n")
 
 
-def _edit_form(languages: tuple[str, ...]) -> Any:
+def _build_edit_form(languages: tuple[str, ...]) -> Any:
     """Build a form class with, for each language, the text and the base version and text for merging."""
 
     class EditForm(Form):
@@ -56,13 +56,13 @@ def _edit_form(languages: tuple[str, ...]) -> Any:
         label = {"en": _l("English text"), "ja": _l("Japanese text")}.get(code, code)
         text = TextAreaField(
             label,
-            filters=[_line_ends],
+            filters=[_normalize_newlines],
             validators=[InputRequired(), Length(max=MAX_SOURCE)],
             render_kw={"lang": code, "class": "text"},
         )
         setattr(EditForm, f"text_{code}", text)
         setattr(EditForm, f"version_{code}", IntegerField(validators=[InputRequired()], widget=HiddenInput()))
-        setattr(EditForm, f"began_{code}", StringField(filters=[_line_ends], widget=HiddenInput()))
+        setattr(EditForm, f"began_{code}", StringField(filters=[_normalize_newlines], widget=HiddenInput()))
     return EditForm
 
 
@@ -70,49 +70,56 @@ def _edit_form(languages: tuple[str, ...]) -> Any:
 def edit(letter_id: str) -> ResponseReturnValue:
     """Edit all languages side by side, with preview, autosave and merging."""
     act = current_actor()
-    view = db.read(service.letter, act, letter_id=letter_id)
-    other_editors = db.run(presence.present, act, letter_id=letter_id)
-    if is_by_itself():
+    view = db.read(service.get_letter, act, letter_id=letter_id)
+    other_editors = db.run(presence.record_presence, act, letter_id=letter_id)
+    if is_polling_request():
         return render_template("drafting/beside.html", letter=view, beside=other_editors)
-    form = _edit_form(view.languages)()
+    form = _build_edit_form(view.languages)()
     context: dict[str, Any] = {}
     if request.method == "GET":
-        for text in db.read(service.working_copy, act, letter_id=letter_id).values():
-            _begin(form, text)
-        context["problems"] = _problems(letter_id)
+        for text in db.read(service.get_working_copy, act, letter_id=letter_id).values():
+            _set_base_version(form, text)
+        context["problems"] = _find_publish_errors(letter_id)
     elif "preview" in request.form:
-        context["preview"] = {code: _looks(form[f"text_{code}"].data or "") for code in view.languages}
+        context["preview"] = {
+            code: _build_preview(form[f"text_{code}"].data or "") for code in view.languages
+        }
     elif "merge" in request.form:
-        context["merged"] = _merge(view, form)
+        context["merged"] = _merge_into_form(view, form)
     elif form.validate_on_submit():
-        context = _saved(act, view, form)
-        if not context and not _while_writing():
-            message = msg("Saved.") if _problems(letter_id) else msg("Saved. The text can be published.")
+        context = _try_save(act, view, form)
+        if not context and not _is_autosave_request():
+            message = (
+                msg("Saved.") if _find_publish_errors(letter_id) else msg("Saved. The text can be published.")
+            )
             return flash_and_redirect(message, "drafting.edit", letter_id=letter_id)
-    copy = db.read(service.working_copy, act, letter_id=letter_id)
-    context |= {"copy": copy, "beside": other_editors, "while_writing": _while_writing()}
+    copy = db.read(service.get_working_copy, act, letter_id=letter_id)
+    context |= {"copy": copy, "beside": other_editors, "while_writing": _is_autosave_request()}
     page = render_template("drafting/edit.html", letter=view, form=form, **context)
     return page, 409 if "clash" in context else 422 if form.errors else 200
 
 
-def _saved(act: Actor, view: LetterView, form: Any) -> dict[str, Any]:
+def _try_save(act: Actor, view: LetterView, form: Any) -> dict[str, Any]:
     """Save the form. Return the template context for any failure, or an empty dict on success."""
     try:
-        _save(act, view, form)
-    except StaleText as error:
+        _save_edited(act, view, form)
+    except StaleTextError as error:
         began = form[f"began_{error.language}"].data
-        return {"clash": error, "theirs": merge.changed(began, error.theirs.text) if began else ()}
+        return {
+            "clash": error,
+            "theirs": merge.list_changed_passages(began, error.theirs.text) if began else (),
+        }
     except ValidationError as error:
         return {"problems": error.problems}
     return {}
 
 
-def _while_writing() -> bool:
+def _is_autosave_request() -> bool:
     """Return True if the form was submitted by the page's autosave script."""
     return request.headers.get("HX-Request") == "true"
 
 
-def _begin(form: Any, stored: WorkingCopyText, text: str | None = None) -> None:
+def _set_base_version(form: Any, stored: WorkingCopyText, text: str | None = None) -> None:
     """Make *stored* the form's base version, and show *text* or, by default, the stored text."""
     code = stored.language
     form[f"text_{code}"].data = stored.text if text is None else text
@@ -120,7 +127,7 @@ def _begin(form: Any, stored: WorkingCopyText, text: str | None = None) -> None:
     form[f"version_{code}"].raw_data, form[f"version_{code}"].data = None, stored.version
 
 
-def _save(act: Actor, view: LetterView, form: Any) -> None:
+def _save_edited(act: Actor, view: LetterView, form: Any) -> None:
     """Save only the languages edited in this form, leaving other users' edits to the rest intact.
 
     The form's new base is the version just saved, not the latest one, which may already be another user's.
@@ -133,35 +140,35 @@ def _save(act: Actor, view: LetterView, form: Any) -> None:
     versions = {code: form[f"version_{code}"].data for code in view.languages}
     for choice in request.form.getlist("replace"):  # Overwrite, chosen by a user who saw both texts.
         code, _, version = choice.rpartition(":")
-        versions |= {code: number_of(version)} if version else {}
+        versions |= {code: parse_form_number(version)} if version else {}
     saved = db.run(service.save_texts, act, letter_id=view.id, texts=texts, versions=versions)
     for code in texts:
-        _begin(form, saved[code])
+        _set_base_version(form, saved[code])
 
 
-def _merge(view: LetterView, form: Any) -> dict[str, merge.Merged]:
+def _merge_into_form(view: LetterView, form: Any) -> dict[str, merge.MergeResult]:
     """Merge the stored text into the form's text, without saving."""
     result = {}
-    for code, stored in db.read(service.working_copy, current_actor(), letter_id=view.id).items():
+    for code, stored in db.read(service.get_working_copy, current_actor(), letter_id=view.id).items():
         began, yours = form[f"began_{code}"].data, form[f"text_{code}"].data or ""
         if began and form[f"version_{code}"].data != stored.version:
-            result[code] = merge.merged(began, stored.text, yours)
-            _begin(form, stored, result[code].text)
+            result[code] = merge.merge_texts(began, stored.text, yours)
+            _set_base_version(form, stored, result[code].text)
     return result
 
 
-def _looks(source: str) -> dict[str, Any]:
+def _build_preview(source: str) -> dict[str, Any]:
     """Return the preview context for one language: the parsed text or its errors."""
     try:
-        return {"text": plain_text.parse(source), "problems": ()}
+        return {"text": plain_text.parse_source(source), "problems": ()}
     except ValidationError as error:
         return {"text": None, "problems": error.problems}
 
 
-def _problems(letter_id: str) -> tuple[FieldError, ...]:
+def _find_publish_errors(letter_id: str) -> tuple[FieldError, ...]:
     """Return the errors that prevent the saved working copy from being published."""
     try:
-        db.read(service.draft, current_actor(), letter_id=letter_id)
+        db.read(service.parse_working_copy, current_actor(), letter_id=letter_id)
     except ValidationError as error:
         return error.problems
     return ()
@@ -171,14 +178,14 @@ def _problems(letter_id: str) -> tuple[FieldError, ...]:
 def publish(letter_id: str) -> ResponseReturnValue:
     """Preview the changes and publish the working copy."""
     act = current_actor()
-    view = db.read(service.letter, act, letter_id=letter_id)
-    copy = db.read(service.working_copy, act, letter_id=letter_id)
-    form, problems, conflict = PublishForm(), _problems(letter_id), None
+    view = db.read(service.get_letter, act, letter_id=letter_id)
+    copy = db.read(service.get_working_copy, act, letter_id=letter_id)
+    form, problems, conflict = PublishForm(), _find_publish_errors(letter_id), None
     if form.validate_on_submit() and not problems:
         try:
             versions = {code: int(request.form.get(f"version_{code}", "0")) for code in view.languages}
             revision = db.run(
-                service.publish,
+                service.publish_revision,
                 act,
                 letter_id=letter_id,
                 versions=versions,
@@ -192,14 +199,14 @@ def publish(letter_id: str) -> ResponseReturnValue:
             return flash_and_redirect(
                 msg("The revision is published."), "drafting.revision", revision_id=revision.id
             )
-    changes = None if problems else db.read(service.draft_changes, act, letter_id=letter_id)
+    changes = None if problems else db.read(service.compare_working_copy, act, letter_id=letter_id)
     page = render_template(
         "drafting/publish.html",
         letter=view,
         copy=copy,
         form=form,
         problems=problems,
-        changes={code: folded(lines) for code, lines in (changes or {}).items()},
+        changes={code: group_redline_rows(lines) for code, lines in (changes or {}).items()},
         conflict=conflict,
     )
     return page, 409 if conflict else 422 if form.errors else 200

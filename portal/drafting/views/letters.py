@@ -14,14 +14,14 @@ from portal.core.errors import ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.drafting import service
-from portal.drafting.composition.brief import MAX_BYTES, read_toml
-from portal.drafting.composition.missing_exhibits import described
-from portal.drafting.discussion.proposal_queries import said_at
-from portal.drafting.service import languages_first
+from portal.drafting.composition.brief import MAX_BYTES, brief_from_toml
+from portal.drafting.composition.missing_exhibits import list_missing_exhibits
+from portal.drafting.discussion.proposal_queries import count_open_by_passage
+from portal.drafting.service import order_languages
 from portal.drafting.views.base import bp
 from portal.drafting.wizard import examples
 from portal.web.access import route
-from portal.web.context import current_actor, language
+from portal.web.context import current_actor, current_language
 from portal.web.forms import Form
 from portal.web.responses import flash_and_redirect
 
@@ -42,8 +42,8 @@ class BriefForm(Form):
 def letters(campaign_id: str) -> ResponseReturnValue:
     """List the campaign's letters."""
     act = current_actor()
-    campaign = db.read(campaigns.get, act, campaign_id)
-    campaign_letters = db.read(service.letters_of, act, campaign_id=campaign_id)
+    campaign = db.read(campaigns.get_campaign, act, campaign_id)
+    campaign_letters = db.read(service.list_letters, act, campaign_id=campaign_id)
     return render_template("drafting/letters.html", campaign=campaign, letters=campaign_letters)
 
 
@@ -51,27 +51,27 @@ def letters(campaign_id: str) -> ResponseReturnValue:
 def new(campaign_id: str) -> ResponseReturnValue:
     """Compose a letter from a brief."""
     act = current_actor()
-    campaign = db.read(campaigns.get, act, campaign_id)
+    campaign = db.read(campaigns.get_campaign, act, campaign_id)
     form, problems = BriefForm(), ()
     if form.validate_on_submit():
         upload = request.files.get("file")
         data = upload.read(MAX_BYTES + 1) if upload is not None and upload.filename else b""
         try:
-            brief = read_toml(data or (form.text.data or "").encode(), "brief.toml")
+            brief = brief_from_toml(data or (form.text.data or "").encode(), "brief.toml")
             letter = db.run(service.create_letter, act, campaign_id=campaign_id, brief=brief)
         except ValidationError as error:
             problems = error.problems  # type: ignore[assignment]  # the tuple's length differs
         else:
-            return composed(letter)
+            return redirect_after_compose(letter)
     elif request.method == "GET":
-        form.text.data = examples.example("brief.toml", act.at.date())
+        form.text.data = examples.load_example_brief("brief.toml", act.at.date())
     status = 422 if problems or form.errors else 200
     return render_template("drafting/new.html", campaign=campaign, form=form, problems=problems), status
 
 
-def composed(letter: service.LetterView) -> ResponseReturnValue:
+def redirect_after_compose(letter: service.LetterView) -> ResponseReturnValue:
     """Redirect to the editor, or to the exhibit upload if the brief describes missing exhibits."""
-    if db.read(described, current_actor(), letter.campaign_id):
+    if db.read(list_missing_exhibits, current_actor(), letter.campaign_id):
         message = msg("The draft is composed. It names exhibits whose files are still missing.")
         return flash_and_redirect(
             message, "evidence.several", campaign_id=letter.campaign_id, letter=letter.id
@@ -84,8 +84,8 @@ def composed(letter: service.LetterView) -> ResponseReturnValue:
 def letter(letter_id: str) -> ResponseReturnValue:
     """Show a letter's revisions and, for staff, a link to its working copy."""
     act = current_actor()
-    view = db.read(service.letter, act, letter_id=letter_id)
-    campaign = db.read(campaigns.get, act, view.campaign_id)
+    view = db.read(service.get_letter, act, letter_id=letter_id)
+    campaign = db.read(campaigns.get_campaign, act, view.campaign_id)
     return render_template("drafting/letter.html", letter=view, campaign=campaign)
 
 
@@ -96,15 +96,15 @@ def letter(letter_id: str) -> ResponseReturnValue:
 def revision(revision_id: str) -> ResponseReturnValue:
     """Show a revision with its languages side by side."""
     act = current_actor()
-    view = db.read(service.revision, act, revision_id=revision_id)
-    letter_view = db.read(service.letter, act, letter_id=view.letter_id)
+    view = db.read(service.get_revision, act, revision_id=revision_id)
+    letter_view = db.read(service.get_letter, act, letter_id=view.letter_id)
     return render_template(
         "drafting/revision.html",
         revision=view,
         letter=letter_view,
-        codes=languages_first(view.document.languages, language()),
-        read_at=db.read(service.has_read, act, revision_id=revision_id),
-        said=db.read(said_at, act, revision_id=revision_id),
+        codes=order_languages(view.document.languages, current_language()),
+        read_at=db.read(service.get_read_time, act, revision_id=revision_id),
+        said=db.read(count_open_by_passage, act, revision_id=revision_id),
     )
 
 
@@ -113,8 +113,8 @@ def read(revision_id: str) -> ResponseReturnValue:
     """Confirm that the user has read the revision."""
     act = current_actor()
     db.run(service.confirm_read, act, revision_id=revision_id)
-    view = db.read(service.revision, act, revision_id=revision_id)
-    campaign_id = db.read(service.letter, act, letter_id=view.letter_id).campaign_id
+    view = db.read(service.get_revision, act, revision_id=revision_id)
+    campaign_id = db.read(service.get_letter, act, letter_id=view.letter_id).campaign_id
     return flash_and_redirect(
         msg("Noted: you have read this revision."), "desk.campaign", campaign_id=campaign_id
     )

@@ -17,48 +17,49 @@ from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.drafting import service
 from portal.drafting.discussion import comments, passages, policy, proposals
-from portal.drafting.discussion.policy import MAX_WORDS, Rules
-from portal.drafting.service import languages_first
+from portal.drafting.discussion.policy import MAX_COMMENT_LENGTH, DiscussionRules
+from portal.drafting.service import order_languages
 from portal.drafting.text import edits
-from portal.drafting.text.alignment import Place
+from portal.drafting.text.alignment import PassageLocation
 from portal.drafting.text.document import MAX_TEXT
-from portal.drafting.text.edits import Change, ChangeKind
+from portal.drafting.text.edits import ChangeKind, TextChange
 from portal.drafting.views.base import bp
-from portal.drafting.visibility import Audience, SharedWhen
+from portal.drafting.visibility import Audience, SharingMode
 from portal.web.access import route
-from portal.web.context import current_actor, language
+from portal.web.context import current_actor, current_language
 from portal.web.forms import Form
 from portal.web.responses import flash_and_redirect
 
-_ADDRESS = "/revisions/<revision_id>/passages/<section_id>/<block_id>"
+_PASSAGE_PATH = "/revisions/<revision_id>/passages/<section_id>/<block_id>"
 
 
-class Heard(Form):
+class AudienceForm(Form):
     """A base form with an audience field. Members get a choice only if they may write to each other."""
 
     audience = RadioField(_l("Who reads it"), default=Audience.staff.value)
 
-    def heard_by(self, how: Rules) -> Any:
+    def heard_by(self, how: DiscussionRules) -> Any:
         """Set the audience choices available to the actor in this campaign, and return the form."""
         is_staff = current_actor().is_staff
         everybody = _l("All members that take part")
-        if how.shared is SharedWhen.moderated and not is_staff:
+        if how.shared is SharingMode.moderated and not is_staff:
             everybody = _l("All members that take part, once the secretariat has looked at it")
         self.audience.choices = [(Audience.staff.value, _l("Only the secretariat"))]
-        if is_staff or how.shared is not SharedWhen.nobody:
+        if is_staff or how.shared is not SharingMode.nobody:
             self.audience.choices.append((Audience.participants.value, everybody))
         return self
 
 
-class CommentForm(Heard):
+class CommentForm(AudienceForm):
     """A comment on a passage."""
 
     text = TextAreaField(
-        _l("Your comment"), validators=[DataRequired(_l("Write your comment.")), Length(max=MAX_WORDS)]
+        _l("Your comment"),
+        validators=[DataRequired(_l("Write your comment.")), Length(max=MAX_COMMENT_LENGTH)],
     )
 
 
-class ProposeForm(Heard):
+class ProposeForm(AudienceForm):
     """A proposed change to a passage in one language."""
 
     kind = RadioField(
@@ -71,64 +72,64 @@ class ProposeForm(Heard):
         default=ChangeKind.reword.value,
     )
     text = TextAreaField(_l("The wording"), validators=[Optional(), Length(max=MAX_TEXT)])
-    reason = TextAreaField(_l("Why"), validators=[Optional(), Length(max=MAX_WORDS)])
+    reason = TextAreaField(_l("Why"), validators=[Optional(), Length(max=MAX_COMMENT_LENGTH)])
 
-    def change(self, place: Place, source: str) -> Change:
+    def change(self, place: PassageLocation, source: str) -> TextChange:
         """Return the submitted change to the passage at *place*. Line breaks become spaces."""
         text, kind = " ".join((self.text.data or "").split()), ChangeKind(self.kind.data)
         if kind is ChangeKind.reword:
-            return edits.reworded(place, source, text)
-        return Change(kind, place, text=text if kind is ChangeKind.insert else "")
+            return edits.make_rewording(place, source, text)
+        return TextChange(kind, place, text=text if kind is ChangeKind.insert else "")
 
 
-def place_of(section_id: str, block_id: str) -> Place:
+def parse_passage_location(section_id: str, block_id: str) -> PassageLocation:
     """Convert URL segments to a passage location; the inverse of `policy.build_passage_path`."""
     return section_id.strip("-"), block_id.strip("-")
 
 
-@route(bp, _ADDRESS, Permission.comment_read)
+@route(bp, _PASSAGE_PATH, Permission.comment_read)
 def passage(revision_id: str, section_id: str, block_id: str) -> ResponseReturnValue:
     """Show a passage with its comments and proposals."""
-    return _page(revision_id, place_of(section_id, block_id))
+    return _render_page(revision_id, parse_passage_location(section_id, block_id))
 
 
-@route(bp, f"{_ADDRESS}/comments", Permission.comment_write, methods=("POST",))
+@route(bp, f"{_PASSAGE_PATH}/comments", Permission.comment_write, methods=("POST",))
 def comment(revision_id: str, section_id: str, block_id: str) -> ResponseReturnValue:
     """Comment on the passage."""
-    act, place = current_actor(), place_of(section_id, block_id)
-    revision = db.read(service.revision, act, revision_id=revision_id)
-    form, problems = CommentForm().heard_by(_rules(revision.letter_id)), ()
+    act, place = current_actor(), parse_passage_location(section_id, block_id)
+    revision = db.read(service.get_revision, act, revision_id=revision_id)
+    form, problems = CommentForm().heard_by(_get_rules(revision.letter_id)), ()
     if form.validate_on_submit():
         try:
             created = db.run(
-                comments.comment,
+                comments.add_comment,
                 act,
                 revision_id=revision_id,
                 place=place,
                 quote="",
                 text=form.text.data,
-                language=languages_first(revision.document.languages, language())[0],
+                language=order_languages(revision.document.languages, current_language())[0],
                 audience=Audience(form.audience.data),
             )
         except ValidationError as error:
             problems = error.problems  # type: ignore[assignment]  # the tuple's length differs
         else:
             where = {"revision_id": revision_id, "section_id": section_id, "block_id": block_id}
-            return flash_and_redirect(_thanks(is_held=created.is_held), ".passage", **where)
-    return _page(revision_id, place, comment_form=form, problems=problems)
+            return flash_and_redirect(_describe_submission(is_held=created.is_held), ".passage", **where)
+    return _render_page(revision_id, place, comment_form=form, problems=problems)
 
 
-@route(bp, f"{_ADDRESS}/proposals/<code>", Permission.comment_write, methods=("POST",))
+@route(bp, f"{_PASSAGE_PATH}/proposals/<code>", Permission.comment_write, methods=("POST",))
 def propose(revision_id: str, section_id: str, block_id: str, code: str) -> ResponseReturnValue:
     """Propose a change to the passage in the language *code*."""
-    act, place = current_actor(), place_of(section_id, block_id)
-    revision = db.read(service.revision, act, revision_id=revision_id)
-    source = passages.passage(revision.document, code, place).source
-    form, problems = ProposeForm(prefix=f"{code}-").heard_by(_rules(revision.letter_id)), ()
+    act, place = current_actor(), parse_passage_location(section_id, block_id)
+    revision = db.read(service.get_revision, act, revision_id=revision_id)
+    source = passages.get_passage(revision.document, code, place).source
+    form, problems = ProposeForm(prefix=f"{code}-").heard_by(_get_rules(revision.letter_id)), ()
     if form.validate_on_submit():
         try:
             (created,) = db.run(
-                proposals.propose,
+                proposals.create_proposals,
                 act,
                 revision_id=revision_id,
                 language=code,
@@ -140,35 +141,38 @@ def propose(revision_id: str, section_id: str, block_id: str, code: str) -> Resp
             problems = error.problems  # type: ignore[assignment]  # the tuple's length differs
         else:
             where = {"revision_id": revision_id, "section_id": section_id, "block_id": block_id}
-            return flash_and_redirect(_thanks(is_held=created.is_held), ".passage", **where)
-    return _page(revision_id, place, propose_forms={code: form}, problems=problems)
+            return flash_and_redirect(_describe_submission(is_held=created.is_held), ".passage", **where)
+    return _render_page(revision_id, place, propose_forms={code: form}, problems=problems)
 
 
-def _thanks(*, is_held: bool) -> LazyMessage:
+def _describe_submission(*, is_held: bool) -> LazyMessage:
     if is_held:
         return msg("Kept. The association’s counsel looks at it before other members can read it.")
     return msg("Kept. You see here what becomes of it.")
 
 
-def _rules(letter_id: str) -> Rules:
+def _get_rules(letter_id: str) -> DiscussionRules:
     act = current_actor()
-    letter = db.read(service.letter, act, letter_id=letter_id)
-    return db.read(policy.rules, act, campaign_id=letter.campaign_id)
+    letter = db.read(service.get_letter, act, letter_id=letter_id)
+    return db.read(policy.get_discussion_rules, act, campaign_id=letter.campaign_id)
 
 
-def _page(
+def _render_page(
     revision_id: str,
-    place: Place,
+    place: PassageLocation,
     *,
     comment_form: CommentForm | None = None,
     propose_forms: Mapping[str, ProposeForm] | None = None,
     problems: tuple[Any, ...] = (),
 ) -> ResponseReturnValue:
     act = current_actor()
-    revision = db.read(service.revision, act, revision_id=revision_id)
-    letter, settings = db.read(service.letter, act, letter_id=revision.letter_id), _rules(revision.letter_id)
-    codes = languages_first(revision.document.languages, language())
-    texts = {code: passages.passage(revision.document, code, place) for code in codes}
+    revision = db.read(service.get_revision, act, revision_id=revision_id)
+    letter, settings = (
+        db.read(service.get_letter, act, letter_id=revision.letter_id),
+        _get_rules(revision.letter_id),
+    )
+    codes = order_languages(revision.document.languages, current_language())
+    texts = {code: passages.get_passage(revision.document, code, place) for code in codes}
     forms = {
         code: ProposeForm(None, prefix=f"{code}-", text=texts[code].source).heard_by(settings)
         for code in codes
@@ -185,12 +189,12 @@ def _page(
         address=url_for(".passage", revision_id=revision_id, **where),
         threads=[
             thread
-            for thread in db.read(comments.threads, act, revision_id=revision_id)
+            for thread in db.read(comments.list_threads, act, revision_id=revision_id)
             if thread.place == place
         ],
         proposals=[
             proposal
-            for proposal in db.read(proposals.proposals, act, revision_id=revision_id)
+            for proposal in db.read(proposals.list_proposals, act, revision_id=revision_id)
             if proposal.place == place
         ],
         comment_form=comment_form or CommentForm(None).heard_by(settings),

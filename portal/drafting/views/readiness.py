@@ -17,8 +17,8 @@ from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 from portal.core.permissions import Permission
 from portal.drafting import service
 from portal.drafting.antitrust import holds as antitrust_holds
-from portal.drafting.antitrust.screening import MEANINGS
-from portal.drafting.readiness import service as readines_service
+from portal.drafting.antitrust.screening import CONCERN_LABELS
+from portal.drafting.readiness import service as readiness_service
 from portal.drafting.readiness.checks import CheckResult
 from portal.drafting.views.base import bp
 from portal.web.access import route
@@ -26,15 +26,15 @@ from portal.web.context import current_actor
 from portal.web.forms import Form
 from portal.web.responses import flash_and_redirect
 
-THINGS: Final = {
-    antitrust_holds.LETTER: msg("in the letter"),
+HOLD_KIND_LABELS: Final = {
+    antitrust_holds.LETTER_KIND: msg("in the letter"),
     "comment": msg("in a comment"),
     "proposal": msg("in a proposal"),
 }
 """Labels for the location of held text, keyed by the hold's kind."""
 
 
-class DecisionForm(Form):
+class HoldDecisionForm(Form):
     """Counsel's reason. The submit button determines whether the text is cleared."""
 
     reason = TextAreaField(
@@ -50,11 +50,11 @@ class DecisionForm(Form):
 def readiness(letter_id: str) -> ResponseReturnValue:
     """Show the draft's readiness results, each with a link to fix it."""
     act = current_actor()
-    letter = db.read(service.letter, act, letter_id=letter_id)
+    letter = db.read(service.get_letter, act, letter_id=letter_id)
     items: tuple[CheckResult, ...] = ()
     problems: tuple[FieldError, ...] = ()
     try:
-        items = db.read(readines_service.draft_items, act, letter_id=letter_id)
+        items = db.read(readiness_service.check_working_copy, act, letter_id=letter_id)
     except ValidationError as error:
         problems = error.problems
     return render_template("drafting/readiness.html", letter=letter, looked_at=items, problems=problems)
@@ -63,7 +63,7 @@ def readiness(letter_id: str) -> ResponseReturnValue:
 @route(bp, "/drafts/<letter_id>/readiness/counsel", Permission.text_edit, methods=("POST",))
 def ask_counsel(letter_id: str) -> ResponseReturnValue:
     """Submit the draft's flagged passages to counsel."""
-    waiting = db.run(readines_service.ask_counsel, current_actor(), letter_id=letter_id)
+    waiting = db.run(readiness_service.screen_working_copy, current_actor(), letter_id=letter_id)
     sentence = msg_plural("%(n)s text waits for counsel.", "%(n)s texts wait for counsel.", waiting)
     return flash_and_redirect(sentence, "drafting.readiness", letter_id=letter_id)
 
@@ -72,26 +72,28 @@ def ask_counsel(letter_id: str) -> ResponseReturnValue:
 def wording(campaign_id: str) -> ResponseReturnValue:
     """List a campaign's pending and decided holds."""
     act = current_actor()
-    campaign = db.read(campaigns.get, act, campaign_id)
-    holds = db.read(antitrust_holds.holds, act, campaign_id=campaign_id)
-    return render_template("drafting/wording.html", campaign=campaign, holds=holds, things=THINGS)
+    campaign = db.read(campaigns.get_campaign, act, campaign_id)
+    holds = db.read(antitrust_holds.list_holds, act, campaign_id=campaign_id)
+    return render_template("drafting/wording.html", campaign=campaign, holds=holds, things=HOLD_KIND_LABELS)
 
 
 @route(bp, "/wording/<hold_id>", Permission.wording_clear, methods=("GET", "POST"))
 def decide_wording(hold_id: str) -> ResponseReturnValue:
     """Show a held text with its flagged phrases highlighted, and let counsel clear or refuse it."""
     act = current_actor()
-    hold = db.read(antitrust_holds.get, act, hold_id=hold_id)
-    form = DecisionForm()
+    hold = db.read(antitrust_holds.get_hold, act, hold_id=hold_id)
+    form = HoldDecisionForm()
     if form.validate_on_submit():
         clear = "clear" in request.form
-        db.run(antitrust_holds.decide, act, hold_id=hold_id, clear=clear, reason=form.reason.data)
-        return flash_and_redirect(_said(clear=clear), "drafting.wording", campaign_id=hold.campaign_id)
+        db.run(antitrust_holds.decide_hold, act, hold_id=hold_id, clear=clear, reason=form.reason.data)
+        return flash_and_redirect(
+            _describe_decision(clear=clear), "drafting.wording", campaign_id=hold.campaign_id
+        )
     page = render_template(
-        "drafting/decide_wording.html", hold=hold, form=form, meanings=MEANINGS, things=THINGS
+        "drafting/decide_wording.html", hold=hold, form=form, meanings=CONCERN_LABELS, things=HOLD_KIND_LABELS
     )
     return page, 422 if form.errors else 200
 
 
-def _said(*, clear: bool) -> LazyMessage:
+def _describe_decision(*, clear: bool) -> LazyMessage:
     return msg("The words are cleared.") if clear else msg("The words are refused.")

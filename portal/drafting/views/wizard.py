@@ -11,129 +11,153 @@ from flask.typing import ResponseReturnValue
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.core.errors import FieldError, NotFound, ValidationError
-from portal.core.i18n.messages import LazyMessage, msg, text_in
-from portal.core.i18n.salutations import listed
-from portal.core.parsing import number_of
+from portal.core.i18n.messages import LazyMessage, get_localized_text, msg
+from portal.core.i18n.salutations import join_names
+from portal.core.parsing import parse_form_number
 from portal.core.permissions import Permission
 from portal.drafting import service
-from portal.drafting.composition.brief import read_toml
-from portal.drafting.composition.brief_parser import toml_of
+from portal.drafting.composition.brief import brief_from_toml
+from portal.drafting.composition.brief_parser import dump_toml
 from portal.drafting.composition.composer import Composition
 from portal.drafting.forms.wizard import (
-    StartForm,
-    answers_of,
-    differing,
-    form_of,
-    is_answered_badly,
-    sent_rows,
-    tell,
+    WizardStartForm,
+    attach_step_errors,
+    build_step_form,
+    count_submitted_rows,
+    has_invalid_answer,
+    list_differing_answers,
+    read_form_answers,
 )
 from portal.drafting.views.base import bp
-from portal.drafting.views.letters import composed
+from portal.drafting.views.letters import redirect_after_compose
 from portal.drafting.wizard import examples
 from portal.drafting.wizard import service as wizard
-from portal.drafting.wizard.fields import Group, changed_rows, concerned, put
-from portal.drafting.wizard.questions import LAWS, LISTS, answers, first_answers, questions
-from portal.drafting.wizard.service import Guided, StaleStep
-from portal.drafting.wizard.steps import ASKED, EXAMPLES, TITLES, Step, assembled, step_of
+from portal.drafting.wizard.fields import QuestionGroup, edit_rows, find_question_for_error, set_at_path
+from portal.drafting.wizard.questions import (
+    LAW_LABELS,
+    REPEATABLE_ROWS,
+    build_questions,
+    get_default_answers,
+    parse_step_answers,
+)
+from portal.drafting.wizard.service import StaleStepError, WizardState
+from portal.drafting.wizard.steps import (
+    EXAMPLE_BRIEFS,
+    STEP_INSTRUCTIONS,
+    STEP_TITLES,
+    WizardStep,
+    assemble_brief,
+    get_step_for_error,
+)
 from portal.web.access import route
-from portal.web.context import current_actor, language
-from portal.web.responses import as_file, flash_and_redirect
+from portal.web.context import current_actor, current_language
+from portal.web.responses import build_content_disposition, flash_and_redirect
 
 
 @route(bp, "/campaigns/<campaign_id>/brief", Permission.letter_create)
 def brief(campaign_id: str) -> ResponseReturnValue:
     """Show the wizard's steps and their status."""
     act = current_actor()
-    campaign = db.read(campaigns.get, act, campaign_id)
-    view = db.read(wizard.guided, act, campaign_id=campaign_id)
-    letters = db.read(service.letters_of, act, campaign_id=campaign_id)
-    form = StartForm()
+    campaign = db.read(campaigns.get_campaign, act, campaign_id)
+    view = db.read(wizard.get_wizard_state, act, campaign_id=campaign_id)
+    letters = db.read(service.list_letters, act, campaign_id=campaign_id)
+    form = WizardStartForm()
     form.source.choices = [
-        ("", msg("Nothing: empty pages").render(language())),
+        ("", msg("Nothing: empty pages").render(current_language())),
         *(
             (
                 letter.id,
-                msg("Letter %(n)s: %(title)s", n=letter.number, title=_text(letter.title)).render(language()),
+                msg("Letter %(n)s: %(title)s", n=letter.number, title=_localize(letter.title)).render(
+                    current_language()
+                ),
             )
             for letter in letters
         ),
-        *((law, msg("The example for: %(law)s", law=LAWS[law]).render(language())) for law in EXAMPLES),
+        *(
+            (law, msg("The example for: %(law)s", law=LAW_LABELS[law]).render(current_language()))
+            for law in EXAMPLE_BRIEFS
+        ),
     ]
     return render_template(
-        "drafting/brief.html", campaign=campaign, brief=view, form=form, steps=_steps(campaign_id, view)
+        "drafting/brief.html",
+        campaign=campaign,
+        brief=view,
+        form=form,
+        steps=_build_task_list(campaign_id, view),
     )
 
 
-def _text(texts: Mapping[str, str]) -> str:
-    return str(text_in(texts, language()))
+def _localize(texts: Mapping[str, str]) -> str:
+    return str(get_localized_text(texts, current_language()))
 
 
-def _steps(campaign_id: str, view: Guided) -> list[dict[str, Any]]:
+def _build_task_list(campaign_id: str, view: WizardState) -> list[dict[str, Any]]:
     """Return the steps as task list items, followed by the letter preview."""
-    open_ = next((step for step in Step if not view.is_done(step)), None)
+    open_ = next((step for step in WizardStep if not view.is_done(step)), None)
     items = [
         {
-            "title": TITLES[step].render(language()),
+            "title": STEP_TITLES[step].render(current_language()),
             "state": "done" if view.is_done(step) else "now" if step is open_ else "later",
-            "text": _lacks(view, step) or ASKED[step].render(language()),
+            "text": _describe_step_errors(view, step) or STEP_INSTRUCTIONS[step].render(current_language()),
             "href": url_for(
                 "drafting.brief_step",
                 campaign_id=campaign_id,
                 step=step.value,
                 lacks="yes" if step in view.parts and step in view.lacks else None,
             ),
-            "action": (msg("Change") if view.is_done(step) else msg("Fill in")).render(language()),
+            "action": (msg("Change") if view.is_done(step) else msg("Fill in")).render(current_language()),
         }
-        for step in Step
+        for step in WizardStep
     ]
     last = {
-        "title": msg("Review and compose").render(language()),
+        "title": msg("Review and compose").render(current_language()),
         "state": "now" if view.is_whole else "later",
-        "text": msg("See the letter that these answers make.").render(language()),
-        "action": msg("Look at the letter").render(language()),
+        "text": msg("See the letter that these answers make.").render(current_language()),
+        "action": msg("Look at the letter").render(current_language()),
     }
     if view.is_whole:
         last["href"] = url_for("drafting.brief_look", campaign_id=campaign_id)
     return [*items, last]
 
 
-def _lacks(view: Guided, step: Step) -> str:
+def _describe_step_errors(view: WizardState, step: WizardStep) -> str:
     """Describe what is missing or invalid in a saved step, using the field labels."""
     if step not in view.parts:
         return ""
-    groups = _groups(view, step, view.parts[step])
-    incomplete = [concerned(groups, problem) for problem in view.lacks.get(step, ())]
+    groups = _build_groups(view, step, view.parts[step])
+    incomplete = [find_question_for_error(groups, problem) for problem in view.lacks.get(step, ())]
     step_questions = (question for group in groups for question in group.questions)
     labels = list(
         dict.fromkeys(
-            question.label.render(language()) for question in step_questions if question in incomplete
+            question.label.render(current_language()) for question in step_questions if question in incomplete
         )
     )
     if not labels:
-        return " ".join(problem.sentence.render(language()) for problem in view.lacks.get(step, ()))
-    return msg("To complete or correct: %(what)s", what=listed(labels, language())).render(language())
+        return " ".join(problem.sentence.render(current_language()) for problem in view.lacks.get(step, ()))
+    return msg("To complete or correct: %(what)s", what=join_names(labels, current_language())).render(
+        current_language()
+    )
 
 
-def _groups(view: Guided, step: Step, part: Mapping[str, Any]) -> tuple[Group, ...]:
-    return questions(step, part, view.known, view.languages, language())
+def _build_groups(view: WizardState, step: WizardStep, part: Mapping[str, Any]) -> tuple[QuestionGroup, ...]:
+    return build_questions(step, part, view.known, view.languages, current_language())
 
 
 @route(bp, "/campaigns/<campaign_id>/brief/<step>", Permission.letter_create, methods=("GET", "POST"))
 def brief_step(campaign_id: str, step: str) -> ResponseReturnValue:
     """Show or save one step. Incomplete answers are saved too."""
-    if step not in list(Step):
+    if step not in list(WizardStep):
         raise NotFound
-    current_step, act = Step(step), current_actor()
-    view = db.read(wizard.guided, act, campaign_id=campaign_id)
+    current_step, act = WizardStep(step), current_actor()
+    view = db.read(wizard.get_wizard_state, act, campaign_id=campaign_id)
     if request.method == "GET":
-        return _page(campaign_id, view, current_step, view.parts.get(current_step))
-    groups = _groups(view, current_step, _sent(view, current_step))
-    form = form_of(groups, 0, language())
-    part = answers(current_step, groups, answers_of(form, groups))
+        return _render_step(campaign_id, view, current_step, view.parts.get(current_step))
+    groups = _build_groups(view, current_step, _build_submitted_skeleton(view, current_step))
+    form = build_step_form(groups, 0, current_language())
+    part = parse_step_answers(current_step, groups, read_form_answers(form, groups))
     if not form.validate_on_submit():
-        return _page(campaign_id, view, current_step, part, status=422)
-    part = _with_rows(current_step, part)
+        return _render_step(campaign_id, view, current_step, part, status=422)
+    part = _apply_row_action(current_step, part)
     try:
         db.run(
             wizard.save_step,
@@ -143,37 +167,41 @@ def brief_step(campaign_id: str, step: str) -> ResponseReturnValue:
             answers=part,
             version=form.version.data or 0,
         )
-    except StaleStep as error:
-        return _page(campaign_id, view, current_step, part, clash=error, status=409)
+    except StaleStepError as error:
+        return _render_step(campaign_id, view, current_step, part, clash=error, status=409)
     except ValidationError as error:
-        return _page(campaign_id, view, current_step, part, problems=error.problems, status=422)
-    return _onwards(campaign_id, current_step, part)
+        return _render_step(campaign_id, view, current_step, part, problems=error.problems, status=422)
+    return _respond_after_save(campaign_id, current_step, part)
 
 
-def _sent(view: Guided, step: Step) -> dict[str, Any]:
+def _build_submitted_skeleton(view: WizardState, step: WizardStep) -> dict[str, Any]:
     """Return a skeleton of the step with as many rows as the submitted form, whatever is stored."""
     part: dict[str, Any] = {"jurisdictions": list(view.parts.get(step, {}).get("jurisdictions", ()))}
-    if step in LISTS:
-        put(part, LISTS[step][0], [{} for _ in range(sent_rows(LISTS[step][0]))])
+    if step in REPEATABLE_ROWS:
+        set_at_path(
+            part,
+            REPEATABLE_ROWS[step][0],
+            [{} for _ in range(count_submitted_rows(REPEATABLE_ROWS[step][0]))],
+        )
     return part
 
 
-def _with_rows(step: Step, part: dict[str, Any]) -> dict[str, Any]:
+def _apply_row_action(step: WizardStep, part: dict[str, Any]) -> dict[str, Any]:
     """Apply the pressed add, remove or move-up button to *part*."""
     for action in ("add", "remove", "up"):
         path = request.form.get(action, "")
-        if path and step in LISTS and path.partition("[")[0] == LISTS[step][0]:
-            return changed_rows(part, action, LISTS[step][0] if action == "add" else path)
+        if path and step in REPEATABLE_ROWS and path.partition("[")[0] == REPEATABLE_ROWS[step][0]:
+            return edit_rows(part, action, REPEATABLE_ROWS[step][0] if action == "add" else path)
     return part
 
 
-def _onwards(campaign_id: str, step: Step, part: Mapping[str, Any]) -> ResponseReturnValue:
+def _respond_after_save(campaign_id: str, step: WizardStep, part: Mapping[str, Any]) -> ResponseReturnValue:
     """Go to the next step or the overview, or stay after a row change, an autosave or an invalid answer."""
-    view = db.read(wizard.guided, current_actor(), campaign_id=campaign_id)
-    stay = any(request.form.get(action) for action in ("add", "remove", "up")) or by_itself()
-    if not stay and is_answered_badly(_groups(view, step, part), view.lacks.get(step, ())):
-        return _page(campaign_id, view, step, part, status=422)
-    following = list(Step)[list(Step).index(step) + 1 :]
+    view = db.read(wizard.get_wizard_state, current_actor(), campaign_id=campaign_id)
+    stay = any(request.form.get(action) for action in ("add", "remove", "up")) or is_autosave_request()
+    if not stay and has_invalid_answer(_build_groups(view, step, part), view.lacks.get(step, ())):
+        return _render_step(campaign_id, view, step, part, status=422)
+    following = list(WizardStep)[list(WizardStep).index(step) + 1 :]
     if stay:
         return redirect(url_for("drafting.brief_step", campaign_id=campaign_id, step=step.value), 303)
     if "list" in request.form or not following:
@@ -181,48 +209,50 @@ def _onwards(campaign_id: str, step: Step, part: Mapping[str, Any]) -> ResponseR
     return redirect(url_for("drafting.brief_step", campaign_id=campaign_id, step=following[0].value), 303)
 
 
-def by_itself() -> bool:
+def is_autosave_request() -> bool:
     """Return True if the form was submitted by the page's autosave script."""
     return request.headers.get("HX-Request") == "true"
 
 
-def _page(
+def _render_step(
     campaign_id: str,
-    view: Guided,
-    step: Step,
+    view: WizardState,
+    step: WizardStep,
     part: Mapping[str, Any] | None,
     *,
-    clash: StaleStep | None = None,
+    clash: StaleStepError | None = None,
     problems: tuple[FieldError, ...] = (),
     status: int = 200,
 ) -> ResponseReturnValue:
     saved = clash.theirs if clash else view.saved.get(step)
-    current = part if part is not None else first_answers(step, view.known, view.languages)
-    groups = _groups(view, step, current)
-    form = form_of(groups, saved.version if saved else 0, language())
+    current = part if part is not None else get_default_answers(step, view.known, view.languages)
+    groups = _build_groups(view, step, current)
+    form = build_step_form(groups, saved.version if saved else 0, current_language())
     # Use the stored version: after a conflict the user sees both, so the next save may overwrite.
     form.version.raw_data, form.version.data = None, saved.version if saved else 0
     lacks = view.lacks.get(step, ()) if part is not None and not clash else ()
     if "lacks" not in request.args:  # Report missing answers only if the user asked for them.
-        lacks = tuple(problem for problem in lacks if is_answered_badly(groups, [problem]))
-    unassigned = tell(form, groups, lacks, language())
+        lacks = tuple(problem for problem in lacks if has_invalid_answer(groups, [problem]))
+    unassigned = attach_step_errors(form, groups, lacks, current_language())
     page = render_template(
         "drafting/brief_step.html",
-        campaign=db.read(campaigns.get, current_actor(), campaign_id),
+        campaign=db.read(campaigns.get_campaign, current_actor(), campaign_id),
         brief=view,
         step=step,
-        steps=list(Step),
-        title=TITLES[step],
-        asked=ASKED[step],
+        steps=list(WizardStep),
+        title=STEP_TITLES[step],
+        asked=STEP_INSTRUCTIONS[step],
         groups=groups,
         form=form,
         problems=(*problems, *unassigned),
         saved=saved,
-        rows=LISTS.get(step),
+        rows=REPEATABLE_ROWS.get(step),
         clash=clash,
-        theirs=differing(groups, _groups(view, step, clash.theirs.answers)) if clash else (),
-        by_itself=by_itself(),
-        whole=_steps(campaign_id, view),
+        theirs=list_differing_answers(groups, _build_groups(view, step, clash.theirs.answers))
+        if clash
+        else (),
+        by_itself=is_autosave_request(),
+        whole=_build_task_list(campaign_id, view),
     )
     return page, status
 
@@ -230,29 +260,31 @@ def _page(
 @route(bp, "/campaigns/<campaign_id>/brief/file", Permission.letter_create)
 def brief_file(campaign_id: str) -> ResponseReturnValue:
     """Download the answers, even if incomplete, as a TOML brief for another campaign or a rehearsal."""
-    view = db.read(wizard.guided, current_actor(), campaign_id=campaign_id)
-    headers = {"Content-Disposition": as_file("brief.toml")}
-    return Response(toml_of(assembled(view.parts, view.known)), mimetype="application/toml", headers=headers)
+    view = db.read(wizard.get_wizard_state, current_actor(), campaign_id=campaign_id)
+    headers = {"Content-Disposition": build_content_disposition("brief.toml")}
+    return Response(
+        dump_toml(assemble_brief(view.parts, view.known)), mimetype="application/toml", headers=headers
+    )
 
 
 @route(bp, "/campaigns/<campaign_id>/brief/begin", Permission.letter_create, methods=("POST",))
 def brief_begin(campaign_id: str) -> ResponseReturnValue:
     """Fill in all steps from an earlier letter or an example, or clear them."""
     act, source = current_actor(), request.form.get("source", "")
-    if source in EXAMPLES:
-        source_brief: Mapping[str, Any] = read_toml(
-            examples.example(EXAMPLES[source], act.at.date()).encode()
+    if source in EXAMPLE_BRIEFS:
+        source_brief: Mapping[str, Any] = brief_from_toml(
+            examples.load_example_brief(EXAMPLE_BRIEFS[source], act.at.date()).encode()
         ).as_json()
     elif source:
-        letter = db.read(service.letter, act, letter_id=source)
+        letter = db.read(service.get_letter, act, letter_id=source)
         if letter.campaign_id != campaign_id:
             raise NotFound
         source_brief = letter.brief
     else:
         source_brief = {}
-    version = number_of(request.form.get("version", ""))
+    version = parse_form_number(request.form.get("version", ""))
     db.run(
-        wizard.start_again,
+        wizard.reset_wizard,
         act,
         campaign_id=campaign_id,
         brief=source_brief,
@@ -270,7 +302,7 @@ def brief_begin(campaign_id: str) -> ResponseReturnValue:
 def brief_look(campaign_id: str) -> ResponseReturnValue:
     """Preview the letter and, on POST, create it as the campaign's next draft."""
     act = current_actor()
-    view = db.read(wizard.guided, act, campaign_id=campaign_id)
+    view = db.read(wizard.get_wizard_state, act, campaign_id=campaign_id)
     composition: Composition | None = None
     problems: tuple[FieldError, ...] = ()
     try:
@@ -279,18 +311,18 @@ def brief_look(campaign_id: str) -> ResponseReturnValue:
                 wizard.compose_letter,
                 act,
                 campaign_id=campaign_id,
-                version=number_of(request.form.get("version", "")),
+                version=parse_form_number(request.form.get("version", "")),
             )
-            return composed(letter)
-        composition = db.read(wizard.preview, act, campaign_id=campaign_id)
+            return redirect_after_compose(letter)
+        composition = db.read(wizard.preview_letter, act, campaign_id=campaign_id)
     except ValidationError as error:
         problems = error.problems
     page = render_template(
         "drafting/brief_look.html",
-        campaign=db.read(campaigns.get, act, campaign_id),
+        campaign=db.read(campaigns.get_campaign, act, campaign_id),
         brief=view,
         composition=composition,
-        problems=[(problem, step_of(problem)) for problem in problems],
-        titles=TITLES,
+        problems=[(problem, get_step_for_error(problem)) for problem in problems],
+        titles=STEP_TITLES,
     )
     return page, 422 if problems and request.method == "POST" else 200

@@ -12,16 +12,16 @@ from datetime import date, timedelta
 from typing import Final
 
 from portal.core.paths import PACKAGE_DIR
-from portal.drafting.readiness.consistency_checks import country_of, is_working_day
+from portal.drafting.readiness.consistency_checks import detect_country, is_working_day
 
 FOLDER: Final = PACKAGE_DIR / "rehearsal" / "example"
-LEAST: Final = timedelta(weeks=6)
+MIN_LEAD_TIME: Final = timedelta(weeks=6)
 """Minimum time until the first deadline: for reading, voting, countersigning and the addressee's reply."""
 
 _DEADLINE: Final = re.compile(r"^(deadline = )(\d{4}-\d\d-\d\d)$", re.MULTILINE)
 
 
-def example(name: str, on: date) -> str:
+def load_example_brief(name: str, on: date) -> str:
     """Return the TOML text of the example *name* in `FOLDER`, for a letter started on the date *on*.
 
     If the first deadline is less than `MIN_LEAD_TIME` away, all deadlines move by the same number of weeks,
@@ -29,10 +29,10 @@ def example(name: str, on: date) -> str:
     """
     text = (FOLDER / name).read_text(encoding="utf-8")
     due = [date.fromisoformat(iso_date) for _, iso_date in _DEADLINE.findall(text)]
-    if not due or min(due) >= on + LEAST:
+    if not due or min(due) >= on + MIN_LEAD_TIME:
         return text
-    weeks = -((min(due) - on - LEAST) // timedelta(weeks=1))
-    country = country_of(tomllib.loads(text)["addressee"].get("address", {}))
+    weeks = -((min(due) - on - MIN_LEAD_TIME) // timedelta(weeks=1))
+    country = detect_country(tomllib.loads(text)["addressee"].get("address", {}))
 
     def moved(match: re.Match[str]) -> str:
         day = date.fromisoformat(match[2]) + timedelta(weeks=weeks)

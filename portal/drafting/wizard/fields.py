@@ -14,15 +14,15 @@ from enum import StrEnum
 from typing import Any, Final
 
 from portal.core.errors import FieldError
-from portal.core.i18n.field_labels import FIELDS
+from portal.core.i18n.field_labels import ERROR_FIELD_LABELS
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.core.parsing import number_of
-from portal.drafting.composition.clauses import one_line
+from portal.core.parsing import parse_form_number
+from portal.drafting.composition.clauses import collapse_whitespace
 
 _TOKEN: Final = re.compile(r"([A-Za-z_][\w-]*)|\[(\d+)\]")
 
 
-class Kind(StrEnum):
+class QuestionKind(StrEnum):
     """A question's input type. ``one``, ``many`` and ``numbers`` select options; ``yes`` is a checkbox."""
 
     line = "line"
@@ -36,7 +36,7 @@ class Kind(StrEnum):
 
 
 @dataclass(frozen=True)
-class Question:
+class WizardQuestion:
     """One field of the wizard. ``value`` is in the brief's JSON format, ``language`` that of the input.
 
     A ``needed`` field is stored even when empty, so that the page can report it as missing. An ``aside``
@@ -44,7 +44,7 @@ class Question:
     """
 
     path: str
-    kind: Kind
+    kind: QuestionKind
     label: LazyMessage
     value: Any = None
     hint: LazyMessage | None = None
@@ -60,19 +60,19 @@ class Question:
 
 
 @dataclass(frozen=True)
-class Group:
+class QuestionGroup:
     """Questions under one heading. For a repeatable row, ``row`` is its path, such as ``facts[2]``."""
 
     heading: LazyMessage | None
-    questions: tuple[Question, ...]
+    questions: tuple[WizardQuestion, ...]
     row: str | None = None
 
 
-CHOOSE: Final = msg("Choose")
+EMPTY_CHOICE_LABEL: Final = msg("Choose")
 """The label of a drop-down list's empty option."""
 
 
-def at(value: Any, path: str) -> Any:
+def get_at_path(value: Any, path: str) -> Any:
     """Return the value at *path*, or None. List indexes start at 1."""
     for key, place in _TOKEN.findall(path):
         try:
@@ -82,7 +82,7 @@ def at(value: Any, path: str) -> Any:
     return value
 
 
-def put(value: dict[str, Any], path: str, one: Any) -> None:
+def set_at_path(value: dict[str, Any], path: str, one: Any) -> None:
     """Set the value at *path* to *one*, creating missing containers."""
     tokens = [key or int(place) - 1 for key, place in _TOKEN.findall(path)]
     node: Any = value
@@ -97,24 +97,24 @@ def put(value: dict[str, Any], path: str, one: Any) -> None:
         node = node[token]
 
 
-def texts(
+def build_text_questions(
     path: str,
     label: LazyMessage,
     value: Any,
     languages: Sequence[str],
     *,
-    kind: Kind = Kind.line,
+    kind: QuestionKind = QuestionKind.line,
     needed: bool = True,
     aside: bool = False,
     hint: LazyMessage | None = None,
-) -> tuple[Question, ...]:
+) -> tuple[WizardQuestion, ...]:
     """Return one question for each language of the letter."""
     return tuple(
-        Question(
+        WizardQuestion(
             f"{path}.{language}",
             kind,
-            msg("%(what)s (%(language)s)", what=label, language=FIELDS.get(language, language)),
-            at(value, f"{path}.{language}"),
+            msg("%(what)s (%(language)s)", what=label, language=ERROR_FIELD_LABELS.get(language, language)),
+            get_at_path(value, f"{path}.{language}"),
             hint if n == 0 else None,
             language=language,
             needed=needed,
@@ -124,7 +124,7 @@ def texts(
     )
 
 
-def answered(groups: Iterable[Group], typed: Mapping[str, Any]) -> dict[str, Any]:
+def collect_answers(groups: Iterable[QuestionGroup], typed: Mapping[str, Any]) -> dict[str, Any]:
     """Convert the submitted values, keyed by question name, to a part of the brief.
 
     Empty optional values are omitted. If a text is entered in one language, its other languages are kept even
@@ -133,45 +133,48 @@ def answered(groups: Iterable[Group], typed: Mapping[str, Any]) -> dict[str, Any
     part: dict[str, Any] = {}
     for group in groups:
         if group.row is not None:
-            put(part, group.row, {})
-        started_texts = {_text_of(question) for question in group.questions if typed.get(question.name)} - {
-            ""
-        }
+            set_at_path(part, group.row, {})
+        started_texts = {
+            _get_text_path(question) for question in group.questions if typed.get(question.name)
+        } - {""}
         for question in group.questions:
             value = typed.get(question.name)
-            if value or question.needed or _text_of(question) in started_texts:
-                put(part, question.path, _plain(question, value))
+            if value or question.needed or _get_text_path(question) in started_texts:
+                set_at_path(part, question.path, _to_json_value(question, value))
     return part
 
 
-def _text_of(question: Question) -> str:
+def _get_text_path(question: WizardQuestion) -> str:
     """Return the path of the multilingual text that the question belongs to, or "" if there is none."""
-    is_multilingual = question.language is not None and question.kind in {Kind.line, Kind.text}
+    is_multilingual = question.language is not None and question.kind in {
+        QuestionKind.line,
+        QuestionKind.text,
+    }
     return question.path.rpartition(".")[0] if is_multilingual else ""
 
 
-def _plain(question: Question, value: Any) -> Any:
-    if question.kind is Kind.numbers:
+def _to_json_value(question: WizardQuestion, value: Any) -> Any:
+    if question.kind is QuestionKind.numbers:
         return sorted(int(number) for number in value or ())
-    if question.kind is Kind.lines:
+    if question.kind is QuestionKind.lines:
         return [line.strip() for line in (value or "").splitlines() if line.strip()]
-    if question.kind is Kind.many:
+    if question.kind is QuestionKind.many:
         return list(value or ())
-    if question.kind is Kind.yes:
+    if question.kind is QuestionKind.yes:
         return bool(value)
-    return one_line(value or "", question.language or "")
+    return collapse_whitespace(value or "", question.language or "")
 
 
-def typed_of(one: Question) -> Any:
+def to_form_value(one: WizardQuestion) -> Any:
     """Return the question's value as form data; the inverse of `collect_answers`."""
-    if one.kind is Kind.lines:
+    if one.kind is QuestionKind.lines:
         return "\n".join(one.value or ())
-    if one.kind in {Kind.many, Kind.numbers}:
+    if one.kind in {QuestionKind.many, QuestionKind.numbers}:
         return [str(value) for value in one.value or ()]
-    return bool(one.value) if one.kind is Kind.yes else (one.value or "")
+    return bool(one.value) if one.kind is QuestionKind.yes else (one.value or "")
 
 
-def concerned(groups: Iterable[Group], problem: FieldError) -> Question | None:
+def find_question_for_error(groups: Iterable[QuestionGroup], problem: FieldError) -> WizardQuestion | None:
     """Return the question that a validation error refers to, or None."""
     where = str(problem.where)
     all_questions = [question for group in groups for question in group.questions]
@@ -181,7 +184,7 @@ def concerned(groups: Iterable[Group], problem: FieldError) -> Question | None:
     )
 
 
-def changed_rows(part: Mapping[str, Any], what: str, path: str) -> dict[str, Any]:
+def edit_rows(part: Mapping[str, Any], what: str, path: str) -> dict[str, Any]:
     """Return a copy of *part* with a row appended (``add``), removed (``remove``) or moved up (``up``).
 
     *path* is that of the list for ``add``, and otherwise that of the row, such as ``facts[2]``. A path that
@@ -189,11 +192,11 @@ def changed_rows(part: Mapping[str, Any], what: str, path: str) -> dict[str, Any
     """
     changed = deepcopy(dict(part))
     if what == "add":
-        put(changed, f"{path}[{len(at(changed, path) or ()) + 1}]", {})
+        set_at_path(changed, f"{path}[{len(get_at_path(changed, path) or ()) + 1}]", {})
         return changed
     listed, _, place = path.removesuffix("]").rpartition("[")
-    rows = at(changed, listed)
-    if not isinstance(rows, list) or not 1 <= number_of(place) <= len(rows):
+    rows = get_at_path(changed, listed)
+    if not isinstance(rows, list) or not 1 <= parse_form_number(place) <= len(rows):
         return changed
     row = rows.pop(int(place) - 1)
     if what == "up":

@@ -6,40 +6,55 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any, Final
 
-from portal.core.i18n.categories import category_words, is_field
-from portal.core.i18n.field_labels import FIELDS
-from portal.core.i18n.messages import LANGUAGES, LazyMessage, msg, text_in
-from portal.core.i18n.salutations import listed
-from portal.drafting.composition.brief import JURISDICTIONS, Basis, Paper, Publication, Tone, Translation
-from portal.drafting.composition.clauses import SLOT, Clause, Purpose
-from portal.drafting.composition.composer import ARGUMENTS, PUBLIC, argument_of
-from portal.drafting.text.markup import plain
-from portal.drafting.wizard.fields import CHOOSE, Group, Kind, Question, answered, at, texts
-from portal.drafting.wizard.steps import Known, Step
+from portal.core.i18n.categories import get_category_label, is_industry_category
+from portal.core.i18n.field_labels import ERROR_FIELD_LABELS
+from portal.core.i18n.messages import LANGUAGES, LazyMessage, get_localized_text, msg
+from portal.core.i18n.salutations import join_names
+from portal.drafting.composition.brief import (
+    JURISDICTIONS,
+    FactBasis,
+    PaperSize,
+    Publication,
+    Tone,
+    TranslationLayout,
+)
+from portal.drafting.composition.clauses import SLOT, Clause, ClausePurpose
+from portal.drafting.composition.composer import ARGUMENT_LABELS, PUBLICATION_CLAUSE_PREFIX, get_argument_name
+from portal.drafting.text.markup import strip_markup
+from portal.drafting.wizard.fields import (
+    EMPTY_CHOICE_LABEL,
+    QuestionGroup,
+    QuestionKind,
+    WizardQuestion,
+    build_text_questions,
+    collect_answers,
+    get_at_path,
+)
+from portal.drafting.wizard.steps import WizardContext, WizardStep
 
 Options = tuple[tuple[str, str | LazyMessage], ...]
 
-LAWS: Final[Mapping[str, LazyMessage]] = {
+LAW_LABELS: Final[Mapping[str, LazyMessage]] = {
     "jp": msg("Japan"),
     "eu": msg("European Union"),
     "uk": msg("United Kingdom"),
     "us": msg("United States"),
 }
-TONES: Final[Mapping[Tone, LazyMessage]] = {
+TONE_CHOICES: Final[Mapping[Tone, LazyMessage]] = {
     Tone.request: msg("Request (要望書): the usual first letter"),
     Tone.notice: msg("Formal notice (申入書): calls upon the company to act"),
     Tone.warning: msg("Warning (警告書): the last letter before other steps"),
 }
-PUBLICATIONS: Final[Mapping[Publication, LazyMessage]] = {
+PUBLICATION_CHOICES: Final[Mapping[Publication, LazyMessage]] = {
     Publication.nothing: msg("Nothing"),
     Publication.letter: msg("The letter, without the members’ names"),
     Publication.names: msg("The letter, with the names of those who agree to that"),
 }
-BASES: Final[Mapping[Basis, LazyMessage]] = {
-    Basis.observed: msg("It was observed, and the exhibits show it"),
-    Basis.belief: msg("The members believe it; the letter says so"),
+BASIS_CHOICES: Final[Mapping[FactBasis, LazyMessage]] = {
+    FactBasis.observed: msg("It was observed, and the exhibits show it"),
+    FactBasis.belief: msg("The members believe it; the letter says so"),
 }
-DEMANDS: Final[Mapping[str, LazyMessage]] = {
+DEMAND_LABELS: Final[Mapping[str, LazyMessage]] = {
     "stop-training": msg("Stop training on members’ works without permission"),
     "filter-outputs": msg("Filter the outputs"),
     "remove-outputs": msg("Remove the outputs that are exhibits"),
@@ -50,78 +65,88 @@ DEMANDS: Final[Mapping[str, LazyMessage]] = {
     "talk-licences": msg("Name somebody to speak with about licences"),
     "written-confirmation": msg("Confirm in writing what will be done"),
 }
-GOVERNS: Final = "jurisdictions"
-OTHERS: Final = "others"
+GOVERNING_LAW_FIELD: Final = "jurisdictions"
+OTHER_LAWS_FIELD: Final = "others"
 """The list of jurisdictions is split into two questions: the governing one and the others."""
-MOST: Final = 110
+EXCERPT_LENGTH: Final = 110
 """Maximum length of a clause excerpt, in characters. Japanese excerpts are half as long."""
-USUAL: Final = ("stop-training", "filter-outputs", "written-confirmation")
+DEFAULT_DEMANDS: Final = ("stop-training", "filter-outputs", "written-confirmation")
 """The default demands of a new brief."""
 
 
 @dataclass(frozen=True)
-class Asking:
+class QuestionBuilder:
     """A builder for a step's questions. ``part`` holds the step's current answers."""
 
     part: Mapping[str, Any]
-    known: Known
+    known: WizardContext
     languages: tuple[str, ...]
     reader: str
 
-    def rows(self, path: str, make: Callable[[str], Iterable[Question]], heading: LazyMessage) -> list[Group]:
+    def rows(
+        self, path: str, make: Callable[[str], Iterable[WizardQuestion]], heading: LazyMessage
+    ) -> list[QuestionGroup]:
         """Return a group for each item of the list at *path*. *heading* has a placeholder for its number."""
         return [
-            Group(msg(heading.msgid, n=n), tuple(make(f"{path}[{n}]")), f"{path}[{n}]")
-            for n in range(1, len(at(self.part, path) or ()) + 1)
+            QuestionGroup(msg(heading.msgid, n=n), tuple(make(f"{path}[{n}]")), f"{path}[{n}]")
+            for n in range(1, len(get_at_path(self.part, path) or ()) + 1)
         ]
 
-    def one(self, path: str, kind: Kind, label: LazyMessage, **more: Any) -> Question:
-        return Question(path, kind, label, at(self.part, path), **more)
+    def one(self, path: str, kind: QuestionKind, label: LazyMessage, **more: Any) -> WizardQuestion:
+        return WizardQuestion(path, kind, label, get_at_path(self.part, path), **more)
 
-    def texts(self, path: str, label: LazyMessage, **more: Any) -> tuple[Question, ...]:
-        return texts(path, label, self.part, self.languages, **more)
+    def texts(self, path: str, label: LazyMessage, **more: Any) -> tuple[WizardQuestion, ...]:
+        return build_text_questions(path, label, self.part, self.languages, **more)
 
 
-def questions(
-    step: Step, part: Mapping[str, Any] | None, known: Known, languages: tuple[str, ...], reader: str
-) -> tuple[Group, ...]:
+def build_questions(
+    step: WizardStep,
+    part: Mapping[str, Any] | None,
+    known: WizardContext,
+    languages: tuple[str, ...],
+    reader: str,
+) -> tuple[QuestionGroup, ...]:
     """Return the questions of *step*. *reader* is the language for clause excerpts and names."""
-    current = part or first_answers(step, known, languages)
-    return tuple(_STEPS[step](Asking(current, known, languages, reader)))
+    current = part or get_default_answers(step, known, languages)
+    return tuple(_STEPS[step](QuestionBuilder(current, known, languages, reader)))
 
 
-def answers(step: Step, groups: Iterable[Group], typed: Mapping[str, Any]) -> dict[str, Any]:
+def parse_step_answers(
+    step: WizardStep, groups: Iterable[QuestionGroup], typed: Mapping[str, Any]
+) -> dict[str, Any]:
     """Convert the submitted values, keyed by question name, to the step's part of the brief."""
-    part = answered(groups, typed)
-    if step is Step.law:
-        pleaded = [part.get(GOVERNS), *part.pop(OTHERS, [])]
+    part = collect_answers(groups, typed)
+    if step is WizardStep.law:
+        pleaded = [part.get(GOVERNING_LAW_FIELD), *part.pop(OTHER_LAWS_FIELD, [])]
         part["jurisdictions"] = list(dict.fromkeys(jurisdiction for jurisdiction in pleaded if jurisdiction))
     return part
 
 
-def first_answers(step: Step, known: Known, languages: tuple[str, ...]) -> dict[str, Any]:
+def get_default_answers(step: WizardStep, known: WizardContext, languages: tuple[str, ...]) -> dict[str, Any]:
     """Return the default answers for a step that has not been saved."""
-    categories = list(dict.fromkeys(member.category for member in known.members if is_field(member.category)))
-    if step is Step.coalition and categories:
+    categories = list(
+        dict.fromkeys(member.category for member in known.members if is_industry_category(member.category))
+    )
+    if step is WizardStep.coalition and categories:
         return {
             "fields": {
-                language: listed(
-                    [category_words(category).render(language) for category in categories], language
+                language: join_names(
+                    [get_category_label(category).render(language) for category in categories], language
                 )
                 for language in languages
             },
         }
-    first: dict[Step, dict[str, Any]] = {
-        Step.facts: {"facts": [{"basis": "observed"}]},
-        Step.law: {"frames": ["opt-out"]},
-        Step.demands: {"demands": [{"clause": clause_id} for clause_id in USUAL]},
-        Step.tone: {"tone": "request", "languages": list(languages), "prevails": languages[0]},
+    first: dict[WizardStep, dict[str, Any]] = {
+        WizardStep.facts: {"facts": [{"basis": "observed"}]},
+        WizardStep.law: {"frames": ["opt-out"]},
+        WizardStep.demands: {"demands": [{"clause": clause_id} for clause_id in DEFAULT_DEMANDS]},
+        WizardStep.tone: {"tone": "request", "languages": list(languages), "prevails": languages[0]},
     }
     return first.get(step, {})
 
 
-def _coalition(builder: Asking) -> Iterable[Group]:
-    yield Group(
+def _ask_coalition(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
+    yield QuestionGroup(
         None,
         (
             *builder.texts(
@@ -131,41 +156,42 @@ def _coalition(builder: Asking) -> Iterable[Group]:
             ),
             builder.one(
                 "coalition.categories",
-                Kind.yes,
+                QuestionKind.yes,
                 msg("Say as well in which fields the members work that the letter names"),
             ),
         ),
     )
     yield from builder.rows(
-        "coalition.flagships", lambda row: _flagship(builder, row), msg("Well-known member %(n)s")
+        "coalition.flagships", lambda row: _ask_flagship(builder, row), msg("Well-known member %(n)s")
     )
 
 
-def _flagship(builder: Asking, row: str) -> Iterable[Question]:
-    selected = at(builder.part, f"{row}.member")
+def _ask_flagship(builder: QuestionBuilder, row: str) -> Iterable[WizardQuestion]:
+    selected = get_at_path(builder.part, f"{row}.member")
     options = {
-        member.own_name: str(text_in(member.names, builder.reader)) for member in builder.known.members
+        member.own_name: str(get_localized_text(member.names, builder.reader))
+        for member in builder.known.members
     }
     if selected and selected not in options:
         options[selected] = selected
     yield builder.one(
         f"{row}.member",
-        Kind.one,
+        QuestionKind.one,
         msg("Member"),
-        options=(("", CHOOSE), *options.items()),
+        options=(("", EMPTY_CHOICE_LABEL), *options.items()),
         needed=True,
         hint=msg("It is named only if it agrees to that when it signs."),
     )
     yield builder.one(
         f"{row}.works",
-        Kind.lines,
+        QuestionKind.lines,
         msg("Works that everybody knows, a title each line"),
         hint=msg("As they stand in its works list."),
     )
 
 
-def _addressee(builder: Asking) -> Iterable[Group]:
-    yield Group(
+def _ask_addressee(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
+    yield QuestionGroup(
         None,
         (
             *builder.texts(
@@ -173,36 +199,43 @@ def _addressee(builder: Asking) -> Iterable[Group]:
             ),
             builder.one(
                 "paper",
-                Kind.one,
+                QuestionKind.one,
                 msg("Paper"),
-                options=(("", msg("A4")), (Paper.letter, msg("US Letter"))),
+                options=(("", msg("A4")), (PaperSize.letter, msg("US Letter"))),
                 hint=msg("The United States and Canada print on US Letter, all others on A4."),
             ),
             builder.one(
                 "addressee.language",
-                Kind.one,
+                QuestionKind.one,
                 msg("Language that the addressee reads"),
                 options=(
                     ("", msg("Not known")),
-                    *((language, FIELDS[language]) for language in LANGUAGES if language in FIELDS),
+                    *(
+                        (language, ERROR_FIELD_LABELS[language])
+                        for language in LANGUAGES
+                        if language in ERROR_FIELD_LABELS
+                    ),
                 ),
                 hint=msg("The letter begins with the text in this language."),
             ),
         ),
     )
-    yield Group(
+    yield QuestionGroup(
         msg("Agent for service, if there is one"),
         (
             *builder.texts("addressee.agent.names", msg("Name"), needed=False),
             *builder.texts(
-                "addressee.agent.address", msg("Postal address, a line each"), kind=Kind.lines, needed=False
+                "addressee.agent.address",
+                msg("Postal address, a line each"),
+                kind=QuestionKind.lines,
+                needed=False,
             ),
         ),
     )
 
 
-def _product(builder: Asking) -> Iterable[Group]:
-    yield Group(
+def _ask_product(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
+    yield QuestionGroup(
         None,
         (
             *builder.texts("product.names", msg("Name of the product")),
@@ -211,103 +244,125 @@ def _product(builder: Asking) -> Iterable[Group]:
                 msg("What it is"),
                 hint=msg("Such as: a service that generates video from text prompts"),
             ),
-            builder.one("product.version", Kind.line, msg("Model or version, if known")),
-            builder.one("product.launched", Kind.day, msg("Day of the release")),
-            builder.one("product.url", Kind.line, msg("Web address")),
+            builder.one("product.version", QuestionKind.line, msg("Model or version, if known")),
+            builder.one("product.launched", QuestionKind.day, msg("Day of the release")),
+            builder.one("product.url", QuestionKind.line, msg("Web address")),
         ),
     )
 
 
-def _facts(builder: Asking) -> Iterable[Group]:
+def _ask_facts(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
     exhibits = tuple(
         (
             str(exhibit["number"]),
             msg(
-                "%(n)s: %(title)s", n=exhibit["number"], title=str(text_in(exhibit["title"], builder.reader))
+                "%(n)s: %(title)s",
+                n=exhibit["number"],
+                title=str(get_localized_text(exhibit["title"], builder.reader)),
             ),
         )
         for exhibit in builder.known.exhibits
     )
 
-    def fact(row: str) -> Iterable[Question]:
-        yield from builder.texts(f"{row}.text", msg("What happened"), kind=Kind.text)
+    def fact(row: str) -> Iterable[WizardQuestion]:
+        yield from builder.texts(f"{row}.text", msg("What happened"), kind=QuestionKind.text)
         yield builder.one(
             f"{row}.basis",
-            Kind.one,
+            QuestionKind.one,
             msg("How it is known"),
-            options=tuple(BASES.items()),
+            options=tuple(BASIS_CHOICES.items()),
             needed=True,
         )
         if exhibits:
-            yield builder.one(f"{row}.exhibits", Kind.numbers, msg("Exhibits"), options=exhibits)
+            yield builder.one(f"{row}.exhibits", QuestionKind.numbers, msg("Exhibits"), options=exhibits)
 
     return builder.rows("facts", fact, msg("Fact %(n)s"))
 
 
-def _law(builder: Asking) -> Iterable[Group]:
+def _ask_law(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
     chosen = list(builder.part.get("jurisdictions") or ())
-    laws: Options = tuple((code, LAWS[code]) for code in JURISDICTIONS)
+    laws: Options = tuple((code, LAW_LABELS[code]) for code in JURISDICTIONS)
     fitting = [
         clause
         for clause in builder.known.clauses
         if clause.jurisdiction in {"any", *(chosen or JURISDICTIONS)}
     ]
-    answered = {argument_of(clause) for clause in fitting if clause.purpose is Purpose.frame}
+    answered = {get_argument_name(clause) for clause in fitting if clause.purpose is ClausePurpose.frame}
     arguments = sorted(
         {*answered, *(builder.part.get("frames") or ())}
     )  # Keep inapplicable ones, to deselect.
-    extra = [clause for clause in fitting if clause.optional and not clause.id.startswith(PUBLIC)]
-    yield Group(
+    extra = [
+        clause
+        for clause in fitting
+        if clause.optional and not clause.id.startswith(PUBLICATION_CLAUSE_PREFIX)
+    ]
+    yield QuestionGroup(
         None,
         (
-            Question(
-                GOVERNS,
-                Kind.one,
+            WizardQuestion(
+                GOVERNING_LAW_FIELD,
+                QuestionKind.one,
                 msg("Whose law governs the letter"),
                 next(iter(chosen), None),
-                options=(("", CHOOSE), *laws),
+                options=(("", EMPTY_CHOICE_LABEL), *laws),
             ),
-            Question(OTHERS, Kind.many, msg("Other laws that it pleads as well"), chosen[1:], options=laws),
+            WizardQuestion(
+                OTHER_LAWS_FIELD,
+                QuestionKind.many,
+                msg("Other laws that it pleads as well"),
+                chosen[1:],
+                options=laws,
+            ),
             builder.one(
                 "frames",
-                Kind.many,
+                QuestionKind.many,
                 msg("Arguments of the other side that the letter answers"),
-                options=tuple((name, _argument(name, builder.known.clauses)) for name in arguments),
+                options=tuple((name, _label_argument(name, builder.known.clauses)) for name in arguments),
             ),
             builder.one(
                 "clauses",
-                Kind.many,
+                QuestionKind.many,
                 msg("Further passages, where they fit the case"),
-                options=tuple((clause.id, _told_apart(clause, builder.reader)) for clause in extra),
+                options=tuple((clause.id, _label_clause(clause, builder.reader)) for clause in extra),
             ),
         ),
     )
 
 
-def _demands(builder: Asking) -> Iterable[Group]:
+def _ask_demands(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
     catalogue: Options = (
         ("", msg("In words of your own")),
         *(
-            (clause.id, DEMANDS.get(clause.id) or _excerpt(clause, builder.reader))
+            (clause.id, DEMAND_LABELS.get(clause.id) or _format_excerpt(clause, builder.reader))
             for clause in sorted(builder.known.clauses, key=lambda clause: (clause.order, clause.id))
-            if clause.purpose is Purpose.demand
+            if clause.purpose is ClausePurpose.demand
         ),
     )
 
-    def demand(row: str) -> Iterable[Question]:
+    def demand(row: str) -> Iterable[WizardQuestion]:
         chosen = next(
-            (clause for clause in builder.known.clauses if clause.id == at(builder.part, f"{row}.clause")),
+            (
+                clause
+                for clause in builder.known.clauses
+                if clause.id == get_at_path(builder.part, f"{row}.clause")
+            ),
             None,
         )
-        hint = chosen and msg("The letter says: %(words)s", words=_words(chosen, builder.reader))
-        yield builder.one(f"{row}.clause", Kind.one, msg("What is asked"), options=catalogue, hint=hint)
-        yield builder.one(f"{row}.deadline", Kind.day, msg("Deadline, if it has one"))
+        hint = chosen and msg("The letter says: %(words)s", words=_format_clause_text(chosen, builder.reader))
+        yield builder.one(
+            f"{row}.clause", QuestionKind.one, msg("What is asked"), options=catalogue, hint=hint
+        )
+        yield builder.one(f"{row}.deadline", QuestionKind.day, msg("Deadline, if it has one"))
         yield from builder.texts(
-            f"{row}.text", msg("In words of your own"), kind=Kind.text, needed=False, aside=chosen is not None
+            f"{row}.text",
+            msg("In words of your own"),
+            kind=QuestionKind.text,
+            needed=False,
+            aside=chosen is not None,
         )
 
     yield from builder.rows("demands", demand, msg("Demand %(n)s"))
-    yield Group(
+    yield QuestionGroup(
         msg("Claims about single outputs"),
         builder.texts(
             "channel",
@@ -321,47 +376,53 @@ def _demands(builder: Asking) -> Iterable[Group]:
     )
 
 
-def _tone(builder: Asking) -> Iterable[Group]:
-    language_options: Options = tuple((language, FIELDS.get(language, language)) for language in LANGUAGES)
-    yield Group(
+def _ask_tone(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
+    language_options: Options = tuple(
+        (language, ERROR_FIELD_LABELS.get(language, language)) for language in LANGUAGES
+    )
+    yield QuestionGroup(
         None,
         (
             builder.one(
                 "tone",
-                Kind.one,
+                QuestionKind.one,
                 msg("Tone"),
-                options=tuple(TONES.items()),
+                options=tuple(TONE_CHOICES.items()),
             ),
-            builder.one("languages", Kind.many, msg("Languages of the letter"), options=language_options),
-            builder.one("prevails", Kind.one, msg("Language that prevails"), options=language_options),
+            builder.one(
+                "languages", QuestionKind.many, msg("Languages of the letter"), options=language_options
+            ),
+            builder.one(
+                "prevails", QuestionKind.one, msg("Language that prevails"), options=language_options
+            ),
             builder.one(
                 "translation",
-                Kind.one,
+                QuestionKind.one,
                 msg("The other language"),
                 options=(
                     ("", msg("An equal part of the letter")),
-                    (Translation.annex, msg("An annex: a translation for information")),
+                    (TranslationLayout.annex, msg("An annex: a translation for information")),
                 ),
             ),
             builder.one(
                 "publication",
-                Kind.one,
+                QuestionKind.one,
                 msg("What the public will see"),
-                options=(("", msg("Not decided yet")), *PUBLICATIONS.items()),
+                options=(("", msg("Not decided yet")), *PUBLICATION_CHOICES.items()),
             ),
         ),
     )
 
 
-def _words(clause: Clause, language: str) -> str:
+def _format_clause_text(clause: Clause, language: str) -> str:
     """Return a clause's text without markup and with ellipses for its placeholders."""
-    return SLOT.sub("…", plain(str(text_in(clause.text, language))))
+    return SLOT.sub("…", strip_markup(str(get_localized_text(clause.text, language))))
 
 
-def _excerpt(clause: Clause, language: str) -> str:
+def _format_excerpt(clause: Clause, language: str) -> str:
     """Return the start of a clause's text, enough to identify it."""
-    words = _words(clause, language)
-    max_length = MOST // 2 if language == "ja" else MOST
+    words = _format_clause_text(clause, language)
+    max_length = EXCERPT_LENGTH // 2 if language == "ja" else EXCERPT_LENGTH
     return (
         words
         if len(words) <= max_length
@@ -369,37 +430,37 @@ def _excerpt(clause: Clause, language: str) -> str:
     )
 
 
-def _argument(name: str, clauses: Iterable[Clause]) -> LazyMessage | str:
+def _label_argument(name: str, clauses: Iterable[Clause]) -> LazyMessage | str:
     """Return an argument's label, with the jurisdiction if the library rebuts it under only one."""
     laws = {
         clause.jurisdiction
         for clause in clauses
-        if clause.purpose is Purpose.frame and argument_of(clause) == name
+        if clause.purpose is ClausePurpose.frame and get_argument_name(clause) == name
     }
-    words = ARGUMENTS.get(name, name)
-    law = LAWS.get(next(iter(laws))) if len(laws) == 1 else None
+    words = ARGUMENT_LABELS.get(name, name)
+    law = LAW_LABELS.get(next(iter(laws))) if len(laws) == 1 else None
     return words if law is None else msg("%(argument)s (%(law)s)", argument=words, law=law)
 
 
-def _told_apart(clause: Clause, language: str) -> LazyMessage | str:
+def _label_clause(clause: Clause, language: str) -> LazyMessage | str:
     """Return a clause's excerpt, prefixed with its jurisdiction."""
-    words = _excerpt(clause, language)
-    law = LAWS.get(clause.jurisdiction)
+    words = _format_excerpt(clause, language)
+    law = LAW_LABELS.get(clause.jurisdiction)
     return words if law is None else msg("%(law)s: %(words)s", law=law, words=words)
 
 
-_STEPS: Final[Mapping[Step, Callable[[Asking], Iterable[Group]]]] = {
-    Step.coalition: _coalition,
-    Step.addressee: _addressee,
-    Step.product: _product,
-    Step.facts: _facts,
-    Step.law: _law,
-    Step.demands: _demands,
-    Step.tone: _tone,
+_STEPS: Final[Mapping[WizardStep, Callable[[QuestionBuilder], Iterable[QuestionGroup]]]] = {
+    WizardStep.coalition: _ask_coalition,
+    WizardStep.addressee: _ask_addressee,
+    WizardStep.product: _ask_product,
+    WizardStep.facts: _ask_facts,
+    WizardStep.law: _ask_law,
+    WizardStep.demands: _ask_demands,
+    WizardStep.tone: _ask_tone,
 }
-LISTS: Final[Mapping[Step, tuple[str, LazyMessage]]] = {
-    Step.coalition: ("coalition.flagships", msg("Add a well-known member")),
-    Step.facts: ("facts", msg("Add a fact")),
-    Step.demands: ("demands", msg("Add a demand")),
+REPEATABLE_ROWS: Final[Mapping[WizardStep, tuple[str, LazyMessage]]] = {
+    WizardStep.coalition: ("coalition.flagships", msg("Add a well-known member")),
+    WizardStep.facts: ("facts", msg("Add a fact")),
+    WizardStep.demands: ("demands", msg("Add a demand")),
 }
 """The steps that have repeatable rows: the list's path and the label of the button that adds a row."""

@@ -12,35 +12,35 @@ from sqlalchemy.orm import Session
 
 from portal.campaigns import service as campaigns
 from portal.core.actor import Actor, require_permission
-from portal.core.digest import canonical
+from portal.core.digest import canonical_json
 from portal.core.errors import FieldError, StaleDataError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.drafting import service
-from portal.drafting.composition.brief import MAX_BYTES, from_json
-from portal.drafting.composition.clauses import usable
-from portal.drafting.composition.composer import Composition, compose
-from portal.drafting.composition.library import clauses_now
+from portal.drafting.composition.brief import MAX_BYTES, brief_from_json
+from portal.drafting.composition.clauses import check_clause_usable
+from portal.drafting.composition.composer import Composition, compose_draft
+from portal.drafting.composition.library import load_current_clauses
 from portal.drafting.models import BriefPart
 from portal.drafting.wizard.steps import (
-    Known,
-    Member,
-    Parts,
-    Step,
-    assembled,
-    lacking,
-    languages_of,
-    parts_of,
-    with_other_languages,
+    WizardAnswers,
+    WizardContext,
+    WizardMember,
+    WizardStep,
+    assemble_brief,
+    find_step_errors,
+    get_brief_languages,
+    preserve_other_languages,
+    split_brief,
 )
 from portal.evidence import service as evidence
 from portal.members import service as members
 
 
-class StaleStep(StaleDataError):
+class StaleStepError(StaleDataError):
     """An edit conflict: another user saved the same step first. Their answers are attached."""
 
-    def __init__(self, theirs: Saved) -> None:
+    def __init__(self, theirs: SavedStep) -> None:
         super().__init__(
             msg(
                 "%(name)s saved this page while you were filling it in. Nothing was overwritten: take over"
@@ -52,7 +52,7 @@ class StaleStep(StaleDataError):
 
 
 @dataclass(frozen=True)
-class Saved:
+class SavedStep:
     """A step's saved answers, as part of the brief's JSON. ``version`` is used for optimistic locking."""
 
     answers: Mapping[str, Any]
@@ -62,53 +62,68 @@ class Saved:
 
 
 @dataclass(frozen=True)
-class Guided:
+class WizardState:
     """The state of a campaign's brief wizard: saved steps, campaign data and validation errors.
 
     ``version`` increases whenever any step is saved, so that a letter is composed only from answers that the
     user has seen.
     """
 
-    saved: Mapping[Step, Saved]
-    known: Known
-    lacks: Mapping[Step, tuple[FieldError, ...]]
+    saved: Mapping[WizardStep, SavedStep]
+    known: WizardContext
+    lacks: Mapping[WizardStep, tuple[FieldError, ...]]
     version: int
 
     @property
-    def parts(self) -> Parts:
+    def parts(self) -> WizardAnswers:
         return {step: saved.answers for step, saved in self.saved.items() if saved.answers}
 
     @property
     def languages(self) -> tuple[str, ...]:
-        return languages_of(self.parts)
+        return get_brief_languages(self.parts)
 
     @property
     def is_whole(self) -> bool:
-        return not self.lacks and len(self.parts) == len(Step)
+        return not self.lacks and len(self.parts) == len(WizardStep)
 
-    def is_done(self, step: Step) -> bool:
+    def is_done(self, step: WizardStep) -> bool:
         return step in self.parts and step not in self.lacks
 
 
-def guided(session: Session, act: Actor, *, campaign_id: str) -> Guided:
+def get_wizard_state(session: Session, act: Actor, *, campaign_id: str) -> WizardState:
     """Return the current state of the campaign's wizard, or raise `NotFound`."""
     require_permission(act, Permission.letter_create)
-    campaign = campaigns.get(session, act, campaign_id)
+    campaign = campaigns.get_campaign(session, act, campaign_id)
     rows = session.scalars(sa.select(BriefPart).where(BriefPart.campaign_id == campaign_id))
-    saved = {Step(row.step): Saved(row.answers, row.version, row.saved_at, row.saved_by_name) for row in rows}
-    context = Known(
+    saved = {
+        WizardStep(row.step): SavedStep(row.answers, row.version, row.saved_at, row.saved_by_name)
+        for row in rows
+    }
+    context = WizardContext(
         title=campaign.title,
         addressee=campaign.addressee,
-        exhibits=tuple(_exhibit(exhibit) for exhibit in evidence.exhibits(session, campaign_id)),
-        members=_members(session, campaign_id),
-        clauses=tuple(clause for clause in clauses_now(session) if usable(clause, act.at.date()) is None),
+        exhibits=tuple(_exhibit_to_json(exhibit) for exhibit in evidence.load_exhibits(session, campaign_id)),
+        members=_load_members(session, campaign_id),
+        clauses=tuple(
+            clause
+            for clause in load_current_clauses(session)
+            if check_clause_usable(clause, act.at.date()) is None
+        ),
     )
     parts = {step: stored.answers for step, stored in saved.items() if stored.answers}
-    return Guided(saved, context, lacking(parts, context), sum(stored.version for stored in saved.values()))
+    return WizardState(
+        saved, context, find_step_errors(parts, context), sum(stored.version for stored in saved.values())
+    )
 
 
 def save_step(
-    session: Session, act: Actor, *, campaign_id: str, step: Step, answers: Mapping[str, Any], version: int
+    session: Session,
+    act: Actor,
+    *,
+    campaign_id: str,
+    step: WizardStep,
+    answers: Mapping[str, Any],
+    version: int,
 ) -> None:
     """Save a step's answers, even if they are incomplete.
 
@@ -116,22 +131,22 @@ def save_step(
     different answers were saved since, and `ValidationError` if the answers exceed the brief's size limit.
     """
     require_permission(act, Permission.letter_create)
-    if len(canonical(answers)) > MAX_BYTES:
+    if len(canonical_json(answers)) > MAX_BYTES:
         raise ValidationError([FieldError(step.value, msg("This is more than a brief can hold."))])
-    campaigns.get(session, act, campaign_id)
+    campaigns.get_campaign(session, act, campaign_id)
     campaigns.lock_campaign(session, campaign_id)
-    before = guided(session, act, campaign_id=campaign_id)
+    before = get_wizard_state(session, act, campaign_id=campaign_id)
     stored = before.saved.get(step)
     if stored is not None:
-        answers = with_other_languages(answers, stored.answers, before.languages)
+        answers = preserve_other_languages(answers, stored.answers, before.languages)
         if stored.answers == answers:
             return
         if stored.version != version:
-            raise StaleStep(stored)
-    _keep(session, act, campaign_id, step, answers)
+            raise StaleStepError(stored)
+    _write_step(session, act, campaign_id, step, answers)
 
 
-def start_again(
+def reset_wizard(
     session: Session, act: Actor, *, campaign_id: str, brief: Mapping[str, Any], version: int
 ) -> None:
     """Replace all steps with the answers in *brief* (JSON). An empty brief clears them.
@@ -140,19 +155,19 @@ def start_again(
     since.
     """
     require_permission(act, Permission.letter_create)
-    campaigns.get(session, act, campaign_id)
+    campaigns.get_campaign(session, act, campaign_id)
     campaigns.lock_campaign(session, campaign_id)
-    context = _require_seen(session, act, campaign_id, version).known
-    parts = parts_of(from_json(brief).as_json(), context) if brief else {}
-    for step in Step:
-        _keep(session, act, campaign_id, step, parts.get(step, {}))
+    context = _require_version(session, act, campaign_id, version).known
+    parts = split_brief(brief_from_json(brief).as_json(), context) if brief else {}
+    for step in WizardStep:
+        _write_step(session, act, campaign_id, step, parts.get(step, {}))
 
 
-def preview(session: Session, act: Actor, *, campaign_id: str) -> Composition:
+def preview_letter(session: Session, act: Actor, *, campaign_id: str) -> Composition:
     """Compose a draft from the wizard without saving it. Raises `ValidationError` with all errors."""
-    view = guided(session, act, campaign_id=campaign_id)
-    names = members.association(session).names
-    return compose(_brief(view), names, clauses_now(session), on=act.at.date())
+    view = get_wizard_state(session, act, campaign_id=campaign_id)
+    names = members.get_association(session).names
+    return compose_draft(_build_brief(view), names, load_current_clauses(session), on=act.at.date())
 
 
 def compose_letter(session: Session, act: Actor, *, campaign_id: str, version: int) -> service.LetterView:
@@ -162,33 +177,35 @@ def compose_letter(session: Session, act: Actor, *, campaign_id: str, version: i
     invalid.
     """
     require_permission(act, Permission.letter_create)
-    campaigns.get(session, act, campaign_id)
+    campaigns.get_campaign(session, act, campaign_id)
     campaigns.lock_campaign(session, campaign_id)
-    view = _require_seen(session, act, campaign_id, version)
-    letter = service.create_letter(session, act, campaign_id=campaign_id, brief=_brief(view))
-    for step in Step:
-        _keep(session, act, campaign_id, step, {})
+    view = _require_version(session, act, campaign_id, version)
+    letter = service.create_letter(session, act, campaign_id=campaign_id, brief=_build_brief(view))
+    for step in WizardStep:
+        _write_step(session, act, campaign_id, step, {})
     return letter
 
 
-def _brief(view: Guided) -> Any:
+def _build_brief(view: WizardState) -> Any:
     """Build the brief. Every step must have been saved, even if the brief would be valid without it."""
-    unopened = [step for step in Step if step not in view.parts and step not in view.lacks]
+    unopened = [step for step in WizardStep if step not in view.parts and step not in view.lacks]
     if unopened:
         raise ValidationError(
             [FieldError(step.value, msg("This page has not been filled in yet.")) for step in unopened]
         )
-    return from_json(assembled(view.parts, view.known))
+    return brief_from_json(assemble_brief(view.parts, view.known))
 
 
-def _require_seen(session: Session, act: Actor, campaign_id: str, version: int) -> Guided:
-    view = guided(session, act, campaign_id=campaign_id)
+def _require_version(session: Session, act: Actor, campaign_id: str, version: int) -> WizardState:
+    view = get_wizard_state(session, act, campaign_id=campaign_id)
     if view.version != version:
         raise StaleDataError(msg("The brief was saved again after you opened this page. Look at it again."))
     return view
 
 
-def _keep(session: Session, act: Actor, campaign_id: str, step: Step, answers: Mapping[str, Any]) -> None:
+def _write_step(
+    session: Session, act: Actor, campaign_id: str, step: WizardStep, answers: Mapping[str, Any]
+) -> None:
     """Write a step. The caller must lock the campaign, so that concurrent first saves cannot race."""
     row = session.get(BriefPart, (campaign_id, step.value), populate_existing=True)
     if row is None:
@@ -199,7 +216,7 @@ def _keep(session: Session, act: Actor, campaign_id: str, step: Step, answers: M
     session.flush()
 
 
-def _exhibit(exhibit: evidence.ExhibitView) -> dict[str, Any]:
+def _exhibit_to_json(exhibit: evidence.ExhibitView) -> dict[str, Any]:
     """Convert an exhibit from the evidence package to the brief's JSON format."""
     fields = {
         "number": exhibit.number,
@@ -214,14 +231,14 @@ def _exhibit(exhibit: evidence.ExhibitView) -> dict[str, Any]:
     return {key: value for key, value in fields.items() if value}
 
 
-def _members(session: Session, campaign_id: str) -> tuple[Member, ...]:
+def _load_members(session: Session, campaign_id: str) -> tuple[WizardMember, ...]:
     joined = [
         participant.member_id
-        for participant in campaigns.participants(session, campaign_id)
+        for participant in campaigns.list_participants(session, campaign_id)
         if participant.state == "joined"
     ]
     return tuple(
-        Member(
+        WizardMember(
             member.names,
             member.names.get(member.language) or next(iter(member.names.values())),
             member.category,

@@ -12,15 +12,15 @@ from enum import StrEnum
 from typing import Any, Final
 
 from portal.core.errors import FieldError, ValidationError
-from portal.core.i18n.messages import LANGUAGES, LazyMessage, msg, text_in
-from portal.drafting.composition.brief import FORMAT, from_json
+from portal.core.i18n.messages import LANGUAGES, LazyMessage, get_localized_text, msg
+from portal.drafting.composition.brief import FORMAT, brief_from_json
 from portal.drafting.composition.clauses import Clause
 
-Parts = Mapping["Step", Mapping[str, Any]]
+WizardAnswers = Mapping["WizardStep", Mapping[str, Any]]
 """The answers by step. Unanswered steps are absent."""
 
 
-class Step(StrEnum):
+class WizardStep(StrEnum):
     """The wizard's pages, in order. The value is used in the URL."""
 
     coalition = "coalition"
@@ -32,43 +32,50 @@ class Step(StrEnum):
     tone = "tone"
 
 
-KEYS: Final[Mapping[Step, tuple[str, ...]]] = {
-    Step.coalition: ("fields", "coalition"),
-    Step.addressee: ("addressee", "delivery", "paper"),
-    Step.product: ("product",),
-    Step.facts: ("facts", "exhibits"),
-    Step.law: ("jurisdictions", "jurisdiction", "frames", "clauses"),
-    Step.demands: ("demands", "channel"),
-    Step.tone: ("tone", "languages", "prevails", "translation", "publication"),
+STEP_FIELDS: Final[Mapping[WizardStep, tuple[str, ...]]] = {
+    WizardStep.coalition: ("fields", "coalition"),
+    WizardStep.addressee: ("addressee", "delivery", "paper"),
+    WizardStep.product: ("product",),
+    WizardStep.facts: ("facts", "exhibits"),
+    WizardStep.law: ("jurisdictions", "jurisdiction", "frames", "clauses"),
+    WizardStep.demands: ("demands", "channel"),
+    WizardStep.tone: ("tone", "languages", "prevails", "translation", "publication"),
 }
 """The fields of the brief that belong to each step."""
 
-TITLES: Final[Mapping[Step, LazyMessage]] = {
-    Step.coalition: msg("The coalition"),
-    Step.addressee: msg("The addressee"),
-    Step.product: msg("The product"),
-    Step.facts: msg("What was observed"),
-    Step.law: msg("The law"),
-    Step.demands: msg("The demands"),
-    Step.tone: msg("Tone, languages, publication"),
+STEP_TITLES: Final[Mapping[WizardStep, LazyMessage]] = {
+    WizardStep.coalition: msg("The coalition"),
+    WizardStep.addressee: msg("The addressee"),
+    WizardStep.product: msg("The product"),
+    WizardStep.facts: msg("What was observed"),
+    WizardStep.law: msg("The law"),
+    WizardStep.demands: msg("The demands"),
+    WizardStep.tone: msg("Tone, languages, publication"),
 }
-ASKED: Final[Mapping[Step, LazyMessage]] = {
-    Step.coalition: msg(
+STEP_INSTRUCTIONS: Final[Mapping[WizardStep, LazyMessage]] = {
+    WizardStep.coalition: msg(
         "Say for whom the letter speaks. How many members sign and who they are is computed."
     ),
-    Step.addressee: msg("Look at whom the letter goes to, and say how it is delivered."),
-    Step.product: msg("Name the one product or release that is the reason for the letter."),
-    Step.facts: msg("Say what happened, one fact after another. What was observed has an exhibit."),
-    Step.law: msg("Choose whose law the letter pleads, and which arguments of the other side it answers."),
-    Step.demands: msg("Ask for a few concrete things, each with a deadline of its own or none."),
-    Step.tone: msg("Choose how the letter speaks, in which languages, and what the public will see."),
+    WizardStep.addressee: msg("Look at whom the letter goes to, and say how it is delivered."),
+    WizardStep.product: msg("Name the one product or release that is the reason for the letter."),
+    WizardStep.facts: msg("Say what happened, one fact after another. What was observed has an exhibit."),
+    WizardStep.law: msg(
+        "Choose whose law the letter pleads, and which arguments of the other side it answers."
+    ),
+    WizardStep.demands: msg("Ask for a few concrete things, each with a deadline of its own or none."),
+    WizardStep.tone: msg("Choose how the letter speaks, in which languages, and what the public will see."),
 }
-EXAMPLES: Final[Mapping[str, str]] = {"jp": "brief.toml", "eu": "eu.toml", "uk": "uk.toml", "us": "us.toml"}
+EXAMPLE_BRIEFS: Final[Mapping[str, str]] = {
+    "jp": "brief.toml",
+    "eu": "eu.toml",
+    "uk": "uk.toml",
+    "us": "us.toml",
+}
 """The example brief for each jurisdiction, in ``portal/rehearsal/example``."""
 
 
 @dataclass(frozen=True)
-class Member:
+class WizardMember:
     """A participating member: its names by language, its name in its own language, and its category."""
 
     names: Mapping[str, str]
@@ -77,37 +84,37 @@ class Member:
 
 
 @dataclass(frozen=True)
-class Known:
+class WizardContext:
     """Data that need not be entered: campaign fields in the brief's format, members and usable clauses."""
 
     title: Mapping[str, str]
     addressee: Mapping[str, Any]
     exhibits: tuple[Mapping[str, Any], ...]
-    members: tuple[Member, ...]
+    members: tuple[WizardMember, ...]
     clauses: tuple[Clause, ...]
 
 
-def languages_of(parts: Parts) -> tuple[str, ...]:
+def get_brief_languages(parts: WizardAnswers) -> tuple[str, ...]:
     """Return the chosen languages (by default all), with the addressee's language first."""
-    chosen = parts.get(Step.tone, {}).get("languages") or list(LANGUAGES)
-    reads = (parts.get(Step.addressee, {}).get("addressee") or {}).get("language")
+    chosen = parts.get(WizardStep.tone, {}).get("languages") or list(LANGUAGES)
+    reads = (parts.get(WizardStep.addressee, {}).get("addressee") or {}).get("language")
     return tuple(sorted(chosen, key=lambda language: language != reads))
 
 
-def assembled(parts: Parts, known: Known) -> dict[str, Any]:
+def assemble_brief(parts: WizardAnswers, known: WizardContext) -> dict[str, Any]:
     """Combine all steps and the campaign data into the brief's JSON, which may be incomplete."""
-    languages = languages_of(parts)
+    languages = get_brief_languages(parts)
     value: dict[str, Any] = {"format": FORMAT}
     for part in parts.values():
-        value |= _only(part, languages)
+        value |= _filter_languages(part, languages)
     value["languages"] = list(languages)
-    value["title"] = _in_all(known.title, languages)
+    value["title"] = _fill_languages(known.title, languages)
     entered = value.get("addressee") or {}
     value["addressee"] = {
         **{key: entered[key] for key in ("agent", "language") if entered.get(key)},
-        "names": _in_all(known.addressee["names"], languages),
+        "names": _fill_languages(known.addressee["names"], languages),
         **{
-            key: _in_all(known.addressee[key], languages)
+            key: _fill_languages(known.addressee[key], languages)
             for key in ("office", "person")
             if known.addressee.get(key)
         },
@@ -120,84 +127,86 @@ def assembled(parts: Parts, known: Known) -> dict[str, Any]:
     value["exhibits"] = [
         {
             **exhibit,
-            **{key: _in_all(exhibit[key], languages) for key in ("title", "note") if exhibit.get(key)},
+            **{
+                key: _fill_languages(exhibit[key], languages) for key in ("title", "note") if exhibit.get(key)
+            },
         }
         for exhibit in known.exhibits
     ]
     return value
 
 
-def lacking(parts: Parts, known: Known) -> dict[Step, tuple[FieldError, ...]]:
+def find_step_errors(parts: WizardAnswers, known: WizardContext) -> dict[WizardStep, tuple[FieldError, ...]]:
     """Return the brief's validation errors by step. Steps without errors are absent."""
     try:
-        from_json(assembled(parts, known))
+        brief_from_json(assemble_brief(parts, known))
     except ValidationError as error:
-        errors: dict[Step, tuple[FieldError, ...]] = {}
+        errors: dict[WizardStep, tuple[FieldError, ...]] = {}
         for problem in error.problems:
-            step = step_of(problem)
+            step = get_step_for_error(problem)
             if step is not None:
                 errors[step] = (*errors.get(step, ()), problem)
         return errors
     return {}
 
 
-def step_of(problem: FieldError) -> Step | None:
+def get_step_for_error(problem: FieldError) -> WizardStep | None:
     """Return the step in which to fix an error, or None if it concerns the letter as a whole."""
     first = str(problem.where).partition(".")[0].partition("[")[0]
-    return next((step for step, keys in KEYS.items() if first in keys), None)
+    return next((step for step, keys in STEP_FIELDS.items() if first in keys), None)
 
 
-def parts_of(brief: Mapping[str, Any], known: Known) -> dict[Step, dict[str, Any]]:
+def split_brief(brief: Mapping[str, Any], known: WizardContext) -> dict[WizardStep, dict[str, Any]]:
     """Split an existing brief into steps, omitting the fields that the campaign supplies.
 
     Flagship members are kept only if they participate in this campaign.
     """
     parts = {
         step: {key: brief[key] for key in keys if key in brief and key != "exhibits"}
-        for step, keys in KEYS.items()
+        for step, keys in STEP_FIELDS.items()
     }
-    if "jurisdiction" in parts[Step.law]:
-        parts[Step.law]["jurisdictions"] = [parts[Step.law].pop("jurisdiction")]
+    if "jurisdiction" in parts[WizardStep.law]:
+        parts[WizardStep.law]["jurisdictions"] = [parts[WizardStep.law].pop("jurisdiction")]
     member_names = {name for member in known.members for name in member.names.values()}
-    coalition = parts[Step.coalition].get("coalition") or {}
-    parts[Step.coalition]["coalition"] = {
+    coalition = parts[WizardStep.coalition].get("coalition") or {}
+    parts[WizardStep.coalition]["coalition"] = {
         **coalition,
         "flagships": [
             flagship for flagship in coalition.get("flagships", ()) if flagship["member"] in member_names
         ],
     }
-    addressee = parts[Step.addressee].get("addressee") or {}
-    parts[Step.addressee]["addressee"] = {
+    addressee = parts[WizardStep.addressee].get("addressee") or {}
+    parts[WizardStep.addressee]["addressee"] = {
         key: addressee[key] for key in ("agent", "language") if addressee.get(key)
     }
     return parts
 
 
-def with_other_languages(new: Any, old: Any, asked: tuple[str, ...]) -> Any:
+def preserve_other_languages(new: Any, old: Any, asked: tuple[str, ...]) -> Any:
     """Return *new* plus the texts of *old* in languages outside *asked*, in case they are enabled again."""
     if isinstance(new, Mapping) and isinstance(old, Mapping):
         retained = {key: item for key, item in old.items() if key in LANGUAGES and key not in asked}
         return {
-            **{key: with_other_languages(item, old.get(key), asked) for key, item in new.items()},
+            **{key: preserve_other_languages(item, old.get(key), asked) for key, item in new.items()},
             **{key: item for key, item in retained.items() if key not in new},
         }
     if isinstance(new, list) and isinstance(old, list):
         olds = [*old, *([None] * len(new))]
-        return [with_other_languages(item, olds[n], asked) for n, item in enumerate(new)]
+        return [preserve_other_languages(item, olds[n], asked) for n, item in enumerate(new)]
     return new
 
 
-def _only(value: Any, languages: tuple[str, ...]) -> Any:
+def _filter_languages(value: Any, languages: tuple[str, ...]) -> Any:
     """Recursively remove texts in languages other than *languages*."""
     if isinstance(value, Mapping):
         return {
-            key: _only(item, languages)
+            key: _filter_languages(item, languages)
             for key, item in value.items()
             if key not in LANGUAGES or key in languages
         }
-    return [_only(item, languages) for item in value] if isinstance(value, list) else value
+    return [_filter_languages(item, languages) for item in value] if isinstance(value, list) else value
 
 
-def _in_all(texts: Mapping[str, str], languages: tuple[str, ...]) -> dict[str, str]:
+def _fill_languages(texts: Mapping[str, str], languages: tuple[str, ...]) -> dict[str, str]:
     """Return a text for each of *languages*, using another language where there is no translation."""
-    return {language: str(text_in(texts, language)) for language in languages}
+    return {language: str(get_localized_text(texts, language)) for language in languages}

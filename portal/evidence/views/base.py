@@ -9,7 +9,7 @@ from portal.lib.storage.store import FileStore
 bp = Blueprint("evidence", __name__)
 
 
-def files() -> FileStore:
+def get_exhibit_store() -> FileStore:
     """Return the store that holds the exhibits' files."""
     store: FileStore = current_app.extensions["rensho-house"].files
     return store

@@ -16,25 +16,25 @@ from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import LazyMessage, msg_plural
 from portal.core.permissions import Permission
 from portal.evidence import service
-from portal.evidence.forms import RowForm
-from portal.evidence.service import Described
-from portal.evidence.views.base import bp, files
+from portal.evidence.forms import BulkExhibitForm
+from portal.evidence.service import ExpectedExhibit
+from portal.evidence.views.base import bp, get_exhibit_store
 from portal.web.access import route
 from portal.web.context import current_actor
 from portal.web.forms import Form
 from portal.web.hooks import get_hooks
 from portal.web.responses import flash_and_redirect
 
-EMPTY: Final = 4
+BLANK_ROWS: Final = 4
 """Number of blank rows shown when no brief describes any exhibits."""
 
 
 @dataclass
-class Row:
+class BulkExhibitRow:
     """One exhibit on the page: its form, its description in the brief, and any errors."""
 
-    form: RowForm
-    described: Described | None = None
+    form: BulkExhibitForm
+    described: ExpectedExhibit | None = None
     problems: Sequence[FieldError] = ()
 
     @property
@@ -52,7 +52,9 @@ class Row:
         expected_values = {"number": expected.number, "sha256": expected.sha256} if expected else {}
         values = {**self.form.values, **expected_values}
         try:
-            return db.run(service.add, act, campaign_id=campaign_id, files=files(), **values).number
+            return db.run(
+                service.add_exhibit, act, campaign_id=campaign_id, files=get_exhibit_store(), **values
+            ).number
         except ValidationError as error:
             self.problems = error.problems
             return None
@@ -62,8 +64,8 @@ class Row:
 def several(campaign_id: str) -> ResponseReturnValue:
     """Add several exhibits at once: those that the letter's brief describes, or any others."""
     act, form = current_actor(), Form()
-    campaign = db.read(campaigns.get, act, campaign_id)
-    rows, added = _rows(act, campaign_id), list[int]()
+    campaign = db.read(campaigns.get_campaign, act, campaign_id)
+    rows, added = _build_rows(act, campaign_id), list[int]()
     sent = form.validate_on_submit()
     if sent:
         chosen = [row for row in rows if row.form.is_given or (row.described is None and row.form.is_begun)]
@@ -71,32 +73,37 @@ def several(campaign_id: str) -> ResponseReturnValue:
         added = [number for number in numbers.values() if number is not None]
         rows = [row for row in rows if numbers.get(id(row)) is None]
         if added and not any(row.described or row.is_wrong for row in rows):
-            return _onwards(campaign_id, _said(added))
+            return _redirect_back(campaign_id, _added_message(added))
     page = render_template(
         "evidence/several.html",
         campaign=campaign,
         form=form,
         rows=rows,
         letter_id=request.args.get("letter"),
-        added=_said(added) if added else None,
+        added=_added_message(added) if added else None,
         sent=sent,
         described=any(row.described for row in rows),
     )
     return page, 422 if sent or form.errors else 200
 
 
-def _rows(act: Actor, campaign_id: str) -> list[Row]:
+def _build_rows(act: Actor, campaign_id: str) -> list[BulkExhibitRow]:
     described = db.read(get_hooks().list_missing_exhibits, act, campaign_id)
     if described:
-        return [Row(RowForm.of(f"exhibit{expected.number}-", expected), expected) for expected in described]
-    return [Row(RowForm.of(f"more{position}-", None)) for position in range(1, EMPTY + 1)]
+        return [
+            BulkExhibitRow(BulkExhibitForm.of(f"exhibit{expected.number}-", expected), expected)
+            for expected in described
+        ]
+    return [
+        BulkExhibitRow(BulkExhibitForm.of(f"more{position}-", None)) for position in range(1, BLANK_ROWS + 1)
+    ]
 
 
-def _said(added: Sequence[int]) -> LazyMessage:
+def _added_message(added: Sequence[int]) -> LazyMessage:
     return msg_plural("%(n)s exhibit is added.", "%(n)s exhibits are added.", len(added))
 
 
-def _onwards(campaign_id: str, message: LazyMessage) -> ResponseReturnValue:
+def _redirect_back(campaign_id: str, message: LazyMessage) -> ResponseReturnValue:
     """Redirect to the draft that the user came from, or else to the list of exhibits."""
     letter_id = request.args.get("letter")
     if letter_id:

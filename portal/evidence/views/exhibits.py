@@ -14,19 +14,19 @@ from wtforms.validators import Length, Optional
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.core.errors import FieldError, ValidationError
-from portal.core.i18n.messages import msg, text_in
+from portal.core.i18n.messages import get_localized_text, msg
 from portal.core.permissions import Permission
 from portal.evidence import service, takedown_formats, takedowns
 from portal.evidence.forms import ExhibitForm
-from portal.evidence.views.base import bp, files
+from portal.evidence.views.base import bp, get_exhibit_store
 from portal.members import service as members
 from portal.web.access import route
-from portal.web.context import current_actor, language
+from portal.web.context import current_actor, current_language
 from portal.web.forms import Form
-from portal.web.responses import as_file, flash_and_redirect
+from portal.web.responses import build_content_disposition, flash_and_redirect
 
 
-def _notice_form(suggested: Sequence[takedowns.Suggested]) -> Form:
+def _build_notice_form(suggested: Sequence[takedowns.ExhibitSuggestion]) -> Form:
     """Build a form with a field per exhibit, named by its ID, for the works that it shows."""
 
     class NoticeForm(Form):
@@ -35,7 +35,7 @@ def _notice_form(suggested: Sequence[takedowns.Suggested]) -> Form:
     for suggestion in suggested:
         label = _("Exhibit %(number)s", number=suggestion.exhibit.number)
         field = TextAreaField(
-            f"{label}: {text_in(suggestion.exhibit.title, language())}",
+            f"{label}: {get_localized_text(suggestion.exhibit.title, current_language())}",
             default="\n".join(suggestion.titles),
             validators=[Optional(), Length(max=10_000)],
             description=suggestion.exhibit.url or "",
@@ -49,7 +49,7 @@ def index(campaign_id: str) -> ResponseReturnValue:
     """List the campaign's exhibits."""
     act = current_actor()
     exhibits = db.read(service.list_exhibits, act, campaign_id=campaign_id)
-    campaign = db.read(campaigns.get, act, campaign_id)
+    campaign = db.read(campaigns.get_campaign, act, campaign_id)
     return render_template("evidence/index.html", campaign=campaign, exhibits=exhibits)
 
 
@@ -57,12 +57,14 @@ def index(campaign_id: str) -> ResponseReturnValue:
 def new(campaign_id: str) -> ResponseReturnValue:
     """Add an exhibit."""
     act = current_actor()
-    campaign = db.read(campaigns.get, act, campaign_id)
+    campaign = db.read(campaigns.get_campaign, act, campaign_id)
     form = ExhibitForm()
     problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
         try:
-            exhibit = db.run(service.add, act, campaign_id=campaign_id, files=files(), **form.values)
+            exhibit = db.run(
+                service.add_exhibit, act, campaign_id=campaign_id, files=get_exhibit_store(), **form.values
+            )
         except ValidationError as error:
             problems = error.problems
         else:
@@ -76,8 +78,8 @@ def new(campaign_id: str) -> ResponseReturnValue:
 @route(bp, "/exhibits/<exhibit_id>/file", Permission.exhibit_read)
 def file(exhibit_id: str) -> ResponseReturnValue:
     """Send an exhibit's file, always as an attachment because its content is untrusted."""
-    exhibit = db.read(service.exhibit, current_actor(), exhibit_id=exhibit_id)
-    data = io.BytesIO(files().get(exhibit.sha256))
+    exhibit = db.read(service.get_exhibit, current_actor(), exhibit_id=exhibit_id)
+    data = io.BytesIO(get_exhibit_store().get(exhibit.sha256))
     return send_file(
         data,
         mimetype="application/octet-stream",
@@ -97,34 +99,40 @@ def notice(campaign_id: str, member_id: str, submission_id: str) -> ResponseRetu
     """Prepare and download a takedown notice from exhibits and the works of a submission."""
     act = current_actor()
     scope = {"campaign_id": campaign_id, "member_id": member_id, "submission_id": submission_id}
-    suggested = db.read(takedowns.suggested, act, **scope)
-    form = _notice_form(suggested)
+    suggested = db.read(takedowns.suggest_exhibits, act, **scope)
+    form = _build_notice_form(suggested)
     problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
         fields = [form[suggestion.exhibit.id] for suggestion in suggested]
         # Ignore prefilled values for exhibits that were not on the submitted page.
         named = {field.name: field.data or "" for field in fields if field.raw_data}
         try:
-            return _sent(
-                db.read(takedowns.notice, act, **scope, named=named, form=request.form.get("do", ""))
+            return _send_notice(
+                db.read(
+                    takedowns.build_takedown_notice,
+                    act,
+                    **scope,
+                    named=named,
+                    form=request.form.get("do", ""),
+                )
             )
         except ValidationError as error:
             problems = error.problems
     names = db.read(lambda s, _a: members.member_names(s, [member_id]), act)[member_id]
     page = render_template(
         "evidence/notice.html",
-        campaign=db.read(campaigns.get, act, campaign_id),
+        campaign=db.read(campaigns.get_campaign, act, campaign_id),
         form=form,
         suggested=suggested,
         problems=problems,
         names=names,
-        left_open=takedown_formats.LEFT_OPEN,
+        left_open=takedown_formats.SENDER_FIELDS,
         **scope,
     )
     return page, 422 if form.errors or problems else 200
 
 
-def _sent(file: takedown_formats.Notice) -> Response:
+def _send_notice(file: takedown_formats.TakedownNotice) -> Response:
     response = Response(file.data, mimetype=file.mimetype)
-    response.headers["Content-Disposition"] = as_file(file.name)
+    response.headers["Content-Disposition"] = build_content_disposition(file.name)
     return response

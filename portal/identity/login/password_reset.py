@@ -22,22 +22,22 @@ from portal.core.actor import Actor
 from portal.core.errors import FieldError, NotFound, ValidationError
 from portal.core.i18n.messages import msg
 from portal.identity import challenges, rate_limits
-from portal.identity.login.service import RESET
+from portal.identity.login.service import RESET_CHALLENGE
 from portal.identity.mfa.service import enrolled_factors
 from portal.identity.models import Challenge, Person, SignInSession
 from portal.identity.people import activity, emails, passwords
 from portal.identity.people.activity import EventKind
-from portal.identity.people.email_addresses import address_key, address_problem
-from portal.identity.sessions import revoke
+from portal.identity.people.email_addresses import address_key, get_email_error
+from portal.identity.sessions import revoke_matching_sessions
 from portal.jobs import queue
 
-VALID_FOR: Final = timedelta(minutes=30)
+RESET_LINK_LIFETIME: Final = timedelta(minutes=30)
 """Lifetime of a reset link."""
-MOST_MAILS: Final = 3
+MAX_RESET_EMAILS: Final = 3
 """Maximum reset emails per account per hour. Further requests are silently ignored."""
 JOB: Final = "identity.reset"
-_ASKED: Final = "reset-asked"
-_ASKED_FOR: Final = timedelta(hours=1)
+_REQUEST_CHALLENGE: Final = "reset-asked"
+_REQUEST_LIFETIME: Final = timedelta(hours=1)
 
 
 @dataclass(frozen=True)
@@ -51,39 +51,45 @@ class ResetView:
     """Minimum password length in characters. It is lower if the person has a second factor."""
 
 
-def ask_for_reset(act: Actor, *, email: str) -> None:
+def request_password_reset(act: Actor, *, email: str) -> None:
     """Enqueue a job that sends a reset link to *email* if it has an account. Runs its own transactions.
 
     Behaviour and timing are the same for every address. Raises `ValidationError` for an invalid address and
     `RateLimitExceeded` after too many requests.
     """
-    if problem := address_problem(email):
+    if problem := get_email_error(email):
         raise ValidationError([FieldError("email", problem)])
-    db.run(rate_limits.enter, act, limits=rate_limits.limits("reset", act, account=address_key(email)))
+    db.run(
+        rate_limits.count_attempt,
+        act,
+        limits=rate_limits.get_rate_limits("reset", act, account=address_key(email)),
+    )
 
     def enqueue(session: Session, act: Actor) -> None:
         request_data = {"email": email.strip(), "address": act.address, "user_agent": act.user_agent}
-        token = challenges.issue(session, act, kind=_ASKED, valid_for=_ASKED_FOR, data=request_data)
+        token = challenges.issue_challenge(
+            session, act, kind=_REQUEST_CHALLENGE, valid_for=_REQUEST_LIFETIME, data=request_data
+        )
         # This token is not a secret. It only identifies the row that holds the email address, which is
         # deleted after a day.
-        queue.add(session, JOB, f"{JOB}:{token}", {"asked": token}, act.at)
+        queue.enqueue_job(session, JOB, f"{JOB}:{token}", {"asked": token}, act.at)
 
     db.run(enqueue, act)
 
 
-def mail_link(act: Actor, payload: Mapping[str, Any]) -> None:
+def send_reset_link(act: Actor, payload: Mapping[str, Any]) -> None:
     """Look up the account and send its reset email (job handler)."""
-    db.run(_mail_link, act, asked=payload["asked"])
+    db.run(_send_reset_link, act, asked=payload["asked"])
 
 
-def _mail_link(session: Session, act: Actor, *, asked: str) -> None:
-    challenge = challenges.look(session, act, kind=_ASKED, token=asked)
+def _send_reset_link(session: Session, act: Actor, *, asked: str) -> None:
+    challenge = challenges.peek_challenge(session, act, kind=_REQUEST_CHALLENGE, token=asked)
     if challenge is None:
         return  # Already handled, or expired.
-    challenges.take(session, act, kind=_ASKED, token=asked, refusal=NotFound())
+    challenges.consume_challenge(session, act, kind=_REQUEST_CHALLENGE, token=asked, refusal=NotFound())
     key = address_key(challenge.data["email"])
     person = session.scalars(sa.select(Person).where(Person.email_key == key).with_for_update()).first()
-    if person is None or person.disabled_at is not None or _had_enough(session, act, person.id):
+    if person is None or person.disabled_at is not None or _is_email_limit_reached(session, act, person.id):
         return
     act = replace(  # Attribute the event to the requester, not to the worker.
         act,
@@ -94,79 +100,89 @@ def _mail_link(session: Session, act: Actor, *, asked: str) -> None:
     )
     if person.password_hash is None:
         # This account has no password. Setting one would bypass the company's single sign-on.
-        challenges.issue(session, act, kind=RESET, valid_for=timedelta(), person_id=person.id)
-        emails.tell(session, act, person, "no_password", **emails.place(act, person.language))
+        challenges.issue_challenge(
+            session, act, kind=RESET_CHALLENGE, valid_for=timedelta(), person_id=person.id
+        )
+        emails.send_account_email(
+            session, act, person, "no_password", **emails.describe_request_origin(act, person.language)
+        )
         return
-    challenges.drop(session, act, kind=RESET, person_id=person.id)
-    token = challenges.issue(session, act, kind=RESET, valid_for=VALID_FOR, person_id=person.id)
-    activity.note(session, act, person.id, EventKind.reset_asked)
+    challenges.invalidate_challenges(session, act, kind=RESET_CHALLENGE, person_id=person.id)
+    token = challenges.issue_challenge(
+        session, act, kind=RESET_CHALLENGE, valid_for=RESET_LINK_LIFETIME, person_id=person.id
+    )
+    activity.record_account_event(session, act, person.id, EventKind.reset_asked)
     log.append(session, act, "identity:reset:asked", "account", {})
-    emails.tell(
+    emails.send_account_email(
         session,
         act,
         person,
         "reset",
         secret={"path": f"/reset/{token}"},
-        expires_at=(act.at + VALID_FOR).isoformat(),
-        **emails.place(act, person.language),
+        expires_at=(act.at + RESET_LINK_LIFETIME).isoformat(),
+        **emails.describe_request_origin(act, person.language),
     )
 
 
-def _had_enough(session: Session, act: Actor, person_id: str) -> bool:
+def _is_email_limit_reached(session: Session, act: Actor, person_id: str) -> bool:
     query = sa.select(sa.func.count()).select_from(Challenge)
     within = (Challenge.person_id == person_id, Challenge.created_at > act.at - timedelta(hours=1))
-    return (session.scalar(query.where(Challenge.kind == RESET, *within)) or 0) >= MOST_MAILS
+    return (session.scalar(query.where(Challenge.kind == RESET_CHALLENGE, *within)) or 0) >= MAX_RESET_EMAILS
 
 
-def _refusal() -> NotFound:
+def _invalid_link_error() -> NotFound:
     return NotFound(
         msg("This link is not (or no longer) valid: it works once, for 30 minutes. Ask for a new one.")
     )
 
 
-def read_reset(session: Session, act: Actor, *, token: str) -> ResetView:
+def read_reset_link(session: Session, act: Actor, *, token: str) -> ResetView:
     """Return the account that a reset link belongs to. Read-only. Raises `NotFound` if it is invalid."""
-    challenge = challenges.look(session, act, kind=RESET, token=token)
+    challenge = challenges.peek_challenge(session, act, kind=RESET_CHALLENGE, token=token)
     person = session.get(Person, challenge.person_id) if challenge and challenge.person_id else None
     if person is None or person.disabled_at is not None:
-        raise _refusal()
-    min_length = passwords.shortest(second_factor=enrolled_factors(session, person.id).has_second)
+        raise _invalid_link_error()
+    min_length = passwords.get_min_password_length(
+        second_factor=enrolled_factors(session, person.id).has_second
+    )
     return ResetView(person.id, person.email, person.name, min_length)
 
 
-def reset(act: Actor, *, token: str, new: str) -> None:
+def reset_password(act: Actor, *, token: str, new: str) -> None:
     """Set a new password with a reset link and revoke all of the person's sessions.
 
     Runs its own transactions and does not sign the user in. Raises `NotFound` for an invalid or expired link,
     and `ValidationError` for a weak password, in which case the link stays valid.
     """
-    view = db.read(read_reset, act, token=token)
+    view = db.read(read_reset_link, act, token=token)
     has_second_factor = db.read(
         lambda session, _act: enrolled_factors(session, view.person_id).has_second, act
     )
-    problem = passwords.problem(new, (view.email, view.name), second_factor=has_second_factor)
-    if problem is None and _is_the_present_one(act, view, new):
+    problem = passwords.get_password_error(new, (view.email, view.name), second_factor=has_second_factor)
+    if problem is None and _is_current_password(act, view, new):
         problem = msg("The new password is the old one.")
     if problem is not None:
         raise ValidationError([FieldError("new", problem)])
-    new_hash = passwords.hashed(new)
+    new_hash = passwords.hash_password(new)
 
     def store(session: Session, act: Actor) -> None:
-        challenges.take(session, act, kind=RESET, token=token, refusal=_refusal())
-        person = db.lock(session, Person, view.person_id)
+        challenges.consume_challenge(
+            session, act, kind=RESET_CHALLENGE, token=token, refusal=_invalid_link_error()
+        )
+        person = db.lock_row(session, Person, view.person_id)
         if person.disabled_at is not None:
-            raise _refusal()
+            raise _invalid_link_error()
         person.password_hash, person.password_short = new_hash, passwords.is_short(new)
         # Includes unfinished sign-ins that used the old password.
-        challenges.drop_all(session, act, person_id=person.id)
-        revoke(session, act, SignInSession.person_id == person.id)
-        activity.note(session, act, person.id, EventKind.password_reset)
+        challenges.invalidate_all_challenges(session, act, person_id=person.id)
+        revoke_matching_sessions(session, act, SignInSession.person_id == person.id)
+        activity.record_account_event(session, act, person.id, EventKind.password_reset)
         log.append(session, act, "identity:password:reset", "account", {})
-        emails.password_changed(session, act, person, by_reset=True)
+        emails.notify_password_changed(session, act, person, by_reset=True)
 
     db.run(store, act)
 
 
-def _is_the_present_one(act: Actor, view: ResetView, new: str) -> bool:
+def _is_current_password(act: Actor, view: ResetView, new: str) -> bool:
     current_hash = db.read(lambda s, _act: s.get_one(Person, view.person_id).password_hash, act)
-    return passwords.matches(current_hash, new)
+    return passwords.verify_password(current_hash, new)

@@ -25,18 +25,25 @@ from portal.core.i18n.messages import msg
 from portal.identity import challenges, rate_limits
 from portal.identity.mfa import verification
 from portal.identity.mfa.service import enrolled_factors
-from portal.identity.mfa.verification import Answer, Purpose
+from portal.identity.mfa.verification import AuthPurpose, SubmittedCredentials
 from portal.identity.models import Person, SignInSession
 from portal.identity.people import activity, emails, passwords
 from portal.identity.people.activity import EventKind
 from portal.identity.people.email_addresses import address_key
 from portal.identity.people.service import current_person
-from portal.identity.sessions import SessionGrant, SessionView, load_session, open_session, renew, revoke
+from portal.identity.sessions import (
+    SessionGrant,
+    SessionView,
+    load_session,
+    open_session,
+    revoke_matching_sessions,
+    rotate_session,
+)
 
-RESET: Final = "reset"
+RESET_CHALLENGE: Final = "reset"
 """Challenge kind of password reset links (see `portal.identity.login.password_reset`)."""
-_STEP: Final = "second-step"
-_STEP_LASTS: Final = timedelta(minutes=10)
+_SECOND_STEP_CHALLENGE: Final = "second-step"
+_SECOND_STEP_LIFETIME: Final = timedelta(minutes=10)
 
 
 @dataclass(frozen=True)
@@ -53,7 +60,7 @@ class SecondStep:
     recovery: bool
 
 
-def _wrong() -> Forbidden:
+def _bad_credentials_error() -> Forbidden:
     return Forbidden(msg("The e-mail address and the password do not belong together."))
 
 
@@ -64,8 +71,8 @@ def sign_in(act: Actor, *, email: str, password: str) -> SessionGrant | SecondSt
     passwordless, or the password is wrong. Raises `RateLimitExceeded` after too many attempts.
     """
     passwords.warm_up()  # Otherwise a process's first unknown account would take twice as long.
-    limits = rate_limits.limits("sign-in", act, account=address_key(email))
-    db.run(rate_limits.enter, act, limits=limits)
+    limits = rate_limits.get_rate_limits("sign-in", act, account=address_key(email))
+    db.run(rate_limits.count_attempt, act, limits=limits)
 
     def find(session: Session, _act: Actor) -> tuple[str | None, str | None]:
         row = session.scalars(sa.select(Person).where(Person.email_key == address_key(email))).first()
@@ -73,75 +80,81 @@ def sign_in(act: Actor, *, email: str, password: str) -> SessionGrant | SecondSt
         return (row.id, row.password_hash) if usable and row is not None else (None, None)
 
     person_id, password_hash = db.read(find, act)
-    if not passwords.matches(password_hash, password) or person_id is None:
-        db.run(activity.failed, act, email=email)
-        raise _wrong()
+    if not passwords.verify_password(password_hash, password) or person_id is None:
+        db.run(activity.record_failed_sign_in, act, email=email)
+        raise _bad_credentials_error()
 
     def enter(session: Session, act: Actor, *, person_id: str) -> SessionGrant | SecondStep:
-        rate_limits.succeeded(session, act, limits=limits)
+        rate_limits.refund_attempt(session, act, limits=limits)
         if session.scalar(sa.select(Person.password_hash).where(Person.id == person_id)) != password_hash:
-            raise _wrong()
+            raise _bad_credentials_error()
         if enrolled_factors(session, person_id).has_second:
-            return _ask_second(session, act, person_id)
+            return _start_second_step(session, act, person_id)
         return open_session(session, act, person_id=person_id, factors=[Factor(FactorKind.password, act.at)])
 
     return db.run(enter, act, person_id=person_id)
 
 
-def _ask_second(session: Session, act: Actor, person_id: str) -> SecondStep:
-    token = challenges.issue(session, act, kind=_STEP, valid_for=_STEP_LASTS, person_id=person_id)
-    return _second_step(session, person_id, token)
+def _start_second_step(session: Session, act: Actor, person_id: str) -> SecondStep:
+    token = challenges.issue_challenge(
+        session, act, kind=_SECOND_STEP_CHALLENGE, valid_for=_SECOND_STEP_LIFETIME, person_id=person_id
+    )
+    return _build_second_step(session, person_id, token)
 
 
-def _second_step(session: Session, person_id: str, token: str) -> SecondStep:
+def _build_second_step(session: Session, person_id: str, token: str) -> SecondStep:
     factors = enrolled_factors(session, person_id)
     return SecondStep(token, bool(factors.passkeys), factors.app_since is not None, factors.recovery_left > 0)
 
 
-def look_second_step(session: Session, act: Actor, *, token: str) -> SecondStep | None:
+def get_second_step(session: Session, act: Actor, *, token: str) -> SecondStep | None:
     """Return the pending second step for *token*, or None if it has expired or been completed."""
-    challenge = challenges.look(session, act, kind=_STEP, token=token)
+    challenge = challenges.peek_challenge(session, act, kind=_SECOND_STEP_CHALLENGE, token=token)
     return (
         None
         if challenge is None or challenge.person_id is None
-        else _second_step(session, challenge.person_id, token)
+        else _build_second_step(session, challenge.person_id, token)
     )
 
 
-def _too_late() -> Forbidden:
+def _step_expired_error() -> Forbidden:
     return Forbidden(
         msg("This sign-in took too long, or was finished already. Begin with your password again.")
     )
 
 
-def _step_purpose(session: Session, act: Actor, token: str) -> tuple[Purpose, datetime]:
-    challenge = challenges.look(session, act, kind=_STEP, token=token)
+def _get_step_purpose(session: Session, act: Actor, token: str) -> tuple[AuthPurpose, datetime]:
+    challenge = challenges.peek_challenge(session, act, kind=_SECOND_STEP_CHALLENGE, token=token)
     if challenge is None:
-        raise _too_late()
-    return Purpose(verification.SECOND_STEP, challenge.id, challenge.person_id), challenge.created_at
+        raise _step_expired_error()
+    return AuthPurpose(verification.SECOND_STEP, challenge.id, challenge.person_id), challenge.created_at
 
 
-def ask_second_passkey(session: Session, act: Actor, *, token: str) -> str:
+def create_second_step_options(session: Session, act: Actor, *, token: str) -> str:
     """Return WebAuthn request options for the second step as JSON. Raises `Forbidden` if it has ended."""
-    return verification.ask(session, act, purpose=_step_purpose(session, act, token)[0])
+    return verification.create_authentication_options(
+        session, act, purpose=_get_step_purpose(session, act, token)[0]
+    )
 
 
-def take_second_step(act: Actor, *, token: str, answer: Answer) -> SessionGrant:
+def complete_second_step(act: Actor, *, token: str, answer: SubmittedCredentials) -> SessionGrant:
     """Verify the second factor and return a new two-factor session. Runs its own transactions.
 
     Raises `ValidationError` for a wrong answer, `RateLimitExceeded` after too many attempts, and `Forbidden`
     if the step has expired or been completed.
     """
-    purpose, password_at = db.read(lambda session, act: _step_purpose(session, act, token), act)
+    purpose, password_at = db.read(lambda session, act: _get_step_purpose(session, act, token), act)
     try:
-        factor = verification.check(act, answer, purpose=purpose, recovery=True)
+        factor = verification.verify_second_factor(act, answer, purpose=purpose, recovery=True)
     except ValidationError:
         assert purpose.person_id is not None
-        db.run(activity.note, act, purpose.person_id, EventKind.second_failed)
+        db.run(activity.record_account_event, act, purpose.person_id, EventKind.second_failed)
         raise
 
     def enter(session: Session, act: Actor) -> SessionGrant:
-        challenge = challenges.take(session, act, kind=_STEP, token=token, refusal=_too_late())
+        challenge = challenges.consume_challenge(
+            session, act, kind=_SECOND_STEP_CHALLENGE, token=token, refusal=_step_expired_error()
+        )
         assert challenge.person_id is not None
         factors = [Factor(FactorKind.password, password_at), factor]
         return open_session(session, act, person_id=challenge.person_id, factors=factors)
@@ -158,25 +171,25 @@ def sign_in_with_passkey(act: Actor, *, answer: str) -> SessionGrant:
     return db.run(open_session, act, person_id=person_id, factors=[factor])
 
 
-def strengthen_purpose(view_id: str, person_id: str) -> Purpose:
+def get_upgrade_purpose(view_id: str, person_id: str) -> AuthPurpose:
     """Return the purpose for adding a second factor to a single-factor session."""
-    return Purpose(verification.STRENGTHEN, view_id, person_id, view_id)
+    return AuthPurpose(verification.UPGRADE_SESSION, view_id, person_id, view_id)
 
 
-def strengthen(act: Actor, *, token: str, answer: Answer) -> SessionGrant:
+def upgrade_session(act: Actor, *, token: str, answer: SubmittedCredentials) -> SessionGrant:
     """Add a second factor to a single-factor session and rotate its token.
 
     Runs its own transactions. Raises `ValidationError`, `RateLimitExceeded`, or `NotFound` if the session has
     ended.
     """
-    view = db.read(_live, act, token=token)
-    factor = verification.check(
-        act, answer, purpose=strengthen_purpose(view.id, view.person_id), recovery=True
+    view = db.read(_require_session, act, token=token)
+    factor = verification.verify_second_factor(
+        act, answer, purpose=get_upgrade_purpose(view.id, view.person_id), recovery=True
     )
-    return db.run(renew, act, token=token, factors=[factor])
+    return db.run(rotate_session, act, token=token, factors=[factor])
 
 
-def _live(session: Session, act: Actor, *, token: str) -> SessionView:
+def _require_session(session: Session, act: Actor, *, token: str) -> SessionView:
     view = load_session(session, token, act.at)
     if view is None:
         raise NotFound
@@ -191,15 +204,15 @@ def check_own_password(token: str, password: str, act: Actor) -> SessionView:
     """
 
     def find(session: Session, act: Actor) -> tuple[SessionView, str | None]:
-        view = _live(session, act, token=token)
+        view = _require_session(session, act, token=token)
         return view, session.get_one(Person, view.person_id).password_hash
 
     view, password_hash = db.read(find, act)
-    limits = rate_limits.limits("step-up", act, session=view.id)
-    db.run(rate_limits.enter, act, limits=limits)
-    if not passwords.matches(password_hash, password):
+    limits = rate_limits.get_rate_limits("step-up", act, session=view.id)
+    db.run(rate_limits.count_attempt, act, limits=limits)
+    if not passwords.verify_password(password_hash, password):
         raise ValidationError([FieldError("password", msg("This is not your password."))])
-    db.run(rate_limits.succeeded, act, limits=limits)
+    db.run(rate_limits.refund_attempt, act, limits=limits)
     return view
 
 
@@ -214,22 +227,26 @@ def change_password(act: Actor, *, token: str, old: str, new: str) -> SessionGra
     has_second_factor = db.read(
         lambda session, _act: enrolled_factors(session, view.person_id).has_second, act
     )
-    problem = passwords.problem(new, (view.email, view.person_name), second_factor=has_second_factor)
+    problem = passwords.get_password_error(
+        new, (view.email, view.person_name), second_factor=has_second_factor
+    )
     if problem is None and new == old:
         problem = msg("The new password is the old one.")
     if problem is not None:
         raise ValidationError([FieldError("new", problem)])
-    new_hash = passwords.hashed(new)
+    new_hash = passwords.hash_password(new)
 
     def store(session: Session, act: Actor) -> SessionGrant:
-        row = db.lock(session, Person, view.person_id)
+        row = db.lock_row(session, Person, view.person_id)
         row.password_hash, row.password_short = new_hash, passwords.is_short(new)
-        for kind in (_STEP, RESET):
-            challenges.drop(session, act, kind=kind, person_id=view.person_id)
-        activity.note(session, act, row.id, EventKind.password_changed)
-        emails.password_changed(session, act, row, by_reset=False)
-        revoke(session, act, SignInSession.person_id == view.person_id, SignInSession.id != view.id)
+        for kind in (_SECOND_STEP_CHALLENGE, RESET_CHALLENGE):
+            challenges.invalidate_challenges(session, act, kind=kind, person_id=view.person_id)
+        activity.record_account_event(session, act, row.id, EventKind.password_changed)
+        emails.notify_password_changed(session, act, row, by_reset=False)
+        revoke_matching_sessions(
+            session, act, SignInSession.person_id == view.person_id, SignInSession.id != view.id
+        )
         log.append(session, act, "identity:password:changed", "account", {})
-        return renew(session, act, token=token, factors=[Factor(FactorKind.password, act.at)])
+        return rotate_session(session, act, token=token, factors=[Factor(FactorKind.password, act.at)])
 
     return db.run(store, act)

@@ -20,24 +20,31 @@ from portal.core.actor import Actor, Factor, FactorKind, StepUpProof
 from portal.core.errors import FieldError, NotFound, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
-from portal.core.permissions import FRESH, Permission
+from portal.core.permissions import STEP_UP_MAX_AGE, Permission
 from portal.identity.login.service import check_own_password
-from portal.identity.mfa.service import about_factors, enrolled_factors
-from portal.identity.mfa.verification import Answer, Purpose, ask, check
+from portal.identity.mfa.service import enrolled_factors, get_factor_change_binding
+from portal.identity.mfa.verification import (
+    AuthPurpose,
+    SubmittedCredentials,
+    create_authentication_options,
+    verify_second_factor,
+)
 from portal.identity.models import SignInSession, StepUp
 from portal.identity.sessions import (
     SessionGrant,
     SessionView,
-    alive_with,
+    build_active_session_filter,
     factors_json,
-    factors_of,
-    is_live,
+    get_active_session_args,
     load_session,
-    renew,
+    parse_factors,
+    rotate_session,
 )
 
 
-def ways(session: Session, act: Actor, *, token: str, permission: Permission) -> frozenset[FactorKind]:
+def get_step_up_factors(
+    session: Session, act: Actor, *, token: str, permission: Permission
+) -> frozenset[FactorKind]:
     """Return the factors that this session's user can use to step up for *permission*.
 
     A password is enough if the user has no second factor. It is also enough in a session that was
@@ -60,32 +67,36 @@ def ways(session: Session, act: Actor, *, token: str, permission: Permission) ->
     return frozenset(kinds)
 
 
-def purpose_of(view: SessionView, permission: Permission, about: str) -> Purpose:
+def get_step_up_purpose(view: SessionView, permission: Permission, about: str) -> AuthPurpose:
     """Return the purpose that binds a passkey assertion to this permission, target and session."""
-    return Purpose(permission.value, about, view.person_id, view.id)
+    return AuthPurpose(permission.value, about, view.person_id, view.id)
 
 
-def ask_for_proof(session: Session, act: Actor, *, token: str, permission: Permission, about: str) -> str:
+def create_step_up_options(
+    session: Session, act: Actor, *, token: str, permission: Permission, about: str
+) -> str:
     """Return WebAuthn request options for a step-up as JSON. Raises `NotFound` or `Conflict`."""
     view = load_session(session, token, act.at, touch=False)
     if view is None:
         raise NotFound
-    return ask(session, act, purpose=purpose_of(view, permission, about))
+    return create_authentication_options(session, act, purpose=get_step_up_purpose(view, permission, about))
 
 
-def _from_the_sign_in(session: Session, view: SessionView, act: Actor, about: str) -> StepUpProof | None:
+def _get_proof_from_sign_in(
+    session: Session, view: SessionView, act: Actor, about: str
+) -> StepUpProof | None:
     """Return a recent sign-in as the proof for changing factors, or None if it does not qualify.
 
     A user who has just signed in is not prompted again if they have no second factor yet or used a recovery
     code.
     """
-    if about != about_factors(view.person_id):
+    if about != get_factor_change_binding(view.person_id):
         return None
     is_first_factor = not enrolled_factors(session, view.person_id).has_second
     fresh = [
         factor
         for factor in view.factors
-        if act.at - factor.at <= FRESH and (is_first_factor or factor.kind is FactorKind.recovery)
+        if act.at - factor.at <= STEP_UP_MAX_AGE and (is_first_factor or factor.kind is FactorKind.recovery)
     ]
     return (
         StepUpProof(Permission.factor_change, about, min(factor.at for factor in fresh), tuple(fresh))
@@ -94,41 +105,49 @@ def _from_the_sign_in(session: Session, view: SessionView, act: Actor, about: st
     )
 
 
-def standing_proof(
+def get_current_proof(
     session: Session, act: Actor, *, token: str, permission: Permission, about: str
 ) -> StepUpProof | None:
     """Return the session's unexpired step-up proof for this permission and target, or None."""
-    row = db.first(_given(session, permission.value, about, act.at - FRESH, *alive_with(token, act.at)))
+    row = db.first_or_none(
+        _select_proofs(
+            session,
+            permission.value,
+            about,
+            act.at - STEP_UP_MAX_AGE,
+            *get_active_session_args(token, act.at),
+        )
+    )
     if row is not None:
-        return StepUpProof(permission, about, row.at, factors_of(row.factors))
+        return StepUpProof(permission, about, row.at, parse_factors(row.factors))
     if permission is not Permission.factor_change:
         return None
     view = load_session(session, token, act.at, touch=False)
-    return None if view is None else _from_the_sign_in(session, view, act, about)
+    return None if view is None else _get_proof_from_sign_in(session, view, act, about)
 
 
-@db.prepared
-def _given(
+@db.prepared_query
+def _select_proofs(
     permission: str, about: str, since: datetime, hashed: str, seen: datetime, begun: datetime
 ) -> sa.Select[StepUp]:
-    session_filter = SignInSession.id == StepUp.session_id, is_live(hashed, seen, begun)
+    session_filter = SignInSession.id == StepUp.session_id, build_active_session_filter(hashed, seen, begun)
     proof_filter = StepUp.permission == permission, StepUp.about == about, StepUp.at > since
     return sa.select(StepUp).where(*session_filter, *proof_filter).order_by(StepUp.at.desc())
 
 
-def prove(
-    token: str, permission: Permission, about: str, answer: Answer, act: Actor
+def perform_step_up(
+    token: str, permission: Permission, about: str, answer: SubmittedCredentials, act: Actor
 ) -> tuple[StepUpProof, SessionGrant]:
     """Verify *answer* for one action on *about*. Return the proof and the session with its rotated token.
 
     Runs its own transactions. Raises `ValidationError` for a wrong answer and `RateLimitExceeded` after too
     many attempts.
     """
-    view, factor = _checked(token, permission, about, answer, act)
+    view, factor = _verify_answer(token, permission, about, answer, act)
 
     def store(session: Session, act: Actor) -> tuple[StepUpProof, SessionGrant]:
-        session.execute(sa.delete(StepUp).where(StepUp.at < act.at - 2 * FRESH))
-        grant = renew(session, act, token=token)
+        session.execute(sa.delete(StepUp).where(StepUp.at < act.at - 2 * STEP_UP_MAX_AGE))
+        grant = rotate_session(session, act, token=token)
         row = StepUp(
             id=new_id(),
             session_id=view.id,
@@ -145,8 +164,8 @@ def prove(
     return db.run(store, act)
 
 
-def _checked(
-    token: str, permission: Permission, about: str, answer: Answer, act: Actor
+def _verify_answer(
+    token: str, permission: Permission, about: str, answer: SubmittedCredentials, act: Actor
 ) -> tuple[SessionView, Factor]:
     """Return the session and the verified factor.
 
@@ -156,10 +175,10 @@ def _checked(
     if view is None:
         raise NotFound
     if answer.passkey or answer.code:
-        purpose = purpose_of(view, permission, about)
+        purpose = get_step_up_purpose(view, permission, about)
         recovery = permission is Permission.factor_change
-        return view, check(act, answer, purpose=purpose, recovery=recovery)
-    if FactorKind.password not in db.read(ways, act, token=token, permission=permission):
+        return view, verify_second_factor(act, answer, purpose=purpose, recovery=recovery)
+    if FactorKind.password not in db.read(get_step_up_factors, act, token=token, permission=permission):
         raise ValidationError(
             [
                 FieldError(

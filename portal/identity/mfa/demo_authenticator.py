@@ -16,19 +16,19 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal.core.actor import Actor
-from portal.core.encryption import first
+from portal.core.encryption import get_current_secret
 from portal.core.errors import NotFound
 from portal.identity.mfa import totp
-from portal.identity.mfa.service import keep_app, secret_of
+from portal.identity.mfa.service import decrypt_totp_secret, store_totp_secret
 from portal.identity.models import Person, Totp
 from portal.identity.people import passwords
 from portal.notifications import mailer
 
-_BYTES: Final = 20
+_SECRET_BYTES: Final = 20
 
 
 @dataclass(frozen=True)
-class Shown:
+class DemoCode:
     """A demo user's next valid code. ``code`` is None if all currently valid codes have been used."""
 
     name: str
@@ -36,17 +36,17 @@ class Shown:
     code: str | None
 
 
-def _secret(person_id: str) -> str:
-    key = f"rensho/demonstration/1\n{first(mailer.current().secret_key)}".encode()
-    return base64.b32encode(hmac.digest(key, person_id.encode(), "sha256")[:_BYTES]).decode()
+def _derive_secret(person_id: str) -> str:
+    key = f"rensho/demonstration/1\n{get_current_secret(mailer.get_mailer().secret_key)}".encode()
+    return base64.b32encode(hmac.digest(key, person_id.encode(), "sha256")[:_SECRET_BYTES]).decode()
 
 
-def give_app(session: Session, act: Actor, *, person_id: str) -> None:
+def enrol_demo_authenticator(session: Session, act: Actor, *, person_id: str) -> None:
     """Enrol the demo authenticator as this person's app."""
-    keep_app(session, act, person_id=person_id, secret=_secret(person_id))
+    store_totp_secret(session, act, person_id=person_id, secret=_derive_secret(person_id))
 
 
-def codes_of_now(session: Session, act: Actor) -> tuple[Shown, ...]:
+def list_demo_codes(session: Session, act: Actor) -> tuple[DemoCode, ...]:
     """Return the current code of each person with the demo authenticator, oldest account first.
 
     Codes are single-use. If the current one has been used, the next is returned, which is already valid.
@@ -54,15 +54,15 @@ def codes_of_now(session: Session, act: Actor) -> tuple[Shown, ...]:
     rows = session.execute(
         sa.select(Person, Totp).join(Totp, Totp.person_id == Person.id).order_by(Person.id)
     ).tuples()
-    now = totp.step_of(act.at)
+    now = totp.get_time_step(act.at)
     codes = []
     for person, app in rows:
-        secret = _secret(person.id)
-        if secret_of(app) != secret:
+        secret = _derive_secret(person.id)
+        if decrypt_totp_secret(app) != secret:
             continue
         step = max(now, app.last_step + 1)
-        code = totp.code_of_step(secret, step) if step <= now + totp.DRIFT else None
-        codes.append(Shown(person.name, person.email, code))
+        code = totp.generate_code(secret, step) if step <= now + totp.DRIFT else None
+        codes.append(DemoCode(person.name, person.email, code))
     return tuple(codes)
 
 
@@ -72,12 +72,12 @@ def issue_demo_code(session: Session, act: Actor, *, person_id: str) -> str:
     Otherwise a visitor who switches users quickly would run out of codes after two sign-ins in 30 seconds.
     Raises `NotFound` unless the person has the demo authenticator, so real users' codes stay single-use.
     """
-    app, secret = session.get(Totp, person_id, with_for_update=True), _secret(person_id)
-    if app is None or secret_of(app) != secret:
+    app, secret = session.get(Totp, person_id, with_for_update=True), _derive_secret(person_id)
+    if app is None or decrypt_totp_secret(app) != secret:
         raise NotFound
-    step = totp.step_of(act.at)
+    step = totp.get_time_step(act.at)
     app.last_step = min(app.last_step, step - 1)
-    return totp.code_of_step(secret, step)
+    return totp.generate_code(secret, step)
 
 
 def has_published_password(session: Session, person_id: str, published: str) -> bool:
@@ -91,9 +91,9 @@ def has_published_password(session: Session, person_id: str, published: str) -> 
 
 @lru_cache(maxsize=64)
 def _matches_published(password_hash: str | None, published: str) -> bool:
-    return passwords.matches(password_hash, published)
+    return passwords.verify_password(password_hash, published)
 
 
-def seconds_left(act: Actor) -> int:
+def seconds_until_next_code(act: Actor) -> int:
     """Return the number of seconds until the current codes change."""
     return totp.STEP - int(act.at.timestamp()) % totp.STEP

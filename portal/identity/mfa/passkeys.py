@@ -16,28 +16,28 @@ from ipaddress import ip_address
 from typing import TYPE_CHECKING, Any, Final
 from urllib.parse import urlsplit
 
-from portal.core.parsing import json_of
+from portal.core.parsing import parse_json
 
 if TYPE_CHECKING:
     from webauthn.helpers.structs import PublicKeyCredentialDescriptor
 
-LONGEST_ANSWER: Final = 16_384
+MAX_RESPONSE_LENGTH: Final = 16_384
 """Maximum length of a browser's response in characters. Real responses have about 1,000."""
 _TIMEOUT: Final = 300_000
 """Browser timeout in milliseconds, equal to the challenge's lifetime."""
-_RANDOM: Final = 32
+_RANDOM_BYTES: Final = 32
 
 
-class NotAccepted(Exception):  # noqa: N818
+class PasskeyError(Exception):
     """The WebAuthn response failed verification. The message gives the reason, for debugging."""
 
 
-class CounterWentBack(NotAccepted):
+class SignCountError(PasskeyError):
     """The signature is valid but the counter did not increase, so the key may have been cloned."""
 
 
 @dataclass(frozen=True)
-class Place:
+class RelyingParty:
     """A WebAuthn relying party. ``id`` is the host name and ``origin`` is the origin that browsers sign."""
 
     id: str
@@ -46,7 +46,7 @@ class Place:
 
 
 @dataclass(frozen=True)
-class Descriptor:
+class CredentialDescriptor:
     """A credential's base64url ID and its transports, such as ``usb``."""
 
     credential_id: str
@@ -54,7 +54,7 @@ class Descriptor:
 
 
 @dataclass(frozen=True)
-class Made:
+class RegisteredPasskey:
     """The data to store for a newly registered passkey."""
 
     credential_id: str
@@ -65,7 +65,7 @@ class Made:
 
 
 @dataclass(frozen=True)
-class Used:
+class VerifiedAssertion:
     """A passkey's state after a verified assertion."""
 
     sign_count: int
@@ -73,7 +73,7 @@ class Used:
 
 
 @dataclass(frozen=True)
-class Claim:
+class UnverifiedResponse:
     """Fields read from a WebAuthn response before it is verified."""
 
     credential_id: str
@@ -81,7 +81,7 @@ class Claim:
     user_handle: str | None
 
 
-def place(base_url: str, name: str) -> Place | None:
+def build_relying_party(base_url: str, name: str) -> RelyingParty | None:
     """Return the relying party for *base_url*, or None if browsers do not allow passkeys there.
 
     An IP address is not a valid relying party ID (WebAuthn §5.1.3), and only HTTPS and ``localhost`` are
@@ -95,23 +95,23 @@ def place(base_url: str, name: str) -> Place | None:
         local = host == "localhost" or host.endswith(".localhost")
         secure = parts.scheme == "https" or local
         origin = f"{parts.scheme}://{parts.netloc}".lower()
-        return Place(host, origin, name) if host and secure else None
+        return RelyingParty(host, origin, name) if host and secure else None
     return None
 
 
-def new_handle() -> str:
+def new_user_handle() -> str:
     """Return a user handle of 256 random bits, which contains no personal data (WebAuthn §14.6.1)."""
-    return _text(secrets.token_bytes(_RANDOM))
+    return _encode_base64url(secrets.token_bytes(_RANDOM_BYTES))
 
 
 def new_challenge(permission: str, about: str) -> bytes:
     """Return 32 random bytes followed by the purpose digest, so that the signature covers the action."""
-    return secrets.token_bytes(_RANDOM) + purpose_digest(permission, about)
+    return secrets.token_bytes(_RANDOM_BYTES) + purpose_digest(permission, about)
 
 
-def challenge_text(challenge: bytes) -> str:
+def encode_challenge(challenge: bytes) -> str:
     """Encode *challenge* as base64url, the form used by browsers and the challenge table."""
-    return _text(challenge)
+    return _encode_base64url(challenge)
 
 
 def purpose_digest(permission: str, about: str) -> bytes:
@@ -119,16 +119,22 @@ def purpose_digest(permission: str, about: str) -> bytes:
     return sha256(f"{len(permission)}:{permission}\n{about}".encode()).digest()
 
 
-def is_for(challenge: bytes, permission: str, about: str) -> bool:
+def is_challenge_for(challenge: bytes, permission: str, about: str) -> bool:
     """Return whether *challenge* was created for this permission and target."""
-    return challenge[_RANDOM:] == purpose_digest(permission, about)
+    return challenge[_RANDOM_BYTES:] == purpose_digest(permission, about)
 
 
 # --- Registration ---
 
 
-def options_for_making(
-    at: Place, challenge: bytes, *, handle: str, account: str, name: str, known: Iterable[Descriptor] = ()
+def build_registration_options(
+    at: RelyingParty,
+    challenge: bytes,
+    *,
+    handle: str,
+    account: str,
+    name: str,
+    known: Iterable[CredentialDescriptor] = (),
 ) -> str:
     """Return JSON options for ``navigator.credentials.create``, excluding the credentials in *known*."""
     import webauthn
@@ -143,7 +149,7 @@ def options_for_making(
         webauthn.generate_registration_options(
             rp_id=at.id,
             rp_name=at.name,
-            user_id=_bytes(handle),
+            user_id=_decode_base64url(handle),
             user_name=account,
             user_display_name=name,
             challenge=challenge,
@@ -153,18 +159,18 @@ def options_for_making(
                 resident_key=ResidentKeyRequirement.REQUIRED,
                 user_verification=UserVerificationRequirement.REQUIRED,
             ),
-            exclude_credentials=_descriptors(known),
+            exclude_credentials=_to_webauthn_descriptors(known),
         )
     )
 
 
-def made(at: Place, challenge: bytes, answer: str) -> Made:
+def verify_registration(at: RelyingParty, challenge: bytes, answer: str) -> RegisteredPasskey:
     """Verify a registration response and return the new passkey. Raises `PasskeyError`."""
     import webauthn
     from webauthn.helpers.exceptions import WebAuthnException
     from webauthn.helpers.structs import AuthenticatorTransport
 
-    credential = _parsed(answer)
+    credential = _parse_response(answer)
     try:
         verified = webauthn.verify_registration_response(
             credential=credential,
@@ -174,7 +180,7 @@ def made(at: Place, challenge: bytes, answer: str) -> Made:
             require_user_verification=True,
         )
     except (WebAuthnException, ValueError, KeyError, TypeError, AttributeError) as error:
-        raise NotAccepted(str(error)) from error
+        raise PasskeyError(str(error)) from error
     response = credential["response"]
     reported = response.get("transports") if isinstance(response, dict) else None
     supported = [transport.value for transport in AuthenticatorTransport]
@@ -183,8 +189,8 @@ def made(at: Place, challenge: bytes, answer: str) -> Made:
         if isinstance(reported, list)
         else ()
     )
-    return Made(
-        _text(verified.credential_id),
+    return RegisteredPasskey(
+        _encode_base64url(verified.credential_id),
         verified.credential_public_key,
         verified.sign_count,
         transports,
@@ -195,7 +201,9 @@ def made(at: Place, challenge: bytes, answer: str) -> Made:
 # --- Authentication ---
 
 
-def options_for_using(at: Place, challenge: bytes, known: Sequence[Descriptor] = ()) -> str:
+def build_authentication_options(
+    at: RelyingParty, challenge: bytes, known: Sequence[CredentialDescriptor] = ()
+) -> str:
     """Return JSON options for ``navigator.credentials.get``.
 
     If *known* is empty, the browser offers its discoverable credentials.
@@ -208,26 +216,28 @@ def options_for_using(at: Place, challenge: bytes, known: Sequence[Descriptor] =
             rp_id=at.id,
             challenge=challenge,
             timeout=_TIMEOUT,
-            allow_credentials=_descriptors(known) or None,
+            allow_credentials=_to_webauthn_descriptors(known) or None,
             user_verification=UserVerificationRequirement.REQUIRED,
         )
     )
 
 
-def claim(answer: str) -> Claim:
+def parse_unverified_response(answer: str) -> UnverifiedResponse:
     """Read the credential ID, challenge and user handle from *answer*. Raises `PasskeyError` if malformed."""
-    credential = _parsed(answer)
+    credential = _parse_response(answer)
     try:
         response = credential["response"]
-        client_data = json_of(_bytes(response["clientDataJSON"]))
-        challenge = _bytes(client_data["challenge"])
+        client_data = parse_json(_decode_base64url(response["clientDataJSON"]))
+        challenge = _decode_base64url(client_data["challenge"])
         handle = response.get("userHandle")
-        return Claim(str(credential["id"]), challenge, str(handle) if handle else None)
+        return UnverifiedResponse(str(credential["id"]), challenge, str(handle) if handle else None)
     except (ValueError, KeyError, TypeError, AttributeError) as error:
-        raise NotAccepted("it cannot be read") from error
+        raise PasskeyError("it cannot be read") from error
 
 
-def used(at: Place, challenge: bytes, answer: str, *, public_key: bytes, sign_count: int) -> Used:
+def verify_assertion(
+    at: RelyingParty, challenge: bytes, answer: str, *, public_key: bytes, sign_count: int
+) -> VerifiedAssertion:
     """Verify that *answer* signs *challenge* with *public_key* and that the user was verified.
 
     Raises `PasskeyError`, or `SignCountError` if only the counter is wrong (WebAuthn §7.2, step 22). The
@@ -238,7 +248,7 @@ def used(at: Place, challenge: bytes, answer: str, *, public_key: bytes, sign_co
 
     try:
         verified = webauthn.verify_authentication_response(
-            credential=_parsed(answer),
+            credential=_parse_response(answer),
             expected_challenge=challenge,
             expected_rp_id=at.id,
             expected_origin=at.origin,
@@ -247,30 +257,30 @@ def used(at: Place, challenge: bytes, answer: str, *, public_key: bytes, sign_co
             require_user_verification=True,
         )
     except (WebAuthnException, ValueError, KeyError, TypeError, AttributeError) as error:
-        raise NotAccepted(str(error)) from error
+        raise PasskeyError(str(error)) from error
     if (verified.new_sign_count or sign_count) and verified.new_sign_count <= sign_count:
-        raise CounterWentBack(f"the counter is {verified.new_sign_count}, it was {sign_count}")
-    return Used(verified.new_sign_count, verified.credential_backed_up)
+        raise SignCountError(f"the counter is {verified.new_sign_count}, it was {sign_count}")
+    return VerifiedAssertion(verified.new_sign_count, verified.credential_backed_up)
 
 
-def _parsed(answer: str) -> dict[str, Any]:
-    if len(answer) > LONGEST_ANSWER:
-        raise NotAccepted("it is too long")
+def _parse_response(answer: str) -> dict[str, Any]:
+    if len(answer) > MAX_RESPONSE_LENGTH:
+        raise PasskeyError("it is too long")
     try:
-        credential = json_of(answer)
+        credential = parse_json(answer)
     except ValueError as error:
-        raise NotAccepted("it is no JSON") from error
+        raise PasskeyError("it is no JSON") from error
     if not isinstance(credential, dict):
-        raise NotAccepted("it is no object")
+        raise PasskeyError("it is no object")
     return credential
 
 
-def _descriptors(known: Iterable[Descriptor]) -> list[PublicKeyCredentialDescriptor]:
+def _to_webauthn_descriptors(known: Iterable[CredentialDescriptor]) -> list[PublicKeyCredentialDescriptor]:
     from webauthn.helpers.structs import AuthenticatorTransport, PublicKeyCredentialDescriptor
 
     return [
         PublicKeyCredentialDescriptor(
-            id=_bytes(descriptor.credential_id),
+            id=_decode_base64url(descriptor.credential_id),
             transports=[
                 transport for transport in AuthenticatorTransport if transport.value in descriptor.transports
             ]
@@ -280,10 +290,10 @@ def _descriptors(known: Iterable[Descriptor]) -> list[PublicKeyCredentialDescrip
     ]
 
 
-def _text(data: bytes) -> str:
+def _encode_base64url(data: bytes) -> str:
     """Encode *data* as unpadded base64url (RFC 7515 §2), as WebAuthn requires."""
     return urlsafe_b64encode(data).rstrip(b"=").decode()
 
 
-def _bytes(text: str) -> bytes:
+def _decode_base64url(text: str) -> bytes:
     return urlsafe_b64decode(f"{text}===")  # Excess padding is ignored.

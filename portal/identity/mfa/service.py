@@ -26,18 +26,18 @@ from portal.identity import challenges
 from portal.identity.mfa import passkeys, totp
 from portal.identity.models import Passkey, Person, RecoveryCode, SignInSession, Totp
 from portal.identity.people.service import current_person
-from portal.identity.sessions import SessionGrant, renew, revoke
+from portal.identity.sessions import SessionGrant, revoke_matching_sessions, rotate_session
 from portal.notifications import mailer, outbox
 
-NEW_PASSKEY: Final = "passkey-new"
+NEW_PASSKEY_CHALLENGE: Final = "passkey-new"
 """Challenge kind for passkey registration."""
-CEREMONY: Final = timedelta(minutes=5)
+CEREMONY_TIMEOUT: Final = timedelta(minutes=5)
 """Lifetime of a WebAuthn challenge."""
-SET_UP: Final = timedelta(minutes=30)
+OFFER_LIFETIME: Final = timedelta(minutes=30)
 """How long the user has to submit the page that shows a new TOTP secret."""
 _TOTP: Final = "totp"
 _OFFER: Final = "totp-offer"
-MOST_PASSKEYS: Final = 20
+MAX_PASSKEYS: Final = 20
 
 
 @dataclass(frozen=True)
@@ -52,7 +52,7 @@ class PasskeyView:
 
 
 @dataclass(frozen=True)
-class Factors:
+class EnrolledFactors:
     """A person's authentication factors. ``app_since`` is when TOTP was set up, or None."""
 
     passkeys: tuple[PasskeyView, ...]
@@ -69,7 +69,7 @@ class Factors:
 
 
 @dataclass(frozen=True)
-class Offer:
+class FactorOffer:
     """A TOTP secret and recovery codes that are shown to the user, but not yet confirmed or stored.
 
     ``sealed`` holds both for a hidden form field, encrypted for this installation and person.
@@ -80,12 +80,12 @@ class Offer:
     sealed: str
 
 
-def here() -> passkeys.Place | None:
+def get_relying_party() -> passkeys.RelyingParty | None:
     """Return this installation's WebAuthn relying party, or None if its URL does not allow passkeys."""
-    return passkeys.place(mailer.current().base_url, "Rensho")
+    return passkeys.build_relying_party(mailer.get_mailer().base_url, "Rensho")
 
 
-def about_factors(person_id: str) -> str:
+def get_factor_change_binding(person_id: str) -> str:
     """Return the step-up binding for changes to a person's factors."""
     return step_up_binding(person_id)
 
@@ -93,14 +93,14 @@ def about_factors(person_id: str) -> str:
 # --- Queries ---
 
 
-def live_passkeys(session: Session, person_id: str) -> list[Passkey]:
+def list_active_passkeys(session: Session, person_id: str) -> list[Passkey]:
     """Return a person's active passkey rows, oldest first. Private to this package."""
     query = sa.select(Passkey).where(Passkey.person_id == person_id, Passkey.revoked_at.is_(None))
     return list(session.scalars(query.order_by(Passkey.id)))
 
 
 @db.cached_query
-def enrolled_factors(session: Session, person_id: str) -> Factors:
+def enrolled_factors(session: Session, person_id: str) -> EnrolledFactors:
     """Return the factors that the person has enrolled."""
     person, app = session.get_one(Person, person_id), session.get(Totp, person_id)
     left = session.scalar(
@@ -108,10 +108,10 @@ def enrolled_factors(session: Session, person_id: str) -> Factors:
         .select_from(RecoveryCode)
         .where(RecoveryCode.person_id == person_id, RecoveryCode.used_at.is_(None))
     )
-    return Factors(
+    return EnrolledFactors(
         passkeys=tuple(
             PasskeyView(passkey.id, passkey.name, passkey.created_at, passkey.last_used_at, passkey.backed_up)
-            for passkey in live_passkeys(session, person_id)
+            for passkey in list_active_passkeys(session, person_id)
         ),
         app_since=app.created_at if app else None,
         app_used_at=app.last_used_at if app else None,
@@ -121,27 +121,29 @@ def enrolled_factors(session: Session, person_id: str) -> Factors:
     )
 
 
-def factors_held(session: Session, act: Actor) -> Factors:
+def get_own_factors(session: Session, act: Actor) -> EnrolledFactors:
     """Return the actor's enrolled factors."""
     return enrolled_factors(session, current_person(act))
 
 
-def _descriptors(rows: Sequence[Passkey]) -> list[passkeys.Descriptor]:
-    return [passkeys.Descriptor(row.credential_id, tuple(row.transports)) for row in rows]
+def _to_descriptors(rows: Sequence[Passkey]) -> list[passkeys.CredentialDescriptor]:
+    return [passkeys.CredentialDescriptor(row.credential_id, tuple(row.transports)) for row in rows]
 
 
-def descriptors(session: Session, person_id: str) -> list[passkeys.Descriptor]:
+def list_passkey_descriptors(session: Session, person_id: str) -> list[passkeys.CredentialDescriptor]:
     """Return the WebAuthn credential descriptors of a person's passkeys."""
-    return _descriptors(live_passkeys(session, person_id))
+    return _to_descriptors(list_active_passkeys(session, person_id))
 
 
 # --- Notifications ---
 
 
-def tell(session: Session, act: Actor, *, person_id: str, what: str, name: str = "", left: int = 0) -> None:
+def notify_factor_event(
+    session: Session, act: Actor, *, person_id: str, what: str, name: str = "", left: int = 0
+) -> None:
     """Email the person about an event involving their factors (``templates/mail/identity/factor.txt``)."""
     person = session.get_one(Person, person_id)
-    outbox.add(
+    outbox.enqueue_message(
         session,
         act,
         key=f"identity/factor/{new_id()}",
@@ -155,75 +157,79 @@ def tell(session: Session, act: Actor, *, person_id: str, what: str, name: str =
 # --- Authenticator app (TOTP) ---
 
 
-def offer(act: Actor, *, recovery: bool) -> Offer:
+def create_factor_offer(act: Actor, *, recovery: bool) -> FactorOffer:
     """Generate a TOTP secret to display, with recovery codes if *recovery* is set. Stores nothing."""
     secret = totp.new_secret()
     codes = totp.new_recovery_codes() if recovery else ()
-    return _offer(current_person(act), secret, codes)
+    return _build_offer(current_person(act), secret, codes)
 
 
-def _offer(person_id: str, secret: str, recovery: tuple[str, ...]) -> Offer:
+def _build_offer(person_id: str, secret: str, recovery: tuple[str, ...]) -> FactorOffer:
     values = {"person": person_id, "secret": secret, "recovery": list(recovery)}
-    return Offer(secret, recovery, totp.sealed(mailer.current().secret_key, _OFFER, values).decode())
+    return FactorOffer(
+        secret, recovery, totp.encrypt_values(mailer.get_mailer().secret_key, _OFFER, values).decode()
+    )
 
 
-def offered(act: Actor, sealed: str) -> Offer | None:
+def decrypt_factor_offer(act: Actor, sealed: str) -> FactorOffer | None:
     """Decrypt an offer from `create_factor_offer`.
 
     Return None if it is invalid, belongs to another person or is more than 30 minutes old.
     """
-    payload = totp.unsealed(mailer.current().secret_key, _OFFER, sealed.encode(), valid_for=SET_UP)
+    payload = totp.decrypt_values(
+        mailer.get_mailer().secret_key, _OFFER, sealed.encode(), valid_for=OFFER_LIFETIME
+    )
     if payload is None or payload["person"] != current_person(act):
         return None
     recovery = payload["recovery"]
     assert isinstance(recovery, list)
-    return Offer(str(payload["secret"]), tuple(map(str, recovery)), sealed)
+    return FactorOffer(str(payload["secret"]), tuple(map(str, recovery)), sealed)
 
 
-def app_address(act: Actor, offer: Offer, account: str) -> str:
+def get_provisioning_uri(act: Actor, offer: FactorOffer, account: str) -> str:
     """Return the otpauth URI to encode in the QR code."""
     current_person(act)
-    return totp.address(offer.secret, account, "Rensho")
+    return totp.build_otpauth_uri(offer.secret, account, "Rensho")
 
 
-def _may_change(act: Actor) -> str:
+def _require_factor_change(act: Actor) -> str:
     """Return the actor's person ID after checking step-up authentication. Raises `ProofNeeded`."""
     person_id = current_person(act)
-    require_permission(act, Permission.factor_change, about=about_factors(person_id))
+    require_permission(act, Permission.factor_change, about=get_factor_change_binding(person_id))
     return person_id
 
 
-def set_up_app(session: Session, act: Actor, *, token: str, offer: Offer, code: str) -> SessionGrant:
+def set_up_app(session: Session, act: Actor, *, token: str, offer: FactorOffer, code: str) -> SessionGrant:
     """Store the offered TOTP secret if *code* matches it, replacing any previous secret.
 
     The session identified by *token* gains the new factor and gets a new token. Raises `ValidationError` if
     the code is not current, or `ProofNeeded`.
     """
-    person_id = _may_change(act)
-    step = totp.accepted_step(offer.secret, code, act.at, 0)
+    person_id = _require_factor_change(act)
+    step = totp.verify_totp_code(offer.secret, code, act.at, 0)
     if step is None:
         raise ValidationError(
             [FieldError("new_code", msg("This is not the code of now. Is the time of your phone right?"))]
         )
-    keep_app(session, act, person_id=person_id, secret=offer.secret, step=step)
-    keep_recovery_codes(session, act, person_id=person_id, recovery=offer.recovery)
+    store_totp_secret(session, act, person_id=person_id, secret=offer.secret, step=step)
+    store_recovery_codes(session, act, person_id=person_id, recovery=offer.recovery)
     log.append(session, act, "identity:factor:added", new_id(), {"kind": "totp"})
-    tell(session, act, person_id=person_id, what="app_added")
-    return renew(session, act, token=token, factors=[Factor(FactorKind.totp, act.at)])
+    notify_factor_event(session, act, person_id=person_id, what="app_added")
+    return rotate_session(session, act, token=token, factors=[Factor(FactorKind.totp, act.at)])
 
 
-def keep_app(session: Session, act: Actor, *, person_id: str, secret: str, step: int = 0) -> None:
+def store_totp_secret(session: Session, act: Actor, *, person_id: str, secret: str, step: int = 0) -> None:
     """Store *secret* as the person's TOTP secret. The caller must have verified a code for it."""
     row = session.get(Totp, person_id, with_for_update=True) or Totp(person_id=person_id)
-    row.secret = totp.sealed(mailer.current().secret_key, _TOTP, {"secret": secret})
+    row.secret = totp.encrypt_values(mailer.get_mailer().secret_key, _TOTP, {"secret": secret})
     row.last_step, row.created_at, row.last_used_at = step, act.at, None
     session.add(row)
     session.flush()
 
 
-def secret_of(row: Totp) -> str | None:
+def decrypt_totp_secret(row: Totp) -> str | None:
     """Decrypt a TOTP secret. Return None if the installation's key has changed. Private to this package."""
-    payload = totp.unsealed(mailer.current().secret_key, _TOTP, row.secret)
+    payload = totp.decrypt_values(mailer.get_mailer().secret_key, _TOTP, row.secret)
     return None if payload is None else str(payload["secret"])
 
 
@@ -233,19 +239,19 @@ def remove_app(session: Session, act: Actor, *, session_id: str, needed: bool) -
     Raises `Conflict` if it is the last second factor and *needed* or a short password requires one. Also
     raises `NotFound` or `ProofNeeded`.
     """
-    person_id = _may_change(act)
+    person_id = _require_factor_change(act)
     # Without the lock, two concurrent removals could delete the last two factors.
-    db.lock(session, Person, person_id)
+    db.lock_row(session, Person, person_id)
     row = session.get(Totp, person_id)
     if row is None:
         raise NotFound
-    _not_the_last(enrolled_factors(session, person_id), needed=needed)
+    _check_factor_removable(enrolled_factors(session, person_id), needed=needed)
     session.delete(row)
-    _removed(session, act, person_id, session_id, kind="totp", subject=new_id())
-    tell(session, act, person_id=person_id, what="app_removed")
+    _finish_factor_removal(session, act, person_id, session_id, kind="totp", subject=new_id())
+    notify_factor_event(session, act, person_id=person_id, what="app_removed")
 
 
-def _not_the_last(factors: Factors, *, needed: bool) -> None:
+def _check_factor_removable(factors: EnrolledFactors, *, needed: bool) -> None:
     """Raise `Conflict` if a second factor is required and only one is left."""
     if len(factors.passkeys) + (factors.app_since is not None) > 1:
         return
@@ -262,88 +268,88 @@ def _not_the_last(factors: Factors, *, needed: bool) -> None:
         )
 
 
-def _removed(
+def _finish_factor_removal(
     session: Session, act: Actor, person_id: str, session_id: str, *, kind: str, subject: str
 ) -> None:
     """Log a removal and revoke other sessions. Delete the recovery codes if no second factor remains."""
     session.flush()
     if not enrolled_factors(session, person_id).has_second:
         session.execute(sa.delete(RecoveryCode).where(RecoveryCode.person_id == person_id))
-    revoke(session, act, SignInSession.person_id == person_id, SignInSession.id != session_id)
+    revoke_matching_sessions(
+        session, act, SignInSession.person_id == person_id, SignInSession.id != session_id
+    )
     log.append(session, act, "identity:factor:removed", subject, {"kind": kind})
 
 
 # --- Recovery codes ---
 
 
-def keep_recovery_codes(session: Session, act: Actor, *, person_id: str, recovery: Sequence[str]) -> None:
+def store_recovery_codes(session: Session, act: Actor, *, person_id: str, recovery: Sequence[str]) -> None:
     """Replace the person's recovery codes, storing only hashes. Do nothing if *recovery* is empty."""
     if not recovery:
         return
     session.execute(sa.delete(RecoveryCode).where(RecoveryCode.person_id == person_id))
-    hashes = [key for code in recovery if (key := totp.recovery_key(code))]
+    hashes = [key for code in recovery if (key := totp.hash_recovery_code(code))]
     session.add_all(RecoveryCode(code_hash=key, person_id=person_id, created_at=act.at) for key in hashes)
     session.flush()
     log.append(session, act, "identity:recovery:made", new_id(), {"count": len(hashes)})
 
 
-def renew_recovery_codes(session: Session, act: Actor) -> Offer:
+def renew_recovery_codes(session: Session, act: Actor) -> FactorOffer:
     """Replace the recovery codes with ten new ones, shown only once. Raises `ProofNeeded` or `Conflict`."""
-    person_id = _may_change(act)
+    person_id = _require_factor_change(act)
     if not enrolled_factors(session, person_id).has_second:
         raise Conflict(msg("Recovery codes are for when a second factor is lost. Set one up first."))
     codes = totp.new_recovery_codes()
-    keep_recovery_codes(session, act, person_id=person_id, recovery=codes)
-    tell(session, act, person_id=person_id, what="codes_made")
-    return _offer(person_id, "", codes)
+    store_recovery_codes(session, act, person_id=person_id, recovery=codes)
+    notify_factor_event(session, act, person_id=person_id, what="codes_made")
+    return _build_offer(person_id, "", codes)
 
 
 # --- Passkeys ---
 
 
-def passkey_name_problem(name: str) -> bool:
+def is_invalid_passkey_name(name: str) -> bool:
     """Return True if *name* is blank or longer than 100 characters."""
     return not 0 < len(name.strip()) <= 100
 
 
-def ask_for_new_passkey(session: Session, act: Actor, *, session_id: str) -> str:
+def create_registration_options(session: Session, act: Actor, *, session_id: str) -> str:
     """Return WebAuthn registration options as JSON. The challenge is valid in this session for 5 minutes.
 
     Raises `Conflict` if passkeys are unavailable or the person has too many.
     """
-    person_id, relying_party = current_person(act), here()
+    person_id, relying_party = current_person(act), get_relying_party()
     person = session.get_one(Person, person_id)
-    existing = live_passkeys(session, person_id)
+    existing = list_active_passkeys(session, person_id)
     if relying_party is None:
-        raise Conflict(no_passkeys_here())
-    if len(existing) >= MOST_PASSKEYS:
-        raise Conflict(
-            msg("There can be %(n)s passkeys. Remove one that you no longer use.", n=MOST_PASSKEYS)
-        )
+        raise Conflict(passkeys_unavailable_message())
+    if len(existing) >= MAX_PASSKEYS:
+        raise Conflict(msg("There can be %(n)s passkeys. Remove one that you no longer use.", n=MAX_PASSKEYS))
     handle_query = sa.select(Passkey.user_handle).where(Passkey.person_id == person_id).limit(1)
-    handle = session.scalar(handle_query) or passkeys.new_handle()
-    challenge = passkeys.new_challenge(NEW_PASSKEY, person_id)
-    challenges.issue(
+    handle = session.scalar(handle_query) or passkeys.new_user_handle()
+    challenge = passkeys.new_challenge(NEW_PASSKEY_CHALLENGE, person_id)
+    challenges.issue_challenge(
         session,
         act,
-        kind=NEW_PASSKEY,
-        valid_for=CEREMONY,
+        kind=NEW_PASSKEY_CHALLENGE,
+        valid_for=CEREMONY_TIMEOUT,
         person_id=person_id,
         session_id=session_id,
         data={"handle": handle},
-        token=passkeys.challenge_text(challenge),
+        token=passkeys.encode_challenge(challenge),
     )
-    return passkeys.options_for_making(
+    return passkeys.build_registration_options(
         relying_party,
         challenge,
         handle=handle,
         account=person.email,
         name=person.name,
-        known=_descriptors(existing),
+        known=_to_descriptors(existing),
     )
 
 
-def no_passkeys_here() -> LazyMessage:
+def passkeys_unavailable_message() -> LazyMessage:
     """Return the message that explains why passkeys are unavailable."""
     return msg(
         "Passkeys work only where the portal has a name of its own and is reached over HTTPS, or on "
@@ -359,23 +365,27 @@ def add_passkey(
     The session identified by *token* gains the new factor and gets a new token. Raises `ValidationError` if
     *answer* does not match a challenge of this session, or `ProofNeeded`.
     """
-    person_id, relying_party = _may_change(act), here()
+    person_id, relying_party = _require_factor_change(act), get_relying_party()
     rejection = ValidationError(
         [FieldError("new_passkey", msg("The passkey was not accepted. Try once more."))]
     )
     if relying_party is None:
-        raise Conflict(no_passkeys_here())
+        raise Conflict(passkeys_unavailable_message())
     try:
-        challenge = passkeys.claim(answer).challenge
-        issued = challenges.take(
-            session, act, kind=NEW_PASSKEY, token=passkeys.challenge_text(challenge), refusal=rejection
+        challenge = passkeys.parse_unverified_response(answer).challenge
+        issued = challenges.consume_challenge(
+            session,
+            act,
+            kind=NEW_PASSKEY_CHALLENGE,
+            token=passkeys.encode_challenge(challenge),
+            refusal=rejection,
         )
-        credential = passkeys.made(relying_party, challenge, answer)
-    except passkeys.NotAccepted as error:
+        credential = passkeys.verify_registration(relying_party, challenge, answer)
+    except passkeys.PasskeyError as error:
         raise rejection from error
     name = name.strip()[:100] or "Passkey"
     factor = Factor(FactorKind.passkey, act.at, {"name": name})
-    grant = renew(session, act, token=token, factors=[factor])
+    grant = rotate_session(session, act, token=token, factors=[factor])
     if issued.person_id != person_id or issued.session_id != grant.session_id:
         raise rejection
     if session.scalar(sa.select(Passkey.id).where(Passkey.credential_id == credential.credential_id)):
@@ -394,13 +404,13 @@ def add_passkey(
     )
     session.add(row)
     session.flush()
-    keep_recovery_codes(session, act, person_id=person_id, recovery=recovery)
+    store_recovery_codes(session, act, person_id=person_id, recovery=recovery)
     log.append(session, act, "identity:factor:added", row.id, {"kind": "passkey"})
-    tell(session, act, person_id=person_id, what="passkey_added", name=row.name)
+    notify_factor_event(session, act, person_id=person_id, what="passkey_added", name=row.name)
     return grant
 
 
-def _own_passkey(session: Session, person_id: str, passkey_id: str) -> Passkey:
+def _lock_own_passkey(session: Session, person_id: str, passkey_id: str) -> Passkey:
     row = session.get(Passkey, passkey_id, with_for_update=True)
     if row is None or row.person_id != person_id or row.revoked_at is not None:
         raise NotFound
@@ -412,8 +422,8 @@ def rename_passkey(session: Session, act: Actor, *, passkey_id: str, name: str) 
 
     A rename grants no access, so it needs no step-up authentication.
     """
-    row = _own_passkey(session, current_person(act), passkey_id)
-    if passkey_name_problem(name):
+    row = _lock_own_passkey(session, current_person(act), passkey_id)
+    if is_invalid_passkey_name(name):
         raise ValidationError([FieldError("name", msg("Give a name of at most %(n)s characters.", n=100))])
     row.name = name.strip()
     log.append(session, act, "identity:factor:renamed", row.id, {"kind": "passkey"})
@@ -425,10 +435,10 @@ def remove_passkey(session: Session, act: Actor, *, passkey_id: str, session_id:
     Raises `Conflict` if it is the last second factor and *needed* or a short password requires one. Also
     raises `NotFound` or `ProofNeeded`.
     """
-    person_id = _may_change(act)
-    db.lock(session, Person, person_id)
-    row = _own_passkey(session, person_id, passkey_id)
-    _not_the_last(enrolled_factors(session, person_id), needed=needed)
+    person_id = _require_factor_change(act)
+    db.lock_row(session, Person, person_id)
+    row = _lock_own_passkey(session, person_id, passkey_id)
+    _check_factor_removable(enrolled_factors(session, person_id), needed=needed)
     row.revoked_at = act.at
-    _removed(session, act, person_id, session_id, kind="passkey", subject=row.id)
-    tell(session, act, person_id=person_id, what="passkey_removed", name=row.name)
+    _finish_factor_removal(session, act, person_id, session_id, kind="passkey", subject=row.id)
+    notify_factor_event(session, act, person_id=person_id, what="passkey_removed", name=row.name)

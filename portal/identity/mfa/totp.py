@@ -20,7 +20,7 @@ import pyotp
 import segno
 from cryptography.fernet import InvalidToken
 
-from portal.core.encryption import Secrets, box
+from portal.core.encryption import Secrets, create_cipher
 
 STEP: Final = 30
 """Length of a time step in seconds (RFC 6238 §5.2)."""
@@ -30,7 +30,7 @@ DRIFT: Final = 1
 RECOVERY_CODES: Final = 10
 _RECOVERY_BYTES: Final = 15
 _GROUPS: Final = re.compile(r".{4}")
-_CONFUSED: Final = str.maketrans({"0": "O", "1": "I", "8": "B", "9": "G"})
+_LOOKALIKE_DIGITS: Final = str.maketrans({"0": "O", "1": "I", "8": "B", "9": "G"})
 """Digits outside the base32 alphabet (RFC 4648 §6), mapped to the letters they resemble."""
 
 
@@ -42,48 +42,48 @@ def new_secret() -> str:
     return pyotp.random_base32(length=32)
 
 
-def step_of(at: datetime) -> int:
+def get_time_step(at: datetime) -> int:
     """Return the time step that contains the timezone-aware datetime *at*."""
     return int(at.timestamp()) // STEP
 
 
-def code_of_step(secret: str, step: int) -> str:
+def generate_code(secret: str, step: int) -> str:
     """Return the code for *secret* in time step *step*."""
     return pyotp.TOTP(secret, digits=DIGITS, interval=STEP).generate_otp(step)
 
 
-def digits_of(text: str) -> str:
+def normalize_code(text: str) -> str:
     """Remove whitespace and hyphens from a typed code and convert full-width digits (１２３) to ASCII."""
     return re.sub(r"[\s-]", "", unicodedata.normalize("NFKC", text))
 
 
-def accepted_step(secret: str, text: str, at: datetime, last_step: int) -> int | None:
+def verify_totp_code(secret: str, text: str, at: datetime, last_step: int) -> int | None:
     """Return the time step that the code *text* matches, or None.
 
     The step must be within the allowed drift and later than *last_step*. The caller stores it as the new last
     step to prevent replay (RFC 6238 §5.2).
     """
-    code, matched_step = digits_of(text).encode(), None
-    for step in range(step_of(at) - DRIFT, step_of(at) + DRIFT + 1):
-        if hmac.compare_digest(code_of_step(secret, step).encode(), code) and step > last_step:
+    code, matched_step = normalize_code(text).encode(), None
+    for step in range(get_time_step(at) - DRIFT, get_time_step(at) + DRIFT + 1):
+        if hmac.compare_digest(generate_code(secret, step).encode(), code) and step > last_step:
             matched_step = step
     return matched_step
 
 
-def address(secret: str, account: str, issuer: str) -> str:
+def build_otpauth_uri(secret: str, account: str, issuer: str) -> str:
     """Return the otpauth URI that configures an authenticator app."""
     return pyotp.TOTP(secret, digits=DIGITS, interval=STEP).provisioning_uri(
         name=account, issuer_name=issuer.replace(":", " ")
     )
 
 
-def square(text: str) -> str:
+def render_qr_svg(text: str) -> str:
     """Render *text* as an SVG QR code, styled with attributes only and dark on light in every theme."""
     qr_code = segno.make(text, error="m", micro=False)
     return str(qr_code.svg_inline(scale=4, border=4, light="#ffffff", svgclass=None, lineclass=None))
 
 
-def grouped(secret: str) -> str:
+def format_in_groups(secret: str) -> str:
     """Split a secret or code into groups of four characters for readability."""
     return "-".join(_GROUPS.findall(secret))
 
@@ -91,17 +91,17 @@ def grouped(secret: str) -> str:
 # --- Encryption ---
 
 
-def sealed(installation_secret: Secrets, purpose: str, values: Mapping[str, object]) -> bytes:
+def encrypt_values(installation_secret: Secrets, purpose: str, values: Mapping[str, object]) -> bytes:
     """Encrypt *values* with the installation's key (Fernet: AES-128-CBC and HMAC)."""
-    return box(installation_secret, purpose).encrypt(json.dumps(dict(values)).encode())
+    return create_cipher(installation_secret, purpose).encrypt(json.dumps(dict(values)).encode())
 
 
-def unsealed(
+def decrypt_values(
     installation_secret: Secrets, purpose: str, token: bytes, *, valid_for: timedelta | None = None
 ) -> Mapping[str, object] | None:
     """Decrypt a token made for *purpose*. Return None if it is invalid or older than *valid_for*."""
     try:
-        text = box(installation_secret, purpose).decrypt(
+        text = create_cipher(installation_secret, purpose).decrypt(
             token, ttl=None if valid_for is None else int(valid_for.total_seconds())
         )
     except InvalidToken:
@@ -116,16 +116,16 @@ def unsealed(
 def new_recovery_codes() -> tuple[str, ...]:
     """Return ten codes of 120 random bits, each as 24 base32 characters in groups of four."""
     codes = (base64.b32encode(secrets.token_bytes(_RECOVERY_BYTES)).decode() for _ in range(RECOVERY_CODES))
-    return tuple(grouped(code) for code in codes)
+    return tuple(format_in_groups(code) for code in codes)
 
 
-def recovery_key(text: str) -> str | None:
+def hash_recovery_code(text: str) -> str | None:
     """Return the SHA-256 hash under which a recovery code is stored, or None if *text* is malformed.
 
     No salt or slow hash is needed: secrets with at least 112 random bits resist offline brute force (NIST SP
     800-63B-4 §3.1.2.2, OWASP ASVS 5.0 V6.5.2).
     """
-    plain = re.sub(r"[^A-Z2-7]", "", digits_of(text).upper().translate(_CONFUSED))
+    plain = re.sub(r"[^A-Z2-7]", "", normalize_code(text).upper().translate(_LOOKALIKE_DIGITS))
     if len(plain) != _RECOVERY_BYTES * 8 // 5:
         return None
     return sha256(f"rensho/recovery/1\n{plain}".encode()).hexdigest()

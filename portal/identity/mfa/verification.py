@@ -24,12 +24,12 @@ from portal.identity.mfa import passkeys, totp
 from portal.identity.mfa import service as mfa
 from portal.identity.models import Passkey, Person, RecoveryCode, SignInSession, Totp
 
-PASSKEY: Final = "passkey"
+PASSKEY_CHALLENGE: Final = "passkey"
 """Challenge kind for passkey authentication."""
 
 
 @dataclass(frozen=True)
-class Answer:
+class SubmittedCredentials:
     """The credentials that a user submitted. One of them is enough."""
 
     password: str = ""
@@ -43,7 +43,7 @@ class Answer:
 
 
 @dataclass(frozen=True)
-class Purpose:
+class AuthPurpose:
     """What an authentication is bound to: a permission or sign-in step, a target, a person and a session.
 
     If ``person_id`` is None, the passkey identifies the user. If ``session_id`` is None, the user is not
@@ -56,24 +56,26 @@ class Purpose:
     session_id: str | None = None
 
 
-SIGN_IN: Final = Purpose("sign-in")
+SIGN_IN: Final = AuthPurpose("sign-in")
 SECOND_STEP: Final = "second-step"
-STRENGTHEN: Final = "strengthen"
+UPGRADE_SESSION: Final = "strengthen"
 
 
-def _comes_from_where_they_did(session: Session, act: Actor, person_id: str) -> bool:
+def _is_familiar_subnet(session: Session, act: Actor, person_id: str) -> bool:
     """Return whether the person has signed in from the request's subnet before.
 
     Attempts from other subnets are also rate-limited per account.
     """
-    subnet = rate_limits.network(act.address)
+    subnet = rate_limits.get_subnet(act.address)
     addresses = session.scalars(
         sa.select(SignInSession.address).where(SignInSession.person_id == person_id).distinct()
     )
-    return any(rate_limits.network(address) == subnet for address in addresses)
+    return any(rate_limits.get_subnet(address) == subnet for address in addresses)
 
 
-def check(act: Actor, answer: Answer, *, purpose: Purpose, recovery: bool = False) -> Factor:
+def verify_second_factor(
+    act: Actor, answer: SubmittedCredentials, *, purpose: AuthPurpose, recovery: bool = False
+) -> Factor:
     """Verify a known person's passkey or code and return the factor. Runs its own transactions.
 
     Recovery codes are accepted only if *recovery* is set. Raises `ValidationError` or `RateLimitExceeded`.
@@ -81,18 +83,18 @@ def check(act: Actor, answer: Answer, *, purpose: Purpose, recovery: bool = Fals
     if answer.passkey:
         return check_passkey(act, answer.passkey, purpose=purpose)[1]
     assert purpose.person_id is not None
-    is_familiar = db.read(_comes_from_where_they_did, act, person_id=purpose.person_id)
-    limits = rate_limits.limits("second-step", act, account=purpose.person_id, known=is_familiar)
-    db.run(rate_limits.enter, act, limits=limits)
-    if recovery and totp.recovery_key(answer.code) is not None:
+    is_familiar = db.read(_is_familiar_subnet, act, person_id=purpose.person_id)
+    limits = rate_limits.get_rate_limits("second-step", act, account=purpose.person_id, known=is_familiar)
+    db.run(rate_limits.count_attempt, act, limits=limits)
+    if recovery and totp.hash_recovery_code(answer.code) is not None:
         factor = db.run(_use_recovery_code, act, person_id=purpose.person_id, code=answer.code)
     else:
         factor = db.run(_use_code, act, person_id=purpose.person_id, code=answer.code)
-    db.run(rate_limits.succeeded, act, limits=limits)
+    db.run(rate_limits.refund_attempt, act, limits=limits)
     return factor
 
 
-def _wrong_code() -> ValidationError:
+def _wrong_code_error() -> ValidationError:
     return ValidationError(
         [
             FieldError(
@@ -110,12 +112,12 @@ def _use_code(session: Session, act: Actor, *, person_id: str, code: str) -> Fac
         .with_for_update()
         .execution_options(populate_existing=True)
     ).first()
-    secret = None if row is None else mfa.secret_of(row)
+    secret = None if row is None else mfa.decrypt_totp_secret(row)
     if row is None or secret is None:
-        raise _wrong_code()
-    step = totp.accepted_step(secret, code, act.at, row.last_step)
+        raise _wrong_code_error()
+    step = totp.verify_totp_code(secret, code, act.at, row.last_step)
     if step is None:
-        raise _wrong_code()
+        raise _wrong_code_error()
     row.last_step, row.last_used_at = step, act.at
     session.flush()
     return Factor(FactorKind.totp, act.at)
@@ -126,7 +128,7 @@ def _use_recovery_code(session: Session, act: Actor, *, person_id: str, code: st
     used_hash = session.scalars(
         sa.update(RecoveryCode)
         .where(
-            RecoveryCode.code_hash == totp.recovery_key(code),
+            RecoveryCode.code_hash == totp.hash_recovery_code(code),
             RecoveryCode.person_id == person_id,
             RecoveryCode.used_at.is_(None),
         )
@@ -134,47 +136,47 @@ def _use_recovery_code(session: Session, act: Actor, *, person_id: str, code: st
         .returning(RecoveryCode.code_hash)
     ).first()
     if used_hash is None:
-        raise _wrong_code()
+        raise _wrong_code_error()
     left = mfa.enrolled_factors(session, person_id).recovery_left
     log.append(session, act, "identity:recovery:used", new_id(), {"left": left})
-    mfa.tell(session, act, person_id=person_id, what="code_used", left=left)
+    mfa.notify_factor_event(session, act, person_id=person_id, what="code_used", left=left)
     return Factor(FactorKind.recovery, act.at)
 
 
 # --- Passkeys ---
 
 
-def ask(session: Session, act: Actor, *, purpose: Purpose) -> str:
+def create_authentication_options(session: Session, act: Actor, *, purpose: AuthPurpose) -> str:
     """Return WebAuthn request options as JSON, with a challenge valid for *purpose* for 5 minutes.
 
     Raises `Conflict` if passkeys are unavailable.
     """
-    relying_party = mfa.here()
+    relying_party = mfa.get_relying_party()
     if relying_party is None:
-        raise Conflict(mfa.no_passkeys_here())
+        raise Conflict(mfa.passkeys_unavailable_message())
     challenge = passkeys.new_challenge(purpose.name, purpose.about)
-    challenges.issue(
+    challenges.issue_challenge(
         session,
         act,
-        kind=PASSKEY,
-        valid_for=mfa.CEREMONY,
+        kind=PASSKEY_CHALLENGE,
+        valid_for=mfa.CEREMONY_TIMEOUT,
         person_id=purpose.person_id,
         session_id=purpose.session_id,
-        token=passkeys.challenge_text(challenge),
+        token=passkeys.encode_challenge(challenge),
     )
-    descriptors = mfa.descriptors(session, purpose.person_id) if purpose.person_id else []
-    return passkeys.options_for_using(relying_party, challenge, descriptors)
+    descriptors = mfa.list_passkey_descriptors(session, purpose.person_id) if purpose.person_id else []
+    return passkeys.build_authentication_options(relying_party, challenge, descriptors)
 
 
-def count_ask(act: Actor) -> None:
+def count_challenge_request(act: Actor) -> None:
     """Rate-limit requests for challenges, each of which adds a row.
 
     Runs its own transaction. Raises `RateLimitExceeded`.
     """
-    db.run(rate_limits.enter, act, limits=rate_limits.limits("passkey", act))
+    db.run(rate_limits.count_attempt, act, limits=rate_limits.get_rate_limits("passkey", act))
 
 
-def _refuse() -> NoReturn:
+def _reject_passkey() -> NoReturn:
     raise ValidationError(
         [
             FieldError(
@@ -184,64 +186,70 @@ def _refuse() -> NoReturn:
     )
 
 
-def check_passkey(act: Actor, answer: str, *, purpose: Purpose) -> tuple[str, Factor]:
+def check_passkey(act: Actor, answer: str, *, purpose: AuthPurpose) -> tuple[str, Factor]:
     """Verify a passkey assertion for *purpose* and return the owner's ID and the factor.
 
     Runs its own transactions. The challenge is consumed first, even if verification then fails. Raises
     `ValidationError`.
     """
     try:
-        claim = passkeys.claim(answer)
-    except passkeys.NotAccepted:
-        _refuse()
-    challenge = db.run(_take, act, challenge=claim.challenge)
+        claim = passkeys.parse_unverified_response(answer)
+    except passkeys.PasskeyError:
+        _reject_passkey()
+    challenge = db.run(_consume_passkey_challenge, act, challenge=claim.challenge)
     matches_purpose = (
         challenge is not None
         and challenge.person_id == purpose.person_id
         and challenge.session_id == purpose.session_id
-        and passkeys.is_for(claim.challenge, purpose.name, purpose.about)
+        and passkeys.is_challenge_for(claim.challenge, purpose.name, purpose.about)
     )
     if not matches_purpose:
-        _refuse()
+        _reject_passkey()
     try:
         result = db.run(_use_passkey, act, claim=claim, answer=answer, person_id=purpose.person_id)
-    except passkeys.CounterWentBack:
-        db.run(_warn, act, credential_id=claim.credential_id)
-        _refuse()
-    except passkeys.NotAccepted:
-        _refuse()
+    except passkeys.SignCountError:
+        db.run(_warn_of_cloned_passkey, act, credential_id=claim.credential_id)
+        _reject_passkey()
+    except passkeys.PasskeyError:
+        _reject_passkey()
     return result
 
 
-def _take(session: Session, act: Actor, *, challenge: bytes) -> challenges.Asked | None:
+def _consume_passkey_challenge(
+    session: Session, act: Actor, *, challenge: bytes
+) -> challenges.IssuedChallenge | None:
     try:
-        return challenges.take(
-            session, act, kind=PASSKEY, token=passkeys.challenge_text(challenge), refusal=_none_such()
+        return challenges.consume_challenge(
+            session,
+            act,
+            kind=PASSKEY_CHALLENGE,
+            token=passkeys.encode_challenge(challenge),
+            refusal=_unknown_challenge_error(),
         )
     except Conflict:
         return None
 
 
-def _none_such() -> Conflict:
+def _unknown_challenge_error() -> Conflict:
     return Conflict(msg("The passkey was not accepted. Try once more, or prove it in another way."))
 
 
 def _use_passkey(
-    session: Session, act: Actor, *, claim: passkeys.Claim, answer: str, person_id: str | None
+    session: Session, act: Actor, *, claim: passkeys.UnverifiedResponse, answer: str, person_id: str | None
 ) -> tuple[str, Factor]:
     query = sa.select(Passkey).where(
         Passkey.credential_id == claim.credential_id, Passkey.revoked_at.is_(None)
     )
     row = session.scalars(query.with_for_update().execution_options(populate_existing=True)).first()
-    relying_party = mfa.here()
+    relying_party = mfa.get_relying_party()
     if row is None or relying_party is None or (person_id is not None and row.person_id != person_id):
-        raise passkeys.NotAccepted("there is no such passkey")
+        raise passkeys.PasskeyError("there is no such passkey")
     # If the passkey alone identifies the user, the user handle is required (WebAuthn §7.2, step 6).
     if claim.user_handle != row.user_handle and (claim.user_handle is not None or person_id is None):
-        raise passkeys.NotAccepted("it names somebody else")
+        raise passkeys.PasskeyError("it names somebody else")
     if session.get_one(Person, row.person_id).disabled_at is not None:
-        raise passkeys.NotAccepted("the person is disabled")
-    assertion = passkeys.used(
+        raise passkeys.PasskeyError("the person is disabled")
+    assertion = passkeys.verify_assertion(
         relying_party, claim.challenge, answer, public_key=row.public_key, sign_count=row.sign_count
     )
     row.sign_count, row.backed_up, row.last_used_at = assertion.sign_count, assertion.backed_up, act.at
@@ -249,8 +257,8 @@ def _use_passkey(
     return row.person_id, Factor(FactorKind.passkey, act.at, {"name": row.name})
 
 
-def _warn(session: Session, act: Actor, *, credential_id: str) -> None:
+def _warn_of_cloned_passkey(session: Session, act: Actor, *, credential_id: str) -> None:
     """Warn the owner that the passkey may have been cloned."""
     row = session.scalars(sa.select(Passkey).where(Passkey.credential_id == credential_id)).one()
     log.append(session, act, "identity:passkey:doubted", row.id, {})
-    mfa.tell(session, act, person_id=row.person_id, what="passkey_doubted", name=row.name)
+    mfa.notify_factor_event(session, act, person_id=row.person_id, what="passkey_doubted", name=row.name)

@@ -23,12 +23,12 @@ from portal.identity import rate_limits
 from portal.identity.models import AccountEvent, Person
 from portal.identity.people.email_addresses import address_key
 from portal.identity.people.service import current_person
-from portal.identity.people.user_agents import device, device_key
+from portal.identity.people.user_agents import describe_device, device_key
 
-FAMILIAR: Final = timedelta(days=90)
+FAMILIAR_PERIOD: Final = timedelta(days=90)
 """Maximum time for which a subnet or browser counts as familiar after a sign-in."""
-KEPT_OF_NOBODY: Final = timedelta(days=1)
-SHOWN: Final = 200
+UNKNOWN_ACCOUNT_RETENTION: Final = timedelta(days=1)
+MAX_EVENTS_SHOWN: Final = 200
 """Maximum number of events shown on the page."""
 
 
@@ -63,12 +63,12 @@ class EventView:
     device: LazyMessage | None
 
 
-def subject_of(email: str) -> str:
+def hash_attempted_email(email: str) -> str:
     """Return the hash under which failed sign-ins for an email address are stored."""
     return sha256(b"rensho/tried/1\n" + address_key(email).encode()).hexdigest()
 
 
-def note(session: Session, act: Actor, person_id: str, kind: EventKind) -> None:
+def record_account_event(session: Session, act: Actor, person_id: str, kind: EventKind) -> None:
     """Record an account event. The IP address and user agent are omitted if someone else acted."""
     by_other = act.person_id not in {None, person_id} or "system" in act.roles
     session.add(
@@ -86,13 +86,13 @@ def note(session: Session, act: Actor, person_id: str, kind: EventKind) -> None:
     session.flush()
 
 
-def failed(session: Session, act: Actor, *, email: str) -> None:
+def record_failed_sign_in(session: Session, act: Actor, *, email: str) -> None:
     """Record a failed sign-in for an email address, whether or not it has an account."""
     session.add(
         AccountEvent(
             id=new_id(),
             person_id=None,
-            subject=subject_of(email),
+            subject=hash_attempted_email(email),
             kind=EventKind.failed.value,
             at=act.at,
             by_other=False,
@@ -108,9 +108,14 @@ def account_events(session: Session, act: Actor) -> tuple[EventView, ...]:
     person = session.get_one(Person, current_person(act))
     rows = session.scalars(
         sa.select(AccountEvent)
-        .where(sa.or_(AccountEvent.person_id == person.id, AccountEvent.subject == subject_of(person.email)))
+        .where(
+            sa.or_(
+                AccountEvent.person_id == person.id,
+                AccountEvent.subject == hash_attempted_email(person.email),
+            )
+        )
         .order_by(AccountEvent.at.desc(), AccountEvent.id.desc())
-        .limit(SHOWN)
+        .limit(MAX_EVENTS_SHOWN)
     )
     return tuple(
         EventView(
@@ -118,13 +123,13 @@ def account_events(session: Session, act: Actor) -> tuple[EventView, ...]:
             row.at,
             row.by_other,
             row.address,
-            None if row.by_other else device(row.user_agent),
+            None if row.by_other else describe_device(row.user_agent),
         )
         for row in rows
     )
 
 
-def taken_back_since(
+def account_secured_since(
     person_id: sa.SQLColumnExpression[str | None], since: sa.SQLColumnExpression[datetime]
 ) -> sa.Exists:
     """Return an EXISTS clause for whether the account has been secured against an intruder since *since*.
@@ -138,41 +143,41 @@ def taken_back_since(
     )
 
 
-def _sign_ins(session: Session, act: Actor, person_id: str) -> list[tuple[str, str]]:
+def _list_recent_sign_ins(session: Session, act: Actor, person_id: str) -> list[tuple[str, str]]:
     """Return the subnet and browser of each recent sign-in."""
     rows = session.execute(
         sa.select(AccountEvent.address, AccountEvent.user_agent).where(
             AccountEvent.person_id == person_id,
             AccountEvent.kind == EventKind.signed_in.value,
             AccountEvent.by_other.is_(False),
-            AccountEvent.at >= act.at - FAMILIAR,
+            AccountEvent.at >= act.at - FAMILIAR_PERIOD,
         )
     )
-    return [(rate_limits.network(address), device_key(agent)) for address, agent in rows]
+    return [(rate_limits.get_subnet(address), device_key(agent)) for address, agent in rows]
 
 
-def is_new_place(session: Session, act: Actor, person_id: str) -> bool:
+def is_unfamiliar_sign_in(session: Session, act: Actor, person_id: str) -> bool:
     """Return whether the request's subnet or browser type is new for this person.
 
     Returns False for a first sign-in. Call this before recording the sign-in.
     """
-    sign_ins = _sign_ins(session, act, person_id)
+    sign_ins = _list_recent_sign_ins(session, act, person_id)
     subnets, browsers = {subnet for subnet, _ in sign_ins}, {browser for _, browser in sign_ins}
-    current_subnet = rate_limits.network(act.address)
+    current_subnet = rate_limits.get_subnet(act.address)
     return bool(sign_ins) and (current_subnet not in subnets or device_key(act.user_agent) not in browsers)
 
 
-def sweep(session: Session, act: Actor, *, kept: timedelta) -> int:
+def purge_account_events(session: Session, act: Actor, *, kept: timedelta) -> int:
     """Delete events older than *kept* and return their count. Runs hourly.
 
     Failed sign-ins for unknown addresses are deleted after a day and are not counted.
     """
     addresses = sa.select(Person.email)
-    account_hashes = {subject_of(email) for email in session.scalars(addresses)}
+    account_hashes = {hash_attempted_email(email) for email in session.scalars(addresses)}
     delete_expired = sa.delete(AccountEvent).where(AccountEvent.at < act.at - kept).returning(AccountEvent.id)
     deleted = len(session.scalars(delete_expired).all())
     attempted = sa.select(AccountEvent.subject).where(
-        AccountEvent.subject.is_not(None), AccountEvent.at < act.at - KEPT_OF_NOBODY
+        AccountEvent.subject.is_not(None), AccountEvent.at < act.at - UNKNOWN_ACCOUNT_RETENTION
     )
     unknown_hashes = sorted(
         {subject for subject in session.scalars(attempted.distinct()) if subject} - account_hashes
@@ -181,7 +186,7 @@ def sweep(session: Session, act: Actor, *, kept: timedelta) -> int:
         batch = unknown_hashes[start : start + 500]
         session.execute(
             sa.delete(AccountEvent).where(
-                AccountEvent.subject.in_(batch), AccountEvent.at < act.at - KEPT_OF_NOBODY
+                AccountEvent.subject.in_(batch), AccountEvent.at < act.at - UNKNOWN_ACCOUNT_RETENTION
             )
         )
     return deleted

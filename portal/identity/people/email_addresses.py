@@ -18,7 +18,7 @@ def address_key(text: str) -> str:
     return unicodedata.normalize("NFKC", folded).strip()
 
 
-def address_problem(text: str) -> LazyMessage | None:
+def get_email_error(text: str) -> LazyMessage | None:
     """Return an error message for an invalid email address, or None. Makes no DNS lookup."""
     try:
         validate_email(text.strip(), check_deliverability=False)
@@ -36,7 +36,7 @@ def domain_key(text: str) -> str | None:
     return str(parsed.ascii_domain).lower()
 
 
-def domain_of(address: str) -> str | None:
+def get_email_domain(address: str) -> str | None:
     """Return the `domain_key` of an address from an identity provider, or None if it is not canonical.
 
     A domain that changes under normalization, such as one with full-width letters, is rejected. Otherwise its
@@ -50,7 +50,7 @@ def domain_of(address: str) -> str | None:
     return str(parsed.ascii_domain).lower() if raw_domain in {parsed.ascii_domain, parsed.domain} else None
 
 
-def same_mailbox(one: str, other: str) -> bool:
+def is_same_mailbox(one: str, other: str) -> bool:
     """Return whether two addresses are identical, ignoring case only if both are ASCII.
 
     This is stricter than `address_key`, which tolerates typing variations. Use it for addresses asserted by

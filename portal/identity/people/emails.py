@@ -14,11 +14,11 @@ from sqlalchemy.orm import Session
 from portal.core.actor import Actor
 from portal.core.ids import new_id
 from portal.identity.models import Person
-from portal.identity.people.user_agents import device
+from portal.identity.people.user_agents import describe_device
 from portal.notifications import outbox
 
 
-def tell(
+def send_account_email(
     session: Session,
     act: Actor,
     person: Person,
@@ -29,7 +29,7 @@ def tell(
     **context: Any,
 ) -> None:
     """Queue the email ``identity/<template>`` for *person*. *to* overrides the account's address."""
-    outbox.add(
+    outbox.enqueue_message(
         session,
         act,
         key=f"identity:{template}:{new_id()}",
@@ -41,16 +41,23 @@ def tell(
     )
 
 
-def place(act: Actor, language: str) -> dict[str, Any]:
+def describe_request_origin(act: Actor, language: str) -> dict[str, Any]:
     """Return the template context for a request's origin: a browser description and the IP address."""
-    return {"device": device(act.user_agent).render(language), "address": act.address or "–"}
+    return {"device": describe_device(act.user_agent).render(language), "address": act.address or "–"}
 
 
-def new_place(session: Session, act: Actor, person: Person) -> None:
+def notify_unfamiliar_sign_in(session: Session, act: Actor, person: Person) -> None:
     """Notify *person* of a sign-in from an unfamiliar subnet or browser."""
-    tell(session, act, person, "signed_in", **place(act, person.language))
+    send_account_email(session, act, person, "signed_in", **describe_request_origin(act, person.language))
 
 
-def password_changed(session: Session, act: Actor, person: Person, *, by_reset: bool) -> None:
+def notify_password_changed(session: Session, act: Actor, person: Person, *, by_reset: bool) -> None:
     """Notify *person* that their password was changed."""
-    tell(session, act, person, "password_changed", by_reset=by_reset, **place(act, person.language))
+    send_account_email(
+        session,
+        act,
+        person,
+        "password_changed",
+        by_reset=by_reset,
+        **describe_request_origin(act, person.language),
+    )

@@ -19,11 +19,11 @@ from argon2.exceptions import InvalidHashError, VerificationError
 
 from portal.core.i18n.messages import LazyMessage, msg
 
-SHORTEST: Final = 15
+MIN_PASSWORD_LENGTH: Final = 15
 """Minimum length in characters of a password that is the only factor."""
-SHORTEST_BESIDE: Final = 8
+MIN_PASSWORD_LENGTH_WITH_MFA: Final = 8
 """Minimum length in characters of a password used with a second factor (SP 800-63B-4 §3.1.1.2)."""
-LONGEST: Final = 1024
+MAX_PASSWORD_LENGTH: Final = 1024
 """Maximum length, which prevents denial of service by hashing very long input."""
 
 _hasher: Final = PasswordHasher(time_cost=2, memory_cost=19 * 1024, parallelism=1)
@@ -45,38 +45,40 @@ _LEET: Final = str.maketrans({"0": "o", "1": "l", "3": "e", "4": "a", "5": "s", 
 """Common symbol-for-letter substitutions, as in p@ssw0rd."""
 
 
-def normalised(password: str) -> str:
+def normalize_password(password: str) -> str:
     """Apply NFKC, so that a password matches across keyboards (SP 800-63B-4 §3.1.1.2)."""
     return unicodedata.normalize("NFKC", password)
 
 
-def shortest(*, second_factor: bool) -> int:
+def get_min_password_length(*, second_factor: bool) -> int:
     """Return the minimum password length, which is lower with a second factor."""
-    return SHORTEST_BESIDE if second_factor else SHORTEST
+    return MIN_PASSWORD_LENGTH_WITH_MFA if second_factor else MIN_PASSWORD_LENGTH
 
 
 def is_short(password: str) -> bool:
     """Return whether *password* is too short to use without a second factor."""
-    return len(normalised(password)) < SHORTEST
+    return len(normalize_password(password)) < MIN_PASSWORD_LENGTH
 
 
-def problem(password: str, context: Iterable[str] = (), *, second_factor: bool = False) -> LazyMessage | None:
+def get_password_error(
+    password: str, context: Iterable[str] = (), *, second_factor: bool = False
+) -> LazyMessage | None:
     """Return an error message if *password* violates the policy, or None.
 
     *context* holds personal strings, such as the name and email address, whose words are also blocklisted.
     """
-    text, min_length = normalised(password), shortest(second_factor=second_factor)
+    text, min_length = normalize_password(password), get_min_password_length(second_factor=second_factor)
     if len(text) < min_length:
         return msg(
             "A password has at least %(n)s characters. "
             "A short sentence that only you would say is a good one.",
             n=min_length,
         )
-    if len(text) > LONGEST:
-        return msg("A password has at most %(n)s characters.", n=LONGEST)
+    if len(text) > MAX_PASSWORD_LENGTH:
+        return msg("A password has at most %(n)s characters.", n=MAX_PASSWORD_LENGTH)
     if len(set(text.casefold())) < 5 or _is_run(text):
         return msg("This password is a row of the same or neighbouring characters. Take another.")
-    if text.casefold() in taken() or not _is_more_than(text, context):
+    if text.casefold() in load_breached_passwords() or not _has_enough_unpredictable_chars(text, context):
         return msg("This password is made of words that are tried first. Add something only you would say.")
     return None
 
@@ -89,7 +91,7 @@ def _is_run(text: str) -> bool:
     return any(text == (text[:size] * len(text))[: len(text)] for size in range(1, 6))
 
 
-def _is_more_than(text: str, context: Iterable[str]) -> bool:
+def _has_enough_unpredictable_chars(text: str, context: Iterable[str]) -> bool:
     """Return whether at least 6 characters remain after removing known words, years and sequences."""
     personal_words = {
         word for entry in context for word in re.split(r"[\W_]+", entry.casefold()) if len(word) >= 3
@@ -100,55 +102,55 @@ def _is_more_than(text: str, context: Iterable[str]) -> bool:
     )
     return (
         min(
-            _surprise(_without(plain, words)),
-            _surprise(_without(spelled, [word.translate(_LEET) for word in words])),
+            _count_unpredictable_chars(_strip_words(plain, words)),
+            _count_unpredictable_chars(_strip_words(spelled, [word.translate(_LEET) for word in words])),
         )
         >= 6
     )
 
 
-def _without(text: str, words: Iterable[str]) -> str:
+def _strip_words(text: str, words: Iterable[str]) -> str:
     """Remove *words* and years from *text*."""
     for word in words:
         text = text.replace(word, "")
     return re.sub(r"(?:19|20)\d\d", "", text)
 
 
-def _surprise(text: str) -> int:
+def _count_unpredictable_chars(text: str) -> int:
     """Count the characters that neither repeat the previous one nor are adjacent to it in code point."""
     steps = (ord(b) - ord(a) for a, b in pairwise(text))
     return bool(text) + sum(step not in {-1, 0, 1} for step in steps)
 
 
-def hashed(password: str) -> str:
+def hash_password(password: str) -> str:
     """Return a salted argon2id hash of *password* in PHC format. Takes 30 to 50 ms."""
-    return _hasher.hash(normalised(password))
+    return _hasher.hash(normalize_password(password))
 
 
-def matches(password_hash: str | None, password: str) -> bool:
+def verify_password(password_hash: str | None, password: str) -> bool:
     """Return whether *password* matches *password_hash*. Takes the same time if the hash is None."""
-    if len(password) > LONGEST:
+    if len(password) > MAX_PASSWORD_LENGTH:
         password = ""
     try:
-        is_valid = _hasher.verify(password_hash or _nobody(), normalised(password))
+        is_valid = _hasher.verify(password_hash or _get_dummy_hash(), normalize_password(password))
     except (VerificationError, InvalidHashError):
         return False
     return is_valid and password_hash is not None
 
 
 @lru_cache(maxsize=1)
-def _nobody() -> str:
+def _get_dummy_hash() -> str:
     """Return a dummy hash of the usual cost, so that checking an unknown account takes the usual time."""
     return _hasher.hash("nobody has this password")
 
 
 def warm_up() -> None:
     """Precompute the dummy hash, so that the first unknown account takes no longer than later ones."""
-    _nobody()
+    _get_dummy_hash()
 
 
 @cache
-def taken() -> frozenset[str]:
+def load_breached_passwords() -> frozenset[str]:
     """Return zxcvbn's list of the 30,000 most common breached passwords, in lowercase.
 
     Loaded on first use, because the package takes 13 MB.

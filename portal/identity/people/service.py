@@ -14,16 +14,16 @@ from portal.audit import log
 from portal.core import normalization
 from portal.core.actor import Actor
 from portal.core.errors import Conflict, FieldError, Forbidden, ValidationError
-from portal.core.i18n.dates import CALENDARS, zones
+from portal.core.i18n.dates import CALENDARS, list_time_zones
 from portal.core.i18n.messages import LANGUAGES, LazyMessage, msg
 from portal.core.ids import new_id
 from portal.identity.models import Person
 from portal.identity.people import passwords
-from portal.identity.people.email_addresses import address_key, address_problem
+from portal.identity.people.email_addresses import address_key, get_email_error
 
 PREFERENCES: Final[Mapping[str, frozenset[str]]] = {
     "calendar": frozenset(CALENDARS),
-    "timezone": frozenset(zones()),
+    "timezone": frozenset(list_time_zones()),
     "appearance": frozenset({"light", "dark"}),
 }
 """Allowed values of each preference other than the language. An empty string restores the default."""
@@ -56,22 +56,22 @@ def _person_view(row: Person) -> PersonView:
     )
 
 
-@db.prepared
-def _by_id(ids: tuple[str, ...]) -> sa.Select[Person]:
+@db.prepared_query
+def _select_by_ids(ids: tuple[str, ...]) -> sa.Select[Person]:
     return sa.select(Person).where(Person.id.in_(ids))
 
 
-@db.prepared
-def _by_address(key: str) -> sa.Select[Person]:
+@db.prepared_query
+def _select_by_email(key: str) -> sa.Select[Person]:
     return sa.select(Person).where(Person.email_key == key)
 
 
-def people(session: Session, person_ids: Iterable[str]) -> Mapping[str, PersonView]:
+def get_people(session: Session, person_ids: Iterable[str]) -> Mapping[str, PersonView]:
     """Return people by ID, omitting unknown IDs. The caller must check permissions."""
-    return {row.id: _person_view(row) for row in _by_id(session, tuple(sorted(person_ids)))}
+    return {row.id: _person_view(row) for row in _select_by_ids(session, tuple(sorted(person_ids)))}
 
 
-def directory(name: str) -> sa.Subquery:
+def people_subquery(name: str) -> sa.Subquery:
     """Return a subquery of all people, aliased as *name*, for other packages to join.
 
     Its columns are ``id``, ``name``, ``email``, ``language`` and ``disabled``. The caller must check
@@ -83,29 +83,29 @@ def directory(name: str) -> sa.Subquery:
 
 def find_person(session: Session, email: str) -> PersonView | None:
     """Return the person with this email address, or None."""
-    row = db.first(_by_address(session, address_key(email)))
+    row = db.first_or_none(_select_by_email(session, address_key(email)))
     return None if row is None else _person_view(row)
 
 
 def search_key(name: str, email: str) -> str:
     """Return the normalized search text for a name and email address."""
-    return normalization.stored([name, email])
+    return normalization.build_search_text([name, email])
 
 
 def find_people(
-    session: Session, *, words: normalization.Words, among: Iterable[str] | None = None
+    session: Session, *, words: normalization.SearchTerms, among: Iterable[str] | None = None
 ) -> dict[str, str]:
     """Return search keys by person ID for people whose name or email address contains *words*.
 
     *among* restricts the search to those IDs. The caller must check permissions.
     """
-    query = sa.select(Person.id, Person.search_key).where(db.holds(Person.search_key, words))
+    query = sa.select(Person.id, Person.search_key).where(db.search_condition(Person.search_key, words))
     if among is not None:
         query = query.where(Person.id.in_(list(among)))
     return dict(session.execute(query).tuples().all())
 
 
-def name_problem(name: str) -> LazyMessage | None:
+def get_person_name_error(name: str) -> LazyMessage | None:
     """Return an error message for an invalid personal name, or None."""
     if not name.strip():
         return msg("Give a name.")
@@ -123,9 +123,9 @@ def create_person(
     problems = [
         FieldError(field_name, message)
         for field_name, message in (
-            ("email", address_problem(email)),
-            ("name", name_problem(name)),
-            ("password", None if password is None else passwords.problem(password, (email, name))),
+            ("email", get_email_error(email)),
+            ("name", get_person_name_error(name)),
+            ("password", None if password is None else passwords.get_password_error(password, (email, name))),
         )
         if message is not None
     ]
@@ -139,7 +139,7 @@ def create_person(
         email_key=address_key(email),
         name=name.strip(),
         language=language if language in LANGUAGES else LANGUAGES[0],
-        password_hash=None if password is None else passwords.hashed(password),
+        password_hash=None if password is None else passwords.hash_password(password),
         created_at=act.at,
         search_key=search_key(name, email),
     )
@@ -165,9 +165,9 @@ def edit_account(
     name (`portal.members.seats.service`). Raises `ValidationError` for an invalid name or preference.
     """
     current_person(act)
-    if problem := name_problem(name):
+    if problem := get_person_name_error(name):
         raise ValidationError([FieldError("name", problem)])
-    row = db.lock(session, Person, act.person_id)
+    row = db.lock_row(session, Person, act.person_id)
     row.name, row.language = name.strip(), language if language in LANGUAGES else row.language
     for key, value in (preferences or {}).items():
         if value and value not in PREFERENCES[key]:
@@ -186,5 +186,5 @@ def choose_language(session: Session, act: Actor, *, language: str) -> None:
     """
     current_person(act)
     if language in LANGUAGES:
-        db.lock(session, Person, act.person_id).language = language
+        db.lock_row(session, Person, act.person_id).language = language
         session.flush()

@@ -39,14 +39,14 @@ _SYSTEMS: Final = (
 )
 
 
-def _found(names: tuple[tuple[str, str], ...], text: str) -> str:
+def _match_name(names: tuple[tuple[str, str], ...], text: str) -> str:
     return next((name for marker, name in names if marker in text), "")
 
 
-def device(user_agent: str | None) -> LazyMessage:
+def describe_device(user_agent: str | None) -> LazyMessage:
     """Return the browser and operating system as far as they are known, such as "Firefox, Windows"."""
     text = user_agent or ""
-    browser, system = _found(_BROWSERS, text), _found(_SYSTEMS, text)
+    browser, system = _match_name(_BROWSERS, text), _match_name(_SYSTEMS, text)
     if browser and system:
         return msg("%(browser)s, %(system)s", browser=browser, system=system)
     if browser or system:
@@ -57,5 +57,5 @@ def device(user_agent: str | None) -> LazyMessage:
 def device_key(user_agent: str | None) -> str:
     """Return a key that identifies the browser and operating system, ignoring versions."""
     text = user_agent or ""
-    key = f"{_found(_BROWSERS, text)}/{_found(_SYSTEMS, text)}"
+    key = f"{_match_name(_BROWSERS, text)}/{_match_name(_SYSTEMS, text)}"
     return key if key != "/" else re.sub(r"[\d.]+", "", text)[:100]

@@ -27,7 +27,15 @@ from joserfc import jws, jwt
 from joserfc.errors import ExpiredTokenError, JoseError
 from joserfc.jwk import import_key
 
-from portal.identity.sso.discovery import ALGORITHMS, Client, Keys, Metadata, fetch, printable, usable_keys
+from portal.identity.sso.discovery import (
+    ALGORITHMS,
+    KeySetLoader,
+    OidcClient,
+    ProviderMetadata,
+    fetch_json,
+    filter_usable_keys,
+    sanitize_provider_text,
+)
 from portal.identity.sso.errors import OidcError
 from portal.lib.http_client import EgressPolicy
 
@@ -37,7 +45,7 @@ SCOPES: Final = "openid email profile"
 
 
 @dataclass(frozen=True)
-class Claims:
+class IdentityClaims:
     """The identity claims of a validated ID token.
 
     ``email_verified`` is True only if the provider sent the JSON value ``true``. ``auth_time`` is in UTC.
@@ -54,8 +62,14 @@ class Claims:
 # --- Authorization and token requests ---
 
 
-def authorization_address(
-    metadata: Metadata, client: Client, *, state: str, nonce: str, verifier: str, anew: bool = False
+def build_authorization_url(
+    metadata: ProviderMetadata,
+    client: OidcClient,
+    *,
+    state: str,
+    nonce: str,
+    verifier: str,
+    anew: bool = False,
 ) -> str:
     """Return the URL to which the browser is redirected to sign in (Core §3.1.2.1, RFC 7636 §4.3).
 
@@ -79,7 +93,7 @@ def authorization_address(
     )
 
 
-def check_response(metadata: Metadata, iss: str | None) -> None:
+def check_response_issuer(metadata: ProviderMetadata, iss: str | None) -> None:
     """Check the response's ``iss`` parameter to prevent mix-up attacks (RFC 9207 §2.4)."""
     if iss is None and not metadata.names_itself:
         return
@@ -87,8 +101,8 @@ def check_response(metadata: Metadata, iss: str | None) -> None:
         raise OidcError("response-iss")
 
 
-def redeem(
-    metadata: Metadata, client: Client, reach: EgressPolicy, *, code: str, verifier: str
+def exchange_code(
+    metadata: ProviderMetadata, client: OidcClient, reach: EgressPolicy, *, code: str, verifier: str
 ) -> tuple[str, str]:
     """Exchange a code for an ID token and an access token (Core §3.1.3).
 
@@ -106,9 +120,9 @@ def redeem(
     else:  # RFC 6749 §2.3.1 requires form-encoding both values first. Authlib does not.
         pair = f"{quote_plus(client.client_id)}:{quote_plus(client.secret)}"
         authorization = "Basic " + base64.b64encode(pair.encode()).decode()
-    status, response = fetch(metadata.token_endpoint, reach, form=form, authorization=authorization)
+    status, response = fetch_json(metadata.token_endpoint, reach, form=form, authorization=authorization)
     if status != 200:
-        raise OidcError("token-refused", told=printable(response.get("error")))
+        raise OidcError("token-refused", told=sanitize_provider_text(response.get("error")))
     token_type, access_token, id_token = (
         response.get(field_name) for field_name in ("token_type", "access_token", "id_token")
     )
@@ -122,7 +136,7 @@ def redeem(
 # --- ID token validation ---
 
 
-class _AnyAllowed(jws.JWSRegistry):
+class _LenientJwsRegistry(jws.JWSRegistry):
     """A JWS registry that ignores unknown headers (RFC 7515 §4). `_read_header` checks the algorithm."""
 
     def __init__(self) -> None:
@@ -133,10 +147,10 @@ class _AnyAllowed(jws.JWSRegistry):
         return self.algorithms[name]  # Avoids the library's warning about EdDSA's new name.
 
 
-def _header(id_token: str, algorithms: Sequence[str]) -> Mapping[str, Any]:
+def _read_header(id_token: str, algorithms: Sequence[str]) -> Mapping[str, Any]:
     """Return the token's header. Raises `OidcError` if an ID token must not have such a header."""
     try:
-        header = jws.extract_compact(id_token.encode(), registry=_AnyAllowed()).headers()
+        header = jws.extract_compact(id_token.encode(), registry=_LenientJwsRegistry()).headers()
     except (JoseError, ValueError, TypeError, AttributeError, RecursionError) as error:
         raise OidcError("malformed") from error
     # RFC 8725 §3.1: the verifier chooses the algorithms, not the token.
@@ -150,11 +164,11 @@ def _header(id_token: str, algorithms: Sequence[str]) -> Mapping[str, Any]:
     return header
 
 
-def _key(header: Mapping[str, Any], keys: Keys) -> dict[str, Any]:
+def _find_signing_key(header: Mapping[str, Any], keys: KeySetLoader) -> dict[str, Any]:
     """Return the one key that matches the header. Refetch the key set once if none does."""
     kid = header.get("kid")
     for refresh in (False, True):
-        candidates = usable_keys(keys(refresh), header["alg"], kid)
+        candidates = filter_usable_keys(keys(refresh), header["alg"], kid)
         if len(candidates) > 1:
             raise OidcError("two-keys")
         if candidates:
@@ -162,27 +176,27 @@ def _key(header: Mapping[str, Any], keys: Keys) -> dict[str, Any]:
     raise OidcError("no-key")
 
 
-def _signed_claims(id_token: str, header: Mapping[str, Any], key: dict[str, Any]) -> dict[str, Any]:
+def _verify_signature(id_token: str, header: Mapping[str, Any], key: dict[str, Any]) -> dict[str, Any]:
     try:
         imported = import_key({**key, "alg": header["alg"]})
-        return jwt.decode(id_token, imported, registry=_AnyAllowed()).claims
+        return jwt.decode(id_token, imported, registry=_LenientJwsRegistry()).claims
     except (JoseError, ValueError, TypeError, KeyError, RecursionError) as error:
         raise OidcError("signature") from error
 
 
-_TEXTS: Final = ("iss", "nonce", "azp", "at_hash")
-_NUMBERS: Final = ("exp", "iat", "nbf", "auth_time")
+_STRING_CLAIMS: Final = ("iss", "nonce", "azp", "at_hash")
+_NUMERIC_CLAIMS: Final = ("exp", "iat", "nbf", "auth_time")
 
 
-def _check_kinds(claims: Mapping[str, Any]) -> None:
+def _check_claim_types(claims: Mapping[str, Any]) -> None:
     """Check the JSON type of each claim, because comparisons between types are unreliable."""
-    texts = all(isinstance(claims[claim], str) for claim in _TEXTS if claim in claims)
+    texts = all(isinstance(claims[claim], str) for claim in _STRING_CLAIMS if claim in claims)
     numbers = all(
         isinstance(claims[claim], int | float)
         and not isinstance(claims[claim], bool)
         and math.isfinite(claims[claim])
         and abs(claims[claim]) < 1e11
-        for claim in _NUMBERS
+        for claim in _NUMERIC_CLAIMS
         if claim in claims
     )
     if not texts or not numbers:
@@ -190,7 +204,7 @@ def _check_kinds(claims: Mapping[str, Any]) -> None:
 
 
 def _check_claims(
-    claims: Mapping[str, Any], header: Mapping[str, Any], client: Client, nonce: str, at: int
+    claims: Mapping[str, Any], header: Mapping[str, Any], client: OidcClient, nonce: str, at: int
 ) -> None:
     """Run Authlib's checks: Core §3.1.3.7 steps 2, 4, 5, 9, 10 and 11, and RFC 7519 §4.1.5."""
     token = CodeIDToken(
@@ -212,20 +226,20 @@ def _check_claims(
         raise OidcError(claim if is_known_claim else "malformed") from error
 
 
-def verified(
+def verify_id_token(
     id_token: str,
     access_token: str,
-    metadata: Metadata,
-    client: Client,
-    keys: Keys,
+    metadata: ProviderMetadata,
+    client: OidcClient,
+    keys: KeySetLoader,
     *,
     nonce: str,
     at: datetime,
 ) -> dict[str, Any]:
     """Validate an ID token for this sign-in and return its claims (Core §3.1.3.7). Raises `OidcError`."""
-    header = _header(id_token, metadata.algorithms)
-    claims = _signed_claims(id_token, header, _key(header, keys))
-    _check_kinds(claims)
+    header = _read_header(id_token, metadata.algorithms)
+    claims = _verify_signature(id_token, header, _find_signing_key(header, keys))
+    _check_claim_types(claims)
     now = int(at.timestamp())
     _check_claims(claims, header, client, nonce, now)
     _check_subject(claims.get("sub"))
@@ -254,30 +268,30 @@ def _check_auth_time(claims: Mapping[str, Any], max_age: timedelta | None, now: 
         raise OidcError("auth-time")
 
 
-def about_person(
+def get_identity_claims(
     claims: Mapping[str, Any],
     access_token: str,
-    metadata: Metadata,
+    metadata: ProviderMetadata,
     reach: EgressPolicy,
     *,
     needs_email: bool,
-) -> Claims:
+) -> IdentityClaims:
     """Return the user's identity claims. Call the userinfo endpoint only for a missing email address.
 
     The userinfo response must have the same subject (Core §5.3.2).
     """
     profile: Mapping[str, Any] = claims
     if needs_email and "email" not in claims and metadata.userinfo_endpoint:
-        status, profile = fetch(metadata.userinfo_endpoint, reach, bearer=access_token)
+        status, profile = fetch_json(metadata.userinfo_endpoint, reach, bearer=access_token)
         if status != 200 or profile.get("sub") != claims["sub"]:
             raise OidcError("userinfo-sub")
     email, name = profile.get("email"), claims.get("name", profile.get("name"))
     auth_time = claims.get("auth_time")
-    return Claims(
+    return IdentityClaims(
         issuer=claims["iss"],
         subject=claims["sub"],
         email=email if isinstance(email, str) else None,
         email_verified=profile.get("email_verified") is True,
-        name=printable(name, 200).strip() or None if isinstance(name, str) else None,
+        name=sanitize_provider_text(name, 200).strip() or None if isinstance(name, str) else None,
         auth_time=None if auth_time is None else datetime.fromtimestamp(auth_time, tz=UTC),
     )

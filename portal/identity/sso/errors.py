@@ -63,7 +63,7 @@ REASONS: Final[Mapping[str, LazyMessage]] = {
 }
 """Error messages by reason code."""
 
-NEXT: Final[Mapping[str, LazyMessage]] = {
+ADVICE: Final[Mapping[str, LazyMessage]] = {
     "state": msg("Begin the sign-in again in this browser."),
     "cancelled": msg("Begin again, or sign in with your password."),
     "unknown": msg(
@@ -83,7 +83,7 @@ NEXT: Final[Mapping[str, LazyMessage]] = {
 }
 """Advice for the user by reason code. Other codes use `_DEFAULT_ADVICE`."""
 
-_ELSE: Final = msg(
+_DEFAULT_ADVICE: Final = msg(
     "Sign in with your password, or try again. If it happens again, show this page to your company’s IT "
     "department."
 )
@@ -105,4 +105,4 @@ class OidcError(PortalError):
     @property
     def next(self) -> LazyMessage:
         """Advice on what the user can do next."""
-        return NEXT.get(self.reason, _ELSE)
+        return ADVICE.get(self.reason, _DEFAULT_ADVICE)

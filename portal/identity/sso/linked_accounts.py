@@ -17,7 +17,7 @@ from portal.identity.mfa.service import enrolled_factors
 from portal.identity.models import OidcIdentity, OidcProvider, Person
 from portal.identity.people.service import current_person
 from portal.identity.sso import providers
-from portal.identity.sso.discovery import host_of
+from portal.identity.sso.discovery import get_issuer_host
 
 
 @dataclass(frozen=True)
@@ -33,7 +33,7 @@ class LinkView:
     in_use: bool
 
 
-def links(session: Session, act: Actor) -> tuple[LinkView, ...]:
+def list_linked_accounts(session: Session, act: Actor) -> tuple[LinkView, ...]:
     """Return the actor's linked accounts, oldest first."""
     query = (
         sa.select(OidcIdentity, OidcProvider)
@@ -46,7 +46,7 @@ def links(session: Session, act: Actor) -> tuple[LinkView, ...]:
             link.id,
             provider.id,
             provider.name,
-            host_of(provider.issuer),
+            get_issuer_host(provider.issuer),
             link.created_at,
             link.last_used_at,
             provider.disabled_at is None,
@@ -55,7 +55,7 @@ def links(session: Session, act: Actor) -> tuple[LinkView, ...]:
     )
 
 
-def unlink(session: Session, act: Actor, *, link_id: str) -> None:
+def unlink_account(session: Session, act: Actor, *, link_id: str) -> None:
     """Unlink an account, revoke the sessions started with it, and notify the user by email.
 
     Raises `NotFound` for another person's link, and `Conflict` if it is the user's only way to sign in.
@@ -65,17 +65,17 @@ def unlink(session: Session, act: Actor, *, link_id: str) -> None:
     if row is None or row.person_id != current_person(act):
         raise NotFound
     person = session.get_one(Person, row.person_id, with_for_update=True)
-    if not _other_ways_in(session, person, row.id):
+    if not _has_other_sign_in_method(session, person, row.id):
         raise Conflict(msg("This is your only way in. Set a password first, then unlink it."))
     provider = session.get_one(OidcProvider, row.provider_id)
-    providers.end_sessions_of(session, act, provider_id=row.provider_id, person_id=person.id)
+    providers.revoke_provider_sessions(session, act, provider_id=row.provider_id, person_id=person.id)
     session.delete(row)
     session.flush()
     log.append(session, act, "identity:link:ended", link_id, {"provider": provider.id})
-    providers.tell(session, act, person, "unlinked", provider, link_id)
+    providers.notify_link_event(session, act, person, "unlinked", provider, link_id)
 
 
-def _other_ways_in(session: Session, person: Person, link_id: str) -> bool:
+def _has_other_sign_in_method(session: Session, person: Person, link_id: str) -> bool:
     """Return whether the person has a password, a passkey or another usable linked account."""
     if person.password_hash is not None or enrolled_factors(session, person.id).passkeys:
         return True

@@ -25,27 +25,27 @@ from portal.core.actor import Actor, Factor, FactorKind, require_permission, ste
 from portal.core.errors import Conflict, NotFound
 from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
-from portal.core.permissions import FRESH, Permission
+from portal.core.permissions import STEP_UP_MAX_AGE, Permission
 from portal.identity import challenges, rate_limits
 from portal.identity.models import OidcIdentity, OidcProvider, Person
 from portal.identity.people import service as people
-from portal.identity.people.email_addresses import domain_of, same_mailbox
-from portal.identity.sessions import SessionGrant, open_session, renew
+from portal.identity.people.email_addresses import get_email_domain, is_same_mailbox
+from portal.identity.sessions import SessionGrant, open_session, rotate_session
 from portal.identity.sso import client as sso_client
 from portal.identity.sso import discovery, providers
-from portal.identity.sso.client import Claims
+from portal.identity.sso.client import IdentityClaims
 from portal.identity.sso.errors import OidcError
-from portal.identity.sso.providers import Setup
+from portal.identity.sso.providers import SsoConfig
 
-STATE: Final = "oidc"
+STATE_CHALLENGE: Final = "oidc"
 """Challenge kind that stores the OIDC ``state``."""
-VALID_FOR: Final = timedelta(minutes=10)
-RECENTLY: Final = timedelta(minutes=10)
+STATE_LIFETIME: Final = timedelta(minutes=10)
+LINK_MAX_AGE: Final = timedelta(minutes=10)
 """Maximum age of the sign-in at the provider when linking, if the provider has a ``max_age``."""
 
 
 @dataclass(frozen=True)
-class Invited:
+class SsoInvitation:
     """The details of an invitation that can currently be accepted."""
 
     member_id: str | None
@@ -53,13 +53,13 @@ class Invited:
     name: str
 
 
-class Registry(Protocol):
+class SsoRegistry(Protocol):
     """The seat and invitation operations that single sign-on needs from `portal.members`."""
 
     def seats(self, session: Session, person_id: str) -> Mapping[str | None, str]:
         """Return the person's active seat IDs by member ID (None for the association)."""
 
-    def invited(self, session: Session, act: Actor, token_hash: str) -> Invited | None:
+    def invited(self, session: Session, act: Actor, token_hash: str) -> SsoInvitation | None:
         """Return the invitation with this token hash, if it can currently be accepted."""
 
     def accept(self, session: Session, act: Actor, token_hash: str) -> str:
@@ -67,7 +67,7 @@ class Registry(Protocol):
 
 
 @dataclass(frozen=True)
-class Came:
+class SsoResult:
     """The result of an OIDC callback. ``entered`` is None if a signed-in user linked an account.
 
     ``again`` is True if the user reauthenticated an existing session.
@@ -84,85 +84,89 @@ def browser_hash(browser: str) -> str:
     return sha256(browser.encode()).hexdigest()
 
 
-def count(act: Actor) -> None:
+def count_sso_attempt(act: Actor) -> None:
     """Rate-limit provider lookups and sign-in starts by network. Raises `RateLimitExceeded`."""
-    db.run(rate_limits.enter, act, limits=rate_limits.limits("oidc", act))
+    db.run(rate_limits.count_attempt, act, limits=rate_limits.get_rate_limits("oidc", act))
 
 
 # --- Authorization request ---
 
 
-def begin(
-    act: Actor, *, provider_id: str, browser: str, setup: Setup, invitation: str = "", next_page: str = ""
+def start_sso_sign_in(
+    act: Actor, *, provider_id: str, browser: str, setup: SsoConfig, invitation: str = "", next_page: str = ""
 ) -> str:
     """Start a sign-in and return the authorization URL. The state is valid for ten minutes.
 
     *browser* is a secret from this browser's cookie and *invitation* is the hash of an invitation token.
     Raises `NotFound`, `RateLimitExceeded`, or `OidcError` if the provider is disabled or unreachable.
     """
-    count(act)
+    count_sso_attempt(act)
     purpose = "invitation" if invitation else "sign-in"
-    return _begin(act, purpose, provider_id, browser, setup, {"invitation": invitation, "next": next_page})
+    return _start_flow(
+        act, purpose, provider_id, browser, setup, {"invitation": invitation, "next": next_page}
+    )
 
 
-def would_lead_to(act: Actor, *, provider_id: str, setup: Setup, again: bool = False) -> str:
+def get_authorization_endpoint(act: Actor, *, provider_id: str, setup: SsoConfig, again: bool = False) -> str:
     """Return the provider's authorization endpoint without starting a sign-in or storing state.
 
     Raises the same errors as `start_sso_sign_in` or, with *again*, `start_sso_reauthentication`.
     """
-    count(act)
+    count_sso_attempt(act)
     if again:
-        _began_with(act, provider_id)
-    client = db.read(providers.client_of, act, provider_id=provider_id, setup=setup)
-    return discovery.metadata_of(client.issuer, setup.reach).authorization_endpoint
+        _require_session_provider(act, provider_id)
+    client = db.read(providers.get_oidc_client, act, provider_id=provider_id, setup=setup)
+    return discovery.get_provider_metadata(client.issuer, setup.reach).authorization_endpoint
 
 
-def begin_link(act: Actor, *, provider_id: str, browser: str, setup: Setup, registry: Registry) -> str:
+def start_sso_link(
+    act: Actor, *, provider_id: str, browser: str, setup: SsoConfig, registry: SsoRegistry
+) -> str:
     """Start linking the actor's company account and return the authorization URL. Requires a step-up."""
 
     def check(session: Session, act: Actor) -> None:
         require_permission(act, Permission.link_change, about=step_up_binding("link", provider_id))
-        row = providers.usable(session, provider_id)
+        row = providers.get_enabled_provider(session, provider_id)
         if row.member_id not in registry.seats(session, people.current_person(act)):
             raise NotFound
 
     db.read(check, act)
-    return _begin(act, "link", provider_id, browser, setup, {"next": ""})
+    return _start_flow(act, "link", provider_id, browser, setup, {"next": ""})
 
 
-def begin_again(act: Actor, *, provider_id: str, browser: str, setup: Setup) -> str:
+def start_sso_reauthentication(act: Actor, *, provider_id: str, browser: str, setup: SsoConfig) -> str:
     """Start reauthentication at the session's provider and return the authorization URL (decision 0014).
 
     Raises `NotFound` if the session was not started with this provider.
     """
-    count(act)
-    _began_with(act, provider_id)
-    return _begin(act, "again", provider_id, browser, setup, {"next": ""})
+    count_sso_attempt(act)
+    _require_session_provider(act, provider_id)
+    return _start_flow(act, "again", provider_id, browser, setup, {"next": ""})
 
 
-def _began_with(act: Actor, provider_id: str) -> None:
+def _require_session_provider(act: Actor, provider_id: str) -> None:
     """Raise `NotFound` unless the actor's session was started with this provider."""
     provider_ids = [factor.detail.get("provider") for factor in act.factors if factor.kind is FactorKind.oidc]
     if act.person_id is None or provider_id not in provider_ids:
         raise NotFound
 
 
-def _begin(
-    act: Actor, purpose: str, provider_id: str, browser: str, setup: Setup, data: Mapping[str, str]
+def _start_flow(
+    act: Actor, purpose: str, provider_id: str, browser: str, setup: SsoConfig, data: Mapping[str, str]
 ) -> str:
-    client = db.read(providers.client_of, act, provider_id=provider_id, setup=setup)
+    client = db.read(providers.get_oidc_client, act, provider_id=provider_id, setup=setup)
     if purpose == "again":
-        client = replace(client, max_age=FRESH)
+        client = replace(client, max_age=STEP_UP_MAX_AGE)
     elif purpose != "sign-in" and client.max_age is not None:
-        client = replace(client, max_age=min(client.max_age, RECENTLY))
-    metadata = discovery.metadata_of(client.issuer, setup.reach)
+        client = replace(client, max_age=min(client.max_age, LINK_MAX_AGE))
+    metadata = discovery.get_provider_metadata(client.issuer, setup.reach)
     nonce, verifier = secrets.token_urlsafe(32), secrets.token_urlsafe(48)
     max_age = None if client.max_age is None else int(client.max_age.total_seconds())
     state = db.run(
-        challenges.issue,
+        challenges.issue_challenge,
         act,
-        kind=STATE,
-        valid_for=VALID_FOR,
+        kind=STATE_CHALLENGE,
+        valid_for=STATE_LIFETIME,
         person_id=act.person_id,
         data={
             **data,
@@ -174,7 +178,7 @@ def _begin(
             "max_age": max_age,
         },
     )
-    return sso_client.authorization_address(
+    return sso_client.build_authorization_url(
         metadata, client, state=state, nonce=nonce, verifier=verifier, anew=purpose == "again"
     )
 
@@ -183,7 +187,7 @@ def _begin(
 
 
 @dataclass(frozen=True)
-class Response:
+class AuthorizationResponse:
     """The query parameters of the provider's callback. Each may occur only once."""
 
     state: str
@@ -193,47 +197,53 @@ class Response:
     error_description: str = ""
 
 
-def finish(
+def complete_sso_flow(
     act: Actor,
     *,
     provider_id: str,
-    response: Response,
+    response: AuthorizationResponse,
     browser: str,
-    setup: Setup,
-    registry: Registry,
+    setup: SsoConfig,
+    registry: SsoRegistry,
     token: str = "",
-) -> Came:
+) -> SsoResult:
     """Validate the provider's callback, then sign in, link, reauthenticate or accept an invitation.
 
     *token* is the browser's current session token, if any. Raises `OidcError`, `NotFound` or `Conflict`.
     """
     challenge = db.run(
-        challenges.take, act, kind=STATE, token=response.state, refusal=OidcError("state")
+        challenges.consume_challenge,
+        act,
+        kind=STATE_CHALLENGE,
+        token=response.state,
+        refusal=OidcError("state"),
     )  # The state is consumed even if a later check fails.
     flow = challenge.data
     if flow["browser"] != browser_hash(browser) or flow["provider"] != provider_id:
         raise OidcError("state")
-    client = db.read(providers.client_of, act, provider_id=provider_id, setup=setup)
-    client = replace(client, max_age=_oldest(act, challenge))
-    metadata = discovery.metadata_of(client.issuer, setup.reach)
-    sso_client.check_response(metadata, response.iss)
+    client = db.read(providers.get_oidc_client, act, provider_id=provider_id, setup=setup)
+    client = replace(client, max_age=_get_max_auth_age(act, challenge))
+    metadata = discovery.get_provider_metadata(client.issuer, setup.reach)
+    sso_client.check_response_issuer(metadata, response.iss)
     if response.error is not None:
         reason = "cancelled" if response.error == "access_denied" else "provider-error"
-        raise OidcError(reason, told=discovery.printable(response.error_description or response.error))
+        raise OidcError(
+            reason, told=discovery.sanitize_provider_text(response.error_description or response.error)
+        )
     if not response.code:
         raise OidcError("parameters")
-    id_token, access_token = sso_client.redeem(
+    id_token, access_token = sso_client.exchange_code(
         metadata, client, setup.reach, code=response.code, verifier=flow["verifier"]
     )
-    keys = discovery.keys_of(metadata, setup.reach)
-    token_claims = sso_client.verified(
+    keys = discovery.make_key_loader(metadata, setup.reach)
+    token_claims = sso_client.verify_id_token(
         id_token, access_token, metadata, client, keys, nonce=flow["nonce"], at=act.at
     )
-    claims = sso_client.about_person(
+    claims = sso_client.get_identity_claims(
         token_claims, access_token, metadata, setup.reach, needs_email=flow["purpose"] == "invitation"
     )
     return db.run(
-        _decide,
+        _dispatch_callback,
         act,
         provider_id=provider_id,
         began={**flow, "person": challenge.person_id, "token": token},
@@ -242,7 +252,7 @@ def finish(
     )
 
 
-def _oldest(act: Actor, challenge: challenges.Asked) -> timedelta | None:
+def _get_max_auth_age(act: Actor, challenge: challenges.IssuedChallenge) -> timedelta | None:
     """Return the maximum age of the user's sign-in at the provider, or None if there is no limit.
 
     A reauthentication must be later than the redirect. This rejects the older sign-in that comes back if the
@@ -255,26 +265,26 @@ def _oldest(act: Actor, challenge: challenges.Asked) -> timedelta | None:
 
 
 @dataclass(frozen=True)
-class _Arrival:
+class _CallbackContext:
     """The context of a validated callback: the provider, any existing link, and the claims."""
 
     row: OidcProvider
     known: OidcIdentity | None
-    claims: Claims
-    registry: Registry
+    claims: IdentityClaims
+    registry: SsoRegistry
 
 
-def _decide(
+def _dispatch_callback(
     session: Session,
     act: Actor,
     *,
     provider_id: str,
     began: Mapping[str, str | None],
-    claims: Claims,
-    registry: Registry,
-) -> Came:
+    claims: IdentityClaims,
+    registry: SsoRegistry,
+) -> SsoResult:
     # Lock the provider, so that disabling it concurrently cannot leave a new session behind.
-    row = providers.usable(session, provider_id, lock=True)
+    row = providers.get_enabled_provider(session, provider_id, lock=True)
     link = session.scalars(
         sa.select(OidcIdentity)
         .where(OidcIdentity.issuer == claims.issuer, OidcIdentity.subject == claims.subject)
@@ -282,42 +292,48 @@ def _decide(
     ).first()
     if link is not None and link.provider_id != provider_id:
         raise OidcError("other-provider")
-    arrival = _Arrival(row, link, claims, registry)
+    arrival = _CallbackContext(row, link, claims, registry)
     next_page = began.get("next") or ""
     if began["purpose"] == "link":
         _link_signed_in(session, act, arrival, began["person"])
-        return Came(None, next_page)
+        return SsoResult(None, next_page)
     if began["purpose"] == "again":
-        return Came(_again(session, act, arrival, began), next_page, again=True)
+        return SsoResult(_reauthenticate(session, act, arrival, began), next_page, again=True)
     if act.person_id is not None:
         raise OidcError("signed-in-as-other")
     if began["purpose"] == "invitation":
-        return _accept(session, act, arrival, began["invitation"] or "")
+        return _accept_invitation(session, act, arrival, began["invitation"] or "")
     if link is None:
         raise OidcError("unknown")
-    return Came(_enter(session, act, arrival, link), next_page)
+    return SsoResult(_open_sso_session(session, act, arrival, link), next_page)
 
 
-def _again(session: Session, act: Actor, arrival: _Arrival, began: Mapping[str, str | None]) -> SessionGrant:
+def _reauthenticate(
+    session: Session, act: Actor, arrival: _CallbackContext, began: Mapping[str, str | None]
+) -> SessionGrant:
     """Renew the session with a fresh factor and token, provided that the same person signed in."""
     link = arrival.known
     if act.person_id is None or act.person_id != began["person"]:
         raise OidcError("signed-in-as-other")
     if link is None or link.person_id != act.person_id:
         raise OidcError("other-person")
-    _began_with(act, arrival.row.id)
+    _require_session_provider(act, arrival.row.id)
     link.last_used_at = act.at
-    grant = renew(session, act, token=began["token"] or "", factors=[_factor(act, arrival.row, link)])
+    grant = rotate_session(
+        session, act, token=began["token"] or "", factors=[_build_oidc_factor(act, arrival.row, link)]
+    )
     log.append(session, act, "identity:session:renewed", grant.session_id, {"provider": arrival.row.id})
     return grant
 
 
-def _factor(act: Actor, row: OidcProvider, link: OidcIdentity) -> Factor:
+def _build_oidc_factor(act: Actor, row: OidcProvider, link: OidcIdentity) -> Factor:
     detail = {"issuer": link.issuer, "subject": link.subject, "provider": row.id}
     return Factor(FactorKind.oidc, act.at, detail)
 
 
-def _enter(session: Session, act: Actor, arrival: _Arrival, link: OidcIdentity) -> SessionGrant:
+def _open_sso_session(
+    session: Session, act: Actor, arrival: _CallbackContext, link: OidcIdentity
+) -> SessionGrant:
     """Open a session for a linked person, using their seat at the provider's member."""
     person = session.get_one(Person, link.person_id)
     if person.disabled_at is not None:
@@ -327,11 +343,13 @@ def _enter(session: Session, act: Actor, arrival: _Arrival, link: OidcIdentity) 
     if seat_id is None:
         raise OidcError("no-seat")
     link.last_used_at = act.at
-    factors = [_factor(act, row, link)]
+    factors = [_build_oidc_factor(act, row, link)]
     return open_session(session, act, person_id=person.id, factors=factors, seat_id=seat_id)
 
 
-def _link(session: Session, act: Actor, row: OidcProvider, person: Person, claims: Claims) -> OidcIdentity:
+def _create_link(
+    session: Session, act: Actor, row: OidcProvider, person: Person, claims: IdentityClaims
+) -> OidcIdentity:
     """Link the provider's subject to *person* and notify them by email."""
     link = OidcIdentity(
         id=new_id(),
@@ -347,11 +365,11 @@ def _link(session: Session, act: Actor, row: OidcProvider, person: Person, claim
     log.append(
         session, replace(act, person_id=person.id), "identity:link:made", link.id, {"provider": row.id}
     )
-    providers.tell(session, act, person, "linked", row, link.id)
+    providers.notify_link_event(session, act, person, "linked", row, link.id)
     return link
 
 
-def _link_signed_in(session: Session, act: Actor, arrival: _Arrival, person_id: str | None) -> None:
+def _link_signed_in(session: Session, act: Actor, arrival: _CallbackContext, person_id: str | None) -> None:
     row, link, claims = arrival.row, arrival.known, arrival.claims
     if act.person_id is None or act.person_id != person_id:
         raise OidcError("signed-in-as-other")
@@ -362,17 +380,17 @@ def _link_signed_in(session: Session, act: Actor, arrival: _Arrival, person_id: 
     if row.member_id not in arrival.registry.seats(session, act.person_id):
         raise OidcError("no-seat")
     # An email address is optional, but one from another domain indicates a guest account.
-    if claims.email is not None and domain_of(claims.email) not in row.domains:
+    if claims.email is not None and get_email_domain(claims.email) not in row.domains:
         raise OidcError("email-domain")
     existing_link = sa.select(OidcIdentity.id).where(
         OidcIdentity.provider_id == row.id, OidcIdentity.person_id == act.person_id
     )
     if session.scalar(existing_link) is not None:
         raise Conflict(msg("Another account of this company is linked to yours. Unlink it first."))
-    _link(session, act, row, session.get_one(Person, act.person_id), claims)
+    _create_link(session, act, row, session.get_one(Person, act.person_id), claims)
 
 
-def _accept(session: Session, act: Actor, arrival: _Arrival, token_hash: str) -> Came:
+def _accept_invitation(session: Session, act: Actor, arrival: _CallbackContext, token_hash: str) -> SsoResult:
     """Accept an invitation with single sign-on instead of a new password.
 
     The provider must return exactly the invited address, marked as verified and in one of its own domains.
@@ -383,26 +401,26 @@ def _accept(session: Session, act: Actor, arrival: _Arrival, token_hash: str) ->
         raise OidcError("invitation")
     if claims.email is None or not claims.email_verified:
         raise OidcError("email-unverified")
-    if domain_of(claims.email) not in row.domains:
+    if get_email_domain(claims.email) not in row.domains:
         raise OidcError("email-domain")
-    if not same_mailbox(claims.email, invited.email):
+    if not is_same_mailbox(claims.email, invited.email):
         raise OidcError("email-other")
     if link is None:
-        link = _new_person(session, act, row, invited, claims)
-    elif not same_mailbox(session.get_one(Person, link.person_id).email, invited.email):
+        link = _create_linked_person(session, act, row, invited, claims)
+    elif not is_same_mailbox(session.get_one(Person, link.person_id).email, invited.email):
         raise OidcError("other-person")
     if session.get_one(Person, link.person_id).disabled_at is not None:
         raise OidcError("person-disabled")
     arrival.registry.accept(session, replace(act, person_id=link.person_id), token_hash)
-    return Came(_enter(session, act, arrival, link), "", accepted=True)
+    return SsoResult(_open_sso_session(session, act, arrival, link), "", accepted=True)
 
 
-def _new_person(
-    session: Session, act: Actor, row: OidcProvider, invited: Invited, claims: Claims
+def _create_linked_person(
+    session: Session, act: Actor, row: OidcProvider, invited: SsoInvitation, claims: IdentityClaims
 ) -> OidcIdentity:
     # Never link by email address: it may have been reassigned since the account was created.
     if people.find_person(session, invited.email) is not None:
         raise OidcError("known-address")
     name = invited.name or claims.name or invited.email.partition("@")[0]
     person = people.create_person(session, act, email=invited.email, name=name, language=act.language)
-    return _link(session, act, row, session.get_one(Person, person.id), claims)
+    return _create_link(session, act, row, session.get_one(Person, person.id), claims)

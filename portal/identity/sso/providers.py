@@ -16,16 +16,16 @@ from portal import db
 from portal.audit import log
 from portal.config import Settings
 from portal.core.actor import Actor, FactorKind, require_permission, step_up_binding
-from portal.core.encryption import Secrets, box
+from portal.core.encryption import Secrets, create_cipher
 from portal.core.errors import Conflict, FieldError, NotFound, ValidationError
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
 from portal.identity import sessions
 from portal.identity.models import OidcIdentity, OidcProvider, Person, SignInSession
-from portal.identity.people.email_addresses import domain_key, domain_of
+from portal.identity.people.email_addresses import domain_key, get_email_domain
 from portal.identity.sso import discovery
-from portal.identity.sso.discovery import Client, Metadata
+from portal.identity.sso.discovery import OidcClient, ProviderMetadata
 from portal.identity.sso.errors import OidcError
 from portal.lib.http_client import EgressPolicy
 from portal.notifications import outbox
@@ -48,11 +48,11 @@ class ProviderView:
     @property
     def host(self) -> str:
         """The issuer's host name, for display."""
-        return discovery.host_of(self.issuer)
+        return discovery.get_issuer_host(self.issuer)
 
 
 @dataclass(frozen=True)
-class Setup:
+class SsoConfig:
     """The installation settings that single sign-on needs."""
 
     base_url: str
@@ -64,22 +64,22 @@ class Setup:
         return f"{self.base_url}/oidc/{provider_id}/callback"
 
 
-def setup_of(settings: Settings) -> Setup:
+def build_sso_config(settings: Settings) -> SsoConfig:
     """Build an `SsoConfig` from the settings. Local development allows loopback providers over HTTP."""
     reach = EgressPolicy(loopback=settings.local, private=settings.private_providers)
-    return Setup(settings.base_url, settings.secrets, reach)
+    return SsoConfig(settings.base_url, settings.secrets, reach)
 
 
 @dataclass(frozen=True)
-class Asked:
+class ProviderTestResult:
     """The result of testing a provider. ``keys`` is the number of usable signing keys."""
 
-    metadata: Metadata | None
+    metadata: ProviderMetadata | None
     keys: int
     problems: tuple[LazyMessage, ...]
 
 
-def _view(row: OidcProvider) -> ProviderView:
+def _to_provider_view(row: OidcProvider) -> ProviderView:
     return ProviderView(
         row.id,
         row.member_id,
@@ -96,7 +96,7 @@ def _view(row: OidcProvider) -> ProviderView:
 # --- Administration ---
 
 
-def _checked(
+def _validate_provider(
     *, name: str, client_id: str, domains: Sequence[str], max_age: timedelta | None
 ) -> tuple[tuple[str, ...], list[FieldError]]:
     """Validate a provider's fields and return the normalized domains and all errors."""
@@ -131,16 +131,18 @@ def add_provider(
     secret: str,
     domains: Sequence[str],
     max_age: timedelta | None,
-    setup: Setup,
+    setup: SsoConfig,
 ) -> ProviderView:
     """Add an identity provider for a member, or for the association if *member_id* is None.
 
     Raises `ValidationError` listing all errors, or `Conflict` if the client is already registered.
     """
     require_permission(act, Permission.provider_manage, about=step_up_binding("provider", member_id))
-    domain_keys, problems = _checked(name=name, client_id=client_id, domains=domains, max_age=max_age)
+    domain_keys, problems = _validate_provider(
+        name=name, client_id=client_id, domains=domains, max_age=max_age
+    )
     issuer = issuer.strip()
-    problem = discovery.issuer_problem(issuer, loopback=setup.reach.loopback)
+    problem = discovery.get_issuer_error(issuer, loopback=setup.reach.loopback)
     if problem is not None or len(issuer) > 500:
         problems.append(FieldError("issuer", problem or msg("At most %(n)s characters.", n=500)))
     if not secret or len(secret) > 1_000:
@@ -162,7 +164,7 @@ def add_provider(
         name=name.strip(),
         issuer=issuer,
         client_id=client_id.strip(),
-        secret=box(setup.secret_key, "oidc").encrypt(secret.encode()),
+        secret=create_cipher(setup.secret_key, "oidc").encrypt(secret.encode()),
         domains=list(domain_keys),
         max_age=None if max_age is None else int(max_age.total_seconds()),
         created_by=act.person_id,
@@ -171,7 +173,7 @@ def add_provider(
     session.add(row)
     session.flush()
     log.append(session, act, "identity:provider:added", row.id, {"member": member_id})
-    return _view(row)
+    return _to_provider_view(row)
 
 
 def change_provider(
@@ -184,37 +186,39 @@ def change_provider(
     secret: str,
     domains: Sequence[str],
     max_age: timedelta | None,
-    setup: Setup,
+    setup: SsoConfig,
 ) -> ProviderView:
     """Update a provider. An empty *secret* keeps the stored one.
 
     The issuer cannot be changed, because subjects identify different people at another issuer.
     """
     require_permission(act, Permission.provider_manage, about=step_up_binding(provider_id))
-    domain_keys, problems = _checked(name=name, client_id=client_id, domains=domains, max_age=max_age)
+    domain_keys, problems = _validate_provider(
+        name=name, client_id=client_id, domains=domains, max_age=max_age
+    )
     if len(secret) > 1_000:
         problems.append(FieldError("secret", msg("At most %(n)s characters.", n=1_000)))
     if problems:
         raise ValidationError(problems)
-    row = db.lock(session, OidcProvider, provider_id)
+    row = db.lock_row(session, OidcProvider, provider_id)
     row.name, row.client_id, row.domains = name.strip(), client_id.strip(), list(domain_keys)
     row.max_age = None if max_age is None else int(max_age.total_seconds())
     if secret:
-        row.secret = box(setup.secret_key, "oidc").encrypt(secret.encode())
+        row.secret = create_cipher(setup.secret_key, "oidc").encrypt(secret.encode())
     session.flush()
     log.append(session, act, "identity:provider:changed", row.id, {"secret": bool(secret)})
-    return _view(row)
+    return _to_provider_view(row)
 
 
 def disable_provider(session: Session, act: Actor, *, provider_id: str) -> int:
     """Disable a provider, revoke its sessions and notify its users. Return the number of sessions revoked."""
     require_permission(act, Permission.provider_manage, about=step_up_binding(provider_id))
-    row = db.lock(session, OidcProvider, provider_id)
+    row = db.lock_row(session, OidcProvider, provider_id)
     if row.disabled_at is not None:
         raise Conflict(msg("This provider is not in use any more."))
     row.disabled_at = act.at
     session.flush()
-    ended = end_sessions_of(session, act, provider_id=provider_id)
+    ended = revoke_provider_sessions(session, act, provider_id=provider_id)
     log.append(session, act, "identity:provider:disabled", row.id, {"sessions": ended})
     query = (
         sa.select(Person)
@@ -223,14 +227,14 @@ def disable_provider(session: Session, act: Actor, *, provider_id: str) -> int:
         .order_by(Person.id)
     )
     for person in session.scalars(query):
-        tell(session, act, person, "disabled", row, f"{row.id}:{act.at.isoformat()}:{person.id}")
+        notify_link_event(session, act, person, "disabled", row, f"{row.id}:{act.at.isoformat()}:{person.id}")
     return ended
 
 
 def enable_provider(session: Session, act: Actor, *, provider_id: str) -> None:
     """Re-enable a provider. Existing account links still apply."""
     require_permission(act, Permission.provider_manage, about=step_up_binding(provider_id))
-    row = db.lock(session, OidcProvider, provider_id)
+    row = db.lock_row(session, OidcProvider, provider_id)
     if row.disabled_at is None:
         raise Conflict(msg("This provider is in use already."))
     row.disabled_at = None
@@ -238,32 +242,34 @@ def enable_provider(session: Session, act: Actor, *, provider_id: str) -> None:
     log.append(session, act, "identity:provider:enabled", row.id, {})
 
 
-def providers(session: Session, act: Actor, *, member_id: str | None) -> tuple[ProviderView, ...]:
+def list_providers(session: Session, act: Actor, *, member_id: str | None) -> tuple[ProviderView, ...]:
     """Return the providers of a member (None for the association), oldest first."""
     require_permission(act, Permission.provider_read)
     query = sa.select(OidcProvider).where(OidcProvider.member_id == member_id).order_by(OidcProvider.id)
-    return tuple(_view(row) for row in session.scalars(query))
+    return tuple(_to_provider_view(row) for row in session.scalars(query))
 
 
-def all_providers(session: Session, act: Actor) -> tuple[ProviderView, ...]:
+def list_all_providers(session: Session, act: Actor) -> tuple[ProviderView, ...]:
     """Return all providers, for the command line."""
     require_permission(act, Permission.provider_read)
-    return tuple(_view(row) for row in session.scalars(sa.select(OidcProvider).order_by(OidcProvider.id)))
+    return tuple(
+        _to_provider_view(row) for row in session.scalars(sa.select(OidcProvider).order_by(OidcProvider.id))
+    )
 
 
-def provider(session: Session, act: Actor, *, provider_id: str) -> ProviderView:
+def get_provider(session: Session, act: Actor, *, provider_id: str) -> ProviderView:
     """Return a provider. Raises `NotFound`."""
     require_permission(act, Permission.provider_read)
     row = session.get(OidcProvider, provider_id)
     if row is None:
         raise NotFound
-    return _view(row)
+    return _to_provider_view(row)
 
 
-def providers_of(session: Session, member_id: str) -> tuple[ProviderView, ...]:
+def list_member_providers(session: Session, member_id: str) -> tuple[ProviderView, ...]:
     """Return a member's providers. The caller must check permissions."""
     query = sa.select(OidcProvider).where(OidcProvider.member_id == member_id).order_by(OidcProvider.id)
-    return tuple(_view(row) for row in session.scalars(query))
+    return tuple(_to_provider_view(row) for row in session.scalars(query))
 
 
 def move_providers(session: Session, act: Actor, *, member_id: str, into_id: str) -> None:
@@ -271,35 +277,39 @@ def move_providers(session: Session, act: Actor, *, member_id: str, into_id: str
 
     Called by `portal.dashboard.member_merge` after its checks.
     """
-    for view in providers_of(session, member_id):
-        row = db.lock(session, OidcProvider, view.id)
+    for view in list_member_providers(session, member_id):
+        row = db.lock_row(session, OidcProvider, view.id)
         row.member_id = into_id
-        end_sessions_of(session, act, provider_id=row.id)
+        revoke_provider_sessions(session, act, provider_id=row.id)
         log.append(session, act, "identity:provider:moved", row.id, {"member": into_id})
     session.flush()
 
 
-def ask_provider(act: Actor, *, provider_id: str, setup: Setup) -> Asked:
+def probe_provider(act: Actor, *, provider_id: str, setup: SsoConfig) -> ProviderTestResult:
     """Fetch and validate a provider's current metadata and keys. Runs its own transactions."""
-    view = db.read(provider, act, provider_id=provider_id)
+    view = db.read(get_provider, act, provider_id=provider_id)
     try:
-        metadata, problems = discovery.ask(view.issuer, setup.reach, afresh=True)
+        metadata, problems = discovery.discover_provider(view.issuer, setup.reach, afresh=True)
         if metadata is None:
-            return Asked(None, 0, problems)
-        document = discovery.keys_of(metadata, setup.reach)(True)
+            return ProviderTestResult(None, 0, problems)
+        document = discovery.make_key_loader(metadata, setup.reach)(True)
     except OidcError as error:
-        return Asked(None, 0, (error.sentence,))
-    key_lists = [discovery.usable_keys(document, algorithm) for algorithm in metadata.algorithms]
+        return ProviderTestResult(None, 0, (error.sentence,))
+    key_lists = [discovery.filter_usable_keys(document, algorithm) for algorithm in metadata.algorithms]
     key_count = len({str(sorted(key.items(), key=str)) for keys in key_lists for key in keys})
-    return Asked(metadata, key_count, () if key_count else (msg("None of its keys can be used."),))
+    return ProviderTestResult(
+        metadata, key_count, () if key_count else (msg("None of its keys can be used."),)
+    )
 
 
 # --- Sign-in support ---
 
 
-def tell(session: Session, act: Actor, person: Person, what: str, row: OidcProvider, key: str) -> None:
+def notify_link_event(
+    session: Session, act: Actor, person: Person, what: str, row: OidcProvider, key: str
+) -> None:
     """Email a person that their company account was linked, unlinked or disabled. Private to this package."""
-    outbox.add(
+    outbox.enqueue_message(
         session,
         act,
         key=f"oidc:{what}:{key}",
@@ -309,15 +319,15 @@ def tell(session: Session, act: Actor, person: Person, what: str, row: OidcProvi
         context={
             "name": person.name,
             "provider": row.name,
-            "host": discovery.host_of(row.issuer),
+            "host": discovery.get_issuer_host(row.issuer),
             "at": act.at.isoformat(),
         },
     )
 
 
-def usable(session: Session, provider_id: str, *, lock: bool = False) -> OidcProvider:
+def get_enabled_provider(session: Session, provider_id: str, *, lock: bool = False) -> OidcProvider:
     """Return an enabled provider's row. Raises `NotFound` or `OidcError`. Private to this package."""
-    row = db.lock(session, OidcProvider, provider_id) if lock else session.get(OidcProvider, provider_id)
+    row = db.lock_row(session, OidcProvider, provider_id) if lock else session.get(OidcProvider, provider_id)
     if row is None:
         raise NotFound
     if row.disabled_at is not None:
@@ -325,15 +335,17 @@ def usable(session: Session, provider_id: str, *, lock: bool = False) -> OidcPro
     return row
 
 
-def client_of(session: Session, _act: Actor, *, provider_id: str, setup: Setup) -> Client:
+def get_oidc_client(session: Session, _act: Actor, *, provider_id: str, setup: SsoConfig) -> OidcClient:
     """Return the portal's client registration at a provider. Raises `NotFound` or `OidcError`."""
-    row = usable(session, provider_id)
-    secret = box(setup.secret_key, "oidc").decrypt(row.secret).decode()
+    row = get_enabled_provider(session, provider_id)
+    secret = create_cipher(setup.secret_key, "oidc").decrypt(row.secret).decode()
     max_age = None if row.max_age is None else timedelta(seconds=row.max_age)
-    return Client(row.issuer, row.client_id, secret, setup.redirect_uri(provider_id), max_age)
+    return OidcClient(row.issuer, row.client_id, secret, setup.redirect_uri(provider_id), max_age)
 
 
-def in_use(session: Session, _act: Actor, *, member_ids: Collection[str | None]) -> tuple[ProviderView, ...]:
+def list_enabled_providers(
+    session: Session, _act: Actor, *, member_ids: Collection[str | None]
+) -> tuple[ProviderView, ...]:
     """Return the enabled providers of these members (None for the association).
 
     The caller must check permissions.
@@ -341,26 +353,28 @@ def in_use(session: Session, _act: Actor, *, member_ids: Collection[str | None])
     rows = session.scalars(
         sa.select(OidcProvider).where(OidcProvider.disabled_at.is_(None)).order_by(OidcProvider.id)
     )
-    return tuple(_view(row) for row in rows if row.member_id in member_ids)
+    return tuple(_to_provider_view(row) for row in rows if row.member_id in member_ids)
 
 
-def speaking_for(session: Session, _act: Actor, *, address: str) -> tuple[ProviderView, ...]:
+def find_providers_for_domain(session: Session, _act: Actor, *, address: str) -> tuple[ProviderView, ...]:
     """Return the enabled providers for the domain of *address*, which may be a bare domain.
 
     The result is public. It concerns a company, whose own sign-in page reveals it too, and the next step of
     the sign-in would reveal it anyway. No accounts are read, so it does not allow account enumeration.
     Lookups are rate-limited (`rate_limits.LIMITS`).
     """
-    domain = domain_of(address.strip()) if "@" in address else domain_key(address)
+    domain = get_email_domain(address.strip()) if "@" in address else domain_key(address)
     if domain is None:
         return ()
     rows = session.scalars(
         sa.select(OidcProvider).where(OidcProvider.disabled_at.is_(None)).order_by(OidcProvider.id)
     )
-    return tuple(_view(row) for row in rows if domain in row.domains)
+    return tuple(_to_provider_view(row) for row in rows if domain in row.domains)
 
 
-def sessions_with(session: Session, *, provider_id: str, person_id: str | None = None) -> list[str]:
+def list_provider_session_ids(
+    session: Session, *, provider_id: str, person_id: str | None = None
+) -> list[str]:
     """Return the IDs of unrevoked sessions started with a provider. Private to this package."""
     query = (
         sa.select(SignInSession)
@@ -369,21 +383,27 @@ def sessions_with(session: Session, *, provider_id: str, person_id: str | None =
     )
     if person_id is not None:
         query = query.where(SignInSession.person_id == person_id)
-    return [row.id for row in session.scalars(query) if provider_of(row.factors) == provider_id]
+    return [row.id for row in session.scalars(query) if get_session_provider_id(row.factors) == provider_id]
 
 
-def provider_of(factors: Sequence[dict[str, object]]) -> str | None:
+def get_session_provider_id(factors: Sequence[dict[str, object]]) -> str | None:
     """Return the provider ID in a session's stored factors, or None if it did not use single sign-on."""
-    for factor in sessions.factors_of(factors):
+    for factor in sessions.parse_factors(factors):
         if factor.kind is FactorKind.oidc:
             return factor.detail.get("provider")
     return None
 
 
-def end_sessions_of(session: Session, act: Actor, *, provider_id: str, person_id: str | None = None) -> int:
+def revoke_provider_sessions(
+    session: Session, act: Actor, *, provider_id: str, person_id: str | None = None
+) -> int:
     """Revoke the sessions started with a provider, optionally for one person, and return their count."""
-    session_ids = sessions_with(session, provider_id=provider_id, person_id=person_id)
-    return sessions.revoke(session, act, SignInSession.id.in_(session_ids)) if session_ids else 0
+    session_ids = list_provider_session_ids(session, provider_id=provider_id, person_id=person_id)
+    return (
+        sessions.revoke_matching_sessions(session, act, SignInSession.id.in_(session_ids))
+        if session_ids
+        else 0
+    )
 
 
 def may_act_for(session: Session, *, session_id: str, member_id: str | None) -> bool:
@@ -393,7 +413,7 @@ def may_act_for(session: Session, *, session_id: str, member_id: str | None) -> 
     and passkey sessions may use any of the person's seats.
     """
     row = session.get(SignInSession, session_id)
-    provider_id = provider_of(row.factors) if row is not None else None
+    provider_id = get_session_provider_id(row.factors) if row is not None else None
     if provider_id is None:
         return True
     provider_row = session.get(OidcProvider, provider_id)

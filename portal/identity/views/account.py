@@ -13,41 +13,41 @@ from portal.core.errors import FieldError, RateLimitExceeded, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.identity import service as identity
-from portal.identity.forms import AccountForm, FactorForm, PasswordForm, RenameForm
+from portal.identity.forms import AccountForm, FactorForm, PasswordForm, RenamePasskeyForm
 from portal.identity.people import passwords
-from portal.identity.views import security as safety_pages
-from portal.identity.views.base import bp, keep_problems
+from portal.identity.views import security
+from portal.identity.views.base import attach_field_errors, bp
 from portal.notifications import delivery, mailer
 from portal.web.access import route
-from portal.web.context import current_actor, keep_token, language, signed_in
-from portal.web.jinja.filters import style
-from portal.web.responses import flash_and_redirect, waiting
+from portal.web.context import current_actor, current_language, get_signed_in_user, store_session_token
+from portal.web.jinja.filters import get_date_style
+from portal.web.responses import add_retry_after, flash_and_redirect
 
 
-def _account(
+def _render_account(
     form: AccountForm, password_form: PasswordForm, problems: tuple[FieldError, ...] = (), status: int = 200
 ) -> ResponseReturnValue:
-    factors = db.read(identity.factors_held, current_actor())
+    factors = db.read(identity.get_own_factors, current_actor())
     page = render_template(
         "identity/account.html",
         form=form,
         password_form=password_form,
         problems=problems,
-        shortest=passwords.shortest(second_factor=factors.has_second),
+        shortest=passwords.get_min_password_length(second_factor=factors.has_second),
         now=datetime.now(UTC),
-        preview=_preview(),
+        preview=_build_email_preview(),
         has=factors,
-        rename=RenameForm(formdata=None),
-        change=FactorForm(formdata=None).binds(signed_in().person_id),
-        **safety_pages.parts(),
+        rename=RenamePasskeyForm(formdata=None),
+        change=FactorForm(formdata=None).binds(get_signed_in_user().person_id),
+        **security.get_security_context(),
     )
     return page, status
 
 
-def _preview() -> dict[str, Any]:
+def _build_email_preview() -> dict[str, Any]:
     """Render the subject and first paragraphs of a sample email with the user's current settings."""
-    user, date_style = signed_in(), style()
-    subject, text = delivery.written(
+    user, date_style = get_signed_in_user(), get_date_style()
+    subject, text = delivery.render_email(
         "signoffs/opened",
         user.language,
         {
@@ -59,8 +59,8 @@ def _preview() -> dict[str, Any]:
             "round_id": "",
             "deadline": (datetime.now(UTC) + timedelta(days=14)).replace(minute=0).isoformat(),
         },
-        mailer.current(),
-        mailer.Reader(date_style.zone, era=date_style.era),
+        mailer.get_mailer(),
+        mailer.RecipientPreferences(date_style.zone, era=date_style.era),
     )
     return {"subject": subject, "parts": text.split("\n\n")[:4]}
 
@@ -70,7 +70,9 @@ def account() -> ResponseReturnValue:
     """Show the account page and save the user's name, language, time zone and appearance."""
     form = AccountForm.showing()
     if not form.validate_on_submit():
-        return _account(form, PasswordForm(formdata=None), status=200 if request.method == "GET" else 422)
+        return _render_account(
+            form, PasswordForm(formdata=None), status=200 if request.method == "GET" else 422
+        )
     try:
         db.run(
             identity.edit_account,
@@ -80,7 +82,7 @@ def account() -> ResponseReturnValue:
             preferences=form.preferences,
         )
     except ValidationError as error:
-        return _account(form, PasswordForm(formdata=None), keep_problems(form, error), 422)
+        return _render_account(form, PasswordForm(formdata=None), attach_field_errors(form, error), 422)
     # Use the newly selected language, as the next page will.
     flash(msg("Your account has been changed.").render(form.language.data), "done")
     return redirect(url_for("identity.account"), 303)
@@ -92,19 +94,21 @@ def password() -> ResponseReturnValue:
     form = PasswordForm()
     account_form = AccountForm.showing(formdata=None)
     if not form.validate_on_submit():
-        return _account(account_form, form, status=422)
+        return _render_account(account_form, form, status=422)
     try:
         grant = identity.change_password(
-            current_actor(), token=signed_in().token, old=form.old.data, new=form.new.data
+            current_actor(), token=get_signed_in_user().token, old=form.old.data, new=form.new.data
         )
     except RateLimitExceeded as error:
-        return waiting(_account(account_form, form, (FieldError("", error.sentence),), 429), error)
+        return add_retry_after(
+            _render_account(account_form, form, (FieldError("", error.sentence),), 429), error
+        )
     except ValidationError as error:
         for problem in error.problems:  # The service's "password" field is this form's "old".
             name = "old" if problem.where == "password" else "new"
-            form[name].errors = [*form[name].errors, problem.sentence.render(language())]
-        return _account(account_form, form, status=422)
-    keep_token(grant.token)
+            form[name].errors = [*form[name].errors, problem.sentence.render(current_language())]
+        return _render_account(account_form, form, status=422)
+    store_session_token(grant.token)
     return flash_and_redirect(
         msg("Your password has been changed; other browsers are signed out."), "identity.account"
     )

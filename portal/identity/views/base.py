@@ -9,19 +9,20 @@ from flask import (
 )
 
 from portal.core.errors import FieldError, ValidationError
-from portal.web.context import (
-    language,
-)
+from portal.web.context import current_language
 
 bp = Blueprint("identity", __name__)
 
 
-def keep_problems(form: Any, error: ValidationError) -> tuple[FieldError, ...]:
+def attach_field_errors(form: Any, error: ValidationError) -> tuple[FieldError, ...]:
     """Attach validation errors to the fields of *form* and return those that match no field."""
     unmatched = []
     for problem in error.problems:
         if isinstance(problem.where, str) and problem.where in form:
-            form[problem.where].errors = [*form[problem.where].errors, problem.sentence.render(language())]
+            form[problem.where].errors = [
+                *form[problem.where].errors,
+                problem.sentence.render(current_language()),
+            ]
         else:
             unmatched.append(problem)
     return tuple(unmatched)

@@ -19,7 +19,7 @@ from flask.typing import ResponseReturnValue
 from flask_login import current_user, login_user, logout_user
 
 from portal import db
-from portal.core.actor import FactorKind, about_typed, system_actor
+from portal.core.actor import FactorKind, step_up_binding_with_input, system_actor
 from portal.core.errors import (
     FieldError,
     Forbidden,
@@ -31,36 +31,36 @@ from portal.core.errors import (
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.identity import service as identity
-from portal.identity.forms import PasskeyForm, SecondForm, SignInForm
+from portal.identity.forms import PasskeyForm, SecondFactorForm, SignInForm
 from portal.identity.views.base import bp
 from portal.web.access import public
 from portal.web.context import (
-    SignedIn,
-    SignInNeeded,
+    SignedInUser,
+    SignInRequiredError,
     current_actor,
-    forget_language,
-    keep_token,
-    language,
-    signed_in,
+    current_language,
+    get_signed_in_user,
+    reset_language,
+    store_session_token,
 )
-from portal.web.form_recovery import Kept, kept, readable_path, unsealed
+from portal.web.form_recovery import SavedForm, capture_form, get_return_path, load_saved_form
 from portal.web.forms import SEAT_FIELD
 from portal.web.hooks import get_hooks
-from portal.web.parameters import local_path
-from portal.web.responses import flash_and_redirect, refused, waiting, wants_json
+from portal.web.parameters import validate_local_path
+from portal.web.responses import add_retry_after, flash_and_redirect, handle_portal_error, wants_json
 
 
-def enter(entered: identity.SessionGrant, name: str = "", email: str = "") -> None:
+def start_browser_session(entered: identity.SessionGrant, name: str = "", email: str = "") -> None:
     """Sign this browser in to the granted session and discard its previous cookie data.
 
     The cookie is cleared first, which invalidates any CSRF token planted before sign-in.
     """
     if current_user.is_authenticated:  # A new sign-in ends the browser's previous session.
-        db.run(identity.sign_out, current_actor(), token=signed_in().token)
+        db.run(identity.sign_out, current_actor(), token=get_signed_in_user().token)
     session.clear()  # Also clears the language: the user's own preference applies from now on.
-    forget_language()
+    reset_language()
     login_user(
-        SignedIn(
+        SignedInUser(
             token=entered.token,
             session_id=entered.session_id,
             person_id=entered.person_id,
@@ -78,12 +78,12 @@ def enter(entered: identity.SessionGrant, name: str = "", email: str = "") -> No
     )
 
 
-def go_on(entered: identity.SessionGrant, form: Any) -> ResponseReturnValue:
+def finish_sign_in(entered: identity.SessionGrant, form: Any) -> ResponseReturnValue:
     """Finish sign-in and continue to the recovered form, second-factor setup or the next page."""
-    enter(entered)
-    if saved_form := unsealed(form.kept.data):
-        return offer_again(saved_form, entered)
-    target = local_path(form.next.data) or url_for("desk.home")
+    start_browser_session(entered)
+    if saved_form := load_saved_form(form.kept.data):
+        return render_resubmit_page(saved_form, entered)
+    target = validate_local_path(form.next.data) or url_for("desk.home")
     view = db.read(
         lambda session, act: identity.load_session(session, entered.token, act.at),
         system_actor(datetime.now(UTC)),
@@ -97,7 +97,7 @@ def go_on(entered: identity.SessionGrant, form: Any) -> ResponseReturnValue:
 def sign_in() -> ResponseReturnValue:
     """Sign in with an email address and password, then prompt for a second factor if there is one."""
     if current_user.is_authenticated and request.method == "GET":
-        return redirect(local_path(request.args.get("next")) or url_for("desk.home"), 303)
+        return redirect(validate_local_path(request.args.get("next")) or url_for("desk.home"), 303)
     form = SignInForm(next=request.args.get("next", ""))
     refusal = None
     if form.validate_on_submit():
@@ -107,18 +107,18 @@ def sign_in() -> ResponseReturnValue:
             refusal = error
         else:
             if isinstance(result, identity.SecondStep):
-                second_form = SecondForm(
+                second_form = SecondFactorForm(
                     formdata=None, step=result.token, next=form.next.data, kept=form.kept.data
                 )
-                return _second_page(second_form, result), 200
-            return go_on(result, form)
-    return _sign_in_page(form, refusal)
+                return _render_second_step(second_form, result), 200
+            return finish_sign_in(result, form)
+    return _render_sign_in(form, refusal)
 
 
-def _sign_in_page(
+def _render_sign_in(
     form: SignInForm, refusal: PortalError | None = None, problems: tuple[FieldError, ...] = ()
 ) -> ResponseReturnValue:
-    saved_form = unsealed(form.kept.data)
+    saved_form = load_saved_form(form.kept.data)
     passkey = PasskeyForm(formdata=None, next=form.next.data, kept=form.kept.data)
     page = render_template(
         "identity/again.html" if saved_form else "identity/sign_in.html",
@@ -127,16 +127,18 @@ def _sign_in_page(
         refusal=refusal,
         kept=saved_form,
         problems=problems,
-        place=identity.here(),
+        place=identity.get_relying_party(),
     )
     status = 429 if isinstance(refusal, RateLimitExceeded) else 422 if request.method == "POST" else 200
-    return waiting((page, status), refusal)
+    return add_retry_after((page, status), refusal)
 
 
 # --- Second step ---
 
 
-def _second_page(form: SecondForm, asked: identity.SecondStep, refusal: PortalError | None = None) -> str:
+def _render_second_step(
+    form: SecondFactorForm, asked: identity.SecondStep, refusal: PortalError | None = None
+) -> str:
     return render_template(
         "identity/second.html",
         form=form,
@@ -144,39 +146,43 @@ def _second_page(form: SecondForm, asked: identity.SecondStep, refusal: PortalEr
         refusal=refusal,
         action=url_for("identity.second"),
         wanted="second-step",
-        place=identity.here(),
+        place=identity.get_relying_party(),
     )
 
 
 @public(bp, "/sign-in/second", methods=["POST"])
 def second() -> ResponseReturnValue:
     """Verify the second factor after a correct password. No session exists until this succeeds."""
-    form, act, refusal = SecondForm(), current_actor(), None
+    form, act, refusal = SecondFactorForm(), current_actor(), None
     token = form.step.data or ""
     if form.validate():
         try:
-            return go_on(identity.take_second_step(act, token=token, answer=answer_of(form)), form)
+            return finish_sign_in(
+                identity.complete_second_step(act, token=token, answer=get_submitted_credentials(form)), form
+            )
         except (ValidationError, RateLimitExceeded) as error:
-            refusal = told(form, error)
+            refusal = attach_second_factor_error(form, error)
         except Forbidden as error:
-            return _sign_in_page(_begin_again(form), error)
-    step = db.read(identity.look_second_step, act, token=token)
+            return _render_sign_in(_new_sign_in_form(form), error)
+    step = db.read(identity.get_second_step, act, token=token)
     if step is None:
-        return _sign_in_page(_begin_again(form))
+        return _render_sign_in(_new_sign_in_form(form))
     status = 429 if isinstance(refusal, RateLimitExceeded) else 422
-    return waiting((_second_page(form, step, refusal), status), refusal)
+    return add_retry_after((_render_second_step(form, step, refusal), status), refusal)
 
 
-def _begin_again(form: Any) -> SignInForm:
+def _new_sign_in_form(form: Any) -> SignInForm:
     return SignInForm(formdata=None, next=form.next.data, kept=form.kept.data)
 
 
-def answer_of(form: SecondForm) -> identity.Answer:
+def get_submitted_credentials(form: SecondFactorForm) -> identity.SubmittedCredentials:
     """Return the passkey, TOTP code or recovery code submitted in *form*."""
-    return identity.Answer(code=form.code.data or form.recovery.data or "", passkey=form.passkey.data or "")
+    return identity.SubmittedCredentials(
+        code=form.code.data or form.recovery.data or "", passkey=form.passkey.data or ""
+    )
 
 
-def told(form: SecondForm, error: PortalError) -> PortalError | None:
+def attach_second_factor_error(form: SecondFactorForm, error: PortalError) -> PortalError | None:
     """Attach a validation error to the field that was used. Return any other error."""
     if not isinstance(error, ValidationError):
         return error
@@ -187,7 +193,7 @@ def told(form: SecondForm, error: PortalError) -> PortalError | None:
         if not form.code.data and form.recovery.data
         else "code"
     )
-    form[field_name].errors = [problem.sentence.render(language()) for problem in error.problems]
+    form[field_name].errors = [problem.sentence.render(current_language()) for problem in error.problems]
     return None
 
 
@@ -199,57 +205,59 @@ def passkey() -> ResponseReturnValue:
     """Sign in with a passkey, which also identifies the user."""
     form = PasskeyForm()
     if not form.validate():
-        return _sign_in_page(_begin_again(form))
+        return _render_sign_in(_new_sign_in_form(form))
     try:
         entered = identity.sign_in_with_passkey(current_actor(), answer=form.passkey.data or "")
     except (ValidationError, NotFound) as error:
-        return _sign_in_page(
-            _begin_again(form), None, error.problems if isinstance(error, ValidationError) else ()
+        return _render_sign_in(
+            _new_sign_in_form(form), None, error.problems if isinstance(error, ValidationError) else ()
         )
-    return go_on(entered, form)
+    return finish_sign_in(entered, form)
 
 
 @public(bp, "/passkeys/options", methods=["POST"])
 def passkey_options() -> ResponseReturnValue:
     """Return WebAuthn options for one purpose. The page's script calls this before each ceremony."""
     purpose_name, act = request.form.get("for", ""), current_actor()
-    identity.count_ask(act)
+    identity.count_challenge_request(act)
     if purpose_name == "sign-in":
-        text = db.run(identity.ask, act, purpose=identity.SIGN_IN)
+        text = db.run(identity.create_authentication_options, act, purpose=identity.SIGN_IN)
     elif purpose_name == "second-step":
-        text = db.run(identity.ask_second_passkey, act, token=request.form.get("step", ""))
+        text = db.run(identity.create_second_step_options, act, token=request.form.get("step", ""))
     elif not current_user.is_authenticated:
-        raise SignInNeeded
+        raise SignInRequiredError
     else:
-        text = _own_options(purpose_name)
+        text = _create_signed_in_options(purpose_name)
     return Response(text, mimetype="application/json")
 
 
-def _own_options(wanted: str) -> str:
-    user, act = signed_in(), current_actor()
+def _create_signed_in_options(wanted: str) -> str:
+    user, act = get_signed_in_user(), current_actor()
     if wanted == "new":
-        return db.run(identity.ask_for_new_passkey, act, session_id=user.session_id)
+        return db.run(identity.create_registration_options, act, session_id=user.session_id)
     if wanted == "strengthen":
-        purpose = identity.strengthen_purpose(user.session_id, user.person_id)
-        return db.run(identity.ask, act, purpose=purpose)
+        purpose = identity.get_upgrade_purpose(user.session_id, user.person_id)
+        return db.run(identity.create_authentication_options, act, purpose=purpose)
     if wanted not in set(Permission):
         raise NotFound
     about = request.form.get("about", "")[:80]
     if typed := request.form.getlist("typed")[:9]:
-        about = about_typed(about, *(request.form.getlist(f"typed-{name}") for name in typed))
-    return db.run(identity.ask_for_proof, act, token=user.token, permission=Permission(wanted), about=about)
+        about = step_up_binding_with_input(about, *(request.form.getlist(f"typed-{name}") for name in typed))
+    return db.run(
+        identity.create_step_up_options, act, token=user.token, permission=Permission(wanted), about=about
+    )
 
 
 # --- Form recovery after session expiry ---
 
 
-@bp.app_errorhandler(SignInNeeded)
-def sign_in_needed(error: SignInNeeded) -> ResponseReturnValue:
+@bp.app_errorhandler(SignInRequiredError)
+def sign_in_needed(error: SignInRequiredError) -> ResponseReturnValue:
     """Show a sign-in form that preserves the submitted data, so that it can be resubmitted afterwards."""
-    saved_form = kept()
+    saved_form = capture_form()
     if wants_json() or saved_form is None:
-        return refused(error)
-    form = SignInForm(formdata=None, next=readable_path(), kept=saved_form.sealed())
+        return handle_portal_error(error)
+    form = SignInForm(formdata=None, next=get_return_path(), kept=saved_form.sealed())
     passkey = PasskeyForm(formdata=None, next=form.next.data, kept=form.kept.data)
     page = render_template(
         "identity/again.html",
@@ -258,18 +266,18 @@ def sign_in_needed(error: SignInNeeded) -> ResponseReturnValue:
         kept=saved_form,
         refusal=error,
         problems=(),
-        place=identity.here(),
+        place=identity.get_relying_party(),
     )
     return page, 401
 
 
-def offer_again(again: Kept, entered: identity.SessionGrant) -> ResponseReturnValue:
+def render_resubmit_page(again: SavedForm, entered: identity.SessionGrant) -> ResponseReturnValue:
     """Show the preserved form data for the user to resubmit. Nothing is submitted automatically."""
     seat_id = dict(again.fields).get(SEAT_FIELD)
     if seat_id:
         act = replace(current_actor(), person_id=entered.person_id)
         if token := get_hooks().resume_seat(act, entered.session_id, seat_id):
-            keep_token(token)
+            store_session_token(token)
     g.pop("_login_user", None)  # Reload the user with the seat.
     g.pop("csrf_token", None)  # The anonymous session's token is no longer valid.
     fields = [(name, value) for name, value in again.fields if name != SEAT_FIELD]
@@ -281,9 +289,9 @@ def offer_again(again: Kept, entered: identity.SessionGrant) -> ResponseReturnVa
 @public(bp, "/sign-out", methods=["POST"])
 def sign_out() -> ResponseReturnValue:
     """End the current session."""
-    page_language = language() if current_user.is_authenticated else session.get("language")
+    page_language = current_language() if current_user.is_authenticated else session.get("language")
     if current_user.is_authenticated:
-        db.run(identity.sign_out, current_actor(), token=signed_in().token)
+        db.run(identity.sign_out, current_actor(), token=get_signed_in_user().token)
         logout_user()
     session.clear()
     if page_language:

@@ -16,24 +16,38 @@ from portal.core.errors import (
     FieldError,
     NotFound,
     PortalError,
-    ProofNeeded,
     RateLimitExceeded,
+    StepUpRequiredError,
     ValidationError,
 )
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.identity import service as identity
-from portal.identity.forms import FactorForm, RenameForm, SecondForm, SetUpForm
+from portal.identity.forms import FactorForm, FactorSetupForm, RenamePasskeyForm, SecondFactorForm
 from portal.identity.mfa import totp
-from portal.identity.views.base import bp, keep_problems
-from portal.identity.views.login import answer_of, offer_again, told
+from portal.identity.views.base import attach_field_errors, bp
+from portal.identity.views.login import (
+    attach_second_factor_error,
+    get_submitted_credentials,
+    render_resubmit_page,
+)
 from portal.web.access import public, route
-from portal.web.context import SecondFactorNeeded, current_actor, keep_token, signed_in
-from portal.web.form_recovery import Kept, kept, readable_path, unsealed
+from portal.web.context import (
+    SecondFactorRequiredError,
+    current_actor,
+    get_signed_in_user,
+    store_session_token,
+)
+from portal.web.form_recovery import SavedForm, capture_form, get_return_path, load_saved_form
 from portal.web.hooks import get_hooks
 from portal.web.local_access import is_demo_available
-from portal.web.parameters import local_path
-from portal.web.responses import as_file, flash_and_redirect, refused, wants_json
+from portal.web.parameters import validate_local_path
+from portal.web.responses import (
+    build_content_disposition,
+    flash_and_redirect,
+    handle_portal_error,
+    wants_json,
+)
 
 _DEVICES = {
     "iPhone": "iPhone",
@@ -50,57 +64,63 @@ _DEVICES = {
 @route(bp, "/account/second-factor", Permission.factor_change, methods=["GET", "POST"])
 def second_factor() -> ResponseReturnValue:
     """Enrol a second factor or, in a single-factor session, prompt for an existing one."""
-    factors = db.read(identity.factors_held, current_actor())
-    form: SecondForm | SetUpForm
-    if factors.has_second and not signed_in().is_strong:
-        form = SecondForm(next=request.args.get("next", ""))
-        return _give(form, factors)
-    form = SetUpForm(next=request.args.get("next", "")).binds(signed_in().person_id)
-    return _set_up(form, factors)
+    factors = db.read(identity.get_own_factors, current_actor())
+    form: SecondFactorForm | FactorSetupForm
+    if factors.has_second and not get_signed_in_user().is_strong:
+        form = SecondFactorForm(next=request.args.get("next", ""))
+        return _handle_factor_prompt(form, factors)
+    form = FactorSetupForm(next=request.args.get("next", "")).binds(get_signed_in_user().person_id)
+    return _handle_factor_setup(form, factors)
 
 
-@bp.app_errorhandler(SecondFactorNeeded)
-def second_factor_needed(error: SecondFactorNeeded) -> ResponseReturnValue:
+@bp.app_errorhandler(SecondFactorRequiredError)
+def second_factor_needed(error: SecondFactorRequiredError) -> ResponseReturnValue:
     """Show the second-factor page and preserve the submitted form data for resubmission."""
-    saved_form = kept()
+    saved_form = capture_form()
     if wants_json() or saved_form is None:
-        return refused(error)
-    factors = db.read(identity.factors_held, current_actor())
-    form_args: dict[str, Any] = {"formdata": None, "next": readable_path(), "kept": saved_form.sealed()}
+        return handle_portal_error(error)
+    factors = db.read(identity.get_own_factors, current_actor())
+    form_args: dict[str, Any] = {"formdata": None, "next": get_return_path(), "kept": saved_form.sealed()}
     if factors.has_second:
-        return _give_page(SecondForm(**form_args), factors, error), 403
-    form = SetUpForm(**form_args).binds(signed_in().person_id)
-    return _set_up_page(form, factors, identity.offer(current_actor(), recovery=True), error), 403
+        return _render_factor_prompt(SecondFactorForm(**form_args), factors, error), 403
+    form = FactorSetupForm(**form_args).binds(get_signed_in_user().person_id)
+    return _render_factor_setup(
+        form, factors, identity.create_factor_offer(current_actor(), recovery=True), error
+    ), 403
 
 
-def _onwards(form: Any, token: str) -> ResponseReturnValue:
+def _continue_after_factor(form: Any, token: str) -> ResponseReturnValue:
     """Continue to the recovered form or the next page after the session has gained a second factor."""
-    keep_token(token)
-    user = signed_in()
-    if saved_form := unsealed(form.kept.data):
-        return offer_again(
+    store_session_token(token)
+    user = get_signed_in_user()
+    if saved_form := load_saved_form(form.kept.data):
+        return render_resubmit_page(
             saved_form, identity.SessionGrant(token, user.session_id, user.person_id, user.language)
         )
-    return redirect(local_path(form.next.data) or url_for("desk.home"), 303)
+    return redirect(validate_local_path(form.next.data) or url_for("desk.home"), 303)
 
 
 # --- Providing a second factor ---
 
 
-def _give(form: SecondForm, has: identity.Factors) -> ResponseReturnValue:
+def _handle_factor_prompt(form: SecondFactorForm, has: identity.EnrolledFactors) -> ResponseReturnValue:
     refusal: PortalError | None = None
     if form.validate_on_submit():
         try:
-            grant = identity.strengthen(current_actor(), token=signed_in().token, answer=answer_of(form))
+            grant = identity.upgrade_session(
+                current_actor(), token=get_signed_in_user().token, answer=get_submitted_credentials(form)
+            )
         except (ValidationError, RateLimitExceeded) as error:
-            refusal = told(form, error)
+            refusal = attach_second_factor_error(form, error)
         else:
-            return _onwards(form, grant.token)
+            return _continue_after_factor(form, grant.token)
     status = 429 if isinstance(refusal, RateLimitExceeded) else 422 if request.method == "POST" else 200
-    return _give_page(form, has, refusal), status
+    return _render_factor_prompt(form, has, refusal), status
 
 
-def _give_page(form: SecondForm, has: identity.Factors, refusal: PortalError | None) -> str:
+def _render_factor_prompt(
+    form: SecondFactorForm, has: identity.EnrolledFactors, refusal: PortalError | None
+) -> str:
     step = identity.SecondStep("", bool(has.passkeys), has.app_since is not None, has.recovery_left > 0)
     return render_template(
         "identity/second.html",
@@ -109,66 +129,68 @@ def _give_page(form: SecondForm, has: identity.Factors, refusal: PortalError | N
         refusal=refusal,
         wanted="strengthen",
         action=url_for("identity.second_factor"),
-        kept=unsealed(form.kept.data),
-        place=identity.here(),
+        kept=load_saved_form(form.kept.data),
+        place=identity.get_relying_party(),
     )
 
 
 # --- Enrolment ---
 
 
-def _set_up(form: SetUpForm, has: identity.Factors) -> ResponseReturnValue:
+def _handle_factor_setup(form: FactorSetupForm, has: identity.EnrolledFactors) -> ResponseReturnValue:
     act = current_actor()
-    offer = identity.offered(act, form.sealed.data or "")
+    offer = identity.decrypt_factor_offer(act, form.sealed.data or "")
     refusal: PortalError | None = None
     problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
         try:
-            return _onwards(form, _kept_token(form, offer))
+            return _continue_after_factor(form, _enrol_submitted_factor(form, offer))
         except ValidationError as error:
-            problems = keep_problems(form, error)
-        except (Conflict, ProofNeeded, RateLimitExceeded) as error:
+            problems = attach_field_errors(form, error)
+        except (Conflict, StepUpRequiredError, RateLimitExceeded) as error:
             refusal = error
-    offer = offer or identity.offer(act, recovery=not has.recovery_left)
-    page = _set_up_page(form, has, offer, refusal, problems)
+    offer = offer or identity.create_factor_offer(act, recovery=not has.recovery_left)
+    page = _render_factor_setup(form, has, offer, refusal, problems)
     return page, 422 if request.method == "POST" else 200
 
 
-def _kept_token(form: SetUpForm, offer: identity.Offer | None) -> str:
+def _enrol_submitted_factor(form: FactorSetupForm, offer: identity.FactorOffer | None) -> str:
     """Store the submitted factor and return the session's new token."""
     if offer is None:
         raise Conflict(msg("This page was open for too long. Scan the new square below."))
     if not form.new_passkey.data and not form.new_code.data:
         raise ValidationError([FieldError("new_code", msg("Type the 6 digits that the app shows now."))])
     act = form.prove()
-    token = signed_in().token
+    token = get_signed_in_user().token
     if form.new_passkey.data:
         return db.run(
             identity.add_passkey,
             act,
             token=token,
             answer=form.new_passkey.data,
-            name=device(act),
+            name=get_default_passkey_name(act),
             recovery=offer.recovery,
         ).token
     return db.run(identity.set_up_app, act, token=token, offer=offer, code=form.new_code.data).token
 
 
-def device(act: Actor) -> str:
+def get_default_passkey_name(act: Actor) -> str:
     """Return the default name of a new passkey: the device type from the User-Agent header."""
     return next((name for marker, name in _DEVICES.items() if marker in (act.user_agent or "")), "Passkey")
 
 
-def _set_up_page(
-    form: SetUpForm,
-    has: identity.Factors,
-    offer: identity.Offer,
+def _render_factor_setup(
+    form: FactorSetupForm,
+    has: identity.EnrolledFactors,
+    offer: identity.FactorOffer,
     refusal: PortalError | None,
     problems: tuple[FieldError, ...] = (),
 ) -> str:
-    saved_form: Kept | None = unsealed(form.kept.data)
+    saved_form: SavedForm | None = load_saved_form(form.kept.data)
     form.sealed.data = offer.sealed
-    qr_code = Markup(totp.square(identity.app_address(current_actor(), offer, signed_in().email)))  # noqa: S704
+    qr_code = Markup(  # noqa: S704 - an SVG that we generate
+        totp.render_qr_svg(identity.get_provisioning_uri(current_actor(), offer, get_signed_in_user().email))
+    )
     return render_template(
         "identity/second_factor.html",
         form=form,
@@ -178,51 +200,51 @@ def _set_up_page(
         refusal=refusal,
         problems=problems,
         kept=saved_form,
-        place=identity.here(),
-        secret=totp.grouped(offer.secret),
+        place=identity.get_relying_party(),
+        secret=totp.format_in_groups(offer.secret),
     )
 
 
 @route(bp, "/account/recovery-codes/text", Permission.factor_change, methods=["POST"])
 def recovery_text() -> ResponseReturnValue:
     """Download the recovery codes shown on the current page as a text file. Stores nothing."""
-    offer = identity.offered(current_actor(), request.form.get("sealed", ""))
+    offer = identity.decrypt_factor_offer(current_actor(), request.form.get("sealed", ""))
     if offer is None or not offer.recovery:
         raise Conflict(msg("This page was open for too long. Make new recovery codes."))
-    heading = msg("Recovery codes for %(email)s. Each works once.", email=signed_in().email)
-    text = "\r\n".join([heading.render(signed_in().language), "", *offer.recovery, ""])
-    headers = {"Content-Disposition": as_file("rensho-recovery-codes.txt")}
+    heading = msg("Recovery codes for %(email)s. Each works once.", email=get_signed_in_user().email)
+    text = "\r\n".join([heading.render(get_signed_in_user().language), "", *offer.recovery, ""])
+    headers = {"Content-Disposition": build_content_disposition("rensho-recovery-codes.txt")}
     return Response(text, mimetype="text/plain", headers=headers)
 
 
 # --- Account page actions ---
 
 
-def _changed(sentence: LazyMessage) -> ResponseReturnValue:
+def _redirect_to_account(sentence: LazyMessage) -> ResponseReturnValue:
     return flash_and_redirect(sentence, "identity.account")
 
 
-def _proved() -> Actor:
+def _require_step_up() -> Actor:
     """Return the actor with the form's step-up proof for changing factors."""
-    form = FactorForm().binds(signed_in().person_id)
+    form = FactorForm().binds(get_signed_in_user().person_id)
     if not form.validate():
         raise Conflict(msg("The form was not complete. Load the page again."))
     return form.prove()
 
 
-def _needed() -> bool:
+def _is_second_factor_required() -> bool:
     """Return whether the signed-in user must keep a second factor."""
-    return get_hooks().needs_second_factor(signed_in().person_id)
+    return get_hooks().needs_second_factor(get_signed_in_user().person_id)
 
 
 @route(bp, "/account/passkeys/<passkey_id>/name", Permission.own_account_use, methods=["POST"])
 def rename_passkey(passkey_id: str) -> ResponseReturnValue:
     """Rename a passkey."""
-    form = RenameForm()
+    form = RenamePasskeyForm()
     if not _is_id(passkey_id):
         raise NotFound
     db.run(identity.rename_passkey, current_actor(), passkey_id=passkey_id, name=form.name.data or "")
-    return _changed(msg("The passkey has its new name."))
+    return _redirect_to_account(msg("The passkey has its new name."))
 
 
 @route(bp, "/account/passkeys/<passkey_id>/remove", Permission.factor_change, methods=["POST"])
@@ -230,25 +252,29 @@ def remove_passkey(passkey_id: str) -> ResponseReturnValue:
     """Revoke a passkey."""
     if not _is_id(passkey_id):
         raise NotFound
-    act, needed = _proved(), _needed()
+    act, needed = _require_step_up(), _is_second_factor_required()
     db.run(
-        identity.remove_passkey, act, passkey_id=passkey_id, session_id=signed_in().session_id, needed=needed
+        identity.remove_passkey,
+        act,
+        passkey_id=passkey_id,
+        session_id=get_signed_in_user().session_id,
+        needed=needed,
     )
-    return _changed(msg("The passkey is removed; your other browsers are signed out."))
+    return _redirect_to_account(msg("The passkey is removed; your other browsers are signed out."))
 
 
 @route(bp, "/account/app/remove", Permission.factor_change, methods=["POST"])
 def remove_app() -> ResponseReturnValue:
     """Remove the authenticator app."""
-    act, needed = _proved(), _needed()
-    db.run(identity.remove_app, act, session_id=signed_in().session_id, needed=needed)
-    return _changed(msg("The authenticator app is removed; your other browsers are signed out."))
+    act, needed = _require_step_up(), _is_second_factor_required()
+    db.run(identity.remove_app, act, session_id=get_signed_in_user().session_id, needed=needed)
+    return _redirect_to_account(msg("The authenticator app is removed; your other browsers are signed out."))
 
 
 @route(bp, "/account/recovery-codes", Permission.factor_change, methods=["POST"])
 def recovery_codes() -> ResponseReturnValue:
     """Generate new recovery codes and show them once."""
-    offer = db.run(identity.renew_recovery_codes, _proved())
+    offer = db.run(identity.renew_recovery_codes, _require_step_up())
     return render_template("identity/recovery_codes.html", offer=offer)
 
 
@@ -260,8 +286,8 @@ def authenticator() -> ResponseReturnValue:
     act = current_actor()
     return render_template(
         "identity/authenticator.html",
-        shown=db.read(identity.codes_of_now, act),
-        left=identity.seconds_left(act),
+        shown=db.read(identity.list_demo_codes, act),
+        left=identity.seconds_until_next_code(act),
     )
 
 

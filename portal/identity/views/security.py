@@ -19,29 +19,31 @@ from portal.core.errors import (
     FieldError,
     NotFound,
     PortalError,
-    ProofNeeded,
     RateLimitExceeded,
+    StepUpRequiredError,
     ValidationError,
 )
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.identity import rate_limits
 from portal.identity import service as identity
-from portal.identity.views.base import bp, keep_problems
+from portal.identity.views.base import attach_field_errors, bp
 from portal.web.access import public, route
-from portal.web.context import current_actor, keep_token, signed_in
+from portal.web.context import current_actor, get_signed_in_user, store_session_token
 from portal.web.forms import Form, StepUpForm
 from portal.web.hooks import get_hooks
-from portal.web.responses import flash_and_redirect, waiting
+from portal.web.responses import add_retry_after, flash_and_redirect
 
-Found = TypeVar("Found")
-_ADDRESS = {"autocomplete": "username", "type": "email", "inputmode": "email"}
+LinkTarget = TypeVar("LinkTarget")
+_EMAIL_INPUT_ATTRS = {"autocomplete": "username", "type": "email", "inputmode": "email"}
 
 
-class AskForm(Form):
+class ResetRequestForm(Form):
     """A request for a password reset link."""
 
-    email = StringField(_l("E-mail address"), [InputRequired(), Length(max=320)], render_kw=_ADDRESS)
+    email = StringField(
+        _l("E-mail address"), [InputRequired(), Length(max=320)], render_kw=_EMAIL_INPUT_ATTRS
+    )
 
 
 class ResetForm(Form):
@@ -58,20 +60,20 @@ class EndSessionForm(StepUpForm):
     permission = Permission.session_end
 
 
-class AddressForm(StepUpForm):
+class EmailChangeForm(StepUpForm):
     """A request to change the email address."""
 
     email = StringField(
         _l("New e-mail address"),
         [InputRequired(), Length(max=320)],
-        render_kw={**_ADDRESS, "autocomplete": "email"},
+        render_kw={**_EMAIL_INPUT_ATTRS, "autocomplete": "email"},
     )
     permission = Permission.email_change
 
 
-def _problems(form: Form, error: PortalError) -> tuple[FieldError, ...]:
+def _collect_form_errors(form: Form, error: PortalError) -> tuple[FieldError, ...]:
     return (
-        keep_problems(form, error)
+        attach_field_errors(form, error)
         if isinstance(error, ValidationError)
         else (FieldError("", error.sentence),)
     )
@@ -83,19 +85,19 @@ def _problems(form: Form, error: PortalError) -> tuple[FieldError, ...]:
 @public(bp, "/reset", methods=["GET", "POST"])
 def ask_reset() -> ResponseReturnValue:
     """Request a password reset link. The response is the same for every email address."""
-    form = AskForm()
+    form = ResetRequestForm()
     problems: tuple[FieldError, ...] = ()
     refusal = None
     if form.validate_on_submit():
         try:
-            identity.ask_for_reset(current_actor(), email=form.email.data)
+            identity.request_password_reset(current_actor(), email=form.email.data)
         except (ValidationError, RateLimitExceeded) as error:
-            problems, refusal = _problems(form, error), error
+            problems, refusal = _collect_form_errors(form, error), error
         else:
             return redirect(url_for("identity.reset_sent"), 303)
     page = render_template("identity/ask_reset.html", form=form, problems=problems)
     status = refusal.status if refusal else 422 if request.method == "POST" else 200
-    return waiting((page, status), refusal)
+    return add_retry_after((page, status), refusal)
 
 
 @public(bp, "/reset/sent")
@@ -108,14 +110,14 @@ def reset_sent() -> ResponseReturnValue:
 def reset(token: str) -> ResponseReturnValue:
     """Set a new password with an emailed link. GET changes nothing, because mail scanners open links."""
     act = current_actor()
-    view = _by_link(act, token)
+    view = _load_reset_link(act, token)
     form = ResetForm()
     problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
         try:
-            identity.reset(act, token=token, new=form.new.data)
+            identity.reset_password(act, token=token, new=form.new.data)
         except ValidationError as error:
-            problems = _problems(form, error)
+            problems = _collect_form_errors(form, error)
         else:
             return flash_and_redirect(
                 msg("Your password has been changed. Sign in with it."), "identity.sign_in"
@@ -123,26 +125,26 @@ def reset(token: str) -> ResponseReturnValue:
     page = render_template(
         "identity/reset.html", form=form, problems=problems, person=view, shortest=view.shortest
     )
-    return secretive((page, 422 if request.method == "POST" else 200))
+    return hide_url_from_referrer((page, 422 if request.method == "POST" else 200))
 
 
-def _by_link(act: Actor, token: str) -> identity.ResetView:
+def _load_reset_link(act: Actor, token: str) -> identity.ResetView:
     """Return the account that a reset link belongs to."""
-    return behind_link(act, identity.read_reset, token)
+    return resolve_link_token(act, identity.read_reset_link, token)
 
 
-def behind_link(act: Actor, read: Callable[..., Found], token: str) -> Found:
+def resolve_link_token(act: Actor, read: Callable[..., LinkTarget], token: str) -> LinkTarget:
     """Look up an emailed link's token with *read*. Invalid tokens count against the rate limit."""
-    limits = rate_limits.limits("link", act)
-    db.read(rate_limits.check, act, limits=limits)
+    limits = rate_limits.get_rate_limits("link", act)
+    db.read(rate_limits.check_rate_limits, act, limits=limits)
     try:
         return db.read(read, act, token=token)
     except NotFound:
-        db.run(rate_limits.enter, act, limits=limits)
+        db.run(rate_limits.count_attempt, act, limits=limits)
         raise
 
 
-def secretive(answer: ResponseReturnValue) -> Response:
+def hide_url_from_referrer(answer: ResponseReturnValue) -> Response:
     """Set a Referrer-Policy that stops a page's secret URL from leaking in the Referer header.
 
     ``no-referrer`` cannot be used, because the CSRF check needs the origin over HTTPS.
@@ -155,25 +157,25 @@ def secretive(answer: ResponseReturnValue) -> Response:
 # --- Sessions ---
 
 
-def parts() -> dict[str, Any]:
+def get_security_context() -> dict[str, Any]:
     """Return the template context for the security sections of the account page."""
     act = current_actor()
     sessions = db.read(identity.list_sessions, act)
     return {
         "sessions": sessions,
-        "this": signed_in().session_id,
+        "this": get_signed_in_user().session_id,
         "ending": {
             browser_session.id: EndSessionForm(formdata=None).binds(browser_session.id)
             for browser_session in sessions
         },
-        "ending_others": EndSessionForm(formdata=None).binds(identity.OTHERS),
-        "factor_words": FACTOR_WORDS,
+        "ending_others": EndSessionForm(formdata=None).binds(identity.OTHER_SESSIONS_BINDING),
+        "factor_words": FACTOR_LABELS,
         "events": db.read(identity.account_events, act)[:5],
-        "event_words": EVENT_WORDS,
+        "event_words": EVENT_LABELS,
     }
 
 
-FACTOR_WORDS: dict[FactorKind, LazyMessage] = {
+FACTOR_LABELS: dict[FactorKind, LazyMessage] = {
     FactorKind.password: msg("Password"),
     FactorKind.passkey: msg("Passkey"),
     FactorKind.totp: msg("Authenticator app"),
@@ -186,8 +188,8 @@ FACTOR_WORDS: dict[FactorKind, LazyMessage] = {
 @route(bp, "/account/sessions/<session_id>/end", Permission.own_account_use, methods=["POST"])
 def end_session(session_id: str) -> ResponseReturnValue:
     """End one of the user's sessions. Ending any but the current one requires step-up authentication."""
-    if session_id == signed_in().session_id:
-        db.run(identity.sign_out, current_actor(), token=signed_in().token)
+    if session_id == get_signed_in_user().session_id:
+        db.run(identity.sign_out, current_actor(), token=get_signed_in_user().token)
         logout_user()
         return flash_and_redirect(msg("You have signed out."), "identity.sign_in")
     act = EndSessionForm().binds(session_id).prove()
@@ -198,8 +200,8 @@ def end_session(session_id: str) -> ResponseReturnValue:
 @route(bp, "/account/sessions/end", Permission.own_account_use, methods=["POST"])
 def end_others() -> ResponseReturnValue:
     """End all of the user's other sessions."""
-    act = EndSessionForm().binds(identity.OTHERS).prove()
-    db.run(identity.revoke_others, act, but=signed_in().session_id)
+    act = EndSessionForm().binds(identity.OTHER_SESSIONS_BINDING).prove()
+    db.run(identity.revoke_other_sessions, act, but=get_signed_in_user().session_id)
     return flash_and_redirect(msg("All your other browsers are signed out."), "identity.account")
 
 
@@ -209,47 +211,49 @@ def end_others() -> ResponseReturnValue:
 @route(bp, "/account/email", Permission.own_account_use, methods=["GET", "POST"])
 def address() -> ResponseReturnValue:
     """Send a confirmation link to a new email address."""
-    form = AddressForm().binds(signed_in().person_id)
+    form = EmailChangeForm().binds(get_signed_in_user().person_id)
     problems: tuple[FieldError, ...] = ()
     refusal = None
     if form.validate_on_submit():
         try:
-            db.run(identity.ask_for_address, form.prove(), email=form.email.data)
-        except (ValidationError, ProofNeeded, RateLimitExceeded) as error:
-            problems, refusal = _problems(form, error), error
+            db.run(identity.request_email_change, form.prove(), email=form.email.data)
+        except (ValidationError, StepUpRequiredError, RateLimitExceeded) as error:
+            problems, refusal = _collect_form_errors(form, error), error
         else:
             return flash_and_redirect(
                 msg("Open the link that was mailed to the new address."), "identity.account"
             )
     page = render_template("identity/address.html", form=form, problems=problems)
-    return waiting((page, 422 if request.method == "POST" else 200), refusal)
+    return add_retry_after((page, 422 if request.method == "POST" else 200), refusal)
 
 
 @route(bp, "/account/email/<token>", Permission.own_account_use, methods=["GET", "POST"])
 def new_address(token: str) -> ResponseReturnValue:
     """Confirm a new email address with the link sent to it. GET changes nothing."""
     act = current_actor()
-    email = db.read(identity.read_new_address, act, token=token)
+    email = db.read(identity.read_pending_email, act, token=token)
     form = Form()
     problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
         try:
-            grant = db.run(identity.change_address, act, token=token, session_token=signed_in().token)
+            grant = db.run(
+                identity.confirm_email_change, act, token=token, session_token=get_signed_in_user().token
+            )
         except Conflict as error:
-            problems = _problems(form, error)
+            problems = _collect_form_errors(form, error)
         else:
-            keep_token(grant.token)
+            store_session_token(grant.token)
             return flash_and_redirect(msg("Your e-mail address has been changed."), "identity.account")
     page = render_template(
         "identity/new_address.html", form=form, problems=problems, email=email, token=token
     )
-    return secretive((page, 422 if request.method == "POST" else 200))
+    return hide_url_from_referrer((page, 422 if request.method == "POST" else 200))
 
 
 # --- Activity history ---
 
 _KIND = identity.EventKind
-EVENT_WORDS: dict[identity.EventKind, LazyMessage] = {
+EVENT_LABELS: dict[identity.EventKind, LazyMessage] = {
     _KIND.signed_in: msg("A browser signed in"),
     _KIND.failed: msg("A sign-in failed"),
     _KIND.second_failed: msg("The password was right, the second factor was not"),
@@ -274,6 +278,6 @@ def account_events() -> ResponseReturnValue:
     return render_template(
         "identity/events.html",
         events=db.read(identity.account_events, current_actor()),
-        event_words=EVENT_WORDS,
+        event_words=EVENT_LABELS,
         days=get_hooks().read_retention_period("account_events").days,
     )

@@ -18,8 +18,8 @@ from portal.core.errors import (
     Conflict,
     FieldError,
     PortalError,
-    ProofNeeded,
     RateLimitExceeded,
+    StepUpRequiredError,
     ValidationError,
 )
 from portal.core.i18n.messages import msg
@@ -27,39 +27,39 @@ from portal.core.permissions import Permission
 from portal.identity import service as identity
 from portal.identity.sso import login
 from portal.identity.sso.errors import OidcError
-from portal.identity.views.base import bp, keep_problems
-from portal.identity.views.login import enter
+from portal.identity.views.base import attach_field_errors, bp
+from portal.identity.views.login import start_browser_session
 from portal.web.access import public, route
-from portal.web.context import current_actor, keep_token, signed_in
+from portal.web.context import current_actor, get_signed_in_user, store_session_token
 from portal.web.forms import Form, StepUpForm
 from portal.web.hooks import get_hooks
-from portal.web.parameters import local_path
-from portal.web.responses import flash_and_redirect, refused, wants_json
+from portal.web.parameters import validate_local_path
+from portal.web.responses import flash_and_redirect, handle_portal_error, wants_json
 
-_BROWSER = "oidc"
+_BROWSER_SECRET_KEY = "oidc"  # noqa: S105 - a key in the session cookie
 """Session key of the secret that binds a sign-in to this browser."""
 
 
-def setup() -> identity.Setup:
+def current_sso_config() -> identity.SsoConfig:
     """Return the current application's single sign-on settings."""
     settings: Settings = current_app.extensions["rensho-settings"]
-    return identity.setup_of(settings)
+    return identity.build_sso_config(settings)
 
 
-def _registry() -> identity.Registry:
+def _get_sso_registry() -> identity.SsoRegistry:
     return get_hooks().sso_registry
 
 
-def _browser() -> str:
+def _get_browser_secret() -> str:
     """Return this browser's secret, creating it if necessary."""
-    return str(session.setdefault(_BROWSER, secrets.token_urlsafe(32)))
+    return str(session.setdefault(_BROWSER_SECRET_KEY, secrets.token_urlsafe(32)))
 
 
 @bp.app_errorhandler(OidcError)
 def not_believed(error: OidcError) -> ResponseReturnValue:
     """Show why single sign-on failed and what to do next."""
     if wants_json():
-        return refused(error)
+        return handle_portal_error(error)
     return render_template("identity/oidc_refused.html", refusal=error, at=datetime.now(UTC)), error.status
 
 
@@ -86,8 +86,8 @@ def company() -> ResponseReturnValue:
     if form.validate_on_submit():
         act = current_actor()
         try:
-            login.count(act)
-            providers = db.read(identity.speaking_for, act, address=form.address.data)
+            login.count_sso_attempt(act)
+            providers = db.read(identity.find_providers_for_domain, act, address=form.address.data)
         except RateLimitExceeded as error:
             refusal = error
     page = render_template(
@@ -95,7 +95,7 @@ def company() -> ResponseReturnValue:
         form=form,
         found=providers,
         refusal=refusal,
-        next_page=local_path(form.next.data) or "",
+        next_page=validate_local_path(form.next.data) or "",
     )
     return page, refusal.status if refusal else 422 if form.errors else 200
 
@@ -103,20 +103,25 @@ def company() -> ResponseReturnValue:
 @public(bp, "/oidc/<provider_id>/start")
 def oidc_start(provider_id: str) -> ResponseReturnValue:
     """Redirect to the provider to sign in or, given an invitation token, to accept the invitation."""
-    token, next_page = request.args.get("invitation", ""), local_path(request.args.get("next")) or ""
+    token, next_page = request.args.get("invitation", ""), validate_local_path(request.args.get("next")) or ""
     if current_user.is_authenticated:
         if token:
             raise OidcError("signed-in-as-other")
         return redirect(next_page or url_for("desk.home"), 303)
     if _is_head():
-        return redirect(identity.would_lead_to(current_actor(), provider_id=provider_id, setup=setup()), 303)
-    url = identity.begin(
+        return redirect(
+            identity.get_authorization_endpoint(
+                current_actor(), provider_id=provider_id, setup=current_sso_config()
+            ),
+            303,
+        )
+    url = identity.start_sso_sign_in(
         current_actor(),
         provider_id=provider_id,
-        browser=_browser(),
-        setup=setup(),
+        browser=_get_browser_secret(),
+        setup=current_sso_config(),
         next_page=next_page,
-        invitation=identity.token_hash(token) if token else "",
+        invitation=identity.hash_token(token) if token else "",
     )
     return redirect(url, 303)
 
@@ -126,9 +131,13 @@ def oidc_again(provider_id: str) -> ResponseReturnValue:
     """Redirect to the session's provider to reauthenticate."""
     act = current_actor()
     if _is_head():
-        url = identity.would_lead_to(act, provider_id=provider_id, setup=setup(), again=True)
+        url = identity.get_authorization_endpoint(
+            act, provider_id=provider_id, setup=current_sso_config(), again=True
+        )
     else:
-        url = identity.begin_again(act, provider_id=provider_id, setup=setup(), browser=_browser())
+        url = identity.start_sso_reauthentication(
+            act, provider_id=provider_id, setup=current_sso_config(), browser=_get_browser_secret()
+        )
     return redirect(url, 303)
 
 
@@ -137,25 +146,25 @@ def oidc_callback(provider_id: str) -> ResponseReturnValue:
     """Handle the redirect back from the provider."""
     if _is_head():
         raise OidcError("state")
-    result = identity.finish(
+    result = identity.complete_sso_flow(
         current_actor(),
         provider_id=provider_id,
-        response=_response(),
-        browser=session.get(_BROWSER, ""),
-        setup=setup(),
-        registry=_registry(),
-        token=signed_in().token if current_user.is_authenticated else "",
+        response=_parse_callback(),
+        browser=session.get(_BROWSER_SECRET_KEY, ""),
+        setup=current_sso_config(),
+        registry=_get_sso_registry(),
+        token=get_signed_in_user().token if current_user.is_authenticated else "",
     )
     if result.again and result.entered is not None:
-        keep_token(result.entered.token)
+        store_session_token(result.entered.token)
         message = msg("You have signed in again. Go back to the page from which you came, or go on here.")
         return flash_and_redirect(message, "identity.second_factor")
     if result.entered is None:
         return flash_and_redirect(msg("Your company’s account is linked."), "identity.company_links")
-    enter(result.entered)
+    start_browser_session(result.entered)
     if result.accepted:
         return flash_and_redirect(msg("Welcome. Your seat is ready."), "desk.home")
-    return redirect(local_path(result.next) or url_for("desk.home"), 303)
+    return redirect(validate_local_path(result.next) or url_for("desk.home"), 303)
 
 
 def _is_head() -> bool:
@@ -168,13 +177,13 @@ def _is_head() -> bool:
     return str(request.environ["REQUEST_METHOD"]) == "HEAD"
 
 
-def _response() -> identity.Response:
+def _parse_callback() -> identity.AuthorizationResponse:
     """Parse the callback's parameters. Raises `OidcError` if one is repeated (RFC 6749 §3.1)."""
     names = ("state", "code", "iss", "error", "error_description")
     if any(len(request.args.getlist(name)) > 1 for name in names):
         raise OidcError("parameters")
     args = request.args
-    return identity.Response(
+    return identity.AuthorizationResponse(
         args.get("state", ""),
         args.get("code"),
         args.get("iss"),
@@ -192,13 +201,13 @@ class LinkForm(StepUpForm):
     permission = Permission.link_change
 
 
-def _links(
+def _render_links(
     problems: tuple[FieldError, ...] = (), form: Form | None = None, status: int = 200
 ) -> ResponseReturnValue:
     act = current_actor()
-    links = db.read(identity.links, act)
+    links = db.read(identity.list_linked_accounts, act)
     linked = {link.provider_id for link in links}
-    offered = [provider for provider in _own_providers() if provider.id not in linked]
+    offered = [provider for provider in _list_own_providers() if provider.id not in linked]
     page = render_template(
         "identity/company_links.html",
         problems=problems,
@@ -209,22 +218,22 @@ def _links(
     return page, status
 
 
-def _own_providers() -> tuple[identity.ProviderView, ...]:
+def _list_own_providers() -> tuple[identity.ProviderView, ...]:
     """Return the enabled providers of the members at which the user has a seat."""
     act = current_actor()
-    seats = db.read(lambda session, act: _registry().seats(session, act.person_id or ""), act)
-    return db.read(identity.in_use, act, member_ids=list(seats))
+    seats = db.read(lambda session, act: _get_sso_registry().seats(session, act.person_id or ""), act)
+    return db.read(identity.list_enabled_providers, act, member_ids=list(seats))
 
 
 @route(bp, "/account/company", Permission.link_change)
 def company_links() -> ResponseReturnValue:
     """List the user's linked company accounts."""
-    return _links()
+    return _render_links()
 
 
-def _problems(form: LinkForm, error: PortalError) -> tuple[FieldError, ...]:
+def _collect_form_errors(form: LinkForm, error: PortalError) -> tuple[FieldError, ...]:
     return (
-        keep_problems(form, error)
+        attach_field_errors(form, error)
         if isinstance(error, ValidationError)
         else (FieldError("", error.sentence),)
     )
@@ -235,12 +244,16 @@ def company_link(provider_id: str) -> ResponseReturnValue:
     """Check step-up authentication, then show a link to the provider."""
     form = LinkForm().binds("link", provider_id)
     try:
-        url = identity.begin_link(
-            form.prove(), provider_id=provider_id, browser=_browser(), setup=setup(), registry=_registry()
+        url = identity.start_sso_link(
+            form.prove(),
+            provider_id=provider_id,
+            browser=_get_browser_secret(),
+            setup=current_sso_config(),
+            registry=_get_sso_registry(),
         )
-    except (ValidationError, ProofNeeded, RateLimitExceeded) as error:
-        return _links(_problems(form, error), form, error.status)
-    (provider,) = [candidate for candidate in _own_providers() if candidate.id == provider_id]
+    except (ValidationError, StepUpRequiredError, RateLimitExceeded) as error:
+        return _render_links(_collect_form_errors(form, error), form, error.status)
+    (provider,) = [candidate for candidate in _list_own_providers() if candidate.id == provider_id]
     return render_template("identity/company_go.html", provider=provider, address=url)
 
 
@@ -249,10 +262,13 @@ def company_unlink(link_id: str) -> ResponseReturnValue:
     """Unlink a company account."""
     form = LinkForm().binds("unlink", link_id)
     try:
-        db.run(identity.unlink, form.prove(), link_id=link_id)
-    except (ValidationError, ProofNeeded, RateLimitExceeded, Conflict) as error:
-        return _links(_problems(form, error), form, error.status)
+        db.run(identity.unlink_account, form.prove(), link_id=link_id)
+    except (ValidationError, StepUpRequiredError, RateLimitExceeded, Conflict) as error:
+        return _render_links(_collect_form_errors(form, error), form, error.status)
     act = current_actor()
-    if db.read(lambda session, act: identity.load_session(session, signed_in().token, act.at), act) is None:
+    if (
+        db.read(lambda session, act: identity.load_session(session, get_signed_in_user().token, act.at), act)
+        is None
+    ):
         return redirect(url_for("identity.sign_in"), 303)
     return flash_and_redirect(msg("Your company’s account is unlinked."), "identity.company_links")

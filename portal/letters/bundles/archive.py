@@ -18,7 +18,7 @@ from portal.core.i18n.messages import LazyMessage, msg
 LANGUAGES: Final = ("en", "ja")
 README: Final = "README.txt"
 _EARLIEST: Final = 1980
-_NOT_IN_NAMES = re.compile(r"[^A-Za-z0-9._-]+|\.{2,}")
+_UNSAFE_CHARACTERS = re.compile(r"[^A-Za-z0-9._-]+|\.{2,}")
 
 FOLDERS: Final[Mapping[str, LazyMessage]] = {
     "public": msg(
@@ -63,27 +63,31 @@ FILES: Final[tuple[tuple[str, LazyMessage], ...]] = (
 )  # fmt: skip
 
 
-def safe_name(text: str, most: int = 60) -> str:
+def sanitize_file_name(text: str, most: int = 60) -> str:
     """Reduce *text* to a portable file name: ASCII letters, digits, dots, hyphens and underscores."""
-    return _NOT_IN_NAMES.sub("-", text).strip("-.")[:most].rstrip("-.")
+    return _UNSAFE_CHARACTERS.sub("-", text).strip("-.")[:most].rstrip("-.")
 
 
-def extension(file_name: str) -> str:
+def get_safe_extension(file_name: str) -> str:
     """Return the file name's extension in lower case, with its dot, or "" unless it is alphanumeric."""
     match = re.search(r"\.([A-Za-z0-9]{1,8})$", file_name)
     return f".{match[1].lower()}" if match else ""
 
 
-def readme(reference: str, digests: Mapping[str, str], *, rehearsal: bool) -> bytes:
+def build_readme(reference: str, digests: Mapping[str, str], *, rehearsal: bool) -> bytes:
     """Build the English and Japanese README that lists the files and explains how to verify them.
 
     *digests* is keyed by path within the bundle.
     """
-    parts = [_in_language(reference, digests, language, rehearsal=rehearsal) for language in LANGUAGES]
+    parts = [
+        _render_readme_section(reference, digests, language, rehearsal=rehearsal) for language in LANGUAGES
+    ]
     return ("\n" + "=" * 78 + "\n\n").join(parts).encode("utf-8")
 
 
-def _in_language(reference: str, digests: Mapping[str, str], language: str, *, rehearsal: bool) -> str:
+def _render_readme_section(
+    reference: str, digests: Mapping[str, str], language: str, *, rehearsal: bool
+) -> str:
     def said(sentence: LazyMessage) -> str:
         return sentence.render(language)
 
@@ -94,14 +98,16 @@ def _in_language(reference: str, digests: Mapping[str, str], language: str, *, r
         paths = [path for path in digests if path.startswith(f"{folder}/")]
         if paths:
             lines += [f"{folder}/", f"  {said(description)}"]
-            lines += [f"    {path}\n      {said(_what(path))}\n      {digests[path]}" for path in paths]
+            lines += [
+                f"    {path}\n      {said(_describe_file(path))}\n      {digests[path]}" for path in paths
+            ]
             lines.append("")
     lines += [said(msg("How to check a letter")), ""]
     lines += [f"  {number}. {said(step)}" for number, step in enumerate(_STEPS, start=1)]
     return "\n".join(lines) + "\n"
 
 
-def _what(path: str) -> LazyMessage:
+def _describe_file(path: str) -> LazyMessage:
     return next(words for pattern, words in FILES if re.fullmatch(pattern, path))
 
 
@@ -126,7 +132,9 @@ _STEPS: Final = (
 )
 
 
-def zipped(paths: Mapping[str, Callable[[], bytes]], at: datetime, told: Callable[[int, int], None]) -> bytes:
+def build_zip(
+    paths: Mapping[str, Callable[[], bytes]], at: datetime, told: Callable[[int, int], None]
+) -> bytes:
     """Build the ZIP file, fetching each of *paths* in turn and dating it *at* (UTC, to 2 seconds)."""
     out = io.BytesIO()
     moment = (max(at.year, _EARLIEST), at.month, at.day, at.hour, at.minute, at.second // 2 * 2)

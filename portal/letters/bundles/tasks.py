@@ -25,58 +25,74 @@ from portal.evidence import service as evidence
 from portal.letters import service
 from portal.letters.bundles import archive
 from portal.letters.installation import Installation
-from portal.letters.pdf.certificate import certificate_pdf
+from portal.letters.pdf.certificate import render_certificate_pdf
 from portal.letters.record import images
-from portal.letters.record.schedule import schedule_workbook
+from portal.letters.record.schedule import build_schedule_workbook
 from portal.letters.service import IssueView
 from portal.letters.verification import service as verification
 from portal.signoffs import service as signoffs
-from portal.signoffs.receipts.pdf import receipt_pdf
+from portal.signoffs.receipts.pdf import render_receipt_pdf
 from portal.tasks import service as tasks
-from portal.tasks.service import File, NextLink, Progress, Step, TaskResult, Unit, Work
+from portal.tasks.service import (
+    NextLink,
+    ProgressUnit,
+    TaskFile,
+    TaskHandler,
+    TaskProgress,
+    TaskResult,
+    TaskStep,
+)
 
-BUNDLE: Final = "letters.bundle"
+BUNDLE_TASK: Final = "letters.bundle"
 
 Fetch = Callable[[], bytes]
 
 
-def ask(session: Session, act: Actor, *, issue_id: str) -> str:
+def enqueue_bundle(session: Session, act: Actor, *, issue_id: str) -> str:
     """Enqueue a task to bundle the files that the actor may read, and return its ID.
 
     Raise `Conflict` if the letter is not sealed yet.
     """
     require_permission(act, Permission.record_read if act.is_staff else Permission.issue_read)
-    issue = service.issue(session, act, issue_id)
+    issue = service.get_issue(session, act, issue_id)
     if issue.sealed_at is None:
         raise Conflict(msg("The letter is not sealed yet; ask again in a minute."))
-    return tasks.ask(
+    return tasks.enqueue_task(
         session,
         act,
-        kind=BUNDLE,
-        key=f"{BUNDLE}:{issue_id}" + (f":{act.member_id}" if act.member_id else ""),
+        kind=BUNDLE_TASK,
+        key=f"{BUNDLE_TASK}:{issue_id}" + (f":{act.member_id}" if act.member_id else ""),
         title=msg("Everything about %(reference)s (.zip)", reference=issue.reference),
-        steps=(Step(msg("Collect the files"), 1), Step(msg("Put them together"), 4, Unit.files)),
+        steps=(
+            TaskStep(msg("Collect the files"), 1),
+            TaskStep(msg("Put them together"), 4, ProgressUnit.files),
+        ),
         payload={"issue_id": issue_id},
         onward=NextLink(f"/issues/{issue_id}", msg("Back to the letter")),
     )
 
 
-def bundler(house: Installation) -> Work:
+def make_bundle_handler(house: Installation) -> TaskHandler:
     """Return the read-only task handler that builds a bundle with the requester's permissions."""
 
-    def make(act: Actor, payload: Mapping[str, Any], progress: Progress) -> TaskResult:
+    def make(act: Actor, payload: Mapping[str, Any], progress: TaskProgress) -> TaskResult:
         progress.step(0)
-        issue, rehearsal, paths = db.read(collect, act, issue_id=payload["issue_id"], house=house)
+        issue, rehearsal, paths = db.read(
+            collect_bundle_files, act, issue_id=payload["issue_id"], house=house
+        )
         # The README lists the digests. Fetch each file twice instead of holding them all in memory.
         digests = {path: digest_bytes(paths[path]()) for path in sorted(paths)}
-        text = archive.readme(issue.reference, digests, rehearsal=rehearsal)
+        text = archive.build_readme(issue.reference, digests, rehearsal=rehearsal)
         paths[archive.README] = lambda: text
         progress.step(1)
         assert issue.sealed_at is not None  # Checked when the task was enqueued.
-        data = archive.zipped(paths, issue.sealed_at, progress)
+        data = archive.build_zip(paths, issue.sealed_at, progress)
         progress(len(paths), len(paths))
-        file = File(
-            house.passing.put(data), f"{archive.safe_name(issue.reference)}.zip", "application/zip", len(data)
+        file = TaskFile(
+            house.passing.put(data),
+            f"{archive.sanitize_file_name(issue.reference)}.zip",
+            "application/zip",
+            len(data),
         )
         message = msg_plural("The bundle has %(n)s file.", "The bundle has %(n)s files.", len(paths))
         return TaskResult(lambda _session, _act: message, file)
@@ -84,77 +100,83 @@ def bundler(house: Installation) -> Work:
     return make
 
 
-def collect(
+def collect_bundle_files(
     session: Session, act: Actor, *, issue_id: str, house: Installation
 ) -> tuple[IssueView, bool, dict[str, Fetch]]:
     """Return the issue, whether it is a rehearsal, and a function to fetch each file, by path."""
-    issue = service.issue(session, act, issue_id)
+    issue = service.get_issue(session, act, issue_id)
     paths: dict[str, Fetch] = {}
     rehearsal = False
     for view in issue.editions:
-        if service.may_read(session, act, issue_id, view.edition):
-            _found, projection = service.edition(session, act, issue_id=issue_id, name=view.edition)
+        if service.may_read_edition(session, act, issue_id, view.edition):
+            _found, projection = service.get_edition(session, act, issue_id=issue_id, name=view.edition)
             rehearsal = bool(projection["rehearsal"])
-            paths |= _edition(house, view, projection, issue)
-    paths |= _checking(session, issue, house)
-    more = _for_staff if act.is_staff else _for_member
+            paths |= _collect_edition_files(house, view, projection, issue)
+    paths |= _collect_verification_files(session, issue, house)
+    more = _collect_staff_files if act.is_staff else _collect_member_files
     paths |= more(session, act, issue, house)
     return issue, rehearsal, paths
 
 
-def _for_staff(session: Session, act: Actor, issue: IssueView, house: Installation) -> dict[str, Fetch]:
-    record = service.full_record_of(session, act, issue.id)
-    paths: dict[str, Fetch] = {"association/record.full.json": partial(_json, record)}
-    paths["association/certificate.pdf"] = partial(_certificate, house, record)
-    paths |= _receipts(session, act, issue, house)
-    return paths | _exhibits(evidence.exhibits(session, issue.campaign_id), house, "association/exhibits")
+def _collect_staff_files(
+    session: Session, act: Actor, issue: IssueView, house: Installation
+) -> dict[str, Fetch]:
+    record = service.get_full_record(session, act, issue.id)
+    paths: dict[str, Fetch] = {"association/record.full.json": partial(_dump_json, record)}
+    paths["association/certificate.pdf"] = partial(_render_certificate, house, record)
+    paths |= _collect_receipts(session, act, issue, house)
+    return paths | _collect_exhibits(
+        evidence.load_exhibits(session, issue.campaign_id), house, "association/exhibits"
+    )
 
 
-def _for_member(session: Session, act: Actor, issue: IssueView, house: Installation) -> dict[str, Fetch]:
+def _collect_member_files(
+    session: Session, act: Actor, issue: IssueView, house: Installation
+) -> dict[str, Fetch]:
     """Collect the exhibits unless the member left the campaign, and its receipt if it answered."""
     paths: dict[str, Fetch] = {}
     if campaigns.has_joined(session, issue.campaign_id, act.member_id):
-        paths |= _exhibits(evidence.exhibits(session, issue.campaign_id), house, "exhibits")
+        paths |= _collect_exhibits(evidence.load_exhibits(session, issue.campaign_id), house, "exhibits")
     signoff = signoffs.current_signoffs(session, issue.round_id, act.at).get(act.member_id or "")
     if signoff is None:
         return paths
-    proof = signoffs.proof_document(session, act, signoff_id=signoff.id, vkey=house.log_key.vkey)
+    proof = signoffs.get_proof_document(session, act, signoff_id=signoff.id, vkey=house.log_key.vkey)
     if proof is None:
-        document = signoffs.receipt(session, act, signoff_id=signoff.id).document
-        return paths | {"own/receipt.json": partial(_json, document)}
-    paper = partial(receipt_pdf, proof, act.language)
-    return paths | {"own/receipt.proof.json": partial(_json, proof), "own/receipt.pdf": paper}
+        document = signoffs.get_receipt(session, act, signoff_id=signoff.id).document
+        return paths | {"own/receipt.json": partial(_dump_json, document)}
+    paper = partial(render_receipt_pdf, proof, act.language)
+    return paths | {"own/receipt.proof.json": partial(_dump_json, proof), "own/receipt.pdf": paper}
 
 
-def _certificate(house: Installation, record: Mapping[str, Any]) -> bytes:
-    return certificate_pdf(record, images.fetched(record, house.files.get))
+def _render_certificate(house: Installation, record: Mapping[str, Any]) -> bytes:
+    return render_certificate_pdf(record, images.load_record_images(record, house.files.get))
 
 
-def _edition(
+def _collect_edition_files(
     house: Installation, view: service.EditionView, projection: Mapping[str, Any], issue: IssueView
 ) -> dict[str, Fetch]:
     name = view.edition
 
     def workbook() -> bytes:
-        return schedule_workbook(house.files.get(view.schedule_digest), issue.reserved_at)
+        return build_schedule_workbook(house.files.get(view.schedule_digest), issue.reserved_at)
 
     paths: dict[str, Fetch] = {}
     if view.copy:
         paths[f"{name}/letter.{name}.archival.pdf"] = partial(house.files.get, view.copy.file_digest)
     return paths | {
         f"{name}/letter.{name}.pdf": partial(house.files.get, view.file_digest),
-        f"{name}/record.{name}.json": partial(_json, projection),
+        f"{name}/record.{name}.json": partial(_dump_json, projection),
         f"{name}/schedule.{name}.csv": partial(house.files.get, view.schedule_digest),
         f"{name}/schedule.{name}.xlsx": workbook,
     }
 
 
-def _checking(session: Session, issue: IssueView, house: Installation) -> dict[str, Fetch]:
-    checkpoint, first_edition = log.latest_checkpoint(session), issue.editions[0]
+def _collect_verification_files(session: Session, issue: IssueView, house: Installation) -> dict[str, Fetch]:
+    checkpoint, first_edition = log.get_latest_checkpoint(session), issue.editions[0]
     vkey = first_edition.projection["log"]["vkey"]
     texts = {
-        "letter.tlog-proof": verification.proof_of(session, issue.id),
-        "seal.pem": verification.seal_of(
+        "letter.tlog-proof": verification.get_log_proof(session, issue.id),
+        "seal.pem": verification.get_seal_certificates(
             first_edition.projection, partial(house.files.get, first_edition.file_digest), house
         ),
         "log.vkey": f"{vkey}\n",
@@ -163,32 +185,36 @@ def _checking(session: Session, issue: IssueView, house: Installation) -> dict[s
     if vkey != house.log_key.vkey:  # After a key rotation, only the new key may sign the checkpoint.
         texts["log.now.vkey"] = f"{house.log_key.vkey}\n"
     if copies := [edition.copy.number for edition in issue.editions if edition.copy]:
-        texts["letter.archival.tlog-proof"] = verification.proof_of(session, issue.id, copy=copies[0])
+        texts["letter.archival.tlog-proof"] = verification.get_log_proof(session, issue.id, copy=copies[0])
     return {f"checking/{name}": partial(text.encode) for name, text in texts.items()}
 
 
-def _receipts(session: Session, act: Actor, issue: IssueView, house: Installation) -> dict[str, Fetch]:
+def _collect_receipts(
+    session: Session, act: Actor, issue: IssueView, house: Installation
+) -> dict[str, Fetch]:
     """Collect each current sign-off with its log proof, named by roll position and ASCII member name."""
     paths: dict[str, Fetch] = {}
     current = signoffs.current_signoffs(session, issue.round_id, act.at)
-    for number, line in enumerate(signoffs.roll(session, issue.round_id), start=1):
+    for number, line in enumerate(signoffs.get_roll(session, issue.round_id), start=1):
         if (signoff := current.get(line.member_id)) is None:
             continue
-        name = archive.safe_name(f"{number:03d}-{line.names.get('en', '')}")
-        proof = signoffs.proof_document(session, act, signoff_id=signoff.id, vkey=house.log_key.vkey)
-        document = proof or signoffs.receipt(session, act, signoff_id=signoff.id).document
-        paths[f"association/receipts/{name}.json"] = partial(_json, document)
+        name = archive.sanitize_file_name(f"{number:03d}-{line.names.get('en', '')}")
+        proof = signoffs.get_proof_document(session, act, signoff_id=signoff.id, vkey=house.log_key.vkey)
+        document = proof or signoffs.get_receipt(session, act, signoff_id=signoff.id).document
+        paths[f"association/receipts/{name}.json"] = partial(_dump_json, document)
     return paths
 
 
-def _exhibits(exhibits: Iterable[evidence.ExhibitView], house: Installation, folder: str) -> dict[str, Fetch]:
+def _collect_exhibits(
+    exhibits: Iterable[evidence.ExhibitView], house: Installation, folder: str
+) -> dict[str, Fetch]:
     return {
-        f"{folder}/exhibit-{exhibit.number:03d}{archive.extension(exhibit.file_name)}": partial(
+        f"{folder}/exhibit-{exhibit.number:03d}{archive.get_safe_extension(exhibit.file_name)}": partial(
             house.files.get, exhibit.sha256
         )
         for exhibit in exhibits
     }
 
 
-def _json(value: Any) -> bytes:
+def _dump_json(value: Any) -> bytes:
     return json.dumps(value, ensure_ascii=False, indent=1, sort_keys=True).encode()

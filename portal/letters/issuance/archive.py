@@ -16,22 +16,22 @@ from portal.core.actor import Actor
 from portal.jobs import queue
 from portal.letters.installation import Installation
 from portal.letters.models import ArchivalCopy, Edition, Issue
-from portal.letters.record.schema import commitment
-from portal.letters.seal.long_term import Archival, archival_copy
-from portal.letters.seal.timestamps import NoTimestamp, those_that_answer
-from portal.letters.service import archived_subject, latest_copies
+from portal.letters.record.schema import compute_commitment
+from portal.letters.seal.long_term import ArchivalPdf, create_archival_pdf
+from portal.letters.seal.timestamps import TimestampError, iter_available_authorities
+from portal.letters.service import format_archive_subject, get_latest_copies
 from portal.letters.verification.steps import ARCHIVED
 
-ARCHIVE: Final = "letters.archive"
+ARCHIVE_JOB: Final = "letters.archive"
 """The job kind that creates an issue's archival copies."""
-AFTER: Final = timedelta(days=1)
+ARCHIVE_DELAY: Final = timedelta(days=1)
 """The delay after sealing, which lets the CA publish revocation data that is newer than the seal."""
-BEFORE: Final = timedelta(days=90)
+RENEWAL_MARGIN: Final = timedelta(days=90)
 """How long before a copy's latest timestamp expires the next copy is created."""
 
 
 @dataclass(frozen=True)
-class _Begun:
+class _ArchiveSource:
     """The input for a copy: an edition's original, and the latest file, which the copy extends."""
 
     edition: str
@@ -42,41 +42,47 @@ class _Begun:
     latest: str
 
 
-def plan(session: Session, *, issue_id: str, number: int, at: datetime) -> None:
+def schedule_archival(session: Session, *, issue_id: str, number: int, at: datetime) -> None:
     """Schedule the creation of an issue's copies with this *number* (from 1) for *at*."""
-    queue.add(
-        session, ARCHIVE, f"{ARCHIVE}:{issue_id}:{number}", {"issue_id": issue_id, "number": number}, at
+    queue.enqueue_job(
+        session,
+        ARCHIVE_JOB,
+        f"{ARCHIVE_JOB}:{issue_id}:{number}",
+        {"issue_id": issue_id, "number": number},
+        at,
     )
 
 
-def archive(act: Actor, *, issue_id: str, number: int, house: Installation) -> None:
+def archive_issue(act: Actor, *, issue_id: str, number: int, house: Installation) -> None:
     """Create and register the copy with this *number* of each edition.
 
     Do nothing if the copies exist or no timestamp authority is configured. As with sealing, only the last
     step runs in a transaction. Raise `TimestampError` or
     `portal.letters.seal.long_term.CertificateStatusError` on failure, so that the job is retried.
     """
-    sources = db.read(_wanted, act, issue_id=issue_id, number=number)
+    sources = db.read(_list_archive_sources, act, issue_id=issue_id, number=number)
     if not sources or not house.settings.tsa_urls:
         return
-    authority = next(those_that_answer(house.settings.tsa_urls), None)
+    authority = next(iter_available_authorities(house.settings.tsa_urls), None)
     if authority is None:
-        raise NoTimestamp("no time-stamp authority answers")
-    copies: list[tuple[_Begun, Archival, str]] = []
+        raise TimestampError("no time-stamp authority answers")
+    copies: list[tuple[_ArchiveSource, ArchivalPdf, str]] = []
     for source in sources:
-        copy = archival_copy(house.files.get(source.latest), authority=authority)
+        copy = create_archival_pdf(house.files.get(source.latest), authority=authority)
         copies.append((source, copy, house.files.put(copy.data)))
-    db.run(_register, act, issue_id=issue_id, number=number, copies=copies)
+    db.run(_register_copies, act, issue_id=issue_id, number=number, copies=copies)
 
 
-def _wanted(session: Session, _act: Actor, *, issue_id: str, number: int) -> list[_Begun]:
+def _list_archive_sources(
+    session: Session, _act: Actor, *, issue_id: str, number: int
+) -> list[_ArchiveSource]:
     """Return the inputs for the copies with this number, or an empty list if they already exist."""
-    latest = latest_copies(session, issue_id)
+    latest = get_latest_copies(session, issue_id)
     if any(copy.number >= number for copy in latest.values()):
         return []
     rows = session.scalars(sa.select(Edition).where(Edition.issue_id == issue_id).order_by(Edition.edition))
     return [
-        _Begun(
+        _ArchiveSource(
             row.edition,
             row.file_digest,
             row.size,
@@ -88,11 +94,16 @@ def _wanted(session: Session, _act: Actor, *, issue_id: str, number: int) -> lis
     ]
 
 
-def _register(
-    session: Session, act: Actor, *, issue_id: str, number: int, copies: list[tuple[_Begun, Archival, str]]
+def _register_copies(
+    session: Session,
+    act: Actor,
+    *,
+    issue_id: str,
+    number: int,
+    copies: list[tuple[_ArchiveSource, ArchivalPdf, str]],
 ) -> None:
-    issue = db.lock(session, Issue, issue_id)
-    if not _wanted(session, act, issue_id=issue_id, number=number):
+    issue = db.lock_row(session, Issue, issue_id)
+    if not _list_archive_sources(session, act, issue_id=issue_id, number=number):
         return  # Another worker won the race. The files stored by this one are harmless orphans.
     editions: dict[str, Mapping[str, Any]] = {}
     for source, copy, digest in copies:
@@ -119,9 +130,11 @@ def _register(
         "reference": issue.reference,
         "rehearsal": issue.record["rehearsal"],
         "revision": issue.record["revision"]["digest"],
-        "commitment": commitment(issue.record),
+        "commitment": compute_commitment(issue.record),
         "editions": editions,
     }
-    log.append(session, act, ARCHIVED, archived_subject(issue_id, number), payload)
+    log.append(session, act, ARCHIVED, format_archive_subject(issue_id, number), payload)
     ends = min(copy.stamp_ends for _, copy, _ in copies)
-    plan(session, issue_id=issue.id, number=number + 1, at=max(ends - BEFORE, act.at + AFTER))
+    schedule_archival(
+        session, issue_id=issue.id, number=number + 1, at=max(ends - RENEWAL_MARGIN, act.at + ARCHIVE_DELAY)
+    )

@@ -29,33 +29,38 @@ from portal.drafting import service as drafting
 from portal.jobs import queue
 from portal.letters.installation import Installation
 from portal.letters.issuance import archive
-from portal.letters.issuance.snapshot import naming_of, record_of, work_json, work_of
+from portal.letters.issuance.snapshot import (
+    build_round_record,
+    deserialize_scheduled_work,
+    get_naming_consent,
+    serialize_scheduled_work,
+)
 from portal.letters.models import TRANSITIONS, Edition, Issue, IssueState, LetterNumber
-from portal.letters.pdf.glyph_check import unprintable_name
-from portal.letters.pdf.letter import letter_pdf
+from portal.letters.pdf.glyph_check import find_unprintable_name
+from portal.letters.pdf.letter import render_letter_pdf
 from portal.letters.record import images
 from portal.letters.record import schema as records
-from portal.letters.seal.signer import BadSealKey, seal_pdf
-from portal.letters.seal.timestamps import Authority, NoTimestamp, those_that_answer
-from portal.letters.service import EditionView, IssueView, view_of
+from portal.letters.seal.signer import SealKeyError, seal_pdf
+from portal.letters.seal.timestamps import TimestampAuthority, TimestampError, iter_available_authorities
+from portal.letters.service import EditionView, IssueView, build_issue_view
 from portal.letters.verification.steps import ISSUED
-from portal.lib.pdf.text.font_fallback import shown
+from portal.lib.pdf.text.font_fallback import escape_for_message
 from portal.members import service as members
 from portal.notifications import outbox
 from portal.signoffs import tally
 from portal.signoffs.rounds import closing
 from portal.tasks import service as tasks
-from portal.tasks.service import NextLink, Step
+from portal.tasks.service import NextLink, TaskStep
 
-SEAL: Final = "letters.seal"
+SEAL_JOB: Final = "letters.seal"
 """The job kind that seals a reserved issue."""
-_SIGNING: Final = Step(msg("Sign it, and have the time certified"), 2)
-SEALING: Final = (
-    Step(msg("Set the addressee edition"), 3),
+_SIGNING: Final = TaskStep(msg("Sign it, and have the time certified"), 2)
+SEALING_STEPS: Final = (
+    TaskStep(msg("Set the addressee edition"), 3),
     _SIGNING,
-    Step(msg("Set the public edition"), 3),
+    TaskStep(msg("Set the public edition"), 3),
     _SIGNING,
-    Step(msg("Register both editions in the log")),
+    TaskStep(msg("Register both editions in the log")),
 )
 """The progress steps of sealing: two for each edition, then registration."""
 
@@ -63,7 +68,7 @@ SEALING: Final = (
 # --- Reserving ---
 
 
-def reserve(session: Session, act: Actor, *, letter_id: str, house: Installation) -> IssueView:
+def reserve_issue(session: Session, act: Actor, *, letter_id: str, house: Installation) -> IssueView:
     """Freeze a carried, countersigned letter under a new reference and enqueue the job that seals it.
 
     This is idempotent: a repeated call returns the same issue. Raise `Conflict` if the round was not carried,
@@ -74,19 +79,21 @@ def reserve(session: Session, act: Actor, *, letter_id: str, house: Installation
     existing = session.scalars(sa.select(Issue).where(Issue.letter_id == letter_id)).one_or_none()
     if existing is not None:
         if existing.state == IssueState.reserved:  # A repeated request retries sealing without the backoff.
-            queue.requeue(session, SEAL, seal_key(existing.id), {"issue_id": existing.id}, act.at)
-        return view_of(session, existing)
+            queue.requeue_job(
+                session, SEAL_JOB, get_seal_job_key(existing.id), {"issue_id": existing.id}, act.at
+            )
+        return build_issue_view(session, existing)
     if (problem := house.sealer.problem(act.at)) is not None:
         raise Conflict(problem)  # Fail before assigning a reference that could not be sealed.
     issue_id = new_id()
-    reference = _next_reference(session, act, house)
-    full, listed = record_of(session, act, frozen, reference, house)
-    if (bad := unprintable_name(full)) is not None:
+    reference = _assign_reference(session, act, house)
+    full, listed = build_round_record(session, act, frozen, reference, house)
+    if (bad := find_unprintable_name(full)) is not None:
         raise Conflict(
             msg(
                 "The letter cannot be printed with “%(text)s” in it: no typeface has the character %(code)s. "
                 "Write this another way.",
-                text=shown(bad[0]),
+                text=escape_for_message(bad[0]),
                 code=bad[1],
             )
         )
@@ -98,20 +105,20 @@ def reserve(session: Session, act: Actor, *, letter_id: str, house: Installation
         reference=reference,
         state=IssueState.reserved,
         record=full,
-        works=[work_json(work) for work in listed],
+        works=[serialize_scheduled_work(work) for work in listed],
         reserved_at=act.at,
         reserved_by=act.person_id,
     )
     session.add(issue)
     session.flush()
-    queue.add(session, SEAL, seal_key(issue_id), {"issue_id": issue_id}, act.at)
-    tasks.follow(
+    queue.enqueue_job(session, SEAL_JOB, get_seal_job_key(issue_id), {"issue_id": issue_id}, act.at)
+    tasks.track_job(
         session,
         act,
-        kind=SEAL,
-        key=seal_key(issue_id),
+        kind=SEAL_JOB,
+        key=get_seal_job_key(issue_id),
         title=msg("Seal %(reference)s", reference=reference),
-        steps=SEALING,
+        steps=SEALING_STEPS,
         onward=NextLink(f"/issues/{issue_id}", msg("To the letter")),
     )
     log.append(
@@ -119,13 +126,17 @@ def reserve(session: Session, act: Actor, *, letter_id: str, house: Installation
         act,
         "letters:letter:reserved",
         issue_id,
-        {"reference": reference, "commitment": records.commitment(full), "revision": frozen.revision_digest},
+        {
+            "reference": reference,
+            "commitment": records.compute_commitment(full),
+            "revision": frozen.revision_digest,
+        },
     )
-    return view_of(session, issue)
+    return build_issue_view(session, issue)
 
 
 @dataclass(frozen=True)
-class Preview:
+class IssuePreview:
     """The number of approvals, and of members that each edition would name, if the letter were issued now."""
 
     subject: Mapping[str, str]
@@ -135,62 +146,66 @@ class Preview:
     countersignatures: int
 
 
-def preview(session: Session, act: Actor, *, letter_id: str) -> Preview:
+def preview_issue(session: Session, act: Actor, *, letter_id: str) -> IssuePreview:
     """Return the counts shown before issuing. Raise `Conflict` if no round has carried the letter."""
     require_permission(act, Permission.letter_issue, to_look=True)
-    drafting.letter_of(session, letter_id)
-    round_ = tally.carried_round(session, letter_id)
+    drafting.load_letter(session, letter_id)
+    round_ = tally.find_carried_round(session, letter_id)
     if round_ is None:
         raise Conflict(msg("The letter is not carried by a vote, or the officers sent it back."))
     signoffs = tally.current_signoffs(session, round_.id, act.at)
-    counted = tally.signed(round_.rule, signoffs)
-    consents = [naming_of(signoff) for signoff in counted]
+    counted = tally.filter_approvals(round_.rule, signoffs)
+    consents = [get_naming_consent(signoff) for signoff in counted]
     part = round_.countersigning
-    return Preview(
+    return IssuePreview(
         subject=round_.subject,
         approved=len(counted),
-        addressee=sum(consent in records.SHOWN[records.Edition.addressee] for consent in consents),
-        public=sum(consent in records.SHOWN[records.Edition.public] for consent in consents),
+        addressee=sum(
+            consent in records.VISIBLE_CONSENTS[records.EditionKind.addressee] for consent in consents
+        ),
+        public=sum(consent in records.VISIBLE_CONSENTS[records.EditionKind.public] for consent in consents),
         countersignatures=len(part.signatures) if part else 0,
     )
 
 
-def _next_reference(session: Session, act: Actor, house: Installation) -> str:
+def _assign_reference(session: Session, act: Actor, house: Installation) -> str:
     """Assign the year's next reference. The counter stays locked until commit, so there are no gaps."""
     year = act.at.astimezone(ZoneInfo(house.settings.timezone)).year
-    session.execute(db.insert(session, LetterNumber).values(year=year, last=0).on_conflict_do_nothing())
-    counter = db.lock(session, LetterNumber, year)
+    session.execute(
+        db.dialect_insert(session, LetterNumber).values(year=year, last=0).on_conflict_do_nothing()
+    )
+    counter = db.lock_row(session, LetterNumber, year)
     counter.last += 1
-    code = members.association(session).code
+    code = members.get_association(session).code
     return f"{code}-{'R-' if house.settings.rehearsal else ''}{year}-{counter.last:04d}"
 
 
 # --- Sealing ---
 
 
-def seal_key(issue_id: str) -> str:
+def get_seal_job_key(issue_id: str) -> str:
     """Return the key shared by an issue's seal job and the tasks that report its progress."""
-    return f"{SEAL}:{issue_id}"
+    return f"{SEAL_JOB}:{issue_id}"
 
 
-def seal(act: Actor, *, issue_id: str, house: Installation) -> None:
+def seal_issue(act: Actor, *, issue_id: str, house: Installation) -> None:
     """Render, sign, store and register both editions of a reserved issue. Do nothing if it is sealed.
 
     Only the last step runs in a transaction. A crash before it leaves the issue *reserved*, and the job is
     retried. Raise `SealKeyError` if the key is currently unusable.
     """
-    full, listed, state = db.read(_reserved, act, issue_id=issue_id)
+    full, listed, state = db.read(_load_issue_data, act, issue_id=issue_id)
     if state != IssueState.reserved:
         return
     if (problem := house.sealer.problem(act.at)) is not None:
-        raise BadSealKey(problem)
-    progress = tasks.Doing(seal_key(issue_id), act.at)
-    sealed = _stamped_alike(act, full, listed, house, progress)
-    progress.step(len(SEALING) - 1)
-    db.run(_register, act, issue_id=issue_id, sealed=sealed, archived=bool(house.settings.tsa_urls))
+        raise SealKeyError(problem)
+    progress = tasks.JobProgress(get_seal_job_key(issue_id), act.at)
+    sealed = _seal_with_timestamp_failover(act, full, listed, house, progress)
+    progress.step(len(SEALING_STEPS) - 1)
+    db.run(_register_editions, act, issue_id=issue_id, sealed=sealed, archived=bool(house.settings.tsa_urls))
 
 
-def _stamped_alike(
+def _seal_with_timestamp_failover(
     act: Actor,
     full: Mapping[str, Any],
     listed: list[records.ScheduledWork],
@@ -202,33 +217,41 @@ def _stamped_alike(
     The letter prints whether it is timestamped, so both editions are rendered again if an authority fails
     partway.
     """
-    for authority in those_that_answer(house.settings.tsa_urls):
+    for authority in iter_available_authorities(house.settings.tsa_urls):
         try:
-            return _editions(act, full, listed, house, progress, authority)
-        except NoTimestamp:
+            return _seal_editions(act, full, listed, house, progress, authority)
+        except TimestampError:
             continue
-    return _editions(act, full, listed, house, progress, None)
+    return _seal_editions(act, full, listed, house, progress, None)
 
 
-def _editions(
+def _seal_editions(
     act: Actor,
     full: Mapping[str, Any],
     listed: list[records.ScheduledWork],
     house: Installation,
     progress: Any,
-    authority: Authority | None,
+    authority: TimestampAuthority | None,
 ) -> list[tuple[EditionView, Mapping[str, Any]]]:
     """Render, seal and store both editions, and return each with its projection."""
     sealed: list[tuple[EditionView, Mapping[str, Any]]] = []
-    for number, edition in enumerate(records.Edition):
+    for number, edition in enumerate(records.EditionKind):
         progress.step(2 * number)
-        projection, schedule = records.project(full, edition, listed)
+        projection, schedule = records.project_record(full, edition, listed)
         # Use the current keys, which may have been rotated since the issue was reserved.
         projection["seal"] = {**house.seal_facts(), "timestamped": authority is not None}
         projection["log"] = house.log_facts()
-        unsealed = letter_pdf(projection, schedule, images.fetched(projection, house.files.get))
+        unsealed = render_letter_pdf(
+            projection, schedule, images.load_record_images(projection, house.files.get)
+        )
         progress.step(2 * number + 1)
-        pdf = seal_pdf(unsealed, house.sealer, reason=_reason(full, edition), at=act.at, authority=authority)
+        pdf = seal_pdf(
+            unsealed,
+            house.sealer,
+            reason=_build_signature_reason(full, edition),
+            at=act.at,
+            authority=authority,
+        )
         view = EditionView(
             edition=edition.value,
             file_digest=house.files.put(pdf),
@@ -241,16 +264,16 @@ def _editions(
     return sealed
 
 
-def _reserved(
+def _load_issue_data(
     session: Session, _act: Actor, *, issue_id: str
 ) -> tuple[Mapping[str, Any], list[records.ScheduledWork], IssueState]:
     issue = session.get(Issue, issue_id)
     if issue is None:
         raise NotFound
-    return issue.record, [work_of(row) for row in issue.works], issue.state
+    return issue.record, [deserialize_scheduled_work(row) for row in issue.works], issue.state
 
 
-def _reason(full: Mapping[str, Any], edition: records.Edition) -> str:
+def _build_signature_reason(full: Mapping[str, Any], edition: records.EditionKind) -> str:
     """Return the reason shown by PDF viewers: what was sealed and who countersigned it."""
     officers = ", ".join(
         next(iter(signature["names"].values()), "") for signature in full["countersignatures"]
@@ -259,7 +282,7 @@ def _reason(full: Mapping[str, Any], edition: records.Edition) -> str:
     return f"REHEARSAL 予行 – not a letter. {text}" if full["rehearsal"] else text
 
 
-def _register(
+def _register_editions(
     session: Session,
     act: Actor,
     *,
@@ -267,7 +290,7 @@ def _register(
     sealed: list[tuple[EditionView, Mapping[str, Any]]],
     archived: bool = False,
 ) -> None:
-    issue = db.lock(session, Issue, issue_id)
+    issue = db.lock_row(session, Issue, issue_id)
     if issue.state != IssueState.reserved:
         return  # Another worker won the race. The files stored by this one are harmless orphans.
     description = msg("The letter %(reference)s", reference=issue.reference)
@@ -291,7 +314,7 @@ def _register(
         "reference": issue.reference,
         "rehearsal": full["rehearsal"],
         "revision": full["revision"]["digest"],
-        "commitment": records.commitment(full),
+        "commitment": records.compute_commitment(full),
         "editions": {
             view.edition: {
                 "file": view.file_digest,
@@ -305,20 +328,23 @@ def _register(
         payload["supplements"] = full["supplements"]["reference"]
     log.append(session, act, ISSUED, issue_id, payload)
     if archived:
-        archive.plan(session, issue_id=issue_id, number=1, at=act.at + archive.AFTER)
-    tasks.finish(
-        session, act, key=seal_key(issue_id), said=msg("%(reference)s is issued.", reference=issue.reference)
+        archive.schedule_archival(session, issue_id=issue_id, number=1, at=act.at + archive.ARCHIVE_DELAY)
+    tasks.finish_tracking(
+        session,
+        act,
+        key=get_seal_job_key(issue_id),
+        said=msg("%(reference)s is issued.", reference=issue.reference),
     )
-    _announce(session, act, issue)
+    _notify_issued(session, act, issue)
 
 
-def _announce(session: Session, act: Actor, issue: Issue) -> None:
+def _notify_issued(session: Session, act: Actor, issue: Issue) -> None:
     """Email the association's users, and those of the members on the roll, that the letter is issued."""
-    companies = members.live_seats_of(
-        session, (line.member_id for line in tally.roll(session, issue.round_id))
+    companies = members.get_active_seats_by_member(
+        session, (line.member_id for line in tally.get_roll(session, issue.round_id))
     )
-    for seat in chain(members.live_seats(session, None), *companies.values()):
-        outbox.add(
+    for seat in chain(members.list_active_seats(session, None), *companies.values()):
+        outbox.enqueue_message(
             session,
             act,
             key=f"letters/issued:{issue.id}:{seat.id}",

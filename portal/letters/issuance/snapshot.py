@@ -13,16 +13,16 @@ from portal.core.actor import Actor
 from portal.core.errors import Conflict
 from portal.core.i18n.messages import msg
 from portal.letters.installation import Installation
-from portal.letters.issuance.vote_summary import counted
+from portal.letters.issuance.vote_summary import build_vote_summary
 from portal.letters.record import schema as records
 from portal.letters.register import queries
 from portal.members import names
-from portal.signoffs.dto import Frozen, SignoffView
+from portal.signoffs.dto import IssuanceSnapshot, SignoffView
 from portal.works import service as works
 
 
-def record_of(
-    session: Session, act: Actor, frozen: Frozen, reference: str | None, house: Installation
+def build_round_record(
+    session: Session, act: Actor, frozen: IssuanceSnapshot, reference: str | None, house: Installation
 ) -> tuple[dict[str, Any], list[records.ScheduledWork]]:
     """Return the full record of a frozen round and its works. Without a reference, build a draft.
 
@@ -30,7 +30,7 @@ def record_of(
     every member may have answered yet.
     """
     by_member = {signoff.member_id: signoff for signoff in frozen.signoffs}
-    lines = names.ordered(
+    lines = names.sort_members(
         [line for line in frozen.roll if line.member_id in by_member], frozen.frame["order"]
     )
     signatories = [
@@ -39,36 +39,38 @@ def record_of(
             names=line.names,
             language=line.language,
             category=line.category,
-            consent=naming_of(by_member[line.member_id]),
+            consent=get_naming_consent(by_member[line.member_id]),
             signoff=by_member[line.member_id].digest,
             recorded=(by_member[line.member_id].recorded or {}).get("channel"),
         )
         for line in lines
     ]
-    listed = _works(session, frozen, [line.member_id for line in lines])
-    letter = _letter(act, frozen, reference, house)
+    listed = _collect_works(session, frozen, [line.member_id for line in lines])
+    letter = _build_letter_content(act, frozen, reference, house)
     others = {line.member_id: line.names for line in frozen.roll if line.member_id not in by_member}
-    full = records.full_record(
+    full = records.build_full_record(
         letter,
         signatories,
         listed,
         salt=secrets.token_hex(32),
         others=others,
-        counted=counted(session, act, frozen, listed, letter.languages),
+        counted=build_vote_summary(session, act, frozen, listed, letter.languages),
     )
     if "supplements" in frozen.frame:
-        full["supplements"] = queries.supplemented(session, frozen.frame["supplements"])
+        full["supplements"] = queries.describe_supplemented_letter(session, frozen.frame["supplements"])
     if reference is not None:
-        refuse_hidden_names(full)
+        reject_hidden_names(full)
     return full, listed
 
 
-def naming_of(act: SignoffView) -> records.Consent:
+def get_naming_consent(act: SignoffView) -> records.Consent:
     """Return the member's consent to be named, defaulting to ``unnamed``."""
     return records.Consent(act.consents.naming.value) if act.consents else records.Consent.unnamed
 
 
-def _works(session: Session, frozen: Frozen, order: list[str]) -> list[records.ScheduledWork]:
+def _collect_works(
+    session: Session, frozen: IssuanceSnapshot, order: list[str]
+) -> list[records.ScheduledWork]:
     """Return the works in the approving members' frozen submissions.
 
     A co-owned work appears once, with its owners in the letter's order.
@@ -85,7 +87,7 @@ def _works(session: Session, frozen: Frozen, order: list[str]) -> list[records.S
         member_id: submission_id for member_id in order if (submission_id := signed.get(member_id))
     }
     listed: list[records.ScheduledWork] = []
-    for row in works.schedule(session, frozen.campaign_id, submissions):
+    for row in works.build_works_schedule(session, frozen.campaign_id, submissions):
         owners = tuple(sorted(row.owners, key=positions.__getitem__))
         consents = [records.Consent(row.consent), *(listing[owner] for owner in owners)]
         listed.append(
@@ -96,22 +98,24 @@ def _works(session: Session, frozen: Frozen, order: list[str]) -> list[records.S
                 kind=row.kind,
                 year=row.year,
                 identifiers=tuple(row.identifiers),
-                consent=max(consents, key=_NARROWNESS.index),
+                consent=max(consents, key=_CONSENTS_BY_STRICTNESS.index),
             )
         )
     # Owners follow the letter's order, and each owner's works follow the order of its list.
     return sorted(listed, key=lambda work: positions[work.owners[0]])
 
 
-_NARROWNESS: Final = (records.Consent.public, records.Consent.addressee, records.Consent.withheld)
+_CONSENTS_BY_STRICTNESS: Final = (records.Consent.public, records.Consent.addressee, records.Consent.withheld)
 
 
-def _letter(act: Actor, frozen: Frozen, reference: str | None, house: Installation) -> records.Letter:
+def _build_letter_content(
+    act: Actor, frozen: IssuanceSnapshot, reference: str | None, house: Installation
+) -> records.LetterContent:
     """Build the letter from the signed text and the cover data frozen when the round opened."""
     document, frame = frozen.document, frozen.frame
     languages = tuple(document.languages)
-    order = names.rule_sentence(frame["order"])
-    return records.Letter(
+    order = names.describe_order_rule(frame["order"])
+    return records.LetterContent(
         reference=reference or "",
         draft=None if reference else f"{act.at:%Y-%m-%dT%H:%M:%SZ}",
         date=act.at.astimezone(ZoneInfo(house.settings.timezone)).date().isoformat(),
@@ -136,7 +140,7 @@ def _letter(act: Actor, frozen: Frozen, reference: str | None, house: Installati
         seal=house.seal_facts(),
         verify_url=f"{house.settings.base_url}/verify/{reference}" if reference else "",
         exhibits=tuple(
-            records.Exhibit(
+            records.ExhibitRecord(
                 title=exhibit["title"],
                 captured_at=exhibit["captured_at"],
                 sha256=exhibit["sha256"],
@@ -148,7 +152,7 @@ def _letter(act: Actor, frozen: Frozen, reference: str | None, house: Installati
             for exhibit in frame["exhibits"]
         ),
         countersignatures=tuple(
-            records.Countersignature(
+            records.CountersignatureRecord(
                 names=signature.names,
                 title=signature.title,
                 at=signature.at.strftime("%Y-%m-%dT%H:%M:%SZ"),
@@ -162,10 +166,10 @@ def _letter(act: Actor, frozen: Frozen, reference: str | None, house: Installati
     )
 
 
-def refuse_hidden_names(full: Mapping[str, Any]) -> None:
+def reject_hidden_names(full: Mapping[str, Any]) -> None:
     """Raise `Conflict` if the text names a company that an edition must not show."""
-    for edition in records.Edition:
-        mentions = records.hidden_mentions(full, edition)
+    for edition in records.EditionKind:
+        mentions = records.find_hidden_mentions(full, edition)
         if mentions:
             raise Conflict(
                 msg(
@@ -177,7 +181,7 @@ def refuse_hidden_names(full: Mapping[str, Any]) -> None:
             )
 
 
-def work_json(work: records.ScheduledWork) -> dict[str, Any]:
+def serialize_scheduled_work(work: records.ScheduledWork) -> dict[str, Any]:
     """Serialize a work for storage with the issue."""
     return {
         "owners": list(work.owners),
@@ -190,7 +194,7 @@ def work_json(work: records.ScheduledWork) -> dict[str, Any]:
     }
 
 
-def work_of(value: Mapping[str, Any]) -> records.ScheduledWork:
+def deserialize_scheduled_work(value: Mapping[str, Any]) -> records.ScheduledWork:
     """Load a work written by `serialize_scheduled_work`."""
     return records.ScheduledWork(
         owners=tuple(value["owners"]),

@@ -21,44 +21,51 @@ from portal.letters.record.schema import ScheduledWork
 from portal.signoffs import service as signoffs
 from portal.signoffs import tally
 from portal.signoffs.amendment_rules import AmendmentView
-from portal.signoffs.dto import Frozen, RollLine, SignoffView
-from portal.signoffs.quorum.evaluation import Condition
+from portal.signoffs.dto import IssuanceSnapshot, RollLine, SignoffView
+from portal.signoffs.quorum.evaluation import ConditionResult
 from portal.signoffs.receipts import labels
-from portal.works.stats import of_submissions
+from portal.works.stats import submission_works_stats
 
 
-def counted(
-    session: Session, act: Actor, frozen: Frozen, listed: Iterable[ScheduledWork], languages: Sequence[str]
+def build_vote_summary(
+    session: Session,
+    act: Actor,
+    frozen: IssuanceSnapshot,
+    listed: Iterable[ScheduledWork],
+    languages: Sequence[str],
 ) -> dict[str, Any]:
     """Build the record's ``counted`` section. Each part is documented on the function that builds it.
 
     ``opened_at`` and ``deadline`` are RFC 3339 in UTC. ``needed`` is the plain number of approvals that the
     rule requires, or null.
     """
-    round_ = signoffs.round_by_id(session, frozen.round_id)
+    round_ = signoffs.get_round_unchecked(session, frozen.round_id)
     conditions = frozen.verdict.conditions
     answers = tally.current_signoffs(session, frozen.round_id, act.at)
     return {
-        "opened_at": _instant(round_.opened_at),
-        "deadline": _instant(round_.deadline),
+        "opened_at": _format_utc(round_.opened_at),
+        "deadline": _format_utc(round_.deadline),
         "needed": next(
             (condition.need for condition in conditions if condition.kind in {"count", "share"}), None
         ),
-        "conditions": conditions_of(conditions, languages),
-        "categories": categories_of(frozen.roll, answers),
-        "approvals": approvals_of(tally.course(session, frozen.round_id, act.at)),
-        "works": works_of(listed),
-        "amendments": amendments_of(round_.amendments),
-        "answers": {member: answer_of(signoff, languages[0]) for member, signoff in answers.items()},
-        "territories": _territories(session, frozen),
-        **_course(session, act, frozen.campaign_id, languages),
+        "conditions": summarize_conditions(conditions, languages),
+        "categories": summarize_categories(frozen.roll, answers),
+        "approvals": summarize_approvals(tally.get_approval_timeline(session, frozen.round_id, act.at)),
+        "works": summarize_works(listed),
+        "amendments": summarize_amendments(round_.amendments),
+        "answers": {member: summarize_answer(signoff, languages[0]) for member, signoff in answers.items()},
+        "territories": _summarize_territories(session, frozen),
+        **_summarize_history(session, act, frozen.campaign_id, languages),
     }
 
 
-def answer_of(one: SignoffView, language: str) -> dict[str, Any]:
+def summarize_answer(one: SignoffView, language: str) -> dict[str, Any]:
     """Return a current answer's ``digest``, and its ``evidence`` as the receipt's (label, value) pairs."""
     receipt = {"act": one.act}
-    lines = [*labels.placed(receipt, language), *labels.verified(receipt, language)]
+    lines = [
+        *labels.describe_receipt_answer(receipt, language),
+        *labels.describe_receipt_authority(receipt, language),
+    ]
     if one.reservation is not None:
         lifted = one.reservation.lifted_at is not None
         lines.append((msg("Reservation, lifted") if lifted else msg("Reservation"), one.reservation.text))
@@ -67,9 +74,9 @@ def answer_of(one: SignoffView, language: str) -> dict[str, Any]:
     return {"digest": one.digest, "evidence": [[name.render(language), value] for name, value in lines]}
 
 
-def _territories(session: Session, frozen: Frozen) -> dict[str, Any]:
+def _summarize_territories(session: Session, frozen: IssuanceSnapshot) -> dict[str, Any]:
     """Count signatories' ``works`` claimed in, and ``members`` based in, each ISO 3166-1 territory."""
-    stats = of_submissions(
+    stats = submission_works_stats(
         session, [signoff.submission_id for signoff in frozen.signoffs if signoff.submission_id]
     )
     signed = {signoff.member_id for signoff in frozen.signoffs}
@@ -77,26 +84,34 @@ def _territories(session: Session, frozen: Frozen) -> dict[str, Any]:
     return {"works": dict(stats.territories), "worldwide": stats.worldwide, "members": dict(based)}
 
 
-def _course(session: Session, act: Actor, campaign_id: str, languages: Sequence[str]) -> dict[str, Any]:
+def _summarize_history(
+    session: Session, act: Actor, campaign_id: str, languages: Sequence[str]
+) -> dict[str, Any]:
     """Return the campaign's ``stages`` and ``timeline``, with their labels by language in ``words``.
 
     ``at`` is null for a stage that has not been reached.
     """
-    campaign = campaigns.get(session, act, campaign_id)
-    reached = {stage: _instant(at) for stage, at in timeline.reached(session, act, campaign).items()}
-    rounds = signoffs.rounds_of_campaign(session, act, campaign_id=campaign_id)
-    events = timeline.happenings(session, act, campaign, campaigns.participants(session, campaign_id), rounds)
+    campaign = campaigns.get_campaign(session, act, campaign_id)
+    reached = {
+        stage: _format_utc(at) for stage, at in timeline.get_stage_start_times(session, act, campaign).items()
+    }
+    rounds = signoffs.list_campaign_rounds(session, act, campaign_id=campaign_id)
+    events = timeline.list_campaign_events(
+        session, act, campaign, campaigns.list_participants(session, campaign_id), rounds
+    )
     return {
         "stages": [
             {"words": words.in_each(languages), "at": reached.get(stage), "here": stage == campaign.stage}
-            for stage, words in campaigns.STAGE_WORDS.items()
+            for stage, words in campaigns.STAGE_LABELS.items()
         ],
-        "timeline": [{"words": event.what.in_each(languages), "at": _instant(event.at)} for event in events],
+        "timeline": [
+            {"words": event.what.in_each(languages), "at": _format_utc(event.at)} for event in events
+        ],
     }
 
 
-def conditions_of(
-    conditions: Iterable[Condition], languages: Sequence[str], depth: int = 0
+def summarize_conditions(
+    conditions: Iterable[ConditionResult], languages: Sequence[str], depth: int = 0
 ) -> list[dict[str, Any]]:
     """Flatten the quorum conditions. Each is followed by its subconditions, with ``depth`` one greater."""
     rows = []
@@ -111,11 +126,11 @@ def conditions_of(
                 "depth": depth,
             }
         )
-        rows += conditions_of(condition.parts, languages, depth + 1)
+        rows += summarize_conditions(condition.parts, languages, depth + 1)
     return rows
 
 
-def categories_of(roll: Iterable[RollLine], stand: Mapping[str, SignoffView]) -> list[dict[str, Any]]:
+def summarize_categories(roll: Iterable[RollLine], stand: Mapping[str, SignoffView]) -> list[dict[str, Any]]:
     """Count the ``approved``, ``other`` and ``unanswered`` members by category, largest category first."""
     counts: dict[str, Counter[str]] = {}
     for line in roll:
@@ -129,19 +144,19 @@ def categories_of(roll: Iterable[RollLine], stand: Mapping[str, SignoffView]) ->
     return sorted(rows, key=lambda row: (-counts[str(row["category"])].total(), str(row["category"])))
 
 
-def approvals_of(course: Iterable[tuple[datetime, int]]) -> list[dict[str, Any]]:
+def summarize_approvals(course: Iterable[tuple[datetime, int]]) -> list[dict[str, Any]]:
     """Return the number of current approvals after each change, in chronological order."""
-    return [{"at": _instant(at), "standing": standing} for at, standing in course]
+    return [{"at": _format_utc(at), "standing": standing} for at, standing in course]
 
 
-def works_of(listed: Iterable[ScheduledWork]) -> list[dict[str, Any]]:
+def summarize_works(listed: Iterable[ScheduledWork]) -> list[dict[str, Any]]:
     """Count the schedule's works by ``kind`` and ``year`` (null if unknown)."""
     counts = Counter((work.kind, work.year) for work in listed)
     order = sorted(counts, key=lambda key: (key[0], key[1] is None, key[1] or 0))
     return [{"kind": kind, "year": year, "works": counts[kind, year]} for kind, year in order]
 
 
-def amendments_of(made: Iterable[AmendmentView]) -> list[dict[str, Any]]:
+def summarize_amendments(made: Iterable[AmendmentView]) -> list[dict[str, Any]]:
     """Return the corrections made to the text during the vote, oldest first.
 
     An earlier approval refers to a correction's ``before`` digest, so this list shows why it still counts.
@@ -151,12 +166,12 @@ def amendments_of(made: Iterable[AmendmentView]) -> list[dict[str, Any]]:
             "before": amendment.before_digest,
             "after": amendment.digest,
             "reason": amendment.reason,
-            "at": _instant(amendment.at),
-            "object_until": _instant(amendment.object_until),
+            "at": _format_utc(amendment.at),
+            "object_until": _format_utc(amendment.object_until),
         }
         for amendment in made
     ]
 
 
-def _instant(at: datetime) -> str:
+def _format_utc(at: datetime) -> str:
     return at.astimezone(UTC).strftime("%Y-%m-%dT%H:%M:%SZ")

@@ -6,13 +6,26 @@ from collections.abc import Iterator, Mapping, Sequence
 from itertools import groupby
 from typing import Any
 
-from portal.letters.pdf.labels import counted, instant, kind, label, multilingual_label
-from portal.letters.pdf.page_template import WIDTH, LayoutContext, heading, paragraph, small, within
-from portal.letters.record.redaction import name_in
-from portal.letters.record.schedule import BETWEEN, ScheduleRow
-from portal.lib.pdf.canvas import BLACK, GREY, HAIR, PdfCanvas, sans, serif
-from portal.lib.pdf.pagination import Block, Drawing, NewPage
-from portal.lib.pdf.tables import Cell, Column, Group, Look, Row, Table
+from portal.letters.pdf.labels import (
+    format_count,
+    format_utc_time,
+    get_work_kind_label,
+    label,
+    multilingual_label,
+)
+from portal.letters.pdf.page_template import (
+    WIDTH,
+    LayoutContext,
+    build_heading,
+    build_paragraph,
+    build_small_text,
+    fit_image_size,
+)
+from portal.letters.record.redaction import get_localized_name
+from portal.letters.record.schedule import VALUE_SEPARATOR, ScheduleRow
+from portal.lib.pdf.canvas import BLACK, GREY, HAIRLINE_GREY, PdfCanvas, get_sans_family, get_serif_family
+from portal.lib.pdf.pagination import DrawingBlock, FlowBlock, PageBreak
+from portal.lib.pdf.tables import GroupHeading, LocalizedCell, PdfColumn, PdfRow, PdfTableStyle, TableBlock
 
 # Above this many rows, the schedule is tagged for screen readers by page instead of by cell. A structure
 # element for every cell would make the file several times larger than its text.
@@ -21,43 +34,43 @@ _PICTURE = (240.0, 135.0)
 """Maximum size of an exhibit's image in points, so that three fit on a page with their text."""
 
 
-def schedule(letter: LayoutContext, works: Sequence[ScheduleRow]) -> Iterator[Block | NewPage]:
+def layout_schedule(letter: LayoutContext, works: Sequence[ScheduleRow]) -> Iterator[FlowBlock | PageBreak]:
     """Yield Annex A: the totals by kind, then each work of this edition once, grouped by owners."""
-    yield NewPage()
+    yield PageBreak()
     title = multilingual_label("annex_schedule", letter.languages, "\n")
-    yield heading(title, letter.main, bookmark=label("annex_schedule", letter.main))
+    yield build_heading(title, letter.main, bookmark=label("annex_schedule", letter.main))
     if not works:
         for language in letter.languages:
-            yield paragraph(label("schedule_empty", language), language)
+            yield build_paragraph(label("schedule_empty", language), language)
         return
     file = f"schedule.{letter.file_stem}.csv"
     for language in letter.languages:
-        intro = label("schedule_intro", language, works=counted(len(works)), file=file)
-        yield small(intro, language, size=9, after=2)
-    yield _totals(letter, works)
-    yield _table(letter, works)
+        intro = label("schedule_intro", language, works=format_count(len(works)), file=file)
+        yield build_small_text(intro, language, size=9, after=2)
+    yield _build_totals_table(letter, works)
+    yield _build_works_table(letter, works)
 
 
-def _totals(letter: LayoutContext, works: Sequence[ScheduleRow]) -> Table:
+def _build_totals_table(letter: LayoutContext, works: Sequence[ScheduleRow]) -> TableBlock:
     """Build the table of totals by kind, most frequent first."""
     counts: dict[str, int] = {}
     for work in works:
         counts[work.kind] = counts.get(work.kind, 0) + 1
     ordered = sorted(counts.items(), key=lambda item: (-item[1], item[0]))
-    rows: list[Row] = [[_kind(letter, name), counted(count)] for name, count in ordered]
-    rows.append([multilingual_label("total", letter.languages), counted(len(works))])
-    columns = [Column(multilingual_label("totals", letter.languages), 190), Column("", 60, "right")]
-    return Table(columns, rows, _look(letter, "cells"), before=8, after=12)
+    rows: list[PdfRow] = [[_format_kind(letter, name), format_count(count)] for name, count in ordered]
+    rows.append([multilingual_label("total", letter.languages), format_count(len(works))])
+    columns = [PdfColumn(multilingual_label("totals", letter.languages), 190), PdfColumn("", 60, "right")]
+    return TableBlock(columns, rows, _build_table_style(letter, "cells"), before=8, after=12)
 
 
-def _kind(letter: LayoutContext, name: str) -> str:
-    return " / ".join(dict.fromkeys(kind(name, language) for language in letter.languages))
+def _format_kind(letter: LayoutContext, name: str) -> str:
+    return " / ".join(dict.fromkeys(get_work_kind_label(name, language) for language in letter.languages))
 
 
-def _look(letter: LayoutContext, tagged: str) -> Look:
-    style = sans("ja" if "ja" in letter.languages else letter.main)
-    bold = serif("ja" if "ja" in letter.languages else letter.main, bold=True)
-    return Look(
+def _build_table_style(letter: LayoutContext, tagged: str) -> PdfTableStyle:
+    style = get_sans_family("ja" if "ja" in letter.languages else letter.main)
+    bold = get_serif_family("ja" if "ja" in letter.languages else letter.main, bold=True)
+    return PdfTableStyle(
         style,
         bold,
         size=8.2,
@@ -69,7 +82,7 @@ def _look(letter: LayoutContext, tagged: str) -> Look:
     )
 
 
-def _table(letter: LayoutContext, works: Sequence[ScheduleRow]) -> Table:
+def _build_works_table(letter: LayoutContext, works: Sequence[ScheduleRow]) -> TableBlock:
     languages = letter.languages
     identified = any(work.identifiers for work in works)
     widths = [34.0, 0.0, 0.0, 62.0, 32.0, 96.0 if identified else 0.0]
@@ -78,96 +91,114 @@ def _table(letter: LayoutContext, works: Sequence[ScheduleRow]) -> Table:
     widths[2] = rest - widths[1]
     heads = ["number", "title", "title_other", "kind", "year", "identifiers"]
     columns = [
-        Column(multilingual_label(head, languages, "\n"), width, "left", GREY if head == "number" else BLACK)
+        PdfColumn(
+            multilingual_label(head, languages, "\n"), width, "left", GREY if head == "number" else BLACK
+        )
         for head, width in zip(heads, widths, strict=True)
         if width
     ]
-    rows: list[Row | Group] = []
-    kinds = {name: kind(name, letter.main) for name in {work.kind for work in works}}
-    foreign = _with_own_forms(letter)
+    rows: list[PdfRow | GroupHeading] = []
+    kinds = {name: get_work_kind_label(name, letter.main) for name in {work.kind for work in works}}
+    foreign = _find_members_with_glyph_variants(letter)
     for (english, japanese), owned in groupby(works, key=lambda work: (work.owners_en, work.owners_ja)):
         group = list(owned)
         spoken = {foreign[name]["language"] if name in foreign else "" for name in english}
         owner_language = spoken.pop() if len(spoken) == 1 else ""
         names = (
-            [name_in(foreign[name]["names"], owner_language) for name in english]
+            [get_localized_name(foreign[name]["names"], owner_language) for name in english]
             if owner_language
             else japanese
         )
-        rows.append(Group(_owners(letter, english, names), _count(letter, len(group)), owner_language))
-        rows += [_row(work, kinds[work.kind], owner_language, identified=identified) for work in group]
-    return Table(columns, rows, _look(letter, "cells" if len(works) <= _TAGGED_ROWS else "page"))
+        rows.append(
+            GroupHeading(
+                _format_owners(letter, english, names),
+                _format_works_count(letter, len(group)),
+                owner_language,
+            )
+        )
+        rows += [
+            _build_work_row(work, kinds[work.kind], owner_language, identified=identified) for work in group
+        ]
+    return TableBlock(
+        columns, rows, _build_table_style(letter, "cells" if len(works) <= _TAGGED_ROWS else "page")
+    )
 
 
-def _with_own_forms(letter: LayoutContext) -> dict[str, Mapping[str, Any]]:
+def _find_members_with_glyph_variants(letter: LayoutContext) -> dict[str, Mapping[str, Any]]:
     """Return the members whose language uses other glyph forms than Japanese, by English name."""
     named = letter.record["signatories"]["named"] if letter.record["layout"] >= 4 else ()
     return {
-        name_in(signatory["names"], "en"): signatory
+        get_localized_name(signatory["names"], "en"): signatory
         for signatory in named
         if signatory.get("language") in {"zh", "ko"}
     }
 
 
-def _owners(letter: LayoutContext, english: Sequence[str], japanese: Sequence[str]) -> str:
+def _format_owners(letter: LayoutContext, english: Sequence[str], japanese: Sequence[str]) -> str:
     """Format the owners' names in English, preceded by Japanese if the letter has a Japanese text."""
     names = [japanese, english] if "ja" in letter.languages else [english]
-    return "   ".join(dict.fromkeys(BETWEEN.join(owner_names) for owner_names in names if any(owner_names)))
+    return "   ".join(
+        dict.fromkeys(VALUE_SEPARATOR.join(owner_names) for owner_names in names if any(owner_names))
+    )
 
 
-def _count(letter: LayoutContext, n: int) -> str:
+def _format_works_count(letter: LayoutContext, n: int) -> str:
     key = "works_count_one" if n == 1 else "works_count"
-    return multilingual_label(key, letter.languages, " / ", n=counted(n))
+    return multilingual_label(key, letter.languages, " / ", n=format_count(n))
 
 
-def _row(work: ScheduleRow, kind_label: str, owner_language: str, *, identified: bool) -> Row:
+def _build_work_row(work: ScheduleRow, kind_label: str, owner_language: str, *, identified: bool) -> PdfRow:
     """Build a work's row. The title is set in the owner's language unless it is the Japanese title."""
     japanese = "" if work.title_ja == work.title else work.title_ja
     english = "" if work.title_en in {work.title, work.title_ja} else work.title_en
     others = f"{japanese} / {english}" if japanese and english else japanese or english
     year = "" if work.year is None else str(work.year)
-    title = Cell(work.title, owner_language) if owner_language and work.title != work.title_ja else work.title
+    title = (
+        LocalizedCell(work.title, owner_language)
+        if owner_language and work.title != work.title_ja
+        else work.title
+    )
     row = (str(work.number), title, others, kind_label, year)
-    return (*row, BETWEEN.join(work.identifiers)) if identified else row
+    return (*row, VALUE_SEPARATOR.join(work.identifiers)) if identified else row
 
 
-def exhibits(letter: LayoutContext, *, after_schedule: bool) -> Iterator[Block | NewPage]:
+def layout_exhibits(letter: LayoutContext, *, after_schedule: bool) -> Iterator[FlowBlock | PageBreak]:
     """Yield Annex B: each exhibit's description, capture time and file digest."""
     records: Sequence[Mapping[str, Any]] = letter.record.get("exhibits") or []
     if not records:
         return
-    yield NewPage()
+    yield PageBreak()
     key = "annex_exhibits" if after_schedule else "annex_exhibits_only"
-    yield heading(
+    yield build_heading(
         multilingual_label(key, letter.languages, "\n"), letter.main, bookmark=label(key, letter.main)
     )
     for exhibit in records:
         number = multilingual_label("exhibit", letter.languages, " / ", n=exhibit["number"])
-        yield heading(number, letter.main, level=3, tag="H2")
+        yield build_heading(number, letter.main, level=3, tag="H2")
         for language, text in letter.said(exhibit.get("title")):
-            yield paragraph(text, language, after=1.5, keep=True)
+            yield build_paragraph(text, language, after=1.5, keep=True)
         for language, text in letter.said(exhibit.get("note")):
-            yield paragraph(text, language, size=9.5, after=1.5, keep=True)
+            yield build_paragraph(text, language, size=9.5, after=1.5, keep=True)
         details = [exhibit.get("url")]
         if exhibit.get("captured_at"):
             at = exhibit["captured_at"]
             details.append(
                 " / ".join(
-                    label("captured", language_tag, at=instant(at, language_tag))
+                    label("captured", language_tag, at=format_utc_time(at, language_tag))
                     for language_tag in letter.languages
                 )
             )
         details = [detail for detail in details if detail]
         if exhibit.get("picture"):
-            yield _picture(letter, exhibit)
+            yield _build_exhibit_image(letter, exhibit)
         for detail in details:
-            yield small(str(detail), letter.main, colour=GREY, after=0, keep=True)
-        yield small(str(exhibit["sha256"]), letter.main, colour=GREY, after=6)
+            yield build_small_text(str(detail), letter.main, colour=GREY, after=0, keep=True)
+        yield build_small_text(str(exhibit["sha256"]), letter.main, colour=GREY, after=6)
 
 
-def _picture(letter: LayoutContext, exhibit: Mapping[str, Any]) -> Drawing:
+def _build_exhibit_image(letter: LayoutContext, exhibit: Mapping[str, Any]) -> DrawingBlock:
     """Build the exhibit's image with a thin border."""
-    wide, high = within(exhibit["picture"], *_PICTURE)
+    wide, high = fit_image_size(exhibit["picture"], *_PICTURE)
     alternative = str(letter.one(exhibit["title"], letter.main) or "")
     alternative = f"{label('exhibit_picture', letter.main, n=exhibit['number'])}: {alternative}"
 
@@ -175,7 +206,7 @@ def _picture(letter: LayoutContext, exhibit: Mapping[str, Any]) -> Drawing:
         with sheet.marked(sheet.tags.root.add("Figure", language=letter.main, alternative=alternative)):
             sheet.picture(x, top - high, wide, high, letter.picture(exhibit["picture"]))
         with sheet.artifact():
-            colour = " ".join(f"{part:g}" for part in HAIR)
+            colour = " ".join(f"{part:g}" for part in HAIRLINE_GREY)
             sheet.put(f"{colour} RG 0.5 w {x:.2f} {top - high:.2f} {wide:.2f} {high:.2f} re S")
 
-    return Drawing(high, paint, before=3, after=5, keep=True)
+    return DrawingBlock(high, paint, before=3, after=5, keep=True)

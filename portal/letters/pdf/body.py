@@ -6,36 +6,36 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from datetime import date
 from typing import Any, Final
 
-from portal.drafting.text.markup import Span, SpanKind, spans
+from portal.drafting.text.markup import Span, SpanKind, parse_spans
+from portal.letters.pdf.labels import format_western_date, get_language_name, get_part_title
 from portal.letters.pdf.labels import label as word
-from portal.letters.pdf.labels import language_word, part_word, western
 from portal.letters.pdf.page_template import (
     LayoutContext,
-    heading,
-    letterhead,
-    paragraph,
-    reference_block,
-    small,
+    build_heading,
+    build_letterhead,
+    build_paragraph,
+    build_reference_block,
+    build_small_text,
 )
-from portal.lib.pdf.canvas import GREY, PdfCanvas, serif
-from portal.lib.pdf.metadata import Node
-from portal.lib.pdf.pagination import Block, NewPage, Text
-from portal.lib.pdf.rich_text import Piece, Styled, emphasis, superior
-from portal.signoffs.rounds.coalition import in_words
+from portal.lib.pdf.canvas import GREY, PdfCanvas, get_serif_family
+from portal.lib.pdf.metadata import StructureNode
+from portal.lib.pdf.pagination import FlowBlock, PageBreak, TextBlock
+from portal.lib.pdf.rich_text import RichTextBlock, TextSpan, get_emphasis_family, to_superscript
+from portal.signoffs.rounds.coalition import render_coalition_paragraph
 
 _INDENT = 24.0
 _NOTE: Final = 8.5
 _NOTE_INDENT: Final = 11.0
 
 
-def part(letter: LayoutContext, language: str) -> Iterator[Block]:
+def layout_letter_body(letter: LayoutContext, language: str) -> Iterator[FlowBlock]:
     """Yield the blocks of the complete letter in *language*."""
-    yield letterhead(letter, language)
-    yield reference_block(letter, language)
+    yield build_letterhead(letter, language)
+    yield build_reference_block(letter, language)
     subject = letter.one(letter.record["subject"], language)
     label = word("subject", language)
-    bold = serif(language, bold=True)
-    yield heading(
+    bold = get_serif_family(language, bold=True)
+    yield build_heading(
         str(subject),
         language,
         size=12.5,
@@ -43,122 +43,122 @@ def part(letter: LayoutContext, language: str) -> Iterator[Block]:
         label=label,
         indent=bold.width(label) * 12.5 / 1000 + 7,
         after=4,
-        bookmark=part_word(language),
+        bookmark=get_part_title(language),
     )
-    yield from _text(letter, language)
-    yield from _prevails(letter, language)
+    yield from _layout_sections(letter, language)
+    yield from _layout_prevailing_clause(letter, language)
 
 
-def _supplement(letter: LayoutContext, language: str) -> Iterator[Text]:
+def _layout_supplement_preamble(letter: LayoutContext, language: str) -> Iterator[TextBlock]:
     """Yield a supplement's preamble: the letter that it joins and the new number of supporters."""
     first, joining = letter.record["supplements"], letter.record["signatories"]["total"]
-    day = western(date.fromisoformat(first["date"]), language)
+    day = format_western_date(date.fromisoformat(first["date"]), language)
     title = word("supplement", language, reference=first["reference"], date=day)
-    yield paragraph(title, language, style=serif(language, bold=True), before=4, after=2)
-    yield paragraph(word("supplement_joins", language), language, after=2)
+    yield build_paragraph(title, language, style=get_serif_family(language, bold=True), before=4, after=2)
+    yield build_paragraph(word("supplement_joins", language), language, after=2)
     counts = {"joining": joining, "withdrawn": first["withdrawn"], "total": first["before"] + joining}
-    yield paragraph(word("supplement_count", language, **counts), language)
+    yield build_paragraph(word("supplement_count", language, **counts), language)
 
 
-def _text(letter: LayoutContext, language: str) -> Iterator[Block]:
+def _layout_sections(letter: LayoutContext, language: str) -> Iterator[FlowBlock]:
     """Yield the letter's sections."""
     if "supplements" in letter.record:
-        yield from _supplement(letter, language)
-    texts = Marked(language)
+        yield from _layout_supplement_preamble(letter, language)
+    texts = ParagraphBuilder(language)
     for number, section in enumerate(letter.record["sections"].get(language, ())):
-        yield from _section(section, texts)
+        yield from _layout_section(section, texts)
         if number == 0 and letter.record.get("coalition"):
-            yield paragraph(in_words(letter.record["coalition"], language), language)
+            yield build_paragraph(render_coalition_paragraph(letter.record["coalition"], language), language)
 
 
-def translations(letter: LayoutContext) -> Iterator[Block | NewPage]:
+def layout_translations(letter: LayoutContext) -> Iterator[FlowBlock | PageBreak]:
     """Yield an annex for each non-prevailing language, if the translations are annexed."""
     for number, language in enumerate(letter.languages[1:] if letter.annexed else ()):
-        yield NewPage()
-        annex = _annex(letter, number)
+        yield PageBreak()
+        annex = _get_annex_letter(letter, number)
         titles = [
             word(
                 "annex_translation",
                 title_language,
                 letter=annex,
-                language=language_word(language, title_language),
+                language=get_language_name(language, title_language),
             )
             for title_language in letter.languages
         ]
-        yield heading("\n".join(titles), letter.main, bookmark=titles[0])
-        only = word("translation_only", language, prevailing=language_word(letter.main, language))
-        yield small(only, language, colour=GREY, after=6)
-        yield heading(str(letter.one(letter.record["subject"], language)), language, level=2)
-        yield from _text(letter, language)
+        yield build_heading("\n".join(titles), letter.main, bookmark=titles[0])
+        only = word("translation_only", language, prevailing=get_language_name(letter.main, language))
+        yield build_small_text(only, language, colour=GREY, after=6)
+        yield build_heading(str(letter.one(letter.record["subject"], language)), language, level=2)
+        yield from _layout_sections(letter, language)
 
 
-def _annex(letter: LayoutContext, number: int) -> str:
+def _get_annex_letter(letter: LayoutContext, number: int) -> str:
     """Return the letter that labels a translation's annex. It follows the schedule and the exhibits."""
     return chr(ord("B") + number + bool(letter.record.get("exhibits")))
 
 
-class Marked:
+class ParagraphBuilder:
     """Builds paragraphs from marked-up text in one language, numbering footnotes consecutively."""
 
     def __init__(self, language: str) -> None:
         self.language, self._notes = language, 0
 
-    def paragraph(self, text: str, **options: Any) -> Text:
+    def paragraph(self, text: str, **options: Any) -> TextBlock:
         """Build a paragraph from the record's markup, with its emphasis and footnotes."""
-        parsed = spans(text)
+        parsed = parse_spans(text)
         if all(span.kind is SpanKind.words for span in parsed):
-            return paragraph("".join(span.text for span in parsed), self.language, **options)
+            return build_paragraph("".join(span.text for span in parsed), self.language, **options)
         pieces = [piece for n, span in enumerate(parsed) for piece in self._pieces(span, parsed[:n])]
         words = "".join(piece.text for piece in pieces)
-        return paragraph(words, self.language, of=Styled, pieces=pieces, **options)
+        return build_paragraph(words, self.language, of=RichTextBlock, pieces=pieces, **options)
 
-    def _pieces(self, span: Span, before: Sequence[Span]) -> Iterator[Piece]:
+    def _pieces(self, span: Span, before: Sequence[Span]) -> Iterator[TextSpan]:
         if span.kind is SpanKind.words:
-            yield Piece(span.text, serif(self.language))
+            yield TextSpan(span.text, get_serif_family(self.language))
         elif span.kind is SpanKind.emphasis:
-            yield Piece(span.text, emphasis(self.language))
+            yield TextSpan(span.text, get_emphasis_family(self.language))
         else:
             # Always use the Latin font for the numbers, because they are full-width in the Japanese font.
             if before and before[-1].kind is SpanKind.note:
-                yield Piece(" ", serif("en"))  # Keep notes 1 and 2 from reading as note 12.
+                yield TextSpan(" ", get_serif_family("en"))  # Keep notes 1 and 2 from reading as note 12.
             self._notes += 1
-            mark = superior(self._notes)
-            yield Piece(mark, serif("en"), self._note(mark, span.text))
+            mark = to_superscript(self._notes)
+            yield TextSpan(mark, get_serif_family("en"), self._note(mark, span.text))
 
-    def _note(self, mark: str, words: str) -> Text:
-        return paragraph(
+    def _note(self, mark: str, words: str) -> TextBlock:
+        return build_paragraph(
             words,
             self.language,
             size=_NOTE,
             tag="Note",
             label=mark,
-            label_style=serif("en"),
+            label_style=get_serif_family("en"),
             indent=_NOTE_INDENT,
             after=2.0,
         )
 
 
-def _section(section: Mapping[str, Any], texts: Marked) -> Iterator[Block]:
+def _layout_section(section: Mapping[str, Any], texts: ParagraphBuilder) -> Iterator[FlowBlock]:
     language = texts.language
     if section.get("heading"):
-        yield heading(section["heading"], language, level=2, bookmark=section["heading"], depth=1)
-    items = _list()
+        yield build_heading(section["heading"], language, level=2, bookmark=section["heading"], depth=1)
+    items = _make_list_item_factory()
     blocks = section.get("blocks", ())
     for block, following in zip(blocks, [*blocks[1:], None], strict=True):
         if block["kind"] == "demand":
-            yield from _demand(block, texts, items)
+            yield from _layout_demand(block, texts, items)
         else:
-            items = _list()
+            items = _make_list_item_factory()
             # Keep an introduction such as "We therefore ask:" on the same page as the first demand.
             leads = following is not None and following["kind"] == "demand"
             yield texts.paragraph(block["text"], keep=leads)
 
 
-def _list() -> Callable[[PdfCanvas], Node]:
+def _make_list_item_factory() -> Callable[[PdfCanvas], StructureNode]:
     """Return a factory for the structure elements of a list's items. The first call creates the list."""
-    nodes: list[Node] = []
+    nodes: list[StructureNode] = []
 
-    def item(sheet: PdfCanvas) -> Node:
+    def item(sheet: PdfCanvas) -> StructureNode:
         if not nodes:
             nodes.append(sheet.tags.root.add("L"))
         return nodes[0].add("LI")
@@ -166,13 +166,15 @@ def _list() -> Callable[[PdfCanvas], Node]:
     return item
 
 
-def _demand(block: Mapping[str, Any], texts: Marked, item: Callable[[PdfCanvas], Node]) -> Iterator[Text]:
+def _layout_demand(
+    block: Mapping[str, Any], texts: ParagraphBuilder, item: Callable[[PdfCanvas], StructureNode]
+) -> Iterator[TextBlock]:
     """Yield a demand with a hanging number, followed by its deadline."""
     deadline, language = block.get("deadline"), texts.language
     yield texts.paragraph(
         block["text"],
         label=f"{block['number']}.",
-        label_style=serif(language, bold=True),
+        label_style=get_serif_family(language, bold=True),
         indent=_INDENT,
         tag="LBody",
         parent=item,
@@ -180,11 +182,11 @@ def _demand(block: Mapping[str, Any], texts: Marked, item: Callable[[PdfCanvas],
         after=2.0 if deadline else 6.5,
     )
     if deadline:
-        by = word("by_deadline", language, date=western(date.fromisoformat(deadline), language))
-        yield paragraph(by, language, style=serif(language, bold=True), indent=_INDENT)
+        by = word("by_deadline", language, date=format_western_date(date.fromisoformat(deadline), language))
+        yield build_paragraph(by, language, style=get_serif_family(language, bold=True), indent=_INDENT)
 
 
-def _prevails(letter: LayoutContext, language: str) -> Iterator[Text]:
+def _layout_prevailing_clause(letter: LayoutContext, language: str) -> Iterator[TextBlock]:
     if len(letter.languages) < 2:
         return
     prevailing = str(letter.record.get("prevails") or letter.main)
@@ -196,8 +198,8 @@ def _prevails(letter: LayoutContext, language: str) -> Iterator[Text]:
         clause = word(
             "prevails_alone" if letter.annexed else "prevails",
             reader,
-            languages=word("and", reader).join(language_word(tag, reader) for tag in named),
-            prevailing=language_word(prevailing, reader),
-            letter=_annex(letter, 0),
+            languages=word("and", reader).join(get_language_name(tag, reader) for tag in named),
+            prevailing=get_language_name(prevailing, reader),
+            letter=_get_annex_letter(letter, 0),
         )
-        yield small(clause, reader, before=0 if number else 10, colour=GREY)
+        yield build_small_text(clause, reader, before=0 if number else 10, colour=GREY)

@@ -10,26 +10,33 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from datetime import UTC, datetime, time
 from typing import Any
 
-from portal.core.digest import canonical, digest_of
-from portal.letters.pdf.certificate_charts import pictures, printable
-from portal.letters.pdf.labels import REHEARSAL_STAMP, counted, dated, instant, label, multilingual_label
+from portal.core.digest import canonical_json, digest_of
+from portal.letters.pdf.certificate_charts import layout_certificate_charts, replace_unprintable
+from portal.letters.pdf.labels import (
+    REHEARSAL_STAMP,
+    format_count,
+    format_letter_date,
+    format_utc_time,
+    label,
+    multilingual_label,
+)
 from portal.letters.pdf.page_template import (
     WIDTH,
-    Furniture,
     LayoutContext,
-    heading,
-    letterhead,
-    particulars,
-    small,
+    PageDecorator,
+    build_details_table,
+    build_heading,
+    build_letterhead,
+    build_small_text,
 )
-from portal.letters.pdf.signatories import countersignatures
-from portal.letters.record.schema import commitment
-from portal.lib.pdf.canvas import BLACK, GREY, PdfCanvas, sans, serif
-from portal.lib.pdf.images import Image
-from portal.lib.pdf.metadata import About
-from portal.lib.pdf.pagination import Block, draw, paginate
-from portal.lib.pdf.tables import Cell, Column, Look, Row, Table
-from portal.lib.pdf.text.line_breaks import fitted
+from portal.letters.pdf.signatories import layout_countersignatures
+from portal.letters.record.schema import compute_commitment
+from portal.lib.pdf.canvas import BLACK, GREY, PdfCanvas, get_sans_family, get_serif_family
+from portal.lib.pdf.images import PdfImage
+from portal.lib.pdf.metadata import PdfMetadata
+from portal.lib.pdf.pagination import FlowBlock, draw_pages, paginate_blocks
+from portal.lib.pdf.tables import LocalizedCell, PdfColumn, PdfRow, PdfTableStyle, TableBlock
+from portal.lib.pdf.text.line_breaks import wrap_to_width
 
 _TALLY = ("roll", "approved", "declined", "abstained", "unanswered")
 _WIDTHS, _GUTTER, _SIZE = (26.0, 140.0, WIDTH - 166.0), 7.0, 7.8
@@ -37,7 +44,7 @@ _WIDTHS, _GUTTER, _SIZE = (26.0, 140.0, WIDTH - 166.0), 7.0, 7.8
 _LINES = 14
 
 
-def certificate_pdf(record: Mapping[str, Any], images: Iterable[Image] = ()) -> bytes:
+def render_certificate_pdf(record: Mapping[str, Any], images: Iterable[PdfImage] = ()) -> bytes:
     """Render the certificate from a full record and its images. The output is deterministic.
 
     Raise `ValueError` for a projection, which lacks the required data, and for text that cannot be printed
@@ -47,49 +54,55 @@ def certificate_pdf(record: Mapping[str, Any], images: Iterable[Image] = ()) -> 
         raise ValueError("a certificate is made from the full record")
     letter = LayoutContext(record, {image.digest: image for image in images})
     title = f"{label('certificate', letter.main)} {letter.reference}"
-    about = About(
+    about = PdfMetadata(
         title=f"{REHEARSAL_STAMP} {title}" if letter.rehearsal else title,
         author=str(letter.one(record["association"]["names"], letter.main)),
         language=letter.main,
         made_at=datetime.combine(letter.day, time(), UTC),
     )
     sheet = PdfCanvas(about, letter.size)
-    pages = paginate(_blocks(letter), letter.frame)
-    draw(sheet, pages, letter.frame, Furniture(letter, multilingual_label("internal", letter.languages)))
+    pages = paginate_blocks(_layout_certificate(letter), letter.frame)
+    draw_pages(
+        sheet, pages, letter.frame, PageDecorator(letter, multilingual_label("internal", letter.languages))
+    )
     return sheet.finish()
 
 
-def _blocks(letter: LayoutContext) -> Iterator[Block]:
+def _layout_certificate(letter: LayoutContext) -> Iterator[FlowBlock]:
     languages, main = letter.languages, letter.main
-    yield letterhead(letter, main)
-    yield heading(
+    yield build_letterhead(letter, main)
+    yield build_heading(
         multilingual_label("certificate", languages, "\n"), main, bookmark=label("certificate", main)
     )
     for language in languages:
-        yield small(label("certificate_intro", language), language, size=9)
-    yield _letter(letter)
-    yield heading(multilingual_label("count", languages), main, level=2, bookmark=label("count", main))
+        yield build_small_text(label("certificate_intro", language), language, size=9)
+    yield _build_letter_table(letter)
+    yield build_heading(multilingual_label("count", languages), main, level=2, bookmark=label("count", main))
     for language, sentence in letter.said(letter.record["quorum"].get("sentence")):
-        yield small(sentence, language, size=9, keep=True)
-    yield _tally(letter)
-    yield from pictures(letter)
-    yield heading(multilingual_label("signoffs", languages), main, level=2, bookmark=label("signoffs", main))
-    yield _signoffs(letter)
+        yield build_small_text(sentence, language, size=9, keep=True)
+    yield _build_tally_table(letter)
+    yield from layout_certificate_charts(letter)
+    yield build_heading(
+        multilingual_label("signoffs", languages), main, level=2, bookmark=label("signoffs", main)
+    )
+    yield _build_signoffs_table(letter)
     others = letter.record.get("others") or {}
     if others:
-        yield heading(multilingual_label("others", languages), main, level=2)
-        yield _others(letter, others)
-    yield from countersignatures(letter)
-    yield heading(multilingual_label("digests", languages), main, level=2, bookmark=label("digests", main))
-    yield _digests(letter)
+        yield build_heading(multilingual_label("others", languages), main, level=2)
+        yield _build_others_table(letter, others)
+    yield from layout_countersignatures(letter)
+    yield build_heading(
+        multilingual_label("digests", languages), main, level=2, bookmark=label("digests", main)
+    )
+    yield _build_digests_table(letter)
 
 
-def _letter(letter: LayoutContext) -> Table:
+def _build_letter_table(letter: LayoutContext) -> TableBlock:
     record, languages = letter.record, letter.languages
     revision = record["revision"]
     fields = [
         ("reference", letter.reference),
-        ("date", dated(letter.day, letter.main, languages)),
+        ("date", format_letter_date(letter.day, letter.main, languages)),
         ("addressee", "\n".join(dict.fromkeys(record["addressee"]["names"].values()))),
         ("subject_plain", "\n".join(text for _, text in letter.said(record["subject"]))),
         (
@@ -101,90 +114,101 @@ def _letter(letter: LayoutContext) -> Table:
     named += [
         (
             multilingual_label("amended", languages, "\n"),
-            f"{_amended(letter, amendment)}\n{amendment['reason']}",
+            f"{_format_amendment(letter, amendment)}\n{amendment['reason']}",
         )
         for amendment in (record.get("counted") or {}).get("amendments", ())
     ]
-    return particulars(letter, "letter", named)
+    return build_details_table(letter, "letter", named)
 
 
-def _amended(letter: LayoutContext, amendment: Mapping[str, str]) -> str:
+def _format_amendment(letter: LayoutContext, amendment: Mapping[str, str]) -> str:
     return label(
         "amended_value",
         letter.main,
-        at=instant(amendment["at"], letter.main),
+        at=format_utc_time(amendment["at"], letter.main),
         before=amendment["before"],
-        until=instant(amendment["object_until"], letter.main),
+        until=format_utc_time(amendment["object_until"], letter.main),
     )
 
 
-def _tally(letter: LayoutContext) -> Table:
+def _build_tally_table(letter: LayoutContext) -> TableBlock:
     quorum, languages = letter.record["quorum"], letter.languages
     tally = quorum["tally"]
-    fields = [(multilingual_label("verdict", languages), _verdict(letter, str(quorum["verdict"])))]
+    fields = [(multilingual_label("verdict", languages), _format_verdict(letter, str(quorum["verdict"])))]
     fields += [
-        (multilingual_label(f"tally_{key}", languages), counted(int(tally[key])))
+        (multilingual_label(f"tally_{key}", languages), format_count(int(tally[key])))
         for key in _TALLY
         if key in tally
     ]
     # Print the raw rule too: the vote was counted by it, and the sentence above only describes it.
-    fields.append((multilingual_label("rule", languages), canonical(quorum["rule"]).decode("utf-8")))
-    return particulars(letter, "facts", fields)
+    fields.append((multilingual_label("rule", languages), canonical_json(quorum["rule"]).decode("utf-8")))
+    return build_details_table(letter, "facts", fields)
 
 
-def _verdict(letter: LayoutContext, verdict: str) -> str:
+def _format_verdict(letter: LayoutContext, verdict: str) -> str:
     return multilingual_label("verdict_reached", letter.languages) if verdict == "reached" else verdict
 
 
-def _signoffs(letter: LayoutContext) -> Table:
+def _build_signoffs_table(letter: LayoutContext) -> TableBlock:
     """Build the table of approvals: each company's names, naming consent and evidence."""
     languages = letter.languages
-    rows: list[Row] = []
+    rows: list[PdfRow] = []
     for signatory in letter.record["signatories"]["named"]:
         lines = [*dict.fromkeys(signatory["names"].values())]
         if signatory.get("recorded"):
             lines.append(multilingual_label(f"recorded_{signatory['recorded']}", languages, "\n"))
         consent = label("consent", letter.main), label(f"consent_{signatory['consent']}", letter.main)
-        company = Cell("\n".join(lines), signatory.get("language") or letter.main)
-        evidence = [*_answers(letter).get(signatory["member"], {}).get("evidence", ()), consent]
-        rows += _answer(letter, str(signatory["position"]), company, evidence, signatory["signoff"])
-    return _table(letter, rows)
+        company = LocalizedCell("\n".join(lines), signatory.get("language") or letter.main)
+        evidence = [*_get_answers(letter).get(signatory["member"], {}).get("evidence", ()), consent]
+        rows += _build_answer_rows(
+            letter, str(signatory["position"]), company, evidence, signatory["signoff"]
+        )
+    return _build_answers_table(letter, rows)
 
 
-def _others(letter: LayoutContext, others: Mapping[str, Mapping[str, str]]) -> Table:
+def _build_others_table(letter: LayoutContext, others: Mapping[str, Mapping[str, str]]) -> TableBlock:
     """Build the table of the other members on the roll, with their answers if the record has them."""
-    answers = _answers(letter)
-    rows: list[Row] = []
+    answers = _get_answers(letter)
+    rows: list[PdfRow] = []
     for member, names in others.items():
-        company = printable("\n".join(dict.fromkeys(names.values())))
+        company = replace_unprintable("\n".join(dict.fromkeys(names.values())))
         if member in answers:
-            rows += _answer(letter, "", company, answers[member]["evidence"], answers[member]["digest"])
+            rows += _build_answer_rows(
+                letter, "", company, answers[member]["evidence"], answers[member]["digest"]
+            )
         else:
             rows.append(
                 ["", company, multilingual_label("no_standing_answer", letter.languages) if answers else ""]
             )
-    return _table(letter, rows)
+    return _build_answers_table(letter, rows)
 
 
-def _answers(letter: LayoutContext) -> Mapping[str, Mapping[str, Any]]:
+def _get_answers(letter: LayoutContext) -> Mapping[str, Mapping[str, Any]]:
     answers: Mapping[str, Mapping[str, Any]] = (letter.record.get("counted") or {}).get("answers", {})
     return answers
 
 
-def _answer(
-    letter: LayoutContext, number: str, company: str | Cell, evidence: Iterable[Sequence[str]], digest: str
-) -> Iterator[Row]:
+def _build_answer_rows(
+    letter: LayoutContext,
+    number: str,
+    company: str | LocalizedCell,
+    evidence: Iterable[Sequence[str]],
+    digest: str,
+) -> Iterator[PdfRow]:
     """Yield an answer's row, split into several if a long reason would not fit on one page."""
     pairs = (label("pair", letter.main, name=name, value=" ".join(value.split())) for name, value in evidence)
-    style, width = sans(letter.main), _WIDTHS[-1] - _GUTTER
-    lines = [*(line for pair in pairs for line in fitted(printable(pair), style, _SIZE, width)), digest]
+    style, width = get_sans_family(letter.main), _WIDTHS[-1] - _GUTTER
+    lines = [
+        *(line for pair in pairs for line in wrap_to_width(replace_unprintable(pair), style, _SIZE, width)),
+        digest,
+    ]
     for start in range(0, len(lines), _LINES):
         yield [*(("", "") if start else (number, company)), "\n".join(lines[start : start + _LINES])]
 
 
-def _table(letter: LayoutContext, rows: Sequence[Row]) -> Table:
+def _build_answers_table(letter: LayoutContext, rows: Sequence[PdfRow]) -> TableBlock:
     columns = [
-        Column(
+        PdfColumn(
             multilingual_label(head, letter.languages, "\n"),
             width,
             "left",
@@ -192,16 +216,23 @@ def _table(letter: LayoutContext, rows: Sequence[Row]) -> Table:
         )
         for head, width in zip(("number", "name", "answer_evidence"), _WIDTHS, strict=True)
     ]
-    look = Look(sans(letter.main), serif(letter.main, bold=True), _SIZE, leading=10.2, pad=3, gutter=_GUTTER)
-    return Table(columns, rows, look, before=2, after=8)
+    look = PdfTableStyle(
+        get_sans_family(letter.main),
+        get_serif_family(letter.main, bold=True),
+        _SIZE,
+        leading=10.2,
+        pad=3,
+        gutter=_GUTTER,
+    )
+    return TableBlock(columns, rows, look, before=2, after=8)
 
 
-def _digests(letter: LayoutContext) -> Table:
+def _build_digests_table(letter: LayoutContext) -> TableBlock:
     record, languages = letter.record, letter.languages
     seal, log = record.get("seal") or {}, record.get("log") or {}
     fields = [
         ("full_record", digest_of(dict(record))),
-        ("commitment", commitment(record)),
+        ("commitment", compute_commitment(record)),
         ("schedule_digest", str(record["schedule"]["digest"])),
         ("mandate_digest", str((record.get("mandate") or {}).get("digest") or "")),
         ("log_origin", str(log.get("origin") or "")),
@@ -214,4 +245,4 @@ def _digests(letter: LayoutContext) -> Table:
         (multilingual_label("exhibit", languages, " / ", n=exhibit["number"]), str(exhibit["sha256"]))
         for exhibit in record.get("exhibits") or []
     ]
-    return particulars(letter, "facts", named)
+    return build_details_table(letter, "facts", named)

@@ -12,79 +12,84 @@ from datetime import UTC, datetime
 from typing import Any, Final
 
 from portal.letters.pdf.certificate_names import get_category_name, get_territory_name
-from portal.letters.pdf.labels import kind, multilingual_label, short_day, western
+from portal.letters.pdf.labels import (
+    format_short_date,
+    format_western_date,
+    get_work_kind_label,
+    multilingual_label,
+)
 from portal.letters.pdf.labels import label as word
-from portal.letters.pdf.page_template import WIDTH, LayoutContext, heading, small
-from portal.letters.pdf.signatories import both_texts
+from portal.letters.pdf.page_template import WIDTH, LayoutContext, build_heading, build_small_text
+from portal.letters.pdf.signatories import join_translations
 from portal.lib.charts import bars, maps, timelines
-from portal.lib.charts.bars import Meter, Stack
-from portal.lib.charts.shapes import ChartLabels, Picture
-from portal.lib.charts.timelines import Approvals, Event, Rung, Words
+from portal.lib.charts.bars import QuorumMeter, StackedBar
+from portal.lib.charts.shapes import ChartDrawing, ChartLabels
+from portal.lib.charts.timelines import ApprovalCaptions, ApprovalHistory, StageMarker, TimelineEvent
 from portal.lib.pdf import chart_renderer
-from portal.lib.pdf.canvas import sans
-from portal.lib.pdf.pagination import Block
-from portal.lib.pdf.text.font_fallback import unprintable
+from portal.lib.pdf.canvas import get_sans_family
+from portal.lib.pdf.pagination import FlowBlock
+from portal.lib.pdf.text.font_fallback import find_unprintable_char
 
-_WIDE: Final = 640.0
+_CHART_WIDTH: Final = 640.0
 """Chart width in chart units, which makes its text about as large as that of the tables."""
 
 
-def pictures(letter: LayoutContext) -> Iterator[Block]:
+def layout_certificate_charts(letter: LayoutContext) -> Iterator[FlowBlock]:
     """Yield a heading and chart for each part of the vote summary. Older records have no summary."""
     summary = letter.record.get("counted")
     if not summary:
         return
     charts = (
-        ("picture_quorum", "conditions", _quorum),
-        ("picture_categories", "categories", _categories),
-        ("picture_approvals", "approvals", _approvals),
-        ("picture_works", "works", _works),
-        ("picture_territories", "territories", _territories),
-        ("picture_stages", "stages", _stages),
-        ("picture_timeline", "timeline", _timeline),
+        ("picture_quorum", "conditions", _build_quorum_chart),
+        ("picture_categories", "categories", _build_categories_chart),
+        ("picture_approvals", "approvals", _build_approvals_chart),
+        ("picture_works", "works", _build_works_chart),
+        ("picture_territories", "territories", _build_territories_map),
+        ("picture_stages", "stages", _build_stages_chart),
+        ("picture_timeline", "timeline", _build_timeline_chart),
     )
-    style = sans(letter.main)
+    style = get_sans_family(letter.main)
     for name, part, draw in charts:
         if not summary.get(part):
             continue
-        yield heading(multilingual_label(name, letter.languages), letter.main, level=3)
+        yield build_heading(multilingual_label(name, letter.languages), letter.main, level=3)
         if part == "territories":
             for language in letter.languages:
-                yield small(
+                yield build_small_text(
                     word("territories_key", language, n=summary[part]["worldwide"]), language, keep=True
                 )
-        for rows in _on_pages(part, summary[part]) if part in _MOST else [summary[part]]:
+        for rows in _split_rows(part, summary[part]) if part in _MAX_ROWS else [summary[part]]:
             picture = draw(letter, {**summary, part: rows}, name)
-            yield chart_renderer.block(picture, style, WIDTH, language=letter.main)
+            yield chart_renderer.build_chart_block(picture, style, WIDTH, language=letter.main)
 
 
-_MOST: Final = {"conditions": 8, "categories": 16, "works": 9, "timeline": 10}
+_MAX_ROWS: Final = {"conditions": 8, "categories": 16, "works": 9, "timeline": 10}
 """Maximum rows per chart. A chart cannot be split, so it must fit on one page."""
 
 
-def _on_pages(part: str, rows: Sequence[Mapping[str, Any]]) -> Iterator[Sequence[Mapping[str, Any]]]:
+def _split_rows(part: str, rows: Sequence[Mapping[str, Any]]) -> Iterator[Sequence[Mapping[str, Any]]]:
     """Split the rows into page-sized groups, keeping the rows for one kind of work together."""
     names = list(dict.fromkeys(row.get("kind", number) for number, row in enumerate(rows)))
-    for start in range(0, len(names), _MOST[part]):
-        chosen = set(names[start : start + _MOST[part]])
+    for start in range(0, len(names), _MAX_ROWS[part]):
+        chosen = set(names[start : start + _MAX_ROWS[part]])
         yield [row for number, row in enumerate(rows) if row.get("kind", number) in chosen]
 
 
-def _said(letter: LayoutContext, name: str, description: str) -> ChartLabels:
+def _build_chart_labels(letter: LayoutContext, name: str, description: str) -> ChartLabels:
     return ChartLabels(name, word(name, letter.main), description)
 
 
-def printable(text: str) -> str:
+def replace_unprintable(text: str) -> str:
     """Replace characters that no font has with "?", so that old input cannot block rendering."""
-    if not unprintable(text, "sans"):
+    if not find_unprintable_char(text, "sans"):
         return text
-    return "".join(char if not unprintable(char, "sans") else "?" for char in text)
+    return "".join(char if not find_unprintable_char(char, "sans") else "?" for char in text)
 
 
-def _quorum(letter: LayoutContext, summary: Mapping[str, Any], name: str) -> Picture:
+def _build_quorum_chart(letter: LayoutContext, summary: Mapping[str, Any], name: str) -> ChartDrawing:
     meters = [
-        Meter(
-            printable(" / ".join(text for _, text in letter.said(condition["sentence"]))),
+        QuorumMeter(
+            replace_unprintable(" / ".join(text for _, text in letter.said(condition["sentence"]))),
             condition["have"],
             condition["need"],
             condition["have"],
@@ -97,17 +102,17 @@ def _quorum(letter: LayoutContext, summary: Mapping[str, Any], name: str) -> Pic
         f"{letter.one(condition['sentence'], letter.main)}: {condition['have']} / {condition['need']}"
         for condition in summary["conditions"]
     )
-    return bars.meters(
+    return bars.draw_meters(
         meters,
-        said=_said(letter, name, description),
+        said=_build_chart_labels(letter, name, description),
         have=multilingual_label("tally_approved", letter.languages),
         possible="",
         need=multilingual_label("picture_need", letter.languages),
-        width=_WIDE,
+        width=_CHART_WIDTH,
     )
 
 
-def _category(letter: LayoutContext, typed: str) -> str:
+def _format_category(letter: LayoutContext, typed: str) -> str:
     """Return a category's name in the letter's languages if it is well known, otherwise as entered."""
     return " / ".join(dict.fromkeys(get_category_name(typed, language) for language in letter.languages))
 
@@ -115,7 +120,7 @@ def _category(letter: LayoutContext, typed: str) -> str:
 _PARTS = ("approved", "other", "unanswered")
 
 
-def _categories(letter: LayoutContext, summary: Mapping[str, Any], name: str) -> Picture:
+def _build_categories_chart(letter: LayoutContext, summary: Mapping[str, Any], name: str) -> ChartDrawing:
     rows = summary["categories"]
     names = [multilingual_label(f"part_{part}", letter.languages) for part in _PARTS]
     part_labels = [word(f"part_{part}", letter.main) for part in _PARTS]
@@ -125,13 +130,18 @@ def _categories(letter: LayoutContext, summary: Mapping[str, Any], name: str) ->
         for row in rows
     )
     stacks = [
-        Stack(printable(_category(letter, row["category"])), tuple(row[part] for part in _PARTS))
+        StackedBar(
+            replace_unprintable(_format_category(letter, row["category"])),
+            tuple(row[part] for part in _PARTS),
+        )
         for row in rows
     ]
-    return bars.stacked(stacks, said=_said(letter, name, description), names=names, width=_WIDE)
+    return bars.draw_stacked_bars(
+        stacks, said=_build_chart_labels(letter, name, description), names=names, width=_CHART_WIDTH
+    )
 
 
-def _approvals(letter: LayoutContext, summary: Mapping[str, Any], name: str) -> Picture:
+def _build_approvals_chart(letter: LayoutContext, summary: Mapping[str, Any], name: str) -> ChartDrawing:
     acts = [
         (datetime.fromisoformat(change["at"]), int(change["standing"])) for change in summary["approvals"]
     ]
@@ -140,9 +150,9 @@ def _approvals(letter: LayoutContext, summary: Mapping[str, Any], name: str) -> 
     languages, main = letter.languages, letter.main
 
     def day(at: datetime) -> str:
-        return short_day(at.astimezone(UTC).date(), main)
+        return format_short_date(at.astimezone(UTC).date(), main)
 
-    approvals = Approvals(
+    approvals = ApprovalHistory(
         acts=acts,
         opened=datetime.fromisoformat(summary["opened_at"]),
         deadline=deadline,
@@ -150,42 +160,44 @@ def _approvals(letter: LayoutContext, summary: Mapping[str, Any], name: str) -> 
         needed=needed,
         roll=int(letter.record["quorum"]["tally"]["roll"]),
     )
-    words = Words(
+    words = ApprovalCaptions(
         approvals=f"{multilingual_label('tally_approved', languages)} {standing}",
         quorum=f"{multilingual_label('picture_quorum_line', languages)} {needed}",
         deadline=f"{multilingual_label('picture_deadline', languages)} {day(deadline)}",
         day=day,
     )
-    daily_counts = "; ".join(f"{day(at)}: {count}" for at, count in _last_of_days(acts))
-    chart_labels = _said(
+    daily_counts = "; ".join(f"{day(at)}: {count}" for at, count in _get_daily_counts(acts))
+    chart_labels = _build_chart_labels(
         letter, name, f"{daily_counts}. {words.deadline}" + (f". {words.quorum}" if needed else "")
     )
-    return timelines.signoffs_over_time(approvals, said=chart_labels, words=words, width=_WIDE)
+    return timelines.draw_approvals_over_time(approvals, said=chart_labels, words=words, width=_CHART_WIDTH)
 
 
-def _last_of_days(acts: list[tuple[datetime, int]]) -> list[tuple[datetime, int]]:
+def _get_daily_counts(acts: list[tuple[datetime, int]]) -> list[tuple[datetime, int]]:
     """Return the final count for each day (UTC) on which it changed."""
     days = {at.astimezone(UTC).date(): (at, count) for at, count in acts}
     return list(days.values())
 
 
-def _works(letter: LayoutContext, summary: Mapping[str, Any], name: str) -> Picture:
+def _build_works_chart(letter: LayoutContext, summary: Mapping[str, Any], name: str) -> ChartDrawing:
     counts: dict[str, dict[int | None, int]] = defaultdict(dict)
     for row in summary["works"]:
-        label = " / ".join(dict.fromkeys(kind(row["kind"], language) for language in letter.languages))
+        label = " / ".join(
+            dict.fromkeys(get_work_kind_label(row["kind"], language) for language in letter.languages)
+        )
         counts[label][row["year"]] = row["works"]
-    bins, rows = bars.binned(counts)
+    bins, rows = bars.bin_by_year(counts)
     descriptions = []
     for label, (row, other) in rows.items():
-        years = [f"{bars.span_words(span)} {n}" for span, n in zip(bins, row, strict=True) if n]
+        years = [f"{bars.format_year_range(span)} {n}" for span, n in zip(bins, row, strict=True) if n]
         years += [f"{word('year_unknown', letter.main)} {other}"] if other else []
         descriptions.append(f"{label}: {', '.join(years)}")
-    chart_labels = _said(letter, name, "; ".join(descriptions))
+    chart_labels = _build_chart_labels(letter, name, "; ".join(descriptions))
     unknown = multilingual_label("year_unknown", letter.languages)
-    return bars.years(counts, said=chart_labels, unknown=unknown, width=_WIDE)
+    return bars.draw_year_histograms(counts, said=chart_labels, unknown=unknown, width=_CHART_WIDTH)
 
 
-def _territories(letter: LayoutContext, summary: Mapping[str, Any], name: str) -> Picture:
+def _build_territories_map(letter: LayoutContext, summary: Mapping[str, Any], name: str) -> ChartDrawing:
     works, members = summary["territories"]["works"], summary["territories"]["members"]
     description = "; ".join(
         word(
@@ -197,28 +209,34 @@ def _territories(letter: LayoutContext, summary: Mapping[str, Any], name: str) -
         )
         for code in sorted({*works, *members})
     )
-    return maps.territories(works, members, said=_said(letter, name, description))
+    return maps.draw_world_map(works, members, said=_build_chart_labels(letter, name, description))
 
 
-def _day(letter: LayoutContext, at: str | None) -> str:
-    return western(datetime.fromisoformat(at).date(), letter.main) if at else ""
+def _format_day(letter: LayoutContext, at: str | None) -> str:
+    return format_western_date(datetime.fromisoformat(at).date(), letter.main) if at else ""
 
 
-def _stages(letter: LayoutContext, summary: Mapping[str, Any], name: str) -> Picture:
+def _build_stages_chart(letter: LayoutContext, summary: Mapping[str, Any], name: str) -> ChartDrawing:
     rungs = [
-        Rung(stage["words"][letter.main], _day(letter, stage["at"]), stage["here"])
+        StageMarker(stage["words"][letter.main], _format_day(letter, stage["at"]), stage["here"])
         for stage in summary["stages"]
     ]
     description = "; ".join(f"{rung.when}: {rung.label}" for rung in rungs if rung.when)
-    return timelines.ladder(rungs, said=_said(letter, name, description), width=_WIDE)
+    return timelines.draw_stages(
+        rungs, said=_build_chart_labels(letter, name, description), width=_CHART_WIDTH
+    )
 
 
-def _timeline(letter: LayoutContext, summary: Mapping[str, Any], name: str) -> Picture:
+def _build_timeline_chart(letter: LayoutContext, summary: Mapping[str, Any], name: str) -> ChartDrawing:
     events = [
-        Event(
-            datetime.fromisoformat(event["at"]), _day(letter, event["at"]), both_texts(letter, event["words"])
+        TimelineEvent(
+            datetime.fromisoformat(event["at"]),
+            _format_day(letter, event["at"]),
+            join_translations(letter, event["words"]),
         )
         for event in summary["timeline"]
     ]
     description = "; ".join(f"{event.when}: {event.text}" for event in events)
-    return timelines.timeline(events, said=_said(letter, name, description), width=_WIDE)
+    return timelines.draw_timeline(
+        events, said=_build_chart_labels(letter, name, description), width=_CHART_WIDTH
+    )

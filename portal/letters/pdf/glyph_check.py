@@ -8,9 +8,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any, Final, Literal
 
-from portal.lib.pdf.text.font_fallback import unprintable
+from portal.lib.pdf.text.font_fallback import find_unprintable_char
 
-_NAMED: Final = (
+_CHECKED_PARTS: Final = (
     "association",
     "addressee",
     "delivery",
@@ -22,20 +22,20 @@ _NAMED: Final = (
 _STYLES: Final[tuple[Literal["serif", "serif-bold", "sans"], ...]] = ("serif", "serif-bold", "sans")
 
 
-def unprintable_name(record: Mapping[str, Any]) -> tuple[str, str] | None:
+def find_unprintable_name(record: Mapping[str, Any]) -> tuple[str, str] | None:
     """Return the record's first unprintable name or title and its code point (``U+1F3AC``), or None."""
-    for text in _texts([record[part] for part in _NAMED]):
+    for text in _iter_strings([record[part] for part in _CHECKED_PARTS]):
         if text.isascii() and text.isprintable():
             continue
-        code = next(filter(None, (unprintable(text, style) for style in _STYLES)), None)
+        code = next(filter(None, (find_unprintable_char(text, style) for style in _STYLES)), None)
         if code is not None:
             return text, code
     return None
 
 
-def _texts(value: Any) -> Iterator[str]:
+def _iter_strings(value: Any) -> Iterator[str]:
     if isinstance(value, str):
         yield value
     elif isinstance(value, Mapping | list | tuple):
         for inner in value.values() if isinstance(value, Mapping) else value:
-            yield from _texts(inner)
+            yield from _iter_strings(inner)

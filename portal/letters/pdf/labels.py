@@ -341,16 +341,16 @@ _LANGUAGES: Mapping[str, Mapping[str, str]] = {
 }
 
 
-def language_word(tag: str, language: str) -> str:
+def get_language_name(tag: str, language: str) -> str:
     """Return the name of the language *tag* in *language*, or the tag itself if it is unknown."""
     names = _LANGUAGES.get(tag.partition("-")[0])
     return names.get(language, names["en"]) if names else tag
 
 
-def part_word(language: str) -> str:
+def get_part_title(language: str) -> str:
     """Return the bookmark title for the part of the letter in *language*."""
     has_label = language in WORDS["language_part"]
-    return label("language_part", language) if has_label else f"{language_word(language, 'en')} text"
+    return label("language_part", language) if has_label else f"{get_language_name(language, 'en')} text"
 
 
 def multilingual_label(key: str, languages: Sequence[str], between: str = " / ", /, **values: object) -> str:
@@ -359,7 +359,7 @@ def multilingual_label(key: str, languages: Sequence[str], between: str = " / ",
     return between.join(dict.fromkeys(texts))
 
 
-def kind(name: str, language: str) -> str:
+def get_work_kind_label(name: str, language: str) -> str:
     """Return the label for a kind of work, or *name* itself if it is unknown."""
     names = KINDS.get(name.lower())
     return names.get(language, names["en"]) if names else name
@@ -372,19 +372,19 @@ _MONTHS = (
 _REIWA = date(2019, 5, 1)
 
 
-def western(day: date, language: str) -> str:
+def format_western_date(day: date, language: str) -> str:
     """Format a Gregorian date: "21 November 2026", "2026年11月21日"."""
     if language == "ja":
         return f"{day.year}年{day.month}月{day.day}日"
     return f"{day.day} {_MONTHS[day.month - 1]} {day.year}"
 
 
-def short_day(day: date, language: str) -> str:
+def format_short_date(day: date, language: str) -> str:
     """Format a date without the year, for a chart axis: "21 Nov", "11月21日"."""
     return f"{day.month}月{day.day}日" if language == "ja" else f"{day.day} {_MONTHS[day.month - 1][:3]}"
 
 
-def reiwa(day: date) -> str:
+def format_reiwa_date(day: date) -> str:
     """Format a date in the Reiwa (令和) era, whose first year is 元年. Return "" before 1 May 2019."""
     if day < _REIWA:
         return ""
@@ -392,22 +392,26 @@ def reiwa(day: date) -> str:
     return f"令和{'元' if year == 1 else year}年{day.month}月{day.day}日"
 
 
-def dated(day: date, language: str, languages: Sequence[str]) -> str:
+def format_letter_date(day: date, language: str, languages: Sequence[str]) -> str:
     """Format the letter's date, adding the era date if the letter has a Japanese text."""
-    era = reiwa(day) if "ja" in languages else ""
+    era = format_reiwa_date(day) if "ja" in languages else ""
     if not era:
-        return western(day, language)
-    return f"{western(day, language)}（{era}）" if language == "ja" else f"{western(day, language)} ({era})"
+        return format_western_date(day, language)
+    return (
+        f"{format_western_date(day, language)}（{era}）"
+        if language == "ja"
+        else f"{format_western_date(day, language)} ({era})"
+    )
 
 
-def instant(at: str, language: str) -> str:
+def format_utc_time(at: str, language: str) -> str:
     """Format an RFC 3339 time in UTC, to the minute: "20 November 2026, 03:04 UTC"."""
     moment = datetime.fromisoformat(at).astimezone(UTC)
-    day = western(moment.date(), language)
+    day = format_western_date(moment.date(), language)
     time = f"{moment:%H:%M}"
     return f"{day} {time}（協定世界時）" if language == "ja" else f"{day}, {time} UTC"
 
 
-def counted(n: int) -> str:
+def format_count(n: int) -> str:
     """Format a number with thousands separators: "2,030"."""
     return f"{n:,}"

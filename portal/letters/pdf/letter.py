@@ -10,64 +10,66 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from datetime import UTC, datetime, time
 from typing import Any
 
-from portal.core.digest import canonical
-from portal.letters.pdf.annexes import exhibits, schedule
-from portal.letters.pdf.body import part, translations
+from portal.core.digest import canonical_json
+from portal.letters.pdf.annexes import layout_exhibits, layout_schedule
+from portal.letters.pdf.body import layout_letter_body, layout_translations
 from portal.letters.pdf.labels import label
-from portal.letters.pdf.page_template import Furniture, LayoutContext
-from portal.letters.pdf.signatories import countersignatures, members
-from portal.letters.pdf.verification_page import draft, proof
+from portal.letters.pdf.page_template import LayoutContext, PageDecorator
+from portal.letters.pdf.signatories import layout_countersignatures, layout_signatories
+from portal.letters.pdf.verification_page import layout_draft_notice, layout_verification_page
 from portal.letters.record.schedule import ScheduleRow, read_schedule
-from portal.letters.record.schema import LAYOUT, OLDEST
+from portal.letters.record.schema import LAYOUT, OLDEST_LAYOUT
 from portal.lib.pdf.canvas import PdfCanvas
-from portal.lib.pdf.images import Image
-from portal.lib.pdf.metadata import About, Attachment
-from portal.lib.pdf.pagination import Block, NewPage, draw, paginate
+from portal.lib.pdf.images import PdfImage
+from portal.lib.pdf.metadata import PdfAttachment, PdfMetadata
+from portal.lib.pdf.pagination import FlowBlock, PageBreak, draw_pages, paginate_blocks
 
 
-def letter_pdf(projection: Mapping[str, Any], schedule_csv: bytes, pictures: Iterable[Image] = ()) -> bytes:
+def render_letter_pdf(
+    projection: Mapping[str, Any], schedule_csv: bytes, pictures: Iterable[PdfImage] = ()
+) -> bytes:
     """Render the unsealed PDF/A-3 of one edition.
 
     *projection* is the edition's ``rensho/letter/1`` record, and *schedule_csv* is the content of
     ``schedule.<edition>.csv``. Both are embedded unchanged, the record in canonical form. Of *pictures*, only
     those that the record refers to (`portal.letters.record.images`) are used.
 
-    Raise `portal.lib.pdf.text.font_fallback.MissingGlyph` or `UnprintableText` for text that cannot be
+    Raise `portal.lib.pdf.text.font_fallback.MissingGlyphError` or `UnprintableText` for text that cannot be
     printed; both are `ValueError` subclasses that name the string. Raise `ValueError` for an unsupported
     layout version, a schedule not written by `portal.letters.record.schedule`, or a missing image.
     """
-    if projection["layout"] not in range(OLDEST, LAYOUT + 1):
+    if projection["layout"] not in range(OLDEST_LAYOUT, LAYOUT + 1):
         raise ValueError(f"this record is to be laid out by version {projection['layout']}, not {LAYOUT}")
     letter = LayoutContext(projection, {image.digest: image for image in pictures})
-    sheet = PdfCanvas(_about(letter), letter.size)
-    pages = paginate(_blocks(letter, read_schedule(schedule_csv)), letter.frame)
-    draw(sheet, pages, letter.frame, Furniture(letter))
+    sheet = PdfCanvas(_build_metadata(letter), letter.size)
+    pages = paginate_blocks(_layout_letter(letter, read_schedule(schedule_csv)), letter.frame)
+    draw_pages(sheet, pages, letter.frame, PageDecorator(letter))
     del pages  # Free the rows' memory before building the file.
-    for attachment in _attachments(letter, schedule_csv):
+    for attachment in _build_attachments(letter, schedule_csv):
         sheet.attach(attachment)
     return sheet.finish()
 
 
-def _blocks(letter: LayoutContext, works: Sequence[ScheduleRow]) -> Iterator[Block | NewPage]:
+def _layout_letter(letter: LayoutContext, works: Sequence[ScheduleRow]) -> Iterator[FlowBlock | PageBreak]:
     """Yield all blocks in reading order."""
     parts = letter.languages[:1] if letter.annexed else letter.languages
     for number, language in enumerate(parts):
         if number:
-            yield NewPage()
-        yield from part(letter, language)
-    yield from members(letter)
-    yield from countersignatures(letter)
-    yield from schedule(letter, works)
-    yield from exhibits(letter, after_schedule=True)
-    yield from translations(letter)
-    yield from draft(letter, letter.draft) if letter.draft else proof(letter)
+            yield PageBreak()
+        yield from layout_letter_body(letter, language)
+    yield from layout_signatories(letter)
+    yield from layout_countersignatures(letter)
+    yield from layout_schedule(letter, works)
+    yield from layout_exhibits(letter, after_schedule=True)
+    yield from layout_translations(letter)
+    yield from layout_draft_notice(letter, letter.draft) if letter.draft else layout_verification_page(letter)
 
 
-def _about(letter: LayoutContext) -> About:
+def _build_metadata(letter: LayoutContext) -> PdfMetadata:
     subject = str(letter.one(letter.record["subject"], letter.main))
     reference = label("letter_of", letter.main, reference=letter.reference)
     title = f"{reference}: {subject}" if letter.reference else subject
-    return About(
+    return PdfMetadata(
         title=" ".join((*letter.stamps, title)),
         author=str(letter.one(letter.record["association"]["names"], letter.main)),
         language=letter.main,
@@ -75,10 +77,10 @@ def _about(letter: LayoutContext) -> About:
     )
 
 
-def _attachments(letter: LayoutContext, schedule_csv: bytes) -> list[Attachment]:
+def _build_attachments(letter: LayoutContext, schedule_csv: bytes) -> list[PdfAttachment]:
     stem, main = letter.file_stem, letter.main
-    record = canonical(dict(letter.record))
+    record = canonical_json(dict(letter.record))
     return [
-        Attachment(f"record.{stem}.json", "application/json", "Data", label("file_record", main), record),
-        Attachment(f"schedule.{stem}.csv", "text/csv", "Data", label("file_schedule", main), schedule_csv),
+        PdfAttachment(f"record.{stem}.json", "application/json", "Data", label("file_record", main), record),
+        PdfAttachment(f"schedule.{stem}.csv", "text/csv", "Data", label("file_schedule", main), schedule_csv),
     ]

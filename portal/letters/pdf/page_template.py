@@ -11,15 +11,21 @@ from datetime import date
 from functools import cached_property
 from typing import Any
 
-from portal.core.i18n.salutations import addressee_block
-from portal.letters.pdf.labels import DRAFT_STAMP, REHEARSAL_STAMP, dated, multilingual_label, western
+from portal.core.i18n.salutations import build_addressee_block
+from portal.letters.pdf.labels import (
+    DRAFT_STAMP,
+    REHEARSAL_STAMP,
+    format_letter_date,
+    format_western_date,
+    multilingual_label,
+)
 from portal.letters.pdf.labels import label as word
-from portal.lib.pdf.canvas import GREY, HAIR, Colour, PdfCanvas, sans, serif
-from portal.lib.pdf.images import Image
-from portal.lib.pdf.pagination import Drawing, Frame, Text
-from portal.lib.pdf.tables import Column, Look, Row, Table
-from portal.lib.pdf.text.line_breaks import fitted
-from portal.lib.pdf.text.outlines import filled
+from portal.lib.pdf.canvas import GREY, HAIRLINE_GREY, Colour, PdfCanvas, get_sans_family, get_serif_family
+from portal.lib.pdf.images import PdfImage
+from portal.lib.pdf.pagination import DrawingBlock, PageFrame, TextBlock
+from portal.lib.pdf.tables import PdfColumn, PdfRow, PdfTableStyle, TableBlock
+from portal.lib.pdf.text.line_breaks import wrap_to_width
+from portal.lib.pdf.text.outlines import draw_text_outlines
 
 Names = Mapping[str, str]
 
@@ -30,20 +36,20 @@ WIDTH = 43 * SIZE
 A4 = (595.276, 841.89)
 
 
-def frame_on(size: tuple[float, float]) -> Frame:
+def compute_text_frame(size: tuple[float, float]) -> PageFrame:
     """Return the text area for a paper size in points. It is centred and always has the same width."""
     margin = (size[0] - WIDTH) / 2
-    return Frame(left=margin, right=size[0] - margin, bottom=74, top=size[1] - 84, first_top=size[1] - 60)
+    return PageFrame(left=margin, right=size[0] - margin, bottom=74, top=size[1] - 84, first_top=size[1] - 60)
 
 
-FRAME = frame_on(A4)
+FRAME = compute_text_frame(A4)
 US_LETTER = (612.0, 792.0)
 SIZES: Mapping[str, tuple[float, float]] = {"a4": A4, "letter": US_LETTER}
 """Paper sizes by the name used in a record (ISO 216; ANSI/ASME Y14.1)."""
 INK: Colour = (0.10, 0.17, 0.30)
 ALARM: Colour = (0.72, 0.07, 0.12)
 PALE: Colour = (0.97, 0.87, 0.87)
-_NAMES = 124.0
+_LABEL_WIDTH = 124.0
 """Width of the label column in a details table."""
 _LOGO = (104.0, 37.0)
 """Maximum logo size in points, which fits beside a one-line name in two scripts."""
@@ -54,9 +60,9 @@ class LayoutContext:
     """The record being laid out and its images, with accessors for commonly used values."""
 
     record: Mapping[str, Any]
-    pictures: Mapping[str, Image] = field(default_factory=dict)
+    pictures: Mapping[str, PdfImage] = field(default_factory=dict)
 
-    def picture(self, named: Mapping[str, Any]) -> Image:
+    def picture(self, named: Mapping[str, Any]) -> PdfImage:
         """Return the image that a part of the record refers to. Raise `ValueError` if it was not supplied."""
         image = self.pictures.get(named["drawn"])
         if image is None:
@@ -82,9 +88,9 @@ class LayoutContext:
         return SIZES[self.record.get("paper") or "a4"]
 
     @cached_property
-    def frame(self) -> Frame:
+    def frame(self) -> PageFrame:
         """The text area of the page."""
-        return frame_on(self.size)
+        return compute_text_frame(self.size)
 
     @property
     def rehearsal(self) -> bool:
@@ -137,22 +143,22 @@ class LayoutContext:
         return list(texts.items())
 
 
-def leading(language: str, size: float = SIZE) -> float:
+def get_leading(language: str, size: float = SIZE) -> float:
     """Return the distance between baselines, in points."""
     return LEADING.get(language, LEADING_LATIN) * size / SIZE
 
 
-def paragraph(text: str, language: str, **options: Any) -> Text:
+def build_paragraph(text: str, language: str, **options: Any) -> TextBlock:
     """Build body text: justified for Japanese, ragged right for Latin, which is never hyphenated.
 
-    The option ``of`` selects a subclass of `Text`.
+    The option ``of`` selects a subclass of `TextBlock`.
     """
-    kind: type[Text] = options.pop("of", Text)
+    kind: type[TextBlock] = options.pop("of", TextBlock)
     size = options.pop("size", SIZE)
     settings: dict[str, Any] = {
-        "style": serif(language),
+        "style": get_serif_family(language),
         "size": size,
-        "leading": leading(language, size),
+        "leading": get_leading(language, size),
         "justify": language == "ja",
         "after": 6.5,
         **options,
@@ -160,11 +166,11 @@ def paragraph(text: str, language: str, **options: Any) -> Text:
     return kind(text, **settings)
 
 
-def heading(text: str, language: str, *, level: int = 1, **options: Any) -> Text:
+def build_heading(text: str, language: str, *, level: int = 1, **options: Any) -> TextBlock:
     """Build a heading, which is kept on the same page as the next block."""
     size = {1: 14.0, 2: 11.0, 3: SIZE}[level]
     settings: dict[str, Any] = {
-        "style": serif(language, bold=True),
+        "style": get_serif_family(language, bold=True),
         "size": size,
         "leading": size * 1.45,
         "tag": f"H{level}",
@@ -174,29 +180,29 @@ def heading(text: str, language: str, *, level: int = 1, **options: Any) -> Text
         "whole": True,
         **options,
     }
-    return Text(text, **settings)
+    return TextBlock(text, **settings)
 
 
-def small(text: str, language: str, **options: Any) -> Text:
+def build_small_text(text: str, language: str, **options: Any) -> TextBlock:
     """Build small sans-serif text for notes and details."""
     size = options.pop("size", 8.5)
     settings: dict[str, Any] = {
-        "style": sans(language),
+        "style": get_sans_family(language),
         "size": size,
         "leading": size * (1.55 if language == "ja" else 1.42),
         "after": 3.0,
         **options,
     }
-    return Text(text, **settings)
+    return TextBlock(text, **settings)
 
 
-def within(named: Mapping[str, Any], width: float, height: float) -> tuple[float, float]:
+def fit_image_size(named: Mapping[str, Any], width: float, height: float) -> tuple[float, float]:
     """Return the largest size in points at which an image fits the box without distortion."""
     scale = min(width / named["width"], height / named["height"])
     return named["width"] * scale, named["height"] * scale
 
 
-def letterhead(letter: LayoutContext, language: str) -> Drawing:
+def build_letterhead(letter: LayoutContext, language: str) -> DrawingBlock:
     """Build the letterhead: logo, name in *language* above the other names, and address on the right."""
     association = letter.record["association"]
     names: Names = association["names"]
@@ -204,12 +210,16 @@ def letterhead(letter: LayoutContext, language: str) -> Drawing:
     others = [name for name in dict.fromkeys(names.values()) if name != primary_name]
     address = [*(letter.one(association.get("address"), language) or ()), association.get("contact") or ""]
     logo = association.get("logo")
-    wide, high = within(logo, *_LOGO) if logo else (0.0, 0.0)
+    wide, high = fit_image_size(logo, *_LOGO) if logo else (0.0, 0.0)
     beside = wide + 12 if logo else 0.0
-    bold, plain, note = serif(language, bold=True), serif(language), sans(language)
-    big = fitted(primary_name, bold, 17, 268 - beside)
-    under = [line for name in others for line in fitted(name, plain, 10, 268 - beside)]
-    right = [line for part in address if part for line in fitted(part, note, 8.5, 168)]
+    bold, plain, note = (
+        get_serif_family(language, bold=True),
+        get_serif_family(language),
+        get_sans_family(language),
+    )
+    big = wrap_to_width(primary_name, bold, 17, 268 - beside)
+    under = [line for name in others for line in wrap_to_width(name, plain, 10, 268 - beside)]
+    right = [line for part in address if part for line in wrap_to_width(part, note, 8.5, 168)]
     height = max(len(big) * 22 + len(under) * 14.5, len(right) * 12, high) + 12
 
     def paint(sheet: PdfCanvas, x: float, top: float) -> None:
@@ -232,10 +242,10 @@ def letterhead(letter: LayoutContext, language: str) -> Drawing:
                 y -= 12
         sheet.rule(x, top - height, x + WIDTH, weight=1.2, colour=INK)
 
-    return Drawing(height, paint, after=24)
+    return DrawingBlock(height, paint, after=24)
 
 
-class Furniture:
+class PageDecorator:
     """Draws the running header (from page 2), the footer, and any rehearsal or draft watermark."""
 
     def __init__(self, letter: LayoutContext, what: str = "") -> None:
@@ -246,19 +256,21 @@ class Furniture:
         letter, frame, (_, high) = self._letter, self._letter.frame, self._letter.size
         if letter.stamps:
             self._stamp(sheet)
-        style = sans(letter.main)
+        style = get_sans_family(letter.main)
         with sheet.artifact("Pagination"):
             if page > 1:
                 name = letter.one(letter.record["association"]["names"], letter.main)
                 left = f"{letter.reference}   {name}".strip()
-                sheet.words(frame.left, high - 52, _cut_short(left, 340, 8.5), 8.5, style=style, colour=GREY)
-                day = western(letter.day, letter.main)
+                sheet.words(
+                    frame.left, high - 52, _truncate_line(left, 340, 8.5), 8.5, style=style, colour=GREY
+                )
+                day = format_western_date(letter.day, letter.main)
                 sheet.words(frame.right, high - 52, day, 8.5, style=style, align="right", colour=GREY)
             foot = word("page", letter.main, page=page, pages=pages)
             sheet.words(frame.right, 42, foot, 8.5, style=style, align="right", colour=GREY)
             sheet.words(frame.left, 42, self._what, 8.5, style=style, colour=GREY)
         if page > 1:
-            sheet.rule(frame.left, high - 58, frame.right, weight=0.4, colour=HAIR)
+            sheet.rule(frame.left, high - 58, frame.right, weight=0.4, colour=HAIRLINE_GREY)
 
     def _stamp(self, sheet: PdfCanvas) -> None:
         """Draw a large, pale watermark across the page and a text banner at the top.
@@ -266,10 +278,12 @@ class Furniture:
         The watermark is drawn as outlines, so that it does not appear in copied text.
         """
         letter, (wide, high) = self._letter, self._letter.size
-        style = sans("ja")
+        style = get_sans_family("ja")
         with sheet.artifact("Background"):
             for line, stamp in enumerate(letter.stamps):
-                big = filled(serif("ja", bold=True), stamp, 62, wide / 2 + 90 * line, high / 2, 52)
+                big = draw_text_outlines(
+                    get_serif_family("ja", bold=True), stamp, 62, wide / 2 + 90 * line, high / 2, 52
+                )
                 sheet.put(f"q {PALE[0]:g} {PALE[1]:g} {PALE[2]:g} rg {big} Q")
         with sheet.artifact("Pagination"):
             notice = multilingual_label("draft" if letter.draft else "rehearsal", letter.languages, "  ")
@@ -280,27 +294,31 @@ class Furniture:
             sheet.words(wide / 2, high - 31, words, size, style=style, align="centre", colour=ALARM)
 
 
-def _cut_short(text: str, width: float, size: float) -> str:
+def _truncate_line(text: str, width: float, size: float) -> str:
     """Truncate the text to one line of *width* points."""
-    line = fitted(text, sans("ja"), size, width)[0]
+    line = wrap_to_width(text, get_sans_family("ja"), size, width)[0]
     return line if line == text else line + "…"
 
 
-def reference_block(letter: LayoutContext, language: str) -> Drawing:
+def build_reference_block(letter: LayoutContext, language: str) -> DrawingBlock:
     """Build the delivery line and addressee on the left, and the reference and date on the right."""
-    plain, bold, note = serif(language), serif(language, bold=True), sans(language)
+    plain, bold, note = (
+        get_serif_family(language),
+        get_serif_family(language, bold=True),
+        get_sans_family(language),
+    )
     rows = [(word("reference", language), letter.reference)] if letter.reference else []
-    rows.append((word("date", language), dated(letter.day, language, letter.languages)))
+    rows.append((word("date", language), format_letter_date(letter.day, language, letter.languages)))
     label = max(note.width(name) for name, _ in rows) * 8.5 / 1000 + 10
     value = max(plain.width(text) for _, text in rows) * SIZE / 1000
     lines: list[tuple[str, bool]] = [
         (line, strong)
-        for text, strong in addressee_lines(letter, language)
-        for line in fitted(text, bold if strong else plain, SIZE, 252)
+        for text, strong in get_addressee_lines(letter, language)
+        for line in wrap_to_width(text, bold if strong else plain, SIZE, 252)
     ]
-    step = leading(language)
+    step = get_leading(language)
     delivery = letter.one(letter.record.get("delivery"), language)
-    delivery_lines = fitted(str(delivery), note, 8.5, WIDTH - value - label - 12) if delivery else []
+    delivery_lines = wrap_to_width(str(delivery), note, 8.5, WIDTH - value - label - 12) if delivery else []
     above = max(len(rows) * step, len(delivery_lines) * 12.0) + 10
     height = max(len(lines), 2) * step + above
 
@@ -324,33 +342,40 @@ def reference_block(letter: LayoutContext, language: str) -> Drawing:
                 sheet.words(x, y, line, SIZE, style=bold if strong else plain)
                 y -= step
 
-    return Drawing(height, paint, after=20)
+    return DrawingBlock(height, paint, after=20)
 
 
-def addressee_lines(letter: LayoutContext, language: str) -> list[tuple[str, bool]]:
+def get_addressee_lines(letter: LayoutContext, language: str) -> list[tuple[str, bool]]:
     """Return (line, is_bold) pairs for the name, office, person and address. Japanese adds 御中 or 様."""
     addressee = letter.record["addressee"]
     name, office, person = (
         str(letter.one(addressee.get(key), language) or "") for key in ("names", "office", "person")
     )
-    block = addressee_block(name, office, person, language)
+    block = build_addressee_block(name, office, person, language)
     lines = [(line, not number) for number, line in enumerate(block)]
     lines += [(str(line), False) for line in letter.one(addressee.get("address"), language) or () if line]
     return lines
 
 
-def particulars(letter: LayoutContext, title: str, shown: Sequence[tuple[str, str]]) -> Table:
+def build_details_table(letter: LayoutContext, title: str, shown: Sequence[tuple[str, str]]) -> TableBlock:
     """Build a table of (name, value) rows, skipping empty values. *title* is a label key."""
-    look = Look(sans(letter.main), serif(letter.main, bold=True), size=7.8, leading=10.2, pad=1.8, gutter=6)
-    room = (_NAMES - look.gutter) * 1000 / look.size
+    look = PdfTableStyle(
+        get_sans_family(letter.main),
+        get_serif_family(letter.main, bold=True),
+        size=7.8,
+        leading=10.2,
+        pad=1.8,
+        gutter=6,
+    )
+    room = (_LABEL_WIDTH - look.gutter) * 1000 / look.size
 
     def label(name: str) -> str:
         """Split a bilingual label over two lines if it does not fit on one."""
         return name if look.style.width(name.replace("\n", " ")) <= room else name.replace(" / ", "\n")
 
-    rows: list[Row] = [[label(name), value] for name, value in shown if value]
+    rows: list[PdfRow] = [[label(name), value] for name, value in shown if value]
     columns = [
-        Column(multilingual_label(title, letter.languages), _NAMES, "left", GREY),
-        Column("", WIDTH - _NAMES),
+        PdfColumn(multilingual_label(title, letter.languages), _LABEL_WIDTH, "left", GREY),
+        PdfColumn("", WIDTH - _LABEL_WIDTH),
     ]
-    return Table(columns, rows, look, before=4)
+    return TableBlock(columns, rows, look, before=4)

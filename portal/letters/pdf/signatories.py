@@ -6,144 +6,160 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
 from typing import Any
 
-from portal.letters.pdf.labels import counted, instant, label, multilingual_label
-from portal.letters.pdf.page_template import WIDTH, LayoutContext, heading, leading, paragraph, small, within
-from portal.lib.pdf.canvas import BLACK, GREY, PdfCanvas, sans, serif
-from portal.lib.pdf.pagination import Block, Drawing, NewPage
-from portal.lib.pdf.tables import Cell, Column, Group, Look, Row, Table
-from portal.lib.pdf.text.line_breaks import fitted
+from portal.letters.pdf.labels import format_count, format_utc_time, label, multilingual_label
+from portal.letters.pdf.page_template import (
+    WIDTH,
+    LayoutContext,
+    build_heading,
+    build_paragraph,
+    build_small_text,
+    fit_image_size,
+    get_leading,
+)
+from portal.lib.pdf.canvas import BLACK, GREY, PdfCanvas, get_sans_family, get_serif_family
+from portal.lib.pdf.pagination import DrawingBlock, FlowBlock, PageBreak
+from portal.lib.pdf.tables import GroupHeading, LocalizedCell, PdfColumn, PdfRow, PdfTableStyle, TableBlock
+from portal.lib.pdf.text.line_breaks import wrap_to_width
 
-_MANY = 60
+_SMALL_FONT_THRESHOLD = 60
 """With more names than this (over two pages), the list uses the schedule's smaller font size."""
-_ONE_COLUMN = 24
+_MAX_SINGLE_COLUMN = 24
 """With more members than this, and one name each, the list uses two columns."""
-_ONE_PAGE = 6
+_MAX_OFFICERS_PER_PAGE = 6
 """Up to this many officers fit on one page and are kept together."""
 _STAMP = 62.0
 """Side of the association's stamp in points: 22 mm, the size of a physical seal."""
 
 
-def members(letter: LayoutContext) -> Iterator[Block | NewPage]:
+def layout_signatories(letter: LayoutContext) -> Iterator[FlowBlock | PageBreak]:
     """Yield the signatories page: the totals and ordering in each language, then the names."""
-    yield NewPage()
+    yield PageBreak()
     title = multilingual_label("members", letter.languages, "\n")
-    yield heading(title, letter.main, bookmark=label("members", letter.main))
+    yield build_heading(title, letter.main, bookmark=label("members", letter.main))
     signatories = letter.record["signatories"]
     named, total = signatories["named"], int(signatories["total"])
     for language in letter.languages:
-        yield small(_total(len(named), total, language), language, after=1, size=9)
+        yield build_small_text(_format_total(len(named), total, language), language, after=1, size=9)
         for key in ("quorum", "order"):
             sentence = (letter.record.get(key) or {}).get("sentence") or {}
             if sentence.get(language):
-                yield small(sentence[language], language, after=1, size=9)
+                yield build_small_text(sentence[language], language, after=1, size=9)
     if named:
-        yield _table(letter, named)
+        yield _build_names_table(letter, named)
     if any(signatory.get("recorded") for signatory in named):
         for language in letter.languages:
-            yield small(label("members_recorded", language), language, after=1, size=9)
+            yield build_small_text(label("members_recorded", language), language, after=1, size=9)
     left = total - len(named)
     if left and named:
         key = "members_unnamed_one" if left == 1 else "members_unnamed"
         for language in letter.languages:
-            yield paragraph(label(key, language, n=counted(left)), language, before=6, after=2)
-    yield from _mandate(letter)
+            yield build_paragraph(label(key, language, n=format_count(left)), language, before=6, after=2)
+    yield from _layout_mandate(letter)
 
 
-def _total(named: int, total: int, language: str) -> str:
+def _format_total(named: int, total: int, language: str) -> str:
     if not named:
-        return label("members_none_named", language, total=counted(total))
+        return label("members_none_named", language, total=format_count(total))
     key = "members_total_all" if named == total else "members_total"
-    return label(key, language, total=counted(total), named=counted(named))
+    return label(key, language, total=format_count(total), named=format_count(named))
 
 
-def _table(letter: LayoutContext, named: list[Mapping[str, Any]]) -> Table:
+def _build_names_table(letter: LayoutContext, named: list[Mapping[str, Any]]) -> TableBlock:
     """Build the table of number, legal name in its own script, and name in Latin or another script."""
     languages = letter.languages
     under = letter.record.get("categories")
-    rows: list[Row | Group] = []
+    rows: list[PdfRow | GroupHeading] = []
     for before, member in zip([None, *named], named, strict=False):
         if under and (before is None or before["category"] != member["category"]):
             rows.append(
-                Group(" / ".join(_capital(text) for _, text in letter.said(under[member["category"]])))
+                GroupHeading(
+                    " / ".join(_capitalize_first(text) for _, text in letter.said(under[member["category"]]))
+                )
             )
         names, member_language = member["names"], member.get("language") or letter.main
         first = letter.one(names, member_language) or ""
         second = next((name for key, name in names.items() if key != member_language and name != first), "")
         mark = "*" if member.get("recorded") else ""
         rows.append(
-            (f"{member['position']}{mark}", Cell(str(first), member_language), Cell(str(second), "en"))
+            (
+                f"{member['position']}{mark}",
+                LocalizedCell(str(first), member_language),
+                LocalizedCell(str(second), "en"),
+            )
         )
     number = 34.0
     half = (WIDTH - number) / 2
     columns = [
-        Column(multilingual_label("number", languages), number + 22, "left", GREY),
-        Column(multilingual_label("name_original", languages), half - 11),
-        Column(multilingual_label("name_latin", languages), half - 11),
+        PdfColumn(multilingual_label("number", languages), number + 22, "left", GREY),
+        PdfColumn(multilingual_label("name_original", languages), half - 11),
+        PdfColumn(multilingual_label("name_latin", languages), half - 11),
     ]
-    style, bold = serif(letter.main), serif(letter.main, bold=True)
+    style, bold = get_serif_family(letter.main), get_serif_family(letter.main, bold=True)
     continued = multilingual_label("continued", languages, " ") if under else ""
-    look = Look(style, bold, size=10, leading=13.5, pad=2.6, gutter=8, continued=continued)
-    if len(named) > _MANY:
+    look = PdfTableStyle(style, bold, size=10, leading=13.5, pad=2.6, gutter=8, continued=continued)
+    if len(named) > _SMALL_FONT_THRESHOLD:
         look = replace(look, size=8.2, leading=10.6, pad=1.7)
     if letter.record["layout"] >= 4 and all(
         len(set(signatory["names"].values())) == 1 for signatory in named
     ):
-        across = 2 if len(named) > _ONE_COLUMN else 1
-        name = Column(multilingual_label("name", languages), WIDTH / across - columns[0].width)
-        columns, rows = [columns[0], name] * across, list(_side_by_side(rows, across))
-    return Table(columns, rows, look, before=10, after=4)
+        across = 2 if len(named) > _MAX_SINGLE_COLUMN else 1
+        name = PdfColumn(multilingual_label("name", languages), WIDTH / across - columns[0].width)
+        columns, rows = [columns[0], name] * across, list(_arrange_in_columns(rows, across))
+    return TableBlock(columns, rows, look, before=10, after=4)
 
 
-def _side_by_side(rows: Iterable[Row | Group], across: int) -> Iterator[Row | Group]:
+def _arrange_in_columns(
+    rows: Iterable[PdfRow | GroupHeading], across: int
+) -> Iterator[PdfRow | GroupHeading]:
     """Rearrange the number and name cells into *across* members per row. A category starts a new row."""
-    line: list[str | Cell] = []
+    line: list[str | LocalizedCell] = []
     for row in (*rows, None):
-        if line and (row is None or isinstance(row, Group) or len(line) == 2 * across):
+        if line and (row is None or isinstance(row, GroupHeading) or len(line) == 2 * across):
             yield [*line, "", ""][: 2 * across]
             line = []
-        if isinstance(row, Group):
+        if isinstance(row, GroupHeading):
             yield row
         elif row is not None:
             line += row[:2]
 
 
-def _capital(text: str) -> str:
+def _capitalize_first(text: str) -> str:
     return text[:1].upper() + text[1:]
 
 
-def _mandate(letter: LayoutContext) -> Iterator[Block]:
+def _layout_mandate(letter: LayoutContext) -> Iterator[FlowBlock]:
     mandate = (letter.record.get("mandate") or {}).get("text") or {}
     texts = letter.said(mandate)
     if not texts:
         return
-    yield heading(multilingual_label("mandate", letter.languages), letter.main, level=2, before=14)
+    yield build_heading(multilingual_label("mandate", letter.languages), letter.main, level=2, before=14)
     for language, text in texts:  # Keep with the next block, so that no officer signs an empty page.
-        yield paragraph(text, language, size=9.5, after=4, keep=True)
+        yield build_paragraph(text, language, size=9.5, after=4, keep=True)
 
 
-def countersignatures(letter: LayoutContext) -> Iterator[Block]:
+def layout_countersignatures(letter: LayoutContext) -> Iterator[FlowBlock]:
     """Yield each officer's name, title, signing time and evidence digest."""
     signatures = letter.record.get("countersignatures") or []
     if not signatures:
         return
-    yield heading(
+    yield build_heading(
         multilingual_label("countersigned", letter.languages), letter.main, level=2, before=16, after=6
     )
     stamp = letter.record["association"].get("stamp")
     if stamp:
-        yield _stamp(letter, stamp)
+        yield _build_stamp(letter, stamp)
     beside = _STAMP + 12 if stamp else 0.0
-    together = len(signatures) <= _ONE_PAGE
+    together = len(signatures) <= _MAX_OFFICERS_PER_PAGE
     for number, signature in enumerate(signatures, 1):
         left = beside if number == 1 else 0.0
-        officer = _officer(letter, signature, WIDTH - 14 - left, least=left)
+        officer = _build_officer_block(letter, signature, WIDTH - 14 - left, least=left)
         officer.keep = together and number < len(signatures)
         yield officer
 
 
-def _stamp(letter: LayoutContext, stamp: Mapping[str, Any]) -> Drawing:
+def _build_stamp(letter: LayoutContext, stamp: Mapping[str, Any]) -> DrawingBlock:
     """Build the association's stamp, drawn to the right of the officers. It takes no vertical space."""
-    wide, high = within(stamp, _STAMP, _STAMP)
+    wide, high = fit_image_size(stamp, _STAMP, _STAMP)
     whose = letter.one(letter.record["association"]["names"], letter.main)
     alternative = label("stamp", letter.main, association=whose)
 
@@ -151,28 +167,32 @@ def _stamp(letter: LayoutContext, stamp: Mapping[str, Any]) -> Drawing:
         with sheet.marked(sheet.tags.root.add("Figure", language=letter.main, alternative=alternative)):
             sheet.picture(x + WIDTH - wide, top - high, wide, high, letter.picture(stamp))
 
-    return Drawing(0.0, paint, keep=True)
+    return DrawingBlock(0.0, paint, keep=True)
 
 
-def _officer(letter: LayoutContext, signature: Mapping[str, Any], width: float, *, least: float) -> Drawing:
+def _build_officer_block(
+    letter: LayoutContext, signature: Mapping[str, Any], width: float, *, least: float
+) -> DrawingBlock:
     """Build one officer's block, *width* points wide and at least *least* points high."""
     main = letter.main
-    step = leading(main)
+    step = get_leading(main)
     names = "  ".join(dict.fromkeys(text for _, text in letter.said(signature["names"])))
     names = names or str(letter.one(signature["names"], main))
-    titles = both_texts(letter, signature.get("title"))
+    titles = join_translations(letter, signature.get("title"))
     times = [
-        label("countersigned_at", language, at=instant(signature["at"], language))
+        label("countersigned_at", language, at=format_utc_time(signature["at"], language))
         for language in letter.languages
     ]
     at = " / ".join(times)
-    if sans(main).width(at) * 8.0 / 1000 > width:
+    if get_sans_family(main).width(at) * 8.0 / 1000 > width:
         at = "\n".join(times)  # Otherwise a line break could separate a date from its time.
     digest = f"{label('evidence_digest', main)}: {signature['digest']}" if signature.get("digest") else ""
-    lines = [(names, serif(main, bold=True), 11.0)]
-    lines += [(titles, serif(main), 10.0)] if titles else []
-    lines += [(text, sans(main), 8.0) for text in (at, digest) if text]
-    broken = [(line, style, size) for text, style, size in lines for line in fitted(text, style, size, width)]
+    lines = [(names, get_serif_family(main, bold=True), 11.0)]
+    lines += [(titles, get_serif_family(main), 10.0)] if titles else []
+    lines += [(text, get_sans_family(main), 8.0) for text in (at, digest) if text]
+    broken = [
+        (line, style, size) for text, style, size in lines for line in wrap_to_width(text, style, size, width)
+    ]
     height = max(sum(step if size > 9 else 12 for _, _, size in broken) + 6, least)
 
     def paint(sheet: PdfCanvas, x: float, top: float) -> None:
@@ -185,9 +205,9 @@ def _officer(letter: LayoutContext, signature: Mapping[str, Any], width: float, 
         with sheet.artifact():
             sheet.put(f"0.1 0.17 0.3 RG 1.6 w {x + 1:.2f} {top:.2f} m {x + 1:.2f} {top - height:.2f} l S")
 
-    return Drawing(height, paint, after=10, text=max(names, titles, key=len))
+    return DrawingBlock(height, paint, after=10, text=max(names, titles, key=len))
 
 
-def both_texts(letter: LayoutContext, by_language: Mapping[str, Any] | None) -> str:
+def join_translations(letter: LayoutContext, by_language: Mapping[str, Any] | None) -> str:
     """Join the texts in the letter's languages on one line."""
     return " / ".join(text for _, text in letter.said(by_language))

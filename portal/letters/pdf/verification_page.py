@@ -7,42 +7,50 @@ from dataclasses import replace
 
 import segno
 
-from portal.letters.pdf.labels import instant, label, multilingual_label
-from portal.letters.pdf.page_template import WIDTH, LayoutContext, heading, particulars, small
+from portal.letters.pdf.labels import format_utc_time, label, multilingual_label
+from portal.letters.pdf.page_template import (
+    WIDTH,
+    LayoutContext,
+    build_details_table,
+    build_heading,
+    build_small_text,
+)
 from portal.lib.pdf.canvas import PdfCanvas
-from portal.lib.pdf.pagination import Block, Drawing, NewPage, Text, paginate
-from portal.lib.pdf.tables import Table
+from portal.lib.pdf.pagination import DrawingBlock, FlowBlock, PageBreak, TextBlock, paginate_blocks
+from portal.lib.pdf.tables import TableBlock
 
-_CODE = 92.0  # Side of the QR code in points. Modules of at least 0.9 mm scan from paper.
+_QR_SIZE = 92.0  # Side of the QR code in points. Modules of at least 0.9 mm scan from paper.
 _SIZES = (9.0, 8.6, 8.2, 7.8)
 """Font sizes to try, largest first, so that the text fits one page for any paper and languages."""
 
 
-def proof(letter: LayoutContext) -> Iterator[Block | NewPage]:
+def layout_verification_page(letter: LayoutContext) -> Iterator[FlowBlock | PageBreak]:
     """Yield the blocks of the verification page."""
-    yield NewPage()
+    yield PageBreak()
     whole = replace(letter.frame, first_top=letter.frame.top)
-    code = _code(letter)
+    code = _build_qr_code(letter)
     for size in _SIZES:
-        blocks = list(_page(letter, code, size))
-        if len(paginate(blocks, whole)) == 1:
+        blocks = list(_layout_page(letter, code, size))
+        if len(paginate_blocks(blocks, whole)) == 1:
             break
     yield from blocks
 
 
-def _page(letter: LayoutContext, code: Drawing, size: float) -> Iterator[Block]:
+def _layout_page(letter: LayoutContext, code: DrawingBlock, size: float) -> Iterator[FlowBlock]:
     languages = letter.languages
     title = multilingual_label("proof", languages, "\n")
-    head = heading(title, letter.main, bookmark=label("proof", letter.main), narrow=_CODE + 16)
+    head = build_heading(title, letter.main, bookmark=label("proof", letter.main), narrow=_QR_SIZE + 16)
     yield head
     yield code
     is_self_made = (letter.record.get("seal") or {}).get("self_made")
     checks = ("check_1", "check_2_self_made" if is_self_made else "check_2", "check_3")
-    free = _CODE + 12 - _height(head)  # The remaining height of the QR code beside the text.
+    free = _QR_SIZE + 12 - _measure_height(head)  # The remaining height of the QR code beside the text.
     for language in languages:
-        for text in _words(letter, language):
-            block = small(text, language, size=size, after=2.5, narrow=_CODE + 16 if free > 0 else 0.0)
-            free -= _height(block)
+        for text in _get_proof_statements(letter, language):
+            block = build_small_text(
+                text, language, size=size, after=2.5, narrow=_QR_SIZE + 16 if free > 0 else 0.0
+            )
+            free -= _measure_height(block)
             yield block
         for number, key in enumerate(checks, 1):
             text = label(
@@ -51,36 +59,36 @@ def _page(letter: LayoutContext, code: Drawing, size: float) -> Iterator[Block]:
                 url=letter.record["verify_url"],
                 record=f"record.{letter.file_stem}.json",
             )
-            yield small(text, language, size=size, after=2.0, label=f"{number}.", indent=14)
-        yield Drawing(4, lambda _sheet, _x, _top: None)
-    yield from _facts(letter)
+            yield build_small_text(text, language, size=size, after=2.0, label=f"{number}.", indent=14)
+        yield DrawingBlock(4, lambda _sheet, _x, _top: None)
+    yield from _layout_facts(letter)
 
 
-def _height(block: Text) -> float:
+def _measure_height(block: TextBlock) -> float:
     """Return a paragraph's height in points, including the space after it."""
     return sum(block.measure(WIDTH)) + block.after
 
 
-def draft(letter: LayoutContext, made_at: str) -> Iterator[Block | NewPage]:
+def layout_draft_notice(letter: LayoutContext, made_at: str) -> Iterator[FlowBlock | PageBreak]:
     """Yield the page that replaces the verification page in a draft. *made_at* is RFC 3339."""
-    yield NewPage()
-    yield heading(
+    yield PageBreak()
+    yield build_heading(
         multilingual_label("draft_of", letter.languages, "\n"),
         letter.main,
         bookmark=label("draft_of", letter.main),
     )
     for language in letter.languages:
-        at = instant(made_at, language)
+        at = format_utc_time(made_at, language)
         for text in (
             label("draft", language),
             label("draft_made", language, at=at),
             label("draft_issue", language),
         ):
-            yield small(text, language, size=9, after=2.5)
-        yield Drawing(4, lambda _sheet, _x, _top: None)
+            yield build_small_text(text, language, size=9, after=2.5)
+        yield DrawingBlock(4, lambda _sheet, _x, _top: None)
 
 
-def _words(letter: LayoutContext, language: str) -> list[str]:
+def _get_proof_statements(letter: LayoutContext, language: str) -> list[str]:
     """Return the paragraphs on what is and is not proved, claiming only what this seal provides."""
     association = letter.one(letter.record["association"]["names"], language)
     seal = letter.record.get("seal") or {}
@@ -93,14 +101,14 @@ def _words(letter: LayoutContext, language: str) -> list[str]:
     return [*words, joint.join(notes)]
 
 
-def _code(letter: LayoutContext) -> Drawing:
+def _build_qr_code(letter: LayoutContext) -> DrawingBlock:
     """Build the QR code for the verification URL, drawn to the right of the text."""
     url = str(letter.record["verify_url"])
     matrix = [list(row) for row in segno.make(url, error="m", micro=False).matrix]
-    side = _CODE / len(matrix)
+    side = _QR_SIZE / len(matrix)
 
     def paint(sheet: PdfCanvas, x: float, _top: float) -> None:
-        left, upper = x + WIDTH - _CODE, letter.frame.top - 1.6
+        left, upper = x + WIDTH - _QR_SIZE, letter.frame.top - 1.6
         squares = [
             f"{left + column * side:.3f} {upper - (row + 1) * side:.3f} {side:.3f} {side:.3f} re"
             for row, modules in enumerate(matrix)
@@ -111,10 +119,10 @@ def _code(letter: LayoutContext) -> Drawing:
         with sheet.marked(sheet.tags.root.add("Figure", alternative=alternative)):
             sheet.put(f"0 0 0 rg {' '.join(squares)} f")
 
-    return Drawing(0.0, paint, keep=True)
+    return DrawingBlock(0.0, paint, keep=True)
 
 
-def _facts(letter: LayoutContext) -> Iterator[Table]:
+def _layout_facts(letter: LayoutContext) -> Iterator[TableBlock]:
     record, languages = letter.record, letter.languages
     seal, log = record.get("seal") or {}, record.get("log") or {}
     revision = record["revision"]
@@ -138,4 +146,6 @@ def _facts(letter: LayoutContext) -> Iterator[Table]:
         ("seal_fingerprint", str(seal.get("fingerprint") or "")),
         ("seal_time", multilingual_label(stamped, languages)),
     ]
-    yield particulars(letter, "facts", [(multilingual_label(key, languages), value) for key, value in fields])
+    yield build_details_table(
+        letter, "facts", [(multilingual_label(key, languages), value) for key, value in fields]
+    )

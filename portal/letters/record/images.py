@@ -1,7 +1,7 @@
 """List and load the images that a letter's record refers to.
 
 A record is read by people and programs and is stored several times, so it identifies images by digest
-(`portal.lib.pdf.images.described`) instead of containing them. The image data is stored once in the PDF,
+(`portal.lib.pdf.images.describe_image`) instead of containing them. The image data is stored once in the PDF,
 where a verifier can extract it.
 """
 
@@ -10,16 +10,16 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
-from portal.lib.pdf.images import Image, read_image
+from portal.lib.pdf.images import PdfImage, read_image
 
 
-def named(record: Mapping[str, Any]) -> Iterator[Mapping[str, Any]]:
+def iter_image_refs(record: Mapping[str, Any]) -> Iterator[Mapping[str, Any]]:
     """Yield the record's description of each printed image: logo, association's stamp and exhibits."""
     association = record["association"]
     yield from (association[part] for part in ("logo", "stamp") if association.get(part))
     yield from (exhibit["picture"] for exhibit in record.get("exhibits") or () if exhibit.get("picture"))
 
 
-def fetched(record: Mapping[str, Any], get: Callable[[str], bytes]) -> tuple[Image, ...]:
+def load_record_images(record: Mapping[str, Any], get: Callable[[str], bytes]) -> tuple[PdfImage, ...]:
     """Load a record's images. *get* returns a file by its digest, as `FileStore.get` does."""
-    return tuple(read_image(get(image["file"])) for image in named(record))
+    return tuple(read_image(get(image["file"])) for image in iter_image_refs(record))

@@ -9,17 +9,17 @@ import re
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final
 
-from portal.drafting.text.markup import plain, spans
+from portal.drafting.text.markup import parse_spans, strip_markup
 
 _UNNAMED: Final[Mapping[str, str]] = {"en": "a member not named here", "ja": "ここに名を掲げない会員"}
 
 
-def name_in(names: Mapping[str, str], language: str) -> str:
+def get_localized_name(names: Mapping[str, str], language: str) -> str:
     """Return the name in *language*, falling back to the company's first name."""
     return names.get(language) or next(iter(names.values()))
 
 
-def without_hidden(
+def redact_hidden_members(
     value: Any, shown: Sequence[Mapping[str, Any]], hidden: Sequence[Mapping[str, Any]]
 ) -> Any:
     """Return *value* (a rule, message or tally) without member IDs or hidden members' names.
@@ -27,9 +27,9 @@ def without_hidden(
     A quorum rule may require specific members. A projection refers to a named one by name and to a hidden one
     by a placeholder, so it shows that the approval was required but not whose it was.
     """
-    ids: dict[str, Any] = {member["member"]: name_in(member["names"], "en") for member in shown}
+    ids: dict[str, Any] = {member["member"]: get_localized_name(member["names"], "en") for member in shown}
     ids |= dict.fromkeys((member["member"] for member in hidden), _UNNAMED["en"])
-    pattern, secret = _names_pattern(shown, hidden)
+    pattern, secret = _compile_names_pattern(shown, hidden)
 
     def clean(value: Any, language: str) -> Any:
         if isinstance(value, Mapping):
@@ -48,7 +48,7 @@ def without_hidden(
     return clean(value, "en")
 
 
-def _names_pattern(
+def _compile_names_pattern(
     visible_members: Iterable[Mapping[str, Any]], hidden: Iterable[Mapping[str, Any]]
 ) -> tuple[re.Pattern[str], frozenset[str]]:
     """Return a pattern that matches every name, and the set of hidden names.
@@ -62,25 +62,25 @@ def _names_pattern(
     return re.compile("|".join(map(re.escape, all_names)) or r"(?!)"), frozenset(secret)
 
 
-def mentioned(
+def find_hidden_names(
     value: Any, shown: Sequence[Mapping[str, Any]], hidden: Sequence[Mapping[str, Any]]
 ) -> tuple[str, ...]:
     """Return the distinct names of hidden members that occur in the strings of *value*."""
-    pattern, secret = _names_pattern(shown, hidden)
+    pattern, secret = _compile_names_pattern(shown, hidden)
     matches: list[str] = []
-    for text in _strings(value):
+    for text in _iter_strings(value):
         # Search the source and the plain text, so that markup (*Aoba* Animation) cannot hide a name.
-        for variant in (text, plain(text), *(span.text for span in spans(text))):
+        for variant in (text, strip_markup(text), *(span.text for span in parse_spans(text))):
             matches += [name for name in pattern.findall(variant) if name in secret]
     return tuple(dict.fromkeys(matches))
 
 
-def _strings(value: Any) -> Iterable[str]:
+def _iter_strings(value: Any) -> Iterable[str]:
     if isinstance(value, str):
         yield value
     elif isinstance(value, Mapping):
         for inner in value.values():
-            yield from _strings(inner)
+            yield from _iter_strings(inner)
     elif isinstance(value, list | tuple):
         for inner in value:
-            yield from _strings(inner)
+            yield from _iter_strings(inner)

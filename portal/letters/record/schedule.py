@@ -14,7 +14,7 @@ from datetime import datetime
 from functools import cache
 from typing import Final, NamedTuple
 
-from portal.lib.spreadsheets.writer import workbook
+from portal.lib.spreadsheets.writer import write_workbook
 
 COLUMNS: Final = (
     "number",
@@ -27,7 +27,7 @@ COLUMNS: Final = (
     "year",
     "identifiers",
 )
-BETWEEN: Final = " | "
+VALUE_SEPARATOR: Final = " | "
 """Separator between the owners, or the identifiers, of one work."""
 
 
@@ -54,23 +54,23 @@ def write_schedule(rows: Iterable[ScheduleRow]) -> bytes:
         writer.writerow(
             (
                 row.number,
-                BETWEEN.join(row.owners_en),
-                BETWEEN.join(row.owners_ja),
+                VALUE_SEPARATOR.join(row.owners_en),
+                VALUE_SEPARATOR.join(row.owners_ja),
                 row.title,
                 row.title_ja,
                 row.title_en,
                 row.kind,
                 "" if row.year is None else row.year,
-                BETWEEN.join(row.identifiers),
+                VALUE_SEPARATOR.join(row.identifiers),
             )
         )
     return text.getvalue().encode()
 
 
-def schedule_workbook(data: bytes, made_at: datetime) -> bytes:
+def build_schedule_workbook(data: bytes, made_at: datetime) -> bytes:
     """Convert a CSV schedule to XLSX for convenience. Only the CSV file is sealed."""
     lines = csv.reader(io.StringIO(data.decode(), newline=""), strict=True)
-    return workbook("schedule", next(lines), lines, made_at)
+    return write_workbook("schedule", next(lines), lines, made_at)
 
 
 def read_schedule(data: bytes) -> tuple[ScheduleRow, ...]:
@@ -79,14 +79,14 @@ def read_schedule(data: bytes) -> tuple[ScheduleRow, ...]:
     try:
         if tuple(next(lines, ())) != COLUMNS:
             raise ValueError("the schedule has other columns")
-        return tuple(_rows(lines))
+        return tuple(_parse_rows(lines))
     except csv.Error as error:
         raise ValueError(str(error)) from error
 
 
-def _rows(lines: Iterable[list[str]]) -> Iterator[ScheduleRow]:
+def _parse_rows(lines: Iterable[list[str]]) -> Iterator[ScheduleRow]:
     """Parse the rows, interning repeated values: 100,000 rows may share a few owners, kinds and years."""
-    owners, kinds, years = cache(lambda names: tuple(names.split(BETWEEN))), cache(str), cache(int)
+    owners, kinds, years = cache(lambda names: tuple(names.split(VALUE_SEPARATOR))), cache(str), cache(int)
     for line in lines:
         if len(line) != len(COLUMNS):
             raise ValueError("a row of the schedule has too few or too many columns")
@@ -100,5 +100,5 @@ def _rows(lines: Iterable[list[str]]) -> Iterator[ScheduleRow]:
             title if title_en == title else title_en,
             kinds(kind),
             years(year) if year else None,
-            tuple(identifiers.split(BETWEEN)) if identifiers else (),
+            tuple(identifiers.split(VALUE_SEPARATOR)) if identifiers else (),
         )

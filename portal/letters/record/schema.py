@@ -16,8 +16,8 @@ from enum import StrEnum
 from typing import Any, Final
 
 from portal.core.digest import digest_bytes, digest_of
-from portal.core.i18n.categories import category_words
-from portal.letters.record.redaction import mentioned, name_in, without_hidden
+from portal.core.i18n.categories import get_category_label
+from portal.letters.record.redaction import find_hidden_names, get_localized_name, redact_hidden_members
 from portal.letters.record.schedule import ScheduleRow, write_schedule
 from portal.signoffs.rounds import coalition
 
@@ -28,7 +28,7 @@ LAYOUT: Final = 4
 Version 4 drops the second name column if every member has one name, and uses Chinese and Korean glyph forms
 in the schedule too.
 """
-OLDEST: Final = 3
+OLDEST_LAYOUT: Final = 3
 """The oldest supported layout version (docs/decisions/0022)."""
 
 Text = Mapping[str, str]
@@ -44,20 +44,20 @@ class Consent(StrEnum):
     withheld = "withheld"
 
 
-class Edition(StrEnum):
+class EditionKind(StrEnum):
     """The audience of an edition."""
 
     addressee = "addressee"
     public = "public"
 
 
-SHOWN: Final[Mapping[Edition, frozenset[Consent]]] = {
-    Edition.addressee: frozenset({Consent.public, Consent.addressee}),
-    Edition.public: frozenset({Consent.public}),
+VISIBLE_CONSENTS: Final[Mapping[EditionKind, frozenset[Consent]]] = {
+    EditionKind.addressee: frozenset({Consent.public, Consent.addressee}),
+    EditionKind.public: frozenset({Consent.public}),
 }
 """The consents that allow an edition to name a company or list a work."""
 
-_KEPT_BACK: Final = frozenset({"salt", "others", "counted"})
+_PRIVATE_KEYS: Final = frozenset({"salt", "others", "counted"})
 """The keys of a full record that are omitted from every projection."""
 
 
@@ -96,7 +96,7 @@ class ScheduledWork:
 
 
 @dataclass(frozen=True)
-class Exhibit:
+class ExhibitRecord:
     """An exhibit as listed. ``captured_at`` is RFC 3339 in UTC, and ``sha256`` is the file's digest.
 
     ``number`` is the number that the text cites; if None, the position in the list is used. ``picture``
@@ -113,7 +113,7 @@ class Exhibit:
 
 
 @dataclass(frozen=True)
-class Countersignature:
+class CountersignatureRecord:
     """An officer's countersignature: printed names and title, time (RFC 3339, UTC) and evidence digest."""
 
     names: Text
@@ -123,7 +123,7 @@ class Countersignature:
 
 
 @dataclass(frozen=True)
-class Letter:
+class LetterContent:
     """The contents of a record other than signatories and works, in the form `build_full_record` stores.
 
     - ``association``: names, address (lines by language), contact, and optional ``logo`` and ``stamp``
@@ -140,7 +140,7 @@ class Letter:
     - ``seal``: subject, fingerprint, self_made. An edition holds the values in effect when it was sealed,
       plus ``timestamped``.
     - ``date``: the letter's date (ISO 8601) in the association's time zone.
-    - ``coalition``: the data frozen by the round (`portal.signoffs.rounds.coalition.bind`), or None if the
+    - ``coalition``: the data frozen by the round (`portal.signoffs.rounds.coalition`), or None if the
       letter has no computed description of its members.
     - ``draft``: when the draft was made (RFC 3339, UTC), or None for a letter. A draft has no reference.
     """
@@ -162,8 +162,8 @@ class Letter:
     log: Mapping[str, str]
     seal: Mapping[str, Any]
     verify_url: str
-    exhibits: tuple[Exhibit, ...] = ()
-    countersignatures: tuple[Countersignature, ...] = field(default=())
+    exhibits: tuple[ExhibitRecord, ...] = ()
+    countersignatures: tuple[CountersignatureRecord, ...] = field(default=())
     coalition: Mapping[str, Any] | None = None
     draft: str | None = None
     paper: str = "a4"
@@ -173,8 +173,8 @@ class Letter:
 # --- Full record ---
 
 
-def full_record(
-    letter: Letter,
+def build_full_record(
+    letter: LetterContent,
     signatories: Sequence[Signatory],
     works: Sequence[ScheduledWork],
     *,
@@ -191,7 +191,7 @@ def full_record(
     Raise `ValueError` for inconsistent input: a text missing in one of the letter's languages, a duplicate
     member, a work whose owner is not a signatory, or a total that differs from the tally.
     """
-    _check(letter, signatories, works, salt)
+    _validate_record_input(letter, signatories, works, salt)
     named = [
         {
             "position": position,
@@ -225,8 +225,10 @@ def full_record(
         "order": dict(letter.order),
         "signatories": {"total": len(named), "named": named},
         "others": {member: dict(names) for member, names in (others or {}).items()},
-        "schedule": _totals(works, schedule_csv(works, signatories)),
-        "exhibits": [_exhibit(number, exhibit) for number, exhibit in enumerate(letter.exhibits, start=1)],
+        "schedule": _summarize_schedule(works, build_schedule_csv(works, signatories)),
+        "exhibits": [
+            _serialize_exhibit(number, exhibit) for number, exhibit in enumerate(letter.exhibits, start=1)
+        ],
         "countersignatures": [
             {
                 "names": dict(signature.names),
@@ -243,11 +245,15 @@ def full_record(
         "salt": salt,
     }
     if letter.coalition is not None:
-        words = coalition.fields((signatory.category for signatory in signatories), letter.languages)
+        words = coalition.get_industry_labels(
+            (signatory.category for signatory in signatories), letter.languages
+        )
         record["coalition"] = {**letter.coalition, "words": words}
     if letter.order["rule"] == "category":
         record["categories"] = {
-            category: {language: category_words(category).render(language) for language in letter.languages}
+            category: {
+                language: get_category_label(category).render(language) for language in letter.languages
+            }
             for category in sorted({signatory.category for signatory in signatories})
         }
     if letter.draft is not None:
@@ -260,14 +266,14 @@ def full_record(
     return record if counted is None else {**record, "counted": dict(counted)}
 
 
-def commitment(full: Mapping[str, Any]) -> str:
+def compute_commitment(full: Mapping[str, Any]) -> str:
     """Return the commitment in both editions: the digest of ``{"salt": …, "record": the rest}``."""
     return digest_of(
         {"salt": full["salt"], "record": {key: value for key, value in full.items() if key != "salt"}}
     )
 
 
-def _exhibit(number: int, exhibit: Exhibit) -> dict[str, Any]:
+def _serialize_exhibit(number: int, exhibit: ExhibitRecord) -> dict[str, Any]:
     return {
         "number": exhibit.number or number,
         "title": dict(exhibit.title),
@@ -279,8 +285,8 @@ def _exhibit(number: int, exhibit: Exhibit) -> dict[str, Any]:
     }
 
 
-def _check(
-    letter: Letter, signatories: Sequence[Signatory], works: Sequence[ScheduledWork], salt: str
+def _validate_record_input(
+    letter: LetterContent, signatories: Sequence[Signatory], works: Sequence[ScheduledWork], salt: str
 ) -> None:
     if not letter.languages or letter.prevails not in letter.languages:
         raise ValueError("the language that prevails is not one of the letter's")
@@ -303,31 +309,35 @@ def _check(
 # --- Editions ---
 
 
-def works_in(
-    edition: Edition, signatories: Sequence[Signatory], works: Iterable[ScheduledWork]
+def filter_edition_works(
+    edition: EditionKind, signatories: Sequence[Signatory], works: Iterable[ScheduledWork]
 ) -> list[ScheduledWork]:
     """Return the works that an edition lists: those with consent whose owners it all names.
 
     A work co-owned by a named and an unnamed member is omitted entirely. Listing it even under the named
     owner alone would reveal that the other is a signatory.
     """
-    named = {signatory.member_id for signatory in signatories if signatory.consent in SHOWN[edition]}
-    return [work for work in works if work.consent in SHOWN[edition] and named.issuperset(work.owners)]
+    named = {
+        signatory.member_id for signatory in signatories if signatory.consent in VISIBLE_CONSENTS[edition]
+    }
+    return [
+        work for work in works if work.consent in VISIBLE_CONSENTS[edition] and named.issuperset(work.owners)
+    ]
 
 
-def project(
-    full: Mapping[str, Any], edition: Edition, works: Sequence[ScheduledWork]
+def project_record(
+    full: Mapping[str, Any], edition: EditionKind, works: Sequence[ScheduledWork]
 ) -> tuple[dict[str, Any], bytes]:
     """Return the projection of the full record for *edition*, and its schedule as CSV.
 
     Raise `ValueError` unless *works* are those that the full record was built with.
     """
-    signatories = _signatories(full)
-    if digest_bytes(schedule_csv(works, signatories)) != full["schedule"]["digest"]:
+    signatories = _load_signatories(full)
+    if digest_bytes(build_schedule_csv(works, signatories)) != full["schedule"]["digest"]:
         raise ValueError("these are not the works of the record")
-    visible, hidden = _shown_and_hidden(full, edition)
-    listed = works_in(edition, signatories, works)
-    schedule = schedule_csv(listed, signatories)
+    visible, hidden = _split_by_visibility(full, edition)
+    listed = filter_edition_works(edition, signatories, works)
+    schedule = build_schedule_csv(listed, signatories)
     named = [
         {**{key: value for key, value in signatory.items() if key != "member"}, "position": position}
         for position, signatory in enumerate(visible, start=1)
@@ -335,14 +345,14 @@ def project(
     for signatory in named:  # That staff recorded the answer is public, but the channel is not.
         if "recorded" in signatory:
             signatory["recorded"] = True
-    projection = {key: value for key, value in full.items() if key not in _KEPT_BACK}
+    projection = {key: value for key, value in full.items() if key not in _PRIVATE_KEYS}
     projection |= {
         "kind": "projection",
         "edition": edition.value,
-        "quorum": without_hidden(full["quorum"], visible, hidden),
+        "quorum": redact_hidden_members(full["quorum"], visible, hidden),
         "signatories": {"total": full["signatories"]["total"], "named": named},
-        "schedule": _totals(listed, schedule),
-        "commitment": commitment(full),
+        "schedule": _summarize_schedule(listed, schedule),
+        "commitment": compute_commitment(full),
     }
     if "categories" in full:
         visible_categories = {signatory["category"] for signatory in named}
@@ -352,38 +362,38 @@ def project(
             if category in visible_categories
         }
     if "coalition" in full:
-        projection["coalition"] = coalition.computed(
+        projection["coalition"] = coalition.compute_coalition(
             full["coalition"],
             full["signatories"]["total"],
             [
                 coalition.Backer(signatory["member"], signatory["names"], signatory["category"])
                 for signatory in visible
             ],
-            [coalition.Work(work.owners, work.title, work.titles) for work in listed],
+            [coalition.CoalitionWork(work.owners, work.title, work.titles) for work in listed],
             full["coalition"]["words"],
         )
     return projection, schedule
 
 
-def hidden_mentions(full: Mapping[str, Any], edition: Edition) -> tuple[tuple[str, str], ...]:
+def find_hidden_mentions(full: Mapping[str, Any], edition: EditionKind) -> tuple[tuple[str, str], ...]:
     """Return ``(part, name)`` for each name in the text that *edition* must not show.
 
     Signatories' names are computed, but an author can still type one into a paragraph. Such a letter must not
     be issued. The parts are ``sections``, ``subject``, ``exhibits``, ``mandate`` and ``delivery``.
     """
-    visible, hidden = _shown_and_hidden(full, edition)
+    visible, hidden = _split_by_visibility(full, edition)
     parts = ("sections", "subject", "exhibits", "mandate", "delivery")
-    return tuple((part, name) for part in parts for name in mentioned(full[part], visible, hidden))
+    return tuple((part, name) for part in parts for name in find_hidden_names(full[part], visible, hidden))
 
 
-def schedule_csv(works: Iterable[ScheduledWork], signatories: Iterable[Signatory]) -> bytes:
+def build_schedule_csv(works: Iterable[ScheduledWork], signatories: Iterable[Signatory]) -> bytes:
     """Return the works as a CSV schedule (`portal.letters.record.schedule`), numbered from 1 in order."""
     names = {signatory.member_id: signatory.names for signatory in signatories}
     return write_schedule(
         ScheduleRow(
             number=number,
-            owners_en=tuple(name_in(names[owner], "en") for owner in work.owners),
-            owners_ja=tuple(name_in(names[owner], "ja") for owner in work.owners),
+            owners_en=tuple(get_localized_name(names[owner], "en") for owner in work.owners),
+            owners_ja=tuple(get_localized_name(names[owner], "ja") for owner in work.owners),
             title=work.title,
             title_ja=work.titles.get("ja", ""),
             title_en=work.titles.get("en", ""),
@@ -395,17 +405,19 @@ def schedule_csv(works: Iterable[ScheduledWork], signatories: Iterable[Signatory
     )
 
 
-def _shown_and_hidden(
-    full: Mapping[str, Any], edition: Edition
+def _split_by_visibility(
+    full: Mapping[str, Any], edition: EditionKind
 ) -> tuple[list[Mapping[str, Any]], list[Mapping[str, Any]]]:
     named = full["signatories"]["named"]
-    visible = [signatory for signatory in named if Consent(signatory["consent"]) in SHOWN[edition]]
-    hidden = [signatory for signatory in named if Consent(signatory["consent"]) not in SHOWN[edition]]
+    visible = [signatory for signatory in named if Consent(signatory["consent"]) in VISIBLE_CONSENTS[edition]]
+    hidden = [
+        signatory for signatory in named if Consent(signatory["consent"]) not in VISIBLE_CONSENTS[edition]
+    ]
     hidden += [{"member": member, "names": names} for member, names in full["others"].items()]
     return visible, hidden
 
 
-def _signatories(full: Mapping[str, Any]) -> list[Signatory]:
+def _load_signatories(full: Mapping[str, Any]) -> list[Signatory]:
     return [
         Signatory(
             member_id=signatory["member"],
@@ -419,7 +431,7 @@ def _signatories(full: Mapping[str, Any]) -> list[Signatory]:
     ]
 
 
-def _totals(works: Sequence[ScheduledWork], schedule: bytes) -> dict[str, Any]:
+def _summarize_schedule(works: Sequence[ScheduledWork], schedule: bytes) -> dict[str, Any]:
     return {
         "digest": digest_bytes(schedule),
         "works": len(works),

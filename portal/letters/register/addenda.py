@@ -11,11 +11,11 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Any
 
-from portal.core.i18n.dates import on
-from portal.core.i18n.messages import LazyMessage, in_languages, msg, msg_plural
+from portal.core.i18n.dates import lazy_date
+from portal.core.i18n.messages import LazyMessage, msg, msg_plural, multilingual_message
 
 
-def have_withdrawn(n: int) -> LazyMessage:
+def describe_withdrawals(n: int) -> LazyMessage:
     """Return the message that *n* members have withdrawn since the letter was numbered."""
     return msg_plural(
         "%(n)s member has withdrawn its approval since the letter got its number.",
@@ -25,7 +25,7 @@ def have_withdrawn(n: int) -> LazyMessage:
 
 
 @dataclass(frozen=True)
-class Name:
+class SignatoryStatus:
     """A signatory in an edition. ``names`` is None if the company had them removed. Times are UTC."""
 
     names: Mapping[str, str] | None
@@ -35,7 +35,7 @@ class Name:
 
 
 @dataclass(frozen=True)
-class Entry:
+class RegisterNotice:
     """A ``correction``, ``withdrawal`` or ``unnaming`` notice, and how many ``members`` it concerns."""
 
     number: int
@@ -47,7 +47,7 @@ class Entry:
     @property
     def sentence(self) -> LazyMessage:
         """The notice as a message."""
-        text = in_languages(self.text)
+        text = multilingual_message(self.text)
         detail = {
             "correction": msg("Correction: %(text)s", text=text),
             "withdrawal": msg_plural(
@@ -64,22 +64,22 @@ class Entry:
         return msg(
             "Register entry %(n)s of %(day)s (UTC). %(said)s",
             n=self.number,
-            day=on(self.at.date()),
+            day=lazy_date(self.at.date()),
             said=detail,
         )
 
 
 @dataclass(frozen=True)
-class Related:
+class RelatedLetter:
     """A related letter. ``sequel`` is None if the reader may know only that it was issued."""
 
     reference: str
     stands: bool
-    sequel: Sequel | None = None
+    sequel: LetterAddenda | None = None
 
 
 @dataclass(frozen=True)
-class Sequel:
+class LetterAddenda:
     """The current status of a letter that ``signed`` members approved, of whom ``gone`` have withdrawn.
 
     ``first`` is the letter that this one supplements, and ``supplements`` are the letters through which
@@ -88,14 +88,14 @@ class Sequel:
 
     signed: int = 0
     gone: int = 0
-    names: tuple[Name, ...] = ()
-    notices: tuple[Entry, ...] = ()
-    supplements: tuple[Related, ...] = ()
-    first: Related | None = None
+    names: tuple[SignatoryStatus, ...] = ()
+    notices: tuple[RegisterNotice, ...] = ()
+    supplements: tuple[RelatedLetter, ...] = ()
+    first: RelatedLetter | None = None
     stands: bool = True
 
     @property
-    def joined(self) -> dict[str, Sequel]:
+    def joined(self) -> dict[str, LetterAddenda]:
         """The supplements that are in force and visible to the reader, by reference."""
         return {
             supplement.reference: supplement.sequel
@@ -154,7 +154,7 @@ class Sequel:
     def own(self, *, withdrawals: bool) -> Iterator[LazyMessage]:
         """Yield the messages about this letter only, excluding related letters."""
         if withdrawals and self.gone:
-            yield have_withdrawn(self.gone)
+            yield describe_withdrawals(self.gone)
         yield from (notice.sentence for notice in self.notices)
 
     def _of_supplements(self) -> Iterator[LazyMessage]:

@@ -12,42 +12,53 @@ from sqlalchemy.orm import Session
 from portal.core.errors import Conflict
 from portal.core.i18n.messages import msg
 from portal.drafting import follow_ups
-from portal.letters.models import STANDING, Edition, Issue, Notice, NoticeKind
-from portal.letters.register.addenda import Entry, Name, Related, Sequel
+from portal.letters.models import IN_FORCE_STATES, Edition, Issue, Notice, NoticeKind
+from portal.letters.register.addenda import LetterAddenda, RegisterNotice, RelatedLetter, SignatoryStatus
 from portal.signoffs import tally
 
 
-def sequel_of(session: Session, row: Issue, edition: str) -> Sequel:
+def build_addenda(session: Session, row: Issue, edition: str) -> LetterAddenda:
     """Build the addenda that the holder of this edition of a sealed letter may see."""
     projection = session.get_one(Edition, (row.id, edition)).projection
-    withdrawn = {signoff.member_id: signoff.at for signoff in tally.withdrawn_since(session, row.round_id)}
-    entered = notices(session, row.id)
-    first = numbered(session, projection["supplements"]["reference"]) if "supplements" in projection else None
-    return Sequel(
+    withdrawn = {
+        signoff.member_id: signoff.at for signoff in tally.list_late_withdrawals(session, row.round_id)
+    }
+    entered = list_notices(session, row.id)
+    first = (
+        get_issue_by_reference(session, projection["supplements"]["reference"])
+        if "supplements" in projection
+        else None
+    )
+    return LetterAddenda(
         signed=projection["signatories"]["total"],
         gone=len(withdrawn),
-        names=tuple(_names(row, projection, withdrawn, unnamed(entered, edition))),
+        names=tuple(
+            _iter_signatory_statuses(row, projection, withdrawn, get_name_removals(entered, edition))
+        ),
         notices=tuple(
-            Entry(notice.number, notice.kind.value, notice.at, notice.text, len(notice.members))
+            RegisterNotice(notice.number, notice.kind.value, notice.at, notice.text, len(notice.members))
             for notice in entered
         ),
-        supplements=tuple(_related(session, supplement, edition) for supplement in supplements(session, row)),
-        first=Related(first.reference, first.state in STANDING) if first else None,
-        stands=row.state in STANDING and (first is None or first.state in STANDING),
+        supplements=tuple(
+            _build_related_letter(session, supplement, edition)
+            for supplement in list_sealed_supplements(session, row)
+        ),
+        first=RelatedLetter(first.reference, first.state in IN_FORCE_STATES) if first else None,
+        stands=row.state in IN_FORCE_STATES and (first is None or first.state in IN_FORCE_STATES),
     )
 
 
-def numbered(session: Session, reference: str) -> Issue:
+def get_issue_by_reference(session: Session, reference: str) -> Issue:
     """Return the issue with a reference taken from a record. It must exist."""
     return session.scalars(sa.select(Issue).where(Issue.reference == reference)).one()
 
 
-def notices(session: Session, issue_id: str) -> Sequence[Notice]:
+def list_notices(session: Session, issue_id: str) -> Sequence[Notice]:
     """Return a letter's notices, oldest first."""
     return session.scalars(sa.select(Notice).where(Notice.issue_id == issue_id).order_by(Notice.number)).all()
 
 
-def unnamed(entered: Sequence[Notice], edition: str) -> dict[str, datetime]:
+def get_name_removals(entered: Sequence[Notice], edition: str) -> dict[str, datetime]:
     """Return when each member had its name removed. This applies only to the public edition."""
     if edition != "public":
         return {}
@@ -59,19 +70,19 @@ def unnamed(entered: Sequence[Notice], edition: str) -> dict[str, datetime]:
     }
 
 
-def supplements(session: Session, row: Issue) -> Sequence[Issue]:
+def list_sealed_supplements(session: Session, row: Issue) -> Sequence[Issue]:
     """Return a letter's sealed supplements, oldest first."""
-    ids = follow_ups.supplements_of(session, row.campaign_id, row.reference)
+    ids = follow_ups.list_supplement_ids(session, row.campaign_id, row.reference)
     query = sa.select(Issue).where(Issue.letter_id.in_(ids), Issue.sealed_at.is_not(None))
     return session.scalars(query.order_by(Issue.reserved_at, Issue.reference)).all() if ids else ()
 
 
-def supplemented(session: Session, first: Mapping[str, str]) -> dict[str, Any]:
+def describe_supplemented_letter(session: Session, first: Mapping[str, str]) -> dict[str, Any]:
     """Return a supplement's record of its letter: the reference, date and number of supporters so far.
 
     Raise `Conflict` if that letter is no longer in force.
     """
-    sequel = sequel_of(session, numbered(session, first["reference"]), "addressee")
+    sequel = build_addenda(session, get_issue_by_reference(session, first["reference"]), "addressee")
     if not sequel.stands:
         raise Conflict(msg("%(reference)s no longer stands.", reference=first["reference"]))
     return {
@@ -81,16 +92,18 @@ def supplemented(session: Session, first: Mapping[str, str]) -> dict[str, Any]:
     }
 
 
-def _related(session: Session, row: Issue, edition: str) -> Related:
+def _build_related_letter(session: Session, row: Issue, edition: str) -> RelatedLetter:
     is_visible = edition != "public" or row.published_at is not None
-    return Related(
-        row.reference, row.state in STANDING, sequel_of(session, row, edition) if is_visible else None
+    return RelatedLetter(
+        row.reference,
+        row.state in IN_FORCE_STATES,
+        build_addenda(session, row, edition) if is_visible else None,
     )
 
 
-def _names(
+def _iter_signatory_statuses(
     row: Issue, projection: Mapping[str, Any], gone: Mapping[str, datetime], removed: Mapping[str, datetime]
-) -> Iterator[Name]:
+) -> Iterator[SignatoryStatus]:
     # Only the full record maps lines to members. It is large, so load it only when needed.
     member_ids = (
         {signatory["signoff"]: signatory["member"] for signatory in row.record["signatories"]["named"]}
@@ -101,6 +114,6 @@ def _names(
         member = member_ids[signatory["signoff"]] if member_ids else ""
         # Omit the other details of a removed name, which could identify its line in the sealed file.
         if member in removed:
-            yield Name(None, unnamed_at=removed[member])
+            yield SignatoryStatus(None, unnamed_at=removed[member])
         else:
-            yield Name(signatory["names"], bool(signatory.get("recorded")), gone.get(member))
+            yield SignatoryStatus(signatory["names"], bool(signatory.get("recorded")), gone.get(member))

@@ -18,15 +18,15 @@ from portal.core.errors import NotFound
 from portal.core.i18n.messages import LazyMessage
 from portal.core.permissions import Permission
 from portal.letters.models import Issue
-from portal.letters.record.schema import SHOWN, Consent, Edition
+from portal.letters.record.schema import VISIBLE_CONSENTS, Consent, EditionKind
 from portal.letters.register import queries
-from portal.letters.register.addenda import have_withdrawn
+from portal.letters.register.addenda import describe_withdrawals
 from portal.signoffs import tally
 from portal.signoffs.dto import SignoffView
 
 
 @dataclass(frozen=True)
-class Withdrawal:
+class NamedWithdrawal:
     """A withdrawn member's names as printed in an edition, and the time (UTC) of its withdrawal."""
 
     names: Mapping[str, str]
@@ -34,16 +34,16 @@ class Withdrawal:
 
 
 @dataclass(frozen=True)
-class Withdrawn:
+class WithdrawalSummary:
     """The number of members that withdrew after the letter was numbered, and those that may be named."""
 
     total: int = 0
-    named: tuple[Withdrawal, ...] = ()
+    named: tuple[NamedWithdrawal, ...] = ()
 
     @property
     def sentence(self) -> LazyMessage:
         """The message that reports the number of withdrawals."""
-        return have_withdrawn(self.total)
+        return describe_withdrawals(self.total)
 
     def as_json(self) -> dict[str, Any]:
         """Return the summary as JSON, with times in RFC 3339 (UTC)."""
@@ -58,7 +58,7 @@ class Withdrawn:
 
 
 @dataclass(frozen=True)
-class Departure:
+class WithdrawalDetail:
     """A withdrawal as staff see it: the company, its sign-off and its reason."""
 
     names: Mapping[str, str]
@@ -67,45 +67,51 @@ class Departure:
     reason: str
 
 
-def shown_in(edition: Edition, record: Mapping[str, Any], gone: Sequence[SignoffView]) -> Withdrawn:
+def summarize_withdrawals(
+    edition: EditionKind, record: Mapping[str, Any], gone: Sequence[SignoffView]
+) -> WithdrawalSummary:
     """Summarize the withdrawals *gone* for the holder of *edition*. *record* is the full record."""
     signed = {signatory["member"]: signatory for signatory in record["signatories"]["named"]}
-    return Withdrawn(
+    return WithdrawalSummary(
         len(gone),
         tuple(
-            Withdrawal(signed[signoff.member_id]["names"], signoff.at)
+            NamedWithdrawal(signed[signoff.member_id]["names"], signoff.at)
             for signoff in gone
-            if Consent(signed[signoff.member_id]["consent"]) in SHOWN[edition]
+            if Consent(signed[signoff.member_id]["consent"]) in VISIBLE_CONSENTS[edition]
         ),
     )
 
 
-def of_edition(session: Session, row: Issue, edition: str) -> Withdrawn:
+def get_edition_withdrawals(session: Session, row: Issue, edition: str) -> WithdrawalSummary:
     """Return the withdrawals as the holder of this edition may see them. Internal to this package."""
-    withdrawn = tally.withdrawn_since(session, row.round_id)
+    withdrawn = tally.list_late_withdrawals(session, row.round_id)
     if not withdrawn:
-        return Withdrawn()
-    removed = queries.unnamed(queries.notices(session, row.id), edition)
-    summary = shown_in(
-        Edition(edition), row.record, [signoff for signoff in withdrawn if signoff.member_id not in removed]
+        return WithdrawalSummary()
+    removed = queries.get_name_removals(queries.list_notices(session, row.id), edition)
+    summary = summarize_withdrawals(
+        EditionKind(edition),
+        row.record,
+        [signoff for signoff in withdrawn if signoff.member_id not in removed],
     )
     return replace(summary, total=len(withdrawn))
 
 
-def departures(session: Session, act: Actor, *, issue_id: str) -> tuple[tuple[Departure, ...], bool]:
+def list_withdrawal_details(
+    session: Session, act: Actor, *, issue_id: str
+) -> tuple[tuple[WithdrawalDetail, ...], bool]:
     """Return the withdrawals, oldest first, and whether the quorum holds without them. For staff only."""
     require_permission(act, Permission.record_read)
     row = session.get(Issue, issue_id)
     if row is None:
         raise NotFound
-    withdrawn = tally.withdrawn_since(session, row.round_id)
+    withdrawn = tally.list_late_withdrawals(session, row.round_id)
     if not withdrawn:
         return (), True
-    names = {line.member_id: line.names for line in tally.roll(session, row.round_id)}
+    names = {line.member_id: line.names for line in tally.get_roll(session, row.round_id)}
     details = tuple(
-        Departure(names[signoff.member_id], signoff.id, signoff.at, str(signoff.act["reason"]))
+        WithdrawalDetail(names[signoff.member_id], signoff.id, signoff.at, str(signoff.act["reason"]))
         for signoff in withdrawn
     )
-    return details, tally.holds_without(
+    return details, tally.is_quorum_met_without(
         session, row.round_id, {signoff.member_id for signoff in withdrawn}, act.at
     )

@@ -15,16 +15,16 @@ from asn1crypto import algos, cms, core, crl, keys, ocsp, pdf, tsp, x509
 _ = (algos, cms, crl, keys, ocsp, pdf, tsp, x509)
 
 
-def types_with_tables(root: type[Any] = core.Asn1Value) -> Iterator[type[Any]]:
+def iter_types_with_tables(root: type[Any] = core.Asn1Value) -> Iterator[type[Any]]:
     """Yield every loaded ASN.1 type that has a lookup table of fields, alternatives or mapped values."""
     below: list[type[Any]] = root.__subclasses__()
     for kind in below:
         if any(getattr(kind, table, None) for table in ("_fields", "_alternatives", "_map")):
             yield kind
-        yield from types_with_tables(kind)
+        yield from iter_types_with_tables(kind)
 
 
-def ready() -> None:
+def preload_asn1_tables() -> None:
     """Fill the tables of all loaded types. Repeated calls are cheap, because filled tables are skipped."""
-    for kind in types_with_tables():
+    for kind in iter_types_with_tables():
         kind()

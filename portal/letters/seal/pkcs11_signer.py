@@ -30,16 +30,16 @@ from pyhanko.sign.signers import Signer
 from pyhanko_certvalidator.registry import SimpleCertificateStore
 
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.letters.seal.signer import BadSealKey, Sealer
+from portal.letters.seal.signer import Sealer, SealKeyError
 
 MAX_CHAIN: Final = 5
 """Maximum number of chain certificates above the seal's."""
-_one_session = threading.Lock()  # A PKCS#11 login applies to the whole process.
-_refused: set[Token] = set()
+_session_lock = threading.Lock()  # A PKCS#11 login applies to the whole process.
+_rejected_tokens: set[Pkcs11Token] = set()
 
 
 @dataclass(frozen=True)
-class Token:
+class Pkcs11Token:
     """The location of the key: the vendor's library, the user PIN, and the token and key labels.
 
     A label may be omitted if there is only one candidate.
@@ -51,40 +51,42 @@ class Token:
     key: str = ""
 
 
-def load_token_sealer(token: Token, certificates: Path | None = None) -> Sealer:
+def load_token_sealer(token: Pkcs11Token, certificates: Path | None = None) -> Sealer:
     """Load the sealer whose key is in *token*. Raise `SealKeyError` on failure.
 
     Certificates are read from the token and from the PEM file *certificates*. The seal's certificate is the
     one that verifies a test signature; if several do, the one that expires last is used.
     """
-    with _opened(token) as (session, key):
+    with _open_session(token) as (session, key):
         key_id = key[Attribute.ID]
         candidates = [
             x509.load_der_x509_certificate(stored[Attribute.VALUE])
             for stored in session.get_objects({Attribute.CLASS: ObjectClass.CERTIFICATE})
         ]
-    candidates += _in_file(certificates)
-    seal_certificate = _own(token, key_id, candidates)
-    chain = _above(seal_certificate, candidates)
+    candidates += _load_pem_certificates(certificates)
+    seal_certificate = _find_key_certificate(token, key_id, candidates)
+    chain = _build_chain(seal_certificate, candidates)
     signer = _TokenSigner(token, key_id, seal_certificate, chain)
-    return Sealer(_der(seal_certificate), tuple(map(_der, chain)), signer, partial(_look, token))
+    return Sealer(
+        _to_der(seal_certificate), tuple(map(_to_der, chain)), signer, partial(_check_key_available, token)
+    )
 
 
 class _TokenSigner(Signer):
     """A signer that opens a token session for each signature."""
 
     def __init__(
-        self, token: Token, key_id: bytes, own: x509.Certificate, chain: Sequence[x509.Certificate]
+        self, token: Pkcs11Token, key_id: bytes, own: x509.Certificate, chain: Sequence[x509.Certificate]
     ) -> None:
         store: Any = SimpleCertificateStore()  # type: ignore[no-untyped-call]  # partly untyped
-        store.register_multiple(asn1_x509.Certificate.load(_der(issuer)) for issuer in chain)
-        super().__init__(signing_cert=asn1_x509.Certificate.load(_der(own)), cert_registry=store)
+        store.register_multiple(asn1_x509.Certificate.load(_to_der(issuer)) for issuer in chain)
+        super().__init__(signing_cert=asn1_x509.Certificate.load(_to_der(own)), cert_registry=store)
         self._token, self._key_id = token, key_id
 
     async def async_sign_raw(self, data: bytes, digest_algorithm: str, dry_run: bool = False) -> bytes:
         if dry_run:
             return bytes(512)  # The size for a 4096-bit key. Shorter signatures are padded.
-        with _opened(self._token) as (session, key):
+        with _open_session(self._token) as (session, key):
             # If the token cannot hash, pass it the digest to sign.
             mechanisms = Mechanism.SHA256_RSA_PKCS, Mechanism.ECDSA_SHA256
             can_hash = (
@@ -104,31 +106,31 @@ class _TokenSigner(Signer):
 # --- Token access ---
 
 
-def _look(token: Token) -> None:
+def _check_key_available(token: Pkcs11Token) -> None:
     """Raise `SealKeyError` if the key is not available."""
-    with _opened(token):
+    with _open_session(token):
         pass
 
 
 @contextmanager
-def _opened(token: Token) -> Iterator[tuple[Any, Any]]:
+def _open_session(token: Pkcs11Token) -> Iterator[tuple[Any, Any]]:
     """Open a session and yield it with the private key. Raise `SealKeyError` on failure."""
-    if token in _refused:
-        raise BadSealKey(_WRONG_PIN)
-    with _one_session:
+    if token in _rejected_tokens:
+        raise SealKeyError(_WRONG_PIN)
+    with _session_lock:
         try:
-            with _chosen(token).open(user_pin=token.pin) as session:
-                yield session, _key(session, token)
+            with _select_token(token).open(user_pin=token.pin) as session:
+                yield session, _select_key(session, token)
         except (pkcs11.PinIncorrect, pkcs11.PinInvalid, pkcs11.PinLenRange) as error:
-            _refused.add(token)
-            raise BadSealKey(_WRONG_PIN) from error
+            _rejected_tokens.add(token)
+            raise SealKeyError(_WRONG_PIN) from error
         except pkcs11.PinLocked as error:
-            raise BadSealKey(
+            raise SealKeyError(
                 msg("The seal’s token is locked after wrong PINs; its maker’s tools can unlock it.")
             ) from error
         except pkcs11.PKCS11Error as error:
-            raise BadSealKey(
-                msg("The seal’s token cannot be used (%(reason)s).", reason=_reason(error))
+            raise SealKeyError(
+                msg("The seal’s token cannot be used (%(reason)s).", reason=_describe_error(error))
             ) from error
 
 
@@ -138,33 +140,35 @@ _WRONG_PIN: Final = msg(
 )
 
 
-def _chosen(token: Token) -> Any:
+def _select_token(token: Pkcs11Token) -> Any:
     try:
         slots = pkcs11.lib(os.fspath(token.module)).get_slots(token_present=True)
     except pkcs11.PKCS11Error as error:
-        raise BadSealKey(
+        raise SealKeyError(
             msg(
                 "RENSHO_SEAL_MODULE, %(path)s, is no PKCS#11 module that can be loaded (%(reason)s).",
                 path=token.module,
-                reason=_reason(error),
+                reason=_describe_error(error),
             )
         ) from error
     tokens = [slot.get_token() for slot in slots]
     initialized = [candidate for candidate in tokens if pkcs11.TokenFlag.TOKEN_INITIALIZED in candidate.flags]
-    return _one(initialized, token.token, lambda candidate: str(candidate.label).strip(), _TOKENS)
+    return _select_by_label(
+        initialized, token.token, lambda candidate: str(candidate.label).strip(), _TOKEN_ERRORS
+    )
 
 
-def _key(session: Any, token: Token) -> Any:
+def _select_key(session: Any, token: Pkcs11Token) -> Any:
     keys = session.get_objects({Attribute.CLASS: ObjectClass.PRIVATE_KEY})
-    return _one(list(keys), token.key, lambda key: str(key[Attribute.LABEL]), _KEYS)
+    return _select_by_label(list(keys), token.key, lambda key: str(key[Attribute.LABEL]), _KEY_ERRORS)
 
 
-_TOKENS: Final = (
+_TOKEN_ERRORS: Final = (
     msg("There is no token with a key in RENSHO_SEAL_MODULE. Is it plugged in?"),
     msg("There is no token “%(name)s” (RENSHO_SEAL_TOKEN). There are: %(names)s."),
     msg("There are several tokens: %(names)s. Say in RENSHO_SEAL_TOKEN which one has the seal’s key."),
 )
-_KEYS: Final = (
+_KEY_ERRORS: Final = (
     msg("The seal’s token holds no private key."),
     msg("The seal’s token holds no private key “%(name)s” (RENSHO_SEAL_KEY). It holds: %(names)s."),
     msg(
@@ -175,7 +179,7 @@ _KEYS: Final = (
 """Error messages for three cases: none at all, none with that label, and more than one."""
 
 
-def _one(
+def _select_by_label(
     candidates: list[Any], name: str, name_of: Callable[[Any], str], messages: tuple[LazyMessage, ...]
 ) -> Any:
     """Return the candidate labelled *name*, or the only candidate. Otherwise raise `SealKeyError`."""
@@ -184,28 +188,30 @@ def _one(
         return matches[0]
     sentence = messages[0] if not candidates else messages[2] if matches else messages[1]
     names = ", ".join(f"“{name_of(candidate)}”" for candidate in (matches or candidates))
-    raise BadSealKey(LazyMessage(sentence.msgid, {"name": name, "names": names} if candidates else {}))
+    raise SealKeyError(LazyMessage(sentence.msgid, {"name": name, "names": names} if candidates else {}))
 
 
-def _reason(error: Exception) -> str:
+def _describe_error(error: Exception) -> str:
     return str(error) or type(error).__name__
 
 
 # --- Certificates ---
 
 
-def _in_file(path: Path | None) -> list[x509.Certificate]:
+def _load_pem_certificates(path: Path | None) -> list[x509.Certificate]:
     if path is None:
         return []
     try:
         return x509.load_pem_x509_certificates(path.read_bytes())
     except (OSError, ValueError) as error:
-        raise BadSealKey(
+        raise SealKeyError(
             msg("RENSHO_SEAL_CERTIFICATES, %(path)s, is no PEM file with certificates.", path=path)
         ) from error
 
 
-def _own(token: Token, key_id: bytes, candidates: Iterable[x509.Certificate]) -> x509.Certificate:
+def _find_key_certificate(
+    token: Pkcs11Token, key_id: bytes, candidates: Iterable[x509.Certificate]
+) -> x509.Certificate:
     """Find the key's certificate by making a test signature, because tokens label objects inconsistently."""
     challenge = b"Rensho looks for this key's certificate: " + os.urandom(16)
     for certificate in sorted(
@@ -214,9 +220,11 @@ def _own(token: Token, key_id: bytes, candidates: Iterable[x509.Certificate]) ->
         if not isinstance(certificate.public_key(), rsa.RSAPublicKey | ec.EllipticCurvePublicKey):
             continue
         signer = _TokenSigner(token, key_id, certificate, ())
-        if _is_signed(challenge, asyncio.run(signer.async_sign_raw(challenge, "sha256")), certificate):
+        if _is_valid_signature(
+            challenge, asyncio.run(signer.async_sign_raw(challenge, "sha256")), certificate
+        ):
             return certificate
-    raise BadSealKey(
+    raise SealKeyError(
         msg(
             "There is no certificate for the key in the seal’s token, neither there nor in a file named by "
             "RENSHO_SEAL_CERTIFICATES."
@@ -224,7 +232,7 @@ def _own(token: Token, key_id: bytes, candidates: Iterable[x509.Certificate]) ->
     )
 
 
-def _is_signed(data: bytes, signature: bytes, certificate: x509.Certificate) -> bool:
+def _is_valid_signature(data: bytes, signature: bytes, certificate: x509.Certificate) -> bool:
     key = certificate.public_key()
     try:
         if isinstance(key, rsa.RSAPublicKey):
@@ -236,20 +244,20 @@ def _is_signed(data: bytes, signature: bytes, certificate: x509.Certificate) -> 
     return True
 
 
-def _above(
+def _build_chain(
     seal_certificate: x509.Certificate, candidates: Sequence[x509.Certificate]
 ) -> list[x509.Certificate]:
     """Return the chain from the issuer of the seal's certificate up to the last known certificate."""
     chain = [seal_certificate]
     while len(chain) <= MAX_CHAIN and chain[-1].issuer != chain[-1].subject:
-        issuer = next((candidate for candidate in candidates if _issued(chain[-1], candidate)), None)
+        issuer = next((candidate for candidate in candidates if _is_issued_by(chain[-1], candidate)), None)
         if issuer is None:
             break
         chain.append(issuer)
     return chain[1:]
 
 
-def _issued(certificate: x509.Certificate, issuer: x509.Certificate) -> bool:
+def _is_issued_by(certificate: x509.Certificate, issuer: x509.Certificate) -> bool:
     try:
         certificate.verify_directly_issued_by(issuer)
     except (ValueError, TypeError, InvalidSignature):
@@ -257,5 +265,5 @@ def _issued(certificate: x509.Certificate, issuer: x509.Certificate) -> bool:
     return True
 
 
-def _der(certificate: x509.Certificate) -> bytes:
+def _to_der(certificate: x509.Certificate) -> bytes:
     return certificate.public_bytes(Encoding.DER)

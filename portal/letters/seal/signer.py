@@ -31,20 +31,20 @@ from pyhanko.sign.fields import MDPPerm, SigFieldSpec, SigSeedSubFilter
 from pyhanko.sign.signers import PdfSignatureMetadata, PdfSigner, SimpleSigner
 from pyhanko_certvalidator.registry import SimpleCertificateStore
 
-from portal.audit.keys import write_whole
-from portal.core.i18n.dates import on
+from portal.audit.keys import write_file_atomically
+from portal.core.i18n.dates import lazy_date
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.letters.seal import asn1_preload
-from portal.letters.seal.timestamps import Authority
+from portal.letters.seal.timestamps import TimestampAuthority
 
-asn1_preload.ready()
+asn1_preload.preload_asn1_tables()
 
 FIELD: Final = "Seal"
 SELF_MADE: Final = "SELF-MADE SEAL / NOT A QUALIFIED CERTIFICATE"
 """The common name of a self-made seal certificate (at most 64 characters)."""
 
 
-class BadSealKey(Exception):  # noqa: N818
+class SealKeyError(Exception):
     """The seal's key or certificate is missing or unusable. The message explains how to fix it."""
 
     def __init__(self, sentence: LazyMessage) -> None:
@@ -52,7 +52,7 @@ class BadSealKey(Exception):  # noqa: N818
         self.sentence = sentence
 
 
-def _nothing() -> None:
+def _skip_key_check() -> None:
     """Do nothing: a key held only in memory is always available."""
 
 
@@ -64,7 +64,7 @@ class Sealer:
     chain_der: tuple[bytes, ...]
     signer: Any
     """pyHanko's signer, opaque to other code."""
-    look: Callable[[], None] = _nothing
+    look: Callable[[], None] = _skip_key_check
     """Availability check. Raises `SealKeyError` if the key is no longer at its configured location."""
 
     def __post_init__(self) -> None:
@@ -97,11 +97,11 @@ class Sealer:
         if at > self.not_after:
             return msg(
                 "The seal’s certificate expired on %(day)s. Whoever runs the portal has to set a new one.",
-                day=on(self.not_after.date()),
+                day=lazy_date(self.not_after.date()),
             )
         try:
             self.look()
-        except BadSealKey as error:
+        except SealKeyError as error:
             return error.sentence
         return None
 
@@ -131,10 +131,15 @@ def make_self_made_ca(folder: Path, association_name: str, *, passphrase: str, a
         return p12
     folder.mkdir(parents=True, exist_ok=True, mode=0o700)
     root_key, seal_key = ec.generate_private_key(ec.SECP384R1()), rsa.generate_private_key(65537, 3072)
-    root_name = _subject(association_name, "SELF-MADE ROOT / NOT A QUALIFIED CERTIFICATE")
-    root = _certificate(root_name, root_key.public_key(), root_name, root_key, at, is_ca=True)
-    seal = _certificate(
-        _subject(association_name, SELF_MADE), seal_key.public_key(), root_name, root_key, at, is_ca=False
+    root_name = _build_subject(association_name, "SELF-MADE ROOT / NOT A QUALIFIED CERTIFICATE")
+    root = _build_certificate(root_name, root_key.public_key(), root_name, root_key, at, is_ca=True)
+    seal = _build_certificate(
+        _build_subject(association_name, SELF_MADE),
+        seal_key.public_key(),
+        root_name,
+        root_key,
+        at,
+        is_ca=False,
     )
     encrypted = pkcs12.serialize_key_and_certificates(
         b"seal", seal_key, seal, [root], serialization.BestAvailableEncryption(passphrase.encode())
@@ -166,18 +171,18 @@ def change_passphrase(p12: Path, old: str, new: str) -> None:
         [extra.certificate for extra in bundle.additional_certs],
         serialization.BestAvailableEncryption(new.encode()),
     )
-    write_whole(p12, encrypted, 0o600, replace=True)
+    write_file_atomically(p12, encrypted, 0o600, replace=True)
 
 
 def load_sealer(p12: Path, passphrase: str) -> Sealer:
     """Load a sealer from a PKCS#12 file. Raise `SealKeyError` on failure."""
-    _require(p12)
+    _require_key_file(p12)
     try:
         bundle = pkcs12.load_pkcs12(p12.read_bytes(), passphrase.encode())
     except OSError as error:
-        raise BadSealKey(msg("The seal’s file %(path)s cannot be read.", path=p12)) from error
+        raise SealKeyError(msg("The seal’s file %(path)s cannot be read.", path=p12)) from error
     except ValueError as error:
-        raise BadSealKey(
+        raise SealKeyError(
             msg(
                 "The seal’s file %(path)s cannot be opened: it is no PKCS#12 file, or "
                 "RENSHO_SEAL_PASSPHRASE is not its passphrase.",
@@ -185,13 +190,15 @@ def load_sealer(p12: Path, passphrase: str) -> Sealer:
             )
         ) from error
     if bundle.cert is None or bundle.key is None:
-        raise BadSealKey(msg("The seal’s file %(path)s holds no key with its certificate.", path=p12))
-    certificate = _der(bundle.cert.certificate)
-    chain = tuple(_der(extra.certificate) for extra in bundle.additional_certs)
-    return Sealer(certificate, chain, _signer(bundle.key, certificate, chain), partial(_require, p12))
+        raise SealKeyError(msg("The seal’s file %(path)s holds no key with its certificate.", path=p12))
+    certificate = _to_der(bundle.cert.certificate)
+    chain = tuple(_to_der(extra.certificate) for extra in bundle.additional_certs)
+    return Sealer(
+        certificate, chain, _build_signer(bundle.key, certificate, chain), partial(_require_key_file, p12)
+    )
 
 
-class _OpenSigner(SimpleSigner):
+class _PreloadedKeySigner(SimpleSigner):
     """A signer that reuses the RSA key that was validated when its file was loaded.
 
     pyHanko would reload and revalidate the key twice per seal, which takes far longer than signing.
@@ -205,14 +212,14 @@ class _OpenSigner(SimpleSigner):
         return bytes(self.key.sign(data, padding.PKCS1v15(), hashes.SHA256()))
 
 
-def _signer(key: Any, certificate: bytes, chain: Sequence[bytes]) -> SimpleSigner:
+def _build_signer(key: Any, certificate: bytes, chain: Sequence[bytes]) -> SimpleSigner:
     """Build pyHanko's signer from a loaded key, to avoid decrypting the PKCS#12 file a second time."""
     plain = key.private_bytes(
         serialization.Encoding.DER, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()
     )
     store: Any = SimpleCertificateStore()  # type: ignore[no-untyped-call]  # partly untyped
     store.register_multiple(asn1_x509.Certificate.load(der) for der in chain)
-    signer = _OpenSigner(
+    signer = _PreloadedKeySigner(
         signing_cert=asn1_x509.Certificate.load(certificate),
         signing_key=asn1_keys.PrivateKeyInfo.load(plain),
         cert_registry=store,
@@ -221,16 +228,16 @@ def _signer(key: Any, certificate: bytes, chain: Sequence[bytes]) -> SimpleSigne
     return signer
 
 
-def _require(p12: Path) -> None:
+def _require_key_file(p12: Path) -> None:
     if not p12.is_file():
-        raise BadSealKey(msg("The seal’s file %(path)s is not there.", path=p12))
+        raise SealKeyError(msg("The seal’s file %(path)s is not there.", path=p12))
 
 
-def _der(certificate: x509.Certificate) -> bytes:
+def _to_der(certificate: x509.Certificate) -> bytes:
     return certificate.public_bytes(serialization.Encoding.DER)
 
 
-def _subject(association_name: str, common_name: str) -> x509.Name:
+def _build_subject(association_name: str, common_name: str) -> x509.Name:
     return x509.Name(
         [
             # RFC 5280 appendix A.1: at most 64 characters each.
@@ -240,7 +247,7 @@ def _subject(association_name: str, common_name: str) -> x509.Name:
     )
 
 
-def _certificate(
+def _build_certificate(
     subject: x509.Name,
     public_key: rsa.RSAPublicKey | ec.EllipticCurvePublicKey,
     issuer: x509.Name,
@@ -281,14 +288,14 @@ def _certificate(
 # --- Sealing ---
 
 
-class Update(IncrementalPdfFileWriter):
+class MetadataPreservingWriter(IncrementalPdfFileWriter):
     """An incremental update that leaves the metadata unchanged, because it is part of what is sealed."""
 
     def _update_meta(self) -> None:
         """Do nothing. The base class would write a new modification date and producer."""
 
 
-class _DatedSigner(PdfSigner):
+class _FixedTimeSigner(PdfSigner):
     """A signer with a fixed signing time, so that the letter, the log and the seal agree."""
 
     at: datetime
@@ -300,7 +307,7 @@ class _DatedSigner(PdfSigner):
 
 
 def seal_pdf(
-    pdf: bytes, sealer: Sealer, *, reason: str, at: datetime, authority: Authority | None = None
+    pdf: bytes, sealer: Sealer, *, reason: str, at: datetime, authority: TimestampAuthority | None = None
 ) -> bytes:
     """Return *pdf* with a certification signature (DocMDP "no changes") over the whole file appended.
 
@@ -315,10 +322,10 @@ def seal_pdf(
         docmdp_permissions=MDPPerm.NO_CHANGES,
         reason=reason,
     )
-    signer = _DatedSigner(
+    signer = _FixedTimeSigner(
         metadata, sealer.signer, timestamper=authority, new_field_spec=SigFieldSpec(FIELD, box=None)
     )
     signer.at = at
     output = io.BytesIO()
-    signer.sign_pdf(Update(io.BytesIO(pdf)), output=output)
+    signer.sign_pdf(MetadataPreservingWriter(io.BytesIO(pdf)), output=output)
     return output.getvalue()

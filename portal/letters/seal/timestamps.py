@@ -24,37 +24,37 @@ from portal.core.i18n.messages import msg
 from portal.letters.seal import asn1_preload
 from portal.lib import http_client
 
-asn1_preload.ready()
+asn1_preload.preload_asn1_tables()
 
-SECONDS: Final = 10.0
+TSA_TIMEOUT_SECONDS: Final = 10.0
 """Timeout for one request, from connecting to the last byte of the response."""
 MAX_BYTES: Final = 64 * 1024
 """Maximum response size. No timestamp is larger, including its certificates."""
-_REACH: Final = http_client.EgressPolicy(loopback=True, private=True, plain=True)
+_EGRESS_POLICY: Final = http_client.EgressPolicy(loopback=True, private=True, plain=True)
 """The operator configures the URLs and the responses are signed, so plain HTTP is usual and allowed."""
 
 log = logging.getLogger(__name__)
 
 
-class NoTimestamp(Exception):  # noqa: N818
+class TimestampError(Exception):
     """The authority timed out, or did not return a valid timestamp for the request."""
 
 
-class Authority(TimeStamper):
+class TimestampAuthority(TimeStamper):
     """A timestamp authority, implementing pyHanko's `TimeStamper` interface."""
 
-    def __init__(self, url: str, seconds: float = SECONDS) -> None:
+    def __init__(self, url: str, seconds: float = TSA_TIMEOUT_SECONDS) -> None:
         super().__init__()  # type: ignore[no-untyped-call]  # partly untyped
         self.url, self.seconds = url, seconds
 
     async def async_request_tsa_response(self, req: tsp.TimeStampReq) -> tsp.TimeStampResp:
         """Send a timestamp request over HTTP and return the response (RFC 3161 §3.4)."""
-        answer = http_client.call(
+        answer = http_client.send_request(
             "POST",
             self.url,
             headers={"Content-Type": "application/timestamp-query", "Accept": "application/timestamp-reply"},
             body=req.dump(),
-            reach=_REACH,
+            reach=_EGRESS_POLICY,
             seconds=self.seconds,
             most_bytes=MAX_BYTES,
         )
@@ -66,13 +66,13 @@ class Authority(TimeStamper):
         """Return a timestamp token for a digest. Raise `TimestampError` on failure."""
         try:
             token = await super().async_timestamp(message_digest, md_algorithm)
-            _check(token, message_digest)
+            _validate_token(token, message_digest)
         except Exception as error:  # An untrusted response can break the parser in any way.
-            raise NoTimestamp(f"{self.url}: {type(error).__name__}: {error}") from error
+            raise TimestampError(f"{self.url}: {type(error).__name__}: {error}") from error
         return token
 
 
-def _check(token: Any, digest: bytes) -> None:
+def _validate_token(token: Any, digest: bytes) -> None:
     """Raise `ValueError` unless the token covers this digest and is signed by the certificate it names.
 
     pyHanko checks only the nonce. Trust in the certificate is left to the letter's reader, but every reader
@@ -99,25 +99,27 @@ def _check(token: Any, digest: bytes) -> None:
         raise ValueError("the signature of the time stamp is not right")
 
 
-def those_that_answer(urls: Sequence[str], seconds: float = SECONDS) -> Iterator[Authority]:
+def iter_available_authorities(
+    urls: Sequence[str], seconds: float = TSA_TIMEOUT_SECONDS
+) -> Iterator[TimestampAuthority]:
     """Yield the authorities at *urls* that respond, probing each lazily and in order.
 
     The probe costs no extra request: pyHanko needs it to size the placeholder for the timestamp.
     """
     for url in urls:
-        authority = Authority(url, seconds)
+        authority = TimestampAuthority(url, seconds)
         try:
             asyncio.run(authority.async_dummy_response("sha256"))
-        except NoTimestamp as error:
+        except TimestampError as error:
             log.warning("passed over a time-stamp authority: %s", error)
             continue
         yield authority
 
 
-def stamp(url: str, data: bytes) -> tuple[bytes, datetime]:
+def request_timestamp(url: str, data: bytes) -> tuple[bytes, datetime]:
     """Return a timestamp token (DER) for *data* from *url*, and its time. Raise `PortalError` on failure."""
     try:
-        token = asyncio.run(Authority(url).async_timestamp(hashlib.sha256(data).digest(), "sha256"))
-    except NoTimestamp as error:
+        token = asyncio.run(TimestampAuthority(url).async_timestamp(hashlib.sha256(data).digest(), "sha256"))
+    except TimestampError as error:
         raise PortalError(msg("No usable answer came (%(reason)s).", reason=error.__cause__)) from error
     return token.dump(), token["content"]["encap_content_info"]["content"].parsed["gen_time"].native

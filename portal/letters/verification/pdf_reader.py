@@ -17,7 +17,7 @@ from pyhanko.pdf_utils import generic
 from pyhanko.pdf_utils.reader import PdfFileReader
 
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.lib.pdf.images import GREY, PALETTE, RGB, Image, Photograph, Picture
+from portal.lib.pdf.images import GREY, PALETTE, RGB, JpegImage, PdfImage, PngImage
 
 T = TypeVar("T")
 
@@ -33,21 +33,21 @@ _STAMP_KEYS: Final = {"/FT", "/T", "/Type", "/Subtype", "/F", "/Rect", "/P", "/T
 """Keys that an archival copy may extend, and the keys allowed in its timestamp fields."""
 
 _STREAM: Final = re.compile(rb"stream\r?\n")
-_FOLLOWS: Final = re.compile(rb"/Length \d+|\d{10} (?=\d{5} n)|startxref\s+\d+|<[0-9a-f]{32}>")
+_COMPRESSION_DEPENDENT: Final = re.compile(rb"/Length \d+|\d{10} (?=\d{5} n)|startxref\s+\d+|<[0-9a-f]{32}>")
 """Values that depend on stream compression: lengths, offsets and the file identifier."""
 
 logging.getLogger("pyhanko").setLevel(logging.CRITICAL)  # Untrusted files must not flood the logs.
 
 
-class Unreadable(Exception):  # noqa: N818
+class UnreadablePdfError(Exception):
     """The file is not a PDF, or is too damaged to parse."""
 
 
-def _guarded(read: Callable[[], T]) -> T:
+def _wrap_parse_errors(read: Callable[[], T]) -> T:
     try:
         return read()
     except Exception as error:
-        raise Unreadable(type(error).__name__) from error
+        raise UnreadablePdfError(type(error).__name__) from error
 
 
 class SealedPdf:
@@ -55,18 +55,18 @@ class SealedPdf:
 
     def __init__(self, data: bytes) -> None:
         self.data = data
-        self._reader: Any = _guarded(lambda: PdfFileReader(io.BytesIO(data), strict=True))
-        if _guarded(lambda: self._reader.encrypted):
-            raise Unreadable("encrypted")
+        self._reader: Any = _wrap_parse_errors(lambda: PdfFileReader(io.BytesIO(data), strict=True))
+        if _wrap_parse_errors(lambda: self._reader.encrypted):
+            raise UnreadablePdfError("encrypted")
 
     @property
     def revisions(self) -> int:
         """The number of PDF revisions: one for the letter and one more for the seal."""
-        return _guarded(lambda: int(self._reader.total_revisions))
+        return _wrap_parse_errors(lambda: int(self._reader.total_revisions))
 
     def seal_problem(self, byte_range: tuple[int, int, int, int]) -> LazyMessage | None:
         """Return an error unless the file declares that its only signature forbids all changes (DocMDP)."""
-        return _guarded(lambda: self._seal_problem(byte_range))
+        return _wrap_parse_errors(lambda: self._seal_problem(byte_range))
 
     def _seal_problem(self, byte_range: tuple[int, int, int, int]) -> LazyMessage | None:
         from pyhanko.sign.fields import MDPPerm  # Slow to import, and most files are unsigned.
@@ -77,7 +77,7 @@ class SealedPdf:
         seal = signatures[0]
         if seal.docmdp_level != MDPPerm.NO_CHANGES:
             return msg("The signature does not forbid changes to the document.")
-        permissions = _at(self._reader.root, "/Perms", {})
+        permissions = _get_resolved(self._reader.root, "/Perms", {})
         declared = permissions.raw_get("/DocMDP") if "/DocMDP" in permissions else None
         field_value = seal.sig_field.raw_get("/V")
         if not isinstance(declared, generic.IndirectObject) or declared.reference != field_value.reference:
@@ -94,36 +94,36 @@ class SealedPdf:
             return None if moment is None else str(moment.isoformat())
 
         try:
-            return _guarded(read)
-        except Unreadable:
+            return _wrap_parse_errors(read)
+        except UnreadablePdfError:
             return None
 
     def embedded_files(self) -> dict[str, bytes]:
         """Return the embedded files by name. Raise `UnreadablePdfError` if a name is duplicated."""
-        return _guarded(self._embedded_files)
+        return _wrap_parse_errors(self._embedded_files)
 
     def _embedded_files(self) -> dict[str, bytes]:
-        tree = _at(_at(self._reader.root, "/Names", {}), "/EmbeddedFiles", None)
+        tree = _get_resolved(_get_resolved(self._reader.root, "/Names", {}), "/EmbeddedFiles", None)
         files: dict[str, bytes] = {}
-        for specification in _leaves(tree) if tree is not None else ():
-            name = str(_at(specification, "/UF", None) or specification["/F"])
+        for specification in _iter_name_tree(tree) if tree is not None else ():
+            name = str(_get_resolved(specification, "/UF", None) or specification["/F"])
             if name in files:
                 raise ValueError("two embedded files have one name")
             files[name] = bytes(specification["/EF"]["/F"].data)
         return files
 
-    def pictures(self, drawn: frozenset[str]) -> tuple[Image, ...]:
+    def pictures(self, drawn: frozenset[str]) -> tuple[PdfImage, ...]:
         """Return the images in the unsealed revision that have these digests (`portal.lib.pdf.images`)."""
         if not drawn:
             return ()
-        return _guarded(lambda: tuple(image for image in self._pictures() if image.digest in drawn))
+        return _wrap_parse_errors(lambda: tuple(image for image in self._pictures() if image.digest in drawn))
 
-    def _pictures(self) -> Iterator[Image]:
+    def _pictures(self) -> Iterator[PdfImage]:
         first = self._reader.get_historical_resolver(0)
         for ref in first.explicit_refs_in_revision():
             value = first.get_object(ref)
-            if isinstance(value, generic.StreamObject) and _at(value, "/Subtype", None) == "/Image":
-                yield _image(value)
+            if isinstance(value, generic.StreamObject) and _get_resolved(value, "/Subtype", None) == "/Image":
+                yield _read_image(value)
 
     # --- Comparison with the re-rendered letter ---
 
@@ -133,7 +133,7 @@ class SealedPdf:
         The file usually starts with exactly *rendered*. If it does not, for example because another zlib
         version compressed it, the objects are compared with their streams decoded.
         """
-        return _guarded(lambda: self._differs_from(rendered))
+        return _wrap_parse_errors(lambda: self._differs_from(rendered))
 
     def _differs_from(self, rendered: bytes) -> LazyMessage | None:
         if self._reader.total_revisions != 2:
@@ -143,10 +143,10 @@ class SealedPdf:
         expected = PdfFileReader(io.BytesIO(rendered), strict=True)
         first = self._reader.get_historical_resolver(0)
         tables = self._reader.xrefs
-        letter = self.data[: min(_places(tables, revision=1))]
+        letter = self.data[: min(_get_object_offsets(tables, revision=1))]
         if letter != rendered and not (
-            _same_objects(expected, first)
-            and _bones(rendered, expected.xrefs, expected) == _bones(letter, tables, first)
+            _have_same_objects(expected, first)
+            and _strip_streams(rendered, expected.xrefs, expected) == _strip_streams(letter, tables, first)
         ):
             return msg("The pages are not those that the embedded record gives.")
         return self._update_problem(first)
@@ -163,19 +163,25 @@ class SealedPdf:
         for ref in new_here & original_refs:
             old, new = first.get_object(ref), reader.get_object(ref)
             if (ref.idnum, ref.generation) == (reader.root_ref.idnum, reader.root_ref.generation):
-                same = _rest(old, _MAY_CHANGE["root"]) == _rest(new, _MAY_CHANGE["root"])
-            elif isinstance(new, generic.DictionaryObject) and _at(new, "/Type", None) == "/Page":
-                same = _rest(old, _MAY_CHANGE["page"]) == _rest(new, _MAY_CHANGE["page"])
-                same = same and _one_more(_at(old, "/Annots", []), _at(new, "/Annots", []))
+                same = _serialize_without(old, _MAY_CHANGE["root"]) == _serialize_without(
+                    new, _MAY_CHANGE["root"]
+                )
+            elif isinstance(new, generic.DictionaryObject) and _get_resolved(new, "/Type", None) == "/Page":
+                same = _serialize_without(old, _MAY_CHANGE["page"]) == _serialize_without(
+                    new, _MAY_CHANGE["page"]
+                )
+                same = same and _appends_only_signature(
+                    _get_resolved(old, "/Annots", []), _get_resolved(new, "/Annots", [])
+                )
             else:
                 same = (
                     isinstance(annotations, generic.IndirectObject)
                     and annotations.idnum == ref.idnum
-                    and _one_more(old, new)
+                    and _appends_only_signature(old, new)
                 )
             if not same:
                 return msg("The sealed file changes parts of the letter itself.")
-        if reader.xrefs.refs_freed_in_revision(1) or _entry(reader) != _entry(first):
+        if reader.xrefs.refs_freed_in_revision(1) or _get_trailer_refs(reader) != _get_trailer_refs(first):
             return msg("The sealed file changes parts of the letter itself.")
         if any(isinstance(reader.get_object(ref), generic.StreamObject) for ref in new_here - original_refs):
             return msg("The seal brings along something that is no part of a seal.")
@@ -189,7 +195,7 @@ class SealedPdf:
         Only validation data, which no page shows, and invisible timestamps are allowed (ETSI EN 319 142-1,
         §5.4).
         """
-        return _guarded(lambda: self._behind_problem(size))
+        return _wrap_parse_errors(lambda: self._behind_problem(size))
 
     def _behind_problem(self, size: int) -> LazyMessage | None:
         reader, tables = self._reader, self._reader.xrefs
@@ -202,51 +208,51 @@ class SealedPdf:
         later = revisions[len(letter_revisions) :]
         touched = letter_refs & {ref for number in later for ref in tables.explicit_refs_in_revision(number)}
         freed = any(tables.refs_freed_in_revision(number) for number in later)
-        stamped = all(_only_stamped(letter.get_object(ref), reader.get_object(ref)) for ref in touched)
-        if freed or not stamped or _entry(reader) != _entry(letter):
+        stamped = all(_is_only_timestamped(letter.get_object(ref), reader.get_object(ref)) for ref in touched)
+        if freed or not stamped or _get_trailer_refs(reader) != _get_trailer_refs(letter):
             return msg("Behind the letter there is more than what its seal is checked with in later years.")
         return None
 
 
-def _image(stream: Any) -> Image:
+def _read_image(stream: Any) -> PdfImage:
     """Decode an image stream written by `portal.lib.pdf.images`. Other streams match no wanted digest."""
     width, height, data = int(stream["/Width"]), int(stream["/Height"]), bytes(stream.encoded_data)
     if stream["/Filter"] == "/DCTDecode":
-        return Photograph(width, height, data)
+        return JpegImage(width, height, data)
     space, palette = stream["/ColorSpace"], b""
     if isinstance(space, generic.ArrayObject):
         lookup = space[3]
         palette = bytes(lookup if isinstance(lookup, generic.ByteStringObject) else lookup.original_bytes)
     colours = PALETTE if palette else {"/DeviceGray": GREY}.get(str(space), RGB)
-    return Picture(width, height, int(stream["/BitsPerComponent"]), colours, palette, data)
+    return PngImage(width, height, int(stream["/BitsPerComponent"]), colours, palette, data)
 
 
-def _at(dictionary: Any, key: str, otherwise: Any) -> Any:
+def _get_resolved(dictionary: Any, key: str, otherwise: Any) -> Any:
     """Return the value for *key*, resolving indirect references (pyHanko's ``get`` does not)."""
     if key not in dictionary:
         return otherwise
     return dictionary[key]
 
 
-def _entry(document: Any) -> list[bytes]:
+def _get_trailer_refs(document: Any) -> list[bytes]:
     """Return the trailer's references to the catalogue and the metadata."""
     trailer = document.trailer_view
-    return [_plain(trailer.raw_get(key)) for key in ("/Root", "/Info") if key in trailer]
+    return [_serialize_object(trailer.raw_get(key)) for key in ("/Root", "/Info") if key in trailer]
 
 
-def _leaves(tree: Any) -> Iterator[Any]:
+def _iter_name_tree(tree: Any) -> Iterator[Any]:
     """Yield the values of a name tree (ISO 32000-2 §7.9.6)."""
     pending, visited = [tree], 0
     while pending:
         node, visited = pending.pop(0), visited + 1
         if visited > MAX_TREE:
             raise ValueError("the tree of embedded files is too large")
-        names, kids = _at(node, "/Names", []), _at(node, "/Kids", [])
+        names, kids = _get_resolved(node, "/Names", []), _get_resolved(node, "/Kids", [])
         yield from (names[index] for index in range(1, len(names), 2))
         pending += [kids[index] for index in range(len(kids))]
 
 
-def _same_objects(expected: Any, actual: Any) -> bool:
+def _have_same_objects(expected: Any, actual: Any) -> bool:
     """Return True if two documents have the same objects, comparing streams after decoding."""
     expected_refs = expected.xrefs.explicit_refs_in_revision(0)
     numbers = {(ref.idnum, ref.generation) for ref in expected_refs}
@@ -255,68 +261,71 @@ def _same_objects(expected: Any, actual: Any) -> bool:
     if expected.root_ref.idnum != actual.root_ref.idnum:
         return False
     return all(
-        _plain(expected.get_object(ref))
-        == _plain(actual.get_object(generic.Reference(ref.idnum, ref.generation, actual)))
+        _serialize_object(expected.get_object(ref))
+        == _serialize_object(actual.get_object(generic.Reference(ref.idnum, ref.generation, actual)))
         for ref in expected_refs
     )
 
 
-def _places(tables: Any, *, revision: int) -> dict[int, Any]:
+def _get_object_offsets(tables: Any, *, revision: int) -> dict[int, Any]:
     """Return the objects written by a revision, keyed and sorted by file offset."""
     refs = tables.explicit_refs_in_revision(revision)
     return dict(sorted((int(tables.get_historical_ref(ref, revision)), ref) for ref in refs))
 
 
-def _bones(data: bytes, tables: Any, document: Any) -> bytes:
+def _strip_streams(data: bytes, tables: Any, document: Any) -> bytes:
     """Return the first revision without its stream data and the lengths and offsets that depend on it.
 
     Unreferenced bytes are included. They could hold content that a later cross-reference table activates (a
     shadow attack), which comparing objects would miss.
     """
     chunks, position = [], 0
-    for offset, ref in _places(tables, revision=0).items():
+    for offset, ref in _get_object_offsets(tables, revision=0).items():
         value = document.get_object(generic.Reference(ref.idnum, ref.generation, document))
         if isinstance(value, generic.StreamObject):
             begin = _STREAM.search(data, offset)
             assert begin is not None
             chunks.append(data[position : begin.end()])
             position = begin.end() + len(value.encoded_data)
-    return _FOLLOWS.sub(b"", b"".join((*chunks, data[position:])))
+    return _COMPRESSION_DEPENDENT.sub(b"", b"".join((*chunks, data[position:])))
 
 
-def _plain(value: Any) -> bytes:
+def _serialize_object(value: Any) -> bytes:
     """Serialize an object for comparison. A stream is decoded and its length is omitted."""
     if isinstance(value, generic.StreamObject):
-        return _rest(value, {"/Length"}) + b"stream" + bytes(value.data)
+        return _serialize_without(value, {"/Length"}) + b"stream" + bytes(value.data)
     output = io.BytesIO()
     value.write_to_stream(output, None)
     return output.getvalue()
 
 
-def _rest(value: Any, without: set[str]) -> bytes:
+def _serialize_without(value: Any, without: set[str]) -> bytes:
     """Serialize a dictionary with sorted keys, omitting the keys in *without*."""
     left = {key: inner for key, inner in value.items() if str(key) not in without}
-    return _plain(_dictionary(dict(sorted(left.items()))))
+    return _serialize_object(_dictionary(dict(sorted(left.items()))))
 
 
-def _only_stamped(old: Any, new: Any) -> bool:
+def _is_only_timestamped(old: Any, new: Any) -> bool:
     """Return True if an object is unchanged except for timestamps and references to validation data."""
     if isinstance(old, generic.ArrayObject):
-        return isinstance(new, generic.ArrayObject) and _stamps_behind(old, new)
+        return isinstance(new, generic.ArrayObject) and _appends_only_timestamps(old, new)
     if isinstance(old, generic.StreamObject) or not isinstance(old, generic.DictionaryObject):
-        return _plain(old) == _plain(new)
-    return _rest(old, _MAY_GROW) == _rest(new, _MAY_GROW) and all(
-        _stamps_behind(_at(old, key, []), _at(new, key, [])) for key in ("/Annots", "/Fields")
+        return _serialize_object(old) == _serialize_object(new)
+    return _serialize_without(old, _MAY_GROW) == _serialize_without(new, _MAY_GROW) and all(
+        _appends_only_timestamps(_get_resolved(old, key, []), _get_resolved(new, key, []))
+        for key in ("/Annots", "/Fields")
     )
 
 
-def _stamps_behind(old: Any, new: Any) -> bool:
+def _appends_only_timestamps(old: Any, new: Any) -> bool:
     """Return True if *new* is the array *old* with only timestamp fields appended."""
-    before = [_plain(element) for element in old] == [_plain(element) for element in list(new)[: len(old)]]
-    return before and all(_is_stamp(new[index]) for index in range(len(old), len(new)))
+    before = [_serialize_object(element) for element in old] == [
+        _serialize_object(element) for element in list(new)[: len(old)]
+    ]
+    return before and all(_is_timestamp_field(new[index]) for index in range(len(old), len(new)))
 
 
-def _is_stamp(widget: Any) -> bool:
+def _is_timestamp_field(widget: Any) -> bool:
     """Return True if an annotation is an invisible timestamp field."""
     return (
         set(map(str, widget)) <= _STAMP_KEYS
@@ -326,8 +335,10 @@ def _is_stamp(widget: Any) -> bool:
     )
 
 
-def _one_more(old: Any, new: Any) -> bool:
+def _appends_only_signature(old: Any, new: Any) -> bool:
     """Return True if *new* is the annotation array *old* with only the signature widget appended."""
-    if len(new) != len(old) + 1 or _at(new[-1], "/FT", None) != "/Sig":
+    if len(new) != len(old) + 1 or _get_resolved(new[-1], "/FT", None) != "/Sig":
         return False
-    return [_plain(annotation) for annotation in old] == [_plain(annotation) for annotation in list(new)[:-1]]
+    return [_serialize_object(annotation) for annotation in old] == [
+        _serialize_object(annotation) for annotation in list(new)[:-1]
+    ]

@@ -16,12 +16,12 @@ from portal.letters.models import Edition, Issue
 from portal.letters.verification.steps import ISSUED
 
 
-def problems(session: Session, act: Actor) -> Iterator[LazyMessage]:
+def find_register_mismatches(session: Session, act: Actor) -> Iterator[LazyMessage]:
     """Yield an error for each edition whose file, schedule or record differs from its log entry."""
     query = sa.select(Edition, Issue.reference).join(Issue, Issue.id == Edition.issue_id)
     for edition, reference in session.execute(query.execution_options(yield_per=20)).tuples():
-        position = log.position_of(session, ISSUED, edition.issue_id)
-        entry = None if position is None else log.open_entry(session, act, position=position)
+        position = log.find_entry_position(session, ISSUED, edition.issue_id)
+        entry = None if position is None else log.get_public_entry(session, act, position=position)
         logged = json.loads(entry.data)["payload"]["editions"].get(edition.edition) if entry else None
         registered = {
             "file": edition.file_digest,
@@ -36,6 +36,6 @@ def problems(session: Session, act: Actor) -> Iterator[LazyMessage]:
             )
 
 
-def count(session: Session) -> int:
+def count_sealed_letters(session: Session) -> int:
     """Return the number of sealed letters."""
     return session.scalar(sa.select(sa.func.count(sa.distinct(Edition.issue_id)))) or 0

@@ -11,10 +11,10 @@ import json
 import resource
 import sys
 
-from portal.core.gc_pause import no_search_for_cycles
+from portal.core.gc_pause import pause_gc
 
 
-def _limit(seconds: int, megabytes: int) -> None:
+def _set_resource_limits(seconds: int, megabytes: int) -> None:
     """Set the resource limits before the file is read, skipping any that the system does not support."""
     for kind, limit in (
         (resource.RLIMIT_CPU, seconds),
@@ -32,13 +32,13 @@ def main() -> None:
     """Handle one request."""
     request = json.load(sys.stdin)
     # The response goes through a pipe, which RLIMIT_FSIZE does not limit.
-    _limit(request["seconds"], request["megabytes"])
-    with no_search_for_cycles():
-        from portal.letters.verification.verifier import answer
+    _set_resource_limits(request["seconds"], request["megabytes"])
+    with pause_gc():
+        from portal.letters.verification.verifier import handle_sandbox_request
 
         module, _, name = request["render"].partition(":")
         render = getattr(importlib.import_module(module), name)
-    json.dump(answer(request, render), sys.stdout)
+    json.dump(handle_sandbox_request(request, render), sys.stdout)
 
 
 if __name__ == "__main__":

@@ -20,33 +20,33 @@ from portal.core import errors
 from portal.core.actor import Actor, system_actor
 from portal.core.errors import NotFound, PortalError
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.identity.rate_limits import enter, limits
+from portal.identity.rate_limits import count_attempt, get_rate_limits
 from portal.jobs import queue
 from portal.letters import service
 from portal.letters.installation import Installation
-from portal.letters.register.withdrawals import Withdrawn
+from portal.letters.register.withdrawals import WithdrawalSummary
 from portal.letters.service import RegisterEntry
-from portal.letters.verification.signature import certificates_in
+from portal.letters.verification.signature import extract_certificates
 from portal.letters.verification.steps import ARCHIVED, ISSUED
 from portal.letters.verification.verifier import (
-    SECONDS,
+    VERIFY_CPU_SECONDS,
     Verdict,
     check_register,
-    step_title,
+    get_step_title,
     verify_in_subprocess,
 )
 
 EXPIRY_WARNING = timedelta(days=30)
 MAX_UPLOAD = 48 << 20
 """Maximum size of an anonymous upload, in bytes."""
-PATIENCE = 2.0
+LOCK_TIMEOUT_SECONDS = 2.0
 """Seconds that a verification waits for the previous one to finish."""
-UNKNOWN_SECONDS = 8
+UNREGISTERED_CPU_SECONDS = 8
 """CPU time limit for an unregistered file. It cannot be genuine, so the steps only explain why."""
-_one_check = threading.BoundedSemaphore(1)
+_verification_lock = threading.BoundedSemaphore(1)
 
 
-class Busy(PortalError):
+class VerifierBusyError(PortalError):
     """Another file is being verified in this process. The client should retry."""
 
     status = 503
@@ -57,7 +57,7 @@ class Busy(PortalError):
 
 
 @dataclass(frozen=True)
-class Checked:
+class VerificationResult:
     """A verdict and, if the file is registered, its register entry."""
 
     verdict: Verdict
@@ -68,9 +68,9 @@ class Checked:
         return self.verdict.genuine
 
     @property
-    def withdrawn(self) -> Withdrawn:
+    def withdrawn(self) -> WithdrawalSummary:
         """The members that withdrew after the letter was numbered; empty without a register entry."""
-        return self.entry.withdrawn if self.entry else Withdrawn()
+        return self.entry.withdrawn if self.entry else WithdrawalSummary()
 
     def lines(self, language: str) -> Iterator[str]:
         """Yield the verdict as lines of terminal output."""
@@ -91,7 +91,7 @@ class Checked:
         if self.entry:
             yield from (message.render(language) for message in self.entry.sequel.sentences())
         for step in self.verdict.steps:
-            title, detail = step_title(step.name).render(language), step.sentence.render(language)
+            title, detail = get_step_title(step.name).render(language), step.sentence.render(language)
             yield f"  {marks[step.outcome.value]} {title}: {detail}"
 
     def as_json(self, language: str) -> dict[str, Any]:
@@ -116,47 +116,47 @@ class Checked:
         }
 
 
-def _register(digest: str) -> RegisterEntry | None:
-    return db.read(lambda session, _act: service.register_lookup(session, digest), system_act_now())
+def _find_register_entry(digest: str) -> RegisterEntry | None:
+    return db.read(lambda session, _act: service.find_by_digest(session, digest), system_actor_now())
 
 
-def system_act_now() -> Actor:
+def system_actor_now() -> Actor:
     """Return the system actor for the current time."""
     from datetime import UTC, datetime
 
     return system_actor(datetime.now(UTC))
 
 
-def throttle(session: Session, act: Actor, limit: str = "verify") -> None:
+def throttle_verification(session: Session, act: Actor, limit: str = "verify") -> None:
     """Count one verification against the subnet's rate limit. Raise `RateLimitExceeded` if it is exceeded."""
-    enter(session, act, limits=limits(limit, act))
+    count_attempt(session, act, limits=get_rate_limits(limit, act))
 
 
-def count_check(act: Actor, limit: str = "verify") -> None:
+def count_verification(act: Actor, limit: str = "verify") -> None:
     """Apply the rate limit as `throttle_verification` does, but fail open on database errors.
 
     Verification must keep working while the database cannot accept writes (disk full, standby lost). Raise
     `RateLimitExceeded` if the limit is exceeded.
     """
     try:
-        db.run(throttle, act, limit)
-    except (DBAPIError, errors.Busy):
+        db.run(throttle_verification, act, limit)
+    except (DBAPIError, errors.DatabaseBusyError):
         logging.getLogger(__name__).exception("a check is not counted")
 
 
-def look_up(act: Actor, reference: str) -> RegisterEntry | None:
+def look_up_reference(act: Actor, reference: str) -> RegisterEntry | None:
     """Return the register entry for a reference, as `service.find_by_reference` does.
 
     Lookups of published letters are not rate limited, because they are public and may be in the news. Any
     other lookup counts and may raise `RateLimitExceeded`.
     """
-    entry = db.read(lambda session, _act: service.by_reference(session, reference), act)
+    entry = db.read(lambda session, _act: service.find_by_reference(session, reference), act)
     if entry is None or not entry.is_published:
-        count_check(act, "reference")
+        count_verification(act, "reference")
     return entry
 
 
-def check_upload(data: bytes, *, house: Installation) -> Checked:
+def check_upload(data: bytes, *, house: Installation) -> VerificationResult:
     """Verify an uploaded file. A registered file is answered from the register without being parsed.
 
     Any other file is parsed in a sandboxed subprocess and then deleted. Only one runs at a time, because each
@@ -165,19 +165,19 @@ def check_upload(data: bytes, *, house: Installation) -> Checked:
     from portal.core.digest import digest_bytes
 
     digest = digest_bytes(data)
-    entry = _register(digest)
+    entry = _find_register_entry(digest)
     verdict = check_register(digest, lambda _digest: entry)
     if verdict is not None:
-        return Checked(verdict, entry)
-    if not _one_check.acquire(timeout=PATIENCE):
-        raise Busy
+        return VerificationResult(verdict, entry)
+    if not _verification_lock.acquire(timeout=LOCK_TIMEOUT_SECONDS):
+        raise VerifierBusyError
     try:
-        return _check_stranger(data, house=house)
+        return _check_untrusted_upload(data, house=house)
     finally:
-        _one_check.release()
+        _verification_lock.release()
 
 
-def _check_stranger(data: bytes, *, house: Installation) -> Checked:
+def _check_untrusted_upload(data: bytes, *, house: Installation) -> VerificationResult:
     with tempfile.TemporaryDirectory(prefix="rensho-check-") as folder:
         path = Path(folder) / "upload"
         path.write_bytes(data)
@@ -192,7 +192,7 @@ def check_file(
     certificate: str | None = None,
     vkey: str | None = None,
     proof: str | None = None,
-) -> Checked:
+) -> VerificationResult:
     """Run all verification steps on the file at *path*.
 
     The certificate (PEM) and log key default to this installation's. With *offline*, the register is not
@@ -203,32 +203,34 @@ def check_file(
     from portal.core.digest import digest_bytes
 
     data = path.read_bytes()
-    entry = _register(digest_bytes(data))
+    entry = _find_register_entry(digest_bytes(data))
     if entry is not None and entry.copy is not None:
-        return _letter_in(path, entry, entry.copy.within, house=house)
+        return _check_archival_copy(path, entry, entry.copy.within, house=house)
     verdict = verify_in_subprocess(
         path,
         certificate_pem=certificate
-        or (seal_of(entry.projection, lambda: data, house) if entry else house.sealer.pem()),
+        or (get_seal_certificates(entry.projection, lambda: data, house) if entry else house.sealer.pem()),
         log_vkey=vkey or (entry.projection["log"]["vkey"] if entry else house.log_key.vkey),
-        proof_text=proof or (_proof(entry.issue_id) if entry else None),
-        register=_register,
-        seconds=SECONDS if entry else UNKNOWN_SECONDS,
+        proof_text=proof or (_find_proof(entry.issue_id) if entry else None),
+        register=_find_register_entry,
+        seconds=VERIFY_CPU_SECONDS if entry else UNREGISTERED_CPU_SECONDS,
     )
-    return Checked(verdict, entry)
+    return VerificationResult(verdict, entry)
 
 
 def check_file_offline(
     path: Path, *, certificate: str | None, vkey: str | None, proof: str | None
-) -> Checked:
+) -> VerificationResult:
     """Verify the file at *path* with only the given certificate (PEM), log key and proof."""
     verdict = verify_in_subprocess(
         path, certificate_pem=certificate, log_vkey=vkey, proof_text=proof, register=None
     )
-    return Checked(verdict, None)
+    return VerificationResult(verdict, None)
 
 
-def seal_of(projection: Mapping[str, Any], read: Callable[[], bytes], house: Installation) -> str:
+def get_seal_certificates(
+    projection: Mapping[str, Any], read: Callable[[], bytes], house: Installation
+) -> str:
     """Return the certificates (PEM) to verify a registered letter with.
 
     These are the current certificates or, if the seal's key has been rotated since, those embedded in the
@@ -236,35 +238,39 @@ def seal_of(projection: Mapping[str, Any], read: Callable[[], bytes], house: Ins
     """
     if projection["seal"]["fingerprint"] == house.sealer.fingerprint:
         return house.sealer.pem()
-    return certificates_in(read())
+    return extract_certificates(read())
 
 
-def _letter_in(path: Path, entry: RegisterEntry, size: int, *, house: Installation) -> Checked:
+def _check_archival_copy(
+    path: Path, entry: RegisterEntry, size: int, *, house: Installation
+) -> VerificationResult:
     """Verify the original letter at the start of an archival copy. The whole copy is already registered."""
     with tempfile.TemporaryDirectory(prefix="rensho-check-") as folder:
         letter = Path(folder) / "letter"
         with path.open("rb") as file:
             letter.write_bytes(file.read(size))
-        return Checked(check_file(letter, house=house).verdict, entry)
+        return VerificationResult(check_file(letter, house=house).verdict, entry)
 
 
-def _proof(issue_id: str) -> str | None:
+def _find_proof(issue_id: str) -> str | None:
     try:
-        return db.read(lambda session, _act: proof_of(session, issue_id), system_act_now())
+        return db.read(lambda session, _act: get_log_proof(session, issue_id), system_actor_now())
     except NotFound:
         return None
 
 
-def proof_of(session: Session, issue_id: str, *, copy: int = 0) -> str:
+def get_log_proof(session: Session, issue_id: str, *, copy: int = 0) -> str:
     """Return the log proof of an issue, or of its archival copies numbered *copy*, as text.
 
     An issue's proof is signed by the key named in its record, even if the log key has been rotated since.
     Raise `NotFound` until a checkpoint covers the entry, which takes a few seconds.
     """
     if copy:
-        proof = log.proof_for(session, ARCHIVED, service.archived_subject(issue_id, copy))
+        proof = log.find_inclusion_proof(session, ARCHIVED, service.format_archive_subject(issue_id, copy))
     else:
-        proof = log.proof_for(session, ISSUED, issue_id, vkey=service.log_key_of(session, issue_id))
+        proof = log.find_inclusion_proof(
+            session, ISSUED, issue_id, vkey=service.get_issue_log_key(session, issue_id)
+        )
     if proof is None:
         raise NotFound(
             msg("The log has not been signed since the letter was issued; try again in a few seconds.")
@@ -272,7 +278,7 @@ def proof_of(session: Session, issue_id: str, *, copy: int = 0) -> str:
     return proof.text()
 
 
-def seal_health(house: Installation, at: datetime) -> list[tuple[bool, LazyMessage]]:
+def check_seal_health(house: Installation, at: datetime) -> list[tuple[bool, LazyMessage]]:
     """Check that the seal is usable at *at* and not about to expire. Return (ok, message) pairs."""
     problem, left = house.sealer.problem(at), house.sealer.not_after - at
     if problem is not None:
@@ -289,16 +295,18 @@ def seal_health(house: Installation, at: datetime) -> list[tuple[bool, LazyMessa
     return findings
 
 
-def health(session: Session, act: Actor, *, house: Installation) -> list[tuple[bool, LazyMessage]]:
+def check_installation_health(
+    session: Session, act: Actor, *, house: Installation
+) -> list[tuple[bool, LazyMessage]]:
     """Return the (ok, message) pairs that ``rensho doctor`` reports."""
     findings: list[tuple[bool, LazyMessage]] = []
-    checked = integrity.check(session, house.log_key)
+    checked = integrity.verify_log(session, house.log_key)
     if checked.is_sound:
-        findings.append((True, msg("The log is whole: %(n)s entries.", n=log.size(session))))
+        findings.append((True, msg("The log is whole: %(n)s entries.", n=log.get_log_size(session))))
     findings += [(False, problem) for problem in checked.problems]
-    findings += seal_health(house, act.at)
+    findings += check_seal_health(house, act.at)
     findings += [
         (False, msg("Work in the background fails: %(job)s", job=job))
-        for job in queue.in_trouble(session, act)
+        for job in queue.list_failing_jobs(session, act)
     ]
     return findings

@@ -28,7 +28,7 @@ from cryptography.hazmat.primitives.asymmetric import ec, padding, rsa
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.letters.seal import asn1_preload
 
-asn1_preload.ready()
+asn1_preload.preload_asn1_tables()
 
 _BYTE_RANGE = re.compile(rb"/ByteRange\s*\[\s*(\d{1,12})\s+(\d{1,12})\s+(\d{1,12})\s+(\d{1,12})\s*\]")
 _HEX = re.compile(rb"[0-9A-F]+")
@@ -40,7 +40,7 @@ _RSA_SHA256: Final = bytes.fromhex("300d06092a864886f70d01010b0500")
 _ECDSA_SHA256: Final = bytes.fromhex("300a06082a8648ce3d040302")
 
 
-class BadSignature(Exception):  # noqa: N818
+class SignatureError(Exception):
     """The signature was not made by the pinned key over these bytes, or is not encoded as expected."""
 
     def __init__(self, sentence: LazyMessage) -> None:
@@ -49,14 +49,14 @@ class BadSignature(Exception):  # noqa: N818
 
 
 @dataclass(frozen=True)
-class Pinned:
+class PinnedCertificate:
     """The pinned seal certificate and the other certificates published with it, all in DER."""
 
     certificate: bytes
     others: tuple[bytes, ...]
 
     @classmethod
-    def parse(cls, text: str) -> Pinned:
+    def parse(cls, text: str) -> PinnedCertificate:
         """Parse ``seal.pem``, taking the only non-CA certificate as the seal's.
 
         Raise `ValueError` unless there is exactly one seal certificate.
@@ -80,7 +80,7 @@ class Pinned:
 
 
 @dataclass(frozen=True)
-class Place:
+class SignatureRange:
     """The byte range of a signature. The signed ranges are [0, start) and [end, end + rest)."""
 
     start: int
@@ -88,17 +88,17 @@ class Place:
     rest: int
 
 
-def find(data: bytes) -> list[Place]:
+def find_signatures(data: bytes) -> list[SignatureRange]:
     """Return the byte range of every signature. A range that does not begin at 0 gets ``start=0``."""
     places = []
     for match in _BYTE_RANGE.finditer(data):
         first, start, end, rest = (int(number) for number in match.groups())
-        places.append(Place(start if first == 0 else 0, end, rest))
+        places.append(SignatureRange(start if first == 0 else 0, end, rest))
     # A byte range in a syntax that the pattern does not match still counts as a signature.
-    return places + [Place(0, 0, 0)] * (data.count(b"/ByteRange") - len(places))
+    return places + [SignatureRange(0, 0, 0)] * (data.count(b"/ByteRange") - len(places))
 
 
-def hole_problem(data: bytes, place: Place) -> LazyMessage | None:
+def check_coverage(data: bytes, place: SignatureRange) -> LazyMessage | None:
     """Return an error unless the signed ranges cover the whole file except for the signature itself."""
     if not 0 < place.start < place.end <= len(data):
         return msg("The signed ranges are not the beginning and the end of the file.")
@@ -113,49 +113,49 @@ def hole_problem(data: bytes, place: Place) -> LazyMessage | None:
     return None
 
 
-def check(data: bytes, place: Place, pinned: Pinned) -> str | None:
+def verify_signature(data: bytes, place: SignatureRange, pinned: PinnedCertificate) -> str | None:
     """Verify that the pinned key signed both ranges, and return the timestamp (RFC 3339), if any.
 
     Raise `SignatureError` on failure. Use `check_coverage` to check that the ranges cover the whole file. The
     timestamp must belong to this signature; whether its authority is trusted is not checked.
     """
-    der = _der(data, place)
-    info, signer = _signer(der)
-    if not is_signed_with(data, place, pinned):
-        raise BadSignature(msg("The file is signed with another certificate than the association’s."))
+    der = _extract_cms(data, place)
+    info, signer = _parse_signer(der)
+    if not claims_pinned_certificate(data, place, pinned):
+        raise SignatureError(msg("The file is signed with another certificate than the association’s."))
     ranges = data[: place.start] + data[place.end : place.end + place.rest]
     try:
         _check_attributes(signer, sha256(ranges).digest(), pinned)
         _check_key(signer, pinned)
-        _check_form(der, info, signer, pinned)
-        return _timestamp(signer)
+        _check_encoding(der, info, signer, pinned)
+        return _read_timestamp(signer)
     except (ValueError, TypeError, KeyError, IndexError) as error:  # asn1crypto parses lazily.
-        raise BadSignature(msg("The signature cannot be read.")) from error
+        raise SignatureError(msg("The signature cannot be read.")) from error
 
 
-def is_signed_with(data: bytes, place: Place, pinned: Pinned) -> bool:
+def claims_pinned_certificate(data: bytes, place: SignatureRange, pinned: PinnedCertificate) -> bool:
     """Return True if the signature includes the pinned certificate, without verifying it.
 
     This distinguishes a forged letter from an unrelated file.
     """
     try:
-        info, _ = _signer(_der(data, place))
-        return pinned.certificate in _certificates(info)
-    except (BadSignature, ValueError, TypeError, KeyError):
+        info, _ = _parse_signer(_extract_cms(data, place))
+        return pinned.certificate in _list_certificates(info)
+    except (SignatureError, ValueError, TypeError, KeyError):
         return False
 
 
-def certificates_in(data: bytes) -> str:
+def extract_certificates(data: bytes) -> str:
     """Return the certificates of the file's only signature, in the format of ``seal.pem``.
 
     Use this only for registered files: the certificates in any other file prove nothing. Raise
     `SignatureError` unless there is exactly one readable signature.
     """
-    places = find(data)
+    places = find_signatures(data)
     if len(places) != 1:
-        raise BadSignature(msg("There is not exactly one signer."))
-    info, _ = _signer(_der(data, places[0]))
-    return "".join(pem.armor("CERTIFICATE", der).decode() for der in _certificates(info))
+        raise SignatureError(msg("There is not exactly one signer."))
+    info, _ = _parse_signer(_extract_cms(data, places[0]))
+    return "".join(pem.armor("CERTIFICATE", der).decode() for der in _list_certificates(info))
 
 
 # --- CMS parsing and checks ---
@@ -171,58 +171,58 @@ def _is_ca(der: bytes) -> bool:
     return constraints.value.ca
 
 
-def _der(data: bytes, place: Place) -> bytes:
+def _extract_cms(data: bytes, place: SignatureRange) -> bytes:
     """Return the CMS between the signed ranges. Its padding is not signed, so it must be all zeros."""
     try:
         raw = bytes.fromhex(data[place.start + 1 : place.end - 1].decode("ascii"))
         content = cms.ContentInfo.load(raw)
         der = bytes(content.dump())
     except (ValueError, TypeError) as error:
-        raise BadSignature(msg("The signature cannot be read.")) from error
+        raise SignatureError(msg("The signature cannot be read.")) from error
     if raw[: len(der)] != der or raw[len(der) :].strip(b"\x00"):
-        raise BadSignature(msg("There is something behind the signature, in the space left for it."))
+        raise SignatureError(msg("There is something behind the signature, in the space left for it."))
     return der
 
 
-def _signer(der: bytes) -> tuple[Any, Any]:
+def _parse_signer(der: bytes) -> tuple[Any, Any]:
     """Return the SignedData and its only SignerInfo."""
     try:
         content = cms.ContentInfo.load(der, strict=True)
         if content["content_type"].native != "signed_data":
-            raise BadSignature(msg("The signature cannot be read."))
+            raise SignatureError(msg("The signature cannot be read."))
         info = content["content"]
         signers = info["signer_infos"]
         if len(signers) != 1:
-            raise BadSignature(msg("There is not exactly one signer."))
+            raise SignatureError(msg("There is not exactly one signer."))
         return info, signers[0]
     except (ValueError, TypeError, KeyError) as error:
-        raise BadSignature(msg("The signature cannot be read.")) from error
+        raise SignatureError(msg("The signature cannot be read.")) from error
 
 
-def _certificates(info: Any) -> list[bytes]:
+def _list_certificates(info: Any) -> list[bytes]:
     if not isinstance(info["certificates"], cms.CertificateSet):
         return []
     return [choice.chosen.dump() for choice in info["certificates"]]
 
 
-def _check_attributes(signer: Any, digest: bytes, pinned: Pinned) -> None:
+def _check_attributes(signer: Any, digest: bytes, pinned: PinnedCertificate) -> None:
     attributes: dict[str, Any] = {}
     for attribute in signer["signed_attrs"] or ():
         name = attribute["type"].native
         if name in attributes or len(attribute["values"]) != 1:
-            raise BadSignature(msg("The signature is written in another way than the seal writes it."))
+            raise SignatureError(msg("The signature is written in another way than the seal writes it."))
         attributes[name] = attribute["values"][0]
     needed = {"content_type", "message_digest", "signing_certificate_v2"}
     if not needed <= attributes.keys() or attributes["content_type"].native != "data":
-        raise BadSignature(msg("The signature does not say what it signs."))
+        raise SignatureError(msg("The signature does not say what it signs."))
     if attributes["message_digest"].native != digest:
-        raise BadSignature(msg("The signed part of the file has been changed since it was signed."))
+        raise SignatureError(msg("The signed part of the file has been changed since it was signed."))
     certificate = attributes["signing_certificate_v2"]["certs"][0]
     if certificate["cert_hash"].native != sha256(pinned.certificate).digest():
-        raise BadSignature(msg("The file is signed with another certificate than the association’s."))
+        raise SignatureError(msg("The file is signed with another certificate than the association’s."))
 
 
-def _check_key(signer: Any, pinned: Pinned) -> None:
+def _check_key(signer: Any, pinned: PinnedCertificate) -> None:
     # RFC 5652 §5.4: the signature covers the attributes encoded as an explicit SET OF, not as stored.
     signed = b"\x31" + signer["signed_attrs"].dump()[1:]
     key, signature = pinned.x509.public_key(), signer["signature"].native
@@ -233,48 +233,48 @@ def _check_key(signer: Any, pinned: Pinned) -> None:
         elif isinstance(key, ec.EllipticCurvePublicKey) and algorithm == _ECDSA_SHA256:
             key.verify(signature, signed, ec.ECDSA(hashes.SHA256()))
         else:
-            raise BadSignature(msg("The signature uses another algorithm than the seal’s."))
+            raise SignatureError(msg("The signature uses another algorithm than the seal’s."))
     except InvalidSignature as error:
-        raise BadSignature(msg("The signature is not one made with the association’s key.")) from error
+        raise SignatureError(msg("The signature is not one made with the association’s key.")) from error
 
 
-def _check_form(der: bytes, info: Any, signer: Any, pinned: Pinned) -> None:
+def _check_encoding(der: bytes, info: Any, signer: Any, pinned: PinnedCertificate) -> None:
     """Check that everything the signature does not cover is encoded exactly as the signer writes it.
 
     The CMS is rebuilt from its signed parts and known values, then compared byte for byte. The timestamp
     token is taken as is.
     """
     tbs_certificate = asn1_x509.Certificate.load(pinned.certificate)["tbs_certificate"]
-    certificates, unsigned = _certificates(info), signer["unsigned_attrs"]
+    certificates, unsigned = _list_certificates(info), signer["unsigned_attrs"]
     stamps = [attribute.dump() for attribute in unsigned or ()]
-    signer_info = _tlv(
+    signer_info = _encode_tlv(
         0x30,
         _VERSION_1,
-        _tlv(0x30, tbs_certificate["issuer"].dump(), tbs_certificate["serial_number"].dump()),
+        _encode_tlv(0x30, tbs_certificate["issuer"].dump(), tbs_certificate["serial_number"].dump()),
         _SHA256_WITH_NULL,
         signer["signed_attrs"].dump(),
         signer["signature_algorithm"].dump(),
-        _tlv(0x04, signer["signature"].native),
-        _tlv(0xA1, *stamps) if stamps else b"",
+        _encode_tlv(0x04, signer["signature"].native),
+        _encode_tlv(0xA1, *stamps) if stamps else b"",
     )
-    signed_data = _tlv(
+    signed_data = _encode_tlv(
         0x30,
         _VERSION_1,
-        _tlv(0x31, _SHA256_WITH_NULL),
-        _tlv(0x30, _OID_DATA),
-        _tlv(0xA0, *certificates),
-        _tlv(0x31, signer_info),
+        _encode_tlv(0x31, _SHA256_WITH_NULL),
+        _encode_tlv(0x30, _OID_DATA),
+        _encode_tlv(0xA0, *certificates),
+        _encode_tlv(0x31, signer_info),
     )
     if (
-        _tlv(0x30, _OID_SIGNED_DATA, _tlv(0xA0, signed_data)) != der
+        _encode_tlv(0x30, _OID_SIGNED_DATA, _encode_tlv(0xA0, signed_data)) != der
         or sorted(certificates) != sorted((pinned.certificate, *pinned.others))
         or [attribute["type"].native for attribute in unsigned or ()]
         not in ([], ["signature_time_stamp_token"])
     ):
-        raise BadSignature(msg("The signature is written in another way than the seal writes it."))
+        raise SignatureError(msg("The signature is written in another way than the seal writes it."))
 
 
-def _tlv(tag: int, *parts: bytes) -> bytes:
+def _encode_tlv(tag: int, *parts: bytes) -> bytes:
     """Encode a DER value (X.690 §8.1, §10.1): tag, minimal length, contents."""
     content = b"".join(parts)
     length = len(content)
@@ -284,7 +284,7 @@ def _tlv(tag: int, *parts: bytes) -> bytes:
     return bytes((tag, 0x80 | size)) + length.to_bytes(size, "big") + content
 
 
-def _timestamp(signer: Any) -> str | None:
+def _read_timestamp(signer: Any) -> str | None:
     """Return the time in the timestamp token, if any, after checking that it covers this signature."""
     for attribute in signer["unsigned_attrs"] or ():
         try:
@@ -295,11 +295,11 @@ def _timestamp(signer: Any) -> str | None:
             expected = sha256(signer["signature"].native).digest()
             moment: datetime = content["gen_time"].native
         except (AssertionError, ValueError, TypeError, KeyError) as error:
-            raise BadSignature(msg("The time stamp cannot be read.")) from error
+            raise SignatureError(msg("The time stamp cannot be read.")) from error
         if (
             imprint["hash_algorithm"]["algorithm"].native != "sha256"
             or imprint["hashed_message"].native != expected
         ):
-            raise BadSignature(msg("The time stamp is of another signature."))
+            raise SignatureError(msg("The time stamp is of another signature."))
         return moment.strftime("%Y-%m-%dT%H:%M:%SZ")
     return None

@@ -10,23 +10,23 @@ from typing import Any, Final
 
 from portal.audit import merkle
 from portal.audit.signed_note import NoteError, TlogProof, Verifier
-from portal.core.digest import canonical, digest_bytes
+from portal.core.digest import canonical_json, digest_bytes
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.letters.record import images
 from portal.letters.record.schedule import read_schedule
 from portal.letters.record.schema import FORMAT
-from portal.letters.verification.pdf_reader import SealedPdf, Unreadable
+from portal.letters.verification.pdf_reader import SealedPdf, UnreadablePdfError
 from portal.letters.verification.signature import (
-    BadSignature,
-    Pinned,
-    Place,
-    check,
-    find,
-    hole_problem,
-    is_signed_with,
+    PinnedCertificate,
+    SignatureError,
+    SignatureRange,
+    check_coverage,
+    claims_pinned_certificate,
+    find_signatures,
+    verify_signature,
 )
-from portal.letters.verification.verdict import Outcome, Step, StepName
-from portal.lib.pdf.images import Image
+from portal.letters.verification.verdict import StepName, StepOutcome, VerificationStep
+from portal.lib.pdf.images import PdfImage
 
 MAX_BYTES: Final = 64 * 1024 * 1024
 """Maximum file size. No letter is larger, so a larger file is not read."""
@@ -49,19 +49,19 @@ ISSUED: Final = "letters:letter:issued"
 ARCHIVED: Final = "letters:letter:archived"
 """Log entry kinds for letters and for their archival copies (`portal.letters.seal.long_term`)."""
 
-Render = Callable[[Mapping[str, Any], bytes, Iterable[Image]], bytes]
+LetterRenderer = Callable[[Mapping[str, Any], bytes, Iterable[PdfImage]], bytes]
 """A function that renders the unsealed PDF from a projection, its schedule and its images."""
 
 
 @dataclass
-class _Case:
+class _VerificationContext:
     """The file being verified and the results of the steps so far."""
 
     data: bytes
     digest: str
-    pinned: Pinned | None
-    render: Render
-    places: list[Place]
+    pinned: PinnedCertificate | None
+    render: LetterRenderer
+    places: list[SignatureRange]
     pdf: SealedPdf | None = None
     projection: Mapping[str, Any] | None = None
     projection_bytes: bytes = b""
@@ -71,40 +71,51 @@ class _Case:
     facts: dict[str, Any] = field(default_factory=dict)
 
 
-def file_steps(
+def run_file_steps(
     data: bytes,
     digest: str,
     certificate_pem: str | None,
     log_vkey: str | None,
     proof_text: str | None,
-    render: Render | None,
-) -> tuple[list[Step], dict[str, Any], bool]:
+    render: LetterRenderer | None,
+) -> tuple[list[VerificationStep], dict[str, Any], bool]:
     """Run the five file steps. Return them, the facts, and whether the file claims to be a letter."""
     if len(data) > MAX_BYTES:
-        step = _failed(StepName.signature, msg("The file is larger than any letter."))
-        return [step, *(_no(name, msg("The file was not read.")) for name in list(StepName)[2:])], {}, False
+        step = _failed_step(StepName.signature, msg("The file is larger than any letter."))
+        return (
+            [step, *(_impossible_step(name, msg("The file was not read.")) for name in list(StepName)[2:])],
+            {},
+            False,
+        )
     try:
-        pinned = Pinned.parse(certificate_pem) if certificate_pem else None
+        pinned = PinnedCertificate.parse(certificate_pem) if certificate_pem else None
     except ValueError:
         pinned = None
-    letter = _letter_in(data, digest, proof_text)
-    renderer = render or _letter_pdf()
-    case = _Case(
-        letter, digest, pinned, renderer, find(letter), copy=data if len(letter) < len(data) else b""
+    letter = _extract_original(data, digest, proof_text)
+    renderer = render or _load_default_renderer()
+    case = _VerificationContext(
+        letter,
+        digest,
+        pinned,
+        renderer,
+        find_signatures(letter),
+        copy=data if len(letter) < len(data) else b"",
     )
-    _open(case)
+    _load_embedded_files(case)
     steps = [
-        _signature(case),
-        _coverage(case),
-        _docmdp(case),
-        _record(case),
-        _log(case, log_vkey, proof_text),
+        _check_signature(case),
+        _check_coverage(case),
+        _check_docmdp(case),
+        _check_record(case),
+        _check_log_proof(case, log_vkey, proof_text),
     ]
-    signed = pinned is not None and any(is_signed_with(data, place, pinned) for place in case.places)
+    signed = pinned is not None and any(
+        claims_pinned_certificate(data, place, pinned) for place in case.places
+    )
     return steps, case.facts, signed or case.projection is not None or b"(record." in data
 
 
-def _letter_in(data: bytes, digest: str, proof_text: str | None) -> bytes:
+def _extract_original(data: bytes, digest: str, proof_text: str | None) -> bytes:
     """Return the original letter if the proof describes *data* as an archival copy, otherwise *data*.
 
     The proof is not validated here. The log step does that, and no file is genuine without it.
@@ -122,17 +133,17 @@ def _letter_in(data: bytes, digest: str, proof_text: str | None) -> bytes:
     return letter if digest_bytes(letter) == edition["original"] else data
 
 
-def _letter_pdf() -> Render:
-    from portal.letters.pdf.letter import letter_pdf
+def _load_default_renderer() -> LetterRenderer:
+    from portal.letters.pdf.letter import render_letter_pdf
 
-    return letter_pdf
+    return render_letter_pdf
 
 
-def _open(case: _Case) -> None:
+def _load_embedded_files(case: _VerificationContext) -> None:
     try:
         case.pdf = SealedPdf(case.data)
         files = case.pdf.embedded_files()
-    except Unreadable:
+    except UnreadablePdfError:
         return
     records = [
         content for name, content in files.items() if name.startswith("record.") and name.endswith(".json")
@@ -145,7 +156,7 @@ def _open(case: _Case) -> None:
     try:
         projection = json.loads(records[0])
         is_ours = projection["format"] == FORMAT and projection["kind"] == "projection"
-        facts = record_facts(projection)
+        facts = get_record_facts(projection)
     except (ValueError, KeyError, TypeError, AttributeError, RecursionError):
         return
     if is_ours and len(json.dumps(facts)) <= MAX_FACTS:
@@ -153,7 +164,7 @@ def _open(case: _Case) -> None:
         case.facts |= facts
 
 
-def record_facts(projection: Mapping[str, Any]) -> dict[str, Any]:
+def get_record_facts(projection: Mapping[str, Any]) -> dict[str, Any]:
     """Return the facts that a verdict shows. Raise `KeyError` or `TypeError` for an invalid projection."""
     facts = {
         "reference": projection["reference"],
@@ -169,16 +180,16 @@ def record_facts(projection: Mapping[str, Any]) -> dict[str, Any]:
     return {**facts, "draft": True} if projection.get("draft") else facts
 
 
-def _signature(case: _Case) -> Step:
+def _check_signature(case: _VerificationContext) -> VerificationStep:
     name = StepName.signature
     if len(case.places) != 1:
-        return _failed(name, _count(len(case.places)))
+        return _failed_step(name, _describe_signature_count(len(case.places)))
     if case.pinned is None:
-        return _no(name, msg("The association’s certificate is not given, or cannot be read."))
+        return _impossible_step(name, msg("The association’s certificate is not given, or cannot be read."))
     try:
-        stamp = check(case.data, case.places[0], case.pinned)
-    except BadSignature as error:
-        return _failed(name, error.sentence)
+        stamp = verify_signature(case.data, case.places[0], case.pinned)
+    except SignatureError as error:
+        return _failed_step(name, error.sentence)
     certificate = case.pinned.x509
     claimed = case.pdf.claimed_time() if case.pdf else None
     case.facts |= {
@@ -190,31 +201,33 @@ def _signature(case: _Case) -> Step:
     if claimed is not None and not (
         certificate.not_valid_before_utc <= datetime.fromisoformat(claimed) <= certificate.not_valid_after_utc
     ):
-        return _failed(name, msg("The claimed time of signing is outside of the certificate’s validity."))
-    return _passed(name, msg("One signature, made with the association’s key."))
+        return _failed_step(
+            name, msg("The claimed time of signing is outside of the certificate’s validity.")
+        )
+    return _passed_step(name, msg("One signature, made with the association’s key."))
 
 
-def _count(number: int) -> LazyMessage:
+def _describe_signature_count(number: int) -> LazyMessage:
     if number == 0:
         return msg("The file is not signed.")
     return msg("The file has %(n)s signatures; a letter has exactly one.", n=number)
 
 
-def _coverage(case: _Case) -> Step:
+def _check_coverage(case: _VerificationContext) -> VerificationStep:
     name = StepName.coverage
     if len(case.places) != 1:
-        return _no(name, _count(len(case.places)))
-    problem = hole_problem(case.data, case.places[0])
+        return _impossible_step(name, _describe_signature_count(len(case.places)))
+    problem = check_coverage(case.data, case.places[0])
     if problem is not None:
-        return _failed(name, problem)
+        return _failed_step(name, problem)
     if case.copy:
         try:
             problem = SealedPdf(case.copy).behind_problem(len(case.data))
-        except Unreadable:
+        except UnreadablePdfError:
             problem = msg("The file’s structure cannot be read.")
         if problem is not None:
-            return _failed(name, problem)
-        return _passed(
+            return _failed_step(name, problem)
+        return _passed_step(
             name,
             msg(
                 "Every byte of the letter is covered by the signature. The %(bytes)s bytes behind it are for "
@@ -222,54 +235,54 @@ def _coverage(case: _Case) -> Step:
                 bytes=len(case.copy) - len(case.data),
             ),
         )
-    return _passed(name, msg("Every byte of the file is covered by the signature."))
+    return _passed_step(name, msg("Every byte of the file is covered by the signature."))
 
 
-def _docmdp(case: _Case) -> Step:
+def _check_docmdp(case: _VerificationContext) -> VerificationStep:
     name = StepName.docmdp
     if len(case.places) != 1:
-        return _no(name, _count(len(case.places)))
+        return _impossible_step(name, _describe_signature_count(len(case.places)))
     if case.pdf is None:
-        return _failed(name, msg("The file’s structure cannot be read."))
+        return _failed_step(name, msg("The file’s structure cannot be read."))
     place = case.places[0]
     try:
         problem = case.pdf.seal_problem((0, place.start, place.end, place.rest))
-    except Unreadable:
+    except UnreadablePdfError:
         problem = msg("The file’s structure cannot be read.")
     if problem is not None:
-        return _failed(name, problem)
-    return _passed(name, msg("The seal forbids any change to the document."))
+        return _failed_step(name, problem)
+    return _passed_step(name, msg("The seal forbids any change to the document."))
 
 
-def _record(case: _Case) -> Step:
+def _check_record(case: _VerificationContext) -> VerificationStep:
     name = StepName.record
     if case.pdf is None:
-        return _failed(name, msg("The file’s structure cannot be read."))
+        return _failed_step(name, msg("The file’s structure cannot be read."))
     if case.projection is None:
-        return _failed(
+        return _failed_step(
             name, msg("The file does not embed a record and a schedule, or something besides them.")
         )
-    problem = _record_problem(case, case.projection)
+    problem = _check_embedded_files(case, case.projection)
     if problem is not None:
-        return _failed(name, problem)
+        return _failed_step(name, problem)
     try:
         # A forged record can break the layout in any way, so all errors give the same result.
-        drawn = frozenset(str(image["drawn"]) for image in images.named(case.projection))
+        drawn = frozenset(str(image["drawn"]) for image in images.iter_image_refs(case.projection))
         rendered = case.render(case.projection, case.schedule, case.pdf.pictures(drawn))
         problem = case.pdf.differs_from(rendered)
-    except Unreadable:
+    except UnreadablePdfError:
         problem = msg("The file’s structure cannot be read.")
     except Exception:  # noqa: BLE001
         problem = msg("No letter can be made from the embedded record.")
     if problem is not None:
-        return _failed(name, problem)
-    return _passed(name, msg("Made again from the embedded record, the document is the same."))
+        return _failed_step(name, problem)
+    return _passed_step(name, msg("Made again from the embedded record, the document is the same."))
 
 
-def _record_problem(case: _Case, projection: Mapping[str, Any]) -> LazyMessage | None:
+def _check_embedded_files(case: _VerificationContext, projection: Mapping[str, Any]) -> LazyMessage | None:
     """Return an error if the embedded record or schedule is invalid or inconsistent."""
     try:
-        if canonical(projection) != case.projection_bytes:
+        if canonical_json(projection) != case.projection_bytes:
             return msg("The embedded record is not in its canonical form.")
         declared, rows = projection["schedule"], len(read_schedule(case.schedule))
         if (declared["digest"], declared["rows"]) != (digest_bytes(case.schedule), rows):
@@ -285,22 +298,24 @@ def _record_problem(case: _Case, projection: Mapping[str, Any]) -> LazyMessage |
     return None
 
 
-def _log(case: _Case, log_vkey: str | None, proof_text: str | None) -> Step:
+def _check_log_proof(
+    case: _VerificationContext, log_vkey: str | None, proof_text: str | None
+) -> VerificationStep:
     name = StepName.log
     if not log_vkey or not proof_text:
-        return _no(name, msg("The log’s key or the letter’s proof is not given."))
+        return _impossible_step(name, msg("The log’s key or the letter’s proof is not given."))
     try:
         verifier, proof = Verifier.parse(log_vkey.strip()), TlogProof.parse(proof_text)
         if proof.extra is None:
-            return _failed(name, msg("The proof does not carry the entry."))
+            return _failed_step(name, msg("The proof does not carry the entry."))
         checkpoint = proof.verify(merkle.leaf_hash(proof.extra), verifier)
     except NoteError as error:
-        return _failed(name, error.sentence)
+        return _failed_step(name, error.sentence)
     case.facts |= {"log_origin": verifier.name, "log_index": proof.index, "log_size": checkpoint.size}
-    problem = _entry_problem(case, proof.extra, verifier)
+    problem = _check_log_entry(case, proof.extra, verifier)
     if problem is not None:
-        return _failed(name, problem)
-    return _passed(
+        return _failed_step(name, problem)
+    return _passed_step(
         name,
         msg(
             "Entry %(index)s of the log %(origin)s is about exactly this file.",
@@ -310,7 +325,7 @@ def _log(case: _Case, log_vkey: str | None, proof_text: str | None) -> Step:
     )
 
 
-def _entry_problem(case: _Case, data: bytes, verifier: Verifier) -> LazyMessage | None:
+def _check_log_entry(case: _VerificationContext, data: bytes, verifier: Verifier) -> LazyMessage | None:
     """Return an error unless the log entry, already proved to be in the log, describes this file."""
     try:
         entry = json.loads(data)
@@ -349,13 +364,13 @@ def _entry_problem(case: _Case, data: bytes, verifier: Verifier) -> LazyMessage 
     return None
 
 
-def _passed(name: StepName, sentence: LazyMessage) -> Step:
-    return Step(name, Outcome.passed, sentence)
+def _passed_step(name: StepName, sentence: LazyMessage) -> VerificationStep:
+    return VerificationStep(name, StepOutcome.passed, sentence)
 
 
-def _failed(name: StepName, sentence: LazyMessage) -> Step:
-    return Step(name, Outcome.failed, sentence)
+def _failed_step(name: StepName, sentence: LazyMessage) -> VerificationStep:
+    return VerificationStep(name, StepOutcome.failed, sentence)
 
 
-def _no(name: StepName, sentence: LazyMessage) -> Step:
-    return Step(name, Outcome.not_possible, sentence)
+def _impossible_step(name: StepName, sentence: LazyMessage) -> VerificationStep:
+    return VerificationStep(name, StepOutcome.not_possible, sentence)

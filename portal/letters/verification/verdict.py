@@ -24,7 +24,7 @@ class StepName(StrEnum):
     log = "log"
 
 
-class Outcome(StrEnum):
+class StepOutcome(StrEnum):
     """The result of one step."""
 
     passed = "passed"
@@ -32,7 +32,7 @@ class Outcome(StrEnum):
     not_possible = "not_possible"
 
 
-class Finding(StrEnum):
+class VerificationStatus(StrEnum):
     """The overall status of a verified file."""
 
     genuine = "genuine"
@@ -44,11 +44,11 @@ class Finding(StrEnum):
 
 
 @dataclass(frozen=True)
-class Step:
+class VerificationStep:
     """One verification step: its outcome and a message that explains it."""
 
     name: StepName
-    outcome: Outcome
+    outcome: StepOutcome
     sentence: LazyMessage
 
 
@@ -62,20 +62,24 @@ _TITLES: Final[Mapping[StepName, LazyMessage]] = {
 }
 
 
-def step_title(name: StepName) -> LazyMessage:
+def get_step_title(name: StepName) -> LazyMessage:
     """Return a step's title, for a page or a terminal."""
     return _TITLES[name]
 
 
-_FINDINGS: Final[Mapping[Finding, LazyMessage]] = {
-    Finding.genuine: msg("This file is genuine: it is, byte for byte, a letter the association issued."),
-    Finding.altered: msg(
+_STATUS_MESSAGES: Final[Mapping[VerificationStatus, LazyMessage]] = {
+    VerificationStatus.genuine: msg(
+        "This file is genuine: it is, byte for byte, a letter the association issued."
+    ),
+    VerificationStatus.altered: msg(
         "This file is not genuine. It looks like a letter of the association, but it is not the one issued."
     ),
-    Finding.unknown: msg("Nothing shows that this file is a letter of the association."),
-    Finding.superseded: msg("The association issued this letter, but a later one has taken its place."),
-    Finding.withdrawn: msg("The association issued this letter and has withdrawn it."),
-    Finding.draft: msg(
+    VerificationStatus.unknown: msg("Nothing shows that this file is a letter of the association."),
+    VerificationStatus.superseded: msg(
+        "The association issued this letter, but a later one has taken its place."
+    ),
+    VerificationStatus.withdrawn: msg("The association issued this letter and has withdrawn it."),
+    VerificationStatus.draft: msg(
         "This file is marked as a draft. It is no letter, and the association did not issue it."
     ),
 }
@@ -95,35 +99,35 @@ class Verdict:
     true.
     """
 
-    finding: Finding
-    steps: tuple[Step, ...]
+    finding: VerificationStatus
+    steps: tuple[VerificationStep, ...]
     facts: Mapping[str, Any] = field(default_factory=dict)
 
     @property
     def genuine(self) -> bool:
-        return self.finding is Finding.genuine
+        return self.finding is VerificationStatus.genuine
 
     @property
     def sentence(self) -> LazyMessage:
         """The message that describes the status."""
         if self.genuine and self.facts.get("rehearsal"):
             return msg("This file is a genuine rehearsal. It is not a letter and was sent to nobody.")
-        return _FINDINGS[self.finding]
+        return _STATUS_MESSAGES[self.finding]
 
-    def step(self, name: StepName) -> Step | None:
+    def step(self, name: StepName) -> VerificationStep | None:
         """Return the step with this name, or None if it was not run."""
         return next((step for step in self.steps if step.name is name), None)
 
     @property
     def failed(self) -> tuple[StepName, ...]:
         """The names of the steps that failed, in order."""
-        return tuple(step.name for step in self.steps if step.outcome is Outcome.failed)
+        return tuple(step.name for step in self.steps if step.outcome is StepOutcome.failed)
 
 
 # --- JSON serialization ---
 
 
-def as_json(verdict: Verdict) -> dict[str, Any]:
+def serialize_verdict(verdict: Verdict) -> dict[str, Any]:
     """Serialize a verdict to JSON, leaving its messages untranslated."""
     return {
         "finding": verdict.finding.value,
@@ -132,40 +136,42 @@ def as_json(verdict: Verdict) -> dict[str, Any]:
             {
                 "name": step.name.value,
                 "outcome": step.outcome.value,
-                "sentence": _sentence_json(step.sentence),
+                "sentence": _serialize_message(step.sentence),
             }
             for step in verdict.steps
         ],
     }
 
 
-def from_json(value: Mapping[str, Any]) -> Verdict:
+def deserialize_verdict(value: Mapping[str, Any]) -> Verdict:
     """Load a verdict written by `serialize_verdict`. Raise `ValueError` or `KeyError` if it is invalid."""
     return Verdict(
-        Finding(value["finding"]),
+        VerificationStatus(value["finding"]),
         tuple(
-            Step(StepName(step["name"]), Outcome(step["outcome"]), _sentence(step["sentence"]))
+            VerificationStep(
+                StepName(step["name"]), StepOutcome(step["outcome"]), _deserialize_message(step["sentence"])
+            )
             for step in value["steps"]
         ),
         value["facts"],
     )
 
 
-def _sentence_json(sentence: LazyMessage) -> dict[str, Any]:
+def _serialize_message(sentence: LazyMessage) -> dict[str, Any]:
     return {
         "msgid": sentence.msgid,
         "params": {
-            key: _sentence_json(value) if isinstance(value, LazyMessage) else value
+            key: _serialize_message(value) if isinstance(value, LazyMessage) else value
             for key, value in sentence.params.items()
         },
     }
 
 
-def _sentence(value: Mapping[str, Any]) -> LazyMessage:
+def _deserialize_message(value: Mapping[str, Any]) -> LazyMessage:
     return LazyMessage(
         str(value["msgid"]),
         {
-            key: _sentence(inner) if isinstance(inner, dict) else inner
+            key: _deserialize_message(inner) if isinstance(inner, dict) else inner
             for key, inner in value["params"].items()
         },
     )

@@ -30,40 +30,46 @@ from typing import Any, Final, Protocol
 from portal.core.digest import digest_bytes
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.paths import PACKAGE_DIR
-from portal.letters.verification.steps import MAX_BYTES, RECORD_FACTS, Render, file_steps, record_facts
+from portal.letters.verification.steps import (
+    MAX_BYTES,
+    RECORD_FACTS,
+    LetterRenderer,
+    get_record_facts,
+    run_file_steps,
+)
 from portal.letters.verification.verdict import (
-    Finding,
-    Outcome,
-    Step,
     StepName,
+    StepOutcome,
     Verdict,
-    as_json,
-    from_json,
-    step_title,
+    VerificationStatus,
+    VerificationStep,
+    deserialize_verdict,
+    get_step_title,
+    serialize_verdict,
 )
 
 __all__ = [
     "MAX_BYTES",
-    "SECONDS",
-    "Finding",
-    "Outcome",
-    "Registered",
-    "Step",
+    "VERIFY_CPU_SECONDS",
+    "RegisteredFile",
     "StepName",
+    "StepOutcome",
     "Verdict",
-    "answer",
+    "VerificationStatus",
+    "VerificationStep",
     "check_register",
-    "step_title",
+    "get_step_title",
+    "handle_sandbox_request",
     "verify_bytes",
     "verify_in_subprocess",
 ]
 
-SECONDS: Final = 20
+VERIFY_CPU_SECONDS: Final = 20
 """CPU time limit for verifying a file that may be a letter."""
-_LETTER_PDF: Final = "portal.letters.pdf.letter:letter_pdf"
+_LETTER_PDF: Final = "portal.letters.pdf.letter:render_letter_pdf"
 
 
-class Registered(Protocol):
+class RegisteredFile(Protocol):
     """The register data for a file: the letter it belongs to and that letter's state."""
 
     @property
@@ -78,11 +84,11 @@ class Registered(Protocol):
     def projection(self) -> Mapping[str, Any]: ...
 
 
-Register = Callable[[str], Registered | None]
+RegisterLookup = Callable[[str], RegisteredFile | None]
 """A function that returns the register data for a file digest, or None if it is not registered."""
 
 
-def check_register(digest: str, register: Register) -> Verdict | None:
+def check_register(digest: str, register: RegisterLookup) -> Verdict | None:
     """Return the verdict for a digest from the register alone, or None if it is not registered.
 
     The file is not parsed, because a matching digest identifies the registered bytes.
@@ -90,8 +96,8 @@ def check_register(digest: str, register: Register) -> Verdict | None:
     entry = register(digest)
     if entry is None:
         return None
-    facts = {**record_facts(entry.projection), "sha256": digest, "reason": entry.end_reason}
-    return Verdict(_standing(entry), (_register_step(entry),), facts)
+    facts = {**get_record_facts(entry.projection), "sha256": digest, "reason": entry.end_reason}
+    return Verdict(_get_registered_status(entry), (_build_register_step(entry),), facts)
 
 
 def verify_bytes(
@@ -100,8 +106,8 @@ def verify_bytes(
     certificate_pem: str | None,
     log_vkey: str | None,
     proof_text: str | None,
-    register: Register | None = None,
-    render: Render | None = None,
+    register: RegisterLookup | None = None,
+    render: LetterRenderer | None = None,
 ) -> Verdict:
     """Run all steps in this process. For untrusted files, use `verify_in_subprocess`.
 
@@ -111,8 +117,8 @@ def verify_bytes(
     proof never raises an exception; it is reported in the steps.
     """
     digest = digest_bytes(data)
-    steps, facts, is_ours = file_steps(data, digest, certificate_pem, log_vkey, proof_text, render)
-    return _concluded(digest, register, steps, {**facts, "size": len(data)}, is_ours=is_ours)
+    steps, facts, is_ours = run_file_steps(data, digest, certificate_pem, log_vkey, proof_text, render)
+    return _build_verdict(digest, register, steps, {**facts, "size": len(data)}, is_ours=is_ours)
 
 
 def verify_in_subprocess(
@@ -121,8 +127,8 @@ def verify_in_subprocess(
     certificate_pem: str | None,
     log_vkey: str | None,
     proof_text: str | None,
-    register: Register | None = None,
-    seconds: int = SECONDS,
+    register: RegisterLookup | None = None,
+    seconds: int = VERIFY_CPU_SECONDS,
     megabytes: int = 512,
     render: str = _LETTER_PDF,
 ) -> Verdict:
@@ -131,7 +137,7 @@ def verify_in_subprocess(
     *seconds* limits CPU time and the wait for the result. *megabytes* limits the subprocess's address space
     on Linux; elsewhere only time is limited. *render* has the form ``module:function``.
     """
-    digest, size = _digest_of_file(path), path.stat().st_size
+    digest, size = _hash_file(path), path.stat().st_size
     request = {
         "path": str(path.resolve()),
         "digest": digest,
@@ -148,21 +154,21 @@ def verify_in_subprocess(
             input=json.dumps(request).encode(),
             capture_output=True,
             cwd=PACKAGE_DIR.parent,
-            env=_environment(),
+            env=_build_child_environment(),
             timeout=seconds + 5,
             check=True,
         )
         answer = json.loads(done.stdout)
-        child = from_json(answer["verdict"])
+        child = deserialize_verdict(answer["verdict"])
         steps, facts, is_ours = list(child.steps), dict(child.facts), bool(answer["is_ours"])
     except (subprocess.SubprocessError, ValueError, KeyError):
         reason = msg("Reading the file took more time or memory than is allowed for it.")
-        steps = [Step(name, Outcome.not_possible, reason) for name in list(StepName)[1:]]
+        steps = [VerificationStep(name, StepOutcome.not_possible, reason) for name in list(StepName)[1:]]
         facts, is_ours = {}, False
-    return _concluded(digest, register, steps, {**facts, "size": size}, is_ours=is_ours)
+    return _build_verdict(digest, register, steps, {**facts, "size": size}, is_ours=is_ours)
 
 
-def _environment() -> dict[str, str]:
+def _build_child_environment() -> dict[str, str]:
     """Return the subprocess environment, without the portal's settings (they include secrets) or CAs.
 
     The subprocess trusts only the certificate it is given, and loading the system CAs would slow its startup.
@@ -173,7 +179,7 @@ def _environment() -> dict[str, str]:
     return environment | {"SSL_CERT_FILE": os.devnull}
 
 
-def _digest_of_file(path: Path) -> str:
+def _hash_file(path: Path) -> str:
     state = sha256()
     with path.open("rb") as file:
         while block := file.read(1 << 20):
@@ -181,68 +187,75 @@ def _digest_of_file(path: Path) -> str:
     return "sha256:" + state.hexdigest()
 
 
-def _concluded(
-    digest: str, register: Register | None, steps: list[Step], facts: dict[str, Any], *, is_ours: bool
+def _build_verdict(
+    digest: str,
+    register: RegisterLookup | None,
+    steps: list[VerificationStep],
+    facts: dict[str, Any],
+    *,
+    is_ours: bool,
 ) -> Verdict:
     """Prepend the register step and derive the verdict."""
     entry = register(digest) if register is not None else None
     if register is None:
-        first = Step(
-            StepName.register, Outcome.not_possible, msg("Offline: the association’s register was not asked.")
+        first = VerificationStep(
+            StepName.register,
+            StepOutcome.not_possible,
+            msg("Offline: the association’s register was not asked."),
         )
     elif entry is None:
-        first = Step(
+        first = VerificationStep(
             StepName.register,
-            Outcome.failed,
+            StepOutcome.failed,
             msg("The association never registered a file with these bytes."),
         )
     else:
-        first = _register_step(entry)
+        first = _build_register_step(entry)
     all_steps = (first, *steps)
     facts = {**facts, "sha256": digest}
     if entry is not None and not _any_failed(all_steps):
         return Verdict(
-            _standing(entry),
+            _get_registered_status(entry),
             all_steps,
-            {**record_facts(entry.projection), **facts, "reason": entry.end_reason},
+            {**get_record_facts(entry.projection), **facts, "reason": entry.end_reason},
         )
-    if entry is None and all(step.outcome is Outcome.passed for step in steps) and register is None:
-        return Verdict(Finding.genuine, all_steps, facts)
+    if entry is None and all(step.outcome is StepOutcome.passed for step in steps) and register is None:
+        return Verdict(VerificationStatus.genuine, all_steps, facts)
     # The record of an unverified file may be forged, so report its contents only as claims.
     claimed = {key: facts.pop(key) for key in RECORD_FACTS if key in facts}
-    finding = Finding.altered if is_ours and _any_failed(all_steps) else Finding.unknown
+    finding = VerificationStatus.altered if is_ours and _any_failed(all_steps) else VerificationStatus.unknown
     if claimed.get("draft"):  # A file that claims to be a draft is not a letter, regardless of its author.
-        finding = Finding.draft
+        finding = VerificationStatus.draft
     return Verdict(finding, all_steps, {**facts, "claimed": claimed})
 
 
-def _any_failed(steps: Iterable[Step]) -> bool:
-    return any(step.outcome is Outcome.failed for step in steps)
+def _any_failed(steps: Iterable[VerificationStep]) -> bool:
+    return any(step.outcome is StepOutcome.failed for step in steps)
 
 
-def _register_step(entry: Registered) -> Step:
+def _build_register_step(entry: RegisteredFile) -> VerificationStep:
     sentence = msg(
         "The register has exactly this file: %(reference)s, %(edition)s edition.",
         reference=entry.reference,
-        edition=_edition_word(entry.edition),
+        edition=_get_edition_label(entry.edition),
     )
-    return Step(StepName.register, Outcome.passed, sentence)
+    return VerificationStep(StepName.register, StepOutcome.passed, sentence)
 
 
-def _edition_word(edition: str) -> LazyMessage:
+def _get_edition_label(edition: str) -> LazyMessage:
     return msg("addressee") if edition == "addressee" else msg("public")
 
 
-def _standing(entry: Registered) -> Finding:
-    return {"superseded": Finding.superseded, "withdrawn": Finding.withdrawn}.get(
-        entry.state, Finding.genuine
+def _get_registered_status(entry: RegisteredFile) -> VerificationStatus:
+    return {"superseded": VerificationStatus.superseded, "withdrawn": VerificationStatus.withdrawn}.get(
+        entry.state, VerificationStatus.genuine
     )
 
 
 # --- Subprocess side ---
 
 
-def answer(request: Mapping[str, Any], render: Render) -> dict[str, Any]:
+def handle_sandbox_request(request: Mapping[str, Any], render: LetterRenderer) -> dict[str, Any]:
     """Handle a request from `verify_in_subprocess` and return the JSON response.
 
     Raise `ValueError` if the file has changed since the request was made.
@@ -253,5 +266,8 @@ def answer(request: Mapping[str, Any], render: Render) -> dict[str, Any]:
     if digest != request["digest"]:
         raise ValueError("the file changed while it was being checked")
     credentials = (request["certificate_pem"], request["log_vkey"], request["proof_text"])
-    steps, facts, is_ours = file_steps(data, digest, *credentials, render)
-    return {"verdict": as_json(Verdict(Finding.unknown, tuple(steps), facts)), "is_ours": is_ours}
+    steps, facts, is_ours = run_file_steps(data, digest, *credentials, render)
+    return {
+        "verdict": serialize_verdict(Verdict(VerificationStatus.unknown, tuple(steps), facts)),
+        "is_ours": is_ours,
+    }

@@ -11,6 +11,6 @@ from portal.letters.installation import Installation
 bp = Blueprint("letters", __name__)
 
 
-def house() -> Installation:
+def current_installation() -> Installation:
     """Return the keys and file stores that `portal.app` opened."""
-    return cast("House", current_app.extensions["rensho-house"])
+    return cast("Installation", current_app.extensions["rensho-house"])

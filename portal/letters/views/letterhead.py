@@ -15,7 +15,7 @@ from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.letters import letterhead
-from portal.letters.views.base import bp, house
+from portal.letters.views.base import bp, current_installation
 from portal.members import service as members
 from portal.web.access import route
 from portal.web.context import current_actor
@@ -51,20 +51,24 @@ def head() -> ResponseReturnValue:
         uploads = form.given
         try:
             db.run(
-                letterhead.change,
+                letterhead.update_letterhead,
                 act,
                 given=uploads,
                 removed=form.removed - set(uploads),
-                files=house().files,
+                files=current_installation().files,
             )
         except ValidationError as error:
             problems = error.problems
         else:
             return flash_and_redirect(msg("Letters are now printed with this."), "letters.head")
-    association = db.read(lambda session, _act: members.association(session), act)
+    association = db.read(lambda session, _act: members.get_association(session), act)
     pictures = association.pictures
     page = render_template(
-        "letters/head.html", form=form, problems=problems, pictures=pictures, shown=letterhead.shown(pictures)
+        "letters/head.html",
+        form=form,
+        problems=problems,
+        pictures=pictures,
+        shown=letterhead.describe_letterhead_preview(pictures),
     )
     return page, 422 if form.errors or problems else 200
 
@@ -72,5 +76,5 @@ def head() -> ResponseReturnValue:
 @route(bp, "/association/letterhead.png", Permission.member_read)
 def head_picture() -> ResponseReturnValue:
     """Return a PNG preview of the logo and stamp."""
-    data = db.read(letterhead.picture, current_actor(), files=house().files)
+    data = db.read(letterhead.render_letterhead_preview, current_actor(), files=current_installation().files)
     return Response(data, mimetype="image/png")

@@ -13,10 +13,10 @@ from wtforms import SelectField, StringField, TextAreaField
 from wtforms.validators import DataRequired, Length
 
 from portal import db
-from portal.core.errors import FieldError, NotFound, PortalError, ProofNeeded, ValidationError
+from portal.core.errors import FieldError, NotFound, PortalError, StepUpRequiredError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
-from portal.identity.views.base import keep_problems
+from portal.identity.views.base import attach_field_errors
 from portal.letters import service, supplements
 from portal.letters.bundles import tasks as bundle_tasks
 from portal.letters.issuance import preview
@@ -24,7 +24,7 @@ from portal.letters.issuance import service as issuance
 from portal.letters.record import images
 from portal.letters.register import withdrawals
 from portal.letters.verification import service as verification
-from portal.letters.views.base import bp, house
+from portal.letters.views.base import bp, current_installation
 from portal.tasks import service as tasks
 from portal.web.access import public, route
 from portal.web.context import current_actor
@@ -75,12 +75,12 @@ def draft(round_id: str, edition: str) -> ResponseReturnValue:
     """Download a draft PDF of the letter. A long draft is rendered by a background task on request."""
     act = current_actor()
     if request.method == "POST":
-        task_id = db.run(preview.ask, act, round_id=round_id, edition=edition)
+        task_id = db.run(preview.enqueue_draft, act, round_id=round_id, edition=edition)
         return redirect(url_for("errands.show", errand_id=task_id), 303)
-    works = db.read(preview.works_listed, act, round_id=round_id)
-    if works > preview.AT_ONCE:
+    works = db.read(preview.count_listed_works, act, round_id=round_id)
+    if works > preview.MAX_INLINE_WORKS:
         return render_template("letters/draft.html", round_id=round_id, edition=edition, works=works)
-    rendered = preview.draft(act, round_id=round_id, edition=edition, house=house())
+    rendered = preview.render_draft(act, round_id=round_id, edition=edition, house=current_installation())
     return send_file(
         io.BytesIO(rendered.pdf),
         mimetype=preview.MIMETYPE,
@@ -100,17 +100,19 @@ def reserve(letter_id: str) -> ResponseReturnValue:
     problem = None
     if form.validate_on_submit():
         try:
-            view = db.run(issuance.reserve, form.prove(), letter_id=letter_id, house=house())
-        except (ProofNeeded, ValidationError) as error:
+            view = db.run(
+                issuance.reserve_issue, form.prove(), letter_id=letter_id, house=current_installation()
+            )
+        except (StepUpRequiredError, ValidationError) as error:
             problem = error.sentence
         else:
             return flash_and_redirect(
                 msg("The letter has its number. It is being sealed."), "letters.show", issue_id=view.id
             )
-    existing = db.read(lambda s, _a: service.issue_of_letter(s, letter_id), current_actor())
+    existing = db.read(lambda s, _a: service.find_letter_issue(s, letter_id), current_actor())
     if existing is not None and request.method == "GET":
         return flash_and_redirect(msg("This letter is issued."), "letters.show", issue_id=existing.id)
-    preview = db.read(issuance.preview, current_actor(), letter_id=letter_id)
+    preview = db.read(issuance.preview_issue, current_actor(), letter_id=letter_id)
     return render_template(
         "letters/reserve.html", form=form, preview=preview, problem=problem
     ), 422 if problem else 200
@@ -119,18 +121,24 @@ def reserve(letter_id: str) -> ResponseReturnValue:
 @route(bp, "/issues/<issue_id>", Permission.issue_read)
 def show(issue_id: str) -> ResponseReturnValue:
     """Show an issued letter's state, editions and files."""
-    return _show(issue_id, WithdrawForm().binds(issue_id))
+    return _render_issue_page(issue_id, WithdrawForm().binds(issue_id))
 
 
-def _show(issue_id: str, form: WithdrawForm, problems: tuple[FieldError, ...] = ()) -> str:
+def _render_issue_page(issue_id: str, form: WithdrawForm, problems: tuple[FieldError, ...] = ()) -> str:
     act = current_actor()
-    issue = db.read(service.issue, act, issue_id)
+    issue = db.read(service.get_issue, act, issue_id)
     editions = [
-        edition for edition in issue.editions if db.read(service.may_read, act, issue_id, edition.edition)
+        edition
+        for edition in issue.editions
+        if db.read(service.may_read_edition, act, issue_id, edition.edition)
     ]
-    sealing = db.read(lambda s, _a: tasks.by_key(s, issuance.seal_key(issue_id)), act)
-    gone, holds = db.read(withdrawals.departures, act, issue_id=issue_id) if act.is_staff else ((), True)
-    if act.may(Permission.letter_withdraw) and (later := db.read(service.successors, act, issue_id=issue_id)):
+    sealing = db.read(lambda s, _a: tasks.find_task_by_key(s, issuance.get_seal_job_key(issue_id)), act)
+    gone, holds = (
+        db.read(withdrawals.list_withdrawal_details, act, issue_id=issue_id) if act.is_staff else ((), True)
+    )
+    if act.may(Permission.letter_withdraw) and (
+        later := db.read(service.list_successors, act, issue_id=issue_id)
+    ):
         form.successor.choices = [
             ("", _l("No other letter")),
             *((reference, reference) for reference in later),
@@ -143,29 +151,30 @@ def _show(issue_id: str, form: WithdrawForm, problems: tuple[FieldError, ...] = 
         problems=problems,
         gone=gone,
         holds=holds,
-        **(_since(issue_id) if issue.editions else {}),
+        **(_get_addenda_context(issue_id) if issue.editions else {}),
         sealing=sealing if issue.state == "reserved" else None,
         now=act.at,
     )
 
 
-def _since(issue_id: str) -> dict[str, object]:
+def _get_addenda_context(issue_id: str) -> dict[str, object]:
     """Return the template context for a letter's addenda. Members see the public edition's."""
     act = current_actor()
-    page = db.read(service.as_if_published, act, issue_id=issue_id)
+    page = db.read(service.preview_public_letter, act, issue_id=issue_id)
     return {
         "embargo": page.embargo,
-        "sequel": db.read(service.sequel, act, issue_id=issue_id, name="addressee")
+        "sequel": db.read(service.get_addenda, act, issue_id=issue_id, name="addressee")
         if act.is_staff
         else page.sequel,
-        "named": act.may(Permission.name_withdraw) and db.read(supplements.is_named, act, issue_id=issue_id),
+        "named": act.may(Permission.name_withdraw)
+        and db.read(supplements.is_named_publicly, act, issue_id=issue_id),
     }
 
 
 @route(bp, "/issues/<issue_id>/publish", Permission.letter_publish, methods=("POST",))
 def publish(issue_id: str) -> ResponseReturnValue:
     """Publish the public edition."""
-    issue = db.run(service.publish, current_actor(), issue_id=issue_id)
+    issue = db.run(service.publish_issue, current_actor(), issue_id=issue_id)
     return flash_and_redirect(
         msg("%(reference)s is published.", reference=issue.reference), "letters.show", issue_id=issue_id
     )
@@ -176,10 +185,10 @@ def withdraw(issue_id: str) -> ResponseReturnValue:
     """Mark the letter as withdrawn or superseded in the register."""
     form = WithdrawForm().binds(issue_id)
     if not form.validate_on_submit():
-        return _show(issue_id, form), 422
+        return _render_issue_page(issue_id, form), 422
     try:
         issue = db.run(
-            service.withdraw,
+            service.withdraw_issue,
             form.prove(),
             issue_id=issue_id,
             reason=form.reason.data,
@@ -188,9 +197,9 @@ def withdraw(issue_id: str) -> ResponseReturnValue:
     except NotFound:
         raise
     except ValidationError as error:
-        return _show(issue_id, form, keep_problems(form, error)), 422
+        return _render_issue_page(issue_id, form, attach_field_errors(form, error)), 422
     except PortalError as error:
-        return _show(issue_id, form, (FieldError("", error.sentence),)), error.status
+        return _render_issue_page(issue_id, form, (FieldError("", error.sentence),)), error.status
     message = msg("%(reference)s is withdrawn.", reference=issue.reference)
     if issue.successor:
         message = msg("This letter was superseded by a later one.")
@@ -203,32 +212,32 @@ def download(issue_id: str, edition: str, kind: str) -> ResponseReturnValue:
 
     ``archival.pdf`` and ``archival.proof`` refer to its latest archival copy.
     """
-    view, projection = db.read(service.edition, current_actor(), issue_id=issue_id, name=edition)
+    view, projection = db.read(service.get_edition, current_actor(), issue_id=issue_id, name=edition)
     reference = projection["reference"]
     if kind == "letter.pdf":
         data, mime, name = (
-            house().files.get(view.file_digest),
+            current_installation().files.get(view.file_digest),
             "application/pdf",
             f"{reference}.{edition}.pdf",
         )
     elif kind == "archival.pdf" and view.copy:
-        data, mime = house().files.get(view.copy.file_digest), "application/pdf"
+        data, mime = current_installation().files.get(view.copy.file_digest), "application/pdf"
         name = f"{reference}.{edition}.archival.pdf"
     elif kind == "archival.proof" and view.copy:
         number = view.copy.number
-        proof = db.read(lambda s, _a: verification.proof_of(s, issue_id, copy=number), current_actor())
+        proof = db.read(lambda s, _a: verification.get_log_proof(s, issue_id, copy=number), current_actor())
         data, mime, name = proof.encode(), "text/plain", f"{reference}.{edition}.archival.tlog-proof"
     elif kind == "record.json":
         text = json.dumps(projection, ensure_ascii=False, indent=1)
         data, mime, name = text.encode(), "application/json", f"{reference}.record.{edition}.json"
     elif kind == "schedule.csv":
         data, mime, name = (
-            house().files.get(view.schedule_digest),
+            current_installation().files.get(view.schedule_digest),
             "text/csv",
             f"{reference}.schedule.{edition}.csv",
         )
     elif kind == "proof":
-        proof = db.read(lambda s, _a: verification.proof_of(s, issue_id), current_actor())
+        proof = db.read(lambda s, _a: verification.get_log_proof(s, issue_id), current_actor())
         data, mime, name = proof.encode(), "text/plain", f"{reference}.{edition}.tlog-proof"
     else:
         raise NotFound
@@ -238,12 +247,16 @@ def download(issue_id: str, edition: str, kind: str) -> ResponseReturnValue:
 @route(bp, "/issues/<issue_id>/certificate.pdf", Permission.record_read)
 def certificate(issue_id: str) -> ResponseReturnValue:
     """Download the certificate of approval, for the association's records."""
-    from portal.letters.pdf.certificate import certificate_pdf
+    from portal.letters.pdf.certificate import render_certificate_pdf
 
-    record = db.read(service.full_record_of, current_actor(), issue_id)
+    record = db.read(service.get_full_record, current_actor(), issue_id)
     name = f"{record['reference']}.certificate.pdf"
     return send_file(
-        io.BytesIO(certificate_pdf(record, images.fetched(record, house().files.get))),
+        io.BytesIO(
+            render_certificate_pdf(
+                record, images.load_record_images(record, current_installation().files.get)
+            )
+        ),
         mimetype="application/pdf",
         as_attachment=True,
         download_name=name,
@@ -254,7 +267,7 @@ def certificate(issue_id: str) -> ResponseReturnValue:
 @route(bp, "/issues/<issue_id>/bundle", Permission.issue_read, methods=("POST",))
 def make_bundle(issue_id: str) -> ResponseReturnValue:
     """Enqueue a ZIP bundle of the letter's files that the user may read."""
-    task_id = db.run(bundle_tasks.ask, current_actor(), issue_id=issue_id)
+    task_id = db.run(bundle_tasks.enqueue_bundle, current_actor(), issue_id=issue_id)
     return redirect(url_for("errands.show", errand_id=task_id), 303)
 
 
@@ -269,10 +282,10 @@ def verify() -> ResponseReturnValue:
     checked = None
     if form.validate_on_submit():
         act = current_actor()
-        verification.count_check(act)
-        checked = verification.check_upload(form.file.data.read(), house=house())
+        verification.count_verification(act)
+        checked = verification.check_upload(form.file.data.read(), house=current_installation())
     reference = (lookup.reference.data or "").strip().upper()
-    entry = verification.look_up(current_actor(), reference) if reference else None
+    entry = verification.look_up_reference(current_actor(), reference) if reference else None
     return render_template(
         "letters/verify.html", form=form, lookup=lookup, checked=checked, reference=reference, entry=entry
     ), 422 if form.errors else 200
@@ -281,7 +294,7 @@ def verify() -> ResponseReturnValue:
 @public(bp, "/verify/<reference>")
 def verify_reference(reference: str) -> ResponseReturnValue:
     """Show the register entry for a reference. A letter's QR code links here."""
-    entry = verification.look_up(current_actor(), reference)
+    entry = verification.look_up_reference(current_actor(), reference)
     page = render_template(
         "letters/verify.html",
         form=VerifyForm(),
@@ -296,10 +309,10 @@ def verify_reference(reference: str) -> ResponseReturnValue:
 @public(bp, "/verify/seal.pem")
 def seal_pem() -> ResponseReturnValue:
     """Return the seal's certificate, for offline verification."""
-    return Response(house().sealer.pem(), mimetype="application/x-pem-file")
+    return Response(current_installation().sealer.pem(), mimetype="application/x-pem-file")
 
 
 @public(bp, "/verify/log.vkey")
 def log_vkey() -> ResponseReturnValue:
     """Return the log's verifier key, for offline verification."""
-    return Response(house().log_key.vkey + "\n", mimetype="text/plain")
+    return Response(current_installation().log_key.vkey + "\n", mimetype="text/plain")

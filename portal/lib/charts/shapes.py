@@ -13,9 +13,9 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from typing import Final
 
-SIZE: Final = 13.0
+CHART_FONT_SIZE: Final = 13.0
 """The default font size, in chart units."""
-LINE: Final = 17.0
+CHART_LINE_HEIGHT: Final = 17.0
 """The distance between baselines."""
 
 Point = tuple[float, float]
@@ -33,7 +33,7 @@ class ChartLabels:
 
 
 @dataclass(frozen=True)
-class Line:
+class Polyline:
     """Polylines that share one style. If `closed` is set, they are filled areas."""
 
     look: str
@@ -42,7 +42,7 @@ class Line:
 
 
 @dataclass(frozen=True)
-class Box:
+class ChartRect:
     """A rectangle."""
 
     look: str
@@ -53,7 +53,7 @@ class Box:
 
 
 @dataclass(frozen=True)
-class Dot:
+class ChartDot:
     """A circle around (x, y)."""
 
     look: str
@@ -63,7 +63,7 @@ class Dot:
 
 
 @dataclass(frozen=True)
-class Label:
+class ChartText:
     """One line of text with its baseline at y. `anchor` (start, middle or end) aligns it to x."""
 
     look: str
@@ -71,22 +71,22 @@ class Label:
     y: float
     text: str
     anchor: str = "start"
-    size: float = SIZE
+    size: float = CHART_FONT_SIZE
 
 
 @dataclass(frozen=True)
-class Outline:
+class SvgPath:
     """A shape given as SVG path data. It is rendered only on screen."""
 
     look: str
     data: str
 
 
-Shape = Line | Box | Dot | Label | Outline
+Shape = Polyline | ChartRect | ChartDot | ChartText | SvgPath
 
 
 @dataclass(frozen=True)
-class Picture:
+class ChartDrawing:
     """A chart: its shapes in drawing order, on a canvas of this width and height."""
 
     said: ChartLabels
@@ -97,7 +97,7 @@ class Picture:
     @property
     def texts(self) -> tuple[str, ...]:
         """The text of every label, in order."""
-        return tuple(shape.text for shape in self.shapes if isinstance(shape, Label))
+        return tuple(shape.text for shape in self.shapes if isinstance(shape, ChartText))
 
 
 # --- Text ---
@@ -106,12 +106,12 @@ _NARROW = frozenset("ijl.,:;|'!()[]{} fIt/·")
 _WIDE = frozenset("mwMW@%—")
 
 
-def measure(text: str, size: float = SIZE) -> float:
+def estimate_text_width(text: str, size: float = CHART_FONT_SIZE) -> float:
     """Estimate the width of *text* in a sans-serif font, erring on the wide side."""
-    return sum(map(_advance, text)) * size
+    return sum(map(_char_width, text)) * size
 
 
-def _advance(char: str) -> float:
+def _char_width(char: str) -> float:
     if unicodedata.category(char) in {"Mn", "Me", "Cf"}:
         return 0.0
     if unicodedata.east_asian_width(char) in "WF" or char == "…":
@@ -123,40 +123,44 @@ def _advance(char: str) -> float:
     return 0.7 if char.isupper() else 0.59
 
 
-def fit(text: str, width: float, size: float = SIZE) -> str:
+def truncate_to_width(text: str, width: float, size: float = CHART_FONT_SIZE) -> str:
     """Truncate *text* with an ellipsis if it is wider than *width*."""
-    if measure(text, size) <= width:
+    if estimate_text_width(text, size) <= width:
         return text
-    while text and measure(text + "…", size) > width:
+    while text and estimate_text_width(text + "…", size) > width:
         text = text[:-1]
     return f"{text.rstrip()}…"
 
 
-def wrap(text: str, width: float, most: int, size: float = SIZE) -> tuple[str, ...]:
+def wrap_label(text: str, width: float, most: int, size: float = CHART_FONT_SIZE) -> tuple[str, ...]:
     """Wrap *text* to at most *most* lines of *width*, at spaces and between full-width characters.
 
     The lines are balanced, so that the last one is not a single character. A bilingual label gets one line
     per language.
     """
-    lines = _lines(text, width, size)
+    lines = _break_lines(text, width, size)
     languages = text.split(" / ")
-    if 1 < len(lines) == len(languages) <= most and all(measure(part, size) <= width for part in languages):
+    if 1 < len(lines) == len(languages) <= most and all(
+        estimate_text_width(part, size) <= width for part in languages
+    ):
         return tuple(languages)
     for share in (0.6, 0.7, 0.8, 0.9):
-        even = _lines(text, width * share, size)
-        if len(even) == len(lines) and all(measure(line.rstrip(), size) <= width for line in even):
+        even = _break_lines(text, width * share, size)
+        if len(even) == len(lines) and all(
+            estimate_text_width(line.rstrip(), size) <= width for line in even
+        ):
             lines = even
             break
     if len(lines) > most:
         lines = [*lines[: most - 1], "".join(lines[most - 1 :])]
-    return tuple(fit(line.rstrip(), width, size) for line in lines)
+    return tuple(truncate_to_width(line.rstrip(), width, size) for line in lines)
 
 
-def _lines(text: str, width: float, size: float) -> list[str]:
+def _break_lines(text: str, width: float, size: float) -> list[str]:
     lines: list[str] = []
     current = ""
-    for piece in _pieces(text):
-        if current and measure((current + piece).rstrip(), size) > width:
+    for piece in _split_at_breaks(text):
+        if current and estimate_text_width((current + piece).rstrip(), size) > width:
             lines.append(current)
             current = piece.lstrip()
         else:
@@ -165,16 +169,18 @@ def _lines(text: str, width: float, size: float) -> list[str]:
 
 
 # Characters that must not start a line. This subset of JIS X 4051 is enough for short labels.
-_CLINGS = frozenset("、。，．・：；！？）」』】〕〉》ー々ぁぃぅぇぉっゃゅょァィゥェォッャュョ%)],.;:!?")
+_NO_LINE_START = frozenset(
+    "、。，．・：；！？）」』】〕〉》ー々ぁぃぅぇぉっゃゅょァィゥェォッャュョ%)],.;:!?"
+)
 
 
-def _pieces(text: str) -> list[str]:
+def _split_at_breaks(text: str) -> list[str]:
     """Split *text* at its line break opportunities: after spaces and around full-width characters."""
     pieces: list[str] = []
     joined = True
     for char in text:
         wide = unicodedata.east_asian_width(char) in "WF"
-        clings = char in _CLINGS or unicodedata.category(char).startswith("M") or char == " "
+        clings = char in _NO_LINE_START or unicodedata.category(char).startswith("M") or char == " "
         opens = bool(pieces) and pieces[-1][-1] in "「『（【〔〈《(["
         if pieces and (clings or opens or (joined and not wide)):
             pieces[-1] += char
@@ -184,25 +190,25 @@ def _pieces(text: str) -> list[str]:
     return pieces
 
 
-def box_of(label: Label) -> Area:
+def get_label_bounds(label: ChartText) -> Area:
     """Estimate the bounding box of a label."""
-    wide = measure(label.text, label.size)
+    wide = estimate_text_width(label.text, label.size)
     left = {"start": label.x, "middle": label.x - wide / 2, "end": label.x - wide}[label.anchor]
     return left, label.y - label.size * 0.85, left + wide, label.y + label.size * 0.25
 
 
-def overlap(one: Area, other: Area) -> bool:
+def areas_overlap(one: Area, other: Area) -> bool:
     """Return whether two areas overlap."""
     return one[0] < other[2] and other[0] < one[2] and one[1] < other[3] and other[1] < one[3]
 
 
-def first_free(candidates: Sequence[Label], taken: Iterable[Area], within: Area) -> Label | None:
+def find_free_label(candidates: Sequence[ChartText], taken: Iterable[Area], within: Area) -> ChartText | None:
     """Return the first candidate label that fits *within* and overlaps nothing *taken*, or None."""
     occupied = list(taken)
     for candidate in candidates:
-        left, top, right, bottom = area = box_of(candidate)
+        left, top, right, bottom = area = get_label_bounds(candidate)
         inside = left >= within[0] and top >= within[1] and right <= within[2] and bottom <= within[3]
-        if inside and not any(overlap(area, other) for other in occupied):
+        if inside and not any(areas_overlap(area, other) for other in occupied):
             return candidate
     return None
 
@@ -210,7 +216,7 @@ def first_free(candidates: Sequence[Label], taken: Iterable[Area], within: Area)
 # --- Shared shapes ---
 
 
-def filled(look: str, x: float, y: float, width: float, height: float) -> tuple[Shape, ...]:
+def draw_bar(look: str, x: float, y: float, width: float, height: float) -> tuple[Shape, ...]:
     """Draw a bar in the style *look*.
 
     "have" is solid, "other" is hatched, "open" is outlined, and "out" is lightly hatched with a dashed
@@ -218,15 +224,17 @@ def filled(look: str, x: float, y: float, width: float, height: float) -> tuple[
     """
     if width <= 0 or height <= 0:
         return ()
-    box = Box(f"fill-{look}", x, y, width, height)
+    box = ChartRect(f"fill-{look}", x, y, width, height)
     if look == "other":
-        return box, Line("hatch", _hatching(x, y, width, height, 6.0))
+        return box, Polyline("hatch", _hatch_lines(x, y, width, height, 6.0))
     if look == "out":
-        return box, Line("hatch-fine", _hatching(x, y, width, height, 12.0))
+        return box, Polyline("hatch-fine", _hatch_lines(x, y, width, height, 12.0))
     return (box,)
 
 
-def _hatching(x: float, y: float, width: float, height: float, gap: float) -> tuple[tuple[Point, ...], ...]:
+def _hatch_lines(
+    x: float, y: float, width: float, height: float, gap: float
+) -> tuple[tuple[Point, ...], ...]:
     """Return diagonal lines *gap* apart within a rectangle. Unlike an SVG pattern, they need no id."""
     parts = []
     at = gap
@@ -238,25 +246,25 @@ def _hatching(x: float, y: float, width: float, height: float, gap: float) -> tu
     return tuple(parts)
 
 
-def key(entries: Sequence[tuple[str, str]], width: float) -> tuple[tuple[Shape, ...], float]:
+def draw_legend(entries: Sequence[tuple[str, str]], width: float) -> tuple[tuple[Shape, ...], float]:
     """Lay out a legend of (look, text) entries in as many rows as needed. Return it and its height."""
     shapes: list[Shape] = []
     x, y = 0.0, 0.0
     for look, caption in entries:
-        text = fit(caption, width - 24)
-        entry_width = measure(text) + 24
+        text = truncate_to_width(caption, width - 24)
+        entry_width = estimate_text_width(text) + 24
         if x and x + entry_width > width:
-            x, y = 0.0, y + LINE + 3
+            x, y = 0.0, y + CHART_LINE_HEIGHT + 3
         if look == "need":
-            shapes.append(Line("need", (((x + 8, y + 1), (x + 8, y + 15)),)))
+            shapes.append(Polyline("need", (((x + 8, y + 1), (x + 8, y + 15)),)))
         else:
-            shapes += filled(look, x + 0.5, y + 2.5, 16, 11)
-        shapes.append(Label("label", x + 22, y + 12.5, text))
+            shapes += draw_bar(look, x + 0.5, y + 2.5, 16, 11)
+        shapes.append(ChartText("label", x + 22, y + 12.5, text))
         x += entry_width + 18
-    return tuple(shapes), (y + LINE + 9 if entries else 0.0)
+    return tuple(shapes), (y + CHART_LINE_HEIGHT + 9 if entries else 0.0)
 
 
-def whole_steps(top: int, most: int = 4) -> tuple[int, ...]:
+def get_axis_ticks(top: int, most: int = 4) -> tuple[int, ...]:
     """Return integer axis ticks from 0 to at least *top*, in at most *most* equal steps."""
     size = 1
     while True:

@@ -5,56 +5,69 @@ from __future__ import annotations
 from collections.abc import Sequence
 from html import escape
 
-from portal.lib.charts.shapes import SIZE, Box, Dot, Label, Line, Outline, Picture, Point, Shape
+from portal.lib.charts.shapes import (
+    CHART_FONT_SIZE,
+    ChartDot,
+    ChartDrawing,
+    ChartRect,
+    ChartText,
+    Point,
+    Polyline,
+    Shape,
+    SvgPath,
+)
 
 
-def svg(picture: Picture, variant: str = "") -> str:
+def render_svg(picture: ChartDrawing, variant: str = "") -> str:
     """Return the chart as an ``<svg>`` element. *variant* ("wide", "narrow") varies its ids and class."""
     labels = picture.said
     name = f"{labels.name}-{variant}" if variant else labels.name
     kind = f"chart-{variant}" if variant else "chart-all"
     return (
-        f'<svg class="chart-picture {kind}" viewBox="0 0 {_n(picture.width)} {_n(picture.height)}"'
-        f' width="{_n(picture.width)}" height="{_n(picture.height)}" font-size="{_n(SIZE)}" role="img"'
+        f'<svg class="chart-picture {kind}" viewBox="0 0 {_num(picture.width)} {_num(picture.height)}"'
+        f' width="{_num(picture.width)}" height="{_num(picture.height)}"'
+        f' font-size="{_num(CHART_FONT_SIZE)}" role="img"'
         f' xmlns="http://www.w3.org/2000/svg" aria-labelledby="{name}-title"'
         f' aria-describedby="{name}-description"><title id="{name}-title">{escape(labels.title)}</title>'
         f'<desc id="{name}-description">{escape(labels.description)}</desc>'
-        f"{''.join(map(_shape, picture.shapes))}</svg>"
+        f"{''.join(map(_render_shape, picture.shapes))}</svg>"
     )
 
 
-def _shape(shape: Shape) -> str:
-    if isinstance(shape, Label):
+def _render_shape(shape: Shape) -> str:
+    if isinstance(shape, ChartText):
         anchor = "" if shape.anchor == "start" else f' text-anchor="{shape.anchor}"'
-        size = "" if shape.size == SIZE else f' font-size="{_n(shape.size)}"'
+        size = "" if shape.size == CHART_FONT_SIZE else f' font-size="{_num(shape.size)}"'
         return (
-            f'<text class="c-{shape.look}" x="{_n(shape.x)}" y="{_n(shape.y)}"{anchor}{size}>'
+            f'<text class="c-{shape.look}" x="{_num(shape.x)}" y="{_num(shape.y)}"{anchor}{size}>'
             f"{escape(shape.text)}</text>"
         )
-    if isinstance(shape, Box):
+    if isinstance(shape, ChartRect):
         return (
-            f'<rect class="c-{shape.look}" x="{_n(shape.x)}" y="{_n(shape.y)}" width="{_n(shape.width)}"'
-            f' height="{_n(shape.height)}"/>'
+            f'<rect class="c-{shape.look}" x="{_num(shape.x)}" y="{_num(shape.y)}"'
+            f' width="{_num(shape.width)}"'
+            f' height="{_num(shape.height)}"/>'
         )
-    if isinstance(shape, Dot):
+    if isinstance(shape, ChartDot):
         return (
-            f'<circle class="c-{shape.look}" cx="{_n(shape.x)}" cy="{_n(shape.y)}" r="{_n(shape.radius)}"/>'
+            f'<circle class="c-{shape.look}" cx="{_num(shape.x)}" cy="{_num(shape.y)}"'
+            f' r="{_num(shape.radius)}"/>'
         )
-    if isinstance(shape, Outline):
+    if isinstance(shape, SvgPath):
         return f'<path class="c-{shape.look}" d="{escape(shape.data)}"/>'
-    return f'<path class="c-{shape.look}" d="{_path(shape)}"/>'
+    return f'<path class="c-{shape.look}" d="{_path_data(shape)}"/>'
 
 
-def _path(line: Line) -> str:
-    return "".join(_run(part) + ("Z" if line.closed else "") for part in line.parts)
+def _path_data(line: Polyline) -> str:
+    return "".join(_encode_points(part) + ("Z" if line.closed else "") for part in line.parts)
 
 
-def _run(points: Sequence[Point]) -> str:
+def _encode_points(points: Sequence[Point]) -> str:
     """Encode points as path data, using H and V for straight steps because they are shorter than L."""
-    x, y = (_n(value) for value in points[0])
+    x, y = (_num(value) for value in points[0])
     out = [f"M{x} {y}"]
     for point in points[1:]:
-        next_x, next_y = (_n(value) for value in point)
+        next_x, next_y = (_num(value) for value in point)
         if next_y == y:
             out.append(f"H{next_x}")
         elif next_x == x:
@@ -65,6 +78,6 @@ def _run(points: Sequence[Point]) -> str:
     return "".join(out)
 
 
-def _n(value: float) -> str:
+def _num(value: float) -> str:
     """Format a number with at most one decimal place."""
     return f"{value:.1f}".removesuffix(".0")

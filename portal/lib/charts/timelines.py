@@ -8,28 +8,28 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Final
 
-from portal.lib.charts.bars import WIDE
+from portal.lib.charts.bars import DESKTOP_WIDTH
 from portal.lib.charts.shapes import (
-    LINE,
+    CHART_LINE_HEIGHT,
     Area,
+    ChartDot,
+    ChartDrawing,
     ChartLabels,
-    Dot,
-    Label,
-    Line,
-    Picture,
+    ChartText,
     Point,
+    Polyline,
     Shape,
-    box_of,
-    first_free,
-    fit,
-    measure,
-    whole_steps,
-    wrap,
+    estimate_text_width,
+    find_free_label,
+    get_axis_ticks,
+    get_label_bounds,
+    truncate_to_width,
+    wrap_label,
 )
 
 
 @dataclass(frozen=True)
-class Approvals:
+class ApprovalHistory:
     """The history of a vote.
 
     `acts` holds (time, approval count from then on) in time order. The line extends to `until`, which is now
@@ -46,7 +46,7 @@ class Approvals:
 
 
 @dataclass(frozen=True)
-class Words:
+class ApprovalCaptions:
     """The complete captions of the lines ("5 approvals", "quorum 8"). `day` formats a date."""
 
     approvals: str
@@ -56,7 +56,7 @@ class Words:
 
 
 @dataclass(frozen=True)
-class _Frame:
+class _PlotArea:
     """The plot area: its edges and the scales that map times and counts onto it."""
 
     left: float
@@ -75,13 +75,15 @@ class _Frame:
         return self.bottom - min(count, self.most) / self.most * (self.bottom - self.top)
 
 
-def signoffs_over_time(given: Approvals, *, said: ChartLabels, words: Words, width: float) -> Picture:
+def draw_approvals_over_time(
+    given: ApprovalHistory, *, said: ChartLabels, words: ApprovalCaptions, width: float
+) -> ChartDrawing:
     """Draw approvals over time as a stepped area chart, with lines for the deadline and quorum."""
-    height = 280.0 if width >= WIDE else 250.0
+    height = 280.0 if width >= DESKTOP_WIDTH else 250.0
     end = max(given.deadline, given.until, given.opened)
-    ticks = whole_steps(max(given.roll, given.needed or 0, *(n for _, n in given.acts), 1))
-    plot = _Frame(
-        left=measure(str(ticks[-1])) + 12,
+    ticks = get_axis_ticks(max(given.roll, given.needed or 0, *(n for _, n in given.acts), 1))
+    plot = _PlotArea(
+        left=estimate_text_width(str(ticks[-1])) + 12,
         right=width - 8,
         top=30.0,
         bottom=height - 28,
@@ -89,37 +91,44 @@ def signoffs_over_time(given: Approvals, *, said: ChartLabels, words: Words, wid
         span=max((end - given.opened).total_seconds(), 1.0),
         most=ticks[-1],
     )
-    curve = _steps(given, plot)
-    shapes: list[Shape] = [*_grid(ticks, plot)]
+    curve = _step_curve(given, plot)
+    shapes: list[Shape] = [*_draw_grid(ticks, plot)]
     area = ((curve[0][0], plot.bottom), *curve, (curve[-1][0], plot.bottom))
-    shapes.append(Line("area", (area,), closed=True))
-    shapes += _days(given.opened, end, plot, words.day)
-    occupied = [_thin(a, b) for a, b in itertools.pairwise(curve)]
+    shapes.append(Polyline("area", (area,), closed=True))
+    shapes += _draw_day_ticks(given.opened, end, plot, words.day)
+    occupied = [_segment_bounds(a, b) for a, b in itertools.pairwise(curve)]
     if given.needed is not None:
-        shapes.append(level := _level(plot, plot.up(given.needed), "quorum"))
-        occupied.append(_thin(*level.parts[0]))
+        shapes.append(level := _horizontal_line(plot, plot.up(given.needed), "quorum"))
+        occupied.append(_segment_bounds(*level.parts[0]))
     at = plot.across(given.deadline)
-    shapes.append(Line("deadline", (((at, plot.top - 4), (at, plot.bottom)),)))
+    shapes.append(Polyline("deadline", (((at, plot.top - 4), (at, plot.bottom)),)))
     occupied.append((at - 2, plot.top - 4, at + 2, plot.bottom))
-    shapes += [Line("series", (curve,)), Dot("point", *curve[-1], 4.5)]
-    return Picture(said, width, height, (*shapes, *_named(given, plot, words, curve[-1], occupied, width)))
+    shapes += [Polyline("series", (curve,)), ChartDot("point", *curve[-1], 4.5)]
+    return ChartDrawing(
+        said, width, height, (*shapes, *_place_captions(given, plot, words, curve[-1], occupied, width))
+    )
 
 
-def _named(
-    approvals: Approvals, frame: _Frame, captions: Words, last: Point, occupied: list[Area], width: float
+def _place_captions(
+    approvals: ApprovalHistory,
+    frame: _PlotArea,
+    captions: ApprovalCaptions,
+    last: Point,
+    occupied: list[Area],
+    width: float,
 ) -> list[Shape]:
     """Place the captions of the deadline, series and quorum where they overlap nothing."""
     bounds: Area = (0.0, 0.0, width, frame.bottom)
     labels: list[Shape] = []
 
     def put(look: str, text: str, *positions: tuple[float, float, str]) -> None:
-        text = fit(text, frame.right - frame.left)
-        candidates = [Label(look, x, y, text, anchor) for x, y, anchor in positions]
+        text = truncate_to_width(text, frame.right - frame.left)
+        candidates = [ChartText(look, x, y, text, anchor) for x, y, anchor in positions]
         # If no position is free, use the first that is on the canvas: an overlap is better than no caption.
-        label = first_free(candidates, occupied, bounds) or first_free(candidates, (), bounds)
+        label = find_free_label(candidates, occupied, bounds) or find_free_label(candidates, (), bounds)
         if label is not None:
             labels.append(label)
-            occupied.append(box_of(label))
+            occupied.append(get_label_bounds(label))
 
     at = frame.across(approvals.deadline)
     put(
@@ -158,7 +167,7 @@ def _named(
     return labels
 
 
-def _steps(approvals: Approvals, frame: _Frame) -> tuple[Point, ...]:
+def _step_curve(approvals: ApprovalHistory, frame: _PlotArea) -> tuple[Point, ...]:
     """Return a step curve, since the count is constant between sign-offs.
 
     Of several points within half a unit, only the last is drawn.
@@ -173,50 +182,52 @@ def _steps(approvals: Approvals, frame: _Frame) -> tuple[Point, ...]:
     return (*points, (end, points[-1][1]))
 
 
-def _thin(a: Point, b: Point) -> Area:
+def _segment_bounds(a: Point, b: Point) -> Area:
     return min(a[0], b[0]) - 2, min(a[1], b[1]) - 2, max(a[0], b[0]) + 2, max(a[1], b[1]) + 2
 
 
-def _level(frame: _Frame, y: float, look: str) -> Line:
-    return Line(look, (((frame.left, y), (frame.right, y)),))
+def _horizontal_line(frame: _PlotArea, y: float, look: str) -> Polyline:
+    return Polyline(look, (((frame.left, y), (frame.right, y)),))
 
 
-def _grid(steps: Sequence[int], frame: _Frame) -> list[Shape]:
+def _draw_grid(steps: Sequence[int], frame: _PlotArea) -> list[Shape]:
     """Draw the y-axis labels and their grid lines."""
     shapes: list[Shape] = []
     for count in steps:
         y = frame.up(count)
-        shapes.append(_level(frame, y, "axis" if count == 0 else "grid"))
-        shapes.append(Label("label", frame.left - 8, y + 4.5, str(count), "end"))
+        shapes.append(_horizontal_line(frame, y, "axis" if count == 0 else "grid"))
+        shapes.append(ChartText("label", frame.left - 8, y + 4.5, str(count), "end"))
     return shapes
 
 
-_EVERY: Final = (1, 2, 3, 4, 5, 7, 14, 28, 56, 91, 182, 364)
+_TICK_INTERVALS: Final = (1, 2, 3, 4, 5, 7, 14, 28, 56, 91, 182, 364)
 """The possible intervals between x-axis labels, in days."""
 
 
-def _days(opened: datetime, end: datetime, frame: _Frame, day: Callable[[datetime], str]) -> list[Shape]:
+def _draw_day_ticks(
+    opened: datetime, end: datetime, frame: _PlotArea, day: Callable[[datetime], str]
+) -> list[Shape]:
     """Draw x-axis ticks at local midnight, as many as fit without overlapping."""
     midnight = opened.replace(hour=0, minute=0, second=0, microsecond=0)
     midnights = [
         midnight + timedelta(days=n) for n in range(1, (end.astimezone(opened.tzinfo) - midnight).days + 1)
     ] or [opened]
-    for every in _EVERY:
+    for every in _TICK_INTERVALS:
         labels = [
-            Label("label", frame.across(at), frame.bottom + 19, day(at), "middle")
+            ChartText("label", frame.across(at), frame.bottom + 19, day(at), "middle")
             for at in midnights[::every]
         ]
-        boxes = [box_of(label) for label in labels]
+        boxes = [get_label_bounds(label) for label in labels]
         if all(b[0] - a[2] > 8 for a, b in itertools.pairwise(boxes)):
             break
     else:
         labels = labels[:1]
     shapes: list[Shape] = []
     for label in labels:
-        half = measure(label.text) / 2
+        half = estimate_text_width(label.text) / 2
         x = min(max(label.x, half), frame.right + 8 - half)
-        shapes.append(Line("axis", (((label.x, frame.bottom), (label.x, frame.bottom + 4)),)))
-        shapes.append(Label("label", x, label.y, label.text, "middle"))
+        shapes.append(Polyline("axis", (((label.x, frame.bottom), (label.x, frame.bottom + 4)),)))
+        shapes.append(ChartText("label", x, label.y, label.text, "middle"))
     return shapes
 
 
@@ -224,7 +235,7 @@ def _days(opened: datetime, end: datetime, frame: _Frame, day: Callable[[datetim
 
 
 @dataclass(frozen=True)
-class Rung:
+class StageMarker:
     """A stage: its name, the formatted time it was reached ("" if not), and whether it is current."""
 
     label: str
@@ -232,70 +243,81 @@ class Rung:
     here: bool = False
 
 
-def ladder(given: Sequence[Rung], *, said: ChartLabels, width: float) -> Picture:
+def draw_stages(given: Sequence[StageMarker], *, said: ChartLabels, width: float) -> ChartDrawing:
     """Draw the stages in order, horizontally if wide and otherwise vertically, marking the current."""
-    return _across(given, said, width) if width >= WIDE else _down(given, said, width)
+    return (
+        _draw_stages_horizontally(given, said, width)
+        if width >= DESKTOP_WIDTH
+        else _draw_stages_vertically(given, said, width)
+    )
 
 
-def _mark(stage: Rung, x: float, y: float) -> list[Shape]:
+def _draw_marker(stage: StageMarker, x: float, y: float) -> list[Shape]:
     """Draw a stage's marker: filled if reached, ringed if current, and empty otherwise."""
     if stage.here:
-        return [Dot("ring", x, y, 11), Dot("point", x, y, 6.5)]
-    return [Dot("point" if stage.when else "empty", x, y, 6.5)]
+        return [ChartDot("ring", x, y, 11), ChartDot("point", x, y, 6.5)]
+    return [ChartDot("point" if stage.when else "empty", x, y, 6.5)]
 
 
-def _across(stages: Sequence[Rung], labels: ChartLabels, width: float) -> Picture:
+def _draw_stages_horizontally(
+    stages: Sequence[StageMarker], labels: ChartLabels, width: float
+) -> ChartDrawing:
     column = width / max(len(stages), 1)
     y = 16.0
     shapes: list[Shape] = []
     positions = [(number + 0.5) * column for number in range(len(stages))]
     last = max((n for n, stage in enumerate(stages) if stage.when or stage.here), default=0)
     if stages:
-        shapes.append(Line("track-line", (((positions[0], y), (positions[-1], y)),)))
-        shapes.append(Line("series", (((positions[0], y), (positions[last], y)),)))
-    lines = [wrap(stage.label, column - 10, 3) for stage in stages]
+        shapes.append(Polyline("track-line", (((positions[0], y), (positions[-1], y)),)))
+        shapes.append(Polyline("series", (((positions[0], y), (positions[last], y)),)))
+    lines = [wrap_label(stage.label, column - 10, 3) for stage in stages]
     most = max(map(len, lines), default=0)
     for stage, x, label_lines in zip(stages, positions, lines, strict=True):
-        shapes += _mark(stage, x, y)
+        shapes += _draw_marker(stage, x, y)
         look = "value" if stage.here else "label"
-        shapes += [Label(look, x, y + 32 + n * LINE, line, "middle") for n, line in enumerate(label_lines)]
+        shapes += [
+            ChartText(look, x, y + 32 + n * CHART_LINE_HEIGHT, line, "middle")
+            for n, line in enumerate(label_lines)
+        ]
         if stage.when:
-            text = fit(stage.when, column - 6)
-            shapes.append(Label("label", x, y + 32 + len(label_lines) * LINE, text, "middle"))
-    return Picture(labels, width, y + 32 + (most + 1) * LINE - 8, tuple(shapes))
+            text = truncate_to_width(stage.when, column - 6)
+            shapes.append(
+                ChartText("label", x, y + 32 + len(label_lines) * CHART_LINE_HEIGHT, text, "middle")
+            )
+    return ChartDrawing(labels, width, y + 32 + (most + 1) * CHART_LINE_HEIGHT - 8, tuple(shapes))
 
 
-def _down(stages: Sequence[Rung], labels: ChartLabels, width: float) -> Picture:
+def _draw_stages_vertically(stages: Sequence[StageMarker], labels: ChartLabels, width: float) -> ChartDrawing:
     shapes: list[Shape] = []
     marks: list[Shape] = []
     y = 16.0
     positions = []
     for stage in stages:
         positions.append(y)
-        marks += _mark(stage, 14, y)
+        marks += _draw_marker(stage, 14, y)
         look = "value" if stage.here else "label"
-        lines = wrap(stage.label, width - 36, 2)
-        shapes += [Label(look, 36, y + 4.5 + n * LINE, line) for n, line in enumerate(lines)]
-        y += len(lines) * LINE
+        lines = wrap_label(stage.label, width - 36, 2)
+        shapes += [ChartText(look, 36, y + 4.5 + n * CHART_LINE_HEIGHT, line) for n, line in enumerate(lines)]
+        y += len(lines) * CHART_LINE_HEIGHT
         if stage.when:
-            shapes.append(Label("label", 36, y + 4.5, fit(stage.when, width - 36)))
-            y += LINE
+            shapes.append(ChartText("label", 36, y + 4.5, truncate_to_width(stage.when, width - 36)))
+            y += CHART_LINE_HEIGHT
         y += 14
     last = max((n for n, stage in enumerate(stages) if stage.when or stage.here), default=0)
     rails: list[Shape] = []
     if stages:
         rails = [
-            Line("track-line", (((14, positions[0]), (14, positions[-1])),)),
-            Line("series", (((14, positions[0]), (14, positions[last])),)),
+            Polyline("track-line", (((14, positions[0]), (14, positions[-1])),)),
+            Polyline("series", (((14, positions[0]), (14, positions[last])),)),
         ]
-    return Picture(labels, width, max(y, 1.0), (*rails, *marks, *shapes))
+    return ChartDrawing(labels, width, max(y, 1.0), (*rails, *marks, *shapes))
 
 
 # --- Timeline ---
 
 
 @dataclass(frozen=True)
-class Event:
+class TimelineEvent:
     """An event: its time, its formatted date and its description."""
 
     at: datetime
@@ -303,10 +325,10 @@ class Event:
     text: str
 
 
-def timeline(given: Sequence[Event], *, said: ChartLabels, width: float) -> Picture:
+def draw_timeline(given: Sequence[TimelineEvent], *, said: ChartLabels, width: float) -> ChartDrawing:
     """Draw events from top to bottom, with gaps that grow with the time between them."""
-    beside = width >= WIDE
-    left = max((measure(event.when) for event in given), default=0.0) + 22 if beside else 14.0
+    beside = width >= DESKTOP_WIDTH
+    left = max((estimate_text_width(event.when) for event in given), default=0.0) + 22 if beside else 14.0
     shapes: list[Shape] = []
     y, previous = 14.0, None
     for event in given:
@@ -314,15 +336,19 @@ def timeline(given: Sequence[Event], *, said: ChartLabels, width: float) -> Pict
             days = (event.at - previous).total_seconds() / 86_400
             y += min(max(days, 0.0), 30.0) * 0.8
         previous = event.at
-        shapes.append(Dot("point", left, y, 5))
-        lines = wrap(event.text, width - left - 18, 3)
+        shapes.append(ChartDot("point", left, y, 5))
+        lines = wrap_label(event.text, width - left - 18, 3)
         if beside:
-            shapes.append(Label("label", left - 18, y + 4.5, event.when, "end"))
+            shapes.append(ChartText("label", left - 18, y + 4.5, event.when, "end"))
         else:
-            shapes.append(Label("label", left + 18, y + 4.5, fit(event.when, width - left - 18)))
-        first = y + 4.5 + (0.0 if beside else LINE)
-        shapes += [Label("text", left + 18, first + n * LINE, line) for n, line in enumerate(lines)]
-        y += len(lines) * LINE + (0.0 if beside else LINE) + 10
-    dots = [shape for shape in shapes if isinstance(shape, Dot)]
-    rail = [Line("track-line", (((left, dots[0].y), (left, dots[-1].y)),))] if dots else []
-    return Picture(said, width, max(y, 1.0), (*rail, *shapes))
+            shapes.append(
+                ChartText("label", left + 18, y + 4.5, truncate_to_width(event.when, width - left - 18))
+            )
+        first = y + 4.5 + (0.0 if beside else CHART_LINE_HEIGHT)
+        shapes += [
+            ChartText("text", left + 18, first + n * CHART_LINE_HEIGHT, line) for n, line in enumerate(lines)
+        ]
+        y += len(lines) * CHART_LINE_HEIGHT + (0.0 if beside else CHART_LINE_HEIGHT) + 10
+    dots = [shape for shape in shapes if isinstance(shape, ChartDot)]
+    rail = [Polyline("track-line", (((left, dots[0].y), (left, dots[-1].y)),))] if dots else []
+    return ChartDrawing(said, width, max(y, 1.0), (*rail, *shapes))

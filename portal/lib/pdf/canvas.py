@@ -18,15 +18,22 @@ from reportlab.lib.pagesizes import A4
 from reportlab.pdfbase.pdfdoc import PDFArray, PDFDictionary, PDFName
 from reportlab.pdfgen.canvas import Canvas
 
-from portal.lib.pdf.images import Image
-from portal.lib.pdf.metadata import About, Attachment, Node, Tags, describe, plain_string
-from portal.lib.pdf.text.font_fallback import Family, Run, family, total_width
-from portal.lib.pdf.text.font_subsets import Ink, Stream
+from portal.lib.pdf.images import PdfImage
+from portal.lib.pdf.metadata import (
+    PdfAttachment,
+    PdfMetadata,
+    StructureNode,
+    StructureTree,
+    encode_pdf_string,
+    write_metadata,
+)
+from portal.lib.pdf.text.font_fallback import FontFamily, GlyphRun, get_font_family, total_width
+from portal.lib.pdf.text.font_subsets import DocumentFonts, PdfStream
 
 Colour = tuple[float, float, float]
 BLACK: Colour = (0.0, 0.0, 0.0)
 GREY: Colour = (0.36, 0.36, 0.38)
-HAIR: Colour = (0.72, 0.72, 0.74)
+HAIRLINE_GREY: Colour = (0.72, 0.72, 0.74)
 
 
 class _Canvas(Canvas):
@@ -39,18 +46,18 @@ class _Canvas(Canvas):
 class PdfCanvas:
     """A PDF under construction. Call `finish` once to get its bytes."""
 
-    def __init__(self, about: About, size: tuple[float, float] = A4) -> None:
+    def __init__(self, about: PdfMetadata, size: tuple[float, float] = A4) -> None:
         self.about = about
         self.width, self.height = size
-        self.ink = Ink()
-        self.tags = Tags()
+        self.ink = DocumentFonts()
+        self.tags = StructureTree()
         self.page = 1
         self._canvas: Any = _Canvas(io.BytesIO(), pagesize=size, invariant=1, pageCompression=1)
         self._codes: list[str] = []
         self._contents: list[bytes] = []  # Compressed per page, as there may be thousands.
         self._identity = hashlib.sha256()
-        self._attachments: list[Attachment] = []
-        self._pictures: dict[str, Image] = {}
+        self._attachments: list[PdfAttachment] = []
+        self._pictures: dict[str, PdfImage] = {}
         self._shown: dict[int, set[str]] = {}
 
     # --- Drawing ---
@@ -63,14 +70,14 @@ class PdfCanvas:
         self,
         x: float,
         y: float,
-        runs: Sequence[Run],
+        runs: Sequence[GlyphRun],
         size: float,
         *,
         colour: Colour = BLACK,
         extra: float = 0.0,
     ) -> None:
         """Draw a shaped line with its baseline starting at (x, y)."""
-        self.put(f"{rgb(colour)} rg BT {self.ink.line(x, y, runs, size, extra=extra)} ET")
+        self.put(f"{format_rgb(colour)} rg BT {self.ink.line(x, y, runs, size, extra=extra)} ET")
 
     def words(
         self,
@@ -79,7 +86,7 @@ class PdfCanvas:
         text: str,
         size: float,
         *,
-        style: Family,
+        style: FontFamily,
         align: str = "left",
         colour: Colour = BLACK,
     ) -> float:
@@ -92,7 +99,9 @@ class PdfCanvas:
 
     def rule(self, x0: float, y: float, x1: float, *, weight: float = 0.5, colour: Colour = BLACK) -> None:
         """Draw a horizontal rule, tagged as an artifact."""
-        self.put(f"/Artifact BMC {rgb(colour)} RG {weight:g} w {x0:.2f} {y:.2f} m {x1:.2f} {y:.2f} l S EMC")
+        self.put(
+            f"/Artifact BMC {format_rgb(colour)} RG {weight:g} w {x0:.2f} {y:.2f} m {x1:.2f} {y:.2f} l S EMC"
+        )
 
     def picture(
         self,
@@ -100,7 +109,7 @@ class PdfCanvas:
         y: float,
         width: float,
         height: float,
-        picture: Image,
+        picture: PdfImage,
         *,
         part: tuple[float, float] = (0.0, 1.0),
     ) -> None:
@@ -119,7 +128,7 @@ class PdfCanvas:
         self.put(f"q {clip} {place} /P{key[:16]} Do Q")
 
     @contextmanager
-    def marked(self, node: Node) -> Iterator[None]:
+    def marked(self, node: StructureNode) -> Iterator[None]:
         """Tag everything drawn in the block as belonging to *node* in the structure tree."""
         self.put(f"/{node.tag} <</MCID {self.tags.mark(self.page, node)}>> BDC")
         yield
@@ -136,9 +145,9 @@ class PdfCanvas:
         """Add an entry to the document outline that points to this position."""
         key = hashlib.sha256(f"{self.page} {top:.2f} {title}".encode()).hexdigest()[:16]
         self._canvas.bookmarkHorizontalAbsolute(key, top)
-        self._canvas.addOutlineEntry(plain_string(title), key, level=level, closed=False)
+        self._canvas.addOutlineEntry(encode_pdf_string(title), key, level=level, closed=False)
 
-    def attach(self, attachment: Attachment) -> None:
+    def attach(self, attachment: PdfAttachment) -> None:
         self._attachments.append(attachment)
 
     def next_page(self) -> None:
@@ -163,7 +172,7 @@ class PdfCanvas:
             page = document.idToObject[f"Page{number}"]
             page.__NoDefault__ = [*page.__NoDefault__, "StructParents", "Tabs"]
             page.Trans = None  # ReportLab would write an empty transition, which PDF/A does not allow.
-            page.Contents = document.Reference(Stream(deflated, content, packed=False))
+            page.Contents = document.Reference(PdfStream(deflated, content, packed=False))
         drawn = {key: document.Reference(image.stream()) for key, image in sorted(self._pictures.items())}
         for number, keys in self._shown.items():
             page = document.idToObject[f"Page{number}"]
@@ -171,7 +180,7 @@ class PdfCanvas:
             page.XObjects = PDFDictionary({f"P{key[:16]}": drawn[key] for key in sorted(keys)})
         self.ink.embed(document)
         self.tags.write(document, len(self._contents))
-        describe(document, self.about, self._attachments)
+        write_metadata(document, self.about, self._attachments)
         for attachment in self._attachments:
             self._identity.update(attachment.data)
         digest = self._identity.hexdigest()[:32].encode()
@@ -180,16 +189,16 @@ class PdfCanvas:
 
 
 @lru_cache(64)
-def rgb(colour: Colour) -> str:
+def format_rgb(colour: Colour) -> str:
     """Format a colour as PDF operands."""
     return f"{colour[0]:g} {colour[1]:g} {colour[2]:g}"
 
 
-def serif(language: str, *, bold: bool = False) -> Family:
+def get_serif_family(language: str, *, bold: bool = False) -> FontFamily:
     """Return the letter's font family: Source Serif with 明朝体."""
-    return family("serif-bold" if bold else "serif", language)
+    return get_font_family("serif-bold" if bold else "serif", language)
 
 
-def sans(language: str) -> Family:
+def get_sans_family(language: str) -> FontFamily:
     """Return the schedule's font family: Source Sans with ゴシック体."""
-    return family("sans", language)
+    return get_font_family("sans", language)

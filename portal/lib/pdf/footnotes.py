@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final, Generic, Protocol, TypeVar
 
-APART: Final = 12.0
+FOOTNOTE_GAP: Final = 12.0
 """The gap in points between the text and the first footnote, which contains the separator line."""
-_LEAST_TEXT: Final = 80.0
+_MIN_TEXT_HEIGHT: Final = 80.0
 """The height in points that continued footnotes must leave for the page's text."""
 
 
-class Note(Protocol):
+class MeasuredFootnote(Protocol):
     """A measured footnote. Lengths are in points."""
 
     leading: float
@@ -22,35 +22,37 @@ class Note(Protocol):
         """The number of lines."""
 
 
-Kind = TypeVar("Kind", bound=Note)
+NoteT = TypeVar("NoteT", bound=MeasuredFootnote)
 
 
-class Foot(Generic[Kind]):
+class FootnoteArea(Generic[NoteT]):
     """The footnotes of the current page. `height` is the space that they occupy."""
 
     def __init__(self, page: float) -> None:
         """Start an empty area. *page* is the height of the page's content area."""
-        self._most = page - _LEAST_TEXT
+        self._most = page - _MIN_TEXT_HEIGHT
         self._begin()
 
     def _begin(self) -> None:
         self.height = 0.0
-        self._set: list[tuple[Kind, int, int, float]] = []
-        self._over: list[tuple[Kind, int]] = []
+        self._set: list[tuple[NoteT, int, int, float]] = []
+        self._over: list[tuple[NoteT, int]] = []
 
-    def needed(self, notes: Sequence[Kind]) -> float:
+    def needed(self, notes: Sequence[NoteT]) -> float:
         """Return the height that *notes* would add."""
         if not notes:
             return 0.0
-        return sum(note.count * note.leading + note.after for note in notes) + (0.0 if self.height else APART)
+        return sum(note.count * note.leading + note.after for note in notes) + (
+            0.0 if self.height else FOOTNOTE_GAP
+        )
 
-    def take(self, notes: Sequence[Kind], room: float) -> None:
+    def take(self, notes: Sequence[NoteT], room: float) -> None:
         """Place *notes* in the page's remaining space, carrying the overflow to the following pages."""
         initial_height = self.height
         for note in notes:
             self._put(note, 0, room - (self.height - initial_height))
 
-    def emptied(self) -> list[tuple[Kind, int, int, float]]:
+    def emptied(self) -> list[tuple[NoteT, int, int, float]]:
         """Return this page's (note, first line, end, height) items, top down, and start the next page."""
         placed, overflow = self._set, self._over
         self._begin()
@@ -58,8 +60,8 @@ class Foot(Generic[Kind]):
             self._put(note, start, self._most - self.height)
         return placed
 
-    def _put(self, note: Kind, start: int, available: float) -> None:
-        gap = 0.0 if self.height else APART
+    def _put(self, note: NoteT, start: int, available: float) -> None:
+        gap = 0.0 if self.height else FOOTNOTE_GAP
         fitting = 0 if self._over else max(0, int((available - gap) / note.leading))
         end = min(note.count, start + fitting)
         if end > start:

@@ -14,22 +14,22 @@ _RED, _GREEN, _BLUE = (0.4361, 0.2225, 0.0139), (0.3851, 0.7169, 0.0971), (0.143
 _WHITE = (0.9642, 1.0, 0.8249)
 
 
-def _fixed(value: float) -> int:
+def _to_fixed(value: float) -> int:
     """Encode *value* as an s15Fixed16Number."""
     return round(value * 65536)
 
 
-def _xyz(values: tuple[float, float, float]) -> bytes:
-    return b"XYZ \0\0\0\0" + struct.pack(">3i", *map(_fixed, values))
+def _encode_xyz(values: tuple[float, float, float]) -> bytes:
+    return b"XYZ \0\0\0\0" + struct.pack(">3i", *map(_to_fixed, values))
 
 
-def _described(text: str) -> bytes:
+def _encode_description(text: str) -> bytes:
     """Encode a textDescriptionType with empty Unicode and ScriptCode parts."""
     plain = text.encode("ascii") + b"\0"
     return b"desc\0\0\0\0" + struct.pack(">I", len(plain)) + plain + b"\0" * (4 + 4 + 2 + 1 + 67)
 
 
-def _curve() -> bytes:
+def _encode_curve() -> bytes:
     """Encode the sRGB transfer function as a sampled curve."""
 
     def linear(value: float) -> float:
@@ -40,16 +40,16 @@ def _curve() -> bytes:
 
 
 @cache
-def srgb() -> bytes:
+def build_srgb_profile() -> bytes:
     """Return a version 2.1 display profile (ICC.1:2001-04) with a matrix and three curves."""
-    curve = _curve()
+    curve = _encode_curve()
     tags = [
-        (b"desc", _described("sRGB IEC61966-2.1")),
+        (b"desc", _encode_description("sRGB IEC61966-2.1")),
         (b"cprt", b"text\0\0\0\0No copyright, use freely\0"),
-        (b"wtpt", _xyz(_WHITE)),
-        (b"rXYZ", _xyz(_RED)),
-        (b"gXYZ", _xyz(_GREEN)),
-        (b"bXYZ", _xyz(_BLUE)),
+        (b"wtpt", _encode_xyz(_WHITE)),
+        (b"rXYZ", _encode_xyz(_RED)),
+        (b"gXYZ", _encode_xyz(_GREEN)),
+        (b"bXYZ", _encode_xyz(_BLUE)),
         (b"rTRC", curve),
         (b"gTRC", curve),
         (b"bTRC", curve),
@@ -65,5 +65,5 @@ def srgb() -> bytes:
     size = 128 + len(table) + len(data)
     created = struct.pack(">6H", 2026, 1, 1, 0, 0, 0)
     header = struct.pack(">I4xI4s4s4s", size, 0x02100000, b"mntr", b"RGB ", b"XYZ ") + created + b"acsp"
-    header += b"\0" * 28 + struct.pack(">3i", *map(_fixed, _WHITE))
+    header += b"\0" * 28 + struct.pack(">3i", *map(_to_fixed, _WHITE))
     return header.ljust(128, b"\0") + table + data

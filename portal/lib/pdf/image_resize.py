@@ -8,33 +8,33 @@ from typing import Final
 
 from PIL import Image, ImageOps, UnidentifiedImageError
 
-from portal.lib.pdf.images import Unusable
+from portal.lib.pdf.images import UnusableImageError
 
-KINDS: Final = ("PNG", "JPEG", "WEBP", "GIF")
+ACCEPTED_IMAGE_FORMATS: Final = ("PNG", "JPEG", "WEBP", "GIF")
 """The formats that are decoded. Other decoders are not needed and would only add attack surface."""
-MOST_PIXELS: Final = 50_000_000
+MAX_IMAGE_PIXELS: Final = 50_000_000
 """The largest image that is decoded. 50 megapixels temporarily take 200 MB."""
-_QUALITY: Final = 82
+_JPEG_QUALITY: Final = 82
 
 
-def photograph(data: bytes, most: tuple[int, int]) -> bytes:
+def resize_to_jpeg(data: bytes, most: tuple[int, int]) -> bytes:
     """Convert an image to a JPEG of at most *most* (width, height) pixels, using its first frame.
 
     Raises `UnusableImageError` unless *data* is an image in one of `ACCEPTED_IMAGE_FORMATS`.
     """
     out = io.BytesIO()
-    _opaque(data, most).save(out, "JPEG", quality=_QUALITY, optimize=True)
+    _load_flattened(data, most).save(out, "JPEG", quality=_JPEG_QUALITY, optimize=True)
     return out.getvalue()
 
 
-def drawing(data: bytes, most: tuple[int, int]) -> bytes:
+def resize_to_png(data: bytes, most: tuple[int, int]) -> bytes:
     """Convert an image like `resize_to_jpeg`, but to PNG, which keeps logos and seals sharp."""
     out = io.BytesIO()
-    _opaque(data, most).save(out, "PNG", optimize=True)
+    _load_flattened(data, most).save(out, "PNG", optimize=True)
     return out.getvalue()
 
 
-def in_a_row(pictures: Sequence[bytes], height: int, apart: int) -> bytes:
+def join_images(pictures: Sequence[bytes], height: int, apart: int) -> bytes:
     """Return a PNG of *pictures* side by side on white, *height* pixels high and *apart* apart.
 
     Its width is given by `get_image_row_width`. Pass only the output of `resize_to_jpeg` or `resize_to_png`.
@@ -42,8 +42,12 @@ def in_a_row(pictures: Sequence[bytes], height: int, apart: int) -> bytes:
     images = []
     for data in pictures:
         with Image.open(io.BytesIO(data)) as source:
-            images.append(source.convert("RGB").resize((row_width([source.size], height, 0), height)))
-    row = Image.new("RGB", (row_width([image.size for image in images], height, apart), height), "white")
+            images.append(
+                source.convert("RGB").resize((get_image_row_width([source.size], height, 0), height))
+            )
+    row = Image.new(
+        "RGB", (get_image_row_width([image.size for image in images], height, apart), height), "white"
+    )
     left = 0
     for image in images:
         row.paste(image, (left, 0))
@@ -53,22 +57,22 @@ def in_a_row(pictures: Sequence[bytes], height: int, apart: int) -> bytes:
     return out.getvalue()
 
 
-def row_width(sizes: Sequence[tuple[int, int]], height: int, apart: int) -> int:
+def get_image_row_width(sizes: Sequence[tuple[int, int]], height: int, apart: int) -> int:
     """Return the width in pixels of a row of images with these (width, height) *sizes*."""
     return sum(max(1, round(wide * height / high)) for wide, high in sizes) + apart * (len(sizes) - 1)
 
 
-def _opaque(data: bytes, most: tuple[int, int]) -> Image.Image:
+def _load_flattened(data: bytes, most: tuple[int, int]) -> Image.Image:
     """Return the image upright, in RGB on white, and downscaled to fit *most*. It is never enlarged."""
     try:
-        with Image.open(io.BytesIO(data), formats=KINDS) as source:
-            if source.width * source.height > MOST_PIXELS:
-                raise Unusable("it has too many pixels")
+        with Image.open(io.BytesIO(data), formats=ACCEPTED_IMAGE_FORMATS) as source:
+            if source.width * source.height > MAX_IMAGE_PIXELS:
+                raise UnusableImageError("it has too many pixels")
             upright = ImageOps.exif_transpose(source).convert("RGBA")
     except (UnidentifiedImageError, OSError, SyntaxError, ValueError, Image.DecompressionBombError) as error:
-        if isinstance(error, Unusable):
+        if isinstance(error, UnusableImageError):
             raise
-        raise Unusable("it is no picture, or a broken one") from error
+        raise UnusableImageError("it is no picture, or a broken one") from error
     upright.thumbnail(most, Image.Resampling.LANCZOS)
     background = Image.new("RGB", upright.size, "white")
     background.paste(upright, mask=upright.getchannel("A"))

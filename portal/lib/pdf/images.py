@@ -17,7 +17,7 @@ from typing import Any
 from reportlab.pdfbase.pdfdoc import PDFArray, PDFDictionary, PDFName
 
 from portal.core.digest import digest_bytes
-from portal.lib.pdf.text.font_subsets import Stream
+from portal.lib.pdf.text.font_subsets import PdfStream
 
 _SIGNATURE = b"\x89PNG\r\n\x1a\n"
 _JPEG = b"\xff\xd8\xff"
@@ -27,12 +27,12 @@ GREY, RGB, PALETTE = 0, 2, 3
 """PNG colour types, as used in `PngImage.colours`."""
 
 
-class Unusable(ValueError):  # noqa: N818
+class UnusableImageError(ValueError):
     """The file is not an image that can be embedded in a PDF. The message gives the reason."""
 
 
 @dataclass(frozen=True)
-class Picture:
+class PngImage:
     """A PNG image, sized in pixels. `lines` is its compressed data; `palette` is RGB, for type 3."""
 
     width: int
@@ -63,7 +63,7 @@ class Picture:
             if data[number * (length + 1)] == 0 and line == line[:samples] * (length // samples)
         )
 
-    def stream(self) -> Stream:
+    def stream(self) -> PdfStream:
         """Return the image as a PDF stream, with the parameters needed to decode it."""
         samples = 3 if self.colours == RGB else 1
         space = {GREY: PDFName("DeviceGray"), RGB: PDFName("DeviceRGB")}.get(self.colours) or PDFArray(
@@ -90,11 +90,11 @@ class Picture:
             "Filter": PDFName("FlateDecode"),
             "DecodeParms": PDFDictionary(predictor),
         }
-        return Stream(entries, self.lines, packed=False)
+        return PdfStream(entries, self.lines, packed=False)
 
 
 @dataclass(frozen=True)
-class Photograph:
+class JpegImage:
     """An RGB JPEG image, sized in pixels. `data` is the entire file."""
 
     width: int
@@ -106,7 +106,7 @@ class Photograph:
         """The SHA-256 of the file, in hex."""
         return sha256(self.data).hexdigest()
 
-    def stream(self) -> Stream:
+    def stream(self) -> PdfStream:
         """Return the image as a PDF stream."""
         entries = {
             "Type": PDFName("XObject"),
@@ -117,18 +117,18 @@ class Photograph:
             "ColorSpace": PDFName("DeviceRGB"),
             "Filter": PDFName("DCTDecode"),
         }
-        return Stream(entries, self.data, packed=False)
+        return PdfStream(entries, self.data, packed=False)
 
 
-Image = Picture | Photograph
+PdfImage = PngImage | JpegImage
 
 
-def read_image(data: bytes) -> Image:
+def read_image(data: bytes) -> PdfImage:
     """Parse a PNG or JPEG file. Raises `UnusableImageError`."""
     return read_jpeg(data) if data.startswith(_JPEG) else read_png(data)
 
 
-def described(data: bytes) -> dict[str, Any]:
+def describe_image(data: bytes) -> dict[str, Any]:
     """Return the description of a PNG or JPEG file that a record stores.
 
     ``file`` is the file's digest and ``drawn`` the digest of the printed image (`PngImage.digest`). ``width``
@@ -139,7 +139,7 @@ def described(data: bytes) -> dict[str, Any]:
     return {"file": digest_bytes(data), "drawn": image.digest, **size}
 
 
-def read_jpeg(data: bytes) -> Photograph:
+def read_jpeg(data: bytes) -> JpegImage:
     """Parse a JPEG file (ISO/IEC 10918-1) with three 8-bit channels. Raises `UnusableImageError`."""
     at = 2
     while at + 10 <= len(data) and data.startswith(_JPEG) and data[at] == 0xFF:
@@ -147,31 +147,31 @@ def read_jpeg(data: bytes) -> Photograph:
         if kind in _FRAMES:
             bits, height, width, colours = struct.unpack_from(">BHHB", data, at + 4)
             if (bits, colours) != (8, 3):
-                raise Unusable("it has not three colours of 8 bits")
-            return Photograph(width, height, data)
+                raise UnusableImageError("it has not three colours of 8 bits")
+            return JpegImage(width, height, data)
         at += 2 + length
-    raise Unusable("it is no JPEG file, or cut off")
+    raise UnusableImageError("it is no JPEG file, or cut off")
 
 
-def read_png(data: bytes) -> Picture:
+def read_png(data: bytes) -> PngImage:
     """Parse a PNG file (ISO/IEC 15948). Raises `UnusableImageError`."""
     if not data.startswith(_SIGNATURE):
-        raise Unusable("it is no PNG file")
+        raise UnusableImageError("it is no PNG file")
     parts: dict[bytes, bytes] = {}
-    for kind, body in _chunks(data):
+    for kind, body in _iter_chunks(data):
         parts[kind] = parts.get(kind, b"") + body
     header, lines = parts.get(b"IHDR", b""), parts.get(b"IDAT", b"")
     if len(header) != 13 or not lines:
-        raise Unusable("the file is cut off")
+        raise UnusableImageError("the file is cut off")
     width, height, bits, colours, _packing, _filter, interlaced = struct.unpack(">IIBBBBB", header)
     if b"tRNS" in parts or colours not in {GREY, RGB, PALETTE}:
-        raise Unusable("it is transparent")
+        raise UnusableImageError("it is transparent")
     if interlaced:
-        raise Unusable("it is interlaced")
-    return Picture(width, height, bits, colours, parts.get(b"PLTE", b""), lines)
+        raise UnusableImageError("it is interlaced")
+    return PngImage(width, height, bits, colours, parts.get(b"PLTE", b""), lines)
 
 
-def _chunks(data: bytes) -> Iterator[tuple[bytes, bytes]]:
+def _iter_chunks(data: bytes) -> Iterator[tuple[bytes, bytes]]:
     """Yield the type and data of each PNG chunk, in order."""
     at = len(_SIGNATURE)
     while at + 8 <= len(data):

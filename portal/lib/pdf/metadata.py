@@ -17,14 +17,14 @@ from xml.sax.saxutils import escape
 from reportlab.pdfbase import pdfdoc
 from reportlab.pdfbase.pdfdoc import PDFArray, PDFDictionary, PDFName, PDFString
 
-from portal.lib.pdf.icc import srgb
-from portal.lib.pdf.text.font_subsets import Stream
+from portal.lib.pdf.icc import build_srgb_profile
+from portal.lib.pdf.text.font_subsets import PdfStream
 
 PRODUCER = "Rensho"
 
 
 @dataclass
-class Node:
+class StructureNode:
     """An element of the structure tree, such as "P", "H1" or "Table" (ISO 32000-1, 14.8.4).
 
     `kids` holds child nodes and (page number from 1, marked-content id) pairs in reading order. `box` is a
@@ -38,7 +38,7 @@ class Node:
     scope: str | None = None
     columns: int = 1
     box: tuple[float, float, float, float] | None = None
-    kids: list[Node | tuple[int, int]] = field(default_factory=list)
+    kids: list[StructureNode | tuple[int, int]] = field(default_factory=list)
     name: str = ""
 
     def add(
@@ -49,15 +49,15 @@ class Node:
         alternative: str | None = None,
         scope: str | None = None,
         columns: int = 1,
-    ) -> Node:
+    ) -> StructureNode:
         """Append and return a child. A header cell has a *scope* ("Column" or "Row") and spans *columns*."""
-        child = Node(tag, language, alternative, scope, columns)
+        child = StructureNode(tag, language, alternative, scope, columns)
         self.kids.append(child)
         return child
 
 
 @dataclass(frozen=True)
-class Attachment:
+class PdfAttachment:
     """A file embedded in and associated with the PDF. `relationship` is e.g. "Data" or "Source"."""
 
     name: str
@@ -68,7 +68,7 @@ class Attachment:
 
 
 @dataclass(frozen=True)
-class About:
+class PdfMetadata:
     """Document metadata.
 
     `made_at` is the document's own date, never the current time, so that the output is reproducible.
@@ -86,7 +86,7 @@ class _Element(pdfdoc.PDFObject):
 
     __RefOnly__ = 1
 
-    def __init__(self, node: Node, parent: Any, kids: list[Any]) -> None:
+    def __init__(self, node: StructureNode, parent: Any, kids: list[Any]) -> None:
         self._node, self._parent, self._kids = node, parent, kids
 
     def format(self, document: Any) -> bytes:
@@ -118,14 +118,14 @@ class _Element(pdfdoc.PDFObject):
         return out.encode("ascii") + b">>"
 
 
-class Tags:
+class StructureTree:
     """Collects the structure tree while pages are drawn. `write` adds it to the document."""
 
     def __init__(self) -> None:
-        self.root = Node("Document")
-        self._pages: dict[int, list[Node]] = {}
+        self.root = StructureNode("Document")
+        self._pages: dict[int, list[StructureNode]] = {}
 
-    def mark(self, page: int, node: Node) -> int:
+    def mark(self, page: int, node: StructureNode) -> int:
         """Return the marked-content id for the next piece of *node* on *page*."""
         marked = self._pages.setdefault(page, [])
         marked.append(node)
@@ -138,7 +138,7 @@ class Tags:
         references: dict[int, Any] = {}
         notes: list[Any] = []
 
-        def emit(node: Node, parent: Any) -> Any:
+        def emit(node: StructureNode, parent: Any) -> Any:
             kids: list[Any] = []
             element = _Element(node, parent, kids)
             reference = references[id(node)] = document.Reference(element)
@@ -165,7 +165,7 @@ class Tags:
             document.idToObject[f"Page{page}"].Tabs = PDFName("S")
 
 
-def describe(document: Any, about: About, attachments: Sequence[Attachment]) -> None:
+def write_metadata(document: Any, about: PdfMetadata, attachments: Sequence[PdfAttachment]) -> None:
     """Write the metadata, output intent, language, PDF version and attachments."""
     catalog = document.Catalog
     # ReportLab writes only the keys that it knows. Extend the list for this document only.
@@ -174,10 +174,10 @@ def describe(document: Any, about: About, attachments: Sequence[Attachment]) -> 
     catalog.Lang = PDFString(about.language)
     catalog.ViewerPreferences = PDFDictionary({"DisplayDocTitle": "true"})
     document.info = _Info(about)
-    packet = _xmp(about).encode("utf-8")
+    packet = _build_xmp(about).encode("utf-8")
     kind = {"Type": PDFName("Metadata"), "Subtype": PDFName("XML")}
-    catalog.Metadata = document.Reference(Stream(kind, packet, packed=False))
-    profile = document.Reference(Stream({"N": 3}, srgb()))
+    catalog.Metadata = document.Reference(PdfStream(kind, packet, packed=False))
+    profile = document.Reference(PdfStream({"N": 3}, build_srgb_profile()))
     intent = {
         "Type": PDFName("OutputIntent"),
         "S": PDFName("GTS_PDFA1"),
@@ -187,10 +187,10 @@ def describe(document: Any, about: About, attachments: Sequence[Attachment]) -> 
     }
     catalog.OutputIntents = PDFArray([PDFDictionary(intent)])
     if attachments:
-        _attach(document, about, attachments)
+        _write_attachments(document, about, attachments)
 
 
-def _attach(document: Any, about: About, attachments: Sequence[Attachment]) -> None:
+def _write_attachments(document: Any, about: PdfMetadata, attachments: Sequence[PdfAttachment]) -> None:
     names: list[Any] = []
     associated: list[Any] = []
     for attachment in sorted(attachments, key=lambda attachment: attachment.name):
@@ -206,7 +206,7 @@ def _attach(document: Any, about: About, attachments: Sequence[Attachment]) -> N
             "Subtype": "/" + attachment.mime.replace("/", "#2F"),
             "Params": PDFDictionary(parameters),
         }
-        embedded = document.Reference(Stream(entries, attachment.data))
+        embedded = document.Reference(PdfStream(entries, attachment.data))
         specification = {
             "Type": PDFName("Filespec"),
             "F": PDFString(attachment.name),
@@ -239,17 +239,17 @@ class _Date(pdfdoc.PDFObject):
         return f"(D:{self._at:%Y%m%d%H%M%SZ})".encode("ascii")
 
 
-_SIGNED: Final = "/ByteRange"
+_SIGNATURE_MARKER: Final = "/ByteRange"
 
 
-def plain_string(text: str) -> Any:
+def encode_pdf_string(text: str) -> Any:
     """Encode *text* for a place in the file that is not compressed.
 
     Programs find signatures by searching the bytes for ``/ByteRange``, as
     `portal.letters.verification.signature` does. Text that contains it is written as UTF-16, so that the
     letter does not appear to have two signatures.
     """
-    if _SIGNED not in text:
+    if _SIGNATURE_MARKER not in text:
         return PDFString(text)
     return PDFString(codecs.BOM_UTF16_BE + text.encode("utf-16-be"), enc="raw")
 
@@ -257,37 +257,39 @@ def plain_string(text: str) -> Any:
 class _Info(pdfdoc.PDFInfo):
     """The information dictionary, which PDF/A requires to match the XMP packet."""
 
-    def __init__(self, about: About) -> None:
+    def __init__(self, about: PdfMetadata) -> None:
         super().__init__()
         self.title, self.author, self.subject = about.title, about.author, about.subject
         self._about = about
 
     def format(self, document: Any) -> bytes:
         entries: dict[str, Any] = {
-            "Title": plain_string(self._about.title),
-            "Author": plain_string(self._about.author),
+            "Title": encode_pdf_string(self._about.title),
+            "Author": encode_pdf_string(self._about.author),
             "Creator": PDFString(PRODUCER),
             "Producer": PDFString(PRODUCER),
             "CreationDate": _Date(self._about.made_at),
             "ModDate": _Date(self._about.made_at),
         }
         if self._about.subject:
-            entries["Subject"] = plain_string(self._about.subject)
+            entries["Subject"] = encode_pdf_string(self._about.subject)
         formatted: bytes = PDFDictionary(entries).format(document)
         return formatted
 
 
-def _escaped(text: str) -> str:
-    return escape(text).replace(_SIGNED, f"&#47;{_SIGNED[1:]}")  # See `encode_pdf_string`.
+def _escape_xmp(text: str) -> str:
+    return escape(text).replace(
+        _SIGNATURE_MARKER, f"&#47;{_SIGNATURE_MARKER[1:]}"
+    )  # See `encode_pdf_string`.
 
 
-def _xmp(about: About) -> str:
+def _build_xmp(about: PdfMetadata) -> str:
     """Build the XMP packet, declaring PDF/A-3 with conformance level A (accessible) and PDF/UA-1."""
     at = f"{about.made_at:%Y-%m-%dT%H:%M:%SZ}"
     alternatives = '<rdf:Alt><rdf:li xml:lang="x-default">{}</rdf:li></rdf:Alt>'
     subject = ""
     if about.subject:
-        subject = f"<dc:description>{alternatives.format(_escaped(about.subject))}</dc:description>"
+        subject = f"<dc:description>{alternatives.format(_escape_xmp(about.subject))}</dc:description>"
     return (
         '<?xpacket begin="\ufeff" id="W5M0MpCehiHzreSzNTczkc9d"?><x:xmpmeta xmlns:x="adobe:ns:meta/">'
         '<rdf:RDF xmlns:rdf="http://www.w3.org/1999/02/22-rdf-syntax-ns#"><rdf:Description rdf:about=""'
@@ -295,8 +297,8 @@ def _xmp(about: About) -> str:
         ' xmlns:pdf="http://ns.adobe.com/pdf/1.3/" xmlns:pdfaid="http://www.aiim.org/pdfa/ns/id/"'
         ' xmlns:pdfuaid="http://www.aiim.org/pdfua/ns/id/">'
         "<dc:format>application/pdf</dc:format>"
-        f"<dc:title>{alternatives.format(_escaped(about.title))}</dc:title>{subject}"
-        f"<dc:creator><rdf:Seq><rdf:li>{_escaped(about.author)}</rdf:li></rdf:Seq></dc:creator>"
+        f"<dc:title>{alternatives.format(_escape_xmp(about.title))}</dc:title>{subject}"
+        f"<dc:creator><rdf:Seq><rdf:li>{_escape_xmp(about.author)}</rdf:li></rdf:Seq></dc:creator>"
         f"<xmp:CreateDate>{at}</xmp:CreateDate><xmp:ModifyDate>{at}</xmp:ModifyDate>"
         f"<xmp:CreatorTool>{PRODUCER}</xmp:CreatorTool><pdf:Producer>{PRODUCER}</pdf:Producer>"
         "<pdfaid:part>3</pdfaid:part><pdfaid:conformance>A</pdfaid:conformance>"

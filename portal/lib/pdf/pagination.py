@@ -13,31 +13,39 @@ from itertools import pairwise
 from typing import Protocol
 
 from portal.lib.pdf.canvas import BLACK, GREY, Colour, PdfCanvas
-from portal.lib.pdf.footnotes import APART, Foot
-from portal.lib.pdf.metadata import Node
+from portal.lib.pdf.footnotes import FOOTNOTE_GAP, FootnoteArea
+from portal.lib.pdf.metadata import StructureNode
 from portal.lib.pdf.text import line_breaks
-from portal.lib.pdf.text.font_fallback import Family, Run, is_japanese, shown, total_width
+from portal.lib.pdf.text.font_fallback import (
+    FontFamily,
+    GlyphRun,
+    escape_for_message,
+    is_full_width,
+    total_width,
+)
 
 # Poppler and similar readers treat a gap of a tenth of the font size as a space. Stay below that, so that a
 # justified line is extracted as it was written.
-_WIDEST_GAP = 90
+_MAX_GAP = 90
 # With fewer gaps than this, justification would be visibly uneven.
-_FEWEST = 8
+_MIN_GAPS = 8
 # A last line of up to this many characters looks like a mistake.
-_RUNT = 3
-_FULL = 900
+_RUNT_LENGTH = 3
+_FULL_WIDTH = 900
 """The minimum advance of a full-width glyph, in thousandths of the font size."""
 
 
-class TooTall(ValueError):  # noqa: N818
+class BlockTooTallError(ValueError):
     """An unsplittable slice is taller than a page. `text` is its longest string."""
 
     def __init__(self, text: str) -> None:
         self.text = text
-        super().__init__(f"“{shown(text)}” has {len(text)} characters and does not fit on one page.")
+        super().__init__(
+            f"“{escape_for_message(text)}” has {len(text)} characters and does not fit on one page."
+        )
 
 
-class Block(Protocol):
+class FlowBlock(Protocol):
     """Content that flows across pages. Lengths are in points."""
 
     before: float
@@ -61,19 +69,19 @@ class Block(Protocol):
 
 
 @dataclass
-class Text:
+class TextBlock:
     """A paragraph, heading or list item.
 
     `label` is drawn at the left edge of the first line, and the text is indented by `indent`.
     """
 
     text: str
-    style: Family
+    style: FontFamily
     size: float
     leading: float
     tag: str = "P"
     label: str = ""
-    label_style: Family | None = None
+    label_style: FontFamily | None = None
     indent: float = 0.0
     narrow: float = 0.0
     align: str = "left"
@@ -85,9 +93,9 @@ class Text:
     whole: bool = False
     bookmark: str = ""
     depth: int = 0  # The bookmark's level in the outline.
-    parent: Callable[[PdfCanvas], Node] | None = None
-    _lines: list[tuple[tuple[Run, ...], float, float]] = field(default_factory=list)
-    _node: Node | None = None
+    parent: Callable[[PdfCanvas], StructureNode] | None = None
+    _lines: list[tuple[tuple[GlyphRun, ...], float, float]] = field(default_factory=list)
+    _node: StructureNode | None = None
 
     def measure(self, width: float) -> list[float]:
         available = (width - self.indent - self.narrow) * 1000 / self.size
@@ -100,8 +108,8 @@ class Text:
             wide = total_width(runs)
             justified = self.justify and number < len(broken) and not line.endswith("\n")
             if self.style.language == "ja" and self.align == "left":
-                runs = _apart(runs, available - wide, justified=justified)
-            extra = _gap(runs, available - total_width(runs)) if justified else 0.0
+                runs = _add_script_spacing(runs, available - wide, justified=justified)
+            extra = _justification_gap(runs, available - total_width(runs)) if justified else 0.0
             offset = {"right": available - wide, "centre": (available - wide) / 2}.get(self.align, 0.0)
             self._lines.append((runs, self.indent + offset * self.size / 1000, extra))
         return [self.leading] * len(self._lines)
@@ -116,7 +124,7 @@ class Text:
             return best
         for less in (0, 1000, 2000):
             tried = self._filled(available - less) if less else best
-            if len(tried) < 2 or len(tried[-1].rstrip()) > _RUNT:
+            if len(tried) < 2 or len(tried[-1].rstrip()) > _RUNT_LENGTH:
                 return tried if len(tried) == len(best) else best
         return best
 
@@ -127,7 +135,7 @@ class Text:
 
     # `portal.lib.pdf.rich_text` overrides the following methods.
 
-    def notes(self, start: int, end: int) -> Sequence[Text]:
+    def notes(self, start: int, end: int) -> Sequence[TextBlock]:
         """Return the measured footnotes that are referenced in these lines."""
         del start, end
         return ()
@@ -138,9 +146,9 @@ class Text:
             self.style.runs(whole)
 
     def _filled(self, room: float) -> list[str]:
-        return list(line_breaks.broken(self.text, self.style, room))
+        return list(line_breaks.break_lines_cached(self.text, self.style, room))
 
-    def _set(self, at: int, line: str) -> tuple[Run, ...]:
+    def _set(self, at: int, line: str) -> tuple[GlyphRun, ...]:
         """Shape the line that starts at offset *at* in the text."""
         del at
         return self.style.runs(line)
@@ -165,7 +173,7 @@ class Text:
                     self._draw_label(sheet, x, y)
                 sheet.text(x + offset, y, runs, self.size, colour=self.colour, extra=extra)
 
-    def _element(self, sheet: PdfCanvas, top: float) -> Node:
+    def _element(self, sheet: PdfCanvas, top: float) -> StructureNode:
         """Return the block's structure element, creating it when the first line is drawn."""
         if self._node is None:
             parent = self.parent(sheet) if self.parent else sheet.tags.root
@@ -184,60 +192,60 @@ class Text:
             sheet.words(x, y, self.label, self.size, style=style, colour=self.colour)
 
 
-def stretched(runs: Sequence[Run]) -> int:
+def count_stretchable_glyphs(runs: Sequence[GlyphRun]) -> int:
     """Count the full-width glyphs, each of which gets extra space in a justified line."""
-    return sum(glyph.advance >= _FULL and bool(glyph.text) for run in runs for glyph in run.glyphs)
+    return sum(glyph.advance >= _FULL_WIDTH and bool(glyph.text) for run in runs for glyph in run.glyphs)
 
 
-def _apart(runs: tuple[Run, ...], slack: float, *, justified: bool) -> tuple[Run, ...]:
+def _add_script_spacing(runs: tuple[GlyphRun, ...], slack: float, *, justified: bool) -> tuple[GlyphRun, ...]:
     """Add space between Japanese and Latin letters or digits (和欧間のアキ, JLREQ §3.2.6).
 
     The space comes out of the line's *slack*, in thousandths of the font size. It is narrower than the
     standard's quarter em, which PDF readers would extract as a space character.
     """
     positions = [(n, at) for n, run in enumerate(runs) for at, glyph in enumerate(run.glyphs) if glyph.text]
-    kinds = [_script(runs[n].glyphs[at].text) for n, at in positions]
+    kinds = [_classify_script(runs[n].glyphs[at].text) for n, at in positions]
     boundaries = [
         n for n, (script, other) in enumerate(pairwise(kinds)) if script and other and script != other
     ]
     if not boundaries or slack < len(boundaries):
         return runs
     wide = [n for n in boundaries if kinds[n] == "japanese"]
-    others = stretched(runs) - len(wide) - 1
-    left = slack - _WIDEST_GAP * len(boundaries)
-    extra = left / others if justified and others > _FEWEST and 0 < left <= _WIDEST_GAP * others else 0.0
-    gap = min(_WIDEST_GAP, slack / len(boundaries))
+    others = count_stretchable_glyphs(runs) - len(wide) - 1
+    left = slack - _MAX_GAP * len(boundaries)
+    extra = left / others if justified and others > _MIN_GAPS and 0 < left <= _MAX_GAP * others else 0.0
+    gap = min(_MAX_GAP, slack / len(boundaries))
     spaced = list(runs)
     for boundary in boundaries:
         n, at = positions[boundary]
         glyphs = list(spaced[n].glyphs)
         more = int(gap - (extra if boundary in wide else 0.0))
         glyphs[at] = replace(glyphs[at], advance=glyphs[at].advance + more)
-        spaced[n] = Run(runs[n].face, tuple(glyphs))
+        spaced[n] = GlyphRun(runs[n].face, tuple(glyphs))
     return tuple(spaced)
 
 
-def _script(text: str) -> str:
+def _classify_script(text: str) -> str:
     """Classify a letter or digit as "japanese" or "latin". Return "" for marks and spaces."""
     if not text[-1].isalnum():
         return ""
-    return "japanese" if is_japanese(text[-1]) else "latin"
+    return "japanese" if is_full_width(text[-1]) else "latin"
 
 
-def _gap(runs: Sequence[Run], slack: float) -> float:
+def _justification_gap(runs: Sequence[GlyphRun], slack: float) -> float:
     """Return the space to add after each full-width glyph to justify a line, or 0 if it is too wide."""
     last = runs[-1].glyphs[-1] if runs else None
-    gap_count = stretched(runs) - (
-        1 if last and last.advance >= _FULL else 0
+    gap_count = count_stretchable_glyphs(runs) - (
+        1 if last and last.advance >= _FULL_WIDTH else 0
     )  # No gap follows the last glyph.
-    if gap_count < _FEWEST or slack <= 0:
+    if gap_count < _MIN_GAPS or slack <= 0:
         return 0.0
     gap = slack / gap_count
-    return gap if gap <= _WIDEST_GAP else 0.0
+    return gap if gap <= _MAX_GAP else 0.0
 
 
 @dataclass
-class Drawing:
+class DrawingBlock:
     """An unsplittable block that is drawn by the callback ``paint(sheet, x, top)``."""
 
     height: float
@@ -267,12 +275,12 @@ class Drawing:
         self.paint(sheet, x, top)
 
 
-class NewPage:
+class PageBreak:
     """A forced page break before the next block."""
 
 
 @dataclass(frozen=True)
-class Frame:
+class PageFrame:
     """A page's content area, in points from the lower left corner. `first_top` applies to page 1."""
 
     left: float
@@ -288,27 +296,27 @@ class Frame:
 
 
 @dataclass(frozen=True)
-class Placed:
+class PlacedBlock:
     """The slices from `start` to `end` of a block or footnote, with their upper edge at `top`."""
 
-    block: Block
+    block: FlowBlock
     top: float
     start: int
     end: int
 
 
-def _rule(sheet: PdfCanvas, x: float, top: float) -> None:
+def _draw_footnote_rule(sheet: PdfCanvas, x: float, top: float) -> None:
     """Draw the separator line above the footnotes."""
     sheet.rule(x, top - 5, x + 110, weight=0.4, colour=GREY)
 
 
-class _Pages:
+class _Paginator:
     """Fills pages from the top, placing each page's footnotes at the bottom."""
 
-    def __init__(self, frame: Frame) -> None:
+    def __init__(self, frame: PageFrame) -> None:
         self._frame = frame
-        self._foot: Foot[Text] = Foot(frame.top - frame.bottom)
-        self.pages: list[list[Placed]] = [[]]
+        self._foot: FootnoteArea[TextBlock] = FootnoteArea(frame.top - frame.bottom)
+        self.pages: list[list[PlacedBlock]] = [[]]
         self._y = frame.first_top
 
     @property
@@ -329,13 +337,13 @@ class _Pages:
         """Place the footnotes of the current page."""
         top = self._frame.bottom + self._foot.height
         if self._foot.height:
-            self.pages[-1].append(Placed(Drawing(APART, _rule), top, 0, 1))
-            top -= APART
+            self.pages[-1].append(PlacedBlock(DrawingBlock(FOOTNOTE_GAP, _draw_footnote_rule), top, 0, 1))
+            top -= FOOTNOTE_GAP
         for block, start, end, height in self._foot.emptied():
-            self.pages[-1].append(Placed(block, top, start, end))
+            self.pages[-1].append(PlacedBlock(block, top, start, end))
             top -= height
 
-    def finish(self) -> list[list[Placed]]:
+    def finish(self) -> list[list[PlacedBlock]]:
         """Return all pages, adding more if a footnote continues past the last one."""
         self._end()
         while self._foot.height:
@@ -343,11 +351,11 @@ class _Pages:
             self._end()
         return self.pages if self.pages[-1] else self.pages[:-1]
 
-    def noted(self, block: Block, start: int, end: int) -> float:
+    def noted(self, block: FlowBlock, start: int, end: int) -> float:
         """Return the height that the footnotes of these slices need."""
-        return self._foot.needed(block.notes(start, end)) if isinstance(block, Text) else 0.0
+        return self._foot.needed(block.notes(start, end)) if isinstance(block, TextBlock) else 0.0
 
-    def place(self, block: Block, heights: Sequence[float]) -> None:
+    def place(self, block: FlowBlock, heights: Sequence[float]) -> None:
         """Place the block at the current position, splitting it across pages as needed."""
         start, count = 0, len(heights)
         self._y -= 0.0 if self.empty else block.before
@@ -362,18 +370,20 @@ class _Pages:
                     self.turn()
                     continue
                 if heights[start] + repeated > self._frame.top - self._frame.bottom + 0.01:
-                    raise TooTall(_longest(block, start))  # It would be clipped at the edge of the page.
+                    raise BlockTooTallError(
+                        _longest_string(block, start)
+                    )  # It would be clipped at the edge of the page.
                 end = max(end, min(count, start + 1))
-            self.pages[-1].append(Placed(block, self._y, start, end))
+            self.pages[-1].append(PlacedBlock(block, self._y, start, end))
             self._y -= sum(heights[start:end]) + repeated
-            if isinstance(block, Text):
+            if isinstance(block, TextBlock):
                 self._foot.take(block.notes(start, end), self.room)
             start = end
             if start < count:
                 self.turn()
         self._y -= block.after
 
-    def _fitting(self, block: Block, heights: Sequence[float], start: int, available: float) -> int:
+    def _fitting(self, block: FlowBlock, heights: Sequence[float], start: int, available: float) -> int:
         end = start
         while end < len(heights) and heights[end] + self.noted(block, start, end + 1) <= available:
             available -= heights[end]
@@ -381,31 +391,31 @@ class _Pages:
         return end
 
 
-def _longest(block: Block, start: int) -> str:
+def _longest_string(block: FlowBlock, start: int) -> str:
     """Return a slice's longest string for an error message, or "" if the block has none."""
     text = getattr(block, "text", "")
     return str(text(start) if callable(text) else text)
 
 
-def paginate(blocks: Iterable[Block | NewPage], frame: Frame) -> list[list[Placed]]:
+def paginate_blocks(blocks: Iterable[FlowBlock | PageBreak], frame: PageFrame) -> list[list[PlacedBlock]]:
     """Lay out *blocks* and return the contents of each page. Linear in the number of slices."""
-    pages = _Pages(frame)
-    waiting: list[tuple[Block, list[float]]] = []
+    pages = _Paginator(frame)
+    waiting: list[tuple[FlowBlock, list[float]]] = []
     for block in blocks:
-        if isinstance(block, NewPage):
-            _settle(pages, waiting)
+        if isinstance(block, PageBreak):
+            _place_chain(pages, waiting)
             waiting = []
             pages.turn()
             continue
         waiting.append((block, block.measure(frame.width)))
         if not block.keep:
-            _settle(pages, waiting)
+            _place_chain(pages, waiting)
             waiting = []
-    _settle(pages, waiting)
+    _place_chain(pages, waiting)
     return pages.finish()
 
 
-def _settle(pages: _Pages, chain: Sequence[tuple[Block, list[float]]]) -> None:
+def _place_chain(pages: _Paginator, chain: Sequence[tuple[FlowBlock, list[float]]]) -> None:
     """Place a keep-with-next chain of blocks on this page, or start it on the next."""
     need = 0.0
     for number, (block, heights) in enumerate(chain):
@@ -420,10 +430,10 @@ def _settle(pages: _Pages, chain: Sequence[tuple[Block, list[float]]]) -> None:
         pages.place(block, heights)
 
 
-def draw(
+def draw_pages(
     sheet: PdfCanvas,
-    pages: Sequence[Sequence[Placed]],
-    frame: Frame,
+    pages: Sequence[Sequence[PlacedBlock]],
+    frame: PageFrame,
     furniture: Callable[[PdfCanvas, int, int], None],
 ) -> None:
     """Draw the pages, calling ``furniture(sheet, page, total)`` first for headers and footers."""

@@ -14,30 +14,36 @@ from itertools import accumulate
 from typing import Final
 
 from portal.lib.pdf.canvas import PdfCanvas
-from portal.lib.pdf.pagination import Text, stretched
+from portal.lib.pdf.pagination import TextBlock, count_stretchable_glyphs
 from portal.lib.pdf.text import line_breaks
-from portal.lib.pdf.text.bidi import has_right_to_left, visual_places
-from portal.lib.pdf.text.font_fallback import Family, Run, family, is_japanese, total_width
+from portal.lib.pdf.text.bidi import find_visual_spans, has_right_to_left
+from portal.lib.pdf.text.font_fallback import (
+    FontFamily,
+    GlyphRun,
+    get_font_family,
+    is_full_width,
+    total_width,
+)
 
-_DOT: Final = 0.17
+_DOT_DIAMETER: Final = 0.17
 """The diameter of an emphasis dot, in ems."""
-_ABOVE: Final = 1.04
+_DOT_HEIGHT: Final = 1.04
 """The height of an emphasis dot's centre above the baseline, in ems."""
-_SUPERIOR: Final = str.maketrans("0123456789", "⁰¹²³⁴⁵⁶⁷⁸⁹")
+_SUPERSCRIPT_DIGITS: Final = str.maketrans("0123456789", "⁰¹²³⁴⁵⁶⁷⁸⁹")
 
 
-def superior(number: int) -> str:
+def to_superscript(number: int) -> str:
     """Format a footnote mark in superscript digits, so that it is not extracted as a plain number."""
-    return str(number).translate(_SUPERIOR)
+    return str(number).translate(_SUPERSCRIPT_DIGITS)
 
 
 @dataclass(frozen=True)
-class Piece:
+class TextSpan:
     """A span of a paragraph in one style. If `note` is set, the text is that footnote's mark."""
 
     text: str
-    style: Family
-    note: Text | None = None
+    style: FontFamily
+    note: TextBlock | None = None
 
     @property
     def dotted(self) -> bool:
@@ -45,18 +51,18 @@ class Piece:
         return self.style.style == "serif-italic"
 
 
-def emphasis(language: str) -> Family:
+def get_emphasis_family(language: str) -> FontFamily:
     """Return the font family for emphasized text in *language*."""
-    return family("serif-italic", language)
+    return get_font_family("serif-italic", language)
 
 
 @dataclass
-class Styled(Text):
+class RichTextBlock(TextBlock):
     """A paragraph of styled spans. `text` is the `pieces` joined, and `style` is the base style."""
 
-    pieces: Sequence[Piece] = ()
+    pieces: Sequence[TextSpan] = ()
     _starts: list[int] = field(default_factory=list)
-    _parts: list[list[tuple[Piece, tuple[Run, ...]]]] = field(default_factory=list)
+    _parts: list[list[tuple[TextSpan, tuple[GlyphRun, ...]]]] = field(default_factory=list)
 
     def measure(self, width: float) -> list[float]:
         self._parts = []
@@ -66,7 +72,7 @@ class Styled(Text):
                 piece.note.measure(width)
         return super().measure(width)
 
-    def notes(self, start: int, end: int) -> list[Text]:
+    def notes(self, start: int, end: int) -> list[TextBlock]:
         return [piece.note for line in self._parts[start:end] for piece, _ in line if piece.note is not None]
 
     def _check(self) -> None:
@@ -78,17 +84,17 @@ class Styled(Text):
         marks = {at for at, piece in zip(self._starts, self.pieces, strict=True) if piece.note is not None}
         parts: list[str] = []
         at = 0
-        for atom in line_breaks.atoms(self.text):
+        for atom in line_breaks.split_unbreakable(self.text):
             if at in marks and parts:
                 parts[-1] += atom  # Keep a footnote mark with the preceding text.
             else:
                 parts.append(atom)
             at += len(atom)
-        return line_breaks.filled(parts, self._width, available)
+        return line_breaks.fill_lines(parts, self._width, available)
 
-    def _within(self, start: int, end: int) -> list[tuple[Piece, str]]:
+    def _within(self, start: int, end: int) -> list[tuple[TextSpan, str]]:
         """Return each span's part of the text between two offsets."""
-        parts: list[tuple[Piece, str]] = []
+        parts: list[tuple[TextSpan, str]] = []
         for number in range(max(bisect_right(self._starts, start) - 1, 0), len(self.pieces)):
             begins, piece = self._starts[number], self.pieces[number]
             if begins >= end:
@@ -99,11 +105,11 @@ class Styled(Text):
     def _width(self, start: int, end: int) -> float:
         return sum(piece.style.width(text) for piece, text in self._within(start, end))
 
-    def _set(self, at: int, line: str) -> tuple[Run, ...]:
+    def _set(self, at: int, line: str) -> tuple[GlyphRun, ...]:
         if has_right_to_left(line):
             parts = [
                 (piece, tuple(piece.style.shaped(text, rightward)))
-                for start, end, rightward in visual_places(line)
+                for start, end, rightward in find_visual_spans(line)
                 for piece, text in self._within(at + start, at + end)[:: 1 if rightward else -1]
             ]
         else:
@@ -127,16 +133,16 @@ class Styled(Text):
                     sheet.text(left, y, runs, self.size, colour=self.colour, extra=extra)
                     if piece.dotted:
                         self._dots(sheet, left, y, runs, extra)
-                left += (total_width(runs) + extra * stretched(runs)) * self.size / 1000
+                left += (total_width(runs) + extra * count_stretchable_glyphs(runs)) * self.size / 1000
 
-    def _dots(self, sheet: PdfCanvas, x: float, y: float, runs: Sequence[Run], extra: float) -> None:
+    def _dots(self, sheet: PdfCanvas, x: float, y: float, runs: Sequence[GlyphRun], extra: float) -> None:
         """Draw a dot above each Japanese letter or digit, as a zero-length line with round caps."""
         red, green, blue = self.colour
-        out = [f"q 1 J {self.size * _DOT:.2f} w {red:g} {green:g} {blue:g} RG"]
+        out = [f"q 1 J {self.size * _DOT_DIAMETER:.2f} w {red:g} {green:g} {blue:g} RG"]
         for glyph in (glyph for run in runs for glyph in run.glyphs):
             wide = glyph.advance
-            if glyph.text and is_japanese(glyph.text[0]) and unicodedata.category(glyph.text[0])[0] in "LN":
-                point = f"{x + wide * self.size / 2000:.2f} {y + self.size * _ABOVE:.2f}"
+            if glyph.text and is_full_width(glyph.text[0]) and unicodedata.category(glyph.text[0])[0] in "LN":
+                point = f"{x + wide * self.size / 2000:.2f} {y + self.size * _DOT_HEIGHT:.2f}"
                 out.append(f"{point} m {point} l S")
             x += (wide + (extra if glyph.text and wide >= 900 else 0.0)) * self.size / 1000
         sheet.put(" ".join([*out, "Q"]))

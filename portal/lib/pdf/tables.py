@@ -11,14 +11,14 @@ from contextlib import nullcontext
 from dataclasses import dataclass, field, replace
 from functools import lru_cache
 
-from portal.lib.pdf.canvas import BLACK, GREY, HAIR, Colour, PdfCanvas, rgb
-from portal.lib.pdf.metadata import Node
-from portal.lib.pdf.text.font_fallback import Family, family
-from portal.lib.pdf.text.line_breaks import fitted
+from portal.lib.pdf.canvas import BLACK, GREY, HAIRLINE_GREY, Colour, PdfCanvas, format_rgb
+from portal.lib.pdf.metadata import StructureNode
+from portal.lib.pdf.text.font_fallback import FontFamily, get_font_family
+from portal.lib.pdf.text.line_breaks import wrap_to_width
 
 
 @dataclass(frozen=True, slots=True)
-class Column:
+class PdfColumn:
     """A table column. `width` is in points and includes padding; `align` is "left" or "right"."""
 
     head: str
@@ -28,7 +28,7 @@ class Column:
 
 
 @dataclass(frozen=True, slots=True)
-class Cell:
+class LocalizedCell:
     """A cell in a different language from the table's. The language selects its glyph forms."""
 
     text: str
@@ -36,7 +36,7 @@ class Cell:
 
 
 @dataclass(frozen=True, slots=True)
-class Group:
+class GroupHeading:
     """A heading row that spans all columns. It is repeated when its group continues on a new page."""
 
     title: str
@@ -45,19 +45,19 @@ class Group:
     """The title's language, if it differs from the table's (see `LocalizedCell`)."""
 
 
-Row = Sequence[str | Cell]
+PdfRow = Sequence[str | LocalizedCell]
 
 
 @dataclass(frozen=True, slots=True)
-class Look:
+class PdfTableStyle:
     """A table's fonts and spacing, in points.
 
     With `tagged` set to "cells", every cell gets an element in the structure tree. With "page", all rows on a
     page share one, which suits very long tables.
     """
 
-    style: Family
-    head_style: Family
+    style: FontFamily
+    head_style: FontFamily
     size: float = 8.0
     leading: float = 10.0
     pad: float = 2.0
@@ -67,12 +67,12 @@ class Look:
 
 
 @dataclass
-class Table:
+class TableBlock:
     """A flow block with a header, rows and group headings."""
 
-    columns: Sequence[Column]
-    rows: Sequence[Row | Group]
-    look: Look
+    columns: Sequence[PdfColumn]
+    rows: Sequence[PdfRow | GroupHeading]
+    look: PdfTableStyle
     before: float = 0.0
     after: float = 0.0
     keep: bool = False
@@ -80,8 +80,8 @@ class Table:
     """The wrapped lines of each cell, by row. Rows of plain text that fit on one line are omitted."""
     _heights: list[float] = field(default_factory=list)
     _owner: list[int] = field(default_factory=list)
-    _heads: dict[Column, list[str]] = field(default_factory=dict)
-    _node: Node | None = None
+    _heads: dict[PdfColumn, list[str]] = field(default_factory=dict)
+    _node: StructureNode | None = None
 
     # --- Measuring ---
 
@@ -93,7 +93,7 @@ class Table:
         widths = [(column.width - look.gutter) * 1000 / look.size for column in self.columns]
         single = look.leading + look.pad * 2
         for number, row in enumerate(self.rows):
-            if isinstance(row, Group):
+            if isinstance(row, GroupHeading):
                 owner = number
                 title = self._wrap(row.title, self._span() - self._note_width(row), self._style(row))
                 self._laid[number] = [title]
@@ -109,7 +109,7 @@ class Table:
             return []
         return [self._heights[0] + self._head_height(), *self._heights[1:]]
 
-    def _fits(self, row: Row, widths: Sequence[float]) -> bool:
+    def _fits(self, row: PdfRow, widths: Sequence[float]) -> bool:
         width = self.look.style.width
         for cell, available in zip(row, widths, strict=True):
             if not isinstance(cell, str) or "\n" in cell or width(cell) > available:
@@ -119,7 +119,7 @@ class Table:
     def text(self, start: int) -> str:
         """Return the text of the longest cell in a row."""
         row = self.rows[start]
-        cells = [row.title] if isinstance(row, Group) else [self._read(cell)[0] for cell in row]
+        cells = [row.title] if isinstance(row, GroupHeading) else [self._read(cell)[0] for cell in row]
         return max(cells, key=len)
 
     def least(self) -> tuple[int, int]:
@@ -136,34 +136,38 @@ class Table:
     def foot(self, end: int) -> int:
         """Choose a break that keeps a group's heading with two rows, and its last two rows together."""
         rows, left = self.rows, end
-        if end + 1 < len(rows) and not isinstance(rows[end], Group) and isinstance(rows[end + 1], Group):
+        if (
+            end + 1 < len(rows)
+            and not isinstance(rows[end], GroupHeading)
+            and isinstance(rows[end + 1], GroupHeading)
+        ):
             left -= 1  # Otherwise one row of the group would be alone on the next page.
-        if left > 1 and isinstance(rows[left - 2], Group) and not isinstance(rows[left], Group):
+        if left > 1 and isinstance(rows[left - 2], GroupHeading) and not isinstance(rows[left], GroupHeading):
             left -= 1  # Otherwise one row of the group would be alone on this page.
-        while left > 0 and isinstance(rows[left - 1], Group):
+        while left > 0 and isinstance(rows[left - 1], GroupHeading):
             left -= 1
         return left or end
 
-    def _goes_on(self, start: int) -> Group | None:
+    def _goes_on(self, start: int) -> GroupHeading | None:
         """Return the group that continues at row *start*, or None if that row is its heading."""
         owner = self._owner[start]
         row = self.rows[owner] if 0 <= owner < start else None
-        return row if isinstance(row, Group) else None
+        return row if isinstance(row, GroupHeading) else None
 
-    def _group_height(self, group: Group) -> float:
+    def _group_height(self, group: GroupHeading) -> float:
         title = self._wrap(
             self._again_title(group), self._span() - self._note_width(group), self._style(group)
         )
         return len(title) * self.look.leading + self.look.pad * 4
 
-    def _style(self, group: Group) -> Family:
+    def _style(self, group: GroupHeading) -> FontFamily:
         default = self.look.head_style
-        return family(default.style, group.language) if group.language else default
+        return get_font_family(default.style, group.language) if group.language else default
 
-    def _again_title(self, group: Group) -> str:
+    def _again_title(self, group: GroupHeading) -> str:
         return f"{group.title}  {self.look.continued}".rstrip()
 
-    def _note_width(self, group: Group) -> float:
+    def _note_width(self, group: GroupHeading) -> float:
         if not group.note:
             return 0.0
         return self.look.style.width(group.note) * self.look.size / 1000 + 2 * self.look.gutter
@@ -175,31 +179,31 @@ class Table:
         lines = max(len(self._head(column)) for column in self.columns)
         return lines * self.look.leading + self.look.pad * 2 + 1
 
-    def _head(self, column: Column) -> list[str]:
+    def _head(self, column: PdfColumn) -> list[str]:
         if column not in self._heads:
             self._heads[column] = self._wrap(column.head, column.width - self.look.gutter, self.look.style)
         return self._heads[column]
 
-    def _cell(self, cell: str | Cell, column: Column) -> list[str]:
+    def _cell(self, cell: str | LocalizedCell, column: PdfColumn) -> list[str]:
         text, style = self._read(cell)
         return self._wrap(text, column.width - self.look.gutter, style)
 
-    def _read(self, cell: str | Cell) -> tuple[str, Family]:
-        if isinstance(cell, Cell):
-            return cell.text, family(self.look.style.style, cell.language)
+    def _read(self, cell: str | LocalizedCell) -> tuple[str, FontFamily]:
+        if isinstance(cell, LocalizedCell):
+            return cell.text, get_font_family(self.look.style.style, cell.language)
         return cell, self.look.style
 
-    def _wrap(self, text: str, width: float, style: Family) -> list[str]:
+    def _wrap(self, text: str, width: float, style: FontFamily) -> list[str]:
         available = width * 1000 / self.look.size
         if "\n" not in text and style.width(text) <= available:
             return [text]
         return [line for part in text.split("\n") for line in self._wrapped(part, width, style)]
 
-    def _wrapped(self, text: str, width: float, style: Family) -> list[str]:
-        lines = fitted(text, style, self.look.size, width)
+    def _wrapped(self, text: str, width: float, style: FontFamily) -> list[str]:
+        lines = wrap_to_width(text, style, self.look.size, width)
         # A lone character would not be read as part of the name above.
         if len(lines) > 1 and len(lines[-1]) == 1:
-            return fitted(text, style, self.look.size, width - 2 * self.look.size)
+            return wrap_to_width(text, style, self.look.size, width - 2 * self.look.size)
         return lines
 
     # --- Drawing ---
@@ -211,7 +215,7 @@ class Table:
         right = x + self._span()
         y = top - self._head_height()
         self._draw_head(sheet, x, top, first=start == 0)
-        rules = [_line(x, top, right, 0.8, BLACK), _line(x, y, right, 0.4, BLACK)]
+        rules = [_rule_operators(x, top, right, 0.8, BLACK), _rule_operators(x, y, right, 0.4, BLACK)]
         group = self._goes_on(start) if start else None
         if group is not None:
             available = self._span() - self._note_width(group)
@@ -219,7 +223,7 @@ class Table:
                 title = self._wrap(self._again_title(group), available, self._style(group))
                 self._draw_group(sheet, x, y, title, replace(group, note=""))
             y -= self._group_height(group)
-            rules.append(_line(x, y, right, 0.25, HAIR))
+            rules.append(_rule_operators(x, y, right, 0.25, HAIRLINE_GREY))
         rows = range(start, end)
         if cells:
             self._draw_rows(sheet, x, y, rows)
@@ -228,8 +232,8 @@ class Table:
                 self._draw_rows(sheet, x, y, rows)
         for number in rows:
             y -= self._heights[number]
-            rules.append(_line(x, y, right, 0.25, HAIR))
-        rules[-1] = _line(x, y, right, 0.8 if end == len(self.rows) else 0.4, BLACK)
+            rules.append(_rule_operators(x, y, right, 0.25, HAIRLINE_GREY))
+        rules[-1] = _rule_operators(x, y, right, 0.8 if end == len(self.rows) else 0.4, BLACK)
         with sheet.artifact():
             sheet.put("\n".join(rules))
 
@@ -246,7 +250,7 @@ class Table:
                     sheet.words(at, y, line, look.size, style=style, align=column.align, colour=GREY)
             x += column.width
 
-    def _edge(self, x: float, column: Column) -> float:
+    def _edge(self, x: float, column: PdfColumn) -> float:
         """Return where the column's text starts, or where it ends if it is right-aligned."""
         if column.align == "left":
             return x
@@ -261,7 +265,7 @@ class Table:
         for number in rows:
             row = self.rows[number]
             node = self._node.add("TR") if self._node else None
-            if isinstance(row, Group):
+            if isinstance(row, GroupHeading):
                 head = node and node.add("TH", scope="Row", columns=len(self.columns))
                 with sheet.marked(head) if head else nullcontext():
                     self._draw_group(sheet, x, y, self._laid[number][0], row)
@@ -280,12 +284,18 @@ class Table:
         for column in self.columns:
             if column.align != "left":
                 return []
-            prefixes.append(f"{rgb(column.colour)} rg BT 1 0 0 1 {x:.2f}")
+            prefixes.append(f"{format_rgb(column.colour)} rg BT 1 0 0 1 {x:.2f}")
             x += column.width
         return prefixes
 
     def _draw_row(
-        self, sheet: PdfCanvas, x: float, y: float, row: Row, laid: list[list[str]], node: Node | None
+        self,
+        sheet: PdfCanvas,
+        x: float,
+        y: float,
+        row: PdfRow,
+        laid: list[list[str]],
+        node: StructureNode | None,
     ) -> None:
         look = self.look
         for column, cell, lines in zip(self.columns, row, laid, strict=True):
@@ -296,16 +306,18 @@ class Table:
                 baseline = self._baseline(y, number)
                 left = at if column.align == "left" else at - style.width(line) * look.size / 1000
                 operators.append(f"1 0 0 1 {left:.2f} {baseline:.2f} Tm{pen(line)}")
-            body = f"{rgb(column.colour)} rg BT {' '.join(operators)} ET"
+            body = f"{format_rgb(column.colour)} rg BT {' '.join(operators)} ET"
             if node is None:
                 sheet.put(body)
             else:
-                language = cell.language if isinstance(cell, Cell) else None
+                language = cell.language if isinstance(cell, LocalizedCell) else None
                 with sheet.marked(node.add("TD", language=language)):
                     sheet.put(body)
             x += column.width
 
-    def _draw_group(self, sheet: PdfCanvas, x: float, y: float, lines: list[str], group: Group) -> None:
+    def _draw_group(
+        self, sheet: PdfCanvas, x: float, y: float, lines: list[str], group: GroupHeading
+    ) -> None:
         look, note = self.look, group.note
         for number, line in enumerate(lines):
             baseline = self._baseline(y - look.pad, number)
@@ -318,5 +330,5 @@ class Table:
 
 
 @lru_cache(1024)  # Rules have the same positions on most pages.
-def _line(x0: float, y: float, x1: float, weight: float, colour: Colour) -> str:
-    return f"{rgb(colour)} RG {weight:g} w {x0:.2f} {y:.2f} m {x1:.2f} {y:.2f} l S"
+def _rule_operators(x0: float, y: float, x1: float, weight: float, colour: Colour) -> str:
+    return f"{format_rgb(colour)} RG {weight:g} w {x0:.2f} {y:.2f} m {x1:.2f} {y:.2f} l S"

@@ -16,21 +16,21 @@ from portal.core.i18n.messages import msg
 from portal.lib.spreadsheets.table import Grid, ReadError, ReadOptions, Table
 
 SEPARATORS: Final = (",", "\t", ";")
-MAX_CELL: Final = 100_000
+MAX_CELL_LENGTH: Final = 100_000
 """The maximum characters in a cell. An unclosed quote runs into this limit or the end of the file."""
 MAX_COLUMNS: Final = 256
-_LOOK_AT: Final = 50
+_SAMPLE_LINES: Final = 50
 """The number of leading lines used to detect the separator."""
 
 
-def read_text(data: bytes, how: ReadOptions, *, max_rows: int) -> Table:
+def read_csv(data: bytes, how: ReadOptions, *, max_rows: int) -> Table:
     """Parse a CSV-like file. Raises `ReadError` with the line (and column) of the problem."""
-    text, encoding = _decode_as(data, how.encoding) if how.encoding else decode(data)
-    declaration = _SAID.match(text)
-    separator = how.separator or (declaration[1] if declaration else _separator(text))
+    text, encoding = _decode_as(data, how.encoding) if how.encoding else detect_and_decode(data)
+    declaration = _SEP_DECLARATION.match(text)
+    separator = how.separator or (declaration[1] if declaration else _detect_separator(text))
     if len(separator) != 1 or separator in '"\r\n':
         raise ReadError(msg("“%(text)s” cannot part cells.", text=separator))
-    rows, lines = _parse(text, separator, max_rows)
+    rows, lines = _parse_rows(text, separator, max_rows)
     if declaration:
         del rows[0], lines[0]
     if not rows:
@@ -47,14 +47,14 @@ def read_text(data: bytes, how: ReadOptions, *, max_rows: int) -> Table:
     )
 
 
-_SAID: Final = re.compile(r"\"?sep=([^\w\s\"]|\t)\"?\r?\n", re.IGNORECASE)
+_SEP_DECLARATION: Final = re.compile(r"\"?sep=([^\w\s\"]|\t)\"?\r?\n", re.IGNORECASE)
 """The optional first line in which spreadsheet programs declare the separator."""
 
 
 # --- Encoding ---
 
 
-def decode(data: bytes) -> tuple[str, str]:
+def detect_and_decode(data: bytes) -> tuple[str, str]:
     """Detect the encoding and return (text, encoding name). Raises `ReadError`.
 
     A byte order mark takes precedence. UTF-8 is tried next, because other encodings are almost never valid
@@ -67,10 +67,10 @@ def decode(data: bytes) -> tuple[str, str]:
         (codecs.BOM_UTF16_BE, "utf-16-be"),
     ):
         if data.startswith(bom):
-            return _strict(data[len(bom) :], name), name
-    if wide := _utf16_without_mark(data):
-        return _strict(data, wide), wide
-    if b"\x1b$" in data and (text := _try(data, "iso2022_jp")) is not None:
+            return _decode_strictly(data[len(bom) :], name), name
+    if wide := _detect_utf16_without_bom(data):
+        return _decode_strictly(data, wide), wide
+    if b"\x1b$" in data and (text := _try_decode(data, "iso2022_jp")) is not None:
         return text, "iso2022_jp"  # All its bytes are ASCII, so it would pass as UTF-8.
     try:
         return data.decode(), "utf-8"
@@ -78,13 +78,15 @@ def decode(data: bytes) -> tuple[str, str]:
         not_utf8 = error
     if not data[: not_utf8.start].isascii():
         # It starts as non-ASCII UTF-8, which no other encoding does by chance, so it is corrupt UTF-8.
-        raise _undecodable(data, not_utf8.start)
-    candidates = [(text, name) for name in ("cp932", "euc_jp") if (text := _try(data, name)) is not None]
+        raise _decoding_error(data, not_utf8.start)
+    candidates = [
+        (text, name) for name in ("cp932", "euc_jp") if (text := _try_decode(data, name)) is not None
+    ]
     if candidates:
-        return min(candidates, key=lambda candidate: _strangeness(candidate[0]))
-    if guess := _guess(data):
+        return min(candidates, key=lambda candidate: _mojibake_score(candidate[0]))
+    if guess := _guess_encoding(data):
         return guess
-    raise _undecodable(data, not_utf8.start)
+    raise _decoding_error(data, not_utf8.start)
 
 
 def _decode_as(data: bytes, name: str) -> tuple[str, str]:
@@ -111,21 +113,21 @@ _ENCODINGS: Final = frozenset(aliases.values())
 """Python's codecs, except those for domain names, which are very slow on long input."""
 
 
-def _try(data: bytes, name: str) -> str | None:
+def _try_decode(data: bytes, name: str) -> str | None:
     try:
         return data.decode(name)
     except UnicodeDecodeError:
         return None
 
 
-def _strict(data: bytes, name: str) -> str:
+def _decode_strictly(data: bytes, name: str) -> str:
     try:
         return data.decode(name)
     except UnicodeDecodeError as error:
-        raise _undecodable(data, error.start) from error
+        raise _decoding_error(data, error.start) from error
 
 
-def _undecodable(data: bytes, offset: int) -> ReadError:
+def _decoding_error(data: bytes, offset: int) -> ReadError:
     line = data.count(b"\n", 0, offset) + 1
     column = offset - data.rfind(b"\n", 0, offset)
     return ReadError(
@@ -139,7 +141,7 @@ def _undecodable(data: bytes, offset: int) -> ReadError:
     )
 
 
-def _utf16_without_mark(data: bytes) -> str | None:
+def _detect_utf16_without_bom(data: bytes) -> str | None:
     """Detect UTF-16 without a BOM from the alternating zero bytes of ASCII separators and newlines."""
     start = data[: 4_000 & ~1]
     if len(start) < 4 or len(data) % 2:
@@ -151,16 +153,16 @@ def _utf16_without_mark(data: bytes) -> str | None:
 
 
 _KANA = re.compile("[ぁ-んァ-ヶー]")
-_STRANGE = re.compile("[｡-ﾟ\ue000-\uf8ff\x80-\x9f]")
+_RARE_CHARS = re.compile("[｡-ﾟ\ue000-\uf8ff\x80-\x9f]")
 
 
-def _strangeness(text: str) -> float:
+def _mojibake_score(text: str) -> float:
     """Score how much *text* looks like mojibake: half-width kana and private-use or control codes."""
     sample = text[:200_000]
-    return len(_STRANGE.findall(sample)) * 3 - len(_KANA.findall(sample))
+    return len(_RARE_CHARS.findall(sample)) * 3 - len(_KANA.findall(sample))
 
 
-def _guess(data: bytes) -> tuple[str, str] | None:
+def _guess_encoding(data: bytes) -> tuple[str, str] | None:
     """Guess any other encoding, such as a European member's Windows-1252."""
     from charset_normalizer import from_bytes
 
@@ -171,21 +173,21 @@ def _guess(data: bytes) -> tuple[str, str] | None:
     # Several encodings often fit equally well, and Windows-1252 is by far the most likely.
     equal = {name for match in matches if match.chaos == best.chaos for name in match.could_be_from_charset}
     name = "cp1252" if "cp1252" in equal else best.encoding
-    text = _try(data, name)
+    text = _try_decode(data, name)
     return None if text is None or "\0" in text else (text, name)
 
 
 # --- Separator and cells ---
 
 
-def _separator(text: str) -> str:
+def _detect_separator(text: str) -> str:
     """Detect the separator: the one with the same unquoted count on the most leading lines.
 
     ``|`` also separates names within a cell. It is chosen only if every line has the same number of them and
     the first line has no other separator.
     """
     start = re.sub(r'"[^"]*"', "", text[:50_000])
-    lines = [line for line in re.split(r"\r\n|\r|\n", start)[:_LOOK_AT] if line.strip()]
+    lines = [line for line in re.split(r"\r\n|\r|\n", start)[:_SAMPLE_LINES] if line.strip()]
     lines = lines[:-1] or lines or [""]
     bars = {line.count("|") for line in lines}
     if len(bars) == 1 and bars != {0} and not any(separator in lines[0] for separator in SEPARATORS):
@@ -202,20 +204,20 @@ def _separator(text: str) -> str:
     return max(SEPARATORS, key=agreement)
 
 
-def _parse(text: str, separator: str, max_rows: int) -> tuple[list[Sequence[str]], list[int]]:
+def _parse_rows(text: str, separator: str, max_rows: int) -> tuple[list[Sequence[str]], list[int]]:
     """Return the non-blank rows and the line number (from 1) at which each starts."""
-    csv.field_size_limit(MAX_CELL)
-    reader = csv.reader(_narrow(text, separator), delimiter=separator, strict=True)
+    csv.field_size_limit(MAX_CELL_LENGTH)
+    reader = csv.reader(_iter_checked_lines(text, separator), delimiter=separator, strict=True)
     rows: list[Sequence[str]] = []
     lines: list[int] = []
     previous_line = 0
     try:
         for row in reader:
             if any(row) and any(map(str.strip, row)):
-                rows.append(row if len(row) <= MAX_COLUMNS else _cut(row, previous_line + 1))
+                rows.append(row if len(row) <= MAX_COLUMNS else _trim_row(row, previous_line + 1))
                 lines.append(previous_line + 1)
             previous_line = reader.line_num
-            if len(rows) > max_rows + 100 or previous_line > 10 * max_rows + MAX_CELL:
+            if len(rows) > max_rows + 100 or previous_line > 10 * max_rows + MAX_CELL_LENGTH:
                 raise ReadError(
                     msg("The file has more than %(most)s rows. Divide it.", most=max_rows),
                     line=reader.line_num,
@@ -234,21 +236,21 @@ def _parse(text: str, separator: str, max_rows: int) -> tuple[list[Sequence[str]
     return rows, lines
 
 
-def _narrow(text: str, separator: str) -> Iterator[str]:
+def _iter_checked_lines(text: str, separator: str) -> Iterator[str]:
     """Yield the lines of *text*, rejecting any with thousands of separators before it is parsed."""
     for number, line in enumerate(io.StringIO(text, newline=""), start=1):
         if len(line) > MAX_COLUMNS and line.count(separator) > 20 * MAX_COLUMNS:
-            raise _too_wide(number)
+            raise _too_wide_error(number)
         yield line
 
 
-def _cut(row: Sequence[str], line: int) -> Sequence[str]:
+def _trim_row(row: Sequence[str], line: int) -> Sequence[str]:
     if any(row[MAX_COLUMNS:]):
-        raise _too_wide(line)
+        raise _too_wide_error(line)
     return row[:MAX_COLUMNS]
 
 
-def _too_wide(line: int) -> ReadError:
+def _too_wide_error(line: int) -> ReadError:
     return ReadError(
         msg("Line %(line)s has more than %(most)s cells.", line=line, most=MAX_COLUMNS), line=line
     )

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.lib.spreadsheets.csv_reader import read_text
+from portal.lib.spreadsheets.csv_reader import read_csv
 from portal.lib.spreadsheets.table import MAX_BYTES, Grid, ReadError, ReadOptions, Table
 from portal.lib.spreadsheets.workbook_reader import read_workbook
 
@@ -33,30 +33,30 @@ def open_table(data: bytes, how: ReadOptions | None = None, *, max_rows: int) ->
             )
         return table
     start = data[:200].removeprefix(b"\xef\xbb\xbf").lstrip().lower()
-    for magic, message in _OTHER_FILES:
+    for magic, message in _UNSUPPORTED_FORMATS:
         if start.startswith(magic):
             raise ReadError(message)
-    return read_text(data, how, max_rows=max_rows)
+    return read_csv(data, how, max_rows=max_rows)
 
 
-_PICTURE: Final = msg("This is a picture, not a table. Save the table as XLSX or CSV.")
-_WEB_PAGE: Final = msg("This is a web page, not a table. Save the table as XLSX or CSV.")
-_PACKED: Final = msg("This is a packed file. Unpack it, and choose the table in it.")
-_OTHER_FILES: Final[tuple[tuple[bytes, LazyMessage], ...]] = (
+_IMAGE_ERROR: Final = msg("This is a picture, not a table. Save the table as XLSX or CSV.")
+_WEB_PAGE_ERROR: Final = msg("This is a web page, not a table. Save the table as XLSX or CSV.")
+_ARCHIVE_ERROR: Final = msg("This is a packed file. Unpack it, and choose the table in it.")
+_UNSUPPORTED_FORMATS: Final[tuple[tuple[bytes, LazyMessage], ...]] = (
     (
         b"\xd0\xcf\x11\xe0",
         msg("This is an old Excel file (.xls) or one with a password. Save it as XLSX, without a password."),
     ),
     (b"%pdf", msg("This is a PDF, not a table. Save the table as XLSX or CSV.")),
-    (b"<!doc", _WEB_PAGE),
-    (b"<html", _WEB_PAGE),
-    (b"<table", _WEB_PAGE),
+    (b"<!doc", _WEB_PAGE_ERROR),
+    (b"<html", _WEB_PAGE_ERROR),
+    (b"<table", _WEB_PAGE_ERROR),
     (b"<?xml", msg("This is an XML file, not a table. Save the table as XLSX or CSV.")),
     (b"{\\rtf", msg("This is a text document, not a table. Save the table as XLSX or CSV.")),
-    (b"\x89png", _PICTURE),
-    (b"\xff\xd8\xff", _PICTURE),
-    (b"gif8", _PICTURE),
-    (b"\x1f\x8b", _PACKED),
-    (b"7z\xbc\xaf", _PACKED),
-    (b"rar!", _PACKED),
+    (b"\x89png", _IMAGE_ERROR),
+    (b"\xff\xd8\xff", _IMAGE_ERROR),
+    (b"gif8", _IMAGE_ERROR),
+    (b"\x1f\x8b", _ARCHIVE_ERROR),
+    (b"7z\xbc\xaf", _ARCHIVE_ERROR),
+    (b"rar!", _ARCHIVE_ERROR),
 )

@@ -11,14 +11,14 @@ from typing import Any, Final
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.lib.spreadsheets.table import Grid, ReadError, ReadOptions, Table
 
-SECONDS: Final = 90.0
+SANDBOX_TIMEOUT: Final = 90.0
 # The subprocess runs in isolated mode, ignoring the environment. Only the folder passed here is added to its
 # path.
-START: Final = (
+SANDBOX_BOOTSTRAP: Final = (
     "import sys; sys.path.append(sys.argv[1]); from sandbox.main import main; sys.exit(main(sys.argv[2]))"
 )
 
-_WHY: Final[dict[str, LazyMessage]] = {
+_ERROR_MESSAGES: Final[dict[str, LazyMessage]] = {
     "damaged": msg("The workbook is damaged. Open it, save it again as XLSX, and try once more."),
     "parts": msg("The file has too many parts, or two of the same name, for a workbook."),
     "xlsb": msg("This is a binary Excel workbook (.xlsb). Save it as XLSX."),
@@ -50,30 +50,37 @@ def read_workbook(data: bytes, sheet: str = "") -> Table:
     """
     try:
         child = subprocess.run(  # noqa: S603 - our own program; the sheet name is only compared
-            [sys.executable, "-I", "-c", START, str(Path(__file__).parent), sheet.replace("\0", "")[:1_000]],
+            [
+                sys.executable,
+                "-I",
+                "-c",
+                SANDBOX_BOOTSTRAP,
+                str(Path(__file__).parent),
+                sheet.replace("\0", "")[:1_000],
+            ],
             input=data,
             capture_output=True,
-            timeout=SECONDS,
+            timeout=SANDBOX_TIMEOUT,
             env={},
             check=False,
         )
     except subprocess.TimeoutExpired as error:
-        raise ReadError(_WHY["time"]) from error
+        raise ReadError(_ERROR_MESSAGES["time"]) from error
     if child.returncode == 3:
-        raise _refused(json.loads(child.stdout.rpartition(b"\n")[2]))
+        raise _to_read_error(json.loads(child.stdout.rpartition(b"\n")[2]))
     if child.returncode == 1:  # An uncaught exception in the reader.
-        raise ReadError(_WHY["damaged"])
+        raise ReadError(_ERROR_MESSAGES["damaged"])
     if child.returncode:  # Killed by a resource limit, or aborted by its allocator.
-        raise ReadError(_WHY["memory"])
-    return _table(child.stdout)
+        raise ReadError(_ERROR_MESSAGES["memory"])
+    return _decode_table(child.stdout)
 
 
-def _refused(rejection: dict[str, Any]) -> ReadError:
-    message = _WHY[rejection.pop("refused")]
+def _to_read_error(rejection: dict[str, Any]) -> ReadError:
+    message = _ERROR_MESSAGES[rejection.pop("refused")]
     return ReadError(msg(message.msgid, **rejection) if rejection else message)
 
 
-def _table(output: bytes) -> Table:
+def _decode_table(output: bytes) -> Table:
     """Decode the output of `portal.lib.spreadsheets.sandbox.protocol`."""
     end = output.index(b"\n")
     header = json.loads(output[:end])

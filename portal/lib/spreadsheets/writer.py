@@ -7,7 +7,7 @@ from collections.abc import Iterable, Sequence
 from datetime import datetime
 
 
-def workbook(
+def write_workbook(
     name: str, headings: Sequence[str], rows: Iterable[Sequence[str]], made_at: datetime | None = None
 ) -> bytes:
     """Return an XLSX file (ISO/IEC 29500) with one sheet *name* and a bold, frozen header row.

@@ -13,7 +13,7 @@ from typing import Final, Protocol
 from portal.core.i18n.messages import LazyMessage, msg
 
 
-class OutOfReach(OSError):  # noqa: N818
+class StorageUnavailableError(OSError):
     """The storage backend is unreachable or full. Nothing was changed.
 
     This is deliberately not a `PortalError`: a background task is retried after this error, but fails
@@ -27,14 +27,14 @@ class OutOfReach(OSError):  # noqa: N818
 
 
 @dataclass(frozen=True)
-class Kept:
+class StoredObject:
     """The name of a stored object and the time (UTC) at which it was written."""
 
     name: str
     since: datetime
 
 
-class Place(Protocol):
+class StorageBackend(Protocol):
     """Stores bytes under slash-separated names. Any method may raise `StorageUnavailableError`."""
 
     def write(self, name: str, data: bytes) -> None:
@@ -49,15 +49,15 @@ class Place(Protocol):
     def remove(self, name: str) -> None:
         """Delete the object if it exists."""
 
-    def names(self) -> Iterator[Kept]:
+    def names(self) -> Iterator[StoredObject]:
         """Yield every object, including those in nested prefixes, in no particular order."""
 
-    def below(self, name: str) -> Place:
+    def below(self, name: str) -> StorageBackend:
         """Return a backend for the objects whose names start with *name* and a slash."""
 
 
 @dataclass(frozen=True)
-class Folder:
+class FolderBackend:
     """A backend in a local folder, which is created on the first write."""
 
     path: Path
@@ -65,14 +65,14 @@ class Folder:
     def write(self, name: str, data: bytes) -> None:
         path = self.path / name
         try:
-            _make(path.parent)
-            if _size(path) != len(data):
-                _write_whole(path, data)
+            _make_folders(path.parent)
+            if _get_size(path) != len(data):
+                _write_atomically(path, data)
             # Sync even if the file existed: its writer may not have done so yet.
-            _sync(path.parent)
-            _sync(path.parent.parent)
+            _sync_folder(path.parent)
+            _sync_folder(path.parent.parent)
         except OSError as error:
-            raise OutOfReach(f"{path} cannot be written: {error}") from error
+            raise StorageUnavailableError(f"{path} cannot be written: {error}") from error
 
     def read(self, name: str) -> bytes | None:
         try:
@@ -80,12 +80,12 @@ class Folder:
         except FileNotFoundError:
             return None
         except OSError as error:
-            raise OutOfReach(f"{self.path / name} cannot be read: {error}") from error
+            raise StorageUnavailableError(f"{self.path / name} cannot be read: {error}") from error
 
     def remove(self, name: str) -> None:
         (self.path / name).unlink(missing_ok=True)
 
-    def names(self) -> Iterator[Kept]:
+    def names(self) -> Iterator[StoredObject]:
         for folder, _folders, files in os.walk(self.path):
             for file in files:
                 path = Path(folder, file)
@@ -93,28 +93,28 @@ class Folder:
                     modified_at = datetime.fromtimestamp(path.stat().st_mtime, UTC)
                 except FileNotFoundError:  # Deleted concurrently.
                     continue
-                yield Kept(path.relative_to(self.path).as_posix(), modified_at)
+                yield StoredObject(path.relative_to(self.path).as_posix(), modified_at)
 
-    def below(self, name: str) -> Folder:
-        return Folder(self.path / name)
+    def below(self, name: str) -> FolderBackend:
+        return FolderBackend(self.path / name)
 
 
-def _size(path: Path) -> int | None:
+def _get_size(path: Path) -> int | None:
     try:
         return path.stat().st_size
     except FileNotFoundError:
         return None
 
 
-def _make(folder: Path) -> None:
+def _make_folders(folder: Path) -> None:
     """Create *folder* and its parents durably, by syncing the parent of each new folder."""
     if not folder.is_dir():
-        _make(folder.parent)
+        _make_folders(folder.parent)
         folder.mkdir(exist_ok=True)
-        _sync(folder.parent)
+        _sync_folder(folder.parent)
 
 
-def _write_whole(path: Path, data: bytes) -> None:
+def _write_atomically(path: Path, data: bytes) -> None:
     handle, temporary = tempfile.mkstemp(dir=path.parent, prefix=".")
     try:
         with os.fdopen(handle, "wb") as file:
@@ -127,7 +127,7 @@ def _write_whole(path: Path, data: bytes) -> None:
         raise
 
 
-def _sync(folder: Path) -> None:
+def _sync_folder(folder: Path) -> None:
     handle = os.open(folder, os.O_RDONLY)
     try:
         os.fsync(handle)

@@ -7,14 +7,14 @@ from urllib.parse import urlsplit
 
 from portal.config import Settings
 from portal.core.extras import S3
-from portal.lib.storage.backend import Folder
+from portal.lib.storage.backend import FolderBackend
 from portal.lib.storage.store import FileStore
 
 
-def open_files(settings: Settings, folder: Path) -> FileStore:
+def open_file_store(settings: Settings, folder: Path) -> FileStore:
     """Open the store in *folder*, or under that folder's name in the bucket if one is configured."""
     if not settings.files_at:
-        return FileStore(Folder(folder))
+        return FileStore(FolderBackend(folder))
     S3.require_installed()
     from portal.lib.storage.s3 import open_bucket
 

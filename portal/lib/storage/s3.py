@@ -16,51 +16,51 @@ import obstore
 from obstore.exceptions import BaseError
 from obstore.store import S3Store
 
-from portal.lib.storage.backend import Kept, OutOfReach
+from portal.lib.storage.backend import StorageUnavailableError, StoredObject
 
-ANSWER: Final = timedelta(seconds=15)
+REQUEST_TIMEOUT: Final = timedelta(seconds=15)
 """The timeout for one request, from connecting to the last byte."""
 RETRIES: Final = 2
-NO_RETRY_AFTER: Final = timedelta(seconds=10)
+RETRY_TIMEOUT: Final = timedelta(seconds=10)
 """No retry starts after this, so a silent service blocks the caller for at most 25 seconds."""
 
 
 @dataclass(frozen=True)
-class Bucket:
+class S3Backend:
     """The objects in *store* under *prefix*, which is empty or ends with a slash."""
 
     store: S3Store
     prefix: str = ""
 
     def write(self, name: str, data: bytes) -> None:
-        with _reaching():
+        with _translate_errors():
             if self._size(name) != len(data):
                 # Large objects use a multipart upload. Each part has its own timeout, and the object appears
                 # only when complete.
                 obstore.put(self.store, self.prefix + name, data)
 
     def read(self, name: str) -> bytes | None:
-        with _reaching():
+        with _translate_errors():
             try:
                 return bytes(obstore.get(self.store, self.prefix + name).bytes())
             except FileNotFoundError:
                 return None
 
     def remove(self, name: str) -> None:
-        with _reaching():
+        with _translate_errors():
             try:
                 obstore.delete(self.store, self.prefix + name)
             except FileNotFoundError:
                 return
 
-    def names(self) -> Iterator[Kept]:
-        with _reaching():
+    def names(self) -> Iterator[StoredObject]:
+        with _translate_errors():
             for page in obstore.list(self.store, self.prefix or None, chunk_size=1_000):
                 for meta in page:
-                    yield Kept(meta["path"].removeprefix(self.prefix), meta["last_modified"])
+                    yield StoredObject(meta["path"].removeprefix(self.prefix), meta["last_modified"])
 
-    def below(self, name: str) -> Bucket:
-        return Bucket(self.store, f"{self.prefix}{name}/")
+    def below(self, name: str) -> S3Backend:
+        return S3Backend(self.store, f"{self.prefix}{name}/")
 
     def _size(self, name: str) -> int | None:
         try:
@@ -70,15 +70,15 @@ class Bucket:
 
 
 @contextmanager
-def _reaching() -> Iterator[None]:
+def _translate_errors() -> Iterator[None]:
     try:
         yield
     except (BaseError, OSError, ValueError) as error:
         # The message names the endpoint and bucket but never the secret. Its first line is enough.
-        raise OutOfReach(f"the file store: {str(error).partition(chr(10))[0][:500]}") from error
+        raise StorageUnavailableError(f"the file store: {str(error).partition(chr(10))[0][:500]}") from error
 
 
-def open_bucket(endpoint: str, bucket: str, *, region: str, key: str, secret: str) -> Bucket:
+def open_bucket(endpoint: str, bucket: str, *, region: str, key: str, secret: str) -> S3Backend:
     """Return a backend for *bucket* (``name`` or ``name/prefix``) without making any request.
 
     *endpoint* has the form ``https://host[:port]``.
@@ -96,8 +96,8 @@ def open_bucket(endpoint: str, bucket: str, *, region: str, key: str, secret: st
         client_options={
             "allow_http": endpoint.startswith("http://"),
             "connect_timeout": timedelta(seconds=3),
-            "timeout": ANSWER,
+            "timeout": REQUEST_TIMEOUT,
         },
-        retry_config={"max_retries": RETRIES, "retry_timeout": NO_RETRY_AFTER},
+        retry_config={"max_retries": RETRIES, "retry_timeout": RETRY_TIMEOUT},
     )
-    return Bucket(store, f"{prefix}/" if prefix else "")
+    return S3Backend(store, f"{prefix}/" if prefix else "")

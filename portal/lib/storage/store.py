@@ -17,33 +17,33 @@ from portal.core.actor import Actor
 from portal.core.digest import digest_bytes
 from portal.core.errors import NotFound
 from portal.core.i18n.messages import msg
-from portal.lib.storage.backend import Place
+from portal.lib.storage.backend import StorageBackend
 
-SAFE: Final = timedelta(days=2)
+ORPHAN_MIN_AGE: Final = timedelta(days=2)
 """The minimum age of an unreferenced file before it is quarantined. No action takes this long."""
-ASIDE: Final = timedelta(days=7)
+QUARANTINE_PERIOD: Final = timedelta(days=7)
 """How long a quarantined file can be restored."""
 _NAME: Final = re.compile(r"[0-9a-f]{2}/[0-9a-f]{62}")
-_BEGUN: Final = re.compile(r"[0-9a-f]{2}/[^/]+")
+_NAME_OR_PARTIAL: Final = re.compile(r"[0-9a-f]{2}/[^/]+")
 _DIGEST: Final = re.compile(r"sha256:[0-9a-f]{64}")
-_SET_ASIDE: Final = "aside"
-OWNER: Final = "owner"
+_QUARANTINE_PREFIX: Final = "aside"
+OWNER_OBJECT_NAME: Final = "owner"
 """The name of the object that records which installation garbage-collects this store."""
 
-Needed = Callable[[], Collection[str]]
+ReferencedDigests = Callable[[], Collection[str]]
 """Returns the digests that database rows refer to at the time of the call."""
 
 
 class FileStore:
     """The files in a backend. The file with SHA-256 ``abcdef…`` is stored as ``ab/cdef…``."""
 
-    def __init__(self, place: Place) -> None:
+    def __init__(self, place: StorageBackend) -> None:
         self.place = place
 
     def put(self, data: bytes) -> str:
         """Store *data* durably and return its digest. Raises `StorageUnavailableError`."""
         digest = digest_bytes(data)
-        self.place.write(_name(digest), data)
+        self.place.write(_digest_to_name(digest), data)
         return digest
 
     def get(self, digest: str) -> bytes:
@@ -52,7 +52,7 @@ class FileStore:
         Raises `NotFound` if it is missing or corrupt, and `StorageUnavailableError` if the backend cannot be
         read.
         """
-        data = self.place.read(_name(digest))
+        data = self.place.read(_digest_to_name(digest))
         if data is None:
             data = self._brought_back(digest)
         if data is None:
@@ -63,7 +63,7 @@ class FileStore:
 
     def remove(self, digest: str) -> None:
         """Delete a file. Use only for temporary files: registered files are permanent."""
-        self.place.remove(_name(digest))
+        self.place.remove(_digest_to_name(digest))
 
     def sound(self, digest: str) -> bool:
         """Return whether the file exists and matches its digest."""
@@ -79,7 +79,7 @@ class FileStore:
 
     def digests(self) -> Iterator[str]:
         """Yield the digest of every file in the store."""
-        return (_digest(item.name) for item in self.place.names() if _NAME.fullmatch(item.name))
+        return (_name_to_digest(item.name) for item in self.place.names() if _NAME.fullmatch(item.name))
 
     def has_older(self, than: datetime) -> bool:
         """Return whether any file, including those in nested stores, was written before *than*."""
@@ -91,9 +91,9 @@ class FileStore:
             self.place.remove(item.name)
 
     def _brought_back(self, digest: str) -> bytes | None:
-        data = self.place.below(_SET_ASIDE).read(_name(digest))
+        data = self.place.below(_QUARANTINE_PREFIX).read(_digest_to_name(digest))
         if data is not None:
-            self.place.write(_name(digest), data)
+            self.place.write(_digest_to_name(digest), data)
         return data
 
     # --- Garbage collection ---
@@ -104,28 +104,31 @@ class FileStore:
         Two installations that share a store each know only their own rows, and would delete each other's
         files.
         """
-        owner = self.place.read(OWNER)
+        owner = self.place.read(OWNER_OBJECT_NAME)
         if owner is None:
-            self.place.write(OWNER, installation.encode())
-            owner = self.place.read(OWNER)
+            self.place.write(OWNER_OBJECT_NAME, installation.encode())
+            owner = self.place.read(OWNER_OBJECT_NAME)
         return owner == installation.encode()
 
     def may_have_orphans(self, act: Actor) -> bool:
         """Return whether any file is old enough for `sweep`. Read-only."""
-        return next(self._older(self.place, act.at - SAFE), None) is not None
+        return next(self._older(self.place, act.at - ORPHAN_MIN_AGE), None) is not None
 
-    def sweep(self, needed: Needed, at: datetime) -> int:
+    def sweep(self, needed: ReferencedDigests, at: datetime) -> int:
         """Quarantine unreferenced files older than two days, and purge those quarantined a week ago.
 
         Returns the number of new orphans. *needed* is called after the files are listed, so files added later
         are not affected.
         """
-        quarantine = self.place.below(_SET_ASIDE)
-        expired, old = list(self._older(quarantine, at - ASIDE)), list(self._older(self.place, at - SAFE))
-        referenced = {_name(digest) for digest in needed() if _DIGEST.fullmatch(digest)}
+        quarantine = self.place.below(_QUARANTINE_PREFIX)
+        expired, old = (
+            list(self._older(quarantine, at - QUARANTINE_PERIOD)),
+            list(self._older(self.place, at - ORPHAN_MIN_AGE)),
+        )
+        referenced = {_digest_to_name(digest) for digest in needed() if _DIGEST.fullmatch(digest)}
         for name in expired:
             if name in referenced:
-                self._brought_back(_digest(name))
+                self._brought_back(_name_to_digest(name))
             quarantine.remove(name)
         orphans = [name for name in old if name not in referenced]
         for name in orphans:
@@ -137,16 +140,18 @@ class FileStore:
         return len(orphans)
 
     @staticmethod
-    def _older(place: Place, than: datetime) -> Iterator[str]:
+    def _older(place: StorageBackend, than: datetime) -> Iterator[str]:
         """Yield the names of older files, including partial writes but not quarantined files."""
-        return (item.name for item in place.names() if item.since < than and _BEGUN.fullmatch(item.name))
+        return (
+            item.name for item in place.names() if item.since < than and _NAME_OR_PARTIAL.fullmatch(item.name)
+        )
 
 
-def _name(digest: str) -> str:
+def _digest_to_name(digest: str) -> str:
     if not _DIGEST.fullmatch(digest):
         raise NotFound
     return f"{digest[7:9]}/{digest[9:]}"
 
 
-def _digest(name: str) -> str:
+def _name_to_digest(name: str) -> str:
     return "sha256:" + name.replace("/", "")

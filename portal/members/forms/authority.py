@@ -11,52 +11,56 @@ from wtforms.validators import InputRequired, Length, Optional
 
 from portal.core.permissions import Permission
 from portal.members import service as members
-from portal.members.authority_rules import MAX_BYTES, MAX_FILES, MAX_REASON, MAX_WORDS
-from portal.web.context import language
+from portal.members.authority_rules import MAX_BASIS_LENGTH, MAX_BYTES, MAX_FILES, MAX_REASON
+from portal.web.context import current_language
 from portal.web.forms import Form, StepUpForm, validate_year
-from portal.web.jinja.filters import reader_zone
+from portal.web.jinja.filters import get_user_timezone
 
-_ACCEPTED = {"accept": "application/pdf,image/png,image/jpeg"}
+_FILE_INPUT_ATTRS = {"accept": "application/pdf,image/png,image/jpeg"}
 
 
-def _end_of(day: date | None) -> datetime | None:
+def _get_end_of_day(day: date | None) -> datetime | None:
     """Return the last second of *day* in the user's time zone, as UTC."""
     if day is None:
         return None
-    return datetime.combine(day, time(23, 59, 59), reader_zone()).astimezone(UTC)
+    return datetime.combine(day, time(23, 59, 59), get_user_timezone()).astimezone(UTC)
 
 
-class ClaimForm(StepUpForm):
+class AuthorityClaimForm(StepUpForm):
     """A claim that another person may sign for the member, with its basis."""
 
     permission = Permission.authority_claim
 
     kind = RadioField(_l("What does the authority rest on?"), validate_choice=False)
-    words = StringField(_l("Title held, or who gave the power"), [InputRequired(), Length(max=MAX_WORDS)])
+    words = StringField(
+        _l("Title held, or who gave the power"), [InputRequired(), Length(max=MAX_BASIS_LENGTH)]
+    )
     document_date = DateField(_l("Date of the document"), [Optional(), validate_year])
     valid_until = DateField(_l("Valid until, if it is for a time"), [Optional(), validate_year])
-    files = MultipleFileField(_l("Documents"), render_kw=_ACCEPTED)
+    files = MultipleFileField(_l("Documents"), render_kw=_FILE_INPUT_ATTRS)
 
     def offer(self, *, staff: bool) -> None:
         """Set the choices of basis for staff or for a member's users."""
-        kinds = members.kinds_for(staff=staff)
-        self.kind.choices = [(kind.value, members.KIND_WORDS[kind].render(language())) for kind in kinds]
+        kinds = members.list_authority_kinds(staff=staff)
+        self.kind.choices = [
+            (kind.value, members.KIND_LABELS[kind].render(current_language())) for kind in kinds
+        ]
         if len(kinds) == 1:
             self.kind.data = kinds[0].value
 
     @property
-    def basis(self) -> members.Basis:
+    def basis(self) -> members.AuthorityBasis:
         """The submitted basis. An unknown kind becomes ``stated``, which validation rejects."""
         kinds = {kind.value: kind for kind in members.AuthorityKind}
-        return members.Basis(
+        return members.AuthorityBasis(
             kinds.get(self.kind.data or "", members.AuthorityKind.stated),
             self.words.data or "",
             self.document_date.data,
-            _end_of(self.valid_until.data),
+            _get_end_of_day(self.valid_until.data),
         )
 
 
-class DecideForm(StepUpForm):
+class AuthorityDecisionForm(StepUpForm):
     """Staff's decision to verify or refuse the claim as displayed."""
 
     permission = Permission.authority_verify
@@ -65,22 +69,22 @@ class DecideForm(StepUpForm):
     reason = TextAreaField(_l("Reason, if you refuse"), [Optional(), Length(max=MAX_REASON)])
 
 
-class AskForm(Form):
+class AuthorityQuestionForm(Form):
     """A question from staff to the member about a claim."""
 
     question = TextAreaField(_l("Question to the member"), [InputRequired(), Length(max=MAX_REASON)])
 
 
-class MoreForm(StepUpForm):
+class AuthorityEvidenceForm(StepUpForm):
     """An answer to staff, or additional documents."""
 
     permission = Permission.authority_claim
 
     answer = TextAreaField(_l("Answer, or a note to the association"), [Optional(), Length(max=MAX_REASON)])
-    files = MultipleFileField(_l("Further documents"), render_kw=_ACCEPTED)
+    files = MultipleFileField(_l("Further documents"), render_kw=_FILE_INPUT_ATTRS)
 
 
-class WithdrawForm(StepUpForm):
+class AuthorityWithdrawalForm(StepUpForm):
     """Withdrawal of a claim or of a verified authority."""
 
     permission = Permission.authority_withdraw
@@ -88,13 +92,13 @@ class WithdrawForm(StepUpForm):
     reason = TextAreaField(_l("Reason"), [Optional(), Length(max=MAX_REASON)])
 
 
-def uploads_of(field: MultipleFileField) -> list[members.Upload]:
+def read_evidence_uploads(field: MultipleFileField) -> list[members.EvidenceUpload]:
     """Return the uploaded files, reading only enough to detect that a limit is exceeded.
 
     That is at most one byte over the size limit and one file over the count limit.
     """
     uploads = [upload for upload in field.data or () if getattr(upload, "filename", "")]
     return [
-        members.Upload(upload.filename, upload.stream.read(MAX_BYTES + 1))
+        members.EvidenceUpload(upload.filename, upload.stream.read(MAX_BYTES + 1))
         for upload in uploads[: MAX_FILES + 1]
     ]

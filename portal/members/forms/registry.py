@@ -24,7 +24,7 @@ from wtforms.widgets import CheckboxInput, ListWidget
 
 from portal.core.permissions import MEMBER_ROLES, STAFF_ROLES, Permission, Role
 from portal.members import service as members
-from portal.web.context import language
+from portal.web.context import current_language
 from portal.web.forms import Form, StepUpForm
 from portal.web.layout import CALENDAR_CHOICES, LANGUAGE_NAMES
 
@@ -49,8 +49,8 @@ class CheckboxesField(SelectMultipleField):  # type: ignore[misc]  # WTForms has
     def offer(self, *, staff: bool, without: Collection[Role] = ()) -> None:
         """Set the choices to the staff roles or the member roles, excluding those in *without*."""
         self.choices = [
-            (role.value, f"{name.render(language())} – {description.render(language())}")
-            for role, (name, description) in members.ROLE_WORDS.items()
+            (role.value, f"{name.render(current_language())} – {description.render(current_language())}")
+            for role, (name, description) in members.ROLE_LABELS.items()
             if role in (STAFF_ROLES if staff else MEMBER_ROLES) and role not in without
         ]
 
@@ -104,13 +104,13 @@ class MemberForm(Form):
         )
 
 
-class ImportForm(Form):
+class MemberImportForm(Form):
     """Upload of a members CSV file for preview."""
 
     file = FileField(_l("Members table (CSV)"), [FileRequired(_l("Choose a file."))])
 
 
-class ConfirmForm(Form):
+class ConfirmMemberImportForm(Form):
     """Confirmation of an import. It resubmits the whole file, because the server stores nothing."""
 
     table = HiddenField(validators=[InputRequired()])
@@ -158,7 +158,7 @@ class SeatForm(StepUpForm):
     title = InviteForm.title
 
 
-class EndForm(StepUpForm):
+class EndSeatForm(StepUpForm):
     """Step-up confirmation for ending a seat."""
 
     permission = Permission.seat_manage
@@ -175,7 +175,7 @@ class HandOverForm(StepUpForm):
     name = StringField(_l("Name of the colleague"), [InputRequired(), Length(max=200)])
 
 
-class AcceptForm(Form):
+class AcceptInvitationForm(Form):
     """The invitee's name, and a password if they have no account yet."""
 
     name = StringField(
@@ -184,13 +184,13 @@ class AcceptForm(Form):
     password = PasswordField(_l("Choose a password"), render_kw={"autocomplete": "new-password"})
 
 
-class DeclineForm(Form):
+class DeclineInvitationForm(Form):
     """An optional reason for declining an invitation."""
 
     reason = TextAreaField(_l("If you like, say why"), [Length(max=2_000)])
 
 
-class RedirectForm(Form):
+class ReferralForm(Form):
     """A referral of an invitation to a colleague."""
 
     colleague = StringField(_l("The colleague’s name"), [InputRequired(), Length(max=200)])
@@ -202,13 +202,13 @@ class RedirectForm(Form):
     why = TextAreaField(_l("If you like, say why"), [Length(max=2_000)])
 
 
-class NamedForm(StepUpForm):
+class InviteReferredForm(StepUpForm):
     """Step-up confirmation for inviting the colleague whom an invitee referred to."""
 
     permission = Permission.invitation_send
 
 
-class AddressForm(StepUpForm):
+class InvitationEmailForm(StepUpForm):
     """A corrected email address for an undelivered invitation."""
 
     permission = Permission.invitation_send
@@ -217,7 +217,7 @@ class AddressForm(StepUpForm):
     name = StringField(_l("Name"), [Length(max=200)])
 
 
-class ChooseForm(Form):
+class ChooseSeatForm(Form):
     """Selection of the seat to act from."""
 
     seat = HiddenField(validators=[InputRequired()])
@@ -253,13 +253,13 @@ class AssociationForm(Form):
 
     def validate_reminders(self, field: Field) -> None:
         """Accept a list of days or an empty value."""
-        if problem := members.read_days(field.data or "")[1]:
-            raise ValidationError(problem.render(language()))
+        if problem := members.parse_reminder_days(field.data or "")[1]:
+            raise ValidationError(problem.render(current_language()))
 
     def validate_vote_reminders(self, field: Field) -> None:
         """Accept a list of days or an empty value."""
-        if problem := members.read_days(field.data or "", members.VOTE_LAST_DAY)[1]:
-            raise ValidationError(problem.render(language()))
+        if problem := members.parse_reminder_days(field.data or "", members.VOTE_LAST_DAY)[1]:
+            raise ValidationError(problem.render(current_language()))
 
     @property
     def values(self) -> dict[str, Any]:
@@ -281,9 +281,9 @@ class AssociationForm(Form):
                 "two_people": bool(self.two_people.data),
                 "officers_apart": bool(self.officers_apart.data),
                 "second_factor_for_all": bool(self.second_factor_for_all.data),
-                "invitation_reminders": list(members.read_days(self.reminders.data or "")[0]),
+                "invitation_reminders": list(members.parse_reminder_days(self.reminders.data or "")[0]),
                 "vote_reminders": list(
-                    members.read_days(self.vote_reminders.data or "", members.VOTE_LAST_DAY)[0]
+                    members.parse_reminder_days(self.vote_reminders.data or "", members.VOTE_LAST_DAY)[0]
                 ),
                 "vote_reminders_most": self.vote_reminders_most.data,
             },
@@ -294,9 +294,9 @@ class AssociationForm(Form):
         """Return the form prefilled with the current values and digest, or with the defaults."""
         if view is None:
             return cls(
-                reminders=", ".join(map(str, members.reminder_days({}))),
-                vote_reminders=", ".join(map(str, members.vote_schedule({}))),
-                vote_reminders_most=members.vote_most({}),
+                reminders=", ".join(map(str, members.get_invitation_reminder_days({}))),
+                vote_reminders=", ".join(map(str, members.get_vote_reminder_days({}))),
+                vote_reminders_most=members.get_max_vote_reminders({}),
             )
         return cls(
             name_en=view.names.get("en", ""),
@@ -309,17 +309,17 @@ class AssociationForm(Form):
             order_rule=view.order_rule,
             shown=view.digest,
             calendar=view.calendar,
-            reminders=", ".join(map(str, members.reminder_days(view.settings))),
+            reminders=", ".join(map(str, members.get_invitation_reminder_days(view.settings))),
             addressee_edition=bool(view.settings.get("members_get_addressee_edition")),
             two_people=bool(view.settings.get("two_people")),
             officers_apart=bool(view.settings.get("officers_apart")),
             second_factor_for_all=view.second_factor_for_all,
-            vote_reminders=", ".join(map(str, members.vote_schedule(view.settings))),
-            vote_reminders_most=members.vote_most(view.settings),
+            vote_reminders=", ".join(map(str, members.get_vote_reminder_days(view.settings))),
+            vote_reminders_most=members.get_max_vote_reminders(view.settings),
         )
 
 
-def _lines(text: str | None) -> list[str]:
+def _split_domains(text: str | None) -> list[str]:
     return [domain.lstrip("@") for domain in (text or "").replace(",", " ").split() if domain]
 
 
@@ -344,12 +344,12 @@ class ProviderForm(StepUpForm):
             "name": self.name.data or "",
             "client_id": self.client_id.data or "",
             "secret": self.secret.data or "",
-            "domains": _lines(self.domains.data),
+            "domains": _split_domains(self.domains.data),
             "max_age": None if hours is None else timedelta(hours=hours),
         }
 
 
-class SwitchForm(StepUpForm):
+class ProviderToggleForm(StepUpForm):
     """Step-up confirmation for disabling or enabling a provider."""
 
     permission = Permission.provider_manage

@@ -22,15 +22,19 @@ from portal.core.permissions import MEMBER_ROLES, Permission, Role
 from portal.identity.people.email_addresses import address_key
 from portal.members.dto import InvitationView, MemberView, original_language
 from portal.members.invitations.bulk_parser import InvitationLine
-from portal.members.invitations.service import name_problem, offer, refuse_second
+from portal.members.invitations.service import (
+    check_not_already_invited,
+    create_invitation,
+    get_invitee_name_error,
+)
 from portal.members.models import Member
 from portal.members.registry.service import member_view
-from portal.members.seats.service import authority_problem
+from portal.members.seats.service import get_authority_error
 
-MANY: Final = "invite many"
+BULK_INVITE_BINDING: Final = "invite many"
 """Step-up binding label for a bulk invitation. It is combined with the preview's digest."""
-SUGGESTED: Final = 3
-LOOKED_UP: Final = 50
+MAX_SUGGESTIONS: Final = 3
+MAX_SUGGESTION_LOOKUPS: Final = 50
 """Maximum unknown members to suggest names for. A list with more is probably the wrong list."""
 
 
@@ -57,7 +61,7 @@ class PlannedInvitation:
 
 
 @dataclass(frozen=True)
-class Plan:
+class InvitationPlan:
     """The preview of a bulk invitation. Staff confirm it by its digest."""
 
     rows: tuple[PlannedInvitation, ...]
@@ -95,18 +99,20 @@ def plan_invitations(
     lines: Sequence[InvitationLine],
     roles: Collection[Role],
     language: str | None = None,
-) -> Plan:
+) -> InvitationPlan:
     """Validate each line without sending anything. *roles* and *language* are the defaults."""
     require_permission(act, Permission.member_import)
-    registry = _Registry(session)
+    registry = _MemberIndex(session)
     seen: dict[tuple[str, str], int] = {}
-    return Plan(tuple(_planned(session, act, registry, line, roles, language, seen) for line in lines))
+    return InvitationPlan(
+        tuple(_plan_line(session, act, registry, line, roles, language, seen) for line in lines)
+    )
 
 
-def _planned(  # noqa: PLR0917 - a step of plan_invitations
+def _plan_line(  # noqa: PLR0917 - a step of plan_invitations
     session: Session,
     act: Actor,
-    registry: _Registry,
+    registry: _MemberIndex,
     line: InvitationLine,
     roles: Collection[Role],
     language: str | None,
@@ -116,11 +122,11 @@ def _planned(  # noqa: PLR0917 - a step of plan_invitations
     member, unknown, suggestions = registry.find(line.member) if line.member else (None, None, ())
     chosen = frozenset(roles) if line.roles is None else line.roles
     problems += [unknown] if unknown else []
-    if line.name and (problem := name_problem(line.name)):
+    if line.name and (problem := get_invitee_name_error(line.name)):
         problems.append(problem)
     if not chosen or not chosen <= MEMBER_ROLES:
         problems.append(msg("Choose at least one role, of those that this seat can have."))
-    if problem := authority_problem(chosen, line.authority):
+    if problem := get_authority_error(chosen, line.authority):
         problems.append(problem)
     if member is not None and not problems:
         # The same company can appear once by code and once by name.
@@ -129,7 +135,7 @@ def _planned(  # noqa: PLR0917 - a step of plan_invitations
             value = f"{line.member}, {line.email}"
             problems.append(msg("“%(value)s” stands in line %(line)s already.", value=value, line=first))
         try:
-            refuse_second(session, act, line.email, member.id)
+            check_not_already_invited(session, act, line.email, member.id)
         except PortalError as refusal:
             problems.append(refusal.sentence)
     return PlannedInvitation(
@@ -163,7 +169,7 @@ def invite_many(
     and `ValidationError` listing every invalid line.
     """
     plan = plan_invitations(session, act, lines=lines, roles=roles, language=language)
-    require_permission(act, Permission.invitation_send, about=step_up_binding(MANY, shown))
+    require_permission(act, Permission.invitation_send, about=step_up_binding(BULK_INVITE_BINDING, shown))
     if plan.digest != shown:
         raise StaleDataError(
             msg("Something changed since you looked at the list. Look at it again, then send it.")
@@ -173,7 +179,7 @@ def invite_many(
             FieldError(f"line {row.line}", problem) for row in plan.rows for problem in row.problems
         )
     return tuple(
-        offer(
+        create_invitation(
             session,
             act,
             email=row.email,
@@ -192,11 +198,11 @@ def invite_many(
 # --- Member lookup ---
 
 
-def _folded(text: str) -> str:
+def _fold_name(text: str) -> str:
     return " ".join(unicodedata.normalize("NFKC", text).casefold().split())
 
 
-class _Registry:
+class _MemberIndex:
     """An index of current members by code, corporate number, LEI and exact name."""
 
     def __init__(self, session: Session) -> None:
@@ -205,14 +211,14 @@ class _Registry:
         self.looked_up = 0
         for row in session.scalars(sa.select(Member).where(Member.left_at.is_(None)).order_by(Member.id)):
             view = member_view(row)
-            for name in {_folded(name) for name in (view.slug, view.corporate_number, view.lei) if name} | {
-                _folded(name) for name in view.names.values() if name
-            }:
+            for name in {
+                _fold_name(name) for name in (view.slug, view.corporate_number, view.lei) if name
+            } | {_fold_name(name) for name in view.names.values() if name}:
                 self.by_name[name].append(view)
 
     def find(self, typed: str) -> tuple[MemberView | None, LazyMessage | None, tuple[str, ...]]:
         """Return the matching member, or an error message and suggestions."""
-        matches = self.by_name.get(_folded(typed), [])
+        matches = self.by_name.get(_fold_name(typed), [])
         if len(matches) == 1:
             return matches[0], None, ()
         if matches:
@@ -222,20 +228,22 @@ class _Registry:
 
     def _like(self, typed: str) -> tuple[str, ...]:
         self.looked_up += 1
-        if self.looked_up > LOOKED_UP:
+        if self.looked_up > MAX_SUGGESTION_LOOKUPS:
             return ()
         # Match part of a name, in any script or variant character form.
-        words = normalization.asked(typed[:200])
-        query = sa.select(Member).where(Member.left_at.is_(None), db.holds(Member.search_key, words or ((),)))
+        words = normalization.parse_search_query(typed[:200])
+        query = sa.select(Member).where(
+            Member.left_at.is_(None), db.search_condition(Member.search_key, words or ((),))
+        )
         matches = [
-            member_view(row) for row in self.session.scalars(query.order_by(Member.id).limit(SUGGESTED))
+            member_view(row) for row in self.session.scalars(query.order_by(Member.id).limit(MAX_SUGGESTIONS))
         ]
-        near = get_close_matches(_folded(typed)[:200], list(self.by_name), SUGGESTED, 0.6)
+        near = get_close_matches(_fold_name(typed)[:200], list(self.by_name), MAX_SUGGESTIONS, 0.6)
         matches += [member for name in near for member in self.by_name[name]]
         views = {member.id: member for member in matches}
-        return tuple(_called(member) for member in views.values())[:SUGGESTED]
+        return tuple(_format_suggestion(member) for member in views.values())[:MAX_SUGGESTIONS]
 
 
-def _called(view: MemberView) -> str:
+def _format_suggestion(view: MemberView) -> str:
     name = view.names.get(original_language(view.names, view.country), "")
     return f"{name} ({view.slug})" if view.slug else name

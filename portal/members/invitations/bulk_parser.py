@@ -16,9 +16,9 @@ from babel import Locale
 from portal.core.errors import FieldError
 from portal.core.i18n.messages import LANGUAGES, LazyMessage, msg
 from portal.core.permissions import MEMBER_ROLES, Role
-from portal.identity.people.email_addresses import address_key, address_problem
+from portal.identity.people.email_addresses import address_key, get_email_error
 from portal.lib.spreadsheets.reader import ReadError, open_table
-from portal.members.dto import ROLE_WORDS
+from portal.members.dto import ROLE_LABELS
 
 MAX_LINES: Final = 2_000
 MAX_BYTES: Final = 4 << 20
@@ -48,7 +48,7 @@ COLUMNS: Final[Mapping[str, tuple[str, ...]]] = {
     "language": ("language", "lang", "言語"),
 }
 """Accepted headers for each column. Without a header row, the first four columns apply in this order."""
-_PLAIN: Final = ("member", "email", "name", "authority")
+_DEFAULT_COLUMNS: Final = ("member", "email", "name", "authority")
 
 
 @dataclass(frozen=True)
@@ -75,7 +75,7 @@ class InvitationLine:
 # --- Splitting the input ---
 
 
-def text_of_file(data: bytes) -> str:
+def convert_file_to_text(data: bytes) -> str:
     """Convert a CSV (any common encoding), XLSX or ODS file to tab-separated text. Raises `ReadError`."""
     if len(data) > MAX_BYTES:
         raise ReadError(msg("The file is larger than %(most)s MB. Divide it.", most=MAX_BYTES >> 20))
@@ -94,18 +94,18 @@ def read_invitation_lines(text: str) -> tuple[tuple[InvitationLine, ...], tuple[
     Cells are separated by commas, tabs or semicolons, and empty lines are skipped. A first line without an @
     is a header row. If its headers are not recognized, the columns are member, email, name and authority.
     """
-    columns: Sequence[str | None] = _PLAIN
+    columns: Sequence[str | None] = _DEFAULT_COLUMNS
     lines: list[InvitationLine] = []
     seen: dict[tuple[str, str], int] = {}
     first = True
     for number, raw in enumerate(text.splitlines(), start=1):
-        cells = _cells(raw)
+        cells = _split_cells(raw)
         if not any(cells):
             continue
         if first and "@" not in raw:
-            columns = _headed(cells) or _PLAIN
+            columns = _map_headers(cells) or _DEFAULT_COLUMNS
         else:
-            lines.append(_line(number, columns, cells, seen))
+            lines.append(_parse_line(number, columns, cells, seen))
         first = False
         if len(lines) > MAX_LINES:
             return (), (
@@ -116,7 +116,7 @@ def read_invitation_lines(text: str) -> tuple[tuple[InvitationLine, ...], tuple[
     return tuple(lines), ()
 
 
-def _cells(raw: str) -> list[str]:
+def _split_cells(raw: str) -> list[str]:
     delimiter = max("\t;,", key=raw.count)
     try:
         return [cell.strip() for cell in next(csv.reader([raw], delimiter=delimiter), [])]
@@ -124,25 +124,25 @@ def _cells(raw: str) -> list[str]:
         return [raw[:200]]
 
 
-def _key(text: str) -> str:
+def _normalize_key(text: str) -> str:
     return re.sub(r"[\s_]+", " ", unicodedata.normalize("NFKC", text).casefold()).strip()
 
 
-_BY_HEADING: Final = {_key(name): column for column, names in COLUMNS.items() for name in names}
+_BY_HEADING: Final = {_normalize_key(name): column for column, names in COLUMNS.items() for name in names}
 
 
-def _headed(cells: Sequence[str]) -> list[str | None] | None:
+def _map_headers(cells: Sequence[str]) -> list[str | None] | None:
     """Map headers to columns. Return None unless they include the member and the email address."""
-    columns = [_BY_HEADING.get(_key(cell)) for cell in cells]
-    if columns == list(_PLAIN[: len(columns)]):
-        return list(_PLAIN)  # The default order, with trailing headers omitted.
+    columns = [_BY_HEADING.get(_normalize_key(cell)) for cell in cells]
+    if columns == list(_DEFAULT_COLUMNS[: len(columns)]):
+        return list(_DEFAULT_COLUMNS)  # The default order, with trailing headers omitted.
     return columns if {"member", "email"} <= set(columns) else None
 
 
 # --- Parsing a line ---
 
 
-def _line(
+def _parse_line(
     number: int, columns: Sequence[str | None], cells: Sequence[str], seen: dict[tuple[str, str], int]
 ) -> InvitationLine:
     values = {column: cell for column, cell in zip(columns, cells, strict=False) if column and cell}
@@ -151,7 +151,7 @@ def _line(
         problems.append(msg("The line has more cells than there are columns."))
     roles, unknown = read_roles(values.get("roles", ""))
     problems += [msg("“%(word)s” is not a role of a member’s people.", word=word) for word in unknown]
-    language = _languages().get(_key(values.get("language", "")))
+    language = _get_languages_by_name().get(_normalize_key(values.get("language", "")))
     if values.get("language") and language is None:
         problems.append(msg("“%(word)s” is not a language of the portal.", word=values["language"]))
     line = InvitationLine(
@@ -161,26 +161,26 @@ def _line(
         values.get("name", ""),
         values.get("authority", ""),
         roles,
-        _title(values.get("title", "")),
+        _parse_title(values.get("title", "")),
         language,
     )
-    problems += _address_problems(line, seen)
+    problems += _get_recipient_errors(line, seen)
     return InvitationLine(**{**vars(line), "problems": tuple(problems)})
 
 
-def _address_problems(line: InvitationLine, seen: dict[tuple[str, str], int]) -> list[LazyMessage]:
+def _get_recipient_errors(line: InvitationLine, seen: dict[tuple[str, str], int]) -> list[LazyMessage]:
     if not line.member:
         return [msg("Say for which member: its code, its corporate number, its LEI or its exact name.")]
-    if problem := address_problem(line.email):
+    if problem := get_email_error(line.email):
         return [problem]
-    first = seen.setdefault((_key(line.member), address_key(line.email)), line.line)
+    first = seen.setdefault((_normalize_key(line.member), address_key(line.email)), line.line)
     if first == line.line:
         return []
     value = f"{line.member}, {line.email}"
     return [msg("“%(value)s” stands in line %(line)s already.", value=value, line=first)]
 
 
-def _title(text: str) -> dict[str, str]:
+def _parse_title(text: str) -> dict[str, str]:
     if not text:
         return {}
     japanese = any(unicodedata.name(c, "").startswith(("CJK", "HIRAGANA", "KATAKANA")) for c in text)
@@ -188,30 +188,33 @@ def _title(text: str) -> dict[str, str]:
 
 
 @lru_cache(maxsize=1)
-def _role_words() -> dict[str, Role]:
+def _get_roles_by_name() -> dict[str, Role]:
     """Return the member roles by identifier and by label in every supported language."""
-    words = {_key(role.value): role for role in MEMBER_ROLES}
+    words = {_normalize_key(role.value): role for role in MEMBER_ROLES}
     for role in MEMBER_ROLES:
-        words |= {_key(ROLE_WORDS[role][0].render(language)): role for language in LANGUAGES}
+        words |= {_normalize_key(ROLE_LABELS[role][0].render(language)): role for language in LANGUAGES}
     return words
 
 
 def read_roles(text: str) -> tuple[frozenset[Role] | None, tuple[str, ...]]:
     """Return the roles named in a cell (None if there are none) and the unrecognized words."""
     words = [word for word in re.split(r"[/+;、・,|&]+", text) if word.strip()]
-    roles_by_name = _role_words()
-    unknown = tuple(word.strip() for word in words if _key(word) not in roles_by_name)
+    roles_by_name = _get_roles_by_name()
+    unknown = tuple(word.strip() for word in words if _normalize_key(word) not in roles_by_name)
     return (
-        frozenset(roles_by_name[_key(word)] for word in words if _key(word) in roles_by_name) or None
+        frozenset(
+            roles_by_name[_normalize_key(word)] for word in words if _normalize_key(word) in roles_by_name
+        )
+        or None
     ), unknown
 
 
 @lru_cache(maxsize=1)
-def _languages() -> dict[str, str]:
+def _get_languages_by_name() -> dict[str, str]:
     """Return language codes by code and by name in every supported language."""
-    names = {_key(code): code for code in LANGUAGES}
+    names = {_normalize_key(code): code for code in LANGUAGES}
     for code in LANGUAGES:
         for reader in LANGUAGES:
             name = Locale.parse(code, sep="-").get_display_name(Locale.parse(reader, sep="-"))
-            names[_key(name or code)] = code
+            names[_normalize_key(name or code)] = code
     return names

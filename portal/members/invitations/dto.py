@@ -9,7 +9,7 @@ from sqlalchemy.orm import Session
 from portal.core.permissions import Role
 from portal.identity import service as identity
 from portal.members.dto import InvitationView
-from portal.members.invitations.schedule import next_reminder, schedule
+from portal.members.invitations.schedule import get_invitation_reminder_days, next_reminder
 from portal.members.models import Association, Invitation, InvitationState
 from portal.members.registry.service import member_names
 from portal.notifications import outbox
@@ -20,8 +20,8 @@ def message_key(invitation_id: str, sending: int) -> str:
     return f"invitation:{invitation_id}:{sending}"
 
 
-def view_of(
-    session: Session, row: Invitation, outcome: outbox.Outcome | None = None, *, to_holder: bool = False
+def build_invitation_view(
+    session: Session, row: Invitation, outcome: outbox.MessageStatus | None = None, *, to_holder: bool = False
 ) -> InvitationView:
     """Build the view of an invitation. *outcome* is the delivery result of its last email.
 
@@ -32,7 +32,7 @@ def view_of(
     association = session.get(Association, 1)
     next_reminder_at = None
     if row.remind and row.state is InvitationState.pending:
-        days = schedule(association.settings if association else {})
+        days = get_invitation_reminder_days(association.settings if association else {})
         next_reminder_at = next_reminder(
             days, sent_at=row.sent_at, reminded_at=row.reminded_at, expires_at=row.expires_at
         )
@@ -65,9 +65,9 @@ def view_of(
     )
 
 
-def views_of(session: Session, rows: Iterable[Invitation]) -> tuple[InvitationView, ...]:
+def build_invitation_views(session: Session, rows: Iterable[Invitation]) -> tuple[InvitationView, ...]:
     """Build invitation views, each with the delivery result of its last email. Private to this package."""
     invitations = list(rows)
     keys = {row.id: message_key(row.id, row.sendings) for row in invitations}
-    outcomes = outbox.outcomes(session, keys=keys.values())
-    return tuple(view_of(session, row, outcomes.get(keys[row.id])) for row in invitations)
+    outcomes = outbox.get_message_statuses(session, keys=keys.values())
+    return tuple(build_invitation_view(session, row, outcomes.get(keys[row.id])) for row in invitations)

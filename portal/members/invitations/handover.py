@@ -13,17 +13,17 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal.audit import log
-from portal.core.actor import Actor, about_typed, step_up_binding
+from portal.core.actor import Actor, step_up_binding, step_up_binding_with_input
 from portal.core.errors import Conflict, FieldError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission, Role
 from portal.identity.people.email_addresses import address_key
 from portal.members.dto import InvitationView
-from portal.members.invitations.service import offer
+from portal.members.invitations.service import create_invitation
 from portal.members.models import Invitation, InvitationState
-from portal.members.seats.service import managed, seat
+from portal.members.seats.service import load_seat, lock_managed_seat
 
-HAND_OVER: Final = "hand over"
+HANDOVER_BINDING: Final = "hand over"
 """Step-up binding label for a handover. It is combined with the seat and the colleague's email address."""
 
 
@@ -34,16 +34,16 @@ def hand_over(session: Session, act: Actor, *, seat_id: str, email: str, name: s
     Raises `ValidationError` for an invalid email address or the current holder's, and `Conflict` if a
     handover is already pending.
     """
-    about = about_typed(step_up_binding(HAND_OVER, seat_id), [email])
-    row = managed(session, act, Permission.seat_manage, seat_id, about)
-    current = seat(session, seat_id)
+    about = step_up_binding_with_input(step_up_binding(HANDOVER_BINDING, seat_id), [email])
+    row = lock_managed_seat(session, act, Permission.seat_manage, seat_id, about)
+    current = load_seat(session, seat_id)
     if address_key(email) == address_key(current.email):
         raise ValidationError(
             [FieldError("email", msg("Give the address of the colleague, not of the person who leaves."))]
         )
-    if pending(session, act, seat_id=seat_id) is not None:
+    if get_pending_successor(session, act, seat_id=seat_id) is not None:
         raise Conflict(msg("Somebody has been asked to take this seat over. Withdraw that invitation first."))
-    sent = offer(
+    sent = create_invitation(
         session,
         act,
         email=email,
@@ -58,7 +58,7 @@ def hand_over(session: Session, act: Actor, *, seat_id: str, email: str, name: s
     return sent
 
 
-def pending(session: Session, act: Actor, *, seat_id: str) -> str | None:
+def get_pending_successor(session: Session, act: Actor, *, seat_id: str) -> str | None:
     """Return the email address of the seat's pending, unexpired handover invitation, or None."""
     query = sa.select(Invitation.email).where(
         Invitation.instead_of == seat_id,

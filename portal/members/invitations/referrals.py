@@ -18,26 +18,37 @@ from portal.core.errors import Conflict, FieldError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission, Role
 from portal.core.state_machine import transition
-from portal.identity.people.email_addresses import address_key, address_problem
+from portal.identity.people.email_addresses import address_key, get_email_error
 from portal.members.dto import InvitationView
-from portal.members.invitations.dto import views_of
-from portal.members.invitations.service import answerable_link, called, managed, name_problem, offer
+from portal.members.invitations.dto import build_invitation_views
+from portal.members.invitations.service import (
+    create_invitation,
+    describe_invitation,
+    get_invitee_name_error,
+    lock_managed_invitation,
+    lock_open_invitation_by_token,
+)
 from portal.members.models import INVITATION_MOVES, Invitation, InvitationState
 
-_LONGEST: Final = 2_000
+_MAX_REASON_LENGTH: Final = 2_000
 
 
 def redirect_invitation(
     session: Session, act: Actor, *, token: str, name: str, email: str, reason: str = ""
 ) -> None:
     """Decline an invitation and refer it to a colleague. Like any answer, it is final. Sends no email."""
-    row = answerable_link(session, act, token)
+    row = lock_open_invitation_by_token(session, act, token)
     problems = [
         FieldError(field_name, message)
         for field_name, message in (
-            ("colleague", name_problem(name)),
-            ("colleague_email", address_problem(email)),
-            ("why", msg("At most %(n)s characters.", n=_LONGEST) if len(reason) > _LONGEST else None),
+            ("colleague", get_invitee_name_error(name)),
+            ("colleague_email", get_email_error(email)),
+            (
+                "why",
+                msg("At most %(n)s characters.", n=_MAX_REASON_LENGTH)
+                if len(reason) > _MAX_REASON_LENGTH
+                else None,
+            ),
         )
         if message is not None
     ]
@@ -45,14 +56,14 @@ def redirect_invitation(
         problems = [FieldError("colleague_email", msg("This is the address that was invited; name another."))]
     if problems:
         raise ValidationError(problems)
-    row.state = transition(INVITATION_MOVES, row.state, InvitationState.redirected, called(row))
+    row.state = transition(INVITATION_MOVES, row.state, InvitationState.redirected, describe_invitation(row))
     row.answered_at, row.reason = act.at, reason.strip() or None
     row.named_name, row.named_email = name.strip(), email.strip()
     session.flush()
     log.append(session, act, "members:invitation:redirected", row.id, {})
 
 
-def invite_named(session: Session, act: Actor, *, invitation_id: str) -> InvitationView:
+def invite_referred_colleague(session: Session, act: Actor, *, invitation_id: str) -> InvitationView:
     """Invite the referred colleague to the same member with the same roles.
 
     The colleague's authority is not vouched for, even if staff invite, because the name came from the link's
@@ -60,11 +71,11 @@ def invite_named(session: Session, act: Actor, *, invitation_id: str) -> Invitat
     colleague.
     """
     referred_email = session.scalar(sa.select(Invitation.named_email).where(Invitation.id == invitation_id))
-    about = step_up_binding(*parts_named(invitation_id, referred_email or ""))
-    row = managed(session, act, Permission.invitation_send, invitation_id, about)
+    about = step_up_binding(*get_referral_binding_parts(invitation_id, referred_email or ""))
+    row = lock_managed_invitation(session, act, Permission.invitation_send, invitation_id, about)
     if row.state is not InvitationState.redirected or row.settled_at is not None:
         raise Conflict(msg("This has been dealt with already."))
-    view = offer(
+    view = create_invitation(
         session,
         act,
         email=row.named_email or "",
@@ -82,23 +93,23 @@ def invite_named(session: Session, act: Actor, *, invitation_id: str) -> Invitat
     return view
 
 
-def parts_named(invitation_id: str, email: str) -> tuple[str, ...]:
+def get_referral_binding_parts(invitation_id: str, email: str) -> tuple[str, ...]:
     """Return the step-up binding parts for inviting a referred colleague."""
     return "named", invitation_id, address_key(email)
 
 
-def set_aside(session: Session, act: Actor, *, invitation_id: str) -> InvitationView:
+def dismiss_invitation_answer(session: Session, act: Actor, *, invitation_id: str) -> InvitationView:
     """Mark a declined or referred invitation as reviewed, with no further action."""
-    row = managed(session, act, Permission.invitation_follow, invitation_id)
+    row = lock_managed_invitation(session, act, Permission.invitation_follow, invitation_id)
     if row.state not in {InvitationState.redirected, InvitationState.declined} or row.settled_at is not None:
         raise Conflict(msg("This has been dealt with already."))
     row.settled_at = act.at
     session.flush()
     log.append(session, act, "members:invitation:settled", row.id, {})
-    return views_of(session, [row])[0]
+    return build_invitation_views(session, [row])[0]
 
 
-def invitation_tasks(session: Session, act: Actor) -> tuple[InvitationView, ...]:
+def list_invitations_needing_action(session: Session, act: Actor) -> tuple[InvitationView, ...]:
     """Return the invitations that need the actor's attention, oldest first (see `waits_for_us`).
 
     Staff see those of all members, administrators also the association's, and managers only their own
@@ -108,20 +119,20 @@ def invitation_tasks(session: Session, act: Actor) -> tuple[InvitationView, ...]
         return ()
     if not _any_unsettled(session):
         return ()
-    where = [_unsettled()]
+    where = [_build_unsettled_filter()]
     if not act.is_staff:
         where.append(Invitation.member_id == (act.member_id or ""))
     elif not act.roles & {Role.administrator, Role.system}:
         where.append(Invitation.member_id.is_not(None))
     rows = session.scalars(sa.select(Invitation).where(*where).order_by(Invitation.id))
-    return tuple(view for view in views_of(session, rows) if view.waits_for_us)
+    return tuple(view for view in build_invitation_views(session, rows) if view.waits_for_us)
 
 
-def _unsettled() -> sa.ColumnElement[bool]:
+def _build_unsettled_filter() -> sa.ColumnElement[bool]:
     answered = Invitation.state.in_([InvitationState.redirected, InvitationState.declined])
     return (Invitation.state == InvitationState.pending) | (answered & Invitation.settled_at.is_(None))
 
 
-@db.prepared
+@db.prepared_query
 def _any_unsettled() -> sa.Executable:
-    return sa.select(Invitation.id).where(_unsettled()).limit(1)
+    return sa.select(Invitation.id).where(_build_unsettled_filter()).limit(1)

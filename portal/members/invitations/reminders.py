@@ -10,20 +10,26 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import Actor, about_typed, step_up_binding
+from portal.core.actor import Actor, step_up_binding, step_up_binding_with_input
 from portal.core.errors import Conflict, FieldError, NotFound, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission, Role
 from portal.core.state_machine import transition
 from portal.identity.people.email_addresses import address_key
 from portal.members.dto import InvitationView
-from portal.members.invitations.dto import message_key, views_of
-from portal.members.invitations.schedule import next_reminder, schedule
-from portal.members.invitations.service import called, managed, offer, remind, require_reading
+from portal.members.invitations.dto import build_invitation_views, message_key
+from portal.members.invitations.schedule import get_invitation_reminder_days, next_reminder
+from portal.members.invitations.service import (
+    create_invitation,
+    describe_invitation,
+    lock_managed_invitation,
+    queue_invitation_reminder,
+    require_invitation_read,
+)
 from portal.members.models import INVITATION_MOVES, Association, Invitation, InvitationState
 from portal.notifications import outbox
 
-ADDRESS: Final = "address"
+ADDRESS_CORRECTION_BINDING: Final = "address"
 """Step-up binding label for an address correction. It is combined with the invitation and the new address."""
 BATCH = 200
 """Maximum reminders per call, so that the worker's other jobs are not starved."""
@@ -32,10 +38,10 @@ BATCH = 200
 # --- Reminders ---
 
 
-def due_reminders(session: Session, act: Actor) -> tuple[str, ...]:
+def list_due_invitation_reminders(session: Session, act: Actor) -> tuple[str, ...]:
     """Return the IDs of pending, unexpired invitations whose reminder is due and last email was sent."""
     association = session.get(Association, 1)
-    days = schedule(association.settings if association else {})
+    days = get_invitation_reminder_days(association.settings if association else {})
     query = sa.select(Invitation).where(
         Invitation.state == InvitationState.pending,
         Invitation.remind.is_(True),
@@ -44,7 +50,7 @@ def due_reminders(session: Session, act: Actor) -> tuple[str, ...]:
     rows = [row for row in session.scalars(query.order_by(Invitation.id)) if _is_due(row, days, act.at)]
     keys = {row.id: message_key(row.id, row.sendings) for row in rows}
     # A reminder is pointless if the last email bounced or is still queued.
-    sent = outbox.outcomes(session, keys=keys.values())
+    sent = outbox.get_message_statuses(session, keys=keys.values())
     return tuple(id_ for id_, key in keys.items() if key in sent and sent[key].state == "sent")
 
 
@@ -57,38 +63,38 @@ def send_reminder(session: Session, act: Actor, *, invitation_id: str) -> bool:
     """Send one reminder if it is still due. Safe with concurrent workers. Requires the system actor."""
     if Role.system not in act.roles:
         raise NotFound
-    row = db.lock(session, Invitation, invitation_id)
+    row = db.lock_row(session, Invitation, invitation_id)
     association = session.get(Association, 1)
-    days = schedule(association.settings if association else {})
+    days = get_invitation_reminder_days(association.settings if association else {})
     waiting = row.state is InvitationState.pending and row.remind and act.at < row.expires_at
     if not waiting or not _is_due(row, days, act.at):
         return False
-    remind(session, act, row)
+    queue_invitation_reminder(session, act, row)
     return True
 
 
-def remind_due(act: Actor) -> int:
+def send_due_invitation_reminders(act: Actor) -> int:
     """Send the due reminders, each in its own transaction, and return their count."""
-    due = db.read(due_reminders, act)[:BATCH]
+    due = db.read(list_due_invitation_reminders, act)[:BATCH]
     return sum(db.run(send_reminder, act, invitation_id=invitation_id) for invitation_id in due)
 
 
 def set_reminders(session: Session, act: Actor, *, invitation_id: str, remind: bool) -> InvitationView:
     """Enable or disable reminders for an invitation."""
-    row = managed(session, act, Permission.invitation_follow, invitation_id)
+    row = lock_managed_invitation(session, act, Permission.invitation_follow, invitation_id)
     if row.state is not InvitationState.pending:
         raise Conflict(msg("This invitation has been answered or withdrawn."))
     if row.remind != remind:
         row.remind = remind
         session.flush()
         log.append(session, act, "members:invitation:changed", row.id, {"remind": remind})
-    return views_of(session, [row])[0]
+    return build_invitation_views(session, [row])[0]
 
 
 # --- Address correction ---
 
 
-def correct_address(
+def correct_invitation_email(
     session: Session, act: Actor, *, invitation_id: str, email: str, name: str | None = None
 ) -> InvitationView:
     """Revoke a pending invitation and reissue it to another email address. The old one stays on record.
@@ -96,17 +102,17 @@ def correct_address(
     The association's vouching carries over only if staff make the correction. Otherwise a manager could
     redirect a vouched authority to their own mailbox. Requires a step-up for this invitation and address.
     """
-    about = about_typed(step_up_binding(ADDRESS, invitation_id), [email])
-    row = managed(session, act, Permission.invitation_send, invitation_id, about)
+    about = step_up_binding_with_input(step_up_binding(ADDRESS_CORRECTION_BINDING, invitation_id), [email])
+    row = lock_managed_invitation(session, act, Permission.invitation_send, invitation_id, about)
     if address_key(email) == row.email_key:
         raise ValidationError(
             [FieldError("email", msg("The invitation went to this address; give another one."))]
         )
-    row.state = transition(INVITATION_MOVES, row.state, InvitationState.revoked, called(row))
+    row.state = transition(INVITATION_MOVES, row.state, InvitationState.revoked, describe_invitation(row))
     session.flush()
-    outbox.withdraw(session, act, key=message_key(row.id, row.sendings))
+    outbox.cancel_message(session, act, key=message_key(row.id, row.sendings))
     log.append(session, act, "members:invitation:revoked", row.id, {})
-    return offer(
+    return create_invitation(
         session,
         act,
         email=email,
@@ -127,10 +133,10 @@ def get_invitation(session: Session, act: Actor, *, invitation_id: str) -> tuple
     member_id = session.execute(sa.select(Invitation.member_id).where(Invitation.id == invitation_id)).first()
     if member_id is None:
         raise NotFound
-    require_reading(act, member_id[0])
+    require_invitation_read(act, member_id[0])
     rows: list[Invitation] = []
     next_id: str | None = invitation_id
     while next_id is not None and (row := session.get(Invitation, next_id)) is not None:
         rows.append(row)
         next_id = row.follows_id
-    return views_of(session, rows)
+    return build_invitation_views(session, rows)

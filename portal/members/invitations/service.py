@@ -13,7 +13,6 @@ import unicodedata
 from collections.abc import Collection, Mapping
 from dataclasses import replace
 from datetime import timedelta
-from hashlib import sha256
 from typing import Final
 
 import sqlalchemy as sa
@@ -21,39 +20,42 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import Actor, Factor, FactorKind, about_typed, require_permission, step_up_binding
+from portal.core.actor import (
+    Actor,
+    Factor,
+    FactorKind,
+    require_permission,
+    step_up_binding,
+    step_up_binding_with_input,
+)
+from portal.core.digest import hash_token
 from portal.core.errors import Conflict, FieldError, NotFound, ValidationError
-from portal.core.i18n.messages import LANGUAGES, SOURCE, LazyMessage, msg
+from portal.core.i18n.messages import LANGUAGES, SOURCE_LANGUAGE, LazyMessage, msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission, Role
 from portal.core.state_machine import transition
 from portal.identity import service as identity
-from portal.identity.people.email_addresses import address_key, address_problem
-from portal.members.dto import Accepted, InvitationView, SeatView
-from portal.members.invitations.dto import message_key, view_of, views_of
+from portal.identity.people.email_addresses import address_key, get_email_error
+from portal.members.dto import AcceptedInvitation, InvitationView, SeatView
+from portal.members.invitations.dto import build_invitation_view, build_invitation_views, message_key
 from portal.members.models import INVITATION_MOVES, Association, Invitation, InvitationState, Member, Seat
 from portal.members.registry.service import member_names
 from portal.members.seats.service import (
-    authority_problem,
     check_roles,
-    end_handed_over,
+    end_handed_over_seat,
+    get_authority_error,
     make_seat,
     require_administrator,
 )
 from portal.notifications import outbox
 
-VALID_FOR: Final = timedelta(days=14)
-
-
-def token_hash(token: str) -> str:
-    """Return the hash under which a token is stored. A fast hash is enough for 256 random bits."""
-    return sha256(token.encode()).hexdigest()
+INVITATION_LIFETIME: Final = timedelta(days=14)
 
 
 # --- Sending ---
 
 
-def invite(
+def invite_person(
     session: Session,
     act: Actor,
     *,
@@ -70,10 +72,12 @@ def invite(
     Raises `ProofNeeded` without a step-up for this address, member and roles, `ValidationError` for an
     invalid address, and `Conflict` if the address already has an invitation or a seat there.
     """
-    _require(act, Permission.invitation_send, member_id, about_invited(member_id, email, roles))
-    if problem := authority_problem(roles, authority):
-        raise ValidationError([*_problems(email, name), FieldError("authority", problem)])
-    return offer(
+    _require_invitation_permission(
+        act, Permission.invitation_send, member_id, get_invitation_binding(member_id, email, roles)
+    )
+    if problem := get_authority_error(roles, authority):
+        raise ValidationError([*_get_invitee_errors(email, name), FieldError("authority", problem)])
+    return create_invitation(
         session,
         act,
         email=email,
@@ -87,12 +91,14 @@ def invite(
     )
 
 
-def about_invited(member_id: str | None, email: str, roles: Collection[Role]) -> str:
+def get_invitation_binding(member_id: str | None, email: str, roles: Collection[Role]) -> str:
     """Return the step-up binding for an invitation: the member, the email address and the roles."""
-    return about_typed(step_up_binding("invite", member_id), [email], [role.value for role in roles])
+    return step_up_binding_with_input(
+        step_up_binding("invite", member_id), [email], [role.value for role in roles]
+    )
 
 
-def offer(
+def create_invitation(
     session: Session,
     act: Actor,
     *,
@@ -113,16 +119,16 @@ def offer(
     being handed over, which ends on acceptance; no authority is stated then, and it must be claimed again.
     Unless *by_staff* is set, the authority is not vouched for and a signatory role awaits verification.
     """
-    _require(act, Permission.invitation_send, member_id, to_look=True)
-    if problems := _problems(email, name):
+    _require_invitation_permission(act, Permission.invitation_send, member_id, to_look=True)
+    if problems := _get_invitee_errors(email, name):
         raise ValidationError(problems)
     person = identity.find_person(session, email)
     check_roles(act, member_id, roles, for_self=person is not None and person.id == act.person_id)
     if member_id is not None:
         # The lock serializes concurrent invitations to the same address.
-        refuse_left(db.lock(session, Member, member_id))
-    refuse_second(session, act, email, member_id)
-    row, token = _add(
+        require_current_member(db.lock_row(session, Member, member_id))
+    check_not_already_invited(session, act, email, member_id)
+    row, token = _insert_invitation(
         session,
         act,
         email=email,
@@ -136,22 +142,25 @@ def offer(
         follows=follows,
     )
     row.instead_of = instead_of
-    _mail(session, act, row, token)
-    return view_of(session, row)
+    _queue_email(session, act, row, token)
+    return build_invitation_view(session, row)
 
 
-def refuse_left(member: Member) -> None:
+def require_current_member(member: Member) -> None:
     """Raise `Conflict` if the member has left the association."""
     if member.left_at is not None:
         raise Conflict(msg("This company is no longer a member of the association."))
 
 
-def _problems(email: str, name: str) -> list[FieldError]:
-    checks = (("email", address_problem(email)), ("name", name_problem(name) if name.strip() else None))
+def _get_invitee_errors(email: str, name: str) -> list[FieldError]:
+    checks = (
+        ("email", get_email_error(email)),
+        ("name", get_invitee_name_error(name) if name.strip() else None),
+    )
     return [FieldError(field_name, message) for field_name, message in checks if message is not None]
 
 
-def name_problem(name: str) -> LazyMessage | None:
+def get_invitee_name_error(name: str) -> LazyMessage | None:
     """Return an error message for a name that is unsafe to print in emails and signatures, or None.
 
     A line break would let the inviter inject text under the association's name, and a bidirectional control
@@ -159,10 +168,10 @@ def name_problem(name: str) -> LazyMessage | None:
     """
     if any(unicodedata.category(c) in {"Cc", "Cf", "Cs", "Co", "Zl", "Zp"} for c in name.strip()):
         return msg("There are invisible control characters in this text; type it again.")
-    return identity.name_problem(name)
+    return identity.get_person_name_error(name)
 
 
-def refuse_second(session: Session, act: Actor, email: str, member_id: str | None) -> None:
+def check_not_already_invited(session: Session, act: Actor, email: str, member_id: str | None) -> None:
     """Raise `Conflict` if the address already has a pending invitation or a seat at this member."""
     waiting = session.scalars(
         sa.select(Invitation).where(
@@ -183,7 +192,7 @@ def refuse_second(session: Session, act: Actor, email: str, member_id: str | Non
             raise Conflict(msg("%(email)s has a seat there already. Change its roles instead.", email=email))
 
 
-def _add(
+def _insert_invitation(
     session: Session,
     act: Actor,
     *,
@@ -198,7 +207,7 @@ def _add(
     follows: Invitation | None = None,
 ) -> tuple[Invitation, str]:
     association = session.get(Association, 1)
-    chosen = language or (association.language if association else SOURCE)
+    chosen = language or (association.language if association else SOURCE_LANGUAGE)
     token = secrets.token_urlsafe(32)
     row = Invitation(
         id=new_id(),
@@ -206,16 +215,16 @@ def _add(
         email=email.strip(),
         email_key=address_key(email),
         name=name.strip(),
-        language=chosen if chosen in LANGUAGES else SOURCE,
+        language=chosen if chosen in LANGUAGES else SOURCE_LANGUAGE,
         roles=sorted(role.value for role in roles),
         title={key: text for key, text in title.items() if text},
         authority=authority.strip(),
-        token_hash=token_hash(token),
+        token_hash=hash_token(token),
         state=InvitationState.pending,
         created_at=act.at,
         sent_at=act.at,
         sendings=1,
-        expires_at=act.at + VALID_FOR,
+        expires_at=act.at + INVITATION_LIFETIME,
         invited_by=act.person_id,
         by_staff=by_staff,
         remind=True,
@@ -228,13 +237,15 @@ def _add(
     return row, token
 
 
-def _mail(session: Session, act: Actor, row: Invitation, token: str, *, reminder: bool = False) -> None:
+def _queue_email(
+    session: Session, act: Actor, row: Invitation, token: str, *, reminder: bool = False
+) -> None:
     names = member_names(session, [row.member_id])[row.member_id] if row.member_id else None
     association = session.get(Association, 1)
     # An existing user's language preference takes precedence.
     person = identity.find_person(session, row.email)
-    inviter = identity.people(session, [row.invited_by]).get(row.invited_by) if row.invited_by else None
-    outbox.add(
+    inviter = identity.get_people(session, [row.invited_by]).get(row.invited_by) if row.invited_by else None
+    outbox.enqueue_message(
         session,
         act,
         key=message_key(row.id, row.sendings),
@@ -255,50 +266,50 @@ def _mail(session: Session, act: Actor, row: Invitation, token: str, *, reminder
 
 def resend_invitation(session: Session, act: Actor, *, invitation_id: str) -> InvitationView:
     """Resend an invitation with a new link that is valid for 14 days. The old link stops working."""
-    row = managed(session, act, Permission.invitation_follow, invitation_id)
+    row = lock_managed_invitation(session, act, Permission.invitation_follow, invitation_id)
     if row.state is not InvitationState.pending:
         raise Conflict(msg("This invitation has been answered or withdrawn."))
-    row.sent_at, row.expires_at = act.at, act.at + VALID_FOR
+    row.sent_at, row.expires_at = act.at, act.at + INVITATION_LIFETIME
     row.reminders, row.reminded_at = 0, None
-    _send_anew(session, act, row)
+    _send_new_link(session, act, row)
     log.append(session, act, "members:invitation:resent", row.id, {"sendings": row.sendings})
-    return view_of(session, row)
+    return build_invitation_view(session, row)
 
 
-def _send_anew(session: Session, act: Actor, row: Invitation, *, reminder: bool = False) -> None:
+def _send_new_link(session: Session, act: Actor, row: Invitation, *, reminder: bool = False) -> None:
     """Rotate the token and queue a new email, cancelling the previous one if it is still unsent."""
-    outbox.withdraw(session, act, key=message_key(row.id, row.sendings))
+    outbox.cancel_message(session, act, key=message_key(row.id, row.sendings))
     token = secrets.token_urlsafe(32)
-    row.token_hash = token_hash(token)
+    row.token_hash = hash_token(token)
     row.sendings += 1
     session.flush()
-    _mail(session, act, row, token, reminder=reminder)
+    _queue_email(session, act, row, token, reminder=reminder)
 
 
-def remind(session: Session, act: Actor, row: Invitation) -> None:
+def queue_invitation_reminder(session: Session, act: Actor, row: Invitation) -> None:
     """Send a reminder for a locked invitation that is due, without extending its expiry."""
     row.reminders += 1
     row.reminded_at = act.at
-    _send_anew(session, act, row, reminder=True)
+    _send_new_link(session, act, row, reminder=True)
     log.append(session, act, "members:invitation:reminded", row.id, {"reminders": row.reminders})
 
 
 def revoke_invitation(session: Session, act: Actor, *, invitation_id: str) -> str | None:
     """Revoke an invitation and return its member's ID (None for the association)."""
-    row = managed(session, act, Permission.invitation_revoke, invitation_id)
-    take_back(session, act, row)
+    row = lock_managed_invitation(session, act, Permission.invitation_revoke, invitation_id)
+    revoke_locked_invitation(session, act, row)
     return row.member_id
 
 
-def take_back(session: Session, act: Actor, row: Invitation) -> None:
+def revoke_locked_invitation(session: Session, act: Actor, row: Invitation) -> None:
     """Revoke a locked invitation and cancel its unsent email. The caller must check permissions."""
-    row.state = transition(INVITATION_MOVES, row.state, InvitationState.revoked, called(row))
+    row.state = transition(INVITATION_MOVES, row.state, InvitationState.revoked, describe_invitation(row))
     session.flush()
-    outbox.withdraw(session, act, key=message_key(row.id, row.sendings))
+    outbox.cancel_message(session, act, key=message_key(row.id, row.sendings))
     log.append(session, act, "members:invitation:revoked", row.id, {})
 
 
-def _require(
+def _require_invitation_permission(
     act: Actor, permission: Permission, member_id: str | None, about: str = "", *, to_look: bool = False
 ) -> None:
     require_permission(act, permission, member_id=member_id, about=about, to_look=to_look)
@@ -306,7 +317,7 @@ def _require(
         raise NotFound
 
 
-def managed(
+def lock_managed_invitation(
     session: Session, act: Actor, permission: Permission, invitation_id: str, about: str = ""
 ) -> Invitation:
     """Lock and return an invitation if the actor may manage it. Private to this package.
@@ -316,21 +327,21 @@ def managed(
     owner = session.execute(sa.select(Invitation.member_id).where(Invitation.id == invitation_id)).first()
     if owner is None:
         raise NotFound
-    _require(act, permission, owner[0], about)
+    _require_invitation_permission(act, permission, owner[0], about)
     require_administrator(act, owner[0])
-    return db.lock(session, Invitation, invitation_id)
+    return db.lock_row(session, Invitation, invitation_id)
 
 
-def require_reading(act: Actor, member_id: str | None) -> None:
+def require_invitation_read(act: Actor, member_id: str | None) -> None:
     """Require permission to read the invitations of a member (None for the association)."""
-    _require(act, Permission.seat_read, member_id)
+    _require_invitation_permission(act, Permission.seat_read, member_id)
 
 
 def list_invitations(session: Session, act: Actor, *, member_id: str | None) -> tuple[InvitationView, ...]:
     """Return the invitations of a member (None for the association) with delivery states, newest first."""
-    require_reading(act, member_id)
+    require_invitation_read(act, member_id)
     query = sa.select(Invitation).where(Invitation.member_id == member_id).order_by(Invitation.id.desc())
-    return views_of(session, session.scalars(query))
+    return build_invitation_views(session, session.scalars(query))
 
 
 def has_pending_invitations(session: Session) -> bool:
@@ -339,7 +350,7 @@ def has_pending_invitations(session: Session) -> bool:
     return session.scalar(pending.limit(1)) is not None
 
 
-def called(row: Invitation) -> LazyMessage:
+def describe_invitation(row: Invitation) -> LazyMessage:
     """Return the phrase that names an invitation in error messages."""
     return msg("The invitation of %(email)s", email=row.email)
 
@@ -350,12 +361,12 @@ def called(row: Invitation) -> LazyMessage:
 _TOKEN: Final = re.compile(r"[A-Za-z0-9_-]{43}", re.ASCII)
 
 
-def _hash_of_link(token: str) -> str:
+def _hash_link_token(token: str) -> str:
     """Return the hash of a link's token, or "" (which matches nothing) if the token is malformed."""
-    return token_hash(token) if _TOKEN.fullmatch(token) else ""
+    return hash_token(token) if _TOKEN.fullmatch(token) else ""
 
 
-def _by_hash(session: Session, hashed: str, *, lock: bool) -> Invitation:
+def _get_by_hash(session: Session, hashed: str, *, lock: bool) -> Invitation:
     """Return the invitation with this hash. Unknown and superseded tokens raise the same `NotFound`."""
     query = sa.select(Invitation).where(Invitation.token_hash == hashed)
     query = query.with_for_update() if lock else query
@@ -372,17 +383,19 @@ def read_invitation(session: Session, _act: Actor, *, token: str) -> InvitationV
 
     Raises `NotFound` if the link is unknown or has been replaced by a newer one.
     """
-    return view_of(session, _by_hash(session, _hash_of_link(token), lock=False), to_holder=True)
+    return build_invitation_view(
+        session, _get_by_hash(session, _hash_link_token(token), lock=False), to_holder=True
+    )
 
 
-def answerable_link(session: Session, act: Actor, token: str) -> Invitation:
+def lock_open_invitation_by_token(session: Session, act: Actor, token: str) -> Invitation:
     """Call `lock_open_invitation` with the hash of a link's token."""
-    return answerable(session, act, _hash_of_link(token))
+    return lock_open_invitation(session, act, _hash_link_token(token))
 
 
-def answerable(session: Session, act: Actor, hashed: str) -> Invitation:
+def lock_open_invitation(session: Session, act: Actor, hashed: str) -> Invitation:
     """Lock and return the invitation with this token hash. Raises `Conflict` if it cannot be answered."""
-    row = _by_hash(session, hashed, lock=True)
+    row = _get_by_hash(session, hashed, lock=True)
     if row.state is InvitationState.accepted:
         raise Conflict(msg("This invitation was accepted already. Sign in with your password."))
     if row.state is InvitationState.redirected:
@@ -392,19 +405,19 @@ def answerable(session: Session, act: Actor, hashed: str) -> Invitation:
     if act.at >= row.expires_at:
         raise Conflict(msg("This invitation has expired. Ask the association to send it again."))
     if row.member_id is not None:
-        refuse_left(db.lock(session, Member, row.member_id))
+        require_current_member(db.lock_row(session, Member, row.member_id))
     return row
 
 
 def accept_invitation(
     session: Session, act: Actor, *, token: str, name: str = "", password: str | None = None
-) -> Accepted:
+) -> AcceptedInvitation:
     """Accept an invitation, once. A new user provides a name and password and is signed in.
 
     If the invited address has an account, the user must already be signed in to it: the link alone never
     grants access to an existing account. Raises `Conflict` with an explanation otherwise.
     """
-    row = answerable_link(session, act, token)
+    row = lock_open_invitation_by_token(session, act, token)
     person = identity.find_person(session, row.email)
     if act.person_id is not None and (person is None or person.id != act.person_id):
         raise Conflict(
@@ -417,7 +430,7 @@ def accept_invitation(
         raise Conflict(msg("You have an account with this address. Sign in, then open the link again."))
     grant = None
     if person is None:
-        if problem := name_problem(name or row.name):
+        if problem := get_invitee_name_error(name or row.name):
             raise ValidationError([FieldError("name", problem)])
         if password is None:
             raise ValidationError([FieldError("password", msg("Choose a password."))])
@@ -429,18 +442,18 @@ def accept_invitation(
             language=act.language,
             password=password,
         )
-    seat = take_seat(session, replace(act, person_id=person.id), row)
+    seat = grant_invited_seat(session, replace(act, person_id=person.id), row)
     if act.person_id is None:
         grant = identity.open_session(
             session, act, person_id=person.id, seat_id=seat.id, factors=[Factor(FactorKind.password, act.at)]
         )
-    return Accepted(person.id, seat.id, row.member_id, grant)
+    return AcceptedInvitation(person.id, seat.id, row.member_id, grant)
 
 
-def take_seat(session: Session, act: Actor, row: Invitation) -> SeatView:
+def grant_invited_seat(session: Session, act: Actor, row: Invitation) -> SeatView:
     """Give the invited seat to the actor. The caller must have verified that the actor is the invitee."""
     assert act.person_id is not None
-    row.state = transition(INVITATION_MOVES, row.state, InvitationState.accepted, called(row))
+    row.state = transition(INVITATION_MOVES, row.state, InvitationState.accepted, describe_invitation(row))
     row.answered_at = act.at
     seat = make_seat(
         session,
@@ -457,17 +470,17 @@ def take_seat(session: Session, act: Actor, row: Invitation) -> SeatView:
         claim=row.instead_of is None and (row.by_staff or bool(row.authority)),
     )
     if row.instead_of is not None and row.instead_of != seat.id:
-        end_handed_over(session, act, row.instead_of)
+        end_handed_over_seat(session, act, row.instead_of)
     log.append(session, act, "members:invitation:accepted", row.id, {"seat": seat.id})
     return seat
 
 
 def decline_invitation(session: Session, act: Actor, *, token: str, reason: str) -> None:
     """Decline an invitation with an optional reason. To refer a colleague, use `redirect_invitation`."""
-    row = answerable_link(session, act, token)
+    row = lock_open_invitation_by_token(session, act, token)
     if len(reason) > 2_000:
         raise ValidationError([FieldError("reason", msg("At most %(n)s characters.", n=2_000))])
-    row.state = transition(INVITATION_MOVES, row.state, InvitationState.declined, called(row))
+    row.state = transition(INVITATION_MOVES, row.state, InvitationState.declined, describe_invitation(row))
     row.answered_at, row.reason = act.at, reason.strip() or None
     session.flush()
     log.append(session, act, "members:invitation:declined", row.id, {})
@@ -485,7 +498,7 @@ def create_first_administrator(session: Session, act: Actor, *, email: str, name
     seats = session.scalars(sa.select(Seat).where(Seat.member_id.is_(None), Seat.ended_at.is_(None)))
     if any(Role.administrator.value in seat.roles for seat in seats):
         raise Conflict(msg("There is an administrator already; administrators invite further staff."))
-    if problem := address_problem(email):
+    if problem := get_email_error(email):
         raise ValidationError([FieldError("email", problem)])
     pending = sa.select(Invitation).where(
         Invitation.member_id.is_(None),
@@ -493,8 +506,8 @@ def create_first_administrator(session: Session, act: Actor, *, email: str, name
         Invitation.state == InvitationState.pending,
     )
     for old in session.scalars(pending):
-        old.state = transition(INVITATION_MOVES, old.state, InvitationState.revoked, called(old))
-    _, token = _add(
+        old.state = transition(INVITATION_MOVES, old.state, InvitationState.revoked, describe_invitation(old))
+    _, token = _insert_invitation(
         session,
         act,
         email=email,

@@ -9,25 +9,25 @@ from sqlalchemy.orm import Session
 from portal.core.actor import Actor
 from portal.core.errors import PortalError
 from portal.identity import service as identity
-from portal.members.invitations.service import answerable, take_seat
-from portal.members.seats.service import seats_of
+from portal.members.invitations.service import grant_invited_seat, lock_open_invitation
+from portal.members.seats.service import list_person_seats
 
 
-class Doors:
+class SsoRegistryAdapter:
     """The member registry's implementation of `identity.SsoRegistry`."""
 
     def seats(self, session: Session, person_id: str) -> Mapping[str | None, str]:
         """Return the person's active seat IDs by member ID (None for the association)."""
-        return {seat.member_id: seat.id for seat in seats_of(session, person_id)}
+        return {seat.member_id: seat.id for seat in list_person_seats(session, person_id)}
 
-    def invited(self, session: Session, act: Actor, token_hash: str) -> identity.Invited | None:
+    def invited(self, session: Session, act: Actor, token_hash: str) -> identity.SsoInvitation | None:
         """Return the invitation with this token hash, if it can currently be accepted."""
         try:
-            row = answerable(session, act, token_hash)
+            row = lock_open_invitation(session, act, token_hash)
         except PortalError:
             return None
-        return identity.Invited(row.member_id, row.email, row.name)
+        return identity.SsoInvitation(row.member_id, row.email, row.name)
 
     def accept(self, session: Session, act: Actor, token_hash: str) -> str:
         """Accept the invitation for the actor and return the seat ID."""
-        return take_seat(session, act, answerable(session, act, token_hash)).id
+        return grant_invited_seat(session, act, lock_open_invitation(session, act, token_hash)).id

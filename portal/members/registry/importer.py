@@ -17,15 +17,16 @@ from portal.core.digest import digest_of
 from portal.core.errors import FieldError, StaleDataError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
+from portal.lib.spreadsheets.formulas import escape_formula
 from portal.members.dto import MemberView
 from portal.members.registry import service as registry
 from portal.members.registry import spreadsheet
 
-_Known = Mapping[tuple[str, ...], MemberView]
+_MembersByKey = Mapping[tuple[str, ...], MemberView]
 
 
 @dataclass(frozen=True)
-class Change:
+class MemberFieldChange:
     """A cell that the import would change. ``column`` is one of `spreadsheet.COLUMNS`."""
 
     column: str
@@ -40,7 +41,7 @@ class ImportLine:
     line: int
     row: spreadsheet.MemberRow
     member: MemberView | None = None
-    changes: tuple[Change, ...] = ()
+    changes: tuple[MemberFieldChange, ...] = ()
 
     @property
     def outcome(self) -> str:
@@ -61,7 +62,10 @@ class ImportPlan:
     def digest(self) -> str:
         """A digest of each row and the entry it would replace."""
         return digest_of(
-            [[spreadsheet.cells_of(line.row), line.member and line.member.digest] for line in self.lines]
+            [
+                [spreadsheet.get_member_cells(line.row), line.member and line.member.digest]
+                for line in self.lines
+            ]
         )
 
 
@@ -73,15 +77,17 @@ def plan_import(session: Session, act: Actor, *, data: bytes) -> ImportPlan:
     members_by_key = {
         key: member
         for member in sorted(existing, key=lambda member: member.left_at is None)
-        for key in _keys(member)
+        for key in _get_match_keys(member)
     }
     lines = tuple(
-        _line(number, row, parsed.columns, members_by_key)
+        _plan_line(number, row, parsed.columns, members_by_key)
         for number, row in zip(parsed.lines, parsed.rows, strict=True)
     )
     matched_ids = {line.member.id for line in lines if line.member}
     absent = tuple(member for member in existing if member.id not in matched_ids and member.left_at is None)
-    return ImportPlan(lines, absent, (*parsed.problems, *_problems(lines, members_by_key)), parsed.ignored)
+    return ImportPlan(
+        lines, absent, (*parsed.problems, *_find_conflicts(lines, members_by_key)), parsed.ignored
+    )
 
 
 def import_members(
@@ -108,36 +114,36 @@ def import_members(
     )
 
 
-def _numbers(entry: spreadsheet.Listed) -> list[tuple[str, ...]]:
+def _get_identifiers(entry: spreadsheet.ExportableMember) -> list[tuple[str, ...]]:
     """Return the member's unique identifiers."""
     return [(name, value) for name in ("slug", "corporate_number", "lei") if (value := getattr(entry, name))]
 
 
-def _keys(entry: spreadsheet.Listed) -> list[tuple[str, ...]]:
+def _get_match_keys(entry: spreadsheet.ExportableMember) -> list[tuple[str, ...]]:
     """Return the keys by which a member is matched, most reliable first."""
     # Strip the apostrophe that exports add against CSV formula injection.
     names = sorted(name.lstrip("'") for name in entry.names.values())
-    return _numbers(entry) if entry.slug else [*_numbers(entry), ("names", *names)]
+    return _get_identifiers(entry) if entry.slug else [*_get_identifiers(entry), ("names", *names)]
 
 
-def _line(
-    number: int, row: spreadsheet.MemberRow, columns: tuple[str, ...], members_by_key: _Known
+def _plan_line(
+    number: int, row: spreadsheet.MemberRow, columns: tuple[str, ...], members_by_key: _MembersByKey
 ) -> ImportLine:
-    member = next((members_by_key[key] for key in _keys(row) if key in members_by_key), None)
+    member = next((members_by_key[key] for key in _get_match_keys(row) if key in members_by_key), None)
     # An entry that was merged into another is never updated.
     if member is None or member.left_at is not None:
         return ImportLine(number, row, member)
-    before, imported = spreadsheet.cells_of(member), spreadsheet.cells_of(row)
+    before, imported = spreadsheet.get_member_cells(member), spreadsheet.get_member_cells(row)
     changes = tuple(
-        Change(column, before[column], imported[column])
+        MemberFieldChange(column, before[column], imported[column])
         for column in columns
-        if imported[column] not in {before[column], spreadsheet.guarded(before[column])}
+        if imported[column] not in {before[column], escape_formula(before[column])}
     )
     after = before | {change.column: change.after for change in changes}
     return ImportLine(number, spreadsheet.member_row(after, weight=int(after["weight"])), member, changes)
 
 
-def _problems(lines: tuple[ImportLine, ...], members_by_key: _Known) -> Iterator[FieldError]:
+def _find_conflicts(lines: tuple[ImportLine, ...], members_by_key: _MembersByKey) -> Iterator[FieldError]:
     """Yield the errors that appear only when the file is compared with the registry."""
     first: dict[str, int] = {}
     for import_line in lines:
@@ -151,9 +157,9 @@ def _problems(lines: tuple[ImportLine, ...], members_by_key: _Known) -> Iterator
             )
         if not import_line.changes:
             continue
-        for problem in spreadsheet.problems_of(import_line.row):
+        for problem in spreadsheet.get_member_row_errors(import_line.row):
             yield FieldError(f"line {import_line.line}, column {problem.where}", problem.sentence)
-        for column, value in _numbers(import_line.row):
+        for column, value in _get_identifiers(import_line.row):
             if members_by_key.get((column, value), import_line.member) != import_line.member:
                 yield FieldError(
                     f"line {import_line.line}, column {column}",

@@ -19,13 +19,13 @@ from portal.core.ids import new_id
 from portal.core.permissions import Permission
 from portal.members.dto import AssociationView, MemberView, RollMember, original_language
 from portal.members.models import Association, Member, MemberKind, Merged
-from portal.members.names import OrderRule, ordered
+from portal.members.names import OrderRule, sort_members
 from portal.members.registry import spreadsheet
 
 # --- Association ---
 
 
-def association(session: Session) -> AssociationView:
+def get_association(session: Session) -> AssociationView:
     """Return this installation's association. Raises `NotFound` if it has not been set up."""
     view = find_association(session, None)
     if view is None:
@@ -35,7 +35,7 @@ def association(session: Session) -> AssociationView:
 
 def find_association(session: Session, _act: Actor | None) -> AssociationView | None:
     """Return the association, or None if it has not been set up. Used by the base template."""
-    row = db.row(session, Association, 1)
+    row = db.get_row(session, Association, 1)
     if row is None:
         return None
     return AssociationView(
@@ -64,14 +64,14 @@ def set_association(
     date.
     """
     require_permission(act, Permission.association_edit)
-    problems = spreadsheet.association_problems(names, code, contact, order_rule)
+    problems = spreadsheet.get_association_errors(names, code, contact, order_rule)
     if problems:
         raise ValidationError(problems)
     row = session.get(Association, 1, with_for_update=True)
-    if shown and row is not None and association(session).digest != shown:
+    if shown and row is not None and get_association(session).digest != shown:
         raise StaleDataError(msg("Somebody changed the association meanwhile. Read again what it is now."))
     values: dict[str, Any] = {
-        "names": _filled(names),
+        "names": _drop_blank(names),
         "code": code,
         "address": {key: [line for line in lines if line] for key, lines in address.items()},
         "contact": contact,
@@ -88,14 +88,16 @@ def set_association(
         for name, value in values.items():
             setattr(row, name, value)
     session.flush()
-    view = association(session)
+    view = get_association(session)
     log.append(session, act, "members:association:edited", "association", {"names": dict(view.names)})
     return view
 
 
-def choose(session: Session, act: Actor, *, choices: Mapping[str, Any], shown: str) -> AssociationView:
+def update_association_settings(
+    session: Session, act: Actor, *, choices: Mapping[str, Any], shown: str
+) -> AssociationView:
     """Update individual settings of the association. See `set_association` for *shown*."""
-    current = association(session)
+    current = get_association(session)
     return set_association(
         session,
         act,
@@ -113,7 +115,7 @@ def choose(session: Session, act: Actor, *, choices: Mapping[str, Any], shown: s
 # --- Members ---
 
 
-def _filled(texts: Mapping[str, str]) -> dict[str, str]:
+def _drop_blank(texts: Mapping[str, str]) -> dict[str, str]:
     return {key: text.strip() for key, text in texts.items() if text and text.strip()}
 
 
@@ -135,14 +137,14 @@ def member_view(row: Member) -> MemberView:
     )
 
 
-def search_key_of(row: spreadsheet.MemberRow | Member) -> str:
+def build_member_search_key(row: spreadsheet.MemberRow | Member) -> str:
     """Return the normalized search text for a member. Private to this package."""
-    return normalization.stored(
+    return normalization.build_search_text(
         [*row.names.values(), row.reading, row.slug or "", row.corporate_number or "", row.lei or ""]
     )
 
 
-def _values(row: spreadsheet.MemberRow) -> dict[str, Any]:
+def _to_column_values(row: spreadsheet.MemberRow) -> dict[str, Any]:
     return {
         "kind": MemberKind(row.kind),
         "slug": row.slug,
@@ -154,16 +156,16 @@ def _values(row: spreadsheet.MemberRow) -> dict[str, Any]:
         "corporate_number": row.corporate_number,
         "lei": row.lei,
         "contact_email": row.contact_email,
-        "search_key": search_key_of(row),
+        "search_key": build_member_search_key(row),
     }
 
 
 def create_member(session: Session, act: Actor, *, row: spreadsheet.MemberRow) -> MemberView:
     """Create a member. Raises `ValidationError`, or `Conflict` for a duplicate code or identifier."""
     require_permission(act, Permission.member_edit)
-    _refuse_bad(row)
-    _refuse_duplicate(session, row, None)
-    member = Member(id=new_id(), created_at=act.at, **_values(row))
+    _validate_row(row)
+    _check_unique(session, row, None)
+    member = Member(id=new_id(), created_at=act.at, **_to_column_values(row))
     session.add(member)
     session.flush()
     log.append(session, act, "members:member:entered", member.id, {"names": dict(member.names)})
@@ -175,25 +177,25 @@ def edit_member(
 ) -> MemberView:
     """Update a member. *shown* is the digest that the form displayed. Signatures keep the old names."""
     require_permission(act, Permission.member_edit)
-    _refuse_bad(row)
-    member = db.lock(session, Member, member_id)
+    _validate_row(row)
+    member = db.lock_row(session, Member, member_id)
     if member_view(member).digest != shown:
         raise StaleDataError(msg("Somebody changed this member meanwhile. Read again what it is now."))
-    _refuse_duplicate(session, row, member_id)
-    for name, value in _values(row).items():
+    _check_unique(session, row, member_id)
+    for name, value in _to_column_values(row).items():
         setattr(member, name, value)
     session.flush()
     log.append(session, act, "members:member:edited", member.id, {"names": dict(member.names)})
     return member_view(member)
 
 
-def _in_full(name: str) -> str:
+def _expand_legal_form(name: str) -> str:
     """Expand abbreviated legal forms, such as ㈱ and (有), to their registered spelling."""
     text = unicodedata.normalize("NFKC", name)
     return text.replace("(株)", "株式会社").replace("(有)", "有限会社")
 
 
-class Duplicate(Conflict):
+class DuplicateMemberError(Conflict):
     """A code or identifier already belongs to the member ``member_id``."""
 
     def __init__(self, sentence: LazyMessage, member_id: str) -> None:
@@ -201,7 +203,7 @@ class Duplicate(Conflict):
         self.member_id = member_id
 
 
-def same_name(
+def find_members_by_name(
     session: Session, act: Actor, *, names: Iterable[str], besides: str | None = None
 ) -> tuple[MemberView, ...]:
     """Return members with one of *names*, ignoring character width, case, punctuation and ㈱ abbreviations.
@@ -209,44 +211,48 @@ def same_name(
     Two companies can share a name, so the user is warned and decides. *besides* is a member ID to exclude.
     """
     require_permission(act, Permission.member_read)
-    by_name = _by_name(session)
+    by_name = _index_by_name(session)
     matches = {
-        row.id: row for name in names for row in by_name.get(normalization.letters(_in_full(name)), ())
+        row.id: row
+        for name in names
+        for row in by_name.get(normalization.to_written_forms(_expand_legal_form(name)), ())
     }
     return tuple(member_view(row) for row in matches.values() if row.id != besides)
 
 
-def taken_names(
+def find_import_name_clashes(
     session: Session, act: Actor, *, rows: Sequence[spreadsheet.MemberRow]
 ) -> Mapping[int, MemberView]:
     """Map indexes of import *rows* to existing members with the same name but a different code or none."""
     require_permission(act, Permission.member_import)
-    by_name = _by_name(session)
+    by_name = _index_by_name(session)
     return {
         index: member_view(row)
         for index, import_row in enumerate(rows)
         for name in reversed([*import_row.names.values()])
-        for row in by_name.get(normalization.letters(_in_full(name)), ())
+        for row in by_name.get(normalization.to_written_forms(_expand_legal_form(name)), ())
         if import_row.slug is None or row.slug != import_row.slug
     }
 
 
-def _by_name(session: Session) -> Mapping[tuple[str, ...], list[Member]]:
+def _index_by_name(session: Session) -> Mapping[tuple[str, ...], list[Member]]:
     index: dict[tuple[str, ...], list[Member]] = {}
     query = sa.select(Member).where(Member.left_at.is_(None)).order_by(Member.reading, Member.id)
     for row in session.scalars(query):
-        for key in {normalization.letters(_in_full(name)) for name in row.names.values()} - {()}:
+        for key in {
+            normalization.to_written_forms(_expand_legal_form(name)) for name in row.names.values()
+        } - {()}:
             index.setdefault(key, []).append(row)
     return index
 
 
-def _refuse_bad(row: spreadsheet.MemberRow) -> None:
-    problems = spreadsheet.problems_of(row)
+def _validate_row(row: spreadsheet.MemberRow) -> None:
+    problems = spreadsheet.get_member_row_errors(row)
     if problems:
         raise ValidationError(problems)
 
 
-def _refuse_duplicate(session: Session, row: spreadsheet.MemberRow, own: str | None) -> None:
+def _check_unique(session: Session, row: spreadsheet.MemberRow, own: str | None) -> None:
     for column, value in (
         (Member.slug, row.slug),
         (Member.corporate_number, row.corporate_number),
@@ -257,7 +263,7 @@ def _refuse_duplicate(session: Session, row: spreadsheet.MemberRow, own: str | N
         other = session.scalars(sa.select(Member).where(column == value)).first()
         if other is not None and other.id != own:
             name = original_language(other.names, other.country)
-            raise Duplicate(
+            raise DuplicateMemberError(
                 msg(
                     "“%(value)s” already belongs to %(name)s. Edit that member instead of entering it twice.",
                     value=value,
@@ -271,7 +277,7 @@ def get_member(session: Session, act: Actor, *, member_id: str) -> MemberView:
     """Return a member. Staff may read any and other users only their own; otherwise raise `NotFound`."""
     if not act.is_staff and act.member_id != member_id:
         raise NotFound
-    return member(session, member_id)
+    return load_member(session, member_id)
 
 
 def list_members(
@@ -286,12 +292,12 @@ def list_members(
     """List members in *order*, or by reading. *search* matches parts of names, readings and codes."""
     require_permission(act, Permission.member_read)
     run_query = (
-        _listed if search else db.cached_query(_listed)
+        _query_members if search else db.cached_query(_query_members)
     )  # Searches are not cached, to avoid one cache entry per search term.
     return run_query(session, search, category, order, with_left=with_left)
 
 
-def _listed(
+def _query_members(
     session: Session, search: str, category: str, order: OrderRule | None, *, with_left: bool
 ) -> tuple[MemberView, ...]:
     query = sa.select(Member).order_by(Member.reading, Member.id)
@@ -299,34 +305,36 @@ def _listed(
         query = query.where(Member.left_at.is_(None))
     if search.strip():
         # A search that consists only of punctuation matches nothing.
-        query = query.where(db.holds(Member.search_key, normalization.asked(search) or ((),)))
+        query = query.where(
+            db.search_condition(Member.search_key, normalization.parse_search_query(search) or ((),))
+        )
     if category:
         query = query.where(Member.category == category)
     views = tuple(member_view(row) for row in session.scalars(query))
-    return views if order is None else ordered(views, order)
+    return views if order is None else sort_members(views, order)
 
 
-def categories(session: Session, act: Actor) -> tuple[str, ...]:
+def list_member_categories(session: Session, act: Actor) -> tuple[str, ...]:
     """Return the categories in use, sorted."""
     require_permission(act, Permission.member_read)
-    return tuple(sorted({row.category for row in _in_use(session)}))
+    return tuple(sorted({row.category for row in _select_categories_and_countries(session)}))
 
 
-def countries(session: Session, act: Actor) -> tuple[str, ...]:
+def list_member_countries(session: Session, act: Actor) -> tuple[str, ...]:
     """Return the members' countries, sorted."""
     require_permission(act, Permission.member_read)
-    return tuple(sorted({row.country for row in _in_use(session)}))
+    return tuple(sorted({row.country for row in _select_categories_and_countries(session)}))
 
 
-@db.prepared
-def _in_use() -> sa.Executable:
+@db.prepared_query
+def _select_categories_and_countries() -> sa.Executable:
     return sa.select(Member.category, Member.country).distinct()
 
 
 # --- Lookups for other packages ---
 
 
-def member(session: Session, member_id: str) -> MemberView:
+def load_member(session: Session, member_id: str) -> MemberView:
     """Return a member by ID, or raise `NotFound`. The caller must check permissions."""
     row = session.get(Member, member_id)
     if row is None:
@@ -334,24 +342,24 @@ def member(session: Session, member_id: str) -> MemberView:
     return member_view(row)
 
 
-@db.prepared
-def _by_id(ids: tuple[str, ...]) -> sa.Select[Member]:
+@db.prepared_query
+def _select_by_ids(ids: tuple[str, ...]) -> sa.Select[Member]:
     return sa.select(Member).where(Member.id.in_(ids))
 
 
-def members(session: Session, member_ids: Iterable[str]) -> Mapping[str, MemberView]:
+def load_members(session: Session, member_ids: Iterable[str]) -> Mapping[str, MemberView]:
     """Return members by ID, omitting unknown IDs."""
     ids = sorted(member_ids)
     views: dict[str, MemberView] = {}
     for start in range(0, len(ids), 5_000):  # SQLite allows 32,766 parameters.
-        rows = _by_id(session, tuple(ids[start : start + 5_000]))
+        rows = _select_by_ids(session, tuple(ids[start : start + 5_000]))
         views.update((row.id, member_view(row)) for row in rows)
     return views
 
 
 def member_names(session: Session, member_ids: Iterable[str]) -> Mapping[str, Mapping[str, str]]:
     """Return each member's names by language, keyed by member ID. Unknown IDs are omitted."""
-    return {key: view.names for key, view in members(session, member_ids).items()}
+    return {key: view.names for key, view in load_members(session, member_ids).items()}
 
 
 def find_by_slug(session: Session, slugs: Iterable[str]) -> Mapping[str, str]:
@@ -366,7 +374,7 @@ def find_by_slug(session: Session, slugs: Iterable[str]) -> Mapping[str, str]:
     return {slug: member_id for slug, member_id in rows if slug}
 
 
-def with_merged(session: Session, member_ids: Iterable[str]) -> set[str]:
+def include_merge_targets(session: Session, member_ids: Iterable[str]) -> set[str]:
     """Return these IDs plus those of the entries that they have been merged into."""
     resolved, frontier = set[str](), set(member_ids)
     while frontier:
@@ -383,7 +391,7 @@ def roll_members(session: Session, member_ids: Iterable[str]) -> tuple[RollMembe
     Raises `NotFound` if any of them does not exist.
     """
     ids = list(member_ids)
-    views = members(session, ids)
+    views = load_members(session, ids)
     if len(views) != len(set(ids)):
         raise NotFound
     return tuple(

@@ -21,15 +21,16 @@ from stdnum.jp import cn as corporate
 
 from portal.core.errors import FieldError
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.core.normalization import katakana
-from portal.identity.people.email_addresses import address_problem
-from portal.lib.pdf.text.font_fallback import unprintable
+from portal.core.normalization import to_katakana
+from portal.identity.people.email_addresses import get_email_error
+from portal.lib.pdf.text.font_fallback import find_unprintable_char
+from portal.lib.spreadsheets.formulas import escape_formula
 from portal.lib.spreadsheets.reader import ReadError, open_table
 from portal.members.names import OrderRule
 
 MAX_ROWS: Final = 5_000
 MAX_BYTES: Final = 4 << 20
-_LONGEST: Final = 200
+_MAX_TEXT_LENGTH: Final = 200
 
 COLUMNS: Final[Mapping[str, tuple[str, ...]]] = {
     "slug": ("slug", "code", "id", "member code", "コード", "会員コード", "会員番号", "番号"),
@@ -72,7 +73,7 @@ class MemberRow:
 
 
 @dataclass(frozen=True)
-class MembersRead:
+class ParsedMembersFile:
     """A parsed members file: the valid rows, their line numbers, the errors and the ignored headers."""
 
     rows: tuple[MemberRow, ...] = ()
@@ -93,7 +94,7 @@ def member_row(values: Mapping[str, str], *, weight: int = 1) -> MemberRow:
     names = {"en": text["name_en"], "ja": text["name_ja"]}
     return MemberRow(
         names={key: name for key, name in names.items() if name},
-        reading=katakana(text["name_kana"]).strip(),
+        reading=to_katakana(text["name_kana"]).strip(),
         category=text["category"],
         country=unicodedata.normalize("NFKC", text["country"]).upper() or "JP",
         kind="company" if kind in _COMPANY else "association" if kind in _ASSOCIATION else kind,
@@ -106,12 +107,12 @@ def member_row(values: Mapping[str, str], *, weight: int = 1) -> MemberRow:
     )
 
 
-def problems_of(row: MemberRow) -> tuple[FieldError, ...]:
+def get_member_row_errors(row: MemberRow) -> tuple[FieldError, ...]:
     """Return all validation errors of a row. Each error's ``where`` is a column name."""
-    return tuple(FieldError(where, message) for where, message in _problems(row))
+    return tuple(FieldError(where, message) for where, message in _iter_row_errors(row))
 
 
-def _problems(row: MemberRow) -> Iterator[tuple[str, LazyMessage]]:
+def _iter_row_errors(row: MemberRow) -> Iterator[tuple[str, LazyMessage]]:
     if not row.names:
         yield "name_en", msg("Give the legal name, in Latin letters, in Japanese script, or in both.")
     for where, text in (
@@ -121,13 +122,13 @@ def _problems(row: MemberRow) -> Iterator[tuple[str, LazyMessage]]:
         ("category", row.category),
     ):
         if len(text) > (
-            max_length := 64 if where == "category" else _LONGEST
+            max_length := 64 if where == "category" else _MAX_TEXT_LENGTH
         ):  # The database column's length.
             yield where, msg("At most %(n)s characters.", n=max_length)
         if any(unicodedata.category(c) in {"Cc", "Cf", "Cs"} for c in text):
             # Bidirectional marks could disguise a printed name as another.
             yield where, msg("There are invisible control characters in this text; type it again.")
-        elif where in {"name_en", "name_ja"} and not text.isascii() and (code := unprintable(text)):
+        elif where in {"name_en", "name_ja"} and not text.isascii() and (code := find_unprintable_char(text)):
             yield (
                 where,
                 msg("No typeface of the letter has the character %(code)s; write it another way.", code=code),
@@ -136,13 +137,13 @@ def _problems(row: MemberRow) -> Iterator[tuple[str, LazyMessage]]:
         yield "name_kana", msg("Give the reading in katakana; the Japanese order of names rests on it.")
     if any("CJK" in unicodedata.name(c, "") for c in row.reading):
         yield "name_kana", msg("A reading is written in katakana, without kanji.")
-    yield from _further_problems(row)
+    yield from _iter_attribute_errors(row)
 
 
-def _further_problems(row: MemberRow) -> Iterator[tuple[str, LazyMessage]]:
+def _iter_attribute_errors(row: MemberRow) -> Iterator[tuple[str, LazyMessage]]:
     if not row.category:
         yield "category", msg("Give a category, such as animation, games, music or publishing.")
-    if row.country not in countries():
+    if row.country not in get_member_country_codes():
         yield "country", msg("“%(code)s” is not a country code like JP, US or FR.", code=row.country)
     if row.kind not in {"company", "association"}:
         yield "kind", msg("A member is a company or an association.")
@@ -157,18 +158,18 @@ def _further_problems(row: MemberRow) -> Iterator[tuple[str, LazyMessage]]:
         )
     if row.lei is not None and not lei_number.is_valid(row.lei):
         yield "lei", msg("This is not an LEI: 20 letters and digits, the last two of which check the others.")
-    if row.contact_email and (problem := address_problem(row.contact_email)):
+    if row.contact_email and (problem := get_email_error(row.contact_email)):
         yield "contact_email", problem
 
 
 @lru_cache(maxsize=1)
-def countries() -> frozenset[str]:
+def get_member_country_codes() -> frozenset[str]:
     """Return the ISO 3166-1 alpha-2 codes from CLDR, without its groupings and private-use codes."""
     codes = {str(code) for code in Locale("en").territories if re.fullmatch("[A-Z]{2}", str(code))}
     return frozenset(codes - {"EU", "EZ", "UN", "QO", "ZZ", "XA", "XB"})
 
 
-def association_problems(
+def get_association_errors(
     names: Mapping[str, str], code: str, contact: str, order_rule: str
 ) -> tuple[FieldError, ...]:
     """Return all validation errors of the association's details."""
@@ -177,7 +178,7 @@ def association_problems(
         problems.append(FieldError("names", msg("Give the association’s name.")))
     if not re.fullmatch(r"[A-Z][A-Z0-9]{1,11}", code):
         problems.append(FieldError("code", msg("The code has 2 to 12 capital letters and digits, like FCA.")))
-    if problem := address_problem(contact):
+    if problem := get_email_error(contact):
         problems.append(FieldError("contact", problem))
     if order_rule not in set(OrderRule):
         problems.append(FieldError("order_rule", msg("There is no such order of names.")))
@@ -187,50 +188,50 @@ def association_problems(
 # --- Reading and writing files ---
 
 
-def _heading(text: str) -> str:
+def _normalize_heading(text: str) -> str:
     return re.sub(r"[\s_]+", " ", unicodedata.normalize("NFKC", text).casefold()).strip()
 
 
-_BY_HEADING: Final = {_heading(name): column for column, names in COLUMNS.items() for name in names}
+_BY_HEADING: Final = {_normalize_heading(name): column for column, names in COLUMNS.items() for name in names}
 
 
-def read_members_csv(data: bytes) -> MembersRead:
+def read_members_csv(data: bytes) -> ParsedMembersFile:
     """Parse a members file of up to 5,000 rows, in any format that `portal.lib.spreadsheets.reader` opens.
 
     Each error names the file's own line number and header. Invalid rows are left out of ``rows``.
     """
     if len(data) > MAX_BYTES:
-        return _unreadable(
+        return _build_file_error(
             msg("The file is larger than %(n)s MB; this is not a members table.", n=MAX_BYTES >> 20)
         )
     try:
         grid = open_table(data, max_rows=MAX_ROWS).grid
     except ReadError as error:
-        return _unreadable(error.sentence, error.line or 1)
+        return _build_file_error(error.sentence, error.line or 1)
     if len(grid.lines) > MAX_ROWS + 1:
-        return _unreadable(msg("The file has more than %(n)s rows.", n=MAX_ROWS))
+        return _build_file_error(msg("The file has more than %(n)s rows.", n=MAX_ROWS))
     rows = grid.rows(0, len(grid.lines))
     lengths = grid.lengths or [len(grid.columns)] * len(rows)
     cells = [list(row[:length]) for row, length in zip(rows, lengths, strict=True)]
-    return _rows(cells[0], list(zip(grid.lines[1:], cells[1:], strict=True)))
+    return _parse_rows(cells[0], list(zip(grid.lines[1:], cells[1:], strict=True)))
 
 
-def _unreadable(sentence: LazyMessage, line: int = 1) -> MembersRead:
-    return MembersRead(problems=(FieldError(f"line {line}", sentence),))
+def _build_file_error(sentence: LazyMessage, line: int = 1) -> ParsedMembersFile:
+    return ParsedMembersFile(problems=(FieldError(f"line {line}", sentence),))
 
 
-def _rows(header: list[str], lines: list[tuple[int, list[str]]]) -> MembersRead:
-    columns = [_BY_HEADING.get(_heading(cell)) for cell in header]
+def _parse_rows(header: list[str], lines: list[tuple[int, list[str]]]) -> ParsedMembersFile:
+    columns = [_BY_HEADING.get(_normalize_heading(cell)) for cell in header]
     ignored = tuple(cell.strip() for cell, column in zip(header, columns, strict=True) if column is None)
     duplicated = {column for column in columns if column and columns.count(column) > 1}
     if duplicated:
         name = min(duplicated)
         headers = ", ".join(cell for cell, column in zip(header, columns, strict=True) if column == name)
-        return _unreadable(
+        return _build_file_error(
             msg("Two columns mean the same: %(columns)s. Leave one of them out.", columns=headers)
         )
     if "name_en" not in columns and "name_ja" not in columns:
-        return _unreadable(
+        return _build_file_error(
             msg(
                 "No column of names was found. The first line must name the columns, like %(columns)s.",
                 columns="slug,name_en,name_ja,name_kana,category,country,contact_email",
@@ -242,16 +243,16 @@ def _rows(header: list[str], lines: list[tuple[int, list[str]]]) -> MembersRead:
     problems: list[FieldError] = []
     seen: dict[tuple[str, str], int] = {}
     for line, cells in lines:
-        row, row_errors = _row(heading, columns, line, cells)
-        row_errors += _duplicates(row, line, seen, heading) if row else []
+        row, row_errors = _parse_row(heading, columns, line, cells)
+        row_errors += _find_duplicates(row, line, seen, heading) if row else []
         problems += row_errors
         if row and not row_errors:
             rows.append(row)
             line_numbers.append(line)
-    return MembersRead(tuple(rows), tuple(line_numbers), tuple(problems), ignored, tuple(heading))
+    return ParsedMembersFile(tuple(rows), tuple(line_numbers), tuple(problems), ignored, tuple(heading))
 
 
-def _row(
+def _parse_row(
     heading: Mapping[str, str], columns: list[str | None], line: int, cells: list[str]
 ) -> tuple[MemberRow | None, list[FieldError]]:
     if len(cells) > len(columns) and any(cell.strip() for cell in cells[len(columns) :]):
@@ -268,11 +269,11 @@ def _row(
     row = member_row(values, weight=parsed_weight)
     return row, [
         FieldError(f"line {line}, column {heading.get(str(problem.where), problem.where)}", problem.sentence)
-        for problem in problems_of(row)
+        for problem in get_member_row_errors(row)
     ]
 
 
-def _duplicates(
+def _find_duplicates(
     row: MemberRow, line: int, seen: dict[tuple[str, str], int], heading: Mapping[str, str]
 ) -> list[FieldError]:
     problems = []
@@ -292,10 +293,7 @@ def _duplicates(
     return problems
 
 
-_LIVE: Final = re.compile(r"'*[=+\-@\t\r＝＋－＠]")
-
-
-class Listed(Protocol):
+class ExportableMember(Protocol):
     """The attributes needed to export a member. `portal.members.dto.MemberView` provides them."""
 
     @property
@@ -320,7 +318,7 @@ class Listed(Protocol):
     def contact_email(self) -> str: ...
 
 
-def cells_of(one: Listed) -> dict[str, str]:
+def get_member_cells(one: ExportableMember) -> dict[str, str]:
     """Return a member's cell values, keyed by the names in `COLUMNS`."""
     return {
         "slug": one.slug or "",
@@ -337,12 +335,7 @@ def cells_of(one: Listed) -> dict[str, str]:
     }
 
 
-def guarded(cell: str) -> str:
-    """Prefix *cell* with an apostrophe if a spreadsheet would treat it as a formula (CSV injection)."""
-    return f"'{cell}" if _LIVE.match(cell) else cell
-
-
-def write_members_csv(members: Iterable[Listed]) -> bytes:
+def write_members_csv(members: Iterable[ExportableMember]) -> bytes:
     """Write members as a CSV file that `read_members_csv` accepts, in UTF-8 with a BOM for spreadsheets.
 
     Cells that look like formulas are escaped with an apostrophe.
@@ -350,5 +343,7 @@ def write_members_csv(members: Iterable[Listed]) -> bytes:
     text = io.StringIO(newline="")
     writer = csv.writer(text)
     writer.writerow(COLUMNS)
-    writer.writerows([guarded(cells[key]) for key in COLUMNS] for cells in map(cells_of, members))
+    writer.writerows(
+        [escape_formula(cells[key]) for key in COLUMNS] for cells in map(get_member_cells, members)
+    )
     return text.getvalue().encode("utf-8-sig")

@@ -25,27 +25,32 @@ from portal.identity import service as identity
 from portal.members.authority_rules import (
     MAX_FILES,
     MAX_REASON,
-    Basis,
-    Standing,
-    basis_problems,
-    file_problem,
-    kept_name,
-    media_type,
-    same_name,
+    AuthorityBasis,
+    VerifiedAuthority,
+    detect_document_type,
+    get_basis_errors,
+    get_evidence_file_error,
+    is_same_person_name,
+    sanitize_evidence_name,
 )
 from portal.members.dto import ClaimView, EvidenceView, SeatView
 from portal.members.models import Authority, AuthorityFile, AuthorityState, Seat
-from portal.members.seats import authority_emails as mail
-from portal.members.seats import authority_store
-from portal.members.seats.service import managed, require_administrator, require_seats, seat, seat_views
+from portal.members.seats import authority_emails, authority_store
+from portal.members.seats.service import (
+    load_seat,
+    lock_managed_seat,
+    require_administrator,
+    require_seat_permission,
+    seat_views,
+)
 
-NEEDED: Final = msg("Say why, in a few words.")
-OWN: Final = msg(
+REASON_REQUIRED_MESSAGE: Final = msg("Say why, in a few words.")
+OWN_AUTHORITY_MESSAGE: Final = msg(
     "Nobody claims or verifies their own authority. Ask somebody else of your company, or the association."
 )
 
 
-class Files(Protocol):
+class EvidenceStore(Protocol):
     """A content-addressed store for evidence files."""
 
     def put(self, data: bytes) -> str:
@@ -56,7 +61,7 @@ class Files(Protocol):
 
 
 @dataclass(frozen=True)
-class Upload:
+class EvidenceUpload:
     """An uploaded file's name and content."""
 
     name: str
@@ -67,7 +72,13 @@ class Upload:
 
 
 def claim_authority(
-    session: Session, act: Actor, *, seat_id: str, basis: Basis, uploads: Sequence[Upload], files: Files
+    session: Session,
+    act: Actor,
+    *,
+    seat_id: str,
+    basis: AuthorityBasis,
+    uploads: Sequence[EvidenceUpload],
+    files: EvidenceStore,
 ) -> ClaimView:
     """Claim that another person may sign or countersign. The role is inactive until staff verify it.
 
@@ -75,47 +86,49 @@ def claim_authority(
     claim is replaced. A verified one stays in effect until the new one is verified. Raises `Forbidden` for
     the actor's own seat and `ValidationError` for an invalid basis or files.
     """
-    row = managed(session, act, Permission.authority_claim, seat_id, step_up_binding(seat_id))
-    view = seat(session, seat_id)
-    _require_another(act, view)
+    row = lock_managed_seat(session, act, Permission.authority_claim, seat_id, step_up_binding(seat_id))
+    view = load_seat(session, seat_id)
+    _require_other_person(act, view)
     problems = [
-        *basis_problems(basis, staff=row.member_id is None, files=len(uploads), at=act.at),
-        *upload_problems(uploads),
+        *get_basis_errors(basis, staff=row.member_id is None, files=len(uploads), at=act.at),
+        *get_upload_errors(uploads),
     ]
     if problems:
         raise ValidationError(problems)
     role = Role.officer if row.member_id is None else Role.signatory
     row.roles = sorted({*row.roles, role.value})
     session.flush()
-    claim = authority_store.add(session, act, row, basis, claimed_by=act.person_id)
-    _keep(session, act, claim, uploads, files)
-    mail.to_verifiers(session, act, claim_id=claim.id, seat=view)
+    claim = authority_store.create_claim(session, act, row, basis, claimed_by=act.person_id)
+    _store_evidence(session, act, claim, uploads, files)
+    authority_emails.notify_verifiers(session, act, claim_id=claim.id, seat=view)
     return claim_view(session, claim)
 
 
-def _require_another(act: Actor, concerned: SeatView) -> None:
+def _require_other_person(act: Actor, concerned: SeatView) -> None:
     """Raise `Forbidden` if the actor holds the seat, or has the same name as its holder."""
     if Role.system in act.roles:
         return
-    if act.person_id == concerned.person_id or same_name(act.person_name, concerned.person_name):
-        raise Forbidden(OWN)
+    if act.person_id == concerned.person_id or is_same_person_name(act.person_name, concerned.person_name):
+        raise Forbidden(OWN_AUTHORITY_MESSAGE)
 
 
-def upload_problems(uploads: Sequence[Upload], there: int = 0) -> list[FieldError]:
+def get_upload_errors(uploads: Sequence[EvidenceUpload], there: int = 0) -> list[FieldError]:
     """Validate evidence uploads and return the errors. *there* is the number of files already attached."""
     if len(uploads) + there > MAX_FILES:
         return [FieldError("files", msg("At most %(n)s files.", n=MAX_FILES))]
-    messages = (file_problem(upload.name, upload.data) for upload in uploads)
+    messages = (get_evidence_file_error(upload.name, upload.data) for upload in uploads)
     return [FieldError("files", message) for message in messages if message is not None]
 
 
-def _keep(session: Session, act: Actor, claim: Authority, uploads: Iterable[Upload], files: Files) -> None:
+def _store_evidence(
+    session: Session, act: Actor, claim: Authority, uploads: Iterable[EvidenceUpload], files: EvidenceStore
+) -> None:
     """Store evidence files, skipping duplicates. The content is written before the row that refers to it."""
     digests = set(
         session.scalars(sa.select(AuthorityFile.sha256).where(AuthorityFile.authority_id == claim.id))
     )
     for upload in uploads:
-        kind, digest = media_type(upload.data), digest_bytes(upload.data)
+        kind, digest = detect_document_type(upload.data), digest_bytes(upload.data)
         assert kind is not None  # Checked by `get_upload_errors`.
         if digest in digests:
             continue
@@ -125,7 +138,7 @@ def _keep(session: Session, act: Actor, claim: Authority, uploads: Iterable[Uplo
                 id=new_id(),
                 authority_id=claim.id,
                 sha256=digest,
-                name=kept_name(upload.name, kind),
+                name=sanitize_evidence_name(upload.name, kind),
                 media_type=kind,
                 size=len(upload.data),
                 added_by=act.person_id,
@@ -137,28 +150,36 @@ def _keep(session: Session, act: Actor, claim: Authority, uploads: Iterable[Uplo
 
 
 def add_evidence(
-    session: Session, act: Actor, *, claim_id: str, answer: str, uploads: Sequence[Upload], files: Files
+    session: Session,
+    act: Actor,
+    *,
+    claim_id: str,
+    answer: str,
+    uploads: Sequence[EvidenceUpload],
+    files: EvidenceStore,
 ) -> ClaimView:
     """Add files or an answer to a pending claim. Requires permission to claim."""
-    claim, row = _locked(session, act, Permission.authority_claim, claim_id)
+    claim, row = _lock_claim(session, act, Permission.authority_claim, claim_id)
     require_administrator(act, row.member_id)
-    _require_another(act, seat(session, row.id))
+    _require_other_person(act, load_seat(session, row.id))
     if claim.state is not AuthorityState.claimed:
         raise Conflict(msg("This claim has been decided; make a new one."))
-    file_count = len(_files_of(session, claim.id))
-    problems = upload_problems(uploads, file_count)
+    file_count = len(_select_files(session, claim.id))
+    problems = get_upload_errors(uploads, file_count)
     if not uploads and not answer.strip():
         problems.append(FieldError("answer", msg("Write an answer, or add a file.")))
     if len(answer) > MAX_REASON:
         problems.append(FieldError("answer", msg("At most %(n)s characters.", n=MAX_REASON)))
     if problems:
         raise ValidationError(problems)
-    _keep(session, act, claim, uploads, files)
+    _store_evidence(session, act, claim, uploads, files)
     if answer.strip():
         claim.answer, claim.answered_at = answer.strip(), act.at
         session.flush()
         log.append(session, act, "members:authority:answered", claim.id, {})
-    mail.to_verifiers(session, act, claim_id=claim.id, seat=seat(session, row.id), about=new_id())
+    authority_emails.notify_verifiers(
+        session, act, claim_id=claim.id, seat=load_seat(session, row.id), about=new_id()
+    )
     return claim_view(session, claim)
 
 
@@ -171,35 +192,37 @@ def verify_authority(session: Session, act: Actor, *, claim_id: str, shown: str)
     *shown* is the `ClaimView.digest` that the verifier saw. Raises `StaleDataError` if the name, files,
     answer or state have changed since, and `Forbidden` for the claimant and the seat's holder.
     """
-    claim, row, view = _to_decide(session, act, claim_id, shown)
+    claim, row, view = _lock_for_decision(session, act, claim_id, shown)
     if row.ended_at is not None:
         raise Conflict(msg("This seat has ended."))
-    authority_store.verify(session, act, row, claim, by=act.person_id, name=view.seat.person_name)
+    authority_store.mark_claim_verified(
+        session, act, row, claim, by=act.person_id, name=view.seat.person_name
+    )
     decided = claim_view(session, claim)
-    mail.to_people(session, act, what="verified", claim=decided)
+    authority_emails.notify_claim_outcome(session, act, what="verified", claim=decided)
     return decided
 
 
 def refuse_authority(session: Session, act: Actor, *, claim_id: str, shown: str, reason: str) -> ClaimView:
     """Refuse a claim with a reason. The seat's existing verified authority is unaffected."""
-    claim, _row, _view = _to_decide(session, act, claim_id, shown)
-    authority_store.end(session, act, claim, AuthorityState.refused, _reason(reason))
+    claim, _row, _view = _lock_for_decision(session, act, claim_id, shown)
+    authority_store.close_claim(session, act, claim, AuthorityState.refused, _validate_reason(reason))
     decided = claim_view(session, claim)
-    mail.to_people(session, act, what="refused", claim=decided)
+    authority_emails.notify_claim_outcome(session, act, what="refused", claim=decided)
     return decided
 
 
 def ask_about_authority(session: Session, act: Actor, *, claim_id: str, question: str) -> ClaimView:
     """Send the member a question about a claim, which stays pending."""
-    claim, _row = _locked(session, act, Permission.authority_verify, claim_id, to_look=True)
+    claim, _row = _lock_claim(session, act, Permission.authority_verify, claim_id, to_look=True)
     if claim.state is not AuthorityState.claimed:
         raise Conflict(msg("This claim has been decided; make a new one."))
-    claim.question, claim.asked_at = _reason(question, "question"), act.at
+    claim.question, claim.asked_at = _validate_reason(question, "question"), act.at
     claim.answer, claim.answered_at = None, None
     session.flush()
     log.append(session, act, "members:authority:asked", claim.id, {})
     view = claim_view(session, claim)
-    mail.to_people(session, act, what="asked", claim=view, about=new_id())
+    authority_emails.notify_claim_outcome(session, act, what="asked", claim=view, about=new_id())
     return view
 
 
@@ -209,25 +232,27 @@ def withdraw_authority(session: Session, act: Actor, *, claim_id: str, reason: s
     Withdrawing a verified authority requires a reason, prevents further signing and revokes the seat's
     sessions. Existing signatures remain valid.
     """
-    claim, row = _locked(session, act, Permission.authority_withdraw, claim_id)
+    claim, row = _lock_claim(session, act, Permission.authority_withdraw, claim_id)
     require_administrator(act, row.member_id)
     was_verified = claim.state is AuthorityState.verified
-    text = _reason(reason) if was_verified else (reason.strip()[:MAX_REASON] or None)
-    authority_store.end(session, act, claim, AuthorityState.withdrawn, text)
+    text = _validate_reason(reason) if was_verified else (reason.strip()[:MAX_REASON] or None)
+    authority_store.close_claim(session, act, claim, AuthorityState.withdrawn, text)
     if was_verified:
         identity.revoke_sessions_of_seat(session, act, seat_id=row.id, person_id=row.person_id)
     view = claim_view(session, claim)
-    mail.to_people(session, act, what="withdrawn", claim=view)
+    authority_emails.notify_claim_outcome(session, act, what="withdrawn", claim=view)
     return view
 
 
-def _to_decide(session: Session, act: Actor, claim_id: str, shown: str) -> tuple[Authority, Seat, ClaimView]:
-    claim, row = _locked(session, act, Permission.authority_verify, claim_id, shown)
+def _lock_for_decision(
+    session: Session, act: Actor, claim_id: str, shown: str
+) -> tuple[Authority, Seat, ClaimView]:
+    claim, row = _lock_claim(session, act, Permission.authority_verify, claim_id, shown)
     view = claim_view(session, claim)
-    _require_another(act, view.seat)
+    _require_other_person(act, view.seat)
     if claim.claimed_by is not None and claim.claimed_by == act.person_id:
         raise Forbidden(msg("Whoever claims an authority does not verify it. Ask a colleague."))
-    if same_name(view.claimed_by_name, view.seat.person_name) and view.claimed_by is not None:
+    if is_same_person_name(view.claimed_by_name, view.seat.person_name) and view.claimed_by is not None:
         raise Forbidden(
             msg("Whoever claims this bears the name of the person concerned. Have somebody else claim it.")
         )
@@ -238,15 +263,15 @@ def _to_decide(session: Session, act: Actor, claim_id: str, shown: str) -> tuple
     return claim, row, view
 
 
-def _reason(text: str, where: str = "reason") -> str:
+def _validate_reason(text: str, where: str = "reason") -> str:
     if not text.strip():
-        raise ValidationError([FieldError(where, NEEDED)])
+        raise ValidationError([FieldError(where, REASON_REQUIRED_MESSAGE)])
     if len(text.strip()) > MAX_REASON:
         raise ValidationError([FieldError(where, msg("At most %(n)s characters.", n=MAX_REASON))])
     return text.strip()
 
 
-def _locked(
+def _lock_claim(
     session: Session, act: Actor, permission: Permission, claim_id: str, *shown: str, to_look: bool = False
 ) -> tuple[Authority, Seat]:
     """Lock and return a claim and its seat. The lock order is always seat, then claim.
@@ -261,9 +286,11 @@ def _locked(
     ).first()
     if owner is None:
         raise NotFound
-    require_seats(act, permission, owner.member_id, step_up_binding(claim_id, *shown), to_look=to_look)
-    row = db.lock(session, Seat, owner.seat_id)
-    return db.lock(session, Authority, claim_id), row
+    require_seat_permission(
+        act, permission, owner.member_id, step_up_binding(claim_id, *shown), to_look=to_look
+    )
+    row = db.lock_row(session, Seat, owner.seat_id)
+    return db.lock_row(session, Authority, claim_id), row
 
 
 # --- Queries ---
@@ -274,7 +301,7 @@ def claim_views(session: Session, rows: Iterable[Authority]) -> tuple[ClaimView,
     claims = list(rows)
     seats = session.scalars(sa.select(Seat).where(Seat.id.in_({claim.seat_id for claim in claims})))
     seats_by_id = {view.id: view for view in seat_views(session, seats)}
-    names = authority_store.names_of(
+    names = authority_store.get_person_names(
         session,
         {
             person_id
@@ -285,12 +312,12 @@ def claim_views(session: Session, rows: Iterable[Authority]) -> tuple[ClaimView,
     evidence: dict[str, list[EvidenceView]] = {}
     query = sa.select(AuthorityFile).where(AuthorityFile.authority_id.in_([claim.id for claim in claims]))
     for file_row in session.scalars(query.order_by(AuthorityFile.id)):
-        evidence.setdefault(file_row.authority_id, []).append(_evidence(file_row))
+        evidence.setdefault(file_row.authority_id, []).append(_to_evidence_view(file_row))
     return tuple(
         ClaimView(
             claim.id,
             seats_by_id[claim.seat_id],
-            authority_store.basis_of(claim),
+            authority_store.get_claim_basis(claim),
             claim.state.value,
             claim.vouched,
             claim.claimed_by,
@@ -317,12 +344,12 @@ def claim_view(session: Session, row: Authority) -> ClaimView:
     return claim_views(session, [row])[0]
 
 
-def _evidence(row: AuthorityFile) -> EvidenceView:
+def _to_evidence_view(row: AuthorityFile) -> EvidenceView:
     return EvidenceView(row.id, row.name, row.media_type, row.size, row.sha256, row.added_at)
 
 
-@db.prepared
-def _files_of(claim_id: str) -> sa.Select[AuthorityFile]:
+@db.prepared_query
+def _select_files(claim_id: str) -> sa.Select[AuthorityFile]:
     return sa.select(AuthorityFile).where(AuthorityFile.authority_id == claim_id)
 
 
@@ -347,7 +374,7 @@ def get_claim(session: Session, act: Actor, *, claim_id: str) -> ClaimView:
     return claim_view(session, row)
 
 
-def claims_of_seat(session: Session, act: Actor, *, seat_id: str) -> tuple[ClaimView, ...]:
+def list_seat_claims(session: Session, act: Actor, *, seat_id: str) -> tuple[ClaimView, ...]:
     """Return all claims for a seat, newest first."""
     row = session.get(Seat, seat_id)
     if row is None:
@@ -357,32 +384,32 @@ def claims_of_seat(session: Session, act: Actor, *, seat_id: str) -> tuple[Claim
     return claim_views(session, session.scalars(query))
 
 
-def claims_after(session: Session, act: Actor, *, after: str, limit: int) -> tuple[ClaimView, ...]:
+def list_claims_after(session: Session, act: Actor, *, after: str, limit: int) -> tuple[ClaimView, ...]:
     """Return up to *limit* claims with IDs greater than *after*, oldest first. Staff only."""
     require_permission(act, Permission.member_read)
     query = sa.select(Authority).where(Authority.id > after).order_by(Authority.id).limit(limit)
     return claim_views(session, session.scalars(query))
 
 
-def waiting_claims(session: Session, act: Actor) -> tuple[ClaimView, ...]:
+def list_pending_claims(session: Session, act: Actor) -> tuple[ClaimView, ...]:
     """Return the claims that await verification, oldest first."""
     require_permission(act, Permission.authority_verify, to_look=True)
-    return claim_views(session, session.scalars(_waiting().order_by(Authority.id)))
+    return claim_views(session, session.scalars(_select_pending_claims().order_by(Authority.id)))
 
 
-def count_waiting(session: Session, act: Actor) -> int:
+def count_pending_claims(session: Session, act: Actor) -> int:
     """Return the number of claims that await verification, or 0 if the actor may not verify."""
     if not act.may(Permission.authority_verify):
         return 0
-    return _count_waiting(session)
+    return _count_pending_claims(session)
 
 
 @db.cached_query
-def _count_waiting(session: Session) -> int:
-    return session.scalar(sa.select(sa.func.count()).select_from(_waiting().subquery())) or 0
+def _count_pending_claims(session: Session) -> int:
+    return session.scalar(sa.select(sa.func.count()).select_from(_select_pending_claims().subquery())) or 0
 
 
-def _waiting() -> sa.Select[Any]:
+def _select_pending_claims() -> sa.Select[Any]:
     return (
         sa.select(Authority)
         .join(Seat, Seat.id == Authority.seat_id)
@@ -391,7 +418,7 @@ def _waiting() -> sa.Select[Any]:
 
 
 def read_evidence(
-    session: Session, act: Actor, *, claim_id: str, file_id: str, files: Files
+    session: Session, act: Actor, *, claim_id: str, file_id: str, files: EvidenceStore
 ) -> tuple[EvidenceView, bytes]:
     """Return an evidence file and its content.
 
@@ -401,29 +428,31 @@ def read_evidence(
     row = session.get(AuthorityFile, file_id)
     if row is None or row.authority_id != claim_id:
         raise NotFound
-    return _evidence(row), files.get(row.sha256)
+    return _to_evidence_view(row), files.get(row.sha256)
 
 
 # --- Use in binding actions ---
 
 
-def hold_seat(session: Session, act: Actor, *roles: Role) -> SeatView | None:
+def lock_own_seat(session: Session, act: Actor, *roles: Role) -> SeatView | None:
     """Lock and return the actor's active seat if one of *roles* is in effect, otherwise return None.
 
     The lock lasts until the transaction ends. It serializes a binding action with a concurrent withdrawal of
     the authority or end of the seat, so the action either comes first or is rejected.
     """
-    view = db.first(seat_views(session, _held(session, act.person_id, act.member_id)))
+    view = db.first_or_none(
+        seat_views(session, _select_seat_for_update(session, act.person_id, act.member_id))
+    )
     return view if view is not None and view.roles & set(roles) else None
 
 
-@db.prepared
-def _held(person_id: str | None, member_id: str | None) -> sa.Select[Seat]:
+@db.prepared_query
+def _select_seat_for_update(person_id: str | None, member_id: str | None) -> sa.Select[Seat]:
     conditions = Seat.person_id == person_id, Seat.member_id.is_not_distinct_from(member_id)
     return sa.select(Seat).where(*conditions, Seat.ended_at.is_(None)).with_for_update()
 
 
-def authority_record(session: Session, standing: Standing) -> dict[str, Any]:
+def authority_record(session: Session, standing: VerifiedAuthority) -> dict[str, Any]:
     """Return an authority as JSON for an action's evidence record: basis, verifier, dates and files."""
     basis, time_format = standing.basis, "%Y-%m-%dT%H:%M:%S.%fZ"
     return {
@@ -435,5 +464,5 @@ def authority_record(session: Session, standing: Standing) -> dict[str, Any]:
         "verified_at": standing.verified_at.strftime(time_format),
         "verified_by": standing.verified_by,
         "verified_name": standing.verified_name,
-        "evidence": sorted(file_row.sha256 for file_row in _files_of(session, standing.id)),
+        "evidence": sorted(file_row.sha256 for file_row in _select_files(session, standing.id)),
     }

@@ -15,31 +15,33 @@ from portal.core.permissions import Role
 from portal.members.authority_rules import WARN_BEFORE
 from portal.members.dto import ClaimView, SeatView
 from portal.members.models import Authority, AuthorityState, Seat
-from portal.members.seats.service import live_seats, seat_views
+from portal.members.seats.service import list_active_seats, seat_views
 from portal.notifications import outbox
 
 VERIFIERS = (Role.case_manager, Role.administrator)
 
 
-def to_verifiers(session: Session, act: Actor, *, claim_id: str, seat: SeatView, about: str = "") -> None:
+def notify_verifiers(session: Session, act: Actor, *, claim_id: str, seat: SeatView, about: str = "") -> None:
     """Notify verifiers of a pending claim. *about* distinguishes repeated notifications for one claim."""
-    _send(session, act, "waiting", claim_id, seat, live_seats(session, None, *VERIFIERS), about=about)
+    _send(session, act, "waiting", claim_id, seat, list_active_seats(session, None, *VERIFIERS), about=about)
 
 
-def to_people(session: Session, act: Actor, *, what: str, claim: ClaimView, about: str = "") -> None:
+def notify_claim_outcome(
+    session: Session, act: Actor, *, what: str, claim: ClaimView, about: str = ""
+) -> None:
     """Notify the seat's holder and the member's managers of a claim's outcome.
 
     A question goes to the holder only if there is no manager.
     """
-    recipients = [*_managers(session, claim.seat.member_id), claim.seat]
+    recipients = [*_list_managers(session, claim.seat.member_id), claim.seat]
     if what == "asked":
         recipients = recipients[:-1] or recipients
     context = {"reason": claim.reason, "question": claim.question}
     _send(session, act, what, claim.id, claim.seat, recipients, about=about, **context)
 
 
-def _managers(session: Session, member_id: str | None) -> tuple[SeatView, ...]:
-    return live_seats(session, member_id, Role.manager if member_id else Role.administrator)
+def _list_managers(session: Session, member_id: str | None) -> tuple[SeatView, ...]:
+    return list_active_seats(session, member_id, Role.manager if member_id else Role.administrator)
 
 
 def _send(
@@ -55,7 +57,7 @@ def _send(
 ) -> None:
     """Queue one message per person, deduplicated by claim, event and *about*."""
     for recipient in {view.person_id: view for view in to}.values():
-        outbox.add(
+        outbox.enqueue_message(
             session,
             act,
             key=f"members/authority:{what}:{claim_id}:{about}:{recipient.person_id}",
@@ -77,7 +79,7 @@ def _send(
 # --- Expiry warnings ---
 
 
-def _ending(at: datetime) -> sa.Select[Any]:
+def _select_expiring(at: datetime) -> sa.Select[Any]:
     """Select active seats' verified authorities that expire within `WARN_BEFORE` and have had no warning."""
     return (
         sa.select(Authority)
@@ -94,17 +96,21 @@ def _ending(at: datetime) -> sa.Select[Any]:
     )
 
 
-def is_ending(session: Session, act: Actor) -> bool:
+def has_expiring_authority(session: Session, act: Actor) -> bool:
     """Return whether any expiry warning is due."""
-    return session.scalar(_ending(act.at).limit(1)) is not None
+    return session.scalar(_select_expiring(act.at).limit(1)) is not None
 
 
-def warn(session: Session, act: Actor) -> int:
+def send_expiry_warnings(session: Session, act: Actor) -> int:
     """Warn the holder, managers and staff once about each expiring authority, and return the count."""
-    rows = session.scalars(_ending(act.at).with_for_update(of=Authority)).all()
+    rows = session.scalars(_select_expiring(act.at).with_for_update(of=Authority)).all()
     for row in rows:
         view = seat_views(session, [session.get_one(Seat, row.seat_id)])[0]
-        recipients = [*_managers(session, view.member_id), view, *live_seats(session, None, *VERIFIERS)]
+        recipients = [
+            *_list_managers(session, view.member_id),
+            view,
+            *list_active_seats(session, None, *VERIFIERS),
+        ]
         assert row.valid_until is not None
         _send(session, act, "ending", row.id, view, recipients, until=row.valid_until.isoformat())
         row.warned_at = act.at

@@ -13,26 +13,28 @@ from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.core.state_machine import transition
 from portal.identity import service as identity
-from portal.members.authority_rules import AuthorityKind, Basis
+from portal.members.authority_rules import AuthorityBasis, AuthorityKind
 from portal.members.models import AUTHORITY_MOVES, Authority, AuthorityState, Seat
 
-OPEN = (AuthorityState.claimed, AuthorityState.verified)
+OPEN_STATES = (AuthorityState.claimed, AuthorityState.verified)
 
 
-def names_of(session: Session, person_ids: Iterable[str | None]) -> Mapping[str, str]:
+def get_person_names(session: Session, person_ids: Iterable[str | None]) -> Mapping[str, str]:
     """Return people's current names by ID."""
-    people = identity.people(session, {person_id for person_id in person_ids if person_id})
+    people = identity.get_people(session, {person_id for person_id in person_ids if person_id})
     return {key: person.name for key, person in people.items()}
 
 
-def basis_of(row: Authority) -> Basis:
+def get_claim_basis(row: Authority) -> AuthorityBasis:
     """Return the basis of a claim."""
-    return Basis(row.kind, row.basis, row.document_date, row.valid_until)
+    return AuthorityBasis(row.kind, row.basis, row.document_date, row.valid_until)
 
 
-def add(session: Session, act: Actor, seat: Seat, basis: Basis, *, claimed_by: str | None) -> Authority:
+def create_claim(
+    session: Session, act: Actor, seat: Seat, basis: AuthorityBasis, *, claimed_by: str | None
+) -> Authority:
     """Create a claim for a locked seat, withdrawing any claim that is still pending."""
-    close(session, act, seat, states=(AuthorityState.claimed,), reason=None)
+    withdraw_seat_claims(session, act, seat, states=(AuthorityState.claimed,), reason=None)
     row = Authority(
         id=new_id(),
         seat_id=seat.id,
@@ -51,7 +53,7 @@ def add(session: Session, act: Actor, seat: Seat, basis: Basis, *, claimed_by: s
     return row
 
 
-def verify(
+def mark_claim_verified(
     session: Session,
     act: Actor,
     seat: Seat,
@@ -62,32 +64,34 @@ def verify(
     vouched: bool = False,
 ) -> None:
     """Mark a claim as verified for *name*, withdrawing the previously verified authority."""
-    close(session, act, seat, states=(AuthorityState.verified,), reason=None)
+    withdraw_seat_claims(session, act, seat, states=(AuthorityState.verified,), reason=None)
     row.state = transition(AUTHORITY_MOVES, row.state, AuthorityState.verified, msg("The claim of authority"))
     row.verified_by, row.verified_at, row.verified_name, row.vouched = by, act.at, name, vouched
     session.flush()
     log.append(session, act, "members:authority:verified", row.id, {"seat": seat.id, "vouched": vouched})
 
 
-def vouch(session: Session, act: Actor, seat: Seat, basis: Basis, *, by: str | None, name: str) -> Authority:
+def create_vouched_claim(
+    session: Session, act: Actor, seat: Seat, basis: AuthorityBasis, *, by: str | None, name: str
+) -> Authority:
     """Create and verify a claim in one step, when the association itself invites or sets up a person."""
-    row = add(session, act, seat, basis, claimed_by=by)
-    verify(session, act, seat, row, by=by, name=name, vouched=True)
+    row = create_claim(session, act, seat, basis, claimed_by=by)
+    mark_claim_verified(session, act, seat, row, by=by, name=name, vouched=True)
     return row
 
 
-def stated(words: str, *, staff: bool) -> Basis:
+def build_stated_basis(words: str, *, staff: bool) -> AuthorityBasis:
     """Return a basis that the inviter stated without a supporting document."""
     kind = AuthorityKind.office if staff else AuthorityKind.stated
-    return Basis(kind, words.strip())
+    return AuthorityBasis(kind, words.strip())
 
 
-def close(
+def withdraw_seat_claims(
     session: Session,
     act: Actor,
     seat: Seat,
     *,
-    states: Iterable[AuthorityState] = OPEN,
+    states: Iterable[AuthorityState] = OPEN_STATES,
     reason: str | None,
 ) -> int:
     """Withdraw a seat's claims that are in *states* and return their count."""
@@ -98,11 +102,13 @@ def close(
         .execution_options(populate_existing=True)
     ).all()
     for row in rows:
-        end(session, act, row, AuthorityState.withdrawn, reason)
+        close_claim(session, act, row, AuthorityState.withdrawn, reason)
     return len(rows)
 
 
-def end(session: Session, act: Actor, row: Authority, state: AuthorityState, reason: str | None) -> None:
+def close_claim(
+    session: Session, act: Actor, row: Authority, state: AuthorityState, reason: str | None
+) -> None:
     """Refuse or withdraw one claim."""
     row.state = transition(AUTHORITY_MOVES, row.state, state, msg("The claim of authority"))
     row.closed_by, row.closed_at, row.reason = act.person_id, act.at, reason

@@ -13,7 +13,7 @@ from portal.members.models import Seat
 from portal.members.registry.service import member_names
 from portal.notifications import outbox
 
-What = Literal["given", "changed", "ended"]
+SeatEvent = Literal["given", "changed", "ended"]
 _EVENTS: Final = {
     "given": identity.EventKind.seat_given,
     "changed": identity.EventKind.seat_changed,
@@ -21,14 +21,14 @@ _EVENTS: Final = {
 }
 
 
-def seat(session: Session, act: Actor, row: Seat, what: What) -> None:
+def notify_seat_change(session: Session, act: Actor, row: Seat, what: SeatEvent) -> None:
     """Record the seat event and email the holder, unless the holder made the change."""
-    identity.note_event(session, act, row.person_id, _EVENTS[what])
+    identity.record_account_event(session, act, row.person_id, _EVENTS[what])
     if act.person_id in {None, row.person_id}:  # The command line, the demo, or the holder.
         return
-    person = identity.people(session, [row.person_id])[row.person_id]
+    person = identity.get_people(session, [row.person_id])[row.person_id]
     names = member_names(session, [row.member_id])[row.member_id] if row.member_id else None
-    outbox.add(
+    outbox.enqueue_message(
         session,
         act,
         key=f"identity:seat:{new_id()}",

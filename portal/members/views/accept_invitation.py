@@ -12,14 +12,14 @@ from portal.core.errors import Conflict, FieldError, Forbidden, ValidationError
 from portal.core.i18n.messages import msg
 from portal.identity import service as identity
 from portal.identity.people.email_addresses import address_key
-from portal.identity.people.passwords import SHORTEST
+from portal.identity.people.passwords import MIN_PASSWORD_LENGTH
 from portal.identity.views import login
-from portal.identity.views.security import behind_link, secretive
+from portal.identity.views.security import hide_url_from_referrer, resolve_link_token
 from portal.members import service as members
-from portal.members.forms.registry import AcceptForm, DeclineForm, RedirectForm
-from portal.members.views.base import act_from, bp, problems_of
+from portal.members.forms.registry import AcceptInvitationForm, DeclineInvitationForm, ReferralForm
+from portal.members.views.base import bp, collect_form_errors, switch_seat
 from portal.web.access import public
-from portal.web.context import current_actor, signed_in
+from portal.web.context import current_actor, get_signed_in_user
 from portal.web.forms import Form
 from portal.web.responses import flash_and_redirect
 
@@ -28,19 +28,19 @@ from portal.web.responses import flash_and_redirect
 def invitation(token: str) -> ResponseReturnValue:
     """Show an invitation and handle the invitee's answer. GET changes nothing."""
     act = current_actor()
-    offer = behind_link(act, members.read_invitation, token)
+    offer = resolve_link_token(act, members.read_invitation, token)
     answer = request.form.get("answer")
-    accept = AcceptForm(formdata=request.form if answer == "accept" else None, name=offer.name)
-    redirection = RedirectForm(formdata=request.form if answer == "redirect" else None)
-    decline = DeclineForm(formdata=request.form if answer == "decline" else None)
+    accept = AcceptInvitationForm(formdata=request.form if answer == "accept" else None, name=offer.name)
+    redirection = ReferralForm(formdata=request.form if answer == "redirect" else None)
+    decline = DeclineInvitationForm(formdata=request.form if answer == "decline" else None)
     sent: Form = {"redirect": redirection, "decline": decline}.get(answer or "", accept)
     problems: tuple[FieldError, ...] = ()
     if request.method == "POST":
         try:
-            if response := _answered(act, token, sent):
+            if response := _handle_answer(act, token, sent):
                 return response
         except (ValidationError, Conflict) as error:
-            problems = problems_of(sent, error)
+            problems = collect_form_errors(sent, error)
     page = render_template(
         "members/invitation.html",
         offer=offer,
@@ -49,30 +49,31 @@ def invitation(token: str) -> ResponseReturnValue:
         redirection=redirection,
         sent=sent,
         problems=problems,
-        companies=_companies(offer),
+        companies=_list_providers(offer),
         token=token,
-        words=members.ROLE_WORDS,
-        shortest=SHORTEST,
+        words=members.ROLE_LABELS,
+        shortest=MIN_PASSWORD_LENGTH,
         expired=offer.expired(act.at),
-        mine=current_user.is_authenticated and address_key(offer.email) == address_key(signed_in().email),
+        mine=current_user.is_authenticated
+        and address_key(offer.email) == address_key(get_signed_in_user().email),
     )
-    return secretive((page, 422 if request.method == "POST" else 200))
+    return hide_url_from_referrer((page, 422 if request.method == "POST" else 200))
 
 
-def _companies(offer: members.InvitationView) -> list[identity.ProviderView]:
+def _list_providers(offer: members.InvitationView) -> list[identity.ProviderView]:
     """Return the member's identity providers that cover the invited email domain."""
-    providers = db.read(identity.speaking_for, current_actor(), address=offer.email)
+    providers = db.read(identity.find_providers_for_domain, current_actor(), address=offer.email)
     return [provider for provider in providers if provider.member_id == offer.member_id]
 
 
-def _answered(act: Actor, token: str, form: Form) -> ResponseReturnValue | None:
+def _handle_answer(act: Actor, token: str, form: Form) -> ResponseReturnValue | None:
     """Apply the invitee's answer. Return None if the form is invalid."""
-    if isinstance(form, AcceptForm):
+    if isinstance(form, AcceptInvitationForm):
         accepts = request.form.get("answer") == "accept" and (act.person_id or form.validate())
         return _accept(act, token, form) if accepts else None
     if not form.validate():
         return None
-    if isinstance(form, RedirectForm):
+    if isinstance(form, ReferralForm):
         db.run(
             members.redirect_invitation,
             act,
@@ -81,12 +82,12 @@ def _answered(act: Actor, token: str, form: Form) -> ResponseReturnValue | None:
             email=form.colleague_email.data or "",
             reason=form.why.data or "",
         )
-    elif isinstance(form, DeclineForm):
+    elif isinstance(form, DeclineInvitationForm):
         db.run(members.decline_invitation, act, token=token, reason=form.reason.data or "")
     return redirect(url_for("members.invitation", token=token), 303)
 
 
-def _accept(act: Actor, token: str, form: AcceptForm) -> ResponseReturnValue:
+def _accept(act: Actor, token: str, form: AcceptInvitationForm) -> ResponseReturnValue:
     accepted = db.run(
         members.accept_invitation,
         act,
@@ -95,10 +96,10 @@ def _accept(act: Actor, token: str, form: AcceptForm) -> ResponseReturnValue:
         password=form.password.data or None,
     )
     if accepted.entered is not None:
-        login.enter(accepted.entered)
+        login.start_browser_session(accepted.entered)
     else:
         try:
-            act_from(accepted.seat_id)
+            switch_seat(accepted.seat_id)
         # The seat was created, but this SSO session is limited to another company.
         except Forbidden as error:
             return flash_and_redirect(error.sentence, "desk.home")

@@ -13,13 +13,13 @@ from portal.core.errors import (
     Conflict,
     FieldError,
     Forbidden,
-    ProofNeeded,
     RateLimitExceeded,
+    StepUpRequiredError,
     ValidationError,
 )
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
-from portal.identity.views.base import keep_problems
+from portal.identity.views.base import attach_field_errors
 from portal.members import service as members
 from portal.members.views.base import bp
 from portal.web.access import route
@@ -28,17 +28,17 @@ from portal.web.forms import StepUpForm
 from portal.web.responses import flash_and_redirect
 
 
-class AccountForm(StepUpForm):
+class AccountActionForm(StepUpForm):
     """Step-up confirmation for an action on another person's account."""
 
     permission = Permission.person_manage
 
 
-_DEEDS: dict[str, tuple[Callable[..., Any], LazyMessage]] = {
-    "sign_out": (members.end_sessions, msg("The person is signed out everywhere.")),
+_ACTIONS: dict[str, tuple[Callable[..., Any], LazyMessage]] = {
+    "sign_out": (members.revoke_person_sessions, msg("The person is signed out everywhere.")),
     "disable": (members.disable_person, msg("The account is disabled.")),
     "forget": (
-        members.forget_factors,
+        members.reset_person_factors,
         msg("The second factors are taken away. The person sets up new ones at the next sign-in."),
     ),
     "enable": (members.enable_person, msg("The account is enabled again.")),
@@ -49,19 +49,19 @@ _DEEDS: dict[str, tuple[Callable[..., Any], LazyMessage]] = {
 def person(person_id: str) -> ResponseReturnValue:
     """Show a person's account, and sign them out, disable or enable it, or reset their second factors."""
     view = db.read(members.get_account, current_actor(), person_id=person_id)
-    form = AccountForm().binds(person_id)
+    form = AccountActionForm().binds(person_id)
     problems: tuple[FieldError, ...] = ()
-    action, message = _DEEDS.get(request.form.get("do", ""), (None, None))
+    action, message = _ACTIONS.get(request.form.get("do", ""), (None, None))
     if action is not None and message is not None and form.validate_on_submit():
         try:
             db.run(action, form.prove(), person_id=person_id)
         except ValidationError as error:
-            problems = keep_problems(form, error)
-        except (Conflict, Forbidden, ProofNeeded, RateLimitExceeded) as error:
+            problems = attach_field_errors(form, error)
+        except (Conflict, Forbidden, StepUpRequiredError, RateLimitExceeded) as error:
             problems = (FieldError("", error.sentence),)
         else:
             return flash_and_redirect(message, "members.person", person_id=person_id)
     page = render_template(
-        "members/person.html", account=view, form=form, problems=problems, words=members.ROLE_WORDS
+        "members/person.html", account=view, form=form, problems=problems, words=members.ROLE_LABELS
     )
     return page, 422 if request.method == "POST" else 200

@@ -17,11 +17,11 @@ from portal.web.forms import Form
 from portal.web.responses import flash_and_redirect
 
 
-class SisterForm(Form):
+class AffiliateForm(Form):
     """CSRF protection for the buttons that add and remove affiliates."""
 
 
-def looked_for(besides: frozenset[str]) -> tuple[str, tuple[members.MemberView, ...]]:
+def search_other_members(besides: frozenset[str]) -> tuple[str, tuple[members.MemberView, ...]]:
     """Return the request's search text and the matching members, excluding the IDs in *besides*."""
     text = request.args.get("q", "").strip()[:100]
     matches = db.read(members.list_members, current_actor(), search=text) if text else ()
@@ -33,17 +33,17 @@ def sisters(member_id: str) -> ResponseReturnValue:
     """List, add and remove a member's affiliates."""
     act = current_actor()
     view = db.read(members.get_member, act, member_id=member_id)
-    form = SisterForm()
+    form = AffiliateForm()
     problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
         try:
-            message = _change(member_id)
+            message = _apply_change(member_id)
         except Conflict as error:
             problems = (FieldError("", error.sentence),)
         else:
             return flash_and_redirect(message, "members.sisters", member_id=member_id)
-    affiliates = db.read(members.sisters, act, member_id=member_id)
-    text, matches = looked_for(frozenset({member_id, *(affiliate.id for affiliate in affiliates)}))
+    affiliates = db.read(members.list_affiliates, act, member_id=member_id)
+    text, matches = search_other_members(frozenset({member_id, *(affiliate.id for affiliate in affiliates)}))
     page = render_template(
         "members/sisters.html",
         member=view,
@@ -56,10 +56,10 @@ def sisters(member_id: str) -> ResponseReturnValue:
     return page, 422 if request.method == "POST" else 200
 
 
-def _change(member_id: str) -> LazyMessage:
+def _apply_change(member_id: str) -> LazyMessage:
     act, sister_id = current_actor(), request.form.get("sister", "")
     if request.form.get("do") == "remove":
-        db.run(members.remove_sister, act, member_id=sister_id)
+        db.run(members.remove_affiliate, act, member_id=sister_id)
         return msg("The company was taken out of the group.")
-    db.run(members.add_sister, act, member_id=member_id, sister_id=sister_id)
+    db.run(members.add_affiliate, act, member_id=member_id, sister_id=sister_id)
     return msg("The two are sister companies now.")

@@ -16,18 +16,25 @@ from portal.core.errors import FieldError, NotFound, PortalError
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission, Role
 from portal.members import service as members
-from portal.members.forms.authority import AskForm, ClaimForm, DecideForm, MoreForm, WithdrawForm, uploads_of
-from portal.members.seats.authority import Files
+from portal.members.forms.authority import (
+    AuthorityClaimForm,
+    AuthorityDecisionForm,
+    AuthorityEvidenceForm,
+    AuthorityQuestionForm,
+    AuthorityWithdrawalForm,
+    read_evidence_uploads,
+)
+from portal.members.seats.authority import EvidenceStore
 from portal.members.seats.service import require_administrator
-from portal.members.views.base import bp, problems_of
+from portal.members.views.base import bp, collect_form_errors
 from portal.web.access import route
 from portal.web.context import current_actor
 from portal.web.forms import Form
 from portal.web.responses import flash_and_redirect
 
 
-def _files() -> Files:
-    return cast("Files", current_app.extensions["rensho-house"].files)
+def _get_evidence_store() -> EvidenceStore:
+    return cast("EvidenceStore", current_app.extensions["rensho-house"].files)
 
 
 @route(bp, "/seats/<seat_id>/authority", Permission.authority_claim, methods=["GET", "POST"])
@@ -36,7 +43,7 @@ def claim_authority(seat_id: str) -> ResponseReturnValue:
     act = current_actor()
     seat = db.read(members.get_seat, act, seat_id=seat_id)
     require_administrator(act, seat.member_id)
-    form = ClaimForm().binds(seat_id)
+    form = AuthorityClaimForm().binds(seat_id)
     form.offer(staff=seat.member_id is None)
     problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
@@ -46,11 +53,11 @@ def claim_authority(seat_id: str) -> ResponseReturnValue:
                 form.prove(),
                 seat_id=seat_id,
                 basis=form.basis,
-                uploads=uploads_of(form.files),
-                files=_files(),
+                uploads=read_evidence_uploads(form.files),
+                files=_get_evidence_store(),
             )
         except PortalError as error:
-            problems = problems_of(form, error)
+            problems = collect_form_errors(form, error)
         else:
             message = msg("The claim waits for the association to verify it.")
             return flash_and_redirect(message, "members.authority", authority_id=claim.id)
@@ -62,48 +69,52 @@ def claim_authority(seat_id: str) -> ResponseReturnValue:
 def authorities() -> ResponseReturnValue:
     """List the claims that await verification."""
     act = current_actor()
-    waiting = db.read(members.waiting_claims, act)
-    return render_template("members/authorities.html", claims=waiting, act=act, kinds=members.KIND_WORDS)
+    waiting = db.read(members.list_pending_claims, act)
+    return render_template("members/authorities.html", claims=waiting, act=act, kinds=members.KIND_LABELS)
 
 
 @dataclass
-class _Forms:
+class _ClaimPageForms:
     """The forms on a claim's page. The submitted form keeps its input."""
 
     claim: members.ClaimView
     sent: Form | None = None
-    decide: DecideForm = field(init=False)
-    ask: AskForm = field(init=False)
-    more: MoreForm = field(init=False)
-    withdraw: WithdrawForm = field(init=False)
+    decide: AuthorityDecisionForm = field(init=False)
+    ask: AuthorityQuestionForm = field(init=False)
+    more: AuthorityEvidenceForm = field(init=False)
+    withdraw: AuthorityWithdrawalForm = field(init=False)
 
     def __post_init__(self) -> None:
         claim_id, digest = self.claim.id, self.claim.digest
-        fresh = DecideForm(formdata=None, prefix="decide").binds(claim_id, digest)
-        self.decide = self.sent if isinstance(self.sent, DecideForm) else fresh
+        fresh = AuthorityDecisionForm(formdata=None, prefix="decide").binds(claim_id, digest)
+        self.decide = self.sent if isinstance(self.sent, AuthorityDecisionForm) else fresh
         # Bind the next decision to what this page shows. A rejected submission has already been told what
         # changed.
         self.decide.binds(claim_id, digest).shown.data = digest
-        self.ask = self.sent if isinstance(self.sent, AskForm) else AskForm(formdata=None, prefix="ask")
+        self.ask = (
+            self.sent
+            if isinstance(self.sent, AuthorityQuestionForm)
+            else AuthorityQuestionForm(formdata=None, prefix="ask")
+        )
         self.more = (
             self.sent
-            if isinstance(self.sent, MoreForm)
-            else MoreForm(formdata=None, prefix="more").binds(claim_id)
+            if isinstance(self.sent, AuthorityEvidenceForm)
+            else AuthorityEvidenceForm(formdata=None, prefix="more").binds(claim_id)
         )
         self.withdraw = (
             self.sent
-            if isinstance(self.sent, WithdrawForm)
-            else WithdrawForm(formdata=None, prefix="withdraw").binds(claim_id)
+            if isinstance(self.sent, AuthorityWithdrawalForm)
+            else AuthorityWithdrawalForm(formdata=None, prefix="withdraw").binds(claim_id)
         )
 
 
 @route(bp, "/authority/<authority_id>", Permission.authority_read)
 def authority(authority_id: str) -> ResponseReturnValue:
     """Show a claim's basis, evidence and history."""
-    return _show(current_actor(), authority_id)
+    return _render_claim(current_actor(), authority_id)
 
 
-def _show(
+def _render_claim(
     act: Actor, authority_id: str, sent: Form | None = None, problems: tuple[FieldError, ...] = ()
 ) -> ResponseReturnValue:
     claim = db.read(members.get_claim, act, claim_id=authority_id)
@@ -111,17 +122,17 @@ def _show(
         "members/authority.html",
         claim=claim,
         act=act,
-        kinds=members.KIND_WORDS,
+        kinds=members.KIND_LABELS,
         sent=sent,
-        history=db.read(members.claims_of_seat, act, seat_id=claim.seat.id),
-        forms=_Forms(claim, sent),
+        history=db.read(members.list_seat_claims, act, seat_id=claim.seat.id),
+        forms=_ClaimPageForms(claim, sent),
         problems=problems,
-        can=_can(act, claim),
+        can=_get_allowed_actions(act, claim),
     )
     return page, 422 if sent is not None else 200
 
 
-def _can(act: Actor, claim: members.ClaimView) -> dict[str, bool]:
+def _get_allowed_actions(act: Actor, claim: members.ClaimView) -> dict[str, bool]:
     """Return which forms to show. The service layer enforces the permissions."""
     is_pending = claim.state == "claimed" and claim.seat.ended_at is None
     is_other_person = act.person_id != claim.seat.person_id
@@ -153,7 +164,7 @@ def _can(act: Actor, claim: members.ClaimView) -> dict[str, bool]:
 @route(bp, "/authority/<authority_id>/decide", Permission.authority_verify, methods=["POST"])
 def decide(authority_id: str) -> ResponseReturnValue:
     """Verify or refuse a claim. The step-up proof is bound to the claim as displayed."""
-    form = DecideForm(prefix="decide")
+    form = AuthorityDecisionForm(prefix="decide")
     shown = form.shown.data or ""
     form.binds(authority_id, shown)
 
@@ -171,13 +182,13 @@ def decide(authority_id: str) -> ResponseReturnValue:
         db.run(members.verify_authority, act, claim_id=authority_id, shown=shown)
         return msg("The authority is verified; the person can sign from now on.")
 
-    return _answer(authority_id, form, act_on_it)
+    return _handle_claim_form(authority_id, form, act_on_it)
 
 
 @route(bp, "/authority/<authority_id>/ask", Permission.authority_verify, methods=["POST"])
 def ask_about(authority_id: str) -> ResponseReturnValue:
     """Send the member a question about a claim."""
-    form = AskForm(prefix="ask")
+    form = AuthorityQuestionForm(prefix="ask")
 
     def act_on_it() -> LazyMessage:
         db.run(
@@ -188,13 +199,13 @@ def ask_about(authority_id: str) -> ResponseReturnValue:
         )
         return msg("The question is sent to the member.")
 
-    return _answer(authority_id, form, act_on_it)
+    return _handle_claim_form(authority_id, form, act_on_it)
 
 
 @route(bp, "/authority/<authority_id>/evidence", Permission.authority_claim, methods=["POST"])
 def evidence(authority_id: str) -> ResponseReturnValue:
     """Answer the association's question or add documents."""
-    form = MoreForm(prefix="more").binds(authority_id)
+    form = AuthorityEvidenceForm(prefix="more").binds(authority_id)
 
     def act_on_it() -> LazyMessage:
         db.run(
@@ -202,27 +213,29 @@ def evidence(authority_id: str) -> ResponseReturnValue:
             form.prove(),
             claim_id=authority_id,
             answer=form.answer.data or "",
-            uploads=uploads_of(form.files),
-            files=_files(),
+            uploads=read_evidence_uploads(form.files),
+            files=_get_evidence_store(),
         )
         return msg("It is added; the association is told.")
 
-    return _answer(authority_id, form, act_on_it)
+    return _handle_claim_form(authority_id, form, act_on_it)
 
 
 @route(bp, "/authority/<authority_id>/withdraw", Permission.authority_withdraw, methods=["POST"])
 def withdraw(authority_id: str) -> ResponseReturnValue:
     """Withdraw a claim or a verified authority."""
-    form = WithdrawForm(prefix="withdraw").binds(authority_id)
+    form = AuthorityWithdrawalForm(prefix="withdraw").binds(authority_id)
 
     def act_on_it() -> LazyMessage:
         db.run(members.withdraw_authority, form.prove(), claim_id=authority_id, reason=form.reason.data or "")
         return msg("It is withdrawn; nothing can be signed on it any more.")
 
-    return _answer(authority_id, form, act_on_it)
+    return _handle_claim_form(authority_id, form, act_on_it)
 
 
-def _answer(authority_id: str, form: Form, act_on_it: Callable[[], LazyMessage]) -> ResponseReturnValue:
+def _handle_claim_form(
+    authority_id: str, form: Form, act_on_it: Callable[[], LazyMessage]
+) -> ResponseReturnValue:
     """Run a claim form's action and redirect, or redisplay the page with the errors."""
     problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
@@ -231,17 +244,21 @@ def _answer(authority_id: str, form: Form, act_on_it: Callable[[], LazyMessage])
         except NotFound:
             raise
         except PortalError as error:
-            problems = problems_of(form, error)
+            problems = collect_form_errors(form, error)
         else:
             return flash_and_redirect(message, "members.authority", authority_id=authority_id)
-    return _show(current_actor(), authority_id, form, problems)
+    return _render_claim(current_actor(), authority_id, form, problems)
 
 
 @route(bp, "/authority/<authority_id>/files/<file_id>", Permission.authority_read)
 def evidence_file(authority_id: str, file_id: str) -> ResponseReturnValue:
     """Serve an evidence file, always as a download. Its extension reflects the detected content type."""
     document, data = db.read(
-        members.read_evidence, current_actor(), claim_id=authority_id, file_id=file_id, files=_files()
+        members.read_evidence,
+        current_actor(),
+        claim_id=authority_id,
+        file_id=file_id,
+        files=_get_evidence_store(),
     )
     return send_file(
         io.BytesIO(data),

@@ -11,16 +11,16 @@ from portal.core.errors import (
     FieldError,
     Forbidden,
     PortalError,
-    ProofNeeded,
     RateLimitExceeded,
+    StepUpRequiredError,
     ValidationError,
 )
 from portal.core.i18n.messages import msg, msg_plural
 from portal.core.permissions import Permission
 from portal.lib.spreadsheets.table import ReadError
 from portal.members import service as members
-from portal.members.forms.registry import AddressForm, InviteManyForm, NamedForm
-from portal.members.views.base import bp, home_of, problems_of
+from portal.members.forms.registry import InvitationEmailForm, InviteManyForm, InviteReferredForm
+from portal.members.views.base import bp, collect_form_errors, get_seats_endpoint
 from portal.web.access import route
 from portal.web.context import current_actor
 from portal.web.responses import flash_and_redirect
@@ -29,21 +29,21 @@ from portal.web.responses import flash_and_redirect
 @route(bp, "/invitations/<invitation_id>", Permission.seat_read)
 def sent(invitation_id: str) -> ResponseReturnValue:
     """Show an invitation's state, its email delivery status and the available actions."""
-    return _sent_page(_invitation(invitation_id))
+    return _render_invitation(_load_invitation_history(invitation_id))
 
 
-def _invitation(invitation_id: str) -> tuple[members.InvitationView, ...]:
+def _load_invitation_history(invitation_id: str) -> tuple[members.InvitationView, ...]:
     return db.read(members.get_invitation, current_actor(), invitation_id=invitation_id)
 
 
-def _named_form(one: members.InvitationView, *, sent: bool) -> NamedForm:
-    form = NamedForm() if sent else NamedForm(formdata=None)
-    return form.binds(*members.parts_named(one.id, one.named_email or ""))
+def _build_referral_form(one: members.InvitationView, *, sent: bool) -> InviteReferredForm:
+    form = InviteReferredForm() if sent else InviteReferredForm(formdata=None)
+    return form.binds(*members.get_referral_binding_parts(one.id, one.named_email or ""))
 
 
-def _sent_page(
+def _render_invitation(
     history: tuple[members.InvitationView, ...],
-    named: NamedForm | None = None,
+    named: InviteReferredForm | None = None,
     problems: tuple[FieldError, ...] = (),
 ) -> str:
     act, (invitation, *replaced) = current_actor(), history
@@ -52,34 +52,34 @@ def _sent_page(
         "members/sent.html",
         one=invitation,
         before=replaced,
-        words=members.ROLE_WORDS,
+        words=members.ROLE_LABELS,
         act=act,
         problems=problems,
-        named=named or _named_form(invitation, sent=False),
+        named=named or _build_referral_form(invitation, sent=False),
         asked=named is not None,
         can={"invite": act.may(Permission.invitation_send) and not staff_only},
-        back=home_of(invitation.member_id),
+        back=get_seats_endpoint(invitation.member_id),
     )
 
 
 @route(bp, "/invitations/<invitation_id>/named", Permission.invitation_send, methods=["POST"])
 def invite_named(invitation_id: str) -> ResponseReturnValue:
     """Invite the referred colleague. Any step-up prompt appears on the invitation's page."""
-    history = _invitation(invitation_id)
-    form = _named_form(history[0], sent=True)
+    history = _load_invitation_history(invitation_id)
+    form = _build_referral_form(history[0], sent=True)
     try:
-        view = db.run(members.invite_named, form.prove(), invitation_id=invitation_id)
-    except (ValidationError, ProofNeeded, RateLimitExceeded) as error:
-        return _sent_page(history, form, problems_of(form, error)), error.status
-    endpoint, values = home_of(view.member_id)
+        view = db.run(members.invite_referred_colleague, form.prove(), invitation_id=invitation_id)
+    except (ValidationError, StepUpRequiredError, RateLimitExceeded) as error:
+        return _render_invitation(history, form, collect_form_errors(form, error)), error.status
+    endpoint, values = get_seats_endpoint(view.member_id)
     return flash_and_redirect(msg("%(email)s has been invited.", email=view.email), endpoint, **values)
 
 
 @route(bp, "/invitations/<invitation_id>/aside", Permission.invitation_follow, methods=["POST"])
 def set_aside(invitation_id: str) -> ResponseReturnValue:
     """Mark an invitation's answer as reviewed, with no further action."""
-    view = db.run(members.set_aside, current_actor(), invitation_id=invitation_id)
-    endpoint, values = home_of(view.member_id)
+    view = db.run(members.dismiss_invitation_answer, current_actor(), invitation_id=invitation_id)
+    endpoint, values = get_seats_endpoint(view.member_id)
     return flash_and_redirect(msg("The answer is set aside; it stays in the list."), endpoint, **values)
 
 
@@ -97,19 +97,21 @@ def address(invitation_id: str) -> ResponseReturnValue:
     """Reissue an invitation to another email address."""
     act = current_actor()
     invitation = db.read(members.get_invitation, act, invitation_id=invitation_id)[0]
-    form = AddressForm(email=invitation.email, name=invitation.name).binds(members.ADDRESS, invitation_id)
+    form = InvitationEmailForm(email=invitation.email, name=invitation.name).binds(
+        members.ADDRESS_CORRECTION_BINDING, invitation_id
+    )
     problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
         try:
             view = db.run(
-                members.correct_address,
+                members.correct_invitation_email,
                 form.prove(),
                 invitation_id=invitation_id,
                 email=form.email.data,
                 name=form.name.data or "",
             )
-        except (ValidationError, Conflict, Forbidden, ProofNeeded, RateLimitExceeded) as error:
-            problems = problems_of(form, error)
+        except (ValidationError, Conflict, Forbidden, StepUpRequiredError, RateLimitExceeded) as error:
+            problems = collect_form_errors(form, error)
         else:
             message = msg(
                 "A new invitation is on its way to %(email)s; the earlier link is worth nothing.",
@@ -125,30 +127,30 @@ def invite_many() -> ResponseReturnValue:
     """Preview and send bulk invitations from pasted text or a file."""
     form = InviteManyForm(roles=["viewer", "contributor", "signatory", "manager"], language="ja")
     form.roles.offer(staff=False)
-    plan: members.Plan | None = None
+    plan: members.InvitationPlan | None = None
     problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
         try:
             if form.file.data:
-                form.lines.data = members.text_of_file(form.file.data.read(members.MOST_BYTES + 1))
+                form.lines.data = members.convert_file_to_text(form.file.data.read(members.MOST_BYTES + 1))
             lines, problems = members.read_invitation_lines(form.lines.data or "")
             if lines and (confirmation := request.form.get("confirm")):
                 return _send_many(form, lines, only_right=confirmation == "right")
-            plan = _plan(form, lines) if lines else None
+            plan = _build_plan(form, lines) if lines else None
         except ReadError as error:
             problems = (FieldError("file", error.sentence),)
         except PortalError as error:
-            problems = problems_of(form, error)
-            plan = _plan(form, lines)
+            problems = collect_form_errors(form, error)
+            plan = _build_plan(form, lines)
     if plan is not None:
-        form.binds(members.MANY, plan.digest)
+        form.binds(members.BULK_INVITE_BINDING, plan.digest)
     page = render_template(
-        "members/invite_many.html", form=form, plan=plan, problems=problems, words=members.ROLE_WORDS
+        "members/invite_many.html", form=form, plan=plan, problems=problems, words=members.ROLE_LABELS
     )
     return page, 422 if form.errors or problems else 200
 
 
-def _plan(form: InviteManyForm, lines: tuple[members.InvitationLine, ...]) -> members.Plan:
+def _build_plan(form: InviteManyForm, lines: tuple[members.InvitationLine, ...]) -> members.InvitationPlan:
     return db.read(
         members.plan_invitations,
         current_actor(),
@@ -164,7 +166,7 @@ def _send_many(
     shown = request.form.get("shown", "")
     sent = db.run(
         members.invite_many,
-        form.binds(members.MANY, shown).prove(),
+        form.binds(members.BULK_INVITE_BINDING, shown).prove(),
         lines=lines,
         roles=form.roles.roles,
         language=form.language.data,

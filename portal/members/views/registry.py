@@ -12,24 +12,29 @@ from portal.core.actor import Actor
 from portal.core.errors import Conflict, FieldError, NotFound, ValidationError
 from portal.core.i18n.messages import msg, msg_plural
 from portal.core.permissions import Permission
-from portal.identity.views.base import keep_problems
+from portal.identity.views.base import attach_field_errors
 from portal.members import filters
 from portal.members import service as members
-from portal.members.forms.registry import AssociationForm, ConfirmForm, ImportForm, MemberForm
-from portal.members.names import looked_up_in
-from portal.members.registry.spreadsheet import problems_of
+from portal.members.forms.registry import (
+    AssociationForm,
+    ConfirmMemberImportForm,
+    MemberForm,
+    MemberImportForm,
+)
+from portal.members.names import get_order_rule_for_language
+from portal.members.registry.spreadsheet import get_member_row_errors
 from portal.members.views.base import bp
 from portal.web.access import route
 from portal.web.components import tables
-from portal.web.components.table_view import Listing, listing
-from portal.web.context import current_actor, language
+from portal.web.components.table_view import TableListing, get_table_listing
+from portal.web.context import current_actor, current_language
 from portal.web.forms import Form
 from portal.web.responses import flash_and_redirect
 
 
-def _kept(form: Form, error: ValidationError | Conflict) -> tuple[FieldError, ...]:
+def _collect_form_errors(form: Form, error: ValidationError | Conflict) -> tuple[FieldError, ...]:
     return (
-        keep_problems(form, error)
+        attach_field_errors(form, error)
         if isinstance(error, ValidationError)
         else (FieldError("", error.sentence),)
     )
@@ -39,39 +44,43 @@ def _kept(form: Form, error: ValidationError | Conflict) -> tuple[FieldError, ..
 def index() -> ResponseReturnValue:
     """List members with search, filters, sorting and selection."""
     act = current_actor()
-    table, matches = _listed(act)
-    page = tables.paged(table.spec, table.wanted, matches)
+    table, matches = _query_members(act)
+    page = tables.paginate_rows(table.spec, table.wanted, matches)
     rows = page.rows
     return render_template(
         "members/index.html",
         members=rows,
         table=table.of(page),
-        signatories=db.read(members.with_signatory, act, member_ids=[member.id for member in rows]),
-        can=_can(),
+        signatories=db.read(
+            members.find_members_with_signatory, act, member_ids=[member.id for member in rows]
+        ),
+        can=_get_allowed_actions(),
         may_ask=act.may(Permission.campaign_invite),
     )
 
 
-def _listed(act: Actor) -> tuple[Listing, tuple[members.MemberView, ...]]:
+def _query_members(act: Actor) -> tuple[TableListing, tuple[members.MemberView, ...]]:
     """Return the table state and all members that match the query string, without pagination."""
-    spec = filters.spec(db.read(members.categories, act), db.read(members.countries, act))
-    table = listing(spec)
+    spec = filters.build_member_table_spec(
+        db.read(members.list_member_categories, act), db.read(members.list_member_countries, act)
+    )
+    table = get_table_listing(spec)
     query = table.wanted
     matches = db.read(
         members.list_members,
         act,
         search=query.text,
         category=query.of("category"),
-        order=looked_up_in(language()),
+        order=get_order_rule_for_language(current_language()),
     )
-    can_sign = db.read(members.with_signatory, act) if query.of("signatory") else None
-    return table, filters.arranged(query, matches, can_sign=can_sign)
+    can_sign = db.read(members.find_members_with_signatory, act) if query.of("signatory") else None
+    return table, filters.filter_and_sort_members(query, matches, can_sign=can_sign)
 
 
 @route(bp, "/members.csv", Permission.member_read)
 def export() -> ResponseReturnValue:
     """Export the selected members, or all matching ones, as a CSV file that can be imported again."""
-    _table, matches = _listed(current_actor())
+    _table, matches = _query_members(current_actor())
     chosen = set(request.args.getlist("member"))
     data = members.write_members_csv(member for member in matches if not chosen or member.id in chosen)
     response = Response(data, mimetype="text/csv")
@@ -83,23 +92,23 @@ def export() -> ResponseReturnValue:
 def show(member_id: str) -> ResponseReturnValue:
     """Show a member's entry, seats and invitations."""
     act = current_actor()
-    current_id = db.read(members.where_now, act, member_id=member_id)
+    current_id = db.read(members.resolve_merged_member, act, member_id=member_id)
     if current_id != member_id and act.is_staff:
         return redirect(url_for("members.show", member_id=current_id), 302)
     return render_template(
         "members/show.html",
         member=db.read(members.get_member, act, member_id=member_id),
-        sisters=db.read(members.sisters, act, member_id=member_id),
-        earlier=db.read(members.earlier_entries, act, member_id=member_id) if act.is_staff else (),
+        sisters=db.read(members.list_affiliates, act, member_id=member_id),
+        earlier=db.read(members.list_merged_entries, act, member_id=member_id) if act.is_staff else (),
         seats=db.read(members.list_seats, act, member_id=member_id),
         invitations=db.read(members.list_invitations, act, member_id=member_id),
-        words=members.ROLE_WORDS,
+        words=members.ROLE_LABELS,
         act=act,
-        can=_can(),
+        can=_get_allowed_actions(),
     )
 
 
-def _can() -> dict[str, bool]:
+def _get_allowed_actions() -> dict[str, bool]:
     act = current_actor()
     return {
         "edit": act.may(Permission.member_edit),
@@ -120,11 +129,11 @@ def new() -> ResponseReturnValue:
     namesakes: tuple[members.MemberView, ...] = ()
     duplicate = None
     if form.validate_on_submit():
-        namesakes = _namesakes(form)
+        namesakes = _find_new_namesakes(form)
         try:
             view = None if namesakes else db.run(members.create_member, current_actor(), row=form.row)
         except (ValidationError, Conflict) as error:
-            problems, duplicate = _kept(form, error), getattr(error, "member_id", None)
+            problems, duplicate = _collect_form_errors(form, error), getattr(error, "member_id", None)
         else:
             if view is not None:
                 return flash_and_redirect(
@@ -141,14 +150,14 @@ def new() -> ResponseReturnValue:
     return page, 422 if request.method == "POST" else 200
 
 
-def _namesakes(form: MemberForm) -> tuple[members.MemberView, ...]:
+def _find_new_namesakes(form: MemberForm) -> tuple[members.MemberView, ...]:
     """Return members with the same name, unless the user has already been warned about all of them.
 
     Records them in the form as shown. Returns nothing while the form has validation errors.
     """
-    if problems_of(form.row):
+    if get_member_row_errors(form.row):
         return ()
-    matches = db.read(members.same_name, current_actor(), names=list(form.row.names.values()))
+    matches = db.read(members.find_members_by_name, current_actor(), names=list(form.row.names.values()))
     warned_ids = set((form.besides.data or "").split())
     form.besides.data = " ".join(member.id for member in matches)
     return () if {member.id for member in matches} <= warned_ids else matches
@@ -171,7 +180,7 @@ def edit(member_id: str) -> ResponseReturnValue:
                 shown=form.shown.data or "",
             )
         except (ValidationError, Conflict) as error:
-            problems, duplicate = _kept(form, error), getattr(error, "member_id", None)
+            problems, duplicate = _collect_form_errors(form, error), getattr(error, "member_id", None)
         else:
             return flash_and_redirect(
                 msg("The member has been changed."), "members.show", member_id=member_id
@@ -188,7 +197,7 @@ def edit(member_id: str) -> ResponseReturnValue:
 @route(bp, "/members/import", Permission.member_import, methods=["GET", "POST"])
 def import_() -> ResponseReturnValue:
     """Preview the changes that a members CSV file would make."""
-    form = ImportForm()
+    form = MemberImportForm()
     if not form.validate_on_submit():
         return render_template("members/import.html", form=form, plan=None), 422 if form.errors else 200
     data = form.file.data.read()
@@ -200,15 +209,19 @@ def import_() -> ResponseReturnValue:
         plan=plan,
         new=new_lines,
         fields=MemberForm(formdata=None),
-        taken=db.read(members.taken_names, current_actor(), rows=[line.row for line in new_lines]),
-        confirm=ConfirmForm(formdata=None, table=base64.b64encode(data).decode(), shown=plan.digest),
+        taken=db.read(
+            members.find_import_name_clashes, current_actor(), rows=[line.row for line in new_lines]
+        ),
+        confirm=ConfirmMemberImportForm(
+            formdata=None, table=base64.b64encode(data).decode(), shown=plan.digest
+        ),
     ), 422 if plan.problems else 200
 
 
 @route(bp, "/members/import/confirm", Permission.member_import, methods=["POST"])
 def confirm() -> ResponseReturnValue:
     """Import the previewed file atomically."""
-    form = ConfirmForm()
+    form = ConfirmMemberImportForm()
     if not form.validate_on_submit():
         return redirect(url_for("members.import"), 303)
     try:
@@ -236,15 +249,15 @@ def association() -> ResponseReturnValue:
         association=db.read(members.find_association, act),
         seats=db.read(members.list_seats, act, member_id=None),
         invitations=db.read(members.list_invitations, act, member_id=None),
-        words=members.ROLE_WORDS,
+        words=members.ROLE_LABELS,
         act=act,
-        can=_can_here(),
+        can=_get_association_actions(),
     )
 
 
-def _can_here() -> dict[str, bool]:
+def _get_association_actions() -> dict[str, bool]:
     """Return the allowed actions on the association, whose seats and invitations need an administrator."""
-    can = _can()
+    can = _get_allowed_actions()
     return can | {name: can[name] and can["association"] for name in ("invite", "seats")}
 
 
@@ -257,7 +270,7 @@ def edit_association() -> ResponseReturnValue:
         try:
             db.run(members.set_association, current_actor(), **form.values)
         except (ValidationError, Conflict) as error:
-            problems = _kept(form, error)
+            problems = _collect_form_errors(form, error)
         else:
             return flash_and_redirect(msg("The association has been changed."), "members.association")
     page = render_template("members/edit_association.html", form=form, problems=problems)

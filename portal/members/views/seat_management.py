@@ -12,21 +12,21 @@ from portal.core.errors import (
     Forbidden,
     NotFound,
     PortalError,
-    ProofNeeded,
     RateLimitExceeded,
+    StepUpRequiredError,
     ValidationError,
 )
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.members import service as members
-from portal.members.authority_rules import BINDING
-from portal.members.forms.registry import ChooseForm, EndForm, HandOverForm, InviteForm, SeatForm
-from portal.members.invitations.handover import HAND_OVER
-from portal.members.seats.service import END, ROLES, require_administrator
-from portal.members.views.base import act_from, bp, home_of, problems_of
+from portal.members.authority_rules import BINDING_ROLES
+from portal.members.forms.registry import ChooseSeatForm, EndSeatForm, HandOverForm, InviteForm, SeatForm
+from portal.members.invitations.handover import HANDOVER_BINDING
+from portal.members.seats.service import CHANGE_ROLES_BINDING, END_SEAT_BINDING, require_administrator
+from portal.members.views.base import bp, collect_form_errors, get_seats_endpoint, switch_seat
 from portal.web.access import route
 from portal.web.context import current_actor
-from portal.web.parameters import local_path
+from portal.web.parameters import validate_local_path
 from portal.web.responses import flash_and_redirect
 
 # --- Invitations ---
@@ -47,7 +47,7 @@ def invite_staff() -> ResponseReturnValue:
 def _invite(member_id: str | None) -> ResponseReturnValue:
     act = current_actor()
     member = db.read(members.get_member, act, member_id=member_id) if member_id else None
-    candidates = db.read(members.sister_people, act, member_id=member_id) if member_id else ()
+    candidates = db.read(members.list_affiliate_people, act, member_id=member_id) if member_id else ()
     chosen = next(
         (candidate for candidate in candidates if candidate.person_id == request.args.get("person")), None
     )
@@ -61,7 +61,7 @@ def _invite(member_id: str | None) -> ResponseReturnValue:
     if form.validate_on_submit():
         try:
             sent = db.run(
-                members.invite,
+                members.invite_person,
                 form.prove(),
                 email=form.email.data,
                 name=form.name.data or "",
@@ -71,10 +71,10 @@ def _invite(member_id: str | None) -> ResponseReturnValue:
                 title=form.title,
                 authority=form.authority.data or "",
             )
-        except (ValidationError, Conflict, Forbidden, ProofNeeded, RateLimitExceeded) as error:
-            problems = problems_of(form, error)
+        except (ValidationError, Conflict, Forbidden, StepUpRequiredError, RateLimitExceeded) as error:
+            problems = collect_form_errors(form, error)
         else:
-            endpoint, values = home_of(member_id)
+            endpoint, values = get_seats_endpoint(member_id)
             return flash_and_redirect(
                 msg("%(email)s has been invited.", email=sent.email), endpoint, **values
             )
@@ -88,7 +88,7 @@ def _invite(member_id: str | None) -> ResponseReturnValue:
 def resend(invitation_id: str) -> ResponseReturnValue:
     """Resend an invitation with a new link."""
     sent = db.run(members.resend_invitation, current_actor(), invitation_id=invitation_id)
-    endpoint, values = home_of(sent.member_id)
+    endpoint, values = get_seats_endpoint(sent.member_id)
     message = msg("A new link is on its way to %(email)s; the old one is worth nothing.", email=sent.email)
     return flash_and_redirect(message, endpoint, **values)
 
@@ -97,7 +97,7 @@ def resend(invitation_id: str) -> ResponseReturnValue:
 def revoke(invitation_id: str) -> ResponseReturnValue:
     """Revoke an invitation."""
     member_id = db.run(members.revoke_invitation, current_actor(), invitation_id=invitation_id)
-    endpoint, values = home_of(member_id)
+    endpoint, values = get_seats_endpoint(member_id)
     return flash_and_redirect(msg("The invitation has been withdrawn."), endpoint, **values)
 
 
@@ -108,13 +108,13 @@ def revoke(invitation_id: str) -> ResponseReturnValue:
 def seats() -> ResponseReturnValue:
     """Choose the seat that this browser acts from."""
     act = current_actor()
-    form = ChooseForm(next=request.args.get("next", ""))
+    form = ChooseSeatForm(next=request.args.get("next", ""))
     if form.validate_on_submit():
-        act_from(form.seat.data)
-        return redirect(local_path(form.next.data) or url_for("desk.home"), 303)
-    own_seats = db.read(lambda session, act: members.seats_of(session, act.person_id or ""), act)
+        switch_seat(form.seat.data)
+        return redirect(validate_local_path(form.next.data) or url_for("desk.home"), 303)
+    own_seats = db.read(lambda session, act: members.list_person_seats(session, act.person_id or ""), act)
     return render_template(
-        "members/seats.html", form=form, seats=own_seats, words=members.ROLE_WORDS, act=act
+        "members/seats.html", form=form, seats=own_seats, words=members.ROLE_LABELS, act=act
     )
 
 
@@ -130,18 +130,18 @@ def seat(seat_id: str) -> ResponseReturnValue:
         title_ja=view.title.get("ja", ""),
         title_en=view.title.get("en", ""),
         **form_args,
-    ).binds(ROLES, seat_id)
-    form.roles.offer(staff=view.member_id is None, without=BINDING - view.granted)
-    ending = EndForm(**({} if action == "end" else {"formdata": None})).binds(END, seat_id)
+    ).binds(CHANGE_ROLES_BINDING, seat_id)
+    form.roles.offer(staff=view.member_id is None, without=BINDING_ROLES - view.granted)
+    ending = EndSeatForm(**({} if action == "end" else {"formdata": None})).binds(END_SEAT_BINDING, seat_id)
     sent = ending if action == "end" else form
     problems: tuple[FieldError, ...] = ()
     if sent.validate_on_submit():
         try:
-            message = _manage(sent, seat_id)
-        except (ValidationError, Conflict, Forbidden, ProofNeeded, RateLimitExceeded) as error:
-            problems = problems_of(sent, error)
+            message = _apply_seat_change(sent, seat_id)
+        except (ValidationError, Conflict, Forbidden, StepUpRequiredError, RateLimitExceeded) as error:
+            problems = collect_form_errors(sent, error)
         else:
-            endpoint, values = home_of(view.member_id)
+            endpoint, values = get_seats_endpoint(view.member_id)
             return flash_and_redirect(message, endpoint, **values)
     page = render_template(
         "members/seat.html",
@@ -150,12 +150,12 @@ def seat(seat_id: str) -> ResponseReturnValue:
         sent=sent,
         seat=view,
         problems=problems,
-        words=members.ROLE_WORDS,
-        claims=db.read(members.claims_of_seat, act, seat_id=seat_id),
-        kinds=members.KIND_WORDS,
+        words=members.ROLE_LABELS,
+        claims=db.read(members.list_seat_claims, act, seat_id=seat_id),
+        kinds=members.KIND_LABELS,
         act=act,
-        last=db.read(lambda session, _act: members.last_manager(session, seat_id), act),
-        successor=db.read(members.pending_successor, act, seat_id=seat_id),
+        last=db.read(lambda session, _act: members.is_last_manager(session, seat_id), act),
+        successor=db.read(members.get_pending_successor, act, seat_id=seat_id),
     )
     return page, 422 if request.method == "POST" else 200
 
@@ -166,7 +166,7 @@ def hand_over(seat_id: str) -> ResponseReturnValue:
     act = current_actor()
     view = db.read(members.get_seat, act, seat_id=seat_id)
     require_administrator(act, view.member_id)
-    form = HandOverForm().binds(HAND_OVER, seat_id)
+    form = HandOverForm().binds(HANDOVER_BINDING, seat_id)
     problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
         try:
@@ -176,22 +176,22 @@ def hand_over(seat_id: str) -> ResponseReturnValue:
         except NotFound:
             raise
         except PortalError as error:
-            problems = problems_of(form, error)
+            problems = collect_form_errors(form, error)
         else:
-            endpoint, values = home_of(view.member_id)
+            endpoint, values = get_seats_endpoint(view.member_id)
             message = msg(
                 "%(email)s is invited. The seat ends when the invitation is accepted.", email=sent.email
             )
             return flash_and_redirect(message, endpoint, **values)
     page = render_template(
-        "members/hand_over.html", form=form, seat=view, problems=problems, words=members.ROLE_WORDS
+        "members/hand_over.html", form=form, seat=view, problems=problems, words=members.ROLE_LABELS
     )
     return page, 422 if request.method == "POST" else 200
 
 
-def _manage(form: SeatForm | EndForm, seat_id: str) -> LazyMessage:
+def _apply_seat_change(form: SeatForm | EndSeatForm, seat_id: str) -> LazyMessage:
     act = form.prove()
-    if isinstance(form, EndForm):
+    if isinstance(form, EndSeatForm):
         db.run(members.end_seat, act, seat_id=seat_id)
         return msg("The seat has ended.")
     db.run(members.grant_roles, act, seat_id=seat_id, roles=form.roles.roles, title=form.title)

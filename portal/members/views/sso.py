@@ -12,17 +12,17 @@ from portal.core.errors import (
     Conflict,
     FieldError,
     PortalError,
-    ProofNeeded,
     RateLimitExceeded,
+    StepUpRequiredError,
     ValidationError,
 )
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.identity import service as identity
-from portal.identity.views.base import keep_problems
-from portal.identity.views.sso import setup
+from portal.identity.views.base import attach_field_errors
+from portal.identity.views.sso import current_sso_config
 from portal.members import service as members
-from portal.members.forms.registry import ProviderForm, SwitchForm
+from portal.members.forms.registry import ProviderForm, ProviderToggleForm
 from portal.members.views.base import bp
 from portal.web.access import route
 from portal.web.context import current_actor
@@ -30,13 +30,13 @@ from portal.web.forms import Form
 from portal.web.responses import flash_and_redirect
 
 
-def _member(member_id: str | None) -> members.MemberView | None:
+def _load_member(member_id: str | None) -> members.MemberView | None:
     return db.read(members.get_member, current_actor(), member_id=member_id) if member_id else None
 
 
-def _problems(form: Form, error: PortalError) -> tuple[FieldError, ...]:
+def _collect_form_errors(form: Form, error: PortalError) -> tuple[FieldError, ...]:
     return (
-        keep_problems(form, error)
+        attach_field_errors(form, error)
         if isinstance(error, ValidationError)
         else (FieldError("", error.sentence),)
     )
@@ -48,21 +48,21 @@ def _problems(form: Form, error: PortalError) -> tuple[FieldError, ...]:
 @route(bp, "/members/<member_id>/sign-in", Permission.provider_read)
 def company_sign_in(member_id: str) -> ResponseReturnValue:
     """List a member's identity providers."""
-    return _list(member_id)
+    return _render_provider_list(member_id)
 
 
 @route(bp, "/association/sign-in", Permission.provider_read)
 def association_sign_in() -> ResponseReturnValue:
     """List the association's identity providers."""
-    return _list(None)
+    return _render_provider_list(None)
 
 
-def _list(member_id: str | None) -> ResponseReturnValue:
+def _render_provider_list(member_id: str | None) -> ResponseReturnValue:
     act = current_actor()
     return render_template(
         "members/company_sign_in.html",
-        member=_member(member_id),
-        providers=db.read(identity.providers, act, member_id=member_id),
+        member=_load_member(member_id),
+        providers=db.read(identity.list_providers, act, member_id=member_id),
         may_manage=act.may(Permission.provider_manage),
     )
 
@@ -70,17 +70,17 @@ def _list(member_id: str | None) -> ResponseReturnValue:
 @route(bp, "/members/<member_id>/sign-in/new", Permission.provider_manage, methods=["GET", "POST"])
 def new_provider(member_id: str) -> ResponseReturnValue:
     """Add an identity provider for a member."""
-    return _new(member_id)
+    return _handle_new_provider(member_id)
 
 
 @route(bp, "/association/sign-in/new", Permission.provider_manage, methods=["GET", "POST"])
 def new_association_provider() -> ResponseReturnValue:
     """Add an identity provider for the association."""
-    return _new(None)
+    return _handle_new_provider(None)
 
 
-def _new(member_id: str | None) -> ResponseReturnValue:
-    member = _member(member_id)
+def _handle_new_provider(member_id: str | None) -> ResponseReturnValue:
+    member = _load_member(member_id)
     form = ProviderForm(max_age=12).binds("provider", member_id)
     problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
@@ -90,11 +90,11 @@ def _new(member_id: str | None) -> ResponseReturnValue:
                 form.prove(),
                 member_id=member_id,
                 issuer=form.issuer.data or "",
-                setup=setup(),
+                setup=current_sso_config(),
                 **form.values,
             )
-        except (ValidationError, Conflict, ProofNeeded, RateLimitExceeded) as error:
-            problems = _problems(form, error)
+        except (ValidationError, Conflict, StepUpRequiredError, RateLimitExceeded) as error:
+            problems = _collect_form_errors(form, error)
         else:
             message = msg("The provider has been entered. Ask it now whether everything fits.")
             return flash_and_redirect(message, "members.provider", provider_id=added.id)
@@ -103,7 +103,7 @@ def _new(member_id: str | None) -> ResponseReturnValue:
         form=form,
         member=member,
         problems=problems,
-        loopback=setup().reach.loopback,
+        loopback=current_sso_config().reach.loopback,
     )
     return page, 422 if request.method == "POST" else 200
 
@@ -114,27 +114,29 @@ def _new(member_id: str | None) -> ResponseReturnValue:
 @route(bp, "/oidc-providers/<provider_id>", Permission.provider_read, methods=["GET", "POST"])
 def provider(provider_id: str) -> ResponseReturnValue:
     """Show, test, edit, disable or enable a provider."""
-    view = db.read(identity.provider, current_actor(), provider_id=provider_id)
+    view = db.read(identity.get_provider, current_actor(), provider_id=provider_id)
     action = request.form.get("do", "save")
     test_result = (
-        identity.ask_provider(current_actor(), provider_id=provider_id, setup=setup())
+        identity.probe_provider(current_actor(), provider_id=provider_id, setup=current_sso_config())
         if action == "ask"
         else None
     )
-    form = _form(view, given=action == "save")
+    form = _build_provider_form(view, given=action == "save")
     if request.method == "GET" or action == "ask":
-        return _page(view, form, asked=test_result)
-    sent: ProviderForm | SwitchForm = form if action == "save" else SwitchForm().binds(provider_id)
+        return _render_provider(view, form, asked=test_result)
+    sent: ProviderForm | ProviderToggleForm = (
+        form if action == "save" else ProviderToggleForm().binds(provider_id)
+    )
     if not sent.validate_on_submit():
-        return _page(view, sent, status=422)
+        return _render_provider(view, sent, status=422)
     try:
-        message = _carried_out(sent, provider_id, action)
-    except (ValidationError, Conflict, ProofNeeded, RateLimitExceeded) as error:
-        return _page(view, sent, problems=_problems(sent, error), status=error.status)
+        message = _apply_provider_action(sent, provider_id, action)
+    except (ValidationError, Conflict, StepUpRequiredError, RateLimitExceeded) as error:
+        return _render_provider(view, sent, problems=_collect_form_errors(sent, error), status=error.status)
     return flash_and_redirect(message, "members.provider", provider_id=provider_id)
 
 
-def _form(view: identity.ProviderView, *, given: bool) -> ProviderForm:
+def _build_provider_form(view: identity.ProviderView, *, given: bool) -> ProviderForm:
     hours = None if view.max_age is None else int(view.max_age.total_seconds() // 3600)
     more: dict[str, Any] = {} if given else {"formdata": None}
     return ProviderForm(
@@ -147,10 +149,14 @@ def _form(view: identity.ProviderView, *, given: bool) -> ProviderForm:
     ).binds(view.id)
 
 
-def _carried_out(form: ProviderForm | SwitchForm, provider_id: str, action: str) -> LazyMessage:
+def _apply_provider_action(
+    form: ProviderForm | ProviderToggleForm, provider_id: str, action: str
+) -> LazyMessage:
     act = form.prove()
     if isinstance(form, ProviderForm):
-        db.run(identity.change_provider, act, provider_id=provider_id, setup=setup(), **form.values)
+        db.run(
+            identity.change_provider, act, provider_id=provider_id, setup=current_sso_config(), **form.values
+        )
         return msg("The provider has been changed.")
     if action == "enable":
         db.run(identity.enable_provider, act, provider_id=provider_id)
@@ -159,23 +165,23 @@ def _carried_out(form: ProviderForm | SwitchForm, provider_id: str, action: str)
     return msg("The provider is out of use; who had signed in with it is signed out and told by mail.")
 
 
-def _page(
+def _render_provider(
     view: identity.ProviderView,
-    form: ProviderForm | SwitchForm,
+    form: ProviderForm | ProviderToggleForm,
     *,
-    asked: identity.Asked | None = None,
+    asked: identity.ProviderTestResult | None = None,
     problems: tuple[FieldError, ...] = (),
     status: int = 200,
 ) -> ResponseReturnValue:
     page = render_template(
         "members/provider.html",
         provider=view,
-        member=_member(view.member_id),
+        member=_load_member(view.member_id),
         asked=asked,
         problems=problems,
-        form=form if isinstance(form, ProviderForm) else _form(view, given=False),
+        form=form if isinstance(form, ProviderForm) else _build_provider_form(view, given=False),
         sent=form,
-        redirect_uri=setup().redirect_uri(view.id),
+        redirect_uri=current_sso_config().redirect_uri(view.id),
         may_manage=current_actor().may(Permission.provider_manage),
     )
     return page, status

@@ -21,16 +21,16 @@ from zipfile import ZIP_DEFLATED, ZIP_STORED, BadZipFile, ZipFile
 from portal.core.errors import PortalError
 from portal.core.i18n.messages import msg
 
-FORMAT: Final = "rensho/backup/1"
+BACKUP_FORMAT: Final = "rensho/backup/1"
 MANIFEST: Final = "manifest.json"
-_PART: Final = 1 << 20
+_CHUNK_SIZE: Final = 1 << 20
 
 
-class BadBackup(PortalError):
+class InvalidBackupError(PortalError):
     """The file is not a backup, or is damaged."""
 
 
-class Writer:
+class BackupWriter:
     """Writes the parts of a backup and records their digests."""
 
     def __init__(self, archive: ZipFile) -> None:
@@ -55,7 +55,7 @@ class Writer:
 
 
 @contextmanager
-def written(path: Path) -> Iterator[tuple[Writer, dict[str, Any]]]:
+def create_backup_archive(path: Path) -> Iterator[tuple[BackupWriter, dict[str, Any]]]:
     """Create a backup at *path* atomically. Yield its writer and a manifest for the caller to fill in.
 
     Only the current user can read the file. If two backups are written to the same *path* at once, the last
@@ -64,11 +64,11 @@ def written(path: Path) -> Iterator[tuple[Writer, dict[str, Any]]]:
     # Use a unique temporary name, because another backup may have the same target.
     handle, name = tempfile.mkstemp(dir=path.parent, prefix=f".{path.name[:99]}.", suffix=".part")
     temp_path = Path(name)
-    manifest: dict[str, Any] = {"format": FORMAT}
+    manifest: dict[str, Any] = {"format": BACKUP_FORMAT}
     try:
         with os.fdopen(handle, "wb") as file:
             with ZipFile(file, "w", ZIP_DEFLATED, compresslevel=1) as archive:
-                writer = Writer(archive)
+                writer = BackupWriter(archive)
                 yield writer, manifest
                 manifest["parts"] = writer.digests
                 archive.writestr(MANIFEST, json.dumps(manifest, ensure_ascii=False, indent=1))
@@ -84,7 +84,7 @@ def written(path: Path) -> Iterator[tuple[Writer, dict[str, Any]]]:
         temp_path.unlink(missing_ok=True)
 
 
-class Reader:
+class BackupReader:
     """Reads a backup whose digests have been verified."""
 
     def __init__(self, archive: ZipFile, manifest: Mapping[str, Any]) -> None:
@@ -103,7 +103,7 @@ class Reader:
 
 
 @contextmanager
-def opened(path: Path) -> Iterator[Reader]:
+def open_backup_archive(path: Path) -> Iterator[BackupReader]:
     """Open the backup at *path* and verify every part against the manifest.
 
     Raises `InvalidBackupError` or `OSError`.
@@ -111,30 +111,34 @@ def opened(path: Path) -> Iterator[Reader]:
     try:
         archive = ZipFile(path)
     except BadZipFile as error:
-        raise BadBackup(msg("%(path)s is no backup of this portal, or was cut short.", path=path)) from error
+        raise InvalidBackupError(
+            msg("%(path)s is no backup of this portal, or was cut short.", path=path)
+        ) from error
     with archive:
         try:
             manifest = json.loads(archive.read(MANIFEST))
-            if manifest["format"] != FORMAT:
-                raise BadBackup(
+            if manifest["format"] != BACKUP_FORMAT:
+                raise InvalidBackupError(
                     msg("The backup is of a newer portal (%(format)s); use that.", format=manifest["format"])
                 )
             parts = dict(manifest["parts"])
         except (KeyError, TypeError, ValueError, BadZipFile) as error:
-            raise BadBackup(
+            raise InvalidBackupError(
                 msg("%(path)s is no backup of this portal, or was cut short.", path=path)
             ) from error
         for name, digest in parts.items():
-            if _digest(archive, name) != digest:
-                raise BadBackup(msg("The backup is damaged: %(part)s is not what was written.", part=name))
-        yield Reader(archive, manifest)
+            if _hash_part(archive, name) != digest:
+                raise InvalidBackupError(
+                    msg("The backup is damaged: %(part)s is not what was written.", part=name)
+                )
+        yield BackupReader(archive, manifest)
 
 
-def _digest(archive: ZipFile, name: str) -> str | None:
+def _hash_part(archive: ZipFile, name: str) -> str | None:
     digest = hashlib.sha256()
     try:
         with archive.open(name) as part:
-            while data := part.read(_PART):
+            while data := part.read(_CHUNK_SIZE):
                 digest.update(data)
     except (KeyError, BadZipFile, EOFError, OSError, ValueError):
         return None

@@ -17,38 +17,38 @@ from typing import Any, Final
 
 import sqlalchemy as sa
 
-from portal.db import Database, take_your_time
+from portal.db import Database, disable_timeouts
 
-REVISION: Final = "alembic_version"
+ALEMBIC_TABLE: Final = "alembic_version"
 """Alembic's version table, which is not dumped."""
 _BATCH: Final = 2_000
 
 
 @contextmanager
-def snapshot(database: Database) -> Iterator[sa.Connection]:
+def open_database_snapshot(database: Database) -> Iterator[sa.Connection]:
     """Yield a connection with a consistent snapshot of the database, unaffected by later writes."""
     engine = database.read
     if not database.is_sqlite:
         engine = engine.execution_options(isolation_level="REPEATABLE READ")
     with engine.connect() as connection:
-        take_your_time(connection)  # The transaction is idle while files are copied.
-        connection.exec_driver_sql(f"SELECT count(*) FROM {REVISION}").scalar()  # noqa: S608 - the first query pins the snapshot
+        disable_timeouts(connection)  # The transaction is idle while files are copied.
+        connection.exec_driver_sql(f"SELECT count(*) FROM {ALEMBIC_TABLE}").scalar()  # noqa: S608 - the first query pins the snapshot
         yield connection
 
 
-def names(connection: sa.Connection) -> list[str]:
+def list_table_names(connection: sa.Connection) -> list[str]:
     """Return the names of all tables except Alembic's."""
-    return sorted(set(sa.inspect(connection).get_table_names()) - {REVISION})
+    return sorted(set(sa.inspect(connection).get_table_names()) - {ALEMBIC_TABLE})
 
 
-def revision(connection: sa.Connection) -> str:
+def read_schema_revision(connection: sa.Connection) -> str:
     """Return the database's current migration revision."""
-    return str(connection.exec_driver_sql(f"SELECT version_num FROM {REVISION}").scalar_one())  # noqa: S608 - a constant table name
+    return str(connection.exec_driver_sql(f"SELECT version_num FROM {ALEMBIC_TABLE}").scalar_one())  # noqa: S608 - a constant table name
 
 
-def lines(connection: sa.Connection, table: str) -> Iterator[str]:
+def dump_table(connection: sa.Connection, table: str) -> Iterator[str]:
     """Yield the table as JSON lines, fetching rows in batches."""
-    encode = json.JSONEncoder(ensure_ascii=False, separators=(",", ":"), default=_plain).encode
+    encode = json.JSONEncoder(ensure_ascii=False, separators=(",", ":"), default=_encode_value).encode
     query = sa.text(f'SELECT * FROM "{table}"').execution_options(yield_per=_BATCH)  # noqa: S608 - the name comes from the schema
     rows = connection.execute(query)
     yield encode(list(rows.keys()))
@@ -56,7 +56,7 @@ def lines(connection: sa.Connection, table: str) -> Iterator[str]:
         yield encode(list(row))
 
 
-def _plain(value: Any) -> Any:
+def _encode_value(value: Any) -> Any:
     if isinstance(value, (bytes, memoryview)):
         return {"b": b64encode(value).decode()}
     if isinstance(value, datetime):
@@ -66,18 +66,18 @@ def _plain(value: Any) -> Any:
     raise TypeError(f"a {type(value).__name__} cannot be in a backup")
 
 
-def filled(database: Database) -> list[str]:
+def list_nonempty_tables(database: Database) -> list[str]:
     """Return the names of the tables that contain rows."""
     with database.read.connect() as connection:
         return [
             table
-            for table in names(connection)
+            for table in list_table_names(connection)
             if connection.exec_driver_sql(f'SELECT 1 FROM "{table}" LIMIT 1').first()  # noqa: S608 - the name comes from the schema
         ]
 
 
 @contextmanager
-def filling(database: Database) -> Iterator[sa.Connection]:
+def begin_bulk_load(database: Database) -> Iterator[sa.Connection]:
     """Yield a transaction in which tables can be loaded in any order. Foreign keys are checked at the end."""
     with database.write.connect() as connection:
         driver: Any = connection.connection.driver_connection
@@ -85,8 +85,8 @@ def filling(database: Database) -> Iterator[sa.Connection]:
             driver.execute("PRAGMA foreign_keys=OFF")  # Only effective outside a transaction.
         try:
             with connection.begin():
-                take_your_time(connection)
-                keys = [] if database.is_sqlite else _without_keys(connection)
+                disable_timeouts(connection)
+                keys = [] if database.is_sqlite else _drop_foreign_keys(connection)
                 yield connection
                 for table, name, definition in keys:
                     connection.exec_driver_sql(f'ALTER TABLE {table} ADD CONSTRAINT "{name}" {definition}')
@@ -97,7 +97,7 @@ def filling(database: Database) -> Iterator[sa.Connection]:
                 driver.execute("PRAGMA foreign_keys=ON")
 
 
-def _without_keys(connection: sa.Connection) -> list[tuple[str, str, str]]:
+def _drop_foreign_keys(connection: sa.Connection) -> list[tuple[str, str, str]]:
     """Drop PostgreSQL's foreign keys and return their definitions. Requires ownership of the tables."""
     keys = connection.exec_driver_sql(
         "SELECT conrelid::regclass::text, conname, pg_get_constraintdef(oid) FROM pg_constraint "
@@ -108,12 +108,12 @@ def _without_keys(connection: sa.Connection) -> list[tuple[str, str, str]]:
     return [(table, name, definition) for table, name, definition in keys]
 
 
-def fill(connection: sa.Connection, table: str, text: Iterable[str]) -> int:
+def load_table(connection: sa.Connection, table: str, text: Iterable[str]) -> int:
     """Insert the output of `dump_table` into *table*. Return the number of rows."""
     source = iter(text)
     columns = json.loads(next(source))
     column_list = ", ".join(f'"{column}"' for column in columns)
-    rows = (_values(line) for line in source)
+    rows = (_decode_row(line) for line in source)
     driver: Any = connection.connection.driver_connection
     count = 0
     if connection.dialect.name == "sqlite":
@@ -129,5 +129,5 @@ def fill(connection: sa.Connection, table: str, text: Iterable[str]) -> int:
     return count
 
 
-def _values(line: str) -> list[Any]:
+def _decode_row(line: str) -> list[Any]:
     return [b64decode(value["b"]) if isinstance(value, dict) else value for value in json.loads(line)]

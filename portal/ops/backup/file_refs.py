@@ -1,4 +1,4 @@
-"""Find the stored files that database rows refer to, using column markers (`portal.db.KEPT`)."""
+"""Find the stored files that database rows refer to, using column markers (`portal.db.PERMANENT_FILES`)."""
 
 from __future__ import annotations
 
@@ -13,38 +13,40 @@ from portal import db
 from portal.core.actor import Actor
 from portal.core.errors import NotFound
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.lib.storage.backend import OutOfReach
+from portal.lib.storage.backend import StorageUnavailableError
 from portal.lib.storage.store import FileStore
 
 _DIGEST: Final = re.compile(r"sha256:[0-9a-f]{64}")
-_FILE: Final = re.compile(r'"(?:file|sha256)"\s*:\s*"(sha256:[0-9a-f]{64})"')
+_JSON_FILE_REFERENCE: Final = re.compile(r'"(?:file|sha256)"\s*:\s*"(sha256:[0-9a-f]{64})"')
 """A file reference in JSON: an image, an exhibit or a proof."""
 
 
-def columns(where: Mapping[str, str]) -> Iterator[sa.Column[object]]:
-    """Yield the columns marked with *where*: `portal.db.KEPT` or `portal.db.PASSING`."""
+def iter_file_columns(where: Mapping[str, str]) -> Iterator[sa.Column[object]]:
+    """Yield the columns marked with *where*: `portal.db.PERMANENT_FILES` or `portal.db.TEMPORARY_FILES`."""
     for table in db.Base.metadata.tables.values():
         yield from (column for column in table.columns if column.info == where)
 
 
-def named(session: Session, _act: Actor, *, where: Mapping[str, str]) -> frozenset[str]:
+def list_referenced_digests(session: Session, _act: Actor, *, where: Mapping[str, str]) -> frozenset[str]:
     """Return every digest in the columns marked with *where*. In JSON, some are of texts, not files."""
-    return frozenset(_found(session, columns(where), _DIGEST))
+    return frozenset(_scan_columns(session, iter_file_columns(where), _DIGEST))
 
 
-def registered(session: Session) -> frozenset[str]:
+def list_required_digests(session: Session) -> frozenset[str]:
     """Return the digests of the files that must exist, from digest columns and JSON file references."""
-    in_json = (column for column in columns(db.KEPT) if isinstance(column.type, db.Json))
-    return in_columns(session).union(_found(session, in_json, _FILE))
+    in_json = (column for column in iter_file_columns(db.PERMANENT_FILES) if isinstance(column.type, db.Json))
+    return list_column_digests(session).union(_scan_columns(session, in_json, _JSON_FILE_REFERENCE))
 
 
-def in_columns(session: Session) -> frozenset[str]:
+def list_column_digests(session: Session) -> frozenset[str]:
     """Return the digests of the required files that are referenced by digest columns, not by JSON."""
-    digest_columns = (column for column in columns(db.KEPT) if not isinstance(column.type, db.Json))
-    return frozenset(_found(session, digest_columns, _DIGEST))
+    digest_columns = (
+        column for column in iter_file_columns(db.PERMANENT_FILES) if not isinstance(column.type, db.Json)
+    )
+    return frozenset(_scan_columns(session, digest_columns, _DIGEST))
 
 
-def _found(
+def _scan_columns(
     session: Session, file_columns: Iterable[sa.Column[object]], pattern: re.Pattern[str]
 ) -> Iterator[str]:
     for column in file_columns:
@@ -53,7 +55,7 @@ def _found(
             yield from pattern.findall(text)
 
 
-def check(digests: Iterable[str], files: FileStore) -> list[tuple[bool, LazyMessage]]:
+def verify_stored_files(digests: Iterable[str], files: FileStore) -> list[tuple[bool, LazyMessage]]:
     """Read and verify each file, for ``rensho doctor``. Return (is good, message) pairs.
 
     Call this outside a transaction, because it can take hours.
@@ -64,6 +66,6 @@ def check(digests: Iterable[str], files: FileStore) -> list[tuple[bool, LazyMess
             files.get(digest)
         except NotFound as error:
             bad.append((False, msg("%(digest)s: %(reason)s", digest=digest, reason=error.sentence)))
-        except OutOfReach as error:
+        except StorageUnavailableError as error:
             return [(False, error.sentence)]
     return bad or [(True, msg("Every registered file is there and has its digest."))]

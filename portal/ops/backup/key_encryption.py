@@ -15,38 +15,46 @@ from cryptography.hazmat.primitives.kdf.scrypt import Scrypt
 from portal.core.errors import PortalError
 from portal.core.i18n.messages import msg
 
-LEAST: Final = 12
+MIN_PASSPHRASE_LENGTH: Final = 12
 """The minimum length of a passphrase, in characters."""
-COST = 1 << 17
+SCRYPT_COST = 1 << 17
 """Scrypt's N. Deriving a key takes about a third of a second and 128 MB."""
-_SALT: Final = 16
-_NONCE: Final = 12
-_ABOUT: Final = b"rensho/backup/1 keys"
+_SALT_BYTES: Final = 16
+_NONCE_BYTES: Final = 12
+_ASSOCIATED_DATA: Final = b"rensho/backup/1 keys"
 
 
-def seal(files: Mapping[str, bytes], passphrase: str) -> bytes:
+def encrypt_key_files(files: Mapping[str, bytes], passphrase: str) -> bytes:
     """Encrypt *files*, keyed by name, with *passphrase*. Return the salt, nonce and ciphertext."""
-    if len(passphrase) < LEAST:
-        raise PortalError(msg("The passphrase for the keys needs at least %(n)s characters.", n=LEAST))
-    salt, nonce = os.urandom(_SALT), os.urandom(_NONCE)
+    if len(passphrase) < MIN_PASSPHRASE_LENGTH:
+        raise PortalError(
+            msg("The passphrase for the keys needs at least %(n)s characters.", n=MIN_PASSPHRASE_LENGTH)
+        )
+    salt, nonce = os.urandom(_SALT_BYTES), os.urandom(_NONCE_BYTES)
     plain = json.dumps({name: b64encode(data).decode() for name, data in files.items()}).encode()
-    return salt + nonce + ChaCha20Poly1305(_key(passphrase, salt)).encrypt(nonce, plain, _ABOUT)
+    return (
+        salt + nonce + ChaCha20Poly1305(_derive_key(passphrase, salt)).encrypt(nonce, plain, _ASSOCIATED_DATA)
+    )
 
 
-def unseal(data: bytes, passphrase: str) -> dict[str, bytes]:
+def decrypt_key_files(data: bytes, passphrase: str) -> dict[str, bytes]:
     """Decrypt the output of `encrypt_key_files`. Raises `PortalError` for a wrong passphrase."""
-    salt, nonce, rest = data[:_SALT], data[_SALT : _SALT + _NONCE], data[_SALT + _NONCE :]
+    salt, nonce, rest = (
+        data[:_SALT_BYTES],
+        data[_SALT_BYTES : _SALT_BYTES + _NONCE_BYTES],
+        data[_SALT_BYTES + _NONCE_BYTES :],
+    )
     try:
-        plain = ChaCha20Poly1305(_key(passphrase, salt)).decrypt(nonce, rest, _ABOUT)
+        plain = ChaCha20Poly1305(_derive_key(passphrase, salt)).decrypt(nonce, rest, _ASSOCIATED_DATA)
     except InvalidTag as error:
         raise PortalError(msg("This is not the passphrase with which the keys were sealed.")) from error
     return {name: b64decode(value) for name, value in json.loads(plain).items()}
 
 
-def fingerprint(secret: str, salt: bytes) -> str:
+def fingerprint_secret(secret: str, salt: bytes) -> str:
     """Return a salted hash for comparing secrets, from which a long secret cannot be recovered."""
     return Scrypt(salt=salt, length=16, n=1 << 14, r=8, p=1).derive(secret.encode()).hex()
 
 
-def _key(passphrase: str, salt: bytes) -> bytes:
-    return Scrypt(salt=salt, length=32, n=COST, r=8, p=1).derive(passphrase.encode())
+def _derive_key(passphrase: str, salt: bytes) -> bytes:
+    return Scrypt(salt=salt, length=32, n=SCRYPT_COST, r=8, p=1).derive(passphrase.encode())

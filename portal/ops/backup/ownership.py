@@ -18,18 +18,18 @@ from portal.core.actor import Actor
 from portal.core.ids import new_id
 from portal.letters.installation import Installation
 
-PUT_BACK: Final = "backup:installation:restored"
+RESTORED_LOG_KIND: Final = "backup:installation:restored"
 
 
-def installation(session: Session, act: Actor, *, house: Installation) -> str:
+def get_installation_id(session: Session, act: Actor, *, house: Installation) -> str:
     """Return the installation's id, which is the same on all of its nodes."""
-    restores = log.entries(session, act, kind=PUT_BACK, limit=1)
+    restores = log.list_log_entries(session, act, kind=RESTORED_LOG_KIND, limit=1)
     return restores[0].subject if restores else house.log_key.first.vkey
 
 
-def may_sweep(act: Actor, *, house: Installation) -> bool:
+def owns_file_stores(act: Actor, *, house: Installation) -> bool:
     """Return True if this installation owns its file stores and may delete orphans. Raises `OutOfReach`."""
-    name = db.read(installation, act, house=house)
+    name = db.read(get_installation_id, act, house=house)
     # A list, not a generator: both stores must get their owner mark.
     owned = [store.is_swept_by(name) for store in (house.files, house.passing)]
     return all(owned)
@@ -40,13 +40,13 @@ def has_files(house: Installation) -> bool:
     return any(next(store.place.names(), None) for store in (house.files, house.passing))
 
 
-def begin(act: Actor, *, house: Installation, made_at: str, others: bool) -> bool:
+def assign_installation_id(act: Actor, *, house: Installation, made_at: str, others: bool) -> bool:
     """Give a newly restored installation its own id. Return True if it owns the file stores.
 
     *others* means that the stores already contained files. They then stay with the original installation,
     until an operator who knows that it is gone removes its owner mark.
     """
     if others:
-        may_sweep(act, house=house)  # Mark the stores while the id is still the original's.
-    db.run(log.append, act, PUT_BACK, new_id(), {"made_at": made_at})
-    return may_sweep(act, house=house)
+        owns_file_stores(act, house=house)  # Mark the stores while the id is still the original's.
+    db.run(log.append, act, RESTORED_LOG_KIND, new_id(), {"made_at": made_at})
+    return owns_file_stores(act, house=house)

@@ -13,20 +13,20 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import integrity, log
-from portal.audit.signed_note import NoteError, open_checkpoint
+from portal.audit.signed_note import NoteError, verify_checkpoint
 from portal.core.actor import Actor
 from portal.core.errors import PortalError
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.letters.installation import Installation, open_house
-from portal.letters.seal.signer import BadSealKey
+from portal.letters.installation import Installation, open_installation
+from portal.letters.seal.signer import SealKeyError
 from portal.letters.verification import register_check
 from portal.ops.backup import dump, key_encryption, ownership
-from portal.ops.backup.archive import BadBackup, Reader, opened
-from portal.ops.backup.file_refs import in_columns, registered
+from portal.ops.backup.archive import BackupReader, InvalidBackupError, open_backup_archive
+from portal.ops.backup.file_refs import list_column_digests, list_required_digests
 
 
 @dataclass(frozen=True)
-class Restored:
+class RestoreResult:
     """The result of a restore, to the state at ``made_at``.
 
     ``missing`` lists the files that the backup lacked. ``may_sweep`` is True if this installation owns its
@@ -41,7 +41,7 @@ class Restored:
     may_sweep: bool
 
 
-class Unsound(PortalError):
+class InconsistentBackupError(PortalError):
     """The restored data failed verification, and the database was emptied again."""
 
     def __init__(self, problems: list[LazyMessage]) -> None:
@@ -49,16 +49,16 @@ class Unsound(PortalError):
         super().__init__(msg("The backup does not hold together, and nothing of it was kept:"))
 
 
-def restore(
+def restore_backup(
     path: Path, act: Actor, *, house: Installation, passphrase: str | None = None, newest: str | None = None
-) -> Restored:
+) -> RestoreResult:
     """Restore the backup at *path* into this installation, whose database must be empty.
 
     *passphrase* decrypts the backup's keys if this installation does not have them. *newest* is a log
     checkpoint that was saved elsewhere; an older backup is rejected. Raises `PortalError` or `OSError`.
     """
-    database = db.current()
-    if full := dump.filled(database):
+    database = db.get_database()
+    if full := dump.list_nonempty_tables(database):
         raise PortalError(
             msg(
                 "This installation is in use (%(tables)s …). A backup is only put back into an empty one: "
@@ -66,46 +66,50 @@ def restore(
                 tables=", ".join(full[:3]),
             )
         )
-    with opened(path) as backup:
-        house = _with_keys(house, backup, passphrase)
-        _refuse_an_older_log(house, backup.manifest, newest)
+    with open_backup_archive(path) as backup:
+        house = _ensure_keys(house, backup, passphrase)
+        _reject_outdated_backup(house, backup.manifest, newest)
         others = ownership.has_files(house)
-        files = {store: list(_files(house, backup, store)) for store in ("files", "passing")}
-        _fill(database, backup)
+        files = {store: list(_restore_files(house, backup, store)) for store in ("files", "passing")}
+        _restore_tables(database, backup)
         problems = db.read(
-            _problems, act, house=house, manifest=backup.manifest, files=frozenset(files["files"])
+            _find_integrity_problems,
+            act,
+            house=house,
+            manifest=backup.manifest,
+            files=frozenset(files["files"]),
         )
         if problems:
-            db.migrate(database, "base", down=True)
-            raise Unsound(problems)
-        needed = db.read(lambda session, _act: registered(session), act)
+            db.run_migrations(database, "base", down=True)
+            raise InconsistentBackupError(problems)
+        needed = db.read(lambda session, _act: list_required_digests(session), act)
         made_at = backup.manifest["made_at"]
-        return Restored(
+        return RestoreResult(
             made_at=datetime.fromisoformat(made_at),
             entries=backup.manifest["log"]["entries"],
-            letters=db.read(lambda session, _act: register_check.count(session), act),
+            letters=db.read(lambda session, _act: register_check.count_sealed_letters(session), act),
             files=sum(map(len, files.values())),
             missing=tuple(sorted(needed.union(backup.manifest["missing"]).difference(files["files"]))),
-            may_sweep=ownership.begin(act, house=house, made_at=made_at, others=others),
+            may_sweep=ownership.assign_installation_id(act, house=house, made_at=made_at, others=others),
         )
 
 
 # --- Keys ---
 
 
-def _with_keys(house: Installation, backup: Reader, passphrase: str | None) -> Installation:
+def _ensure_keys(house: Installation, backup: BackupReader, passphrase: str | None) -> Installation:
     """Return the installation with the keys that signed the backup's log: its own, or the backup's."""
     if backup.manifest["log"]["key"] in {verifier.vkey for verifier in house.log_key.verifiers}:
-        _refuse_another_secret(house.settings.secrets, backup)
+        _require_matching_secret(house.settings.secrets, backup)
         return house
-    return _reopened(house, backup, passphrase)
+    return _restore_keys(house, backup, passphrase)
 
 
-def _refuse_another_secret(local_secrets: Iterable[str], backup: Reader) -> None:
+def _require_matching_secret(local_secrets: Iterable[str], backup: BackupReader) -> None:
     secret = backup.manifest["secret"]
     salt = bytes.fromhex(secret["salt"])
     if secret["fingerprint"] not in {
-        key_encryption.fingerprint(candidate, salt) for candidate in local_secrets
+        key_encryption.fingerprint_secret(candidate, salt) for candidate in local_secrets
     }:
         raise PortalError(
             msg(
@@ -115,7 +119,7 @@ def _refuse_another_secret(local_secrets: Iterable[str], backup: Reader) -> None
         )
 
 
-def _reopened(house: Installation, backup: Reader, passphrase: str | None) -> Installation:
+def _restore_keys(house: Installation, backup: BackupReader, passphrase: str | None) -> Installation:
     folder = house.settings.keys_dir
     if house.log_key.memory.exists():
         raise PortalError(
@@ -131,30 +135,30 @@ def _reopened(house: Installation, backup: Reader, passphrase: str | None) -> In
         )
     if passphrase is None:
         raise PortalError(msg("The backup holds the keys too; give their passphrase with --keys."))
-    keys = key_encryption.unseal(backup.data("keys"), passphrase)
+    keys = key_encryption.decrypt_key_files(backup.data("keys"), passphrase)
     # The secret was generated here, not configured.
-    is_generated = _text(folder / "secret") == house.settings.secret_key
+    is_generated = _read_text_if_exists(folder / "secret") == house.settings.secret_key
     secret = keys["secret"].decode() if is_generated else house.settings.secret_key
-    _refuse_another_secret((secret,), backup)
+    _require_matching_secret((secret,), backup)
     for seal_file in ("seal.p12", "seal.pem"):  # These depend on the local secret, which is replaced too.
         (folder / seal_file).unlink(missing_ok=True)
     # Write the log key and then its checkpoint last, so that an interrupted restore can be retried.
     for name in sorted(keys, key=lambda file_name: (file_name == "checkpoint.last", file_name == "log.seed")):
-        _write(folder / Path(name).name, keys[name])
+        _write_private_file(folder / Path(name).name, keys[name])
     try:
-        installation = open_house(replace(house.settings, secret_key=secret))
-    except (NoteError, BadSealKey) as error:
+        installation = open_installation(replace(house.settings, secret_key=secret))
+    except (NoteError, SealKeyError) as error:
         raise PortalError(error.sentence) from error
     if installation.log_key.vkey != backup.manifest["log"]["key"]:
-        raise BadBackup(msg("The backup is damaged: %(part)s is not what was written.", part="keys"))
+        raise InvalidBackupError(msg("The backup is damaged: %(part)s is not what was written.", part="keys"))
     return installation
 
 
-def _text(path: Path) -> str | None:
+def _read_text_if_exists(path: Path) -> str | None:
     return path.read_text(encoding="utf-8") if path.exists() else None
 
 
-def _write(path: Path, data: bytes) -> None:
+def _write_private_file(path: Path, data: bytes) -> None:
     path.unlink(missing_ok=True)
     with os.fdopen(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "wb") as file:
         file.write(data)
@@ -162,13 +166,13 @@ def _write(path: Path, data: bytes) -> None:
         os.fsync(file.fileno())
 
 
-def _refuse_an_older_log(house: Installation, manifest: Mapping[str, Any], newest: str | None) -> None:
-    """Raise `log.Inconsistent` if the backup is older than a signed checkpoint, before restoring any data."""
+def _reject_outdated_backup(house: Installation, manifest: Mapping[str, Any], newest: str | None) -> None:
+    """Raise `log.LogInconsistentError` before restoring, if the backup predates a signed checkpoint."""
     key = house.log_key
     try:
         last = key.last()
         if newest is not None:
-            checkpoint = open_checkpoint(newest, *key.verifiers)
+            checkpoint = verify_checkpoint(newest, *key.verifiers)
             if last is None or checkpoint.size > last.size:
                 key.remember(newest)  # Also applies to any later restore.
                 last = checkpoint
@@ -176,7 +180,7 @@ def _refuse_an_older_log(house: Installation, manifest: Mapping[str, Any], newes
         raise PortalError(error.sentence) from error
     entries = manifest["log"]["entries"]
     if last is not None and last.size > entries:
-        raise log.Inconsistent(
+        raise log.LogInconsistentError(
             msg(
                 "The backup has %(now)s entries of the log, but a checkpoint over %(signed)s was signed. "
                 "It is older than what was signed; take a newer backup. If there is none, read “When the "
@@ -190,41 +194,43 @@ def _refuse_an_older_log(house: Installation, manifest: Mapping[str, Any], newes
 # --- Files and tables ---
 
 
-def _files(house: Installation, backup: Reader, folder: str) -> Iterator[str]:
+def _restore_files(house: Installation, backup: BackupReader, folder: str) -> Iterator[str]:
     store = house.files if folder == "files" else house.passing
     for name in backup.names(f"{folder}/"):
         data = backup.data(f"{folder}/{name}")
         digest = store.put(data)
         if digest != f"sha256:{name}":
-            raise BadBackup(msg("The backup is damaged: %(part)s is not what was written.", part=name))
+            raise InvalidBackupError(
+                msg("The backup is damaged: %(part)s is not what was written.", part=name)
+            )
         if not store.sound(digest):  # An existing file of the same size was not overwritten, and is corrupt.
             store.remove(digest)
             store.put(data)
         yield digest
 
 
-def _fill(database: db.Database, backup: Reader) -> None:
+def _restore_tables(database: db.Database, backup: BackupReader) -> None:
     """Migrate to the backup's revision, load the tables, then migrate to the latest revision."""
     revision = backup.manifest["revision"]
-    if not db.is_known(revision):
+    if not db.is_known_revision(revision):
         raise PortalError(msg("The backup is of a newer portal (%(format)s); use that.", format=revision))
-    if db.revision_of(database) not in {None, revision}:
-        db.migrate(database, "base", down=True)
-    db.migrate(database, revision)
-    with dump.filling(database) as connection:
+    if db.get_schema_revision(database) not in {None, revision}:
+        db.run_migrations(database, "base", down=True)
+    db.run_migrations(database, revision)
+    with dump.begin_bulk_load(database) as connection:
         for name in backup.names("tables/"):
-            dump.fill(connection, name.removesuffix(".jsonl"), backup.lines(f"tables/{name}"))
-    db.migrate(database)
+            dump.load_table(connection, name.removesuffix(".jsonl"), backup.lines(f"tables/{name}"))
+    db.run_migrations(database)
 
 
-def _problems(
+def _find_integrity_problems(
     session: Session, act: Actor, *, house: Installation, manifest: Mapping[str, Any], files: frozenset[str]
 ) -> list[LazyMessage]:
     """Return the integrity problems of the log, the register of letters and the referenced files."""
-    problems = list(integrity.check(session, house.log_key).problems)
-    if log.root(session).hex() != manifest["log"]["root"]:
+    problems = list(integrity.verify_log(session, house.log_key).problems)
+    if log.get_root_hash(session).hex() != manifest["log"]["root"]:
         problems.append(msg("The log has another root than when the backup was made."))
-    problems += register_check.problems(session, act)
-    for digest in sorted(in_columns(session) - files - frozenset(manifest["missing"])):
+    problems += register_check.find_register_mismatches(session, act)
+    for digest in sorted(list_column_digests(session) - files - frozenset(manifest["missing"])):
         problems.append(msg("The backup lacks the file %(digest)s.", digest=digest))
     return problems

@@ -16,22 +16,22 @@ from datetime import datetime, timedelta
 from typing import Any, Final
 from urllib.parse import SplitResult, urlsplit
 
-MOST_BYTES: Final = 16 * 1024
+MAX_REPORT_BYTES: Final = 16 * 1024
 """The size limit of one request."""
-_MOST_REPORTS: Final = 20
+_MAX_REPORTS: Final = 20
 """The limit per request; browsers send a few reports at once."""
 _DIRECTIVE: Final = re.compile(
     r"(default|script|style|img|font|connect|media|object|frame|child|worker|manifest)-src(-elem|-attr)?"
     r"|form-action|base-uri|frame-ancestors"
 )
-_WORDS: Final = frozenset({"inline", "eval", "wasm-eval", "data", "blob", "self"})
+_BLOCKED_KEYWORDS: Final = frozenset({"inline", "eval", "wasm-eval", "data", "blob", "self"})
 """The keywords that browsers report in place of a URL."""
 _HOST: Final = re.compile(r"[a-z0-9.-]{1,80}")
 _SCRIPT: Final = re.compile(r"/static/[\w./-]{1,80}", re.ASCII)
 
 
 @dataclass(frozen=True)
-class Violation:
+class CspViolation:
     """A sanitized violation report.
 
     ``directive`` is the violated directive or ``other``. ``kept_out`` is what was blocked: a browser keyword,
@@ -45,7 +45,7 @@ class Violation:
     script: str | None
 
 
-def read(data: bytes, host: str, route: Callable[[str], str]) -> Iterator[Violation]:
+def parse_csp_reports(data: bytes, host: str, route: Callable[[str], str]) -> Iterator[CspViolation]:
     """Yield the reports in a request body, in either format that browsers send. Ignore invalid input.
 
     *host* is the portal's host and port. *route* maps a local path to its route.
@@ -54,26 +54,26 @@ def read(data: bytes, host: str, route: Callable[[str], str]) -> Iterator[Violat
         payload = json.loads(data)
     except (ValueError, RecursionError):
         return
-    for body in _bodies(payload):
-        directive = _text(body, "effectiveDirective", "effective-directive", "violated-directive").split(" ")[
-            0
-        ]
+    for body in _iter_report_bodies(payload):
+        directive = _get_field(body, "effectiveDirective", "effective-directive", "violated-directive").split(
+            " "
+        )[0]
         page, script = (
-            _address(body, "documentURL", "document-uri"),
-            _address(body, "sourceFile", "source-file"),
+            _get_url_field(body, "documentURL", "document-uri"),
+            _get_url_field(body, "sourceFile", "source-file"),
         )
-        yield Violation(
+        yield CspViolation(
             directive if _DIRECTIVE.fullmatch(directive) else "other",
-            "extension" if _is_extension(script) else _kept_out(body),
+            "extension" if _is_extension(script) else _describe_blocked(body),
             route(page.path) if page.netloc == host else "none",
             script.path if script.netloc == host and _SCRIPT.fullmatch(script.path) else None,
         )
 
 
-def _bodies(payload: Any) -> Iterator[Mapping[str, Any]]:
+def _iter_report_bodies(payload: Any) -> Iterator[Mapping[str, Any]]:
     if isinstance(payload, dict):  # application/csp-report (CSP 2), sent by Firefox and Safari.
         payload = [{"type": "csp-violation", "body": payload.get("csp-report")}]
-    for report in payload[:_MOST_REPORTS] if isinstance(payload, list) else ():
+    for report in payload[:_MAX_REPORTS] if isinstance(payload, list) else ():
         if (
             isinstance(report, dict)
             and report.get("type") == "csp-violation"
@@ -82,13 +82,13 @@ def _bodies(payload: Any) -> Iterator[Mapping[str, Any]]:
             yield report["body"]
 
 
-def _text(body: Mapping[str, Any], *names: str) -> str:
+def _get_field(body: Mapping[str, Any], *names: str) -> str:
     return next((str(body[name]) for name in names if body.get(name)), "")
 
 
-def _address(body: Mapping[str, Any], *names: str) -> SplitResult:
+def _get_url_field(body: Mapping[str, Any], *names: str) -> SplitResult:
     try:
-        return urlsplit(_text(body, *names))
+        return urlsplit(_get_field(body, *names))
     except ValueError:  # Brackets that contain no IPv6 address.
         return urlsplit("")
 
@@ -97,10 +97,10 @@ def _is_extension(url: SplitResult) -> bool:
     return url.scheme.endswith("-extension")
 
 
-def _kept_out(body: Mapping[str, Any]) -> str:
-    url = _address(body, "blockedURL", "blocked-uri")
+def _describe_blocked(body: Mapping[str, Any]) -> str:
+    url = _get_url_field(body, "blockedURL", "blocked-uri")
     keyword = url.scheme or url.path
-    if keyword in _WORDS:
+    if keyword in _BLOCKED_KEYWORDS:
         return keyword
     if _is_extension(url):
         return "extension"
@@ -111,7 +111,7 @@ def _kept_out(body: Mapping[str, Any]) -> str:
     return host if _HOST.fullmatch(host) else "other"
 
 
-class Told:
+class CspLogThrottle:
     """Limits logging to each violation once an hour, and to `MOST` distinct violations per hour."""
 
     MOST: Final = 50
@@ -119,10 +119,10 @@ class Told:
 
     def __init__(self) -> None:
         self._since: datetime | None = None
-        self._told: set[Violation] = set()
+        self._told: set[CspViolation] = set()
         self._lock = threading.Lock()
 
-    def is_new(self, violation: Violation, at: datetime) -> bool:
+    def is_new(self, violation: CspViolation, at: datetime) -> bool:
         """Return True if *violation* should be logged at *at*, and record it as logged."""
         with self._lock:
             if self._since is None or at - self._since >= self.AGAIN:

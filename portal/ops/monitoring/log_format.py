@@ -19,11 +19,11 @@ from types import TracebackType
 from typing import Any, Final
 
 from portal.config import ROOT, Settings
-from portal.core.correlation import cause
+from portal.core.correlation import get_correlation_id
 
-FRAMES: Final = 12
+MAX_LOGGED_FRAMES: Final = 12
 """The number of innermost stack frames logged for an exception."""
-_ABOUT_CODE: Final = (AttributeError, ImportError, NameError, TypeError)
+_PROGRAMMING_ERRORS: Final = (AttributeError, ImportError, NameError, TypeError)
 """Exceptions whose message refers to the code rather than to data."""
 _PRIVATE: Final = re.compile(
     r"[^\s<>;,=:'\"]+@[^\s<>;,'\"]+"  # email addresses
@@ -34,74 +34,74 @@ _PRIVATE: Final = re.compile(
 )
 
 
-def without_private(text: str) -> str:
+def redact_log_text(text: str) -> str:
     """Collapse *text* to one line, replacing anything that looks like an address or token with "…"."""
     return _PRIVATE.sub("…", " ".join(text.split()))
 
 
-class _Safe(logging.Formatter):
+class _RedactingFormatter(logging.Formatter):
     """Base formatter that reduces a record to a flat mapping of the fields that are safe to log."""
 
     def facts(self, record: logging.LogRecord) -> Mapping[str, Any]:
         extra: Mapping[str, Any] | None = getattr(record, "facts", None)
-        fields: dict[str, Any] = {"at": _time(record), "level": record.levelname.lower()}
+        fields: dict[str, Any] = {"at": _format_timestamp(record), "level": record.levelname.lower()}
         if extra is not None:
             fields |= extra
         else:
             is_own_logger = record.name.partition(".")[0] in {"portal", "gunicorn"}
             fields |= {"event": "note", "from": record.name}
-            fields["text"] = without_private(record.getMessage() if is_own_logger else str(record.msg))
-        fields.setdefault("request", cause())
+            fields["text"] = redact_log_text(record.getMessage() if is_own_logger else str(record.msg))
+        fields.setdefault("request", get_correlation_id())
         if record.exc_info and record.exc_info[1] is not None:
-            fields |= _error(record.exc_info[1], record.exc_info[2])
+            fields |= _describe_exception(record.exc_info[1], record.exc_info[2])
         return {key: value for key, value in fields.items() if value is not None}
 
 
-class Json(_Safe):
+class JsonLogFormatter(_RedactingFormatter):
     """Formats one JSON object per line. The output is ASCII, so that no value can inject a line break."""
 
     def format(self, record: logging.LogRecord) -> str:
         return json.dumps(self.facts(record), default=str)
 
 
-class Plain(_Safe):
+class PlainLogFormatter(_RedactingFormatter):
     """Formats a readable line: time, level, event and name=value pairs."""
 
     def format(self, record: logging.LogRecord) -> str:
         facts = dict(self.facts(record))
         head = f"{facts.pop('at')} {facts.pop('level'):7} {facts.pop('event')}"
         where = facts.pop("where", ())
-        text = " ".join((head, *(f"{name}={_word(value)}" for name, value in facts.items())))
+        text = " ".join((head, *(f"{name}={_quote_value(value)}" for name, value in facts.items())))
         return "\n    ".join((text, *where))
 
 
-def _word(value: Any) -> str:
+def _quote_value(value: Any) -> str:
     text = str(value)
     return text if re.fullmatch(r"[!#-~]+", text) else json.dumps(text, ensure_ascii=False)
 
 
-def _time(record: logging.LogRecord) -> str:
+def _format_timestamp(record: logging.LogRecord) -> str:
     return datetime.fromtimestamp(record.created, UTC).isoformat(timespec="milliseconds")
 
 
-def _error(error: BaseException, trace: TracebackType | None) -> dict[str, Any]:
+def _describe_exception(error: BaseException, trace: TracebackType | None) -> dict[str, Any]:
     """Return an exception's type and location, and its message only if that refers to the code."""
     fields: dict[str, Any] = {"error": type(error).__name__}
-    if isinstance(error, _ABOUT_CODE):
-        fields["text"] = without_private(str(error))
+    if isinstance(error, _PROGRAMMING_ERRORS):
+        fields["text"] = redact_log_text(str(error))
     fields["where"] = [
-        f"{_file(frame.filename)}:{frame.lineno} {frame.name}"
-        for frame in traceback.extract_tb(trace)[-FRAMES:]
+        f"{_shorten_path(frame.filename)}:{frame.lineno} {frame.name}"
+        for frame in traceback.extract_tb(trace)[-MAX_LOGGED_FRAMES:]
     ]
     return fields
 
 
-def _file(path: str) -> str:
+def _shorten_path(path: str) -> str:
     """Return a source path relative to the project root or to site-packages."""
     return path.removeprefix(f"{ROOT}/").rpartition("/site-packages/")[2]
 
 
-def begin(settings: Settings) -> None:
+def configure_logging(settings: Settings) -> None:
     """Configure this process's logging from the settings. Called at process start, but not by tests.
 
     In local development with the default setting, Python's own logging is left alone, so errors appear in
@@ -109,7 +109,7 @@ def begin(settings: Settings) -> None:
     """
     if settings.log == "warnings" and settings.local:
         return
-    formatter = Json() if settings.log == "json" else Plain()
+    formatter = JsonLogFormatter() if settings.log == "json" else PlainLogFormatter()
     handler = logging.StreamHandler(sys.stderr)
     handler.setFormatter(formatter)
     logging.getLogger().handlers[:] = [handler]

@@ -28,17 +28,17 @@ from portal.core.actor import Actor, system_actor
 from portal.jobs import queue
 from portal.letters import metrics
 from portal.notifications import outbox
-from portal.signoffs import metrics as votes
+from portal.signoffs import metrics as vote_metrics
 
-_REQUEST: Final = (0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 10.0)
-_SEALING: Final = (1.0, 2.5, 5.0, 10.0, 30.0, 60.0, 300.0, 3600.0)
+_REQUEST_BUCKETS: Final = (0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 10.0)
+_SEAL_BUCKETS: Final = (1.0, 2.5, 5.0, 10.0, 30.0, 60.0, 300.0, 3600.0)
 
 
-class Measures:
+class MetricsRecorder:
     """The metrics of this process, stored in *folder*, which all processes on the machine share."""
 
     def __init__(self, folder: Path) -> None:
-        self._in_use = _begin(folder)
+        self._in_use = _lock_metrics_dir(folder)
         self._folder = folder
         os.environ["PROMETHEUS_MULTIPROC_DIR"] = str(folder)  # Read by prometheus_client.
         values.ValueClass = values.MultiProcessValue()  # type: ignore[no-untyped-call]  # prometheus_client does not annotate this
@@ -46,7 +46,7 @@ class Measures:
             "rensho_request_seconds",
             "Time until the answer began to be sent.",
             ["method", "route", "status"],
-            buckets=_REQUEST,
+            buckets=_REQUEST_BUCKETS,
             registry=None,
         )
         self._use_cases = Counter(
@@ -67,8 +67,8 @@ class Measures:
         self._requests.labels(method, route, str(status)).observe(seconds)
 
     def use_case(self, use_case: Callable[..., Any], outcome: str) -> None:
-        """Count one use case, as reported by `portal.db.watch`."""
-        self._use_cases.labels(name_of(use_case), outcome).inc()
+        """Count one use case, as reported by `portal.db.set_use_case_observer`."""
+        self._use_cases.labels(get_use_case_label(use_case), outcome).inc()
 
     def violation(self, rule: str) -> None:
         """Count one CSP violation report (`portal.ops.monitoring.csp_reports`)."""
@@ -78,11 +78,11 @@ class Measures:
         """Render the metrics in Prometheus' text format, omitting the database's if its *checks* fail."""
         registry = CollectorRegistry()
         MultiProcessCollector(registry, str(self._folder))  # type: ignore[no-untyped-call]  # prometheus_client does not annotate this
-        registry.register(_Stored(checks))
+        registry.register(_DatabaseCollector(checks))
         return generate_latest(registry)
 
 
-def _begin(folder: Path) -> Any:
+def _lock_metrics_dir(folder: Path) -> Any:
     """Take a shared lock on *folder* for the life of the process. Clear it if no other process holds one.
 
     While any process is alive, the files of ended ones are kept: otherwise the totals would fall and look
@@ -103,7 +103,7 @@ def _begin(folder: Path) -> Any:
     return lock_file
 
 
-def name_of(use_case: Callable[..., Any]) -> str:
+def get_use_case_label(use_case: Callable[..., Any]) -> str:
     """Return the ``use_case`` label: the function's name in version 0.1, so that renames break no dashboard.
 
     A nested function gets the name of the function around it.
@@ -114,7 +114,7 @@ def name_of(use_case: Callable[..., Any]) -> str:
     return get_original_name(use_case.__module__, name).removeprefix("portal.")
 
 
-class _Stored(Collector):
+class _DatabaseCollector(Collector):
     """Collects the health checks and the metrics that are read from the database."""
 
     def __init__(self, checks: Mapping[str, bool]) -> None:
@@ -127,36 +127,40 @@ class _Stored(Collector):
             gauge.add_metric([name], float(good))
         yield gauge
         if self._checks.get("database") and self._checks.get("migrations"):
-            yield from db.read(_stored, system_actor(datetime.now(UTC)))
+            yield from db.read(_read_database_metrics, system_actor(datetime.now(UTC)))
 
 
-def _stored(session: Session, act: Actor) -> Sequence[Metric]:
-    queues = {"jobs": queue.backlog(session, act), "mail": outbox.backlog(session, act)}
+def _read_database_metrics(session: Session, act: Actor) -> Sequence[Metric]:
+    queues = {"jobs": queue.get_job_backlog(session, act), "mail": outbox.get_mail_backlog(session, act)}
     waiting = {name: backlog.waiting for name, backlog in queues.items()}
     oldest = {name: backlog.oldest.total_seconds() for name, backlog in queues.items()}
     failed = {name: backlog.given_up for name, backlog in queues.items()}
-    signed = log.latest_checkpoint(session)
-    entries = {"all": log.size(session), "signed": signed.size if signed else 0}
-    seconds = metrics.seal_seconds(session, act)
+    signed = log.get_latest_checkpoint(session)
+    entries = {"all": log.get_log_size(session), "signed": signed.size if signed else 0}
+    seconds = metrics.list_sealing_durations(session, act)
     return (
-        _gauge("rensho_queue_waiting", "What is due and not done.", "queue", waiting),
-        _gauge("rensho_queue_oldest_seconds", "For how long the first of it has been due.", "queue", oldest),
-        _gauge("rensho_queue_given_up", "What is not tried any more.", "queue", failed),
-        _gauge("rensho_rounds", "Votes.", "state", votes.by_state(session, act)),
-        _gauge("rensho_log_entries", "Entries of the log: all, and those signed for.", "which", entries),
-        _histogram("rensho_seal_seconds", "From a letter's number to its seal.", seconds),
+        _build_gauge("rensho_queue_waiting", "What is due and not done.", "queue", waiting),
+        _build_gauge(
+            "rensho_queue_oldest_seconds", "For how long the first of it has been due.", "queue", oldest
+        ),
+        _build_gauge("rensho_queue_given_up", "What is not tried any more.", "queue", failed),
+        _build_gauge("rensho_rounds", "Votes.", "state", vote_metrics.count_rounds_by_state(session, act)),
+        _build_gauge(
+            "rensho_log_entries", "Entries of the log: all, and those signed for.", "which", entries
+        ),
+        _build_histogram("rensho_seal_seconds", "From a letter's number to its seal.", seconds),
     )
 
 
-def _gauge(name: str, description: str, label: str, samples: Mapping[str, float]) -> Metric:
+def _build_gauge(name: str, description: str, label: str, samples: Mapping[str, float]) -> Metric:
     gauge = GaugeMetricFamily(name, description, labels=[label])
     for key, value in samples.items():
         gauge.add_metric([key], value)
     return gauge
 
 
-def _histogram(name: str, description: str, seconds: Sequence[float]) -> Metric:
-    limits = (*_SEALING, float("inf"))
+def _build_histogram(name: str, description: str, seconds: Sequence[float]) -> Metric:
+    limits = (*_SEAL_BUCKETS, float("inf"))
     buckets = [
         ("+Inf" if limit == limits[-1] else str(limit), sum(duration <= limit for duration in seconds))
         for limit in limits

@@ -10,35 +10,37 @@ from typing import TYPE_CHECKING, Any, Final
 
 from flask import request
 
-from portal.core.correlation import caused_by
+from portal.core.correlation import correlation_scope
 from portal.core.ids import new_id
-from portal.web.context import ID_IN_ENVIRON
+from portal.web.context import REQUEST_ID_KEY
 
 if TYPE_CHECKING:
     from _typeshed.wsgi import StartResponse, WSGIApplication, WSGIEnvironment
 
-    from portal.ops.monitoring.metrics import Measures
+    from portal.ops.monitoring.metrics import MetricsRecorder
 
 log = logging.getLogger("portal.requests")
-_ROUTE: Final = "rensho.route"
+_ROUTE_KEY: Final = "rensho.route"
 _UUID: Final = re.compile(r"[0-9a-f]{32}|[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}", re.IGNORECASE)
 
 
-class Watched:
+class RequestLogMiddleware:
     """The outermost WSGI middleware. Static files pass through it too.
 
     With *trusts*, meaning that a proxy sets the header, an incoming ``X-Request-Id`` is used if it is a UUID
     or 32 hexadecimal digits. Otherwise it is ignored, because a client could give two requests the same id.
     """
 
-    def __init__(self, app: WSGIApplication, *, trusts: bool, measures: Measures | None = None) -> None:
+    def __init__(
+        self, app: WSGIApplication, *, trusts: bool, measures: MetricsRecorder | None = None
+    ) -> None:
         self._app = app
         self._trusts = trusts
         self._measures = measures
 
     def __call__(self, environ: WSGIEnvironment, start_response: StartResponse) -> Iterable[bytes]:
         request_id = self._given(environ) or new_id()
-        environ[ID_IN_ENVIRON] = request_id
+        environ[REQUEST_ID_KEY] = request_id
         status = ["500"]
 
         def start(line: str, headers: list[tuple[str, str]], *more: Any) -> Any:
@@ -46,7 +48,7 @@ class Watched:
             return start_response(line, [*headers, ("X-Request-Id", request_id)], *more)
 
         started = time.perf_counter()
-        with caused_by(request_id):
+        with correlation_scope(request_id):
             try:
                 return self._app(environ, start)
             finally:
@@ -58,7 +60,7 @@ class Watched:
 
     def _tell(self, environ: WSGIEnvironment, status: int, seconds: float) -> None:
         """Log and count the request. *seconds* is the time until the response started."""
-        method, route = method_of(environ), route_of(environ)
+        method, route = get_method_label(environ), get_route_label(environ)
         if self._measures is not None:
             self._measures.request(method, route, status, seconds)
         facts = {
@@ -71,20 +73,20 @@ class Watched:
         log.info("request", extra={"facts": facts})
 
 
-def method_of(environ: WSGIEnvironment) -> str:
+def get_method_label(environ: WSGIEnvironment) -> str:
     """Return the request method, or ``other`` for an unknown one, since the value is untrusted."""
     method = str(environ.get("REQUEST_METHOD"))
     return method if method in {"GET", "HEAD", "OPTIONS", "POST", "PUT", "PATCH", "DELETE"} else "other"
 
 
-def route_of(environ: WSGIEnvironment) -> str:
+def get_route_label(environ: WSGIEnvironment) -> str:
     """Return the matched route pattern, never the actual path, or ``none`` if no route matched."""
     if environ.get("PATH_INFO", "").startswith("/static/"):
         return "/static/<path:filename>"
-    return str(environ.get(_ROUTE, "none"))
+    return str(environ.get(_ROUTE_KEY, "none"))
 
 
-def note_route() -> None:
+def record_route() -> None:
     """Save the route in the WSGI environ, which outlives Flask's request. Must run before other checks."""
     if request.url_rule is not None:
-        request.environ[_ROUTE] = request.url_rule.rule
+        request.environ[_ROUTE_KEY] = request.url_rule.rule

@@ -15,38 +15,38 @@ from portal.config import Settings
 from portal.core.errors import NotFound
 from portal.letters.installation import Installation
 from portal.ops.monitoring import csp_reports
-from portal.ops.monitoring.health import Readiness
+from portal.ops.monitoring.health import ReadinessProbe
 from portal.web import access
-from portal.web.responses import REPORTS
+from portal.web.responses import CSP_REPORT_PATH
 
 if TYPE_CHECKING:
-    from portal.ops.monitoring.metrics import Measures
+    from portal.ops.monitoring.metrics import MetricsRecorder
 
 log = logging.getLogger("portal.security")
 
 
-def measured(settings: Settings) -> Measures | None:
+def start_metrics(settings: Settings) -> MetricsRecorder | None:
     """Start recording metrics if a metrics token is set. Return the recorder, or None."""
     if not settings.metrics_token:
-        db.watch(None)
+        db.set_use_case_observer(None)
         return None
-    from portal.ops.monitoring.metrics import Measures
+    from portal.ops.monitoring.metrics import MetricsRecorder
 
-    recorder = Measures(settings.metrics_dir)
-    db.watch(recorder.use_case)
+    recorder = MetricsRecorder(settings.metrics_dir)
+    db.set_use_case_observer(recorder.use_case)
     return recorder
 
 
-def _shows(token: str) -> bool:
+def _has_bearer_token(token: str) -> bool:
     """Return True if the request carries *token* as its bearer token (RFC 6750 §2.1)."""
     authorization = request.authorization
     presented = authorization.token if authorization is not None and authorization.type == "bearer" else None
     return hmac.compare_digest((presented or "").encode(), token.encode())
 
 
-def init(app: Flask, house: Installation, measures: Measures | None) -> None:
+def init(app: Flask, house: Installation, measures: MetricsRecorder | None) -> None:
     """Register the endpoints for load balancers, service managers, Prometheus and CSP reports."""
-    readiness = Readiness(house)
+    readiness = ReadinessProbe(house)
 
     def healthz() -> Response:
         return Response("ok\n", mimetype="text/plain")
@@ -61,7 +61,7 @@ def init(app: Flask, house: Installation, measures: Measures | None) -> None:
         """Return the metrics to a caller with the token. Responds with 404 if no token is configured."""
         if measures is None:
             raise NotFound
-        if not _shows(house.settings.metrics_token):
+        if not _has_bearer_token(house.settings.metrics_token):
             return Response("", 401, {"WWW-Authenticate": "Bearer"})
         return Response(
             measures.written(readiness.answer()), content_type="text/plain; version=0.0.4; charset=utf-8"
@@ -70,17 +70,17 @@ def init(app: Flask, house: Installation, measures: Measures | None) -> None:
     for view in (healthz, readyz, metrics):
         view.access = access.PUBLIC  # type: ignore[attr-defined]
         app.add_url_rule(f"/{view.__name__}", endpoint=view.__name__, view_func=view)
-    _take_reports(app, measures)
+    _register_csp_endpoint(app, measures)
 
 
-def _take_reports(app: Flask, measures: Measures | None) -> None:
+def _register_csp_endpoint(app: Flask, measures: MetricsRecorder | None) -> None:
     """Register the endpoint that receives Content Security Policy violation reports."""
-    throttle = csp_reports.Told()
+    throttle = csp_reports.CspLogThrottle()
 
     def policy_reports() -> Response:
         """Count the reports and log each distinct one once an hour. The sender is not identified."""
         now = datetime.now(UTC)
-        for violation in csp_reports.read(request.get_data(), request.host, _route):
+        for violation in csp_reports.parse_csp_reports(request.get_data(), request.host, _match_route):
             if measures is not None:
                 measures.violation(violation.directive)
             if throttle.is_new(violation, now):
@@ -101,13 +101,13 @@ def _take_reports(app: Flask, measures: Measures | None) -> None:
         return Response(status=204)
 
     policy_reports.access = access.PUBLIC  # type: ignore[attr-defined]
-    policy_reports.most_bytes = csp_reports.MOST_BYTES  # type: ignore[attr-defined]
-    app.add_url_rule(REPORTS, endpoint="policy_reports", view_func=policy_reports, methods=["POST"])
+    policy_reports.most_bytes = csp_reports.MAX_REPORT_BYTES  # type: ignore[attr-defined]
+    app.add_url_rule(CSP_REPORT_PATH, endpoint="policy_reports", view_func=policy_reports, methods=["POST"])
     # Browsers send reports without a CSRF token, and the view does not act for any user.
     app.extensions["csrf"].exempt(policy_reports)
 
 
-def _route(path: str) -> str:
+def _match_route(path: str) -> str:
     """Return the route pattern of a local path, or ``none`` if no route matches."""
     try:
         rule, _values = current_app.url_map.bind("localhost").match(path, method="GET", return_rule=True)

@@ -13,10 +13,16 @@ from portal.signoffs import tally
 from portal.signoffs.consents import Listing, Naming
 from portal.signoffs.dto import RollLine, RoundView, SignoffView
 from portal.signoffs.models import RollEntry, Visibility
-from portal.signoffs.rounds.coalition import Backer, Work, computed, fields, in_words
+from portal.signoffs.rounds.coalition import (
+    Backer,
+    CoalitionWork,
+    compute_coalition,
+    get_industry_labels,
+    render_coalition_paragraph,
+)
 
 
-def as_it_stands(
+def preview_coalition_paragraph(
     session: Session, act: Actor, *, view: RoundView, languages: Iterable[str]
 ) -> Mapping[str, str]:
     """Return the coalition paragraph by language, or an empty mapping if the letter has none.
@@ -29,8 +35,8 @@ def as_it_stands(
     if config is None:
         return {}
     reader = None if act.is_staff else act.member_id
-    lines, signoffs = _known_to(session, view, reader, act.at)
-    approving = {signoff.member_id: signoff for signoff in tally.signed(view.rule, signoffs)}
+    lines, signoffs = _load_visible_answers(session, view, reader, act.at)
+    approving = {signoff.member_id: signoff for signoff in tally.filter_approvals(view.rule, signoffs)}
     total: int | None = len(approving)
     if reader is not None:
         total = None if view.visibility is Visibility.nothing else len(approving.keys() | {reader})
@@ -39,30 +45,30 @@ def as_it_stands(
             config = {**config, "categories": False}
     named = [line for member, line in lines.items() if _may_be_named(approving.get(member), member, reader)]
     works = [
-        Work((flagship["member"],), work["title"], work["titles"])
+        CoalitionWork((flagship["member"],), work["title"], work["titles"])
         for flagship in config["flagships"]
         if _may_be_listed(approving.get(flagship["member"]), flagship["member"], reader)
         for work in flagship["works"]
     ]
-    labels = fields((line.category for line in named), languages)
-    coalition = computed(config, total, [_backer(line) for line in named], works, labels)
-    return {language: in_words(coalition, language) for language in languages}
+    labels = get_industry_labels((line.category for line in named), languages)
+    coalition = compute_coalition(config, total, [_to_backer(line) for line in named], works, labels)
+    return {language: render_coalition_paragraph(coalition, language) for language in languages}
 
 
-def _known_to(
+def _load_visible_answers(
     session: Session, view: RoundView, reader: str | None, at: datetime
 ) -> tuple[Mapping[str, RollLine], Mapping[str, SignoffView]]:
     """Return the roll and current sign-offs, or only the reader's own if others are hidden."""
     if reader is None or view.visibility is not Visibility.nothing:
-        lines = {line.member_id: line for line in tally.roll(session, view.id)}
+        lines = {line.member_id: line for line in tally.get_roll(session, view.id)}
         return lines, tally.current_signoffs(session, view.id, at)
-    own_entry = db.row(session, RollEntry, view.id, reader)
-    return {reader: tally.roll_line(own_entry)} if own_entry else {}, tally.standing_of(
+    own_entry = db.get_row(session, RollEntry, view.id, reader)
+    return {reader: tally.to_roll_line(own_entry)} if own_entry else {}, tally.get_member_signoff(
         session, view.id, reader, at
     )
 
 
-def _backer(line: RollLine) -> Backer:
+def _to_backer(line: RollLine) -> Backer:
     return Backer(line.member_id, line.names, line.category)
 
 

@@ -14,13 +14,17 @@ from portal.core.permissions import Permission, Role
 from portal.drafting import service as drafting
 from portal.drafting.text import redline
 from portal.members import service as members
-from portal.signoffs.answers.preparation import Prepared, latest, two_people
+from portal.signoffs.answers.preparation import (
+    PreparedAnswerView,
+    get_latest_prepared_answer,
+    requires_two_people,
+)
 from portal.signoffs.dto import RoundView
 from portal.signoffs.receipts.document import DisplayedDigests
 
 
 @dataclass(frozen=True)
-class Since:
+class UnseenChanges:
     """The changes since revision ``number``, by language.
 
     That revision is the last one the member approved or, if there is none, the last one the user read (at
@@ -30,7 +34,7 @@ class Since:
     number: int
     revision_id: str
     read_at: datetime | None
-    changes: Mapping[str, Sequence[redline.Stretch]]
+    changes: Mapping[str, Sequence[redline.RedlineGroup]]
 
 
 @dataclass(frozen=True)
@@ -42,21 +46,21 @@ class Colleagues:
 
 
 @dataclass(frozen=True)
-class Asked:
+class SignoffPageContext:
     """User-specific context for the sign-off page.
 
     ``places``: the user can sign now. ``reviews``: the user can sign an answer prepared by a colleague.
     """
 
-    since: Since | None
-    prepared: Prepared | None
+    since: UnseenChanges | None
+    prepared: PreparedAnswerView | None
     two_people: bool
     places: bool
     reviews: bool
     colleagues: Colleagues
 
 
-def asked(
+def build_signoff_page_context(
     session: Session,
     act: Actor,
     *,
@@ -64,48 +68,53 @@ def asked(
     member_id: str,
     shown: DisplayedDigests,
     signed: str | None,
-) -> Asked:
+) -> SignoffPageContext:
     """Build the sign-off page's context. *signed* is the id of the last revision the member approved.
 
     A prepared answer whose digests differ from *shown* is ignored, so that nobody is prompted to sign it. The
     caller must check access.
     """
-    prepared = latest(session, view.id, member_id)
+    prepared = get_latest_prepared_answer(session, view.id, member_id)
     if prepared is not None and not prepared.is_about(shown):
         prepared = None
-    needs_two_people = two_people(session, act)
+    needs_two_people = requires_two_people(session, act)
     by_another = prepared is not None and prepared.person_id != act.person_id
     may_sign = act.may(Permission.signoff_place)
-    return Asked(
-        since=_since(session, act, view, signed),
+    return SignoffPageContext(
+        since=_get_unseen_changes(session, act, view, signed),
         prepared=prepared,
         two_people=needs_two_people,
         places=may_sign and (by_another or not needs_two_people),
         reviews=may_sign and by_another,
-        colleagues=_colleagues(session, act, member_id),
+        colleagues=_list_colleagues(session, act, member_id),
     )
 
 
-def _since(session: Session, act: Actor, view: RoundView, signed: str | None) -> Since | None:
+def _get_unseen_changes(
+    session: Session, act: Actor, view: RoundView, signed: str | None
+) -> UnseenChanges | None:
     base_id, read_at = signed, None
-    if base_id is None and (read := drafting.last_read(session, act, letter_id=view.letter_id)) is not None:
+    if (
+        base_id is None
+        and (read := drafting.get_last_read_revision(session, act, letter_id=view.letter_id)) is not None
+    ):
         base_id, read_at = read
     if base_id is None or base_id == view.revision_id:
         return None
     if not campaigns.has_joined(session, view.campaign_id, act.member_id):
         return None  # A member that has left can read only the revision it votes on.
-    old, _new, lines = drafting.changes(session, act, old_id=base_id, new_id=view.revision_id)
-    return Since(
+    old, _new, lines = drafting.compare_revisions(session, act, old_id=base_id, new_id=view.revision_id)
+    return UnseenChanges(
         old.number,
         old.id,
         read_at,
-        {code: redline.folded(language_lines) for code, language_lines in lines.items()},
+        {code: redline.group_redline_rows(language_lines) for code, language_lines in lines.items()},
     )
 
 
-def _colleagues(session: Session, act: Actor, member_id: str) -> Colleagues:
+def _list_colleagues(session: Session, act: Actor, member_id: str) -> Colleagues:
     def names(role: Role) -> tuple[str, ...]:
-        seats = members.live_seats(session, member_id, role)
+        seats = members.list_active_seats(session, member_id, role)
         return tuple(seat.person_name for seat in seats if seat.person_id != act.person_id)
 
     return Colleagues(names(Role.signatory), names(Role.manager))

@@ -28,19 +28,19 @@ from portal.signoffs import emails, tally
 from portal.signoffs.consents import Consents
 from portal.signoffs.models import Decision, PreparedAnswer, Round
 from portal.signoffs.preconditions import (
-    contents_of,
-    decision_of,
+    get_current_submission,
+    lock_roll_entry,
+    parse_decision,
     require_current,
     require_open,
-    roll_line_of,
-    submission_now,
+    validate_answer_content,
 )
-from portal.signoffs.receipts.document import DisplayedDigests, instant
+from portal.signoffs.receipts.document import DisplayedDigests, format_evidence_time
 from portal.signoffs.seat_check import is_same_person
 
 
 @dataclass(frozen=True)
-class Prepared:
+class PreparedAnswerView:
     """An answer awaiting a signatory: its content, its author and the digests they were shown."""
 
     id: str
@@ -55,7 +55,7 @@ class Prepared:
         return dict(self.shown) == shown.as_json()
 
 
-def content(
+def serialize_answer(
     decision: Decision, given: Consents | None, reason: str, objection: Mapping[str, str] | None
 ) -> dict[str, Any]:
     """Return an answer's content as normalized JSON, so that answers can be compared."""
@@ -67,7 +67,7 @@ def content(
     }
 
 
-def prepare(
+def prepare_answer(
     session: Session,
     act: Actor,
     *,
@@ -77,64 +77,66 @@ def prepare(
     consents: Mapping[str, Any] | None = None,
     reason: str = "",
     reservation: Mapping[str, str] | None = None,
-) -> Prepared:
+) -> PreparedAnswerView:
     """Store a non-binding answer for a signatory, superseding any earlier one.
 
     An incomplete, stale or late answer raises the same errors as in `submit_signoff`.
     """
     require_permission(act, Permission.answer_prepare, member_id=act.member_id)
-    row = db.lock(session, Round, round_id)
-    line = roll_line_of(session, act, row)
+    row = db.lock_row(session, Round, round_id)
+    line = lock_roll_entry(session, act, row)
     if act.person_id is None:
         raise Forbidden(msg("An answer is prepared by a person."))
-    decision = decision_of(decision)
-    view = tally.round_view(session, row)
+    decision = parse_decision(decision)
+    view = tally.build_round_view(session, row)
     require_open(view, act)
-    require_current(view, submission_now(session, view.campaign_id, line.member_id), shown)
-    parsed_consents, objection = contents_of(session, view, decision, consents, reason, reservation)
+    require_current(view, get_current_submission(session, view.campaign_id, line.member_id), shown)
+    parsed_consents, objection = validate_answer_content(
+        session, view, decision, consents, reason, reservation
+    )
     new = PreparedAnswer(
         id=new_id(),
         round_id=round_id,
         member_id=line.member_id,
         person_id=act.person_id,
-        content=content(decision, parsed_consents, reason, objection),
+        content=serialize_answer(decision, parsed_consents, reason, objection),
         shown=shown.as_json(),
         at=act.at,
     )
     session.add(new)
     session.flush()
     log.append(session, act, "signoffs:answer:prepared", new.id, {"round": round_id})
-    signatories = members.live_seats(session, line.member_id, Role.signatory)
-    emails.prepared(session, act, round_=view, prepared_id=new.id, seats=signatories)
-    return _view(session, new)
+    signatories = members.list_active_seats(session, line.member_id, Role.signatory)
+    emails.notify_answer_prepared(session, act, round_=view, prepared_id=new.id, seats=signatories)
+    return _to_prepared_view(session, new)
 
 
-def latest(session: Session, round_id: str, member_id: str) -> Prepared | None:
+def get_latest_prepared_answer(session: Session, round_id: str, member_id: str) -> PreparedAnswerView | None:
     """Return the member's most recently prepared answer, if any. The caller must check access."""
-    row = db.first(_latest(session, round_id, member_id))
-    return None if row is None else _view(session, row)
+    row = db.first_or_none(_query_latest(session, round_id, member_id))
+    return None if row is None else _to_prepared_view(session, row)
 
 
-@db.prepared
-def _latest(round_id: str, member_id: str) -> sa.Select[PreparedAnswer]:
+@db.prepared_query
+def _query_latest(round_id: str, member_id: str) -> sa.Select[PreparedAnswer]:
     query = sa.select(PreparedAnswer).where(
         PreparedAnswer.round_id == round_id, PreparedAnswer.member_id == member_id
     )
     return query.order_by(PreparedAnswer.at.desc(), PreparedAnswer.id.desc()).limit(1)
 
 
-def _view(session: Session, row: PreparedAnswer) -> Prepared:
-    name = identity.people(session, [row.person_id])[row.person_id].name
-    return Prepared(row.id, row.person_id, name, row.content, row.shown, row.at)
+def _to_prepared_view(session: Session, row: PreparedAnswer) -> PreparedAnswerView:
+    name = identity.get_people(session, [row.person_id])[row.person_id].name
+    return PreparedAnswerView(row.id, row.person_id, name, row.content, row.shown, row.at)
 
 
-def two_people(session: Session, act: Actor) -> bool:
+def requires_two_people(session: Session, act: Actor) -> bool:
     """Return True if the association requires preparer and signatory to be different people."""
     association = members.find_association(session, act)
     return association is not None and bool(association.settings.get("two_people"))
 
 
-def on_what(
+def check_two_person_rule(
     session: Session,
     act: Actor,
     *,
@@ -149,13 +151,13 @@ def on_what(
     does not apply. If it applies, raises `Conflict` unless someone else prepared the same answer for the same
     digests.
     """
-    last = latest(session, round_id, member_id)
+    last = get_latest_prepared_answer(session, round_id, member_id)
     fits = last is not None and last.is_about(shown) and dict(last.content) == dict(says)
     is_own = last is not None and is_same_person(act, last.person_id, last.person_name)
     if last is not None and fits and not is_own:
         person = {"id": last.person_id, "name": last.person_name}
-        return {"id": last.id, "person": person, "at": instant(last.at)}
-    if Role.system in act.roles or not two_people(session, act):
+        return {"id": last.id, "person": person, "at": format_evidence_time(last.at)}
+    if Role.system in act.roles or not requires_two_people(session, act):
         return None
     if last is None or not last.is_about(shown):
         raise Conflict(

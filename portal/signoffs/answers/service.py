@@ -25,7 +25,7 @@ from portal.signoffs.answers import preparation
 from portal.signoffs.consents import Consents, parse_consents
 from portal.signoffs.dto import ReceiptView, ReservationView, RoundView, SignoffView
 from portal.signoffs.models import (
-    RESERVATION_MOVES,
+    RESERVATION_TRANSITIONS,
     Decision,
     Reservation,
     ReservationState,
@@ -36,27 +36,29 @@ from portal.signoffs.models import (
 )
 from portal.signoffs.preconditions import (
     MAX_REASON,
-    WITHDRAWING_MOVED,
-    Submission,
-    contents_of,
-    decision_of,
+    WITHDRAWAL_CHANGED_MESSAGE,
+    SubmissionRef,
+    get_current_digests,
+    get_current_submission,
+    get_withdrawal_effect,
+    lock_roll_entry,
+    parse_decision,
     require_current,
     require_open,
-    roll_line_of,
-    shown_now,
-    submission_now,
-    withdrawing_now,
+    validate_answer_content,
 )
 from portal.signoffs.receipts import document as receipt_document
 from portal.signoffs.receipts.document import DisplayedDigests
-from portal.signoffs.rounds.closing import close_if_over, refuse_countersigning
-from portal.signoffs.rounds.frame import kept
+from portal.signoffs.rounds.closing import close_if_past_deadline, refuse_countersigning
+from portal.signoffs.rounds.frame import redact_frame
 from portal.signoffs.seat_check import require_live_seat
 
-ANSWER_MOVED: Final = msg("The association’s answer changed after you opened this page. Read it again.")
+RESERVATION_CHANGED_MESSAGE: Final = msg(
+    "The association’s answer changed after you opened this page. Read it again."
+)
 
 
-def sign(
+def submit_signoff(
     session: Session,
     act: Actor,
     *,
@@ -79,33 +81,35 @@ def sign(
     or *key* was used for a different answer, `Conflict` if the round no longer accepts answers, and
     `ValidationError` if the answer is incomplete.
     """
-    about = receipt_document.about(round_id, shown)
+    about = receipt_document.build_signoff_binding(round_id, shown)
     require_permission(act, Permission.signoff_place, member_id=act.member_id, about=about)
     # Take a shared lock: members can sign concurrently, while a tally waits for all of them.
-    row = db.share(session, Round, round_id)
-    line = roll_line_of(session, act, row)
-    decision = decision_of(decision)
-    repeated = placed_by(session, line, key)
+    row = db.lock_row_shared(session, Round, round_id)
+    line = lock_roll_entry(session, act, row)
+    decision = parse_decision(decision)
+    repeated = find_receipt_by_key(session, line, key)
     if repeated is not None:
-        _require_same(repeated.signoff, decision, consents, reason, reservation)
+        _require_same_answer(repeated.signoff, decision, consents, reason, reservation)
         return repeated
     authority = require_live_seat(session, act, Permission.signoff_place)
-    view = tally.round_view(session, row)
+    view = tally.build_round_view(session, row)
     require_open(view, act)
-    submission = submission_now(session, view.campaign_id, line.member_id)
+    submission = get_current_submission(session, view.campaign_id, line.member_id)
     require_current(view, submission, shown)
-    parsed_consents, objection = contents_of(session, view, decision, consents, reason, reservation)
+    parsed_consents, objection = validate_answer_content(
+        session, view, decision, consents, reason, reservation
+    )
     # Discard a reason left over from a different choice.
     reason = reason if decision is Decision.decline else ""
-    prepared = preparation.on_what(
+    prepared = preparation.check_two_person_rule(
         session,
         act,
         round_id=round_id,
         member_id=line.member_id,
         shown=shown,
-        says=preparation.content(decision, parsed_consents, reason, objection),
+        says=preparation.serialize_answer(decision, parsed_consents, reason, objection),
     )
-    return place(
+    return insert_signoff(
         session,
         act,
         view=view,
@@ -121,7 +125,7 @@ def sign(
     )
 
 
-def _require_same(
+def _require_same_answer(
     placed: SignoffView,
     decision: Decision,
     consents: Mapping[str, Any] | None,
@@ -137,8 +141,8 @@ def _require_same(
         if placed.consents is not None and placed.decision is decision
         else None
     )
-    resubmitted = preparation.content(decision, parsed_consents, reason, objection)
-    original = preparation.content(
+    resubmitted = preparation.serialize_answer(decision, parsed_consents, reason, objection)
+    original = preparation.serialize_answer(
         placed.decision, placed.consents, placed.act["reason"], placed.act["reservation"]
     )
     if resubmitted != original:
@@ -147,7 +151,7 @@ def _require_same(
         )
 
 
-def withdraw(
+def withdraw_signoff(
     session: Session, act: Actor, *, round_id: str, key: str, reason: str = "", shown: str | None = None
 ) -> ReceiptView:
     """Withdraw the member's current answer and return the receipt.
@@ -161,28 +165,28 @@ def withdraw(
     """
     about = step_up_binding(round_id) if shown is None else step_up_binding(round_id, shown)
     require_permission(act, Permission.signoff_withdraw, member_id=act.member_id, about=about)
-    row = db.lock(session, Round, round_id)
-    line = roll_line_of(session, act, row)
-    repeated = placed_by(session, line, key)
+    row = db.lock_row(session, Round, round_id)
+    line = lock_roll_entry(session, act, row)
+    repeated = find_receipt_by_key(session, line, key)
     if repeated is not None:
         return repeated
     authority = require_live_seat(session, act, Permission.signoff_withdraw)
     if reason.strip() and (error := check_text(" ".join(reason.split()), MAX_REASON)) is not None:
         raise ValidationError([FieldError("reason", error)])
-    close_if_over(session, act, row)
-    view = tally.round_view(session, row)
+    close_if_past_deadline(session, act, row)
+    view = tally.build_round_view(session, row)
     if view.state not in {RoundState.open, RoundState.carried}:
         raise Conflict(msg("This vote is over without a result; there is nothing to withdraw from."))
-    current = tally.answers(session, round_id).get(line.member_id)
+    current = tally.get_latest_answers(session, round_id).get(line.member_id)
     if current is None:
         raise Conflict(msg("Your company has no answer in this vote that could be withdrawn."))
-    if shown is not None and shown != withdrawing_now(view, act.at):
-        raise StaleDataError(WITHDRAWING_MOVED)
+    if shown is not None and shown != get_withdrawal_effect(view, act.at):
+        raise StaleDataError(WITHDRAWAL_CHANGED_MESSAGE)
     issued = row.frozen_at is not None
     if issued:
         _require_signed(session, act, row, current)
-    submission = Submission(current.submission_id, current.submission_digest, current.works)
-    new = place(
+    submission = SubmissionRef(current.submission_id, current.submission_digest, current.works)
+    new = insert_signoff(
         session,
         act,
         view=view,
@@ -197,7 +201,7 @@ def withdraw(
         after_number=issued,
     )
     if issued:
-        emails.to_staff(
+        emails.notify_staff(
             session,
             act,
             template="signoffs/withdrawn",
@@ -210,16 +214,18 @@ def withdraw(
     countersigning = view.countersigning
     if countersigning is None or countersigning.state == "refused":
         return new
-    if not tally.verdict(session, round_id, act.at).reached:
+    if not tally.get_verdict(session, round_id, act.at).reached:
         refuse_countersigning(session, act, row, reason=None, quorum_lost=True)
     return new
 
 
 def _require_signed(session: Session, act: Actor, row: Round, stand: SignoffView) -> None:
     """Raise `Conflict` if the member did not sign the numbered letter or has already withdrawn."""
-    if any(withdrawal.member_id == stand.member_id for withdrawal in tally.withdrawn_since(session, row.id)):
+    if any(
+        withdrawal.member_id == stand.member_id for withdrawal in tally.list_late_withdrawals(session, row.id)
+    ):
         raise Conflict(msg("Your company has withdrawn from this letter already."))
-    if stand not in tally.signed(row.rule, tally.current_signoffs(session, row.id, act.at)):
+    if stand not in tally.filter_approvals(row.rule, tally.current_signoffs(session, row.id, act.at)):
         raise Conflict(msg("Your company is not behind this letter; there is nothing to withdraw."))
 
 
@@ -234,17 +240,17 @@ def answer_reservation(
     Raises `NotFound` if *round_id* is given and the reservation belongs to another round.
     """
     require_permission(act, Permission.reservation_answer)
-    reservation, signoff = _locked_reservation(session, reservation_id, round_id)
+    reservation, signoff = _lock_reservation(session, reservation_id, round_id)
     row = session.get_one(Round, signoff.round_id)
-    close_if_over(session, act, row)
-    view = tally.round_view(session, row)
+    close_if_past_deadline(session, act, row)
+    view = tally.build_round_view(session, row)
     if not view.settles:
         raise Conflict(msg("This vote is over; the reservation stands as it is."))
     error = check_text(" ".join(answer.split()), MAX_REASON)
     if error is not None:
         raise ValidationError([FieldError("answer", error)])
     reservation.state = transition(
-        RESERVATION_MOVES, reservation.state, ReservationState.answered, msg("The reservation")
+        RESERVATION_TRANSITIONS, reservation.state, ReservationState.answered, msg("The reservation")
     )
     reservation.answer, reservation.answered_at, reservation.answered_by = (
         answer.strip(),
@@ -253,16 +259,16 @@ def answer_reservation(
     )
     session.flush()
     log.append(session, act, "signoffs:reservation:answered", reservation.id, {"round": signoff.round_id})
-    emails.to_members(
+    emails.notify_members(
         session,
         act,
         template="signoffs/answered",
         round_=view,
         member_ids=[signoff.member_id],
         roles=(Role.signatory, Role.manager),
-        about=tally.reservation_view(reservation).digest,
+        about=tally.to_reservation_view(reservation).digest,
     )
-    return tally.reservation_view(reservation)
+    return tally.to_reservation_view(reservation)
 
 
 def lift_reservation(
@@ -276,27 +282,29 @@ def lift_reservation(
     """
     about = step_up_binding(reservation_id, shown)
     require_permission(act, Permission.reservation_lift, about=about)
-    reservation, signoff = _locked_reservation(session, reservation_id, round_id)
+    reservation, signoff = _lock_reservation(session, reservation_id, round_id)
     require_permission(act, Permission.reservation_lift, member_id=signoff.member_id, about=about)
     require_live_seat(session, act, Permission.reservation_lift)
     row = session.get_one(Round, signoff.round_id)
-    close_if_over(session, act, row)
-    if not tally.round_view(session, row).settles:
+    close_if_past_deadline(session, act, row)
+    if not tally.build_round_view(session, row).settles:
         raise Conflict(msg("This vote is over; the reservation stands as it is."))
-    current = tally.answers(session, signoff.round_id).get(signoff.member_id)
+    current = tally.get_latest_answers(session, signoff.round_id).get(signoff.member_id)
     if current is None or current.id != signoff.id:
         raise Conflict(msg("Your company has answered anew since; this reservation no longer stands."))
-    lifted = transition(RESERVATION_MOVES, reservation.state, ReservationState.lifted, msg("The reservation"))
-    if shown != tally.reservation_view(reservation).digest:
-        raise StaleDataError(ANSWER_MOVED)
+    lifted = transition(
+        RESERVATION_TRANSITIONS, reservation.state, ReservationState.lifted, msg("The reservation")
+    )
+    if shown != tally.to_reservation_view(reservation).digest:
+        raise StaleDataError(RESERVATION_CHANGED_MESSAGE)
     reservation.state = lifted
     reservation.lifted_at, reservation.lifted_by = act.at, act.person_id
     session.flush()
     log.append(session, act, "signoffs:reservation:lifted", reservation.id, {"round": signoff.round_id})
-    return tally.reservation_view(reservation)
+    return tally.to_reservation_view(reservation)
 
 
-def _locked_reservation(
+def _lock_reservation(
     session: Session, reservation_id: str, round_id: str | None
 ) -> tuple[Reservation, Signoff]:
     """Lock the reservation's round and return the reservation and its sign-off."""
@@ -306,7 +314,7 @@ def _locked_reservation(
     signoff = session.get_one(Signoff, reservation.signoff_id)
     if round_id is not None and signoff.round_id != round_id:
         raise NotFound
-    db.lock(session, Round, signoff.round_id)
+    db.lock_row(session, Round, signoff.round_id)
     session.refresh(reservation)
     return reservation, signoff
 
@@ -314,28 +322,28 @@ def _locked_reservation(
 # --- Helpers ---
 
 
-def placed_by(session: Session, line: RollEntry, key: str) -> ReceiptView | None:
+def find_receipt_by_key(session: Session, line: RollEntry, key: str) -> ReceiptView | None:
     """Return the receipt already recorded under this idempotency key, if any. Package-internal."""
     if not 8 <= len(key) <= 64:
         raise ValidationError([FieldError("key", msg("Load the page again and send the form once more."))])
-    row = db.first(_of_form(session, line.round_id, line.member_id, key))
-    return None if row is None else receipt_of(session, row)
+    row = db.first_or_none(_query_by_key(session, line.round_id, line.member_id, key))
+    return None if row is None else build_receipt_view(session, row)
 
 
-@db.prepared
-def _of_form(round_id: str, member_id: str, key: str) -> sa.Select[Signoff]:
+@db.prepared_query
+def _query_by_key(round_id: str, member_id: str, key: str) -> sa.Select[Signoff]:
     """Select by key with an ordered range: with "=", PostgreSQL may use the wrong index on a new table."""
     query = sa.select(Signoff).where(Signoff.round_id == round_id, Signoff.member_id == member_id)
     return query.where(Signoff.key.between(key, key)).order_by(Signoff.key).limit(1)
 
 
-@db.prepared
-def _last_sequence(round_id: str, member_id: str) -> sa.Executable:
+@db.prepared_query
+def _query_last_sequence(round_id: str, member_id: str) -> sa.Executable:
     query = sa.select(Signoff.sequence).where(Signoff.round_id == round_id, Signoff.member_id == member_id)
     return query.order_by(Signoff.sequence.desc()).limit(1)
 
 
-def place(
+def insert_signoff(
     session: Session,
     act: Actor,
     *,
@@ -345,7 +353,7 @@ def place(
     given: Consents | None,
     reason: str,
     objection: Mapping[str, str] | None,
-    submission: Submission,
+    submission: SubmissionRef,
     key: str,
     authority: Mapping[str, Any] | None,
     prepared: Mapping[str, Any] | None = None,
@@ -356,10 +364,10 @@ def place(
 
     *recorded* is set by `portal.signoffs.offline.service`, which sends its own notification to the member.
     """
-    last = db.first(_last_sequence(session, view.id, line.member_id))
+    last = db.first_or_none(_query_last_sequence(session, view.id, line.member_id))
     signoff_id, sequence = new_id(), last.sequence + 1 if last else 1
     consents = None if given is None else given.as_json()
-    document = receipt_document.signoff_act(
+    document = receipt_document.build_signoff_document(
         act,
         signoff_id=signoff_id,
         salt=secrets.token_hex(16),
@@ -378,9 +386,9 @@ def place(
         reason=reason.strip(),
         consents=consents,
         reservation=objection,
-        shown=shown_now(view, submission.digest),
+        shown=get_current_digests(view, submission.digest),
         submission=submission.as_json(),
-        read_at=drafting.has_read(session, act, revision_id=view.revision_id),
+        read_at=drafting.get_read_time(session, act, revision_id=view.revision_id),
         authority=authority,
         prepared=prepared,
         recorded=recorded,
@@ -405,22 +413,22 @@ def place(
     db.bulk_insert(session, Signoff.__table__, [columns])
     row = Signoff(**columns)
     if objection is not None:
-        _reserve(session, act, view, row, objection)
+        _create_reservation(session, act, view, row, objection)
     # Omit the member and decision. The public sees only a commitment, but staff can read the payload.
-    log.append(session, act, receipt_document.LOGGED, row.id, {"round": view.id, "act": row.digest})
+    log.append(session, act, receipt_document.SIGNOFF_LOG_KIND, row.id, {"round": view.id, "act": row.digest})
     email_context = {
         "decision": decision.value,
         "digest": row.digest,
         "signoff_id": row.id,
         "person": act.person_name,
-        "at": receipt_document.instant(act.at),
+        "at": receipt_document.format_evidence_time(act.at),
         "authority": document["evidence"]["authority"],
     }
-    emails.receipt(session, act, round_=view, signoff_id=row.id, context=email_context)
-    return receipt_of(session, row, view)
+    emails.queue_receipt_emails(session, act, round_=view, signoff_id=row.id, context=email_context)
+    return build_receipt_view(session, row, view)
 
 
-def _reserve(
+def _create_reservation(
     session: Session, act: Actor, view: RoundView, row: Signoff, objection: Mapping[str, str]
 ) -> None:
     """Store the reservation attached to an approval and notify the case managers."""
@@ -434,27 +442,27 @@ def _reserve(
         )
     )
     session.flush()
-    emails.to_staff(
+    emails.notify_staff(
         session, act, template="signoffs/reserved", round_=view, roles=(Role.case_manager,), about=row.id
     )
 
 
-def receipt_of(session: Session, row: Signoff, view: RoundView | None = None) -> ReceiptView:
+def build_receipt_view(session: Session, row: Signoff, view: RoundView | None = None) -> ReceiptView:
     """Return a sign-off's receipt. Pass the round's *view* if already loaded. Package-internal."""
-    view = view or tally.round_view(session, session.get_one(Round, row.round_id))
+    view = view or tally.build_round_view(session, session.get_one(Round, row.round_id))
     about = row.act["round"]
     if "subject" not in about:  # Early sign-offs stored only the letter's id.
-        text = tally.text_of(session, view.letter_id, row.act["shown"]["revision"])
+        text = tally.get_revision_by_digest(session, view.letter_id, row.act["shown"]["revision"])
         about = {"subject": text.subject, "revision": text.number}
     signoff_document = row.act
 
     def document() -> dict[str, Any]:
-        return receipt_document.receipt(
+        return receipt_document.build_receipt_document(
             signoff_document,
             subject=about["subject"],
             revision_number=about["revision"],
             consent_texts=view.consent_texts,
-            frame=kept(view.frame),
+            frame=redact_frame(view.frame),
         )
 
-    return ReceiptView(tally.signoff_views(session, [row])[0], document)
+    return ReceiptView(tally.to_signoff_views(session, [row])[0], document)

@@ -22,7 +22,7 @@ from typing import Any, Final
 
 from portal.core.digest import digest_of
 from portal.drafting.text.document import Block, BlockKind, Document
-from portal.drafting.text.quantities import figures
+from portal.drafting.text.quantities import extract_quantities
 from portal.signoffs.corrections import punctuation
 from portal.works.fields import readings
 
@@ -41,7 +41,7 @@ class ChangeCategory(StrEnum):
     marks = "marks"
 
 
-REFUSED: Final = frozenset(
+BLOCKING_CATEGORIES: Final = frozenset(
     {
         ChangeCategory.structure,
         ChangeCategory.demand,
@@ -54,7 +54,7 @@ REFUSED: Final = frozenset(
 
 
 @dataclass(frozen=True)
-class Finding:
+class FlaggedChange:
     """A change that may affect meaning, located as in `portal.drafting.text.document`.
 
     ``refused``: it cannot be accepted as an editorial correction. ``alone``: the passage changed in no other
@@ -93,28 +93,39 @@ class _Word:
 Place = tuple[str, str, str]
 
 
-def findings(old: Document, new: Document, names: Collection[str] = ()) -> tuple[Finding, ...]:
+def find_flagged_changes(
+    old: Document, new: Document, names: Collection[str] = ()
+) -> tuple[FlaggedChange, ...]:
     """Return every difference between *old* and *new* that is more than a typo fix.
 
     *names* holds the names of the members, addressee and product, in any language.
     """
     if (old.languages, old.prevails) != (new.languages, new.prevails):
         before, after = ", ".join([*old.languages, old.prevails]), ", ".join([*new.languages, new.prevails])
-        return (Finding("", "", "", ChangeCategory.structure, refused=True, before=before, after=after),)
-    changes = [change for language in old.languages for change in _in_language(old, new, language, names)]
-    languages_changed = Counter((passage.section_id, passage.block_id) for passage in _changed(old, new))
+        return (
+            FlaggedChange("", "", "", ChangeCategory.structure, refused=True, before=before, after=after),
+        )
+    changes = [
+        change for language in old.languages for change in _compare_language(old, new, language, names)
+    ]
+    languages_changed = Counter(
+        (passage.section_id, passage.block_id) for passage in _iter_changed_passages(old, new)
+    )
     return tuple(
         replace(change, alone=languages_changed[change.section_id, change.block_id] == 1)
         for change in changes
     )
 
 
-def slips(old: Document, new: Document, names: Collection[str] = ()) -> int:
+def count_typo_fixes(old: Document, new: Document, names: Collection[str] = ()) -> int:
     """Return the number of passages in which only spelling, punctuation or layout changed."""
-    flagged = {(change.language, change.section_id, change.block_id) for change in findings(old, new, names)}
+    flagged = {
+        (change.language, change.section_id, change.block_id)
+        for change in find_flagged_changes(old, new, names)
+    }
     return sum(
         (passage.language, passage.section_id, passage.block_id) not in flagged
-        for passage in _changed(old, new)
+        for passage in _iter_changed_passages(old, new)
     )
 
 
@@ -128,16 +139,16 @@ class _Passage:
     after: str
 
 
-def _changed(old: Document, new: Document) -> Iterator[_Passage]:
+def _iter_changed_passages(old: Document, new: Document) -> Iterator[_Passage]:
     """Yield the passages that exist in both documents and whose text differs."""
     for language in old.languages:
-        before, after = _texts(old, language), _texts(new, language)
+        before, after = _index_passages(old, language), _index_passages(new, language)
         for place, (kind, text) in before.items():
             if place in after and after[place][1] != text:
                 yield _Passage(language, *place, kind, text, after[place][1])
 
 
-def _texts(document: Document, language: str) -> dict[tuple[str, str], tuple[str, str]]:
+def _index_passages(document: Document, language: str) -> dict[tuple[str, str], tuple[str, str]]:
     """Return each passage's kind and text, by section and block id."""
     passages = {("", ""): ("heading", document.subject[language])}
     for section in document.sections[language]:
@@ -146,72 +157,76 @@ def _texts(document: Document, language: str) -> dict[tuple[str, str], tuple[str
     return passages
 
 
-def _in_language(old: Document, new: Document, language: str, names: Collection[str]) -> Iterator[Finding]:
-    before, after = _shape(old, language), _shape(new, language)
+def _compare_language(
+    old: Document, new: Document, language: str, names: Collection[str]
+) -> Iterator[FlaggedChange]:
+    before, after = _build_outline(old, language), _build_outline(new, language)
     for place in dict.fromkeys([*before, *after]):
         if before.get(place) != after.get(place):
             texts = before.get(place, ""), after.get(place, "")
-            yield Finding(
+            yield FlaggedChange(
                 language, *place, ChangeCategory.structure, refused=True, before=texts[0], after=texts[1]
             )
     if list(before) != list(after) and before.keys() == after.keys():
         order = [" · ".join(block or section for section, block in outline) for outline in (before, after)]
-        yield Finding(
+        yield FlaggedChange(
             language, "", "", ChangeCategory.structure, refused=True, before=order[0], after=order[1]
         )
-    for passage in _changed(old, new):
+    for passage in _iter_changed_passages(old, new):
         if passage.language == language:
-            yield from _in_passage(passage, names)
+            yield from _compare_passage(passage, names)
 
 
-def _shape(document: Document, language: str) -> dict[tuple[str, str], str]:
+def _build_outline(document: Document, language: str) -> dict[tuple[str, str], str]:
     """Return the passages in order, each with a marker for its kind, number and deadline."""
     outline = {}
     for section in document.sections[language]:
         outline[section.id, ""] = "#"
-        outline |= {(section.id, block.id): _mark(block) for block in section.blocks}
+        outline |= {(section.id, block.id): _format_block_marker(block) for block in section.blocks}
     return outline
 
 
-def _mark(block: Block) -> str:
+def _format_block_marker(block: Block) -> str:
     if block.kind is BlockKind.paragraph:
         return "¶"
     return f"{block.number}." + (f" [{block.deadline.isoformat()}]" if block.deadline else "")
 
 
-def _in_passage(passage: _Passage, names: Collection[str]) -> Iterator[Finding]:
+def _compare_passage(passage: _Passage, names: Collection[str]) -> Iterator[FlaggedChange]:
     """Yield a `FlaggedChange` for each changed run of words. Any change to a demand is flagged."""
     place = (passage.language, passage.section_id, passage.block_id)
-    renamed = _named(passage.before, names) != _named(passage.after, names)
+    renamed = _count_names(passage.before, names) != _count_names(passage.after, names)
     reported: set[ChangeCategory] = set()
-    for before, after in _runs(
-        _words(passage.before, passage.language), _words(passage.after, passage.language)
+    for before, after in _diff_words(
+        _tokenize(passage.before, passage.language), _tokenize(passage.after, passage.language)
     ):
-        category = _judged(before, after, passage.language)
-        refused = category in REFUSED or passage.kind == "demand"
+        category = _classify_run(before, after, passage.language)
+        refused = category in BLOCKING_CATEGORIES or passage.kind == "demand"
         if category is ChangeCategory.wording:
-            category = ChangeCategory.name if renamed else _KINDS.get(passage.kind, category)
+            category = ChangeCategory.name if renamed else _CATEGORY_BY_KIND.get(passage.kind, category)
         reported.add(category)
-        yield Finding(*place, category, refused, _written(before), _written(after))
+        yield FlaggedChange(*place, category, refused, _join_words(before), _join_words(after))
     whole = passage.before, passage.after
     # Catch changes that a word comparison misses, such as 1.5 to 15 or a name split in two.
-    if ChangeCategory.figure not in reported and _figures(passage) != _figures(passage, after=True):
-        yield Finding(*place, ChangeCategory.figure, True, *whole)
+    if ChangeCategory.figure not in reported and _extract_figures(passage) != _extract_figures(
+        passage, after=True
+    ):
+        yield FlaggedChange(*place, ChangeCategory.figure, True, *whole)
     elif not reported and (renamed or passage.kind == "demand"):
-        yield Finding(*place, ChangeCategory.name if renamed else ChangeCategory.demand, False, *whole)
+        yield FlaggedChange(*place, ChangeCategory.name if renamed else ChangeCategory.demand, False, *whole)
     elif passage.kind != "demand":
-        yield from _in_marks(passage)
+        yield from _compare_punctuation(passage)
 
 
-def _in_marks(passage: _Passage) -> Iterator[Finding]:
+def _compare_punctuation(passage: _Passage) -> Iterator[FlaggedChange]:
     """Yield punctuation changes in sentences that contain a negation or a word of obligation or scope."""
-    for change in punctuation.moved(passage.before, passage.after, passage.language):
-        if any(_binds(sentence, passage.language) for sentence in change.sentences):
+    for change in punctuation.find_punctuation_changes(passage.before, passage.after, passage.language):
+        if any(_has_negation_or_force(sentence, passage.language) for sentence in change.sentences):
             place = (passage.language, passage.section_id, passage.block_id)
-            yield Finding(*place, ChangeCategory.marks, False, change.before, change.after)
+            yield FlaggedChange(*place, ChangeCategory.marks, False, change.before, change.after)
 
 
-def _binds(sentence: str, language: str) -> bool:
+def _has_negation_or_force(sentence: str, language: str) -> bool:
     """Return True if a sentence contains a negation or a word of obligation or scope.
 
     Always True for languages without word lists.
@@ -219,15 +234,18 @@ def _binds(sentence: str, language: str) -> bool:
     if language.partition("-")[0] not in {"en", "ja"}:
         return True
     return any(
-        word.carries in {ChangeCategory.negation, ChangeCategory.force} for word in _words(sentence, language)
+        word.carries in {ChangeCategory.negation, ChangeCategory.force}
+        for word in _tokenize(sentence, language)
     )
 
 
-_KINDS: Final = {"demand": ChangeCategory.demand, "heading": ChangeCategory.heading}
+_CATEGORY_BY_KIND: Final = {"demand": ChangeCategory.demand, "heading": ChangeCategory.heading}
 """The category of a wording change, by kind of passage."""
 
 
-def _runs(old: Sequence[_Word], new: Sequence[_Word]) -> Iterator[tuple[Sequence[_Word], Sequence[_Word]]]:
+def _diff_words(
+    old: Sequence[_Word], new: Sequence[_Word]
+) -> Iterator[tuple[Sequence[_Word], Sequence[_Word]]]:
     """Yield (removed, inserted) runs of words. Runs of equal length are paired word by word."""
     matcher = SequenceMatcher(None, [word.key for word in old], [word.key for word in new], autojunk=False)
     for tag, start, end, first, last in matcher.get_opcodes():
@@ -241,21 +259,21 @@ def _runs(old: Sequence[_Word], new: Sequence[_Word]) -> Iterator[tuple[Sequence
             yield old[start:end], new[first:last]
 
 
-def _judged(before: Sequence[_Word], after: Sequence[_Word], language: str) -> ChangeCategory:
+def _classify_run(before: Sequence[_Word], after: Sequence[_Word], language: str) -> ChangeCategory:
     """Return the most serious category that applies to a changed run of words."""
     categories = {word.carries for word in (*before, *after)}
-    if language.partition("-")[0] == "en" and _turned(before, after):
+    if language.partition("-")[0] == "en" and _is_negated_by_affix(before, after):
         categories.add(ChangeCategory.negation)
     by_severity = (ChangeCategory.figure, ChangeCategory.negation, ChangeCategory.force, ChangeCategory.name)
     return next((category for category in by_severity if category in categories), ChangeCategory.wording)
 
 
-def _turned(before: Sequence[_Word], after: Sequence[_Word]) -> bool:
+def _is_negated_by_affix(before: Sequence[_Word], after: Sequence[_Word]) -> bool:
     """Return True if an affix reverses a word's meaning: lawful/unlawful, careful/careless."""
     old, new = {word.key for word in before}, {word.key for word in after}
     for words, other_words in ((old, new), (new, old)):
         for word in words:
-            if any(prefix + word in other_words for prefix in _lists("en")["prefixes"]):
+            if any(prefix + word in other_words for prefix in _load_word_lists("en")["prefixes"]):
                 return True
             if word.endswith("less") and {word[:-4], word[:-4] + "ful"} & other_words:
                 return True
@@ -270,34 +288,36 @@ _LATIN: Final = re.compile(
 """Matches words, numbers with their separators, footnote openers and meaningful symbols."""
 _SENTENCE_ENDS: Final = re.compile(r"(?:^|[.!?:]['\")]*\s+)$")
 _DIGITS: Final = re.compile(r"[\d〇零一二三四五六七八九十百千万億兆%§$€£¥]")
-_PLAINER: Final = str.maketrans({"’": "'", "‘": "'", "“": '"', "”": '"', "、": ",", "。": "."})
+_ASCII_PUNCTUATION: Final = str.maketrans({"’": "'", "‘": "'", "“": '"', "”": '"', "、": ",", "。": "."})
 
 
 @lru_cache(maxsize=512)
-def _words(text: str, language: str) -> tuple[_Word, ...]:
+def _tokenize(text: str, language: str) -> tuple[_Word, ...]:
     """Split a text into normalized words, dropping spaces and punctuation."""
-    plain = unicodedata.normalize("NFKC", text).translate(_PLAINER)
+    plain = unicodedata.normalize("NFKC", text).translate(_ASCII_PUNCTUATION)
     if language.partition("-")[0] == "ja":
-        return tuple(_japanese(plain))
-    lists = _lists("en") if language.partition("-")[0] == "en" else {}
-    return tuple(_latin(plain.replace("can not", "cannot"), lists))
+        return tuple(_tokenize_japanese(plain))
+    lists = _load_word_lists("en") if language.partition("-")[0] == "en" else {}
+    return tuple(_tokenize_latin(plain.replace("can not", "cannot"), lists))
 
 
-def _latin(text: str, lists: Mapping[str, Collection[str]]) -> Iterator[_Word]:
+def _tokenize_latin(text: str, lists: Mapping[str, Collection[str]]) -> Iterator[_Word]:
     last = ""
     for match in _LATIN.finditer(text):
         written = match[0]
         begins = _SENTENCE_ENDS.search(text, 0, match.start()) is not None
         key = written.lower() if begins or written.lower() == "it's" else written
-        key = _misspellings().get(key, key) if lists else key
-        category = _carried(key if key.islower() else written, lists, begins=begins)
+        key = _load_misspellings().get(key, key) if lists else key
+        category = _classify_word(key if key.islower() else written, lists, begins=begins)
         if key == last and key.isalpha() and category in {None, ChangeCategory.force}:
             continue  # Ignore an accidentally repeated word.
         last = key
         yield _Word(key, written, category)
 
 
-def _carried(written: str, lists: Mapping[str, Collection[str]], *, begins: bool) -> ChangeCategory | None:
+def _classify_word(
+    written: str, lists: Mapping[str, Collection[str]], *, begins: bool
+) -> ChangeCategory | None:
     lowered = written.lower()
     if (
         any(char.isdigit() for char in lowered)
@@ -312,14 +332,14 @@ def _carried(written: str, lists: Mapping[str, Collection[str]], *, begins: bool
     return ChangeCategory.name if not begins and written[:1].isupper() else None
 
 
-_TWICE: Final = re.compile(r"([をがにの])\1")
+_DOUBLED_PARTICLE: Final = re.compile(r"([をがにの])\1")
 """Matches accidentally doubled particles. はは and もも are excluded because they are words."""
 _LAW: Final = re.compile(r"(?:法|条約|規則|指令|協定|会社|協会)$")
 
 
-def _japanese(text: str) -> Iterator[_Word]:
-    lists = _lists("ja")
-    for token in readings.words(_TWICE.sub(r"\1", text)):
+def _tokenize_japanese(text: str) -> Iterator[_Word]:
+    lists = _load_word_lists("ja")
+    for token in readings.tokenize_japanese(_DOUBLED_PARTICLE.sub(r"\1", text)):
         root = token.means[0]
         category = None
         if _DIGITS.search(token.text) or root in lists["number"] or token.kind == "数詞":
@@ -333,13 +353,15 @@ def _japanese(text: str) -> Iterator[_Word]:
         yield _Word("/".join(token.means), token.text, category, token.known)
 
 
-def _figures(passage: _Passage, *, after: bool = False) -> tuple[Any, ...]:
+def _extract_figures(passage: _Passage, *, after: bool = False) -> tuple[Any, ...]:
     """Return the passage's numbers as written and the quantities parsed from them."""
     text = unicodedata.normalize("NFKC", passage.after if after else passage.before)
-    return re.findall(r"\d+(?:[.,]\d+)*", text), [figure.key for figure in figures(text, passage.language)]
+    return re.findall(r"\d+(?:[.,]\d+)*", text), [
+        figure.key for figure in extract_quantities(text, passage.language)
+    ]
 
 
-def _named(text: str, names: Iterable[str]) -> Counter[str]:
+def _count_names(text: str, names: Iterable[str]) -> Counter[str]:
     """Count the exact occurrences of each name in the text, after NFKC normalization."""
     plain = unicodedata.normalize("NFKC", text)
     return Counter(
@@ -351,19 +373,19 @@ def _named(text: str, names: Iterable[str]) -> Counter[str]:
     )
 
 
-def _written(words: Iterable[_Word]) -> str:
+def _join_words(words: Iterable[_Word]) -> str:
     texts = [word.text for word in words]
     return ("" if any(readings.is_japanese(text) for text in texts) else " ").join(texts)
 
 
 @lru_cache(maxsize=4)
-def _lists(language: str) -> Mapping[str, frozenset[str]]:
+def _load_word_lists(language: str) -> Mapping[str, frozenset[str]]:
     value = tomllib.loads(Path(__file__).with_suffix(".toml").read_text(encoding="utf-8"))
     return {name: frozenset(words.split()) for name, words in value[language].items()}
 
 
 @lru_cache(maxsize=1)
-def _misspellings() -> Mapping[str, str]:
+def _load_misspellings() -> Mapping[str, str]:
     """Return a map from English misspellings that are not themselves words to their corrections."""
-    pairs = (entry.partition(":") for entry in _lists("en")["misspelt"])
+    pairs = (entry.partition(":") for entry in _load_word_lists("en")["misspelt"])
     return {wrong: right for wrong, _, right in pairs}

@@ -22,10 +22,10 @@ from portal.core.ids import new_id
 from portal.core.permissions import Permission, Role
 from portal.drafting.text.document import check_text
 from portal.signoffs import emails, tally
-from portal.signoffs.amendment_rules import AmendmentView, AnswerValidity, since
+from portal.signoffs.amendment_rules import AmendmentView, AnswerValidity, list_amendments_since
 from portal.signoffs.dto import SignoffView
 from portal.signoffs.models import Objection, RollEntry, Round, RoundState
-from portal.signoffs.preconditions import MAX_REASON, MOVED, roll_line_of
+from portal.signoffs.preconditions import MAX_REASON, STALE_CONTENT_MESSAGES, lock_roll_entry
 from portal.signoffs.receipts import document as receipt_document
 from portal.signoffs.seat_check import require_live_seat
 
@@ -33,7 +33,7 @@ OBJECTION_FORMAT: Final = "rensho/objection/1"
 
 
 @dataclass(frozen=True)
-class Corrected:
+class AmendedAnswerStatus:
     """The status of a member's answer after the text was corrected.
 
     ``since`` holds the later amendments, oldest first. ``until`` is the deadline for objecting, or None if it
@@ -47,40 +47,48 @@ class Corrected:
     signed_id: str
 
 
-def corrected(session: Session, act: Actor, *, round_id: str, member_id: str) -> Corrected | None:
+def get_amended_answer_status(
+    session: Session, act: Actor, *, round_id: str, member_id: str
+) -> AmendedAnswerStatus | None:
     """Return the status of a member's answer, or None if it has none or nothing was corrected since.
 
     Raises `NotFound` unless the actor is staff or belongs to that member.
     """
     require_permission(act, Permission.round_read, member_id=member_id)
-    answer = tally.answers(session, round_id).get(member_id)
+    answer = tally.get_latest_answers(session, round_id).get(member_id)
     if answer is None:
         return None
     row = session.get_one(Round, round_id)
-    later = since(answer.text, tally.amendments(session, round_id))
+    later = list_amendments_since(answer.text, tally.list_amendments(session, round_id))
     if not later:
         return None
-    bearing = tally.bearings(session, round_id, {member_id: answer}, act.at)[member_id]
+    bearing = tally.get_answer_validities(session, round_id, {member_id: answer}, act.at)[member_id]
     waits = bearing is AnswerValidity.waits and row.state is RoundState.open
-    return Corrected(
+    return AmendedAnswerStatus(
         answer,
         bearing,
         later,
         max(amendment.object_until for amendment in later) if waits else None,
-        tally.text_of(session, row.letter_id, answer.text).id,
+        tally.get_revision_by_digest(session, row.letter_id, answer.text).id,
     )
 
 
-def bearings(session: Session, act: Actor, *, round_id: str) -> Mapping[AnswerValidity, int]:
+def count_approvals_by_validity(
+    session: Session, act: Actor, *, round_id: str
+) -> Mapping[AnswerValidity, int]:
     """Count the round's approvals by their validity for the corrected text."""
     require_permission(act, Permission.correction_propose)
     approvals = {
-        member_id: answer for member_id, answer in tally.answers(session, round_id).items() if answer.approves
+        member_id: answer
+        for member_id, answer in tally.get_latest_answers(session, round_id).items()
+        if answer.approves
     }
-    return Counter(tally.bearings(session, round_id, approvals, act.at).values())
+    return Counter(tally.get_answer_validities(session, round_id, approvals, act.at).values())
 
 
-def object_to(session: Session, act: Actor, *, round_id: str, shown: str, reason: str = "") -> Corrected:
+def object_to_amendments(
+    session: Session, act: Actor, *, round_id: str, shown: str, reason: str = ""
+) -> AmendedAnswerStatus:
     """Object to the corrections made since the member's approval, so that it no longer counts.
 
     *shown* is the digest of the corrected text that was displayed. Idempotent. Raises `StaleDataError` if the
@@ -89,13 +97,13 @@ def object_to(session: Session, act: Actor, *, round_id: str, shown: str, reason
     """
     about = step_up_binding(round_id, shown)
     require_permission(act, Permission.amendment_object, member_id=act.member_id, about=about)
-    row = db.lock(session, Round, round_id)
-    line = roll_line_of(session, act, row)
+    row = db.lock_row(session, Round, round_id)
+    line = lock_roll_entry(session, act, row)
     authority = require_live_seat(session, act, Permission.amendment_object)
     if (reason := reason.strip()) and (error := check_text(" ".join(reason.split()), MAX_REASON)) is not None:
         raise ValidationError([FieldError("reason", error)])
-    view = tally.round_view(session, row)
-    status = corrected(session, act, round_id=round_id, member_id=line.member_id)
+    view = tally.build_round_view(session, row)
+    status = get_amended_answer_status(session, act, round_id=round_id, member_id=line.member_id)
     if status is not None and _has_objected(session, status, line.member_id):
         return status
     if not view.takes_acts(act.at):
@@ -103,7 +111,7 @@ def object_to(session: Session, act: Actor, *, round_id: str, shown: str, reason
             msg("This vote is over. Until the letter has its number you can withdraw your answer.")
         )
     if shown != view.revision_digest:
-        raise StaleDataError(MOVED["revision"])
+        raise StaleDataError(STALE_CONTENT_MESSAGES["revision"])
     if status is None or status.bearing is AnswerValidity.stale or not status.answer.approves:
         raise Conflict(
             msg("No approval of your company would count for the corrected text; there is nothing to stop.")
@@ -112,8 +120,8 @@ def object_to(session: Session, act: Actor, *, round_id: str, shown: str, reason
         raise Conflict(msg("The time to object is over. You can still change or withdraw your answer."))
     for amendment in status.since:
         if act.at < amendment.object_until:
-            _insert(session, act, amendment, line=line, reason=reason, authority=authority)
-    emails.to_staff(
+            _insert_objection(session, act, amendment, line=line, reason=reason, authority=authority)
+    emails.notify_staff(
         session,
         act,
         template="signoffs/objected",
@@ -122,12 +130,12 @@ def object_to(session: Session, act: Actor, *, round_id: str, shown: str, reason
         about=f"{line.member_id}:{view.revision_id}",
         context={"company": dict(line.names), "reason": reason},
     )
-    after = corrected(session, act, round_id=round_id, member_id=line.member_id)
+    after = get_amended_answer_status(session, act, round_id=round_id, member_id=line.member_id)
     assert after is not None
     return after
 
 
-def _has_objected(session: Session, now: Corrected, member_id: str) -> bool:
+def _has_objected(session: Session, now: AmendedAnswerStatus, member_id: str) -> bool:
     query = sa.select(Objection.id).where(
         Objection.member_id == member_id,
         Objection.amendment_id.in_([amendment.id for amendment in now.since]),
@@ -135,7 +143,7 @@ def _has_objected(session: Session, now: Corrected, member_id: str) -> bool:
     return session.scalar(query.limit(1)) is not None
 
 
-def _insert(
+def _insert_objection(
     session: Session,
     act: Actor,
     amendment: AmendmentView,
@@ -153,7 +161,7 @@ def _insert(
         "member": line.member_id,
         "amendment": {"id": amendment.id, "before": amendment.before_digest, "after": amendment.digest},
         "reason": reason,
-        "evidence": receipt_document.evidence(act, authority),
+        "evidence": receipt_document.build_actor_evidence(act, authority),
     }
     new = Objection(
         id=objection_id,

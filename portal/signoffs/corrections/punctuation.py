@@ -15,19 +15,19 @@ from difflib import SequenceMatcher
 from typing import Final
 
 _WORD: Final = re.compile(r"[^\W_]+(?:['’][^\W_]+)*")
-_SIGN: Final = re.compile(r"[A-Za-z0-9Ａ-Ｚａ-ｚ０-９]+|[^\W_]")
+_JAPANESE_TOKEN: Final = re.compile(r"[A-Za-z0-9Ａ-Ｚａ-ｚ０-９]+|[^\W_]")
 """Matches a token of Japanese text, which has no spaces: a Latin word or a single character."""
 _PLAIN: Final = str.maketrans(
     {"“": '"', "”": '"', "„": '"', "、": ",", "。": ".", **dict.fromkeys("‐‑‒–—―−", "-")}
 )
-_NO_MARKS: Final = re.compile(r"[\s'‘’*_\\]+")
-_AROUND: Final = {"ja": 14}
+_IGNORED_MARKS: Final = re.compile(r"[\s'‘’*_\\]+")
+_CONTEXT_BY_LANGUAGE: Final = {"ja": 14}
 """Tokens of context to show on each side of a mark, for languages that override `_DEFAULT_CONTEXT`."""
-_FEW: Final = 4
+_DEFAULT_CONTEXT: Final = 4
 
 
 @dataclass(frozen=True)
-class Moved:
+class PunctuationChange:
     """A punctuation change: excerpts before and after it, and the complete old and new ``sentences``."""
 
     before: str
@@ -36,7 +36,7 @@ class Moved:
 
 
 @dataclass(frozen=True)
-class _Text:
+class _TokenizedText:
     """A text split into words and the gaps around them. Gap *n* precedes word *n*."""
 
     text: str
@@ -64,22 +64,22 @@ class _Text:
         )
 
 
-def moved(before: str, after: str, language: str) -> Iterator[Moved]:
+def find_punctuation_changes(before: str, after: str, language: str) -> Iterator[PunctuationChange]:
     """Yield the punctuation changes in order, at most one per sentence."""
-    old, new = _read(before, language), _read(after, language)
-    few = _AROUND.get(language.partition("-")[0], _FEW)
-    for (first, last), (start, end) in _by_sentence(old, new):
+    old, new = _tokenize(before, language), _tokenize(after, language)
+    few = _CONTEXT_BY_LANGUAGE.get(language.partition("-")[0], _DEFAULT_CONTEXT)
+    for (first, last), (start, end) in _group_by_sentence(old, new):
         whole = old.part(*old.sentence(first, last)), new.part(*new.sentence(start, end))
-        yield Moved(old.around(first, last, few), new.around(start, end, few), whole)
+        yield PunctuationChange(old.around(first, last, few), new.around(start, end, few), whole)
 
 
-Gaps = tuple[int, int]
+GapRange = tuple[int, int]
 
 
-def _by_sentence(old: _Text, new: _Text) -> Iterator[tuple[Gaps, Gaps]]:
+def _group_by_sentence(old: _TokenizedText, new: _TokenizedText) -> Iterator[tuple[GapRange, GapRange]]:
     """Yield the differing gap ranges, merged by sentence so that a moved comma is one change."""
-    last: tuple[Gaps, Gaps] | None = None
-    for old_range, new_range in _differ(old, new):
+    last: tuple[GapRange, GapRange] | None = None
+    for old_range, new_range in _diff_gaps(old, new):
         if last is not None and (
             old_range[0] <= old.sentence(*last[0])[1] or new_range[0] <= new.sentence(*last[1])[1]
         ):
@@ -92,16 +92,16 @@ def _by_sentence(old: _Text, new: _Text) -> Iterator[tuple[Gaps, Gaps]]:
         yield last
 
 
-def _differ(old: _Text, new: _Text) -> Iterator[tuple[Gaps, Gaps]]:
+def _diff_gaps(old: _TokenizedText, new: _TokenizedText) -> Iterator[tuple[GapRange, GapRange]]:
     """Yield the (old, new) ranges of corresponding gaps whose punctuation differs."""
     if old.gaps == new.gaps and len(old.words) == len(new.words):
         return
-    old_keys, new_keys = _keys(old), _keys(new)
+    old_keys, new_keys = _normalize_words(old), _normalize_words(new)
     first = start = 0
     for old_index, new_index, size in SequenceMatcher(
         None, old_keys, new_keys, autojunk=False
     ).get_matching_blocks():
-        if not _alike(old.gaps[first : old_index + 1], new.gaps[start : new_index + 1]):
+        if not _have_same_marks(old.gaps[first : old_index + 1], new.gaps[start : new_index + 1]):
             yield (first, old_index), (start, new_index)
         for n in range(1, size):
             if old.gaps[old_index + n] != new.gaps[new_index + n]:
@@ -109,11 +109,11 @@ def _differ(old: _Text, new: _Text) -> Iterator[tuple[Gaps, Gaps]]:
         first, start = old_index + size, new_index + size
 
 
-def _keys(text: _Text) -> list[str]:
+def _normalize_words(text: _TokenizedText) -> list[str]:
     return [unicodedata.normalize("NFKC", word[0]).casefold() for word in text.words]
 
 
-def _alike(old: Sequence[str], new: Sequence[str]) -> bool:
+def _have_same_marks(old: Sequence[str], new: Sequence[str]) -> bool:
     """Return True if the gaps around and between changed words have the same punctuation."""
     if len(old) == len(new):
         return old == new
@@ -122,20 +122,20 @@ def _alike(old: Sequence[str], new: Sequence[str]) -> bool:
     return "".join(old) == "".join(new)  # A word was repeated or split in two.
 
 
-def _read(text: str, language: str) -> _Text:
+def _tokenize(text: str, language: str) -> _TokenizedText:
     japanese = language.partition("-")[0] == "ja"
-    words = tuple((_SIGN if japanese else _WORD).finditer(text))
+    words = tuple((_JAPANESE_TOKEN if japanese else _WORD).finditer(text))
     edges = [0, *(edge for word in words for edge in word.span()), len(text)]
     gaps = [text[edges[n] : edges[n + 1]] for n in range(0, len(edges), 2)]
-    plain = [_NO_MARKS.sub("", unicodedata.normalize("NFKC", gap).translate(_PLAIN)) for gap in gaps]
+    plain = [_IGNORED_MARKS.sub("", unicodedata.normalize("NFKC", gap).translate(_PLAIN)) for gap in gaps]
     ends = [
         n
         for n, gap in enumerate(plain[1:-1], 1)
-        if any(mark in gap for mark in ".!?") and _begins(words[n][0], japanese=japanese)
+        if any(mark in gap for mark in ".!?") and _can_start_sentence(words[n][0], japanese=japanese)
     ]
-    return _Text(text, words, tuple(plain), (0, *ends, len(words)))
+    return _TokenizedText(text, words, tuple(plain), (0, *ends, len(words)))
 
 
-def _begins(word: str, *, japanese: bool) -> bool:
+def _can_start_sentence(word: str, *, japanese: bool) -> bool:
     """Return True if a sentence can start with this word, ruling out the periods in "1.5" and "e.g."."""
     return not word[0].isdigit() if japanese else not word[0].islower()

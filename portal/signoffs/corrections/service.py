@@ -23,23 +23,28 @@ from portal.core.errors import Conflict, FieldError, Forbidden, StaleDataError, 
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission, Role
-from portal.drafting import corrections as drafts
+from portal.drafting import corrections as draft_corrections
 from portal.drafting import service as drafting
 from portal.drafting.text import redline
-from portal.drafting.text.document import Document, check_text, from_json
+from portal.drafting.text.document import Document, check_text, document_from_json
 from portal.identity import service as identity
 from portal.signoffs import emails, tally
 from portal.signoffs.amendment_rules import AmendmentView, AnswerValidity
-from portal.signoffs.corrections.classifier import ChangeCategory, Finding, findings, slips
+from portal.signoffs.corrections.classifier import (
+    ChangeCategory,
+    FlaggedChange,
+    count_typo_fixes,
+    find_flagged_changes,
+)
 from portal.signoffs.dto import RoundView
 from portal.signoffs.models import Amendment, Correction, Round
-from portal.signoffs.preconditions import MAX_REASON, MOVED
+from portal.signoffs.preconditions import MAX_REASON, STALE_CONTENT_MESSAGES
 from portal.signoffs.receipts import document as receipt_document
-from portal.signoffs.receipts.document import instant
+from portal.signoffs.receipts.document import format_evidence_time
 from portal.signoffs.seat_check import is_same_person, require_live_seat
 
 AMENDMENT_FORMAT: Final = "rensho/amendment/1"
-CARRIES: Final[Mapping[ChangeCategory, LazyMessage]] = {
+CHANGE_CATEGORY_LABELS: Final[Mapping[ChangeCategory, LazyMessage]] = {
     ChangeCategory.structure: msg("A passage, its place, its number or its deadline is another one"),
     ChangeCategory.demand: msg("A demand has other words"),
     ChangeCategory.negation: msg("A negation changes"),
@@ -70,12 +75,12 @@ class CorrectionView:
     proposed_at: datetime
     proposed_by: str
     proposed_by_name: str
-    findings: tuple[Finding, ...]
+    findings: tuple[FlaggedChange, ...]
     slips: int
-    lines: Mapping[str, tuple[redline.Line, ...]]
+    lines: Mapping[str, tuple[redline.RedlineRow, ...]]
 
 
-def propose(
+def propose_correction(
     session: Session, act: Actor, *, round_id: str, shown: str, texts: Mapping[str, str], reason: str
 ) -> CorrectionView:
     """Propose *texts* (by language, in the editing format) as a correction of the round's text.
@@ -85,30 +90,33 @@ def propose(
     has changed, and `Conflict` if another correction is pending or the round has ended.
     """
     require_permission(act, Permission.correction_propose)
-    row = db.lock(session, Round, round_id)
-    view = tally.round_view(session, row)
+    row = db.lock_row(session, Round, round_id)
+    view = tally.build_round_view(session, row)
     _require_open(view, act)
     if shown != view.revision_digest:
-        raise StaleDataError(MOVED["revision"])
-    if _waiting(session, round_id) is not None:
+        raise StaleDataError(STALE_CONTENT_MESSAGES["revision"])
+    if _find_pending(session, round_id) is not None:
         raise Conflict(msg("Another correction waits for a second person. Confirm it or take it back first."))
     if (error := check_text(" ".join(reason.split()), MAX_REASON)) is not None:
         raise ValidationError([FieldError("reason", error)])
-    document = drafts.corrected(session, view.revision_id, texts)
-    old = drafting.revision_of(session, view.revision_id)
+    document = draft_corrections.build_corrected_document(session, view.revision_id, texts)
+    old = drafting.load_revision(session, view.revision_id)
     if document.digest == old.digest:
         raise Conflict(msg("Nothing is corrected yet: the text is the one that is voted on."))
     refused = {
         (change.language, change.carries, change.before, change.after): change
-        for change in findings(old.document, document, _names(session, view))
+        for change in find_flagged_changes(old.document, document, _collect_protected_names(session, view))
         if change.refused
     }
     if refused:
         raise ValidationError(
-            [FieldError(f"text_{change.language}", told(change)) for change in refused.values()],
+            [
+                FieldError(f"text_{change.language}", describe_flagged_change(change))
+                for change in refused.values()
+            ],
             msg("This is more than a correction of spelling, punctuation or layout."),
         )
-    drafts.ask_counsel(session, act, letter_id=view.letter_id, document=document)
+    draft_corrections.screen_correction(session, act, letter_id=view.letter_id, document=document)
     new = Correction(
         id=new_id(),
         round_id=round_id,
@@ -117,12 +125,12 @@ def propose(
         digest=document.digest,
         reason=reason.strip(),
         proposed_at=act.at,
-        proposed_by=_person(act),
+        proposed_by=_require_person_id(act),
     )
     session.add(new)
     session.flush()
     log.append(session, act, "signoffs:correction:proposed", new.id, {"round": round_id})
-    emails.to_staff(
+    emails.notify_staff(
         session,
         act,
         template="signoffs/correction",
@@ -131,34 +139,38 @@ def propose(
         about=new.id,
         context={"person": act.person_name, "reason": new.reason},
     )
-    return _view(session, new)
+    return _to_correction_view(session, new)
 
 
-def waiting(session: Session, act: Actor, *, round_id: str) -> CorrectionView | None:
+def get_pending_correction(session: Session, act: Actor, *, round_id: str) -> CorrectionView | None:
     """Return the correction awaiting confirmation, if any."""
     require_permission(act, Permission.correction_propose)
-    row = _waiting(session, round_id)
-    return None if row is None else _view(session, row)
+    row = _find_pending(session, round_id)
+    return None if row is None else _to_correction_view(session, row)
 
 
-def end(session: Session, act: Actor, *, round_id: str, correction_id: str, reason: str) -> None:
+def discard_correction(
+    session: Session, act: Actor, *, round_id: str, correction_id: str, reason: str
+) -> None:
     """Withdraw or reject a pending correction. Raises `StaleDataError` if it is no longer pending."""
     require_permission(act, Permission.correction_propose)
-    db.lock(session, Round, round_id)
-    row = _waiting(session, round_id)
+    db.lock_row(session, Round, round_id)
+    row = _find_pending(session, round_id)
     if row is None or row.id != correction_id:
-        raise StaleDataError(GONE)
+        raise StaleDataError(NOT_PENDING_MESSAGE)
     if (error := check_text(" ".join(reason.split()), MAX_REASON)) is not None:
         raise ValidationError([FieldError("reason", error)])
-    row.ended_at, row.ended_by, row.end_reason = act.at, _person(act), reason.strip()
+    row.ended_at, row.ended_by, row.end_reason = act.at, _require_person_id(act), reason.strip()
     session.flush()
     log.append(session, act, "signoffs:correction:ended", row.id, {"round": round_id})
 
 
-GONE: Final = msg("This correction no longer waits: it was confirmed, or taken back. Look at the vote again.")
+NOT_PENDING_MESSAGE: Final = msg(
+    "This correction no longer waits: it was confirmed, or taken back. Look at the vote again."
+)
 
 
-def confirm(
+def confirm_correction(
     session: Session,
     act: Actor,
     *,
@@ -178,29 +190,29 @@ def confirm(
     the round has ended or would end before the objection period does.
     """
     require_permission(act, Permission.correction_confirm, about=step_up_binding(correction_id, shown))
-    row = db.lock(session, Round, round_id)
-    drafting.hold(session, row.letter_id)
-    amendments = tally.amendments(session, round_id)
+    row = db.lock_row(session, Round, round_id)
+    drafting.lock_letter(session, row.letter_id)
+    amendments = tally.list_amendments(session, round_id)
     amendment_id = session.scalar(sa.select(Amendment.id).where(Amendment.correction_id == correction_id))
     if amendment_id is not None:
         return next(amendment for amendment in amendments if amendment.id == amendment_id)
-    view = tally.round_view(session, row)
+    view = tally.build_round_view(session, row)
     _require_open(view, act)
-    pending = _waiting(session, round_id)
+    pending = _find_pending(session, round_id)
     if pending is None or (pending.id, pending.digest, pending.base_id) != (
         correction_id,
         shown,
         view.revision_id,
     ):
-        raise StaleDataError(GONE)
-    correction = _view(session, pending)
+        raise StaleDataError(NOT_PENDING_MESSAGE)
+    correction = _to_correction_view(session, pending)
     if is_same_person(act, correction.proposed_by, correction.proposed_by_name):
         raise Forbidden(msg("You proposed this correction; another person of the association confirms it."))
     authority = require_live_seat(session, act, Permission.correction_confirm)
     missing = [finding for finding in correction.findings if finding.key not in accepted or finding.refused]
     if missing:
         raise ValidationError(
-            [FieldError("accepted", told(finding)) for finding in missing],
+            [FieldError("accepted", describe_flagged_change(finding)) for finding in missing],
             msg("Look at each of these changes, and say that it is only a slip."),
         )
     until = act.at + window
@@ -208,11 +220,11 @@ def confirm(
         raise Conflict(
             msg("The time to object would end after the vote. Extend the deadline first, then confirm.")
         )
-    _join(session, act, view, correction, until, authority)
-    return tally.amendments(session, round_id)[-1]
+    _apply_correction(session, act, view, correction, until, authority)
+    return tally.list_amendments(session, round_id)[-1]
 
 
-def _join(
+def _apply_correction(
     session: Session,
     act: Actor,
     view: RoundView,
@@ -222,7 +234,7 @@ def _join(
 ) -> None:
     """Publish the corrected revision, store and log the amendment, and notify the members."""
     before = view.revision_digest
-    revision = drafts.publish(
+    revision = draft_corrections.publish_editorial_revision(
         session, act, letter_id=view.letter_id, document=correction.document, note=correction.reason
     )
     amendment_id, number = new_id(), len(view.amendments) + 1
@@ -236,12 +248,12 @@ def _join(
         "after": revision.digest,
         "reason": correction.reason,
         "findings": [finding.as_json() for finding in correction.findings],
-        "object_until": instant(until),
+        "object_until": format_evidence_time(until),
         "proposed": {
             "person": {"id": correction.proposed_by, "name": correction.proposed_by_name},
-            "at": instant(correction.proposed_at),
+            "at": format_evidence_time(correction.proposed_at),
         },
-        "evidence": receipt_document.evidence(act, authority),
+        "evidence": receipt_document.build_actor_evidence(act, authority),
     }
     new = Amendment(
         id=amendment_id,
@@ -257,25 +269,25 @@ def _join(
         digest=digest_of(document),
         at=act.at,
         proposed_by=correction.proposed_by,
-        confirmed_by=_person(act),
+        confirmed_by=_require_person_id(act),
     )
     session.add(new)
     session.flush()
     log.append(session, act, "signoffs:amendment:joined", new.id, {"round": view.id, "act": new.digest})
-    updated = tally.round_view(session, session.get_one(Round, view.id))
-    answers = tally.answers(session, view.id)
-    validities = tally.bearings(session, view.id, answers, act.at)
-    for line in tally.roll(session, view.id):
+    updated = tally.build_round_view(session, session.get_one(Round, view.id))
+    answers = tally.get_latest_answers(session, view.id)
+    validities = tally.get_answer_validities(session, view.id, answers, act.at)
+    for line in tally.get_roll(session, view.id):
         validity = validities.get(line.member_id)
         approves = line.member_id in answers and answers[line.member_id].approves
         context = {
             "reason": correction.reason,
-            "until": instant(until),
+            "until": format_evidence_time(until),
             "approves": approves,
             "waits": validity is AnswerValidity.waits,
             "stale": validity is AnswerValidity.stale,
         }
-        emails.to_members(
+        emails.notify_members(
             session,
             act,
             template="signoffs/corrected",
@@ -289,17 +301,17 @@ def _join(
 # --- Helpers ---
 
 
-def told(finding: Finding) -> LazyMessage:
+def describe_flagged_change(finding: FlaggedChange) -> LazyMessage:
     """Return a message that describes a flagged change, with the old and new wording."""
     return msg(
         "%(what)s: “%(before)s” → “%(after)s”",
-        what=CARRIES[finding.carries],
-        before=_short(finding.before),
-        after=_short(finding.after),
+        what=CHANGE_CATEGORY_LABELS[finding.carries],
+        before=_truncate(finding.before),
+        after=_truncate(finding.after),
     )
 
 
-def _short(text: str) -> str:
+def _truncate(text: str) -> str:
     return (text if len(text) <= 160 else text[:160] + "…") or "—"
 
 
@@ -308,13 +320,13 @@ def _require_open(view: RoundView, act: Actor) -> None:
         raise Conflict(msg("This vote is over; its text is not corrected any more."))
 
 
-def _person(act: Actor) -> str:
+def _require_person_id(act: Actor) -> str:
     if act.person_id is None:
         raise Forbidden(msg("A correction takes two people."))
     return act.person_id
 
 
-def _waiting(session: Session, round_id: str) -> Correction | None:
+def _find_pending(session: Session, round_id: str) -> Correction | None:
     """Return the proposed correction that has been neither confirmed nor discarded, if any."""
     return session.scalars(
         sa.select(Correction)
@@ -324,9 +336,11 @@ def _waiting(session: Session, round_id: str) -> Correction | None:
     ).first()
 
 
-def _view(session: Session, row: Correction) -> CorrectionView:
-    old, new = drafting.revision_of(session, row.base_id).document, from_json(row.document)
-    names = _names(session, tally.round_view(session, session.get_one(Round, row.round_id)))
+def _to_correction_view(session: Session, row: Correction) -> CorrectionView:
+    old, new = drafting.load_revision(session, row.base_id).document, document_from_json(row.document)
+    names = _collect_protected_names(
+        session, tally.build_round_view(session, session.get_one(Round, row.round_id))
+    )
     return CorrectionView(
         row.id,
         row.round_id,
@@ -336,16 +350,16 @@ def _view(session: Session, row: Correction) -> CorrectionView:
         row.reason,
         row.proposed_at,
         row.proposed_by,
-        identity.people(session, [row.proposed_by])[row.proposed_by].name,
-        findings(old, new, names),
-        slips(old, new, names),
-        {language: redline.compare(old, new, language) for language in new.languages},
+        identity.get_people(session, [row.proposed_by])[row.proposed_by].name,
+        find_flagged_changes(old, new, names),
+        count_typo_fixes(old, new, names),
+        {language: redline.compare_documents(old, new, language) for language in new.languages},
     )
 
 
-def _names(session: Session, view: RoundView) -> frozenset[str]:
+def _collect_protected_names(session: Session, view: RoundView) -> frozenset[str]:
     """Return the member, association, addressee and product names, in which any change is flagged."""
-    product = drafting.letter_of(session, view.letter_id).brief["product"]["names"]
+    product = drafting.load_letter(session, view.letter_id).brief["product"]["names"]
     name_sets = [view.frame["addressee"]["names"], view.frame["association"]["names"], product]
-    name_sets += [line.names for line in tally.roll(session, view.id)]
+    name_sets += [line.names for line in tally.get_roll(session, view.id)]
     return frozenset(name for names in name_sets for name in names.values() if name)

@@ -20,35 +20,35 @@ from portal.core.actor import step_up_binding
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.signoffs.models import CloseCode, Decision, RoundState, Visibility
-from portal.signoffs.receipts.document import DisplayedDigests, about
-from portal.signoffs.receipts.labels import ANSWERS
+from portal.signoffs.receipts.document import DisplayedDigests, build_signoff_binding
+from portal.signoffs.receipts.labels import ANSWER_LABELS
 from portal.web.forms import Form, StepUpForm, validate_year
 
-DECISIONS: Final[Mapping[Decision, tuple[LazyMessage, str]]] = {
-    Decision.approve: (ANSWERS["approve"], "good"),
-    Decision.approve_with_reservation: (ANSWERS["approve_with_reservation"], "wait"),
-    Decision.abstain: (ANSWERS["abstain"], "plain"),
-    Decision.decline: (ANSWERS["decline"], "bad"),
-    Decision.withdraw: (ANSWERS["withdraw"], "plain"),
+DECISION_LABELS: Final[Mapping[Decision, tuple[LazyMessage, str]]] = {
+    Decision.approve: (ANSWER_LABELS["approve"], "good"),
+    Decision.approve_with_reservation: (ANSWER_LABELS["approve_with_reservation"], "wait"),
+    Decision.abstain: (ANSWER_LABELS["abstain"], "plain"),
+    Decision.decline: (ANSWER_LABELS["decline"], "bad"),
+    Decision.withdraw: (ANSWER_LABELS["withdraw"], "plain"),
 }
-STATES: Final[Mapping[RoundState, tuple[LazyMessage, str]]] = {
+ROUND_STATE_LABELS: Final[Mapping[RoundState, tuple[LazyMessage, str]]] = {
     RoundState.open: (msg("open"), "info"),
     RoundState.carried: (msg("carried"), "good"),
     RoundState.lapsed: (msg("lapsed, quorum not reached"), "bad"),
     RoundState.cancelled: (msg("cancelled"), "plain"),
 }
-CLOSE_CODES: Final[Mapping[CloseCode, LazyMessage]] = {
+CLOSE_CODE_LABELS: Final[Mapping[CloseCode, LazyMessage]] = {
     CloseCode.superseded: msg("A newer revision of the letter was published."),
     CloseCode.abandoned: msg("The association has given the letter up."),
 }
-VISIBILITIES: Final[Mapping[Visibility, LazyMessage]] = {
+VISIBILITY_LABELS: Final[Mapping[Visibility, LazyMessage]] = {
     Visibility.nothing: msg("nothing"),
     Visibility.counts: msg("how many have approved"),
     Visibility.names: msg("who has approved and may be named publicly"),
 }
 
 
-class SignForm(StepUpForm):
+class SignoffForm(StepUpForm):
     """A member's decision and consents. Hidden fields hold the digests of the displayed content."""
 
     permission = Permission.signoff_place
@@ -108,7 +108,7 @@ class SignForm(StepUpForm):
     @property
     def about(self) -> str:
         """The step-up binding: the round and the displayed digests."""
-        return about(self.parts[0] or "", self.shown)
+        return build_signoff_binding(self.parts[0] or "", self.shown)
 
     def fill(self, content: Mapping[str, Any]) -> None:
         """Populate the form from a prepared answer (see `serialize_answer`)."""
@@ -145,7 +145,7 @@ class SignForm(StepUpForm):
         }
 
 
-class WithdrawForm(StepUpForm):
+class WithdrawSignoffForm(StepUpForm):
     """Withdrawal of an answer. ``shown`` is the `WithdrawalEffect` that the page described."""
 
     permission = Permission.signoff_withdraw
@@ -160,7 +160,7 @@ class WithdrawForm(StepUpForm):
         return step_up_binding(*self.parts, self.shown.data or "")
 
 
-class LiftForm(StepUpForm):
+class LiftReservationForm(StepUpForm):
     """Confirmation that a member lifts its reservation."""
 
     permission = Permission.reservation_lift
@@ -173,19 +173,19 @@ class LiftForm(StepUpForm):
         return step_up_binding(*self.parts, self.shown.data or "")
 
 
-class AnswerForm(Form):
+class ReservationAnswerForm(Form):
     """Staff's answer to a reservation."""
 
     answer = TextAreaField(_l("Answer"), validators=[InputRequired(), Length(max=2_000)])
 
 
-class CancelForm(Form):
+class CancelRoundForm(Form):
     """The reason for cancelling a round."""
 
     reason = TextAreaField(_l("Reason, for the members"), validators=[InputRequired(), Length(max=2_000)])
 
 
-class ExtendForm(Form):
+class ExtendDeadlineForm(Form):
     """A later deadline and the reason for it. ``shown`` is the deadline that was displayed."""
 
     deadline = DateTimeLocalField(
@@ -211,7 +211,7 @@ class CountersignForm(StepUpForm):
         return step_up_binding(*self.parts, self.revision.data or "", self.frame.data or "")
 
 
-class RefuseForm(StepUpForm):
+class ReturnToDraftingForm(StepUpForm):
     """An officer's reason for returning the letter to drafting."""
 
     permission = Permission.countersignature_refuse

@@ -20,13 +20,13 @@ from wtforms.validators import InputRequired, Length, Optional
 
 from portal.core.permissions import Permission
 from portal.signoffs.models import Decision
-from portal.signoffs.offline.validation import MAX_NAME, Channel, Heard
+from portal.signoffs.offline.validation import MAX_NAME, Channel, OfflineAnswerSource
 from portal.signoffs.receipts.document import DisplayedDigests
 from portal.web.forms import Form, StepUpForm, validate_year
-from portal.web.jinja.filters import reader_zone
+from portal.web.jinja.filters import get_user_timezone
 
 
-class HeardForm(Form):
+class OfflineAnswerForm(Form):
     """An offline answer with its source and evidence. Hidden fields hold the displayed digests."""
 
     revision = HiddenField()
@@ -99,9 +99,11 @@ class HeardForm(Form):
     @property
     def entered(self) -> dict[str, Any]:
         """The keyword arguments for `record_offline_answer`, except the files."""
-        at = self.at.data.replace(tzinfo=reader_zone()).astimezone(UTC)
+        at = self.at.data.replace(tzinfo=get_user_timezone()).astimezone(UTC)
         return {
-            "heard": Heard(self.name.data or "", self.office.data or "", self.channel.data or "", at),
+            "heard": OfflineAnswerSource(
+                self.name.data or "", self.office.data or "", self.channel.data or "", at
+            ),
             "decision": self.decision.data or "",
             "shown": DisplayedDigests(
                 self.revision.data or "",
@@ -118,7 +120,7 @@ class HeardForm(Form):
         }
 
 
-class ConfirmForm(StepUpForm):
+class ConfirmOfflineAnswerForm(StepUpForm):
     """A second staff user's confirmation that the evidence supports the answer."""
 
     permission = Permission.answer_confirm
@@ -126,7 +128,7 @@ class ConfirmForm(StepUpForm):
     shown = HiddenField()
 
 
-class SendBackForm(Form):
+class RejectOfflineAnswerForm(Form):
     """The reason for rejecting an offline answer."""
 
     shown = HiddenField()

@@ -12,22 +12,22 @@ from wtforms.validators import InputRequired, Length, NumberRange, Optional
 
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.core.parsing import json_of
+from portal.core.parsing import parse_json
 from portal.signoffs.models import Visibility
-from portal.signoffs.quorum.builder import Part, from_rule
+from portal.signoffs.quorum.builder import RuleNode, condition_to_tree
 from portal.signoffs.quorum.evaluation import parse_rule
-from portal.signoffs.service import Seen, Terms
+from portal.signoffs.service import OpeningDigests, RoundTerms
 from portal.web.forms import Form, validate_year
-from portal.web.jinja.filters import reader_zone
+from portal.web.jinja.filters import get_user_timezone
 
-PRESETS: Final[Mapping[str, LazyMessage]] = {
+PRESET_LABELS: Final[Mapping[str, LazyMessage]] = {
     "simple majority": msg("Simple majority"),
     "two thirds": msg("Two thirds"),
     "unanimity": msg("Unanimity"),
     "each category": msg("Majority, and each category"),
 }
 """Labels for the quorum rule presets."""
-KINDS: Final[Mapping[str, LazyMessage]] = {
+CONDITION_KIND_LABELS: Final[Mapping[str, LazyMessage]] = {
     "share": msg("A share of the members"),
     "count": msg("A number of approvals"),
     "category_at_least": msg("Approvals from one category"),
@@ -89,16 +89,16 @@ class RoundForm(Form):
     )
 
     @property
-    def seen(self) -> Seen:
+    def seen(self) -> OpeningDigests:
         """The digests of the displayed content."""
-        return Seen(**{name: self[name].data or "" for name in Seen.__dataclass_fields__})
+        return OpeningDigests(**{name: self[name].data or "" for name in OpeningDigests.__dataclass_fields__})
 
     @property
-    def chosen(self) -> Terms:
+    def chosen(self) -> RoundTerms:
         """The terms as entered. The deadline is interpreted in the user's time zone."""
         local: datetime = self.deadline.data
-        return Terms(
-            local.replace(tzinfo=local.tzinfo or reader_zone()).astimezone(UTC),
+        return RoundTerms(
+            local.replace(tzinfo=local.tzinfo or get_user_timezone()).astimezone(UTC),
             Visibility(self.visibility.data),
             self.officers_needed.data,
         )
@@ -113,7 +113,7 @@ class RoundForm(Form):
         self.members.data = " ".join(sorted(current))
         return {entry.partition(":")[0] for entry in previous ^ current} if previous else set()
 
-    def take_json(self) -> Part | None:
+    def take_json(self) -> RuleNode | None:
         """Parse and clear the JSON rule field, returning its conditions, or None if it is empty.
 
         Also sets the abstention and reservation fields. Raises `ValidationError`, leaving the text in its
@@ -121,15 +121,15 @@ class RoundForm(Form):
         """
         if not (self.own.data or "").strip():
             return None
-        rule = _parsed(self.own.data)
+        rule = _parse_json_rule(self.own.data)
         self.abstentions.data, self.reservations.data = rule["abstentions"], rule["reservations"]
         self.own.data = ""
-        return from_rule(rule["condition"])
+        return condition_to_tree(rule["condition"])
 
 
-def _parsed(text: str) -> dict[str, Any]:
+def _parse_json_rule(text: str) -> dict[str, Any]:
     try:
-        value = json_of(text)
+        value = parse_json(text)
     except ValueError as error:
         raise ValidationError(
             [FieldError("own", msg("This is not JSON: %(error)s", error=str(error)))]

@@ -16,29 +16,31 @@ from portal.notifications import outbox
 from portal.signoffs.dto import RoundView, SignoffView
 
 
-def to_confirm(session: Session, act: Actor, *, round_: RoundView, heard_id: str) -> None:
+def request_offline_confirmation(session: Session, act: Actor, *, round_: RoundView, heard_id: str) -> None:
     """Ask the other case managers to confirm an offline answer."""
-    for seat in members.live_seats(session, None, Role.case_manager):
+    for seat in members.list_active_seats(session, None, Role.case_manager):
         if seat.person_id != act.person_id:
-            _to_seat(
+            _queue_email(
                 session,
                 act,
                 "signoffs/heard",
                 seat,
                 about=heard_id,
-                context={**_about(round_), "heard_id": heard_id},
+                context={**_build_round_context(round_), "heard_id": heard_id},
             )
 
 
-def returned(session: Session, act: Actor, *, round_: RoundView, heard_id: str, to: str, reason: str) -> None:
+def notify_offline_answer_rejected(
+    session: Session, act: Actor, *, round_: RoundView, heard_id: str, to: str, reason: str
+) -> None:
     """Notify the author of an offline answer that it was rejected, unless they rejected it themselves."""
-    for seat in members.live_seats(session, None):
+    for seat in members.list_active_seats(session, None):
         if seat.person_id == to != act.person_id:
-            context = {**_about(round_), "heard_id": heard_id, "reason": reason}
-            _to_seat(session, act, "signoffs/heard_returned", seat, about=heard_id, context=context)
+            context = {**_build_round_context(round_), "heard_id": heard_id, "reason": reason}
+            _queue_email(session, act, "signoffs/heard_returned", seat, about=heard_id, context=context)
 
 
-def recorded(
+def notify_offline_answer_recorded(
     session: Session, act: Actor, *, round_: RoundView, heard: Mapping[str, str], signoff: SignoffView
 ) -> None:
     """Notify the member's signatories and managers or, if it has none, its contact email address.
@@ -46,31 +48,31 @@ def recorded(
     Raises `Conflict` if there is no recipient: an answer is never recorded without the member being notified.
     """
     context = {
-        **_about(round_),
+        **_build_round_context(round_),
         "signoff_id": signoff.id,
         "decision": signoff.decision.value,
         "heard": dict(heard),
     }
-    seats = members.live_seats(session, signoff.member_id, Role.signatory, Role.manager)
+    seats = members.list_active_seats(session, signoff.member_id, Role.signatory, Role.manager)
     for seat in seats:
-        _to_seat(session, act, "signoffs/recorded", seat, about=signoff.id, context=context)
+        _queue_email(session, act, "signoffs/recorded", seat, about=signoff.id, context=context)
     if seats:
         return
-    member = members.member(session, signoff.member_id)
+    member = members.load_member(session, signoff.member_id)
     if not member.contact_email:
         raise Conflict(msg("Nobody of this company can be told. Give it a contact address first."))
-    outbox.add(
+    outbox.enqueue_message(
         session,
         act,
         key=f"signoffs/recorded:{signoff.id}:contact",
         to=member.contact_email,
-        language=members.association(session).language,
+        language=members.get_association(session).language,
         template="signoffs/recorded",
         context={"member": dict(member.names), "reader": "", **context},
     )
 
 
-def _to_seat(
+def _queue_email(
     session: Session,
     act: Actor,
     template: str,
@@ -79,7 +81,7 @@ def _to_seat(
     about: str,
     context: Mapping[str, Any],
 ) -> None:
-    outbox.add(
+    outbox.enqueue_message(
         session,
         act,
         key=f"{template}:{about}:{seat.id}",
@@ -90,5 +92,5 @@ def _to_seat(
     )
 
 
-def _about(round_: RoundView) -> dict[str, Any]:
+def _build_round_context(round_: RoundView) -> dict[str, Any]:
     return {"subject": dict(round_.subject), "round_id": round_.id, "revision": round_.revision_number}

@@ -26,44 +26,44 @@ from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
 from portal.members import service as members
-from portal.members.authority_rules import same_name
-from portal.members.seats.authority import Files
+from portal.members.authority_rules import is_same_person_name
+from portal.members.seats.authority import EvidenceStore
 from portal.signoffs import tally
 from portal.signoffs.answers import preparation
-from portal.signoffs.answers.service import place, placed_by, receipt_of
-from portal.signoffs.consents import from_json
+from portal.signoffs.answers.service import build_receipt_view, find_receipt_by_key, insert_signoff
+from portal.signoffs.consents import parse_stored_consents
 from portal.signoffs.dto import ReceiptView, RoundView, SignoffView
-from portal.signoffs.models import Decision, HeardOutcome, OfflineAnswer, RollEntry, Round, Signoff
+from portal.signoffs.models import Decision, OfflineAnswer, OfflineAnswerOutcome, RollEntry, Round, Signoff
 from portal.signoffs.offline import emails
 from portal.signoffs.offline.validation import (
-    Heard,
-    as_said,
-    evidence_name,
-    evidence_problems,
-    evidence_type,
-    heard_problems,
+    OfflineAnswerSource,
+    apply_consent_defaults,
+    build_evidence_filename,
+    detect_evidence_type,
+    validate_answer_source,
+    validate_evidence_files,
 )
 from portal.signoffs.preconditions import (
     MAX_REASON,
-    Submission,
-    contents_of,
-    decision_of,
+    SubmissionRef,
+    get_current_submission,
+    parse_decision,
     require_current,
     require_open,
-    submission_now,
+    validate_answer_content,
 )
-from portal.signoffs.receipts.document import DisplayedDigests, instant
+from portal.signoffs.receipts.document import DisplayedDigests, format_evidence_time
 from portal.signoffs.seat_check import is_same_person, require_live_seat
 
-RECORDED: Final = "signoffs:act:recorded"
+OFFLINE_LOG_KIND: Final = "signoffs:act:recorded"
 """Kind of the audit log entry that is written, in addition to the usual one, for an offline sign-off."""
-OWN_ANSWER: Final = msg(
+ANSWERED_DIRECTLY_MESSAGE: Final = msg(
     "The company’s own signatory has answered here. Only the company changes or withdraws that answer."
 )
 
 
 @dataclass(frozen=True)
-class HeardView:
+class OfflineAnswerView:
     """An offline answer. ``content`` is from `serialize_answer`; ``files`` have a name, size and digest.
 
     ``state`` is ``waiting`` (for confirmation), ``confirmed`` or ``returned``.
@@ -96,22 +96,22 @@ class HeardView:
 # --- Recording ---
 
 
-def enter(
+def record_offline_answer(
     session: Session,
     act: Actor,
     *,
     round_id: str,
     member_id: str,
-    heard: Heard,
+    heard: OfflineAnswerSource,
     decision: Decision | str,
     shown: DisplayedDigests,
-    uploads: Sequence[members.Upload],
-    files: Files,
+    uploads: Sequence[members.EvidenceUpload],
+    files: EvidenceStore,
     key: str,
     consents: Mapping[str, Any] | None = None,
     reason: str = "",
     reservation: Mapping[str, str] | None = None,
-) -> HeardView:
+) -> OfflineAnswerView:
     """Record an offline answer and ask other staff to confirm it.
 
     *key* is an idempotency key. Raises `NotFound` if the member is not on the roll, `StaleDataError` if the
@@ -119,7 +119,7 @@ def enter(
     is pending, and `ValidationError` if the decision, source or evidence is incomplete.
     """
     require_permission(act, Permission.answer_record)
-    row = db.lock(session, Round, round_id)
+    row = db.lock_row(session, Round, round_id)
     line = session.get(RollEntry, (round_id, member_id))
     if line is None:
         raise NotFound(msg("This company is not on the roll of this vote."))
@@ -127,15 +127,15 @@ def enter(
         sa.select(OfflineAnswer).where(OfflineAnswer.round_id == round_id, OfflineAnswer.key == key)
     )
     if existing is not None:
-        return _view(session, existing)
-    _require_apart(session, act, member_id, heard.name)
-    view = tally.round_view(session, row)
+        return _to_offline_view(session, existing)
+    _require_independent(session, act, member_id, heard.name)
+    view = tally.build_round_view(session, row)
     require_open(view, act)
-    require_current(view, submission_now(session, view.campaign_id, member_id), shown)
+    require_current(view, get_current_submission(session, view.campaign_id, member_id), shown)
     _require_nothing_newer(session, round_id, member_id, heard.at)
-    if any(answer.state == "waiting" for answer in _views(session, round_id, member_id)):
+    if any(answer.state == "waiting" for answer in _load_views(session, round_id, member_id)):
         raise Conflict(msg("An answer of this company waits already. Have it confirmed or sent back first."))
-    content = _content(
+    content = _validate_content(
         session,
         act,
         view=view,
@@ -151,10 +151,10 @@ def enter(
         round_id=round_id,
         member_id=member_id,
         key=key,
-        heard=_said(heard),
+        heard=_serialize_source(heard),
         content=content,
         shown=shown.as_json(),
-        files=[_kept(upload, files) for upload in uploads],
+        files=[_store_evidence_file(upload, files) for upload in uploads],
         person_id=act.person_id,
         person_name=act.person_name,
         at=act.at,
@@ -162,17 +162,17 @@ def enter(
     session.add(new)
     session.flush()
     log.append(session, act, "signoffs:answer:heard", new.id, {"round": round_id})
-    emails.to_confirm(session, act, round_=view, heard_id=new.id)
-    return _view(session, new)
+    emails.request_offline_confirmation(session, act, round_=view, heard_id=new.id)
+    return _to_offline_view(session, new)
 
 
-def _content(
+def _validate_content(
     session: Session,
     act: Actor,
     *,
     view: RoundView,
-    heard: Heard,
-    uploads: Sequence[members.Upload],
+    heard: OfflineAnswerSource,
+    uploads: Sequence[members.EvidenceUpload],
     decision: Decision | str,
     consents: Mapping[str, Any] | None,
     reason: str,
@@ -183,72 +183,72 @@ def _content(
     Raises a single `ValidationError` with all the problems.
     """
     problems = [
-        *heard_problems(heard, opened_at=view.opened_at, now=act.at),
-        *evidence_problems([(upload.name, upload.data) for upload in uploads]),
+        *validate_answer_source(heard, opened_at=view.opened_at, now=act.at),
+        *validate_evidence_files([(upload.name, upload.data) for upload in uploads]),
     ]
     try:
-        chosen = decision_of(decision)
-        parsed_consents, objection = contents_of(
-            session, view, chosen, as_said(consents or {}), reason, reservation
+        chosen = parse_decision(decision)
+        parsed_consents, objection = validate_answer_content(
+            session, view, chosen, apply_consent_defaults(consents or {}), reason, reservation
         )
     except ValidationError as error:
         raise ValidationError([*error.problems, *problems]) from error
     if problems:
         raise ValidationError(problems)
-    return preparation.content(chosen, parsed_consents, reason, objection)
+    return preparation.serialize_answer(chosen, parsed_consents, reason, objection)
 
 
-def _said(heard: Heard) -> dict[str, str]:
+def _serialize_source(heard: OfflineAnswerSource) -> dict[str, str]:
     return {
         "name": heard.name.strip(),
         "office": heard.office.strip(),
         "channel": str(heard.channel),
-        "at": instant(heard.at),
+        "at": format_evidence_time(heard.at),
     }
 
 
-def _kept(upload: members.Upload, files: Files) -> dict[str, Any]:
+def _store_evidence_file(upload: members.EvidenceUpload, files: EvidenceStore) -> dict[str, Any]:
     """Store an evidence file and return its metadata. The bytes are stored before any row refers to them."""
-    kind = evidence_type(upload.data)
+    kind = detect_evidence_type(upload.data)
     assert kind is not None  # Checked by validate_evidence_files.
     return {
-        "name": evidence_name(upload.name, kind),
+        "name": build_evidence_filename(upload.name, kind),
         "media_type": kind,
         "size": len(upload.data),
         "sha256": files.put(upload.data),
     }
 
 
-def _require_apart(session: Session, act: Actor, member_id: str, said_by: str) -> None:
+def _require_independent(session: Session, act: Actor, member_id: str, said_by: str) -> None:
     """Raise `Forbidden` if the actor has a seat at the member or is the person who gave the answer."""
-    if any(seat.person_id == act.person_id for seat in members.live_seats(session, member_id)):
+    if any(seat.person_id == act.person_id for seat in members.list_active_seats(session, member_id)):
         raise Forbidden(
             msg("You have a seat at this company. Somebody else of the staff records its answer.")
         )
-    if same_name(act.person_name, said_by):
+    if is_same_person_name(act.person_name, said_by):
         raise Forbidden(msg("Nobody records their own word. Ask a colleague."))
 
 
 def _require_nothing_newer(session: Session, round_id: str, member_id: str, said_at: datetime) -> None:
     """Raise `Conflict` if the member has answered directly or has given a later answer."""
-    acts = tally.history(session, round_id, member_id)
+    acts = tally.list_signoff_history(session, round_id, member_id)
     if not acts:
         return
     last = acts[-1]
     if last.recorded is None and last.voice is not None:
-        raise Conflict(OWN_ANSWER)
-    if said_at < _said_at(last):
+        raise Conflict(ANSWERED_DIRECTLY_MESSAGE)
+    if said_at < _get_answer_time(last):
         raise Conflict(msg("The company has said something else since. Its latest word counts."))
 
 
-def _said_at(last: SignoffView) -> datetime:
+def _get_answer_time(last: SignoffView) -> datetime:
     return last.at if last.recorded is None else datetime.fromisoformat(last.recorded["said_at"])
 
 
 # --- Confirmation ---
 
 
-def confirm(session: Session, act: Actor, *, heard_id: str, shown: str) -> ReceiptView:
+def confirm_offline_answer(session: Session, act: Actor, *, heard_id: str, shown: str) -> ReceiptView:
     """Confirm an offline answer, create its sign-off and notify the member.
 
     *shown* is the `OfflineAnswerView.digest` that was displayed. Repeating the call returns the same receipt.
@@ -258,103 +258,117 @@ def confirm(session: Session, act: Actor, *, heard_id: str, shown: str) -> Recei
     `Conflict` if the round has ended, the answer was rejected or the member has since answered directly.
     """
     require_permission(act, Permission.answer_confirm, about=step_up_binding(heard_id, shown))
-    row, answer, view = _locked(session, heard_id, shown)
+    row, answer, view = _lock_offline_answer(session, heard_id, shown)
     if view.state == "returned":
         raise Conflict(msg("This answer was sent back. Enter it anew."))
     if view.signoff_id is not None:
-        return receipt_of(session, session.get_one(Signoff, view.signoff_id))
-    _require_another(session, act, view)
+        return build_receipt_view(session, session.get_one(Signoff, view.signoff_id))
+    _require_second_person(session, act, view)
     require_live_seat(session, act, Permission.answer_confirm)
-    round_ = tally.round_view(session, row)
+    round_ = tally.build_round_view(session, row)
     require_open(round_, act)
-    submission = submission_now(session, round_.campaign_id, view.member_id)
+    submission = get_current_submission(session, round_.campaign_id, view.member_id)
     require_current(round_, submission, DisplayedDigests(**answer.shown))
     _require_nothing_newer(session, row.id, view.member_id, datetime.fromisoformat(view.heard["at"]))
-    placed = _place(session, act, round_, view, submission)
-    _decide(session, act, view, signoff_id=placed.signoff.id)
+    placed = _create_signoff(session, act, round_, view, submission)
+    _insert_outcome(session, act, view, signoff_id=placed.signoff.id)
     payload = {"round": row.id, "act": placed.signoff.digest}
-    log.append(session, act, RECORDED, placed.signoff.id, payload)
-    emails.recorded(session, act, round_=round_, heard=view.heard, signoff=placed.signoff)
+    log.append(session, act, OFFLINE_LOG_KIND, placed.signoff.id, payload)
+    emails.notify_offline_answer_recorded(
+        session, act, round_=round_, heard=view.heard, signoff=placed.signoff
+    )
     return placed
 
 
-def send_back(session: Session, act: Actor, *, heard_id: str, shown: str, reason: str) -> HeardView:
+def reject_offline_answer(
+    session: Session, act: Actor, *, heard_id: str, shown: str, reason: str
+) -> OfflineAnswerView:
     """Reject a pending offline answer, with a reason. The user who entered it may also do this."""
     require_permission(act, Permission.answer_record)
-    _row, answer, view = _locked(session, heard_id, shown)
+    _row, answer, view = _lock_offline_answer(session, heard_id, shown)
     if view.state != "waiting":
         raise Conflict(msg("This answer has been decided on already."))
     if not reason.strip():
         raise ValidationError([FieldError("reason", msg("Say why, in a few words."))])
     if len(reason.strip()) > MAX_REASON:
         raise ValidationError([FieldError("reason", msg("At most %(n)s characters.", n=MAX_REASON))])
-    _decide(session, act, view, reason=reason.strip())
+    _insert_outcome(session, act, view, reason=reason.strip())
     log.append(session, act, "signoffs:answer:returned", heard_id, {"round": view.round_id})
-    decided = _view(session, answer)
-    round_ = tally.round_view(session, session.get_one(Round, view.round_id))
-    emails.returned(session, act, round_=round_, heard_id=heard_id, to=view.person_id, reason=decided.reason)
+    decided = _to_offline_view(session, answer)
+    round_ = tally.build_round_view(session, session.get_one(Round, view.round_id))
+    emails.notify_offline_answer_rejected(
+        session, act, round_=round_, heard_id=heard_id, to=view.person_id, reason=decided.reason
+    )
     return decided
 
 
-def _locked(session: Session, heard_id: str, shown: str) -> tuple[Round, OfflineAnswer, HeardView]:
+def _lock_offline_answer(
+    session: Session, heard_id: str, shown: str
+) -> tuple[Round, OfflineAnswer, OfflineAnswerView]:
     """Lock the answer's round and load the answer. Raises `Conflict` if its digest is not *shown*."""
     answer = session.get(OfflineAnswer, heard_id)
     if answer is None:
         raise NotFound
-    row = db.lock(session, Round, answer.round_id)
-    view = _view(session, answer)
+    row = db.lock_row(session, Round, answer.round_id)
+    view = _to_offline_view(session, answer)
     if shown != view.digest:
         raise Conflict(msg("This is not the answer that was on your screen. Load the page again."))
     return row, answer, view
 
 
-def _require_another(session: Session, act: Actor, view: HeardView) -> None:
+def _require_second_person(session: Session, act: Actor, view: OfflineAnswerView) -> None:
     """Enforce the two-person rule, treating accounts with the same name as one person."""
     if is_same_person(act, view.person_id, view.person_name):
         raise Forbidden(msg("Whoever enters an answer does not confirm it. Ask a colleague."))
-    _require_apart(session, act, view.member_id, view.heard["name"])
+    _require_independent(session, act, view.member_id, view.heard["name"])
 
 
-def _place(
-    session: Session, act: Actor, round_: RoundView, view: HeardView, submission: Submission
+def _create_signoff(
+    session: Session, act: Actor, round_: RoundView, view: OfflineAnswerView, submission: SubmissionRef
 ) -> ReceiptView:
     line = session.get_one(RollEntry, (round_.id, view.member_id))
     key = f"heard-{view.id}"
     content = view.content
-    return placed_by(session, line, key) or place(
+    return find_receipt_by_key(session, line, key) or insert_signoff(
         session,
         act,
         view=round_,
         line=line,
         decision=Decision(content["decision"]),
-        given=from_json(content["consents"]),
+        given=parse_stored_consents(content["consents"]),
         reason=content["reason"],
         objection=content["reservation"],
         submission=submission,
         key=key,
         authority=None,
-        recorded=_recorded(act, view),
+        recorded=_build_provenance(act, view),
     )
 
 
-def _recorded(act: Actor, view: HeardView) -> dict[str, Any]:
+def _build_provenance(act: Actor, view: OfflineAnswerView) -> dict[str, Any]:
     """Return the provenance for the sign-off's evidence: who gave, entered and confirmed the answer."""
     return {
         "id": view.id,
         "channel": view.heard["channel"],
         "said_by": {"name": view.heard["name"], "office": view.heard["office"]},
         "said_at": view.heard["at"],
-        "entered": {"person": {"id": view.person_id, "name": view.person_name}, "at": instant(view.at)},
-        "confirmed": {"person": {"id": act.person_id, "name": act.person_name}, "at": instant(act.at)},
+        "entered": {
+            "person": {"id": view.person_id, "name": view.person_name},
+            "at": format_evidence_time(view.at),
+        },
+        "confirmed": {
+            "person": {"id": act.person_id, "name": act.person_name},
+            "at": format_evidence_time(act.at),
+        },
         "files": [file["sha256"] for file in view.files],
     }
 
 
-def _decide(
-    session: Session, act: Actor, view: HeardView, *, signoff_id: str | None = None, reason: str = ""
+def _insert_outcome(
+    session: Session, act: Actor, view: OfflineAnswerView, *, signoff_id: str | None = None, reason: str = ""
 ) -> None:
     session.add(
-        HeardOutcome(
+        OfflineAnswerOutcome(
             heard_id=view.id,
             signoff_id=signoff_id,
             reason=reason,
@@ -369,46 +383,48 @@ def _decide(
 # --- Queries ---
 
 
-def of_round(session: Session, act: Actor, *, round_id: str) -> tuple[HeardView, ...]:
+def list_offline_answers(session: Session, act: Actor, *, round_id: str) -> tuple[OfflineAnswerView, ...]:
     """Return a round's offline answers, oldest first, or none if the actor may not read them."""
     if not (act.is_staff and act.may(Permission.heard_read)):
         return ()
-    return _views(session, round_id)
+    return _load_views(session, round_id)
 
 
-def get(session: Session, act: Actor, *, heard_id: str) -> HeardView:
+def get_offline_answer(session: Session, act: Actor, *, heard_id: str) -> OfflineAnswerView:
     """Return an offline answer. A member can read only its own confirmed ones."""
     require_permission(act, Permission.heard_read)
     row = session.get(OfflineAnswer, heard_id)
     if row is None:
         raise NotFound
-    view = _view(session, row)
+    view = _to_offline_view(session, row)
     if not act.is_staff and (view.member_id != act.member_id or view.state != "confirmed"):
         raise NotFound
     return view
 
 
-def evidence(
-    session: Session, act: Actor, *, heard_id: str, number: int, files: Files
+def get_offline_evidence_file(
+    session: Session, act: Actor, *, heard_id: str, number: int, files: EvidenceStore
 ) -> tuple[Mapping[str, Any], bytes]:
     """Return the metadata and bytes of an evidence file. *number* starts at 1."""
-    evidence_files = get(session, act, heard_id=heard_id).files
+    evidence_files = get_offline_answer(session, act, heard_id=heard_id).files
     if not 1 <= number <= len(evidence_files):
         raise NotFound
     return evidence_files[number - 1], files.get(evidence_files[number - 1]["sha256"])
 
 
 @db.cached_query
-def _views(session: Session, round_id: str, member_id: str | None = None) -> tuple[HeardView, ...]:
+def _load_views(
+    session: Session, round_id: str, member_id: str | None = None
+) -> tuple[OfflineAnswerView, ...]:
     query = sa.select(OfflineAnswer).where(OfflineAnswer.round_id == round_id).order_by(OfflineAnswer.id)
     if member_id is not None:
         query = query.where(OfflineAnswer.member_id == member_id)
-    return tuple(_view(session, row) for row in session.scalars(query))
+    return tuple(_to_offline_view(session, row) for row in session.scalars(query))
 
 
-def _view(session: Session, row: OfflineAnswer) -> HeardView:
+def _to_offline_view(session: Session, row: OfflineAnswer) -> OfflineAnswerView:
     line = session.get_one(RollEntry, (row.round_id, row.member_id))
-    view = HeardView(
+    view = OfflineAnswerView(
         row.id,
         row.round_id,
         row.member_id,
@@ -426,7 +442,7 @@ def _view(session: Session, row: OfflineAnswer) -> HeardView:
         None,
         "",
     )
-    outcome = session.get(HeardOutcome, row.id)
+    outcome = session.get(OfflineAnswerOutcome, row.id)
     if outcome is None:
         return view
     return replace(

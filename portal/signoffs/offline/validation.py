@@ -14,12 +14,12 @@ from typing import Any, Final
 
 from portal.core.errors import FieldError
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.members.authority_rules import MAX_BYTES, MAX_FILES, kept_name, media_type
+from portal.members.authority_rules import MAX_BYTES, MAX_FILES, detect_document_type, sanitize_evidence_name
 from portal.signoffs.consents import Listing, Naming
 
 MAX_NAME: Final = 200
 """Maximum length of a name or job title, in characters."""
-_LAYOUT: Final = frozenset("\t\n\f\r\x1b")
+_ALLOWED_CONTROL_CHARS: Final = frozenset("\t\n\f\r\x1b")
 """Control characters allowed in text and email files. ISO-2022-JP uses ESC to switch to Japanese."""
 
 
@@ -32,7 +32,7 @@ class Channel(StrEnum):
     meeting = "meeting"
 
 
-CHANNEL_WORDS: Final[Mapping[Channel, LazyMessage]] = {
+CHANNEL_LABELS: Final[Mapping[Channel, LazyMessage]] = {
     Channel.telephone: msg("by telephone"),
     Channel.paper: msg("on paper"),
     Channel.mail: msg("by e-mail"),
@@ -41,7 +41,7 @@ CHANNEL_WORDS: Final[Mapping[Channel, LazyMessage]] = {
 
 
 @dataclass(frozen=True)
-class Heard:
+class OfflineAnswerSource:
     """Who answered for the member (name and job title), through which channel, and when (UTC)."""
 
     name: str
@@ -50,7 +50,9 @@ class Heard:
     at: datetime
 
 
-def heard_problems(heard: Heard, *, opened_at: datetime, now: datetime) -> Iterator[FieldError]:
+def validate_answer_source(
+    heard: OfflineAnswerSource, *, opened_at: datetime, now: datetime
+) -> Iterator[FieldError]:
     """Yield errors for missing details and for a time before the round opened or in the future."""
     for field, text, sentence in (
         ("name", heard.name, msg("Say who spoke for the company.")),
@@ -71,7 +73,7 @@ def heard_problems(heard: Heard, *, opened_at: datetime, now: datetime) -> Itera
         yield FieldError("at", msg("This time has not come yet."))
 
 
-def as_said(consents: Mapping[str, Any]) -> dict[str, Any]:
+def apply_consent_defaults(consents: Mapping[str, Any]) -> dict[str, Any]:
     """Return an approval's consents, using the most restrictive choice for any that were not stated."""
     return {
         "text": consents.get("text") is True,
@@ -82,7 +84,7 @@ def as_said(consents: Mapping[str, Any]) -> dict[str, Any]:
     }
 
 
-def evidence_problems(files: Sequence[tuple[str, bytes]]) -> Iterator[FieldError]:
+def validate_evidence_files(files: Sequence[tuple[str, bytes]]) -> Iterator[FieldError]:
     """Yield errors for the evidence files, given as (name, bytes). At least one is required."""
     if not files:
         yield FieldError("files", msg("Add what shows it: the scan, the note of the call, or the mail."))
@@ -93,28 +95,31 @@ def evidence_problems(files: Sequence[tuple[str, bytes]]) -> Iterator[FieldError
             yield FieldError("files", msg("%(name)s is empty.", name=name))
         elif len(data) > MAX_BYTES:
             yield FieldError("files", msg("%(name)s is larger than %(n)s MB.", name=name, n=MAX_BYTES >> 20))
-        elif evidence_type(data) is None:
+        elif detect_evidence_type(data) is None:
             yield FieldError(
                 "files", msg("%(name)s is no whole PDF, PNG or JPEG file, and no text or mail.", name=name)
             )
 
 
-def evidence_type(data: bytes) -> str | None:
+def detect_evidence_type(data: bytes) -> str | None:
     """Detect the media type from the content: image, PDF or plain text (including email), else None."""
-    detected = media_type(data)
+    detected = detect_document_type(data)
     if detected is not None:
         return detected
     try:
         text = data.decode("utf-8")
     except UnicodeDecodeError:
         return None
-    is_text = all(char >= " " or char in _LAYOUT for char in text) and not text.startswith("%PDF-")
+    is_text = all(char >= " " or char in _ALLOWED_CONTROL_CHARS for char in text) and not text.startswith(
+        "%PDF-"
+    )
     return "text/plain" if is_text else None
 
 
-def evidence_name(name: str, kind: str) -> str:
+def build_evidence_filename(name: str, kind: str) -> str:
     """Return a download filename whose extension matches the media type *kind*."""
     if kind != "text/plain":
-        return kept_name(name, kind)
+        return sanitize_evidence_name(name, kind)
     ending = ".eml" if name.casefold().endswith(".eml") else ".txt"
-    return f"{PurePath(kept_name(name, 'application/pdf').removesuffix('.pdf')).stem or 'file'}{ending}"
+    stem = PurePath(sanitize_evidence_name(name, "application/pdf").removesuffix(".pdf")).stem
+    return f"{stem or 'file'}{ending}"

@@ -18,11 +18,18 @@ from typing import Any, Final
 
 from portal.core.errors import FieldError
 from portal.core.i18n.messages import LazyMessage
-from portal.signoffs.quorum.rules import MAX_CONDITIONS, MAX_DEPTH, PRESETS, Json, parse_rule, per_category
+from portal.signoffs.quorum.rules import (
+    MAX_CONDITIONS,
+    MAX_DEPTH,
+    RULE_PRESETS,
+    Json,
+    build_per_category_condition,
+    parse_rule,
+)
 
 ROOT: Final = "rule"
 GROUPS: Final = ("all", "any")
-NEW: Final[Mapping[str, Mapping[str, str]]] = {
+CONDITION_DEFAULTS: Final[Mapping[str, Mapping[str, str]]] = {
     "share": {"bound": "at_least", "at_least": "2/3", "of": "roll", "by": "members"},
     "count": {"at_least": "1"},
     "category_at_least": {"at_least": "1", "category": ""},
@@ -32,72 +39,72 @@ NEW: Final[Mapping[str, Mapping[str, str]]] = {
 }
 """Initial values for each kind of condition. The keys are all of that kind's single-valued fields."""
 
-Given = Mapping[str, Sequence[str]]
+RuleFormData = Mapping[str, Sequence[str]]
 """Submitted form data: all values by field name."""
 
 
 @dataclass(frozen=True)
-class Part:
+class RuleNode:
     """An unvalidated condition, or a group of conditions if ``kind`` is "all" or "any"."""
 
     kind: str
     typed: Mapping[str, str] = field(default_factory=dict)
     members: tuple[str, ...] = ()
-    parts: tuple[Part, ...] = ()
+    parts: tuple[RuleNode, ...] = ()
 
     @property
     def is_group(self) -> bool:
         return self.kind in GROUPS
 
 
-def read(given: Given, path: str = ROOT, depth: int = 1) -> Part | None:
+def parse_rule_form(given: RuleFormData, path: str = ROOT, depth: int = 1) -> RuleNode | None:
     """Parse the tree from form data, or return None. Data that the form cannot produce is ignored."""
-    kind = _one(given, f"{path}.kind")
-    if kind in NEW:
-        typed = {name: _one(given, f"{path}.{name}") for name in NEW[kind]}
-        return Part(kind, typed, tuple(given.get(f"{path}.members", ())))
+    kind = _get_first_value(given, f"{path}.kind")
+    if kind in CONDITION_DEFAULTS:
+        typed = {name: _get_first_value(given, f"{path}.{name}") for name in CONDITION_DEFAULTS[kind]}
+        return RuleNode(kind, typed, tuple(given.get(f"{path}.members", ())))
     if kind not in GROUPS or depth >= MAX_DEPTH:
         return None
-    inner = (read(given, f"{path}.{n}", depth + 1) for n in range(1, MAX_CONDITIONS + 1))
-    return Part(kind, parts=tuple(part for part in inner if part is not None))
+    inner = (parse_rule_form(given, f"{path}.{n}", depth + 1) for n in range(1, MAX_CONDITIONS + 1))
+    return RuleNode(kind, parts=tuple(part for part in inner if part is not None))
 
 
-def _one(given: Given, name: str) -> str:
+def _get_first_value(given: RuleFormData, name: str) -> str:
     return next(iter(given.get(name, ())), "")
 
 
-def from_rule(condition: Json) -> Part:
+def condition_to_tree(condition: Json) -> RuleNode:
     """Convert a parsed condition to a tree, wrapping a single condition in an "all" group."""
-    part = _from(condition)
-    return part if part.is_group else Part("all", parts=(part,))
+    part = _to_node(condition)
+    return part if part.is_group else RuleNode("all", parts=(part,))
 
 
-def _from(condition: Json) -> Part:
+def _to_node(condition: Json) -> RuleNode:
     kind = condition["kind"]
     if kind in GROUPS:
-        return Part(kind, parts=tuple(_from(child) for child in condition["of"]))
+        return RuleNode(kind, parts=tuple(_to_node(child) for child in condition["of"]))
     if kind == "must_include":
-        return Part(kind, members=tuple(condition["members"]))
+        return RuleNode(kind, members=tuple(condition["members"]))
     if kind == "share":
         bound = "at_least" if "at_least" in condition else "more_than"
-        return Part(
+        return RuleNode(
             kind,
             {"bound": bound, "at_least": condition[bound], "of": condition["of"], "by": condition["by"]},
         )
-    return Part(kind, {name: str(condition[name]) for name in NEW[kind]})
+    return RuleNode(kind, {name: str(condition[name]) for name in CONDITION_DEFAULTS[kind]})
 
 
-def preset(name: str, categories: Iterable[str]) -> Part:
+def build_preset_tree(name: str, categories: Iterable[str]) -> RuleNode:
     """Return the tree for "each category" or a name in `RULE_PRESETS`, defaulting to two thirds."""
     if name == "each category":
-        return from_rule(per_category(categories))
-    return from_rule(PRESETS.get(name, PRESETS["two thirds"]))
+        return condition_to_tree(build_per_category_condition(categories))
+    return condition_to_tree(RULE_PRESETS.get(name, RULE_PRESETS["two thirds"]))
 
 
 # --- Editing ---
 
 
-def changed(root: Part, do: str, kind: str = "", category: str = "") -> Part:
+def edit_rule_tree(root: RuleNode, do: str, kind: str = "", category: str = "") -> RuleNode:
     """Return the tree after an edit. *do* is a verb and a path, such as ``remove rule.2``.
 
     - ``add`` appends a new condition of *kind* to a group. A new group starts with one count condition.
@@ -111,57 +118,63 @@ def changed(root: Part, do: str, kind: str = "", category: str = "") -> Part:
     if not re.fullmatch(r"rule(\.\d{1,3})*", path):
         return root
     steps = [int(step) - 1 for step in path.split(".")[1:]]
-    new, depth = _new(kind, category), len(steps) + 1
+    new, depth = _create_node(kind, category), len(steps) + 1
     if verb == "add" and new is not None and (depth + 1 < MAX_DEPTH or not new.is_group):
-        return _at(root, steps, lambda part: (_longer(part, new),))[0]
+        return _replace_at(root, steps, lambda part: (_append_child(part, new),))[0]
     if verb == "remove" and steps:
-        return _at(root, steps, lambda _part: ())[0]
+        return _replace_at(root, steps, lambda _part: ())[0]
     if verb == "group" and steps and depth < MAX_DEPTH:
-        return _at(root, steps, lambda part: (part if part.is_group else Part("any", parts=(part,)),))[0]
+        return _replace_at(
+            root, steps, lambda part: (part if part.is_group else RuleNode("any", parts=(part,)),)
+        )[0]
     if verb == "loosen" and steps:
-        return _at(root, steps, lambda part: part.parts if part.is_group else (part,))[0]
+        return _replace_at(root, steps, lambda part: part.parts if part.is_group else (part,))[0]
     return root
 
 
-def _longer(group: Part, new: Part) -> Part:
+def _append_child(group: RuleNode, new: RuleNode) -> RuleNode:
     return replace(group, parts=(*group.parts, new)) if group.is_group else group
 
 
-def _at(part: Part, steps: Sequence[int], do: Callable[[Part], tuple[Part, ...]]) -> tuple[Part, ...]:
+def _replace_at(
+    part: RuleNode, steps: Sequence[int], do: Callable[[RuleNode], tuple[RuleNode, ...]]
+) -> tuple[RuleNode, ...]:
     """Return *part* with the node at path *steps* replaced by the nodes that *do* returns for it."""
     if not steps:
         return do(part)
     step = steps[0]
     if not 0 <= step < len(part.parts):
         return (part,)
-    new = _at(part.parts[step], steps[1:], do)
+    new = _replace_at(part.parts[step], steps[1:], do)
     return (replace(part, parts=(*part.parts[:step], *new, *part.parts[step + 1 :])),)
 
 
-def _new(kind: str, category: str) -> Part | None:
+def _create_node(kind: str, category: str) -> RuleNode | None:
     if kind in GROUPS:
-        return Part(kind, parts=(Part("count", NEW["count"]),))
-    if kind not in NEW:
+        return RuleNode(kind, parts=(RuleNode("count", CONDITION_DEFAULTS["count"]),))
+    if kind not in CONDITION_DEFAULTS:
         return None
-    return Part(kind, {**NEW[kind], **({"category": category} if kind == "category_at_least" else {})})
+    return RuleNode(
+        kind, {**CONDITION_DEFAULTS[kind], **({"category": category} if kind == "category_at_least" else {})}
+    )
 
 
 # --- Conversion to a rule ---
 
 
-def as_rule(root: Part, abstentions: str, reservations: str) -> dict[str, Any]:
+def tree_to_rule(root: RuleNode, abstentions: str, reservations: str) -> dict[str, Any]:
     """Validate the tree and return the parsed rule. Raises `ValidationError` (see `map_rule_errors`).
 
     Groups with a single condition are unwrapped, so that redundant grouping does not change the rule's
     digest.
     """
-    rule = parse_rule({"condition": _json(root), "abstentions": abstentions, "reservations": reservations})
-    return {**rule, "condition": _simplest(rule["condition"])}
+    rule = parse_rule({"condition": _to_json(root), "abstentions": abstentions, "reservations": reservations})
+    return {**rule, "condition": _simplify(rule["condition"])}
 
 
-def _json(part: Part) -> dict[str, Any]:
+def _to_json(part: RuleNode) -> dict[str, Any]:
     if part.is_group:
-        return {"kind": part.kind, "of": [_json(child) for child in part.parts]}
+        return {"kind": part.kind, "of": [_to_json(child) for child in part.parts]}
     if part.kind == "must_include":
         return {"kind": part.kind, "members": list(part.members)}
     typed = {name: unicodedata.normalize("NFKC", text).strip() for name, text in part.typed.items()}
@@ -177,22 +190,22 @@ def _json(part: Part) -> dict[str, Any]:
     }
 
 
-def _simplest(condition: dict[str, Any]) -> dict[str, Any]:
+def _simplify(condition: dict[str, Any]) -> dict[str, Any]:
     if condition["kind"] not in GROUPS:
         return condition
-    parts = [_simplest(child) for child in condition["of"]]
+    parts = [_simplify(child) for child in condition["of"]]
     return parts[0] if len(parts) == 1 else {**condition, "of": parts}
 
 
-_PLACE: Final = re.compile(r"condition((?:\.of\[\d+\])*)(?:\.(\w+))?")
+_ERROR_PATH: Final = re.compile(r"condition((?:\.of\[\d+\])*)(?:\.(\w+))?")
 
 
-def errors(problems: Iterable[FieldError]) -> tuple[dict[str, LazyMessage], tuple[FieldError, ...]]:
+def map_rule_errors(problems: Iterable[FieldError]) -> tuple[dict[str, LazyMessage], tuple[FieldError, ...]]:
     """Split the errors from `tree_to_rule` into messages by field name and errors without a field."""
     by_field: dict[str, LazyMessage] = {}
     rest = []
     for error in problems:
-        match = _PLACE.fullmatch(error.where) if isinstance(error.where, str) else None
+        match = _ERROR_PATH.fullmatch(error.where) if isinstance(error.where, str) else None
         if match is None or match[2] is None:
             rest.append(error)
             continue

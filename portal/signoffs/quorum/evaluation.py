@@ -30,45 +30,45 @@ from fractions import Fraction
 from functools import cached_property
 from itertools import chain
 
-from portal.core.i18n.categories import category_words
+from portal.core.i18n.categories import get_category_label
 from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 from portal.signoffs.quorum.rules import (
     FORMAT,
-    PRESETS,
+    RULE_PRESETS,
     Json,
-    Names,
+    LocalizedName,
     bind_members,
-    bracketed,
-    fraction,
-    in_words,
-    joined,
-    member_name,
-    named_members,
+    build_per_category_condition,
+    describe_condition,
+    describe_quorum_rule,
+    format_member_name,
+    join_clauses,
+    list_named_members,
+    parenthesize_group,
     parse_rule,
     parse_rule_file,
-    per_category,
-    rule_sentence,
+    parse_share,
 )
 
 __all__ = [
     "FORMAT",
-    "PRESETS",
-    "Condition",
+    "RULE_PRESETS",
+    "ConditionResult",
     "Json",
-    "Names",
+    "LocalizedName",
     "Tally",
     "Verdict",
     "VoteChoice",
     "Voter",
     "bind_members",
-    "evaluate",
-    "fraction",
-    "joined",
-    "named_members",
+    "build_per_category_condition",
+    "describe_quorum_rule",
+    "evaluate_quorum",
+    "join_clauses",
+    "list_named_members",
     "parse_rule",
     "parse_rule_file",
-    "per_category",
-    "rule_sentence",
+    "parse_share",
 ]
 
 
@@ -120,7 +120,7 @@ class Tally:
 
 
 @dataclass(frozen=True)
-class Condition:
+class ConditionResult:
     """The result of one condition. ``have`` and ``need`` use the unit of ``sentence``.
 
     ``missing`` describes the shortfall if the condition is not met. For ``declines_at_most``, ``need`` is the
@@ -133,7 +133,7 @@ class Condition:
     need: int
     sentence: LazyMessage
     missing: LazyMessage | None
-    parts: tuple[Condition, ...] = ()
+    parts: tuple[ConditionResult, ...] = ()
 
 
 @dataclass(frozen=True)
@@ -141,7 +141,7 @@ class Verdict:
     """Whether the quorum is met, with each condition's result. A top-level "all" is flattened."""
 
     reached: bool
-    conditions: tuple[Condition, ...]
+    conditions: tuple[ConditionResult, ...]
     tally: Tally
 
     @property
@@ -159,7 +159,7 @@ class Verdict:
 
 
 @dataclass(frozen=True)
-class _Count:
+class _GroupedVotes:
     """The roll grouped by vote, computed once per evaluation."""
 
     rule: Json
@@ -216,25 +216,25 @@ class _Count:
         return len(self.voters(*voices))
 
 
-def evaluate(rule: Json, roll: Iterable[Voter], votes: Mapping[str, VoteChoice]) -> Verdict:
+def evaluate_quorum(rule: Json, roll: Iterable[Voter], votes: Mapping[str, VoteChoice]) -> Verdict:
     """Evaluate a parsed *rule* against *votes*, which is keyed by member id.
 
     The order of the roll and votes does not matter. Votes from members that are not on the roll are ignored.
     """
-    count = _Count(rule, tuple(roll), votes)
-    whole = _judge(count, rule["condition"])
+    count = _GroupedVotes(rule, tuple(roll), votes)
+    whole = _evaluate_condition(count, rule["condition"])
     flat = whole.parts if whole.kind == "all" else (whole,)
     return Verdict(whole.met, flat, count.tally)
 
 
-def _judge(count: _Count, condition: Json) -> Condition:
+def _evaluate_condition(count: _GroupedVotes, condition: Json) -> ConditionResult:
     kind = condition["kind"]
     if kind in {"all", "any"}:
-        return _judge_parts(count, condition)
+        return _evaluate_group(count, condition)
     if kind == "share":
-        return _judge_share(count, condition)
+        return _evaluate_share(count, condition)
     if kind == "must_include":
-        return _judge_must_include(count, condition)
+        return _evaluate_must_include(count, condition)
     if kind == "declines_at_most":
         have, most = count.declines, condition["at_most"]
         missing = (
@@ -242,7 +242,7 @@ def _judge(count: _Count, condition: Json) -> Condition:
             if have <= most
             else msg_plural("%(n)s decline too many", "%(n)s declines too many", have - most)
         )
-        return Condition(kind, have <= most, have, most, in_words(condition, {}), missing)
+        return ConditionResult(kind, have <= most, have, most, describe_condition(condition, {}), missing)
     if kind == "works_at_least":
         have, need = sum(voter.works for voter in count.approving), condition["at_least"]
         missing = (
@@ -252,7 +252,7 @@ def _judge(count: _Count, condition: Json) -> Condition:
                 "approvals that bring %(n)s more work", "approvals that bring %(n)s more works", need - have
             )
         )
-        return Condition(kind, have >= need, have, need, in_words(condition, {}), missing)
+        return ConditionResult(kind, have >= need, have, need, describe_condition(condition, {}), missing)
     approving = count.approving
     if kind == "category_at_least":
         approving = tuple(voter for voter in approving if voter.category == condition["category"])
@@ -260,43 +260,43 @@ def _judge(count: _Count, condition: Json) -> Condition:
     missing = None
     if have < need:
         missing = (
-            _more(need - have)
+            _describe_more_approvals(need - have)
             if kind == "count"
             else msg_plural(
                 "%(n)s more approval from “%(category)s”",
                 "%(n)s more approvals from “%(category)s”",
                 need - have,
-                category=category_words(condition["category"]),
+                category=get_category_label(condition["category"]),
             )
         )
-    return Condition(kind, have >= need, have, need, in_words(condition, {}), missing)
+    return ConditionResult(kind, have >= need, have, need, describe_condition(condition, {}), missing)
 
 
-def _more(n: int) -> LazyMessage:
+def _describe_more_approvals(n: int) -> LazyMessage:
     return msg_plural("%(n)s more approval", "%(n)s more approvals", n)
 
 
-def _judge_parts(count: _Count, condition: Json) -> Condition:
-    parts = tuple(_judge(count, child) for child in condition["of"])
+def _evaluate_group(count: _GroupedVotes, condition: Json) -> ConditionResult:
+    parts = tuple(_evaluate_condition(count, child) for child in condition["of"])
     together = condition["kind"] == "all"
     met = all(part.met for part in parts) if together else any(part.met for part in parts)
     lacking = [
-        bracketed(child, part.missing)
+        parenthesize_group(child, part.missing)
         for child, part in zip(condition["of"], parts, strict=True)
         if part.missing is not None
     ]
-    return Condition(
+    return ConditionResult(
         kind=condition["kind"],
         met=met,
         have=sum(part.met for part in parts),
         need=len(parts) if together else 1,
-        sentence=in_words(condition, {voter.member_id: voter.names for voter in count.roll}),
-        missing=None if met or not lacking else joined(lacking, together=together),
+        sentence=describe_condition(condition, {voter.member_id: voter.names for voter in count.roll}),
+        missing=None if met or not lacking else join_clauses(lacking, together=together),
         parts=parts,
     )
 
 
-def _judge_must_include(count: _Count, condition: Json) -> Condition:
+def _evaluate_must_include(count: _GroupedVotes, condition: Json) -> ConditionResult:
     names = {voter.member_id: voter.names for voter in count.roll}
     approving = {voter.member_id for voter in count.approving}
     absent = [member for member in condition["members"] if member not in approving]
@@ -304,56 +304,56 @@ def _judge_must_include(count: _Count, condition: Json) -> Condition:
     if absent:
         missing = msg(
             "the approval of %(members)s",
-            members=joined([member_name(member, names) for member in absent], together=True),
+            members=join_clauses([format_member_name(member, names) for member in absent], together=True),
         )
-    return Condition(
+    return ConditionResult(
         "must_include",
         not absent,
         len(condition["members"]) - len(absent),
         len(condition["members"]),
-        in_words(condition, names),
+        describe_condition(condition, names),
         missing,
     )
 
 
-def _judge_share(count: _Count, condition: Json) -> Condition:
+def _evaluate_share(count: _GroupedVotes, condition: Json) -> ConditionResult:
     """Evaluate a share condition with exact rational arithmetic."""
     weighted = condition["by"] == "weight"
-    have = _sum(count.approving, weighted=weighted)
-    base = _sum(count.base(condition["of"]), weighted=weighted)
-    need = _needed(condition, base)
+    have = _sum_voters(count.approving, weighted=weighted)
+    base = _sum_voters(count.base(condition["of"]), weighted=weighted)
+    need = _compute_threshold(condition, base)
     met = base > 0 and have >= need
-    return Condition(
+    return ConditionResult(
         "share",
         met,
         have,
         need,
-        in_words(condition, {}),
-        None if met else _share_missing(count, condition, have, base),
+        describe_condition(condition, {}),
+        None if met else _describe_share_shortfall(count, condition, have, base),
     )
 
 
-def _sum(voters: Iterable[Voter], *, weighted: bool) -> int:
+def _sum_voters(voters: Iterable[Voter], *, weighted: bool) -> int:
     return sum(voter.weight if weighted else 1 for voter in voters)
 
 
-def _needed(condition: Json, base: int) -> int:
+def _compute_threshold(condition: Json, base: int) -> int:
     """Return the smallest positive integer that satisfies the share of *base*."""
     if "more_than" in condition:
         return math.floor(Fraction(condition["more_than"]) * base) + 1
     return max(1, math.ceil(Fraction(condition["at_least"]) * base))
 
 
-def _share_missing(count: _Count, condition: Json, have: int, base: int) -> LazyMessage:
+def _describe_share_shortfall(count: _GroupedVotes, condition: Json, have: int, base: int) -> LazyMessage:
     """Describe the further approvals needed, allowing for new answers enlarging the ``answered`` base."""
     weighted = condition["by"] == "weight"
-    held = _sum(count.held, weighted=weighted)
-    most = held + _sum(count.unanswered, weighted=weighted)
+    held = _sum_voters(count.held, weighted=weighted)
+    most = held + _sum_voters(count.unanswered, weighted=weighted)
 
     def enough(extra: int) -> bool:
         # Held approvals are already in the base. Only new answers add to it.
         grown = max(0, extra - held) if condition["of"] == "answered" else 0
-        return have + extra >= _needed(condition, base + grown)
+        return have + extra >= _compute_threshold(condition, base + grown)
 
     if most == 0 or not enough(most):
         return msg("approvals that can come only from members who change their answer")
@@ -362,4 +362,4 @@ def _share_missing(count: _Count, condition: Json, have: int, base: int) -> Lazy
         return msg_plural(
             "approvals with a weight of %(n)s more", "approvals with a weight of %(n)s more", more
         )
-    return _more(more)
+    return _describe_more_approvals(more)

@@ -14,10 +14,10 @@ from fractions import Fraction
 from typing import Any, Final
 
 from portal.core.errors import FieldError, ValidationError
-from portal.core.i18n.categories import category_words
+from portal.core.i18n.categories import get_category_label
 from portal.core.i18n.messages import LazyMessage, msg, msg_plural
-from portal.core.i18n.salutations import Row
-from portal.core.parsing import json_of
+from portal.core.i18n.salutations import LazyNameList
+from portal.core.parsing import parse_json
 
 FORMAT: Final = "rensho/quorum/1"
 MAX_DEPTH: Final = 4
@@ -27,7 +27,7 @@ Json = Mapping[str, Any]
 
 # --- Parsing ---
 
-PRESETS: Final[Mapping[str, Json]] = {
+RULE_PRESETS: Final[Mapping[str, Json]] = {
     "simple majority": {"kind": "share", "more_than": "1/2", "of": "roll", "by": "members"},
     "two thirds": {"kind": "share", "at_least": "2/3", "of": "roll", "by": "members"},
     "unanimity": {"kind": "share", "at_least": "1", "of": "roll", "by": "members"},
@@ -52,19 +52,19 @@ def parse_rule(value: str | Json) -> dict[str, Any]:
     path such as ``condition.of[2].at_least`` in each ``where``.
     """
     if isinstance(value, str):
-        value = _from_text(value.strip())
+        value = _parse_rule_text(value.strip())
     if "condition" not in value:
         value = {"condition": value}
-    problems = _strange(value, "", {"format", "abstentions", "reservations", "condition"})
+    problems = _check_unknown_fields(value, "", {"format", "abstentions", "reservations", "condition"})
     if value.get("format", FORMAT) != FORMAT:
         problems.append(FieldError("format", msg("The format must be “%(format)s”.", format=FORMAT)))
     rule: dict[str, Any] = {
         "format": FORMAT,
-        "abstentions": _choice(value, "abstentions", ("against", "ignored"), problems, ""),
-        "reservations": _choice(value, "reservations", ("count", "hold"), problems, ""),
-        "condition": _condition(value["condition"], "condition", problems, 1),
+        "abstentions": _parse_choice(value, "abstentions", ("against", "ignored"), problems, ""),
+        "reservations": _parse_choice(value, "reservations", ("count", "hold"), problems, ""),
+        "condition": _parse_condition(value["condition"], "condition", problems, 1),
     }
-    if not problems and sum(1 for _ in _each(rule["condition"])) > MAX_CONDITIONS:
+    if not problems and sum(1 for _ in _walk_conditions(rule["condition"])) > MAX_CONDITIONS:
         problems.append(
             FieldError("condition", msg("A rule has at most %(most)s conditions.", most=MAX_CONDITIONS))
         )
@@ -80,7 +80,7 @@ def parse_rule_file(data: bytes, name: str) -> dict[str, Any]:
     """
     try:
         text = data.decode("utf-8-sig")
-        value = tomllib.loads(text) if name.endswith(".toml") else json_of(text)
+        value = tomllib.loads(text) if name.endswith(".toml") else parse_json(text)
     except (ValueError, RecursionError) as error:
         raise ValidationError(
             [FieldError(name, msg("The file cannot be read: %(error)s", error=str(error)))]
@@ -93,16 +93,16 @@ def parse_rule_file(data: bytes, name: str) -> dict[str, Any]:
         ) from error
 
 
-def _from_text(text: str) -> Json:
-    if text.lower() in PRESETS:
-        return PRESETS[text.lower()]
+def _parse_rule_text(text: str) -> Json:
+    if text.lower() in RULE_PRESETS:
+        return RULE_PRESETS[text.lower()]
     if re.fullmatch(r"\d{1,6}", text):
         return {"kind": "count", "at_least": int(text)}
     if re.fullmatch(r"\d{1,4}\s*/\s*\d{1,4}|\d{1,3}(\.\d{1,4})?\s*%", text):
         return {"kind": "share", "at_least": text, "of": "roll", "by": "members"}
     if text.startswith("{"):
         try:
-            value = json_of(text)
+            value = parse_json(text)
         except ValueError as error:
             raise ValidationError(
                 [FieldError("rule", msg("This is not JSON: %(error)s", error=str(error)))]
@@ -116,19 +116,19 @@ def _from_text(text: str) -> Json:
                 msg(
                     "“%(text)s” is no rule; write a share (2/3, 75%%), a number (24) or: %(presets)s.",
                     text=text[:60],
-                    presets=", ".join(PRESETS),
+                    presets=", ".join(RULE_PRESETS),
                 ),
             )
         ]
     )
 
 
-def per_category(categories: Iterable[str], at_least: int = 1) -> dict[str, Any]:
+def build_per_category_condition(categories: Iterable[str], at_least: int = 1) -> dict[str, Any]:
     """Return a condition that requires a simple majority and approvals from each of *categories*."""
     return {
         "kind": "all",
         "of": [
-            PRESETS["simple majority"],
+            RULE_PRESETS["simple majority"],
             *(
                 {"kind": "category_at_least", "category": category, "at_least": at_least}
                 for category in sorted(set(categories))
@@ -142,7 +142,7 @@ def bind_members(rule: Json, ids: Mapping[str, str]) -> dict[str, Any]:
 
     Raises `ValidationError` for a key that is not in *ids*.
     """
-    missing = [key for key in named_members(rule) if key not in ids]
+    missing = [key for key in list_named_members(rule) if key not in ids]
     if missing:
         raise ValidationError(
             [
@@ -161,24 +161,24 @@ def bind_members(rule: Json, ids: Mapping[str, str]) -> dict[str, Any]:
     return {**rule, "condition": bound(rule["condition"])}
 
 
-def named_members(rule: Json) -> tuple[str, ...]:
+def list_named_members(rule: Json) -> tuple[str, ...]:
     """Return the members that a parsed rule names, in order."""
     return tuple(
         member
-        for condition in _each(rule["condition"])
+        for condition in _walk_conditions(rule["condition"])
         if condition["kind"] == "must_include"
         for member in condition["members"]
     )
 
 
-def _each(condition: Json) -> Iterable[Json]:
+def _walk_conditions(condition: Json) -> Iterable[Json]:
     yield condition
     if condition["kind"] in {"all", "any"}:
         for child in condition["of"]:
-            yield from _each(child)
+            yield from _walk_conditions(child)
 
 
-def _choice(value: Json, key: str, names: Sequence[str], problems: list[FieldError], where: str) -> str:
+def _parse_choice(value: Json, key: str, names: Sequence[str], problems: list[FieldError], where: str) -> str:
     choice = value.get(key, names[0])
     if choice in names:
         return str(choice)
@@ -188,7 +188,7 @@ def _choice(value: Json, key: str, names: Sequence[str], problems: list[FieldErr
     return names[0]
 
 
-def _whole(value: Json, key: str, problems: list[FieldError], where: str, least: int) -> int:
+def _parse_integer(value: Json, key: str, problems: list[FieldError], where: str, least: int) -> int:
     number = value.get(key)
     if isinstance(number, int) and not isinstance(number, bool) and least <= number <= 10**9:
         return number
@@ -198,7 +198,7 @@ def _whole(value: Json, key: str, problems: list[FieldError], where: str, least:
     return least
 
 
-def fraction(text: object) -> Fraction | None:
+def parse_share(text: object) -> Fraction | None:
     """Parse a share such as "2/3", "1" or "66.6%" as an exact fraction in (0, 1], or return None.
 
     Floats are rejected, because 0.6666 is not two thirds.
@@ -218,23 +218,23 @@ def fraction(text: object) -> Fraction | None:
     return result if 0 < result <= 1 else None
 
 
-def _condition(value: object, where: str, problems: list[FieldError], depth: int) -> dict[str, Any]:
+def _parse_condition(value: object, where: str, problems: list[FieldError], depth: int) -> dict[str, Any]:
     kind = value.get("kind") if isinstance(value, Mapping) else None
     if not isinstance(value, Mapping) or not isinstance(kind, str) or kind not in _FIELDS:
         problems.append(
             FieldError(f"{where}.kind", msg("This must be one of: %(names)s.", names=", ".join(_FIELDS)))
         )
         return {"kind": "all", "of": []}
-    problems.extend(_strange(value, f"{where}.", _FIELDS[kind] | {"kind"}))
+    problems.extend(_check_unknown_fields(value, f"{where}.", _FIELDS[kind] | {"kind"}))
     if kind in {"all", "any"}:
-        return {"kind": kind, "of": _parts(value, where, problems, depth)}
+        return {"kind": kind, "of": _parse_children(value, where, problems, depth)}
     if kind == "share":
-        return _share(value, where, problems)
+        return _parse_share_condition(value, where, problems)
     if kind == "declines_at_most":
-        return {"kind": kind, "at_most": _whole(value, "at_most", problems, where, 0)}
+        return {"kind": kind, "at_most": _parse_integer(value, "at_most", problems, where, 0)}
     if kind == "must_include":
-        return {"kind": kind, "members": _members(value, where, problems)}
-    result: dict[str, Any] = {"kind": kind, "at_least": _whole(value, "at_least", problems, where, 1)}
+        return {"kind": kind, "members": _parse_members(value, where, problems)}
+    result: dict[str, Any] = {"kind": kind, "at_least": _parse_integer(value, "at_least", problems, where, 1)}
     if kind == "category_at_least":
         category = value.get("category")
         if not isinstance(category, str) or not category:
@@ -243,7 +243,7 @@ def _condition(value: object, where: str, problems: list[FieldError], depth: int
     return result
 
 
-def _strange(value: Json, where: str, known: AbstractSet[str]) -> list[FieldError]:
+def _check_unknown_fields(value: Json, where: str, known: AbstractSet[str]) -> list[FieldError]:
     return [
         FieldError(f"{where}{key}", msg("There is no such field; check the spelling."))
         for key in value
@@ -251,7 +251,7 @@ def _strange(value: Json, where: str, known: AbstractSet[str]) -> list[FieldErro
     ]
 
 
-def _members(value: Json, where: str, problems: list[FieldError]) -> list[str]:
+def _parse_members(value: Json, where: str, problems: list[FieldError]) -> list[str]:
     members = value.get("members")
     if isinstance(members, list) and members and all(isinstance(member, str) for member in members):
         return list(dict.fromkeys(members))
@@ -259,7 +259,7 @@ def _members(value: Json, where: str, problems: list[FieldError]) -> list[str]:
     return []
 
 
-def _parts(value: Json, where: str, problems: list[FieldError], depth: int) -> list[dict[str, Any]]:
+def _parse_children(value: Json, where: str, problems: list[FieldError], depth: int) -> list[dict[str, Any]]:
     parts = value.get("of")
     if not isinstance(parts, list) or not parts:
         problems.append(FieldError(f"{where}.of", msg("List the conditions, at least one.")))
@@ -269,16 +269,18 @@ def _parts(value: Json, where: str, problems: list[FieldError], depth: int) -> l
             FieldError(f"{where}.of", msg("Conditions may be nested %(most)s deep.", most=MAX_DEPTH))
         )
         return []
-    return [_condition(child, f"{where}.of[{n}]", problems, depth + 1) for n, child in enumerate(parts, 1)]
+    return [
+        _parse_condition(child, f"{where}.of[{n}]", problems, depth + 1) for n, child in enumerate(parts, 1)
+    ]
 
 
-def _share(value: Json, where: str, problems: list[FieldError]) -> dict[str, Any]:
+def _parse_share_condition(value: Json, where: str, problems: list[FieldError]) -> dict[str, Any]:
     bounds = [key for key in ("at_least", "more_than") if key in value]
     result: dict[str, Any] = {"kind": "share"}
     if len(bounds) != 1:
         problems.append(FieldError(where, msg("A share is “at_least” or “more_than”, one of the two.")))
     else:
-        part = fraction(value[bounds[0]])
+        part = parse_share(value[bounds[0]])
         if part is None or (part == 1 and bounds[0] == "more_than"):
             problems.append(
                 FieldError(
@@ -287,13 +289,13 @@ def _share(value: Json, where: str, problems: list[FieldError]) -> dict[str, Any
                 )
             )
         result[bounds[0]] = "1" if part is None else str(part)
-    result["of"] = _choice(value, "of", ("roll", "answered"), problems, f"{where}.")
-    result["by"] = _choice(value, "by", ("members", "weight"), problems, f"{where}.")
+    result["of"] = _parse_choice(value, "of", ("roll", "answered"), problems, f"{where}.")
+    result["by"] = _parse_choice(value, "by", ("members", "weight"), problems, f"{where}.")
     return result
 
 
 @dataclass(frozen=True)
-class Names(LazyMessage):
+class LocalizedName(LazyMessage):
     """A member's name, rendered in the reader's language if available."""
 
     names: Mapping[str, str] = field(default_factory=dict)
@@ -309,11 +311,11 @@ NamesById = Mapping[str, Mapping[str, str] | None]
 """Names by member id and language. None marks a member whose name the reader may not see."""
 
 
-def rule_sentence(rule: Json, names: NamesById | None = None) -> LazyMessage:
+def describe_quorum_rule(rule: Json, names: NamesById | None = None) -> LazyMessage:
     """Describe a parsed rule in prose. *names* supplies the names of the members that it mentions."""
     return msg(
         "The letter is carried when %(condition)s. %(abstentions)s %(reservations)s",
-        condition=in_words(rule["condition"], names or {}),
+        condition=describe_condition(rule["condition"], names or {}),
         abstentions=msg("Abstentions count as declining.")
         if rule["abstentions"] == "against"
         else msg("Whoever abstains is left out of the count."),
@@ -323,7 +325,7 @@ def rule_sentence(rule: Json, names: NamesById | None = None) -> LazyMessage:
     )
 
 
-def in_words(condition: Json, names: NamesById) -> LazyMessage:
+def describe_condition(condition: Json, names: NamesById) -> LazyMessage:
     """Describe a condition as a clause that follows "when"."""
     kind = condition["kind"]
     if kind == "count":
@@ -331,20 +333,20 @@ def in_words(condition: Json, names: NamesById) -> LazyMessage:
             "at least %(n)s member approves", "at least %(n)s members approve", condition["at_least"]
         )
     if kind == "share":
-        return _share_in_words(condition)
+        return _describe_share(condition)
     if kind == "category_at_least":
         return msg_plural(
             "at least %(n)s member of the category “%(category)s” approves",
             "at least %(n)s members of the category “%(category)s” approve",
             condition["at_least"],
-            category=category_words(condition["category"]),
+            category=get_category_label(condition["category"]),
         )
     if kind == "must_include":
         return msg_plural(
             "%(members)s approves",
             "%(members)s approve",
             len(condition["members"]),
-            members=_members_in_words(condition["members"], names),
+            members=_describe_members(condition["members"], names),
         )
     if kind == "declines_at_most":
         return msg_plural(
@@ -356,18 +358,18 @@ def in_words(condition: Json, names: NamesById) -> LazyMessage:
             "the members who approve list at least %(n)s works",
             condition["at_least"],
         )
-    parts = [bracketed(child, in_words(child, names)) for child in condition["of"]]
-    return joined(parts, together=kind == "all")
+    parts = [parenthesize_group(child, describe_condition(child, names)) for child in condition["of"]]
+    return join_clauses(parts, together=kind == "all")
 
 
-def bracketed(condition: Json, sentence: LazyMessage) -> LazyMessage:
+def parenthesize_group(condition: Json, sentence: LazyMessage) -> LazyMessage:
     """Parenthesize the description of a group, so that "a and b or c" is unambiguous."""
     if condition["kind"] in {"all", "any"} and len(condition["of"]) > 1:
         return msg("(%(condition)s)", condition=sentence)
     return sentence
 
 
-def _share_in_words(condition: Json) -> LazyMessage:
+def _describe_share(condition: Json) -> LazyMessage:
     part = condition.get("at_least") or condition["more_than"]
     weight = condition["by"] == "weight"
     if condition["of"] == "roll":
@@ -381,7 +383,7 @@ def _share_in_words(condition: Json) -> LazyMessage:
     return msg("at least %(part)s of %(base)s approve", part=part, base=base)
 
 
-def joined(sentences: Sequence[LazyMessage], *, together: bool) -> LazyMessage:
+def join_clauses(sentences: Sequence[LazyMessage], *, together: bool) -> LazyMessage:
     """Join messages with "and" if *together*, otherwise with "or"."""
     result = sentences[0]
     for sentence in sentences[1:]:
@@ -392,15 +394,15 @@ def joined(sentences: Sequence[LazyMessage], *, together: bool) -> LazyMessage:
     return result
 
 
-def member_name(member: str, names: NamesById) -> LazyMessage:
+def format_member_name(member: str, names: NamesById) -> LazyMessage:
     """Return a member's name as a message, falling back to its id."""
-    return Names(member, names=names.get(member) or {})
+    return LocalizedName(member, names=names.get(member) or {})
 
 
-def _members_in_words(ids: Sequence[str], names: NamesById) -> LazyMessage:
+def _describe_members(ids: Sequence[str], names: NamesById) -> LazyMessage:
     """List members by name, giving only a count of those that the reader may not see."""
     hidden = [member for member in ids if member in names and names[member] is None]
-    labels = [member_name(member, names) for member in ids if member not in hidden]
+    labels = [format_member_name(member, names) for member in ids if member not in hidden]
     if hidden:
         labels.append(
             msg_plural(
@@ -409,4 +411,4 @@ def _members_in_words(ids: Sequence[str], names: NamesById) -> LazyMessage:
                 len(hidden),
             )
         )
-    return Row("%(names)s", names=tuple(labels))
+    return LazyNameList("%(names)s", names=tuple(labels))

@@ -19,15 +19,15 @@ from itertools import product
 from math import prod
 from typing import Final
 
-from portal.signoffs.quorum.evaluation import VoteChoice, Voter, evaluate
+from portal.signoffs.quorum.evaluation import VoteChoice, Voter, evaluate_quorum
 from portal.signoffs.quorum.rules import Json
 
-MAX_WAYS: Final = 64
+MAX_ALTERNATIVES: Final = 64
 """Above this number of alternatives, only check whether all candidates together would meet the rule."""
 
 
 @dataclass(frozen=True)
-class Fewest:
+class ApprovalShortfall:
     """Lower and upper bounds on the number of further approvals needed."""
 
     least: int
@@ -39,7 +39,7 @@ class Fewest:
 
 
 @dataclass(frozen=True)
-class _Sum:
+class _Requirement:
     """Each candidate's integer contribution to a condition, and the amount still missing."""
 
     brings: Mapping[str, int]
@@ -49,42 +49,50 @@ class _Sum:
         return sum(self.brings[member] for member in chosen) >= self.missing
 
 
-def fewest_more(rule: Json, roll: Iterable[Voter], votes: Mapping[str, VoteChoice]) -> Fewest | None:
+def compute_shortfall(
+    rule: Json, roll: Iterable[Voter], votes: Mapping[str, VoteChoice]
+) -> ApprovalShortfall | None:
     """Return bounds on the further approvals needed, or None if the quorum cannot be met."""
     voters = tuple(roll)
-    if evaluate(rule, voters, votes).reached:
-        return Fewest(0, 0)
-    ways, solver = _ways(rule["condition"]), _Standing(rule, voters, votes)
+    if evaluate_quorum(rule, voters, votes).reached:
+        return ApprovalShortfall(0, 0)
+    ways, solver = _expand_alternatives(rule["condition"]), _ShortfallSolver(rule, voters, votes)
     if ways is None:
         everybody = {**votes, **{voter.member_id: VoteChoice.approve for voter in solver.helpers}}
-        return Fewest(1, len(solver.helpers)) if evaluate(rule, voters, everybody).reached else None
+        return (
+            ApprovalShortfall(1, len(solver.helpers))
+            if evaluate_quorum(rule, voters, everybody).reached
+            else None
+        )
     solutions = [bounds for way in ways if (bounds := solver.bounds(way)) is not None]
     return (
-        Fewest(min(solution.least for solution in solutions), min(solution.most for solution in solutions))
+        ApprovalShortfall(
+            min(solution.least for solution in solutions), min(solution.most for solution in solutions)
+        )
         if solutions
         else None
     )
 
 
-def _ways(condition: Json) -> list[tuple[Json, ...]] | None:
+def _expand_alternatives(condition: Json) -> list[tuple[Json, ...]] | None:
     """Expand a condition to disjunctive normal form, or return None if it has too many alternatives."""
     if condition["kind"] not in {"all", "any"}:
         return [(condition,)]
     inner = []
     for child in condition["of"]:
-        ways = _ways(child)
+        ways = _expand_alternatives(child)
         if ways is None:
             return None
         inner.append(ways)
     count = prod(map(len, inner)) if condition["kind"] == "all" else sum(map(len, inner))
-    if count > MAX_WAYS:
+    if count > MAX_ALTERNATIVES:
         return None
     if condition["kind"] == "any":
         return [way for ways in inner for way in ways]
     return [tuple(child for way in choice for child in way) for choice in product(*inner)]
 
 
-class _Standing:
+class _ShortfallSolver:
     """The current votes and the candidates (``helpers``) that can still approve."""
 
     def __init__(self, rule: Json, voters: Sequence[Voter], votes: Mapping[str, VoteChoice]) -> None:
@@ -95,7 +103,7 @@ class _Standing:
         self.helpers = [voter for voter in voters if votes.get(voter.member_id) in waits]
         self.approving = [voter for voter in voters if votes.get(voter.member_id) in counts]
 
-    def bounds(self, way: Sequence[Json]) -> Fewest | None:
+    def bounds(self, way: Sequence[Json]) -> ApprovalShortfall | None:
         """Return bounds on the approvals needed to meet every condition in *way*, or None if impossible."""
         first = self._needed(way)
         if first is None:
@@ -109,16 +117,20 @@ class _Standing:
         sums = [total for total in sums if total.missing > 0]
         if not sums:
             certain = len(self._in_order(needed, short, {})[1])
-            return Fewest(certain, certain)
+            return ApprovalShortfall(certain, certain)
         least, most = 0, len(self.helpers)
         for contributions in (*(total.brings for total in sums), self._together(sums)):
             order, forced = self._in_order(needed, short, contributions)
-            enough = [_prefix(order, len(forced), [total]) for total in sums if total.brings is contributions]
+            enough = [
+                _find_shortest_prefix(order, len(forced), [total])
+                for total in sums
+                if total.brings is contributions
+            ]
             if None in enough:
                 return None
             least = max([least, *(n for n in enough if n is not None)])
-            most = min(most, _prefix(order, len(forced), sums) or most)
-        return Fewest(least, most)
+            most = min(most, _find_shortest_prefix(order, len(forced), sums) or most)
+        return ApprovalShortfall(least, most)
 
     def _needed(self, way: Sequence[Json]) -> tuple[set[str], dict[str, int]] | None:
         """Return the required members and each category's shortfall, or None if they cannot be met."""
@@ -140,7 +152,7 @@ class _Standing:
         return (needed, short) if needed <= helpers else None
 
     def _holds(self, condition: Json) -> bool:
-        return evaluate({**self.rule, "condition": condition}, self.voters, self.votes).reached
+        return evaluate_quorum({**self.rule, "condition": condition}, self.voters, self.votes).reached
 
     def _in_order(
         self, needed: set[str], short: Mapping[str, int], brings: Mapping[str, int]
@@ -161,17 +173,17 @@ class _Standing:
         rest = [voter.member_id for voter in ranked if voter not in forced]
         return [*(voter.member_id for voter in forced), *rest], [voter.member_id for voter in forced]
 
-    def _sum(self, condition: Json) -> _Sum:
+    def _sum(self, condition: Json) -> _Requirement:
         kind = condition["kind"]
         if kind == "count":
             missing = condition["at_least"] - len(self.approving)
-            return _Sum({voter.member_id: 1 for voter in self.helpers}, missing)
+            return _Requirement({voter.member_id: 1 for voter in self.helpers}, missing)
         if kind == "works_at_least":
             missing = condition["at_least"] - sum(voter.works for voter in self.approving)
-            return _Sum({voter.member_id: voter.works for voter in self.helpers}, missing)
+            return _Requirement({voter.member_id: voter.works for voter in self.helpers}, missing)
         return self._share(condition)
 
-    def _share(self, condition: Json) -> _Sum:
+    def _share(self, condition: Json) -> _Requirement:
         """Express ``have ≥ part × base`` in integers. A new answer also enlarges the ``answered`` base."""
 
         def size(voters: Iterable[Voter]) -> int:
@@ -183,16 +195,16 @@ class _Standing:
         out |= {VoteChoice.abstain} if self.rule["abstentions"] == "ignored" else set()
         base = [voter for voter in self.voters if self.votes.get(voter.member_id) not in out]
         if size(base) == 0:  # With an empty base, the first approval is 100%.
-            return _Sum({voter.member_id: size([voter]) for voter in self.helpers}, 1)
+            return _Requirement({voter.member_id: size([voter]) for voter in self.helpers}, 1)
         brings = {
             voter.member_id: size([voter])
             * (part.denominator - part.numerator * (answered and voter.member_id not in self.votes))
             for voter in self.helpers
         }
         missing = part.numerator * size(base) - part.denominator * size(self.approving)
-        return _Sum(brings, missing + ("more_than" in condition))
+        return _Requirement(brings, missing + ("more_than" in condition))
 
-    def _together(self, sums: Sequence[_Sum]) -> dict[str, int]:
+    def _together(self, sums: Sequence[_Requirement]) -> dict[str, int]:
         """Score each candidate by the fraction of each sum's shortfall that it covers, added together."""
         return {
             voter.member_id: sum(
@@ -202,7 +214,7 @@ class _Standing:
         }
 
 
-def _prefix(order: Sequence[str], begin: int, sums: Sequence[_Sum]) -> int | None:
+def _find_shortest_prefix(order: Sequence[str], begin: int, sums: Sequence[_Requirement]) -> int | None:
     """Return the length (at least *begin*) of the shortest prefix that fills all *sums*, or None."""
     sizes = range(begin, len(order) + 1)
     index = bisect_left(sizes, True, key=lambda n: all(total.filled(order[:n]) for total in sums))

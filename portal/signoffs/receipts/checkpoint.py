@@ -11,22 +11,27 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.audit import log
 from portal.core.actor import Actor, system_actor
-from portal.signoffs.receipts.document import LOGGED
+from portal.signoffs.receipts.document import SIGNOFF_LOG_KIND
 
 
-def checkpoint_for(key: log.LogKey, receipt: Mapping[str, Any]) -> dict[str, str]:
+def build_checkpoint_context(key: log.LogKey, receipt: Mapping[str, Any]) -> dict[str, str]:
     """Return the ``checkpoint`` for a receipt email, signing a new one if none covers the sign-off.
 
     Returns an empty context if the log is inconsistent, because the member must be notified regardless.
     """
     act = system_actor(datetime.now(UTC))
     try:
-        signed = db.read(_covering, act, receipt["signoff_id"]) or db.run(log.sign_checkpoint, act, key=key)
-    except log.Inconsistent:
+        signed = db.read(_find_covering_checkpoint, act, receipt["signoff_id"]) or db.run(
+            log.sign_checkpoint, act, key=key
+        )
+    except log.LogInconsistentError:
         return {}
     return {"checkpoint": signed.text}
 
 
-def _covering(session: Session, _act: Actor, signoff_id: str) -> log.SignedCheckpoint | None:
-    latest, position = log.latest_checkpoint(session), log.position_of(session, LOGGED, signoff_id)
+def _find_covering_checkpoint(session: Session, _act: Actor, signoff_id: str) -> log.SignedCheckpoint | None:
+    latest, position = (
+        log.get_latest_checkpoint(session),
+        log.find_entry_position(session, SIGNOFF_LOG_KIND, signoff_id),
+    )
     return latest if latest and position is not None and position < latest.size else None

@@ -15,13 +15,13 @@ from datetime import UTC, datetime
 from typing import Any, Final
 
 from portal.core.actor import Actor, Factor, step_up_binding
-from portal.core.digest import canonical, digest_of
+from portal.core.digest import canonical_json, digest_of
 
 ACT_FORMAT: Final = "rensho/signoff/1"
 COUNTERSIGNATURE_FORMAT: Final = "rensho/countersignature/1"
 RECEIPT_FORMAT: Final = "rensho/receipt/1"
 PROOF_FORMAT: Final = "rensho/signoff-proof/1"
-LOGGED: Final = "signoffs:signoff:placed"
+SIGNOFF_LOG_KIND: Final = "signoffs:signoff:placed"
 
 
 @dataclass(frozen=True)
@@ -38,29 +38,29 @@ class DisplayedDigests:
         return dict(vars(self))
 
 
-def instant(at: datetime) -> str:
+def format_evidence_time(at: datetime) -> str:
     """Format a time as RFC 3339 in UTC, to the microsecond."""
     return at.astimezone(UTC).strftime("%Y-%m-%dT%H:%M:%S.%fZ")
 
 
-def about(round_id: str, shown: DisplayedDigests) -> str:
+def build_signoff_binding(round_id: str, shown: DisplayedDigests) -> str:
     """Return the step-up binding for a sign-off: the round and all displayed digests."""
     return step_up_binding(round_id, *shown.as_json().values())
 
 
-def _factor(factor: Factor) -> dict[str, Any]:
-    return {"kind": factor.kind.value, "at": instant(factor.at), **factor.detail}
+def _serialize_factor(factor: Factor) -> dict[str, Any]:
+    return {"kind": factor.kind.value, "at": format_evidence_time(factor.at), **factor.detail}
 
 
-def _proof(act: Actor) -> dict[str, Any] | None:
+def _serialize_step_up(act: Actor) -> dict[str, Any] | None:
     """Serialize this action's step-up authentication, if any. ``about`` is the digest it was bound to."""
     if act.proof is None:
         return None
-    factors = [_factor(factor) for factor in act.proof.factors]
-    return {"at": instant(act.proof.at), "about": act.proof.about, "factors": factors}
+    factors = [_serialize_factor(factor) for factor in act.proof.factors]
+    return {"at": format_evidence_time(act.proof.at), "about": act.proof.about, "factors": factors}
 
 
-def evidence(
+def build_actor_evidence(
     act: Actor, authority: Mapping[str, Any] | None, read_at: datetime | None = None
 ) -> dict[str, Any]:
     """Return the evidence of who acted, from where and how they were authenticated.
@@ -74,17 +74,17 @@ def evidence(
         "authority": act.authority if authority is None else authority["basis"],
         "authority_record": None if authority is None else dict(authority),
         "language": act.language,
-        "signed_in_with": [_factor(factor) for factor in act.factors],
-        "proof": _proof(act),
-        "read_at": None if read_at is None else instant(read_at),
-        "signed_at": instant(act.at),
+        "signed_in_with": [_serialize_factor(factor) for factor in act.factors],
+        "proof": _serialize_step_up(act),
+        "read_at": None if read_at is None else format_evidence_time(read_at),
+        "signed_at": format_evidence_time(act.at),
         "address": act.address,
         "user_agent": act.user_agent,
         "request": act.request_id,
     }
 
 
-def signoff_act(
+def build_signoff_document(
     act: Actor,
     *,
     signoff_id: str,
@@ -126,7 +126,7 @@ def signoff_act(
         "shown": shown.as_json(),
         "submission": None if submission is None else dict(submission),
         "prepared": None if prepared is None else dict(prepared),
-        "evidence": evidence(act, authority, read_at),
+        "evidence": build_actor_evidence(act, authority, read_at),
     }
     if recorded is not None:
         document["recorded"] = dict(recorded)
@@ -135,7 +135,7 @@ def signoff_act(
     return document
 
 
-def countersignature_act(
+def build_countersignature_document(
     act: Actor,
     *,
     countersignature_id: str,
@@ -154,11 +154,11 @@ def countersignature_act(
         "round": dict(round_),
         "shown": {"revision": revision, "frame": frame},
         "tally": dict(tally),
-        "evidence": evidence(act, authority),
+        "evidence": build_actor_evidence(act, authority),
     }
 
 
-def receipt(
+def build_receipt_document(
     act: Mapping[str, Any],
     *,
     subject: Mapping[str, str],
@@ -178,7 +178,7 @@ def receipt(
         "revision": {"number": revision_number, "digest": act["shown"]["revision"]},
         "consent_texts": dict(consent_texts),
         "frame": dict(frame),
-        "log": {"kind": LOGGED, "subject": act["id"]},
+        "log": {"kind": SIGNOFF_LOG_KIND, "subject": act["id"]},
     }
 
 
@@ -186,7 +186,7 @@ def verify_receipt(value: Mapping[str, Any]) -> bool:
     """Return True if a receipt matches its evidence document, including the consent wording and frame."""
     try:
         act = value["act"]
-        expected = receipt(
+        expected = build_receipt_document(
             act,
             # Early sign-offs stored only the letter's id, not its subject and revision number.
             subject=act["round"].get("subject", value["subject"]),
@@ -195,7 +195,7 @@ def verify_receipt(value: Mapping[str, Any]) -> bool:
             frame=value["frame"],
         )
         return bool(
-            canonical(expected) == canonical(value)
+            canonical_json(expected) == canonical_json(value)
             and digest_of(value["consent_texts"]) == act["shown"]["consents"]
             and digest_of(value["frame"]) == act["shown"]["frame"]
         )
@@ -203,7 +203,7 @@ def verify_receipt(value: Mapping[str, Any]) -> bool:
         return False
 
 
-def proof_document(
+def build_proof_document(
     receipt_: Mapping[str, Any],
     *,
     text: Mapping[str, Any],

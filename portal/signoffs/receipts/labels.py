@@ -9,10 +9,10 @@ from collections.abc import Iterable, Mapping
 from datetime import datetime
 from typing import Any, Final
 
-from portal.core.i18n.dates import Style, write_instant
-from portal.core.i18n.messages import LazyMessage, msg, text_in
+from portal.core.i18n.dates import DateStyle, format_instant
+from portal.core.i18n.messages import LazyMessage, get_localized_text, msg
 
-ANSWERS: Final[Mapping[str, LazyMessage]] = {
+ANSWER_LABELS: Final[Mapping[str, LazyMessage]] = {
     "approve": msg("approves"),
     "approve_with_reservation": msg("approves with a reservation"),
     "abstain": msg("abstains"),
@@ -22,7 +22,7 @@ ANSWERS: Final[Mapping[str, LazyMessage]] = {
 """Labels for `portal.signoffs.models.Decision`."""
 
 
-FACTORS: Final[Mapping[str, LazyMessage]] = {
+RECEIPT_FACTOR_LABELS: Final[Mapping[str, LazyMessage]] = {
     "password": msg("Password"),
     "passkey": msg("Passkey"),
     "totp": msg("Authenticator app"),
@@ -36,14 +36,14 @@ _NAMING: Final[Mapping[str, LazyMessage]] = {
     "unnamed": msg("not at all"),
 }
 _LISTING: Final[Mapping[str, LazyMessage]] = {**_NAMING, "withheld": msg("nowhere")}
-CONSENTS: Final[Mapping[str, LazyMessage]] = {
+CONSENT_LABELS: Final[Mapping[str, LazyMessage]] = {
     "text": msg("The text"),
     "mandate": msg("The mandate"),
     "naming": msg("Naming"),
     "listing": msg("Listing of works"),
     "corrections": msg("Corrections"),
 }
-GIVEN: Final[Mapping[str, Mapping[Any, LazyMessage]]] = {
+CONSENT_VALUE_LABELS: Final[Mapping[str, Mapping[Any, LazyMessage]]] = {
     "text": {True: msg("given")},
     "mandate": {True: msg("given")},
     "naming": _NAMING,
@@ -53,30 +53,30 @@ GIVEN: Final[Mapping[str, Mapping[Any, LazyMessage]]] = {
 """Labels for the value of each consent (see `Consents.as_json`)."""
 
 
-def names_of(names: Mapping[str, str]) -> str:
+def join_member_names(names: Mapping[str, str]) -> str:
     """Join a member's distinct names in all languages."""
     return " / ".join(dict.fromkeys(names.values()))
 
 
-def answered(receipt: Mapping[str, Any], language: str) -> list[tuple[LazyMessage, str]]:
+def summarize_receipt(receipt: Mapping[str, Any], language: str) -> list[tuple[LazyMessage, str]]:
     """Return (label, value) rows that summarize a receipt: member, letter, revision and answer."""
     return [
-        (msg("Company"), names_of(receipt["act"]["member"]["names"])),
-        (msg("Letter"), str(text_in(receipt["subject"], language))),
+        (msg("Company"), join_member_names(receipt["act"]["member"]["names"])),
+        (msg("Letter"), str(get_localized_text(receipt["subject"], language))),
         (msg("Revision"), str(receipt["revision"]["number"])),
-        *placed(receipt, language),
+        *describe_receipt_answer(receipt, language),
     ]
 
 
-def placed(receipt: Mapping[str, Any], language: str) -> list[tuple[LazyMessage, str]]:
+def describe_receipt_answer(receipt: Mapping[str, Any], language: str) -> list[tuple[LazyMessage, str]]:
     """Return (label, value) rows for the answer, who gave it and when."""
     act = receipt["act"]
     recorded = act.get("recorded")
     person = recorded["said_by"] if recorded else act["evidence"]["person"]
     lines = [
-        (msg("Answer"), ANSWERS[act["decision"]].render(language)),
+        (msg("Answer"), ANSWER_LABELS[act["decision"]].render(language)),
         (msg("Answered by"), str(person["name"])),
-        (msg("Placed"), _time(act["evidence"]["signed_at"], language)),
+        (msg("Placed"), _format_time(act["evidence"]["signed_at"], language)),
     ]
     if recorded:
         staff = [recorded[part]["person"]["name"] for part in ("entered", "confirmed")]
@@ -84,7 +84,7 @@ def placed(receipt: Mapping[str, Any], language: str) -> list[tuple[LazyMessage,
     return lines
 
 
-def verified(receipt: Mapping[str, Any], language: str) -> list[tuple[LazyMessage, str]]:
+def describe_receipt_authority(receipt: Mapping[str, Any], language: str) -> list[tuple[LazyMessage, str]]:
     """Return (label, value) rows for the signer's authority, preparer and authentication, if present."""
     act = receipt["act"]
     if act.get("recorded"):  # The evidence describes the staff who recorded the answer, not the signer.
@@ -93,28 +93,31 @@ def verified(receipt: Mapping[str, Any], language: str) -> list[tuple[LazyMessag
     evidence, prepared = act["evidence"], act.get("prepared")
     record, proof = evidence.get("authority_record") or {}, evidence.get("proof") or {}
     checked = (
-        f"{record['verified_by'] or ''} {_time(record['verified_at'], language)}".strip() if record else ""
+        f"{record['verified_by'] or ''} {_format_time(record['verified_at'], language)}".strip()
+        if record
+        else ""
     )
     rows = [
         (msg("On what authority"), evidence.get("authority") or ""),
         (msg("Authority verified by"), checked),
         (
             msg("Prepared by"),
-            f"{prepared['person']['name']} {_time(prepared['at'], language)}" if prepared else "",
+            f"{prepared['person']['name']} {_format_time(prepared['at'], language)}" if prepared else "",
         ),
-        (msg("Signed in with"), _factors(evidence.get("signed_in_with") or (), language)),
-        (msg("Confirmed for this act with"), _factors(proof.get("factors") or (), language)),
+        (msg("Signed in with"), _format_factors(evidence.get("signed_in_with") or (), language)),
+        (msg("Confirmed for this act with"), _format_factors(proof.get("factors") or (), language)),
     ]
     return [(name, str(value)) for name, value in rows if value]
 
 
-def _factors(factors: Iterable[Mapping[str, Any]], language: str) -> str:
+def _format_factors(factors: Iterable[Mapping[str, Any]], language: str) -> str:
     return ", ".join(
-        f"{FACTORS[factor['kind']].render(language)} {_time(factor['at'], language)}" for factor in factors
+        f"{RECEIPT_FACTOR_LABELS[factor['kind']].render(language)} {_format_time(factor['at'], language)}"
+        for factor in factors
     )
 
 
-def _time(instant: str, language: str) -> str:
+def _format_time(instant: str, language: str) -> str:
     """Format a timestamp to the minute: in Japan's time zone for Japanese, otherwise in UTC."""
-    style = Style(language, "Asia/Tokyo" if language == "ja" else "UTC")
-    return " ".join(write_instant(datetime.fromisoformat(instant), style))
+    style = DateStyle(language, "Asia/Tokyo" if language == "ja" else "UTC")
+    return " ".join(format_instant(datetime.fromisoformat(instant), style))

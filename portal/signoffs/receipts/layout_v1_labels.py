@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta, timezone
 from typing import Final, NamedTuple
 
-from portal.core.i18n.dates import Style, write_instant
+from portal.core.i18n.dates import DateStyle, format_instant
 from portal.core.i18n.messages import LazyMessage
 
 
@@ -137,4 +137,4 @@ class CatalogueWording(Wording):
         return LazyMessage(PHRASES[key].en, values).render(self.language)
 
     def format_time(self, timestamp: str) -> str:
-        return " ".join(write_instant(datetime.fromisoformat(timestamp), Style(self.language, "UTC")))
+        return " ".join(format_instant(datetime.fromisoformat(timestamp), DateStyle(self.language, "UTC")))

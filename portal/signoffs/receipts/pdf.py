@@ -16,10 +16,10 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from typing import Any, Final
 
-from portal.core.i18n.messages import fitting
+from portal.core.i18n.messages import match_language
 from portal.signoffs.receipts import layout_v1
 
-EMBEDDED: Final = layout_v1.ATTACHMENT_NAME
+PROOF_ATTACHMENT_NAME: Final = layout_v1.ATTACHMENT_NAME
 """The name of the embedded proof document."""
 
 
@@ -36,10 +36,10 @@ LAYOUTS: Final[Mapping[int, ReceiptLayout]] = {
 }
 
 
-def receipt_pdf(proof: Mapping[str, Any], language: str) -> bytes:
+def render_receipt_pdf(proof: Mapping[str, Any], language: str) -> bytes:
     """Render a proof document in the newest layout, falling back to English if it lacks *language*.
 
     Raises `KeyError`, `ValueError`, `TypeError` or `ValidationError` if *proof* is malformed.
     """
     layout = LAYOUTS[max(LAYOUTS)]
-    return layout.render(proof, fitting(language, layout.languages) or layout.languages[0])
+    return layout.render(proof, match_language(language, layout.languages) or layout.languages[0])

@@ -10,16 +10,16 @@ from portal.core.errors import PortalError
 from portal.core.i18n.messages import LANGUAGES, msg
 from portal.signoffs.receipts import layout_v1
 from portal.signoffs.receipts.pdf import LAYOUTS
-from portal.signoffs.receipts.verification import Proved, Step, check
+from portal.signoffs.receipts.verification import ReceiptCheck, ReceiptVerification, verify_proof_document
 
 
-def check_paper(data: bytes, document: Mapping[str, Any], vkey: str) -> Proved:
+def verify_receipt_pdf(data: bytes, document: Mapping[str, Any], vkey: str) -> ReceiptVerification:
     """Verify the PDF *data* and the proof *document* embedded in it.
 
     The PDF is rendered again from the proof and compared byte for byte, which detects any change or addition.
     Every released layout is tried in each of its languages.
     """
-    result = check(document, vkey)
+    result = verify_proof_document(document, vkey)
     same = result.holds and data in _render_candidates(document)
     detail = (
         msg("They are just what the portal prints for this answer.")
@@ -29,7 +29,9 @@ def check_paper(data: bytes, document: Mapping[str, Any], vkey: str) -> Proved:
             "Believe that file, not the pages: take it out and check it alone."
         )
     )
-    return replace(result, steps=(*result.steps, Step("pages", msg("The pages"), holds=same, seen=detail)))
+    return replace(
+        result, steps=(*result.steps, ReceiptCheck("pages", msg("The pages"), holds=same, seen=detail))
+    )
 
 
 def _render_candidates(document: Mapping[str, Any]) -> Iterator[bytes | None]:

@@ -13,19 +13,19 @@ from portal.audit import commitment, merkle
 from portal.audit.signed_note import NoteError, TlogProof, Verifier
 from portal.core.digest import digest_of
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.signoffs.receipts.document import LOGGED, PROOF_FORMAT, verify_receipt
-from portal.signoffs.receipts.labels import answered
+from portal.signoffs.receipts.document import PROOF_FORMAT, SIGNOFF_LOG_KIND, verify_receipt
+from portal.signoffs.receipts.labels import summarize_receipt
 
-_BROKEN: Final = (KeyError, TypeError, AttributeError, ValueError, RecursionError)
+_MALFORMED_ERRORS: Final = (KeyError, TypeError, AttributeError, ValueError, RecursionError)
 """Exceptions that reading a malformed, untrusted document can raise."""
 
 
-HOLDS: Final = msg("The log holds exactly the answer in this receipt.")
-HOLDS_NOT: Final = msg("Not proved: this file does not show that the log holds this answer.")
+VERIFIED_MESSAGE: Final = msg("The log holds exactly the answer in this receipt.")
+NOT_VERIFIED_MESSAGE: Final = msg("Not proved: this file does not show that the log holds this answer.")
 
 
 @dataclass(frozen=True)
-class Step:
+class ReceiptCheck:
     """The result of one check. ``seen`` explains the outcome."""
 
     name: str
@@ -35,11 +35,11 @@ class Step:
 
 
 @dataclass(frozen=True)
-class Proved:
+class ReceiptVerification:
     """The results of all checks, in order. Trust ``document`` only if `holds` is true."""
 
     document: Mapping[str, Any]
-    steps: tuple[Step, ...]
+    steps: tuple[ReceiptCheck, ...]
 
     @property
     def holds(self) -> bool:
@@ -48,9 +48,9 @@ class Proved:
 
     def lines(self, language: str) -> Iterator[str]:
         """Yield terminal output: the verdict, a summary of the answer if verified, and each check."""
-        yield (HOLDS if self.holds else HOLDS_NOT).render(language)
+        yield (VERIFIED_MESSAGE if self.holds else NOT_VERIFIED_MESSAGE).render(language)
         if self.holds:
-            for name, value in answered(self.document["receipt"], language):
+            for name, value in summarize_receipt(self.document["receipt"], language):
                 yield f"  {name.render(language)}: {value}"
         for step in self.steps:
             mark = "ok " if step.holds else "NO "
@@ -59,13 +59,13 @@ class Proved:
 
 def verify_logged(document: Mapping[str, Any], vkey: str) -> bool:
     """Return True if a proof document shows that the log with this key contains its sign-off."""
-    return check(document, vkey).holds
+    return verify_proof_document(document, vkey).holds
 
 
-def check(document: Mapping[str, Any], vkey: str) -> Proved:
+def verify_proof_document(document: Mapping[str, Any], vkey: str) -> ReceiptVerification:
     """Run all checks on a proof document. *vkey* is the log's verifier key, from a trusted source."""
     steps = (
-        _step(
+        _run_check(
             "receipt",
             msg("The receipt"),
             lambda: document["format"] == PROOF_FORMAT and verify_receipt(document["receipt"]),
@@ -74,41 +74,41 @@ def check(document: Mapping[str, Any], vkey: str) -> Proved:
             ),
             msg("Something in it was changed, or it is no receipt: the digests do not fit."),
         ),
-        _step(
+        _run_check(
             "text",
             msg("The text of the letter"),
-            lambda: _is_the_text(document),
+            lambda: _text_matches(document),
             msg("It is in the file, and is the one that was on the signatory’s screen."),
             msg("The text in the file is not the one that was answered."),
         ),
-        _step(
+        _run_check(
             "opening",
             msg("The entry in the log"),
-            lambda: _speaks_of_it(document),
+            lambda: _opening_matches(document),
             msg("It speaks of exactly this answer."),
             msg("It does not speak of this answer."),
         ),
-        _logged(document, vkey),
+        _check_inclusion(document, vkey),
     )
-    return Proved(document, steps)
+    return ReceiptVerification(document, steps)
 
 
-def _step(
+def _run_check(
     name: str, title: LazyMessage, holds: Callable[[], Any], good: LazyMessage, bad: LazyMessage
-) -> Step:
+) -> ReceiptCheck:
     try:
         passed = bool(holds())
-    except (NoteError, *_BROKEN):
+    except (NoteError, *_MALFORMED_ERRORS):
         passed = False
-    return Step(name, title, passed, good if passed else bad)
+    return ReceiptCheck(name, title, passed, good if passed else bad)
 
 
-def _is_the_text(document: Mapping[str, Any]) -> bool:
+def _text_matches(document: Mapping[str, Any]) -> bool:
     text, receipt = document["text"], document["receipt"]
     return bool(digest_of(text) == receipt["revision"]["digest"] and text["subject"] == receipt["subject"])
 
 
-def _speaks_of_it(document: Mapping[str, Any]) -> bool:
+def _opening_matches(document: Mapping[str, Any]) -> bool:
     """Return True if the opening matches the log entry and names this sign-off and its digest."""
     opening, receipt = document["opening"], document["receipt"]
     entry = TlogProof.parse(document["proof"]).extra
@@ -117,21 +117,21 @@ def _speaks_of_it(document: Mapping[str, Any]) -> bool:
     return (
         set(opening) == {"salt", "content"}
         and entry is not None
-        and commitment.opens(entry, opening)
-        and logged == (LOGGED, receipt["act"]["id"], receipt["digest"])
+        and commitment.verify_opening(entry, opening)
+        and logged == (SIGNOFF_LOG_KIND, receipt["act"]["id"], receipt["digest"])
     )
 
 
-def _logged(document: Mapping[str, Any], vkey: str) -> Step:
+def _check_inclusion(document: Mapping[str, Any], vkey: str) -> ReceiptCheck:
     """Check that the entry is included in a checkpoint signed with *vkey*."""
     name, title = "log", msg("The log’s signature")
     try:
         if set(document) != {"format", "receipt", "text", "opening", "proof", "vkey"}:
-            return Step(
+            return ReceiptCheck(
                 name, title, holds=False, seen=msg("There is more in the file than belongs to a receipt.")
             )
         if document["vkey"] != vkey.strip():
-            return Step(
+            return ReceiptCheck(
                 name,
                 title,
                 holds=False,
@@ -140,13 +140,13 @@ def _logged(document: Mapping[str, Any], vkey: str) -> Step:
         proof = TlogProof.parse(document["proof"])
         checkpoint = proof.verify(merkle.leaf_hash(proof.extra or b""), Verifier.parse(vkey.strip()))
     except NoteError as error:
-        return Step(name, title, holds=False, seen=error.sentence)
-    except _BROKEN:
-        return Step(name, title, holds=False, seen=msg("There is no proof in the file."))
+        return ReceiptCheck(name, title, holds=False, seen=error.sentence)
+    except _MALFORMED_ERRORS:
+        return ReceiptCheck(name, title, holds=False, seen=msg("There is no proof in the file."))
     detail = msg(
         "%(origin)s has signed for its first %(size)s entries; this one is number %(index)s of them.",
         origin=checkpoint.origin,
         size=checkpoint.size,
         index=proof.index + 1,
     )
-    return Step(name, title, holds=True, seen=detail)
+    return ReceiptCheck(name, title, holds=True, seen=detail)

@@ -25,10 +25,10 @@ from portal.core.state_machine import transition
 from portal.drafting import service as drafting
 from portal.signoffs import emails, tally
 from portal.signoffs.amendment_rules import AnswerValidity
-from portal.signoffs.dto import Frozen, RoundView
+from portal.signoffs.dto import IssuanceSnapshot, RoundView
 from portal.signoffs.models import (
-    COUNTERSIGNING_MOVES,
-    ROUND_MOVES,
+    COUNTERSIGNING_TRANSITIONS,
+    ROUND_TRANSITIONS,
     CloseCode,
     Countersigning,
     CountersigningState,
@@ -37,7 +37,7 @@ from portal.signoffs.models import (
     RoundState,
 )
 from portal.signoffs.quorum.evaluation import Verdict
-from portal.signoffs.tally import round_row
+from portal.signoffs.tally import get_round_row
 
 MAX_OFFICERS: Final = 20
 MAX_REASON: Final = 2_000
@@ -55,26 +55,31 @@ def close_round(session: Session, act: Actor, *, round_id: str) -> RoundView:
     A round that is past its deadline or superseded is handled as in `close_round_if_due`.
     """
     require_permission(act, Permission.round_close)
-    row = db.lock(session, Round, round_id)
-    drafting.hold(session, row.letter_id)
-    view = tally.round_view(session, row)
+    row = db.lock_row(session, Round, round_id)
+    drafting.lock_letter(session, row.letter_id)
+    view = tally.build_round_view(session, row)
     if row.state is RoundState.carried:
         return view  # A repeated request, or the deadline closed the round first.
     if act.at >= row.deadline or view.superseded:
-        return _close_due(session, act, row)
-    _require_heard(session, act, view)
-    verdict = tally.verdict(session, round_id, act.at)
+        return _close_if_due(session, act, row)
+    _require_objection_period_over(session, act, view)
+    verdict = tally.get_verdict(session, round_id, act.at)
     if row.state is RoundState.open and not verdict.reached:
         raise Conflict(
-            msg("The quorum is not reached; still missing: %(missing)s.", missing=_listed(verdict.missing))
+            msg(
+                "The quorum is not reached; still missing: %(missing)s.",
+                missing=_join_messages(verdict.missing),
+            )
         )
-    return _carry(session, act, row)
+    return _mark_carried(session, act, row)
 
 
-def _require_heard(session: Session, act: Actor, view: RoundView) -> None:
+def _require_objection_period_over(session: Session, act: Actor, view: RoundView) -> None:
     """Raise `Conflict` while an approval awaits the end of an objection period: closing would drop it."""
     if view.state is RoundState.open and view.amendments:
-        validities = tally.bearings(session, view.id, tally.answers(session, view.id), act.at)
+        validities = tally.get_answer_validities(
+            session, view.id, tally.get_latest_answers(session, view.id), act.at
+        )
         if AnswerValidity.waits in validities.values():
             raise Conflict(
                 msg("The text was corrected, and members may still object. Close the vote after that.")
@@ -84,73 +89,75 @@ def _require_heard(session: Session, act: Actor, view: RoundView) -> None:
 def cancel_round(session: Session, act: Actor, *, round_id: str, reason: str) -> RoundView:
     """Cancel an open round and email the reason to every member on the roll."""
     require_permission(act, Permission.round_cancel)
-    row = db.lock(session, Round, round_id)
+    row = db.lock_row(session, Round, round_id)
     reason = reason.strip()
     if not reason or len(reason) > MAX_REASON:
         raise ValidationError(
             [FieldError("reason", msg("Say why, in at most %(most)s characters.", most=MAX_REASON))]
         )
-    return _cancel(session, act, row, reason)
+    return _mark_cancelled(session, act, row, reason)
 
 
-def close_due(session: Session, act: Actor, round_id: str) -> RoundView:
+def close_round_if_due(session: Session, act: Actor, round_id: str) -> RoundView:
     """Close a round whose deadline has passed: as carried if the quorum is met, otherwise as lapsed.
 
     A superseded round is cancelled regardless of its deadline. Any other round is left unchanged.
     """
     require_permission(act, Permission.round_close)
-    row = db.lock(session, Round, round_id)
-    drafting.hold(session, row.letter_id)
-    return _close_due(session, act, row)
+    row = db.lock_row(session, Round, round_id)
+    drafting.lock_letter(session, row.letter_id)
+    return _close_if_due(session, act, row)
 
 
-def close_if_over(session: Session, act: Actor, row: Round) -> None:
+def close_if_past_deadline(session: Session, act: Actor, row: Round) -> None:
     """Close an overdue round before another action can change its result.
 
     This enforces the deadline even if the worker is late. Package-internal; the caller must hold the round's
     lock.
     """
     if row.state is RoundState.open and act.at >= row.deadline:
-        drafting.hold(session, row.letter_id)
-        _close_due(session, system_actor(act.at, act.language), row)
+        drafting.lock_letter(session, row.letter_id)
+        _close_if_due(session, system_actor(act.at, act.language), row)
 
 
-def _close_due(session: Session, act: Actor, row: Round) -> RoundView:
-    view = tally.round_view(session, row)
+def _close_if_due(session: Session, act: Actor, row: Round) -> RoundView:
+    view = tally.build_round_view(session, row)
     if row.state is not RoundState.open:
         return view
     if view.superseded:
-        abandoned = drafting.letter_of(session, row.letter_id).abandoned_at is not None
-        return _cancel(session, act, row, CloseCode.abandoned if abandoned else CloseCode.superseded)
+        abandoned = drafting.load_letter(session, row.letter_id).abandoned_at is not None
+        return _mark_cancelled(session, act, row, CloseCode.abandoned if abandoned else CloseCode.superseded)
     if act.at < row.deadline:
         return view
-    if tally.verdict(session, row.id, act.at).reached:
-        return _carry(session, act, row)
-    _end(row, act, RoundState.lapsed)
+    if tally.get_verdict(session, row.id, act.at).reached:
+        return _mark_carried(session, act, row)
+    _set_closed_state(row, act, RoundState.lapsed)
     session.flush()
-    verdict = tally.verdict(session, row.id, act.at)
-    view = tally.round_view(session, row)
+    verdict = tally.get_verdict(session, row.id, act.at)
+    view = tally.build_round_view(session, row)
     log.append(session, act, "signoffs:round:lapsed", row.id, {"tally": verdict.tally.as_json()})
-    emails.to_members(
-        session, act, template="signoffs/lapsed", round_=view, member_ids=_roll_ids(session, row)
+    emails.notify_members(
+        session, act, template="signoffs/lapsed", round_=view, member_ids=_list_member_ids(session, row)
     )
-    emails.to_staff(session, act, template="signoffs/lapsed_staff", round_=view, roles=(Role.case_manager,))
+    emails.notify_staff(
+        session, act, template="signoffs/lapsed_staff", round_=view, roles=(Role.case_manager,)
+    )
     return view
 
 
-def _carry(session: Session, act: Actor, row: Round) -> RoundView:
-    _end(row, act, RoundState.carried)
+def _mark_carried(session: Session, act: Actor, row: Round) -> RoundView:
+    _set_closed_state(row, act, RoundState.carried)
     session.add(
         Countersigning(round_id=row.id, state=CountersigningState.open, quorum_lost=False, opened_at=act.at)
     )
     session.flush()
-    view = tally.round_view(session, row)
-    counted = tally.tally(session, row.id, act.at).as_json()
+    view = tally.build_round_view(session, row)
+    counted = tally.get_tally(session, row.id, act.at).as_json()
     log.append(session, act, "signoffs:round:carried", row.id, {"tally": counted})
-    emails.to_members(
-        session, act, template="signoffs/carried", round_=view, member_ids=_roll_ids(session, row)
+    emails.notify_members(
+        session, act, template="signoffs/carried", round_=view, member_ids=_list_member_ids(session, row)
     )
-    emails.to_staff(
+    emails.notify_staff(
         session,
         act,
         template="signoffs/countersign",
@@ -161,20 +168,20 @@ def _carry(session: Session, act: Actor, row: Round) -> RoundView:
     return view
 
 
-def _cancel(session: Session, act: Actor, row: Round, why: str | CloseCode) -> RoundView:
+def _mark_cancelled(session: Session, act: Actor, row: Round, why: str | CloseCode) -> RoundView:
     """Cancel the round. *why* is staff's free text, or a code that is translated for each reader."""
-    _end(row, act, RoundState.cancelled)
+    _set_closed_state(row, act, RoundState.cancelled)
     code, reason = (why, None) if isinstance(why, CloseCode) else (None, why)
     row.close_code, row.close_reason = code, reason
     session.flush()
-    view = tally.round_view(session, row)
+    view = tally.build_round_view(session, row)
     log.append(session, act, "signoffs:round:cancelled", row.id, {})
-    emails.to_members(
+    emails.notify_members(
         session,
         act,
         template="signoffs/cancelled",
         round_=view,
-        member_ids=_roll_ids(session, row),
+        member_ids=_list_member_ids(session, row),
         context={"reason": reason, "code": code and code.value},
     )
     return view
@@ -186,48 +193,48 @@ def abandon_letter(session: Session, act: Actor, *, letter_id: str) -> None:
     Raises `Conflict` if the letter already has a reference number.
     """
     require_permission(act, Permission.letter_abandon)
-    drafting.letter_of(session, letter_id)
+    drafting.load_letter(session, letter_id)
     query = sa.select(Round.id).where(Round.letter_id == letter_id).order_by(Round.number)
     # Lock rounds before the letter, as elsewhere. This also waits for an issuance that holds a carried round.
-    rows = [db.lock(session, Round, round_id) for round_id in session.scalars(query).all()]
+    rows = [db.lock_row(session, Round, round_id) for round_id in session.scalars(query).all()]
     if any(row.frozen_at is not None for row in rows):
         raise Conflict(msg("The letter has its number already; it cannot be given up any more."))
-    drafting.abandon(session, act, letter_id=letter_id)
+    drafting.mark_letter_abandoned(session, act, letter_id=letter_id)
     for row in rows:
         if row.state is RoundState.open:
-            _cancel(session, act, row, CloseCode.abandoned)
+            _mark_cancelled(session, act, row, CloseCode.abandoned)
 
 
-def _end(row: Round, act: Actor, state: RoundState) -> None:
-    row.state = transition(ROUND_MOVES, row.state, state, msg("This vote"))
+def _set_closed_state(row: Round, act: Actor, state: RoundState) -> None:
+    row.state = transition(ROUND_TRANSITIONS, row.state, state, msg("This vote"))
     row.closed_at, row.closed_by = act.at, act.person_id
 
 
-def _roll_ids(session: Session, row: Round) -> list[str]:
+def _list_member_ids(session: Session, row: Round) -> list[str]:
     return list(session.scalars(sa.select(RollEntry.member_id).where(RollEntry.round_id == row.id)))
 
 
-def _listed(sentences: tuple[LazyMessage, ...]) -> LazyMessage:
+def _join_messages(sentences: tuple[LazyMessage, ...]) -> LazyMessage:
     result = sentences[0]
     for sentence in sentences[1:]:
         result = msg("%(first)s; %(second)s", first=result, second=sentence)
     return result
 
 
-def due_rounds(session: Session, act: Actor) -> tuple[str, ...]:
+def list_due_rounds(session: Session, act: Actor) -> tuple[str, ...]:
     """Return the ids of the open rounds that `close_round_if_due` would close now."""
     require_permission(act, Permission.round_close)
     rows = session.scalars(sa.select(Round).where(Round.state == RoundState.open).order_by(Round.deadline))
     return tuple(
-        row.id for row in rows if row.deadline <= act.at or tally.round_view(session, row).superseded
+        row.id for row in rows if row.deadline <= act.at or tally.build_round_view(session, row).superseded
     )
 
 
 def close_due_rounds(act: Actor) -> int:
     """Close each due round in its own transaction and return how many were due. Run by the worker."""
-    due = db.read(due_rounds, act)
+    due = db.read(list_due_rounds, act)
     for round_id in due:
-        db.run(close_due, act, round_id)
+        db.run(close_round_if_due, act, round_id)
     return len(due)
 
 
@@ -240,16 +247,19 @@ def refuse_countersigning(
     """Return a carried letter to drafting. Package-internal; the caller must hold the round's lock."""
     countersigning = session.get_one(Countersigning, row.id)
     countersigning.state = transition(
-        COUNTERSIGNING_MOVES, countersigning.state, CountersigningState.refused, msg("The officers’ part")
+        COUNTERSIGNING_TRANSITIONS,
+        countersigning.state,
+        CountersigningState.refused,
+        msg("The officers’ part"),
     )
     countersigning.quorum_lost, countersigning.reason = quorum_lost, reason
     countersigning.closed_at, countersigning.closed_by = act.at, act.person_id
     session.flush()
-    view = tally.round_view(session, row)
+    view = tally.build_round_view(session, row)
     kind = "signoffs:round:quorum_lost" if quorum_lost else "signoffs:countersigning:refused"
     log.append(session, act, kind, row.id, {})
     template = "signoffs/quorum_lost" if quorum_lost else "signoffs/refused"
-    emails.to_staff(
+    emails.notify_staff(
         session,
         act,
         template=template,
@@ -258,54 +268,57 @@ def refuse_countersigning(
         context={"reason": reason},
     )
     # Omit the officer's reason: it is internal to the association and may mention another member.
-    emails.to_members(
+    emails.notify_members(
         session,
         act,
         template="signoffs/sent_back",
         round_=view,
-        member_ids=_roll_ids(session, row),
+        member_ids=_list_member_ids(session, row),
         context={"quorum_lost": quorum_lost},
     )
 
 
-def freeze_for_issue(session: Session, act: Actor, *, letter_id: str) -> Frozen:
+def freeze_for_issue(session: Session, act: Actor, *, letter_id: str) -> IssuanceSnapshot:
     """Lock, recount and freeze the letter's carried round, within the issuing transaction.
 
     Idempotent. Raises `NotFound` if the letter does not exist, and `Conflict` if it is not carried, is
     superseded, has lost its quorum or lacks a countersignature.
     """
-    letter = drafting.letter_of(session, letter_id)
+    letter = drafting.load_letter(session, letter_id)
     campaigns.lock_campaign(
         session, letter.campaign_id
     )  # Locked first, as in `open_round`, because the issue's row references the campaign.
-    carried = tally.carried_row(session, letter_id)
+    carried = tally.find_carried_row(session, letter_id)
     if carried is None:
         raise Conflict(msg("The letter is not carried by a vote, or the officers sent it back."))
-    row = db.lock(session, Round, carried.id)
-    drafting.hold(session, letter_id)
-    view = tally.round_view(session, row)
+    row = db.lock_row(session, Round, carried.id)
+    drafting.lock_letter(session, letter_id)
+    view = tally.build_round_view(session, row)
     if row.frozen_at is None:
         _require_issuable(view)
-    verdict = tally.verdict(session, row.id, act.at)
+    verdict = tally.get_verdict(session, row.id, act.at)
     if not verdict.reached:
         raise Conflict(
-            msg("The quorum no longer holds; still missing: %(missing)s.", missing=_listed(verdict.missing))
+            msg(
+                "The quorum no longer holds; still missing: %(missing)s.",
+                missing=_join_messages(verdict.missing),
+            )
         )
     if row.frozen_at is None:
         row.frozen_at = act.at
         session.flush()
-    return _as_it_stands(session, act.at, row, view, verdict)
+    return _build_snapshot(session, act.at, row, view, verdict)
 
 
-def as_it_stands(session: Session, act: Actor, *, round_id: str) -> Frozen:
+def preview_issuance(session: Session, act: Actor, *, round_id: str) -> IssuanceSnapshot:
     """Return what the letter would be issued from now, without freezing or locking anything.
 
     This is used for previews, so the round may still be open and need not have a quorum. Raises `NotFound`,
     or `Conflict` if the round can no longer produce a letter or already has.
     """
     require_permission(act, Permission.countersignature_read)
-    row = round_row(session, round_id)
-    view = tally.round_view(session, row)
+    row = get_round_row(session, round_id)
+    view = tally.build_round_view(session, row)
     if row.frozen_at is not None:
         raise Conflict(msg("The letter has its number already; there is no draft of it any more."))
     sent_back = view.countersigning is not None and view.countersigning.state is CountersigningState.refused
@@ -313,15 +326,17 @@ def as_it_stands(session: Session, act: Actor, *, round_id: str) -> Frozen:
         raise Conflict(
             msg("This vote leads to no letter any more; look at the letter’s latest text instead.")
         )
-    return _as_it_stands(session, act.at, row, view, tally.verdict(session, row.id, act.at))
+    return _build_snapshot(session, act.at, row, view, tally.get_verdict(session, row.id, act.at))
 
 
-def _as_it_stands(session: Session, at: datetime, row: Round, view: RoundView, verdict: Verdict) -> Frozen:
-    lines, signoffs = tally.roll(session, row.id), tally.current_signoffs(session, row.id, at)
-    revision = drafting.revision_of(session, view.revision_id)
+def _build_snapshot(
+    session: Session, at: datetime, row: Round, view: RoundView, verdict: Verdict
+) -> IssuanceSnapshot:
+    lines, signoffs = tally.get_roll(session, row.id), tally.current_signoffs(session, row.id, at)
+    revision = drafting.load_revision(session, view.revision_id)
     mandate = row.consent_texts["texts"]["mandate"]
-    countersigning = tally.countersigning(session, row)
-    return Frozen(
+    countersigning = tally.get_countersigning(session, row)
+    return IssuanceSnapshot(
         round_id=row.id,
         letter_id=row.letter_id,
         campaign_id=view.campaign_id,
@@ -333,7 +348,7 @@ def _as_it_stands(session: Session, at: datetime, row: Round, view: RoundView, v
         rule_sentence=view.rule_sentence,
         verdict=verdict,
         roll=lines,
-        signoffs=tally.signed(row.rule, signoffs),
+        signoffs=tally.filter_approvals(row.rule, signoffs),
         countersignatures=countersigning.signatures if countersigning else (),
         mandate={"text": dict(mandate), "digest": digest_of(mandate)},
         frame=row.frame,

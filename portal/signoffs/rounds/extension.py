@@ -20,13 +20,13 @@ from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.signoffs import emails, tally
-from portal.signoffs.dto import Extension, RoundView
+from portal.signoffs.dto import DeadlineExtension, RoundView
 from portal.signoffs.models import DeadlineChange, RollEntry, Round, RoundState, Visibility
-from portal.signoffs.receipts.document import instant
+from portal.signoffs.receipts.document import format_evidence_time
 from portal.signoffs.rounds.closing import MAX_REASON
-from portal.signoffs.tally import round_row
+from portal.signoffs.tally import get_round_row
 
-STRICTNESS: Final = (Visibility.names, Visibility.counts, Visibility.nothing)
+VISIBILITY_ORDER: Final = (Visibility.names, Visibility.counts, Visibility.nothing)
 """Visibility levels, from least to most restrictive."""
 
 
@@ -42,16 +42,16 @@ def extend_round(
     changed the deadline, and `ValidationError` if the new deadline is not later or the reason is missing.
     """
     require_permission(act, Permission.round_change)
-    row = db.lock(session, Round, round_id)
-    drafting.hold(session, row.letter_id)
-    _require_running(tally.round_view(session, row), act)
+    row = db.lock_row(session, Round, round_id)
+    drafting.lock_letter(session, row.letter_id)
+    _require_running(tally.build_round_view(session, row), act)
     if shown != row.deadline:
         raise StaleDataError(msg("Somebody else has moved the deadline meanwhile. Look at it again."))
     deadline, reason = deadline.astimezone(UTC), reason.strip()
-    _refuse_bad(row.deadline, deadline, reason)
+    _validate_extension(row.deadline, deadline, reason)
     change = DeadlineChange(
         round_id=row.id,
-        number=len(extensions(session, [row.id]).get(row.id, ())) + 1,
+        number=len(get_deadline_extensions(session, [row.id]).get(row.id, ())) + 1,
         earlier=row.deadline,
         later=deadline,
         reason=reason,
@@ -61,16 +61,16 @@ def extend_round(
     session.add(change)
     row.deadline = deadline
     session.flush()
-    view = tally.round_view(session, row)
-    log.append(session, act, "signoffs:round:extended", row.id, {"deadline": instant(deadline)})
-    emails.to_members(
+    view = tally.build_round_view(session, row)
+    log.append(session, act, "signoffs:round:extended", row.id, {"deadline": format_evidence_time(deadline)})
+    emails.notify_members(
         session,
         act,
         template="signoffs/extended",
         round_=view,
         about=f"{change.number}:",
         member_ids=session.scalars(sa.select(RollEntry.member_id).where(RollEntry.round_id == row.id)).all(),
-        context={"earlier": instant(change.earlier), "reason": reason},
+        context={"earlier": format_evidence_time(change.earlier), "reason": reason},
     )
     return view
 
@@ -84,7 +84,7 @@ def _require_running(view: RoundView, act: Actor) -> None:
         raise Conflict(msg("A newer revision was published; this vote takes no answers any more."))
 
 
-def _refuse_bad(current: datetime, requested: datetime, reason: str) -> None:
+def _validate_extension(current: datetime, requested: datetime, reason: str) -> None:
     problems = []
     if requested <= current:
         problems.append(FieldError("deadline", msg("The new deadline must be later than the present one.")))
@@ -96,25 +96,27 @@ def _refuse_bad(current: datetime, requested: datetime, reason: str) -> None:
         raise ValidationError(problems)
 
 
-def extensions(session: Session, round_ids: Iterable[str]) -> Mapping[str, tuple[Extension, ...]]:
+def get_deadline_extensions(
+    session: Session, round_ids: Iterable[str]
+) -> Mapping[str, tuple[DeadlineExtension, ...]]:
     """Return each round's deadline extensions in order, omitting rounds that have none."""
-    by_round: dict[str, tuple[Extension, ...]] = {}
-    for row in _changes(session, tuple(round_ids)):
-        extension = Extension(row.earlier, row.later, row.reason, row.at)
+    by_round: dict[str, tuple[DeadlineExtension, ...]] = {}
+    for row in _query_deadline_changes(session, tuple(round_ids)):
+        extension = DeadlineExtension(row.earlier, row.later, row.reason, row.at)
         by_round[row.round_id] = (*by_round.get(row.round_id, ()), extension)
     return by_round
 
 
-@db.prepared
-def _changes(round_ids: tuple[str, ...]) -> sa.Select[DeadlineChange]:
+@db.prepared_query
+def _query_deadline_changes(round_ids: tuple[str, ...]) -> sa.Select[DeadlineChange]:
     query = sa.select(DeadlineChange).where(DeadlineChange.round_id.in_(round_ids))
     return query.order_by(DeadlineChange.round_id, DeadlineChange.number)
 
 
-def early_demands(session: Session, act: Actor, *, round_id: str, until: date) -> Mapping[int, date]:
+def find_demands_due_by(session: Session, act: Actor, *, round_id: str, until: date) -> Mapping[int, date]:
     """Return the due dates, by demand number, of the letter's demands due on or before *until*."""
     require_permission(act, Permission.round_change)
-    document = drafting.revision_of(session, round_row(session, round_id).revision_id).document
+    document = drafting.load_revision(session, get_round_row(session, round_id).revision_id).document
     sections = next(iter(document.sections.values()))  # Every language has the same demands.
     return {
         block.number: block.deadline
@@ -124,19 +126,19 @@ def early_demands(session: Session, act: Actor, *, round_id: str, until: date) -
     }
 
 
-def show_less(session: Session, act: Actor, *, round_id: str, visibility: Visibility) -> RoundView:
+def restrict_visibility(session: Session, act: Actor, *, round_id: str, visibility: Visibility) -> RoundView:
     """Restrict what members can see of each other. Raises `Conflict` if *visibility* would reveal more.
 
     Members sign on the understanding that no more is revealed than was stated when the round opened.
     """
     require_permission(act, Permission.round_change)
-    row = db.lock(session, Round, round_id)
-    drafting.hold(session, row.letter_id)
-    _require_running(tally.round_view(session, row), act)
-    if STRICTNESS.index(visibility) < STRICTNESS.index(row.visibility):
+    row = db.lock_row(session, Round, round_id)
+    drafting.lock_letter(session, row.letter_id)
+    _require_running(tally.build_round_view(session, row), act)
+    if VISIBILITY_ORDER.index(visibility) < VISIBILITY_ORDER.index(row.visibility):
         raise Conflict(msg("While a vote runs, members can be shown less of each other, never more."))
     if visibility is not row.visibility:
         row.visibility = visibility
         session.flush()
         log.append(session, act, "signoffs:round:tightened", row.id, {"visibility": visibility.value})
-    return tally.round_view(session, row)
+    return tally.build_round_view(session, row)

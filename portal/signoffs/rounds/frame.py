@@ -17,7 +17,7 @@ from portal.campaigns import service as campaigns
 from portal.core.actor import Actor
 from portal.core.digest import digest_of
 from portal.core.i18n.messages import LazyMessage
-from portal.drafting.composition.composer import addressed
+from portal.drafting.composition.composer import format_address_with_agent
 from portal.drafting.service import LetterView
 from portal.evidence import service as evidence
 from portal.members import names
@@ -30,25 +30,29 @@ from portal.works import service as works
 FORMAT: Final = "rensho/frame/1"
 
 
-def coalition_now(session: Session, letter: LetterView, lines: Iterable[RollLine]) -> coalition.Bound | None:
+def resolve_letter_coalition(
+    session: Session, letter: LetterView, lines: Iterable[RollLine]
+) -> coalition.ResolvedCoalition | None:
     """Resolve the brief's coalition settings against the roll, or return None if it has none."""
     config = letter.brief.get("coalition")
     if config is None:
         return None
     roll = {line.member_id: line for line in lines}
 
-    def listed(member_id: str) -> Iterator[coalition.Work]:
+    def listed(member_id: str) -> Iterator[coalition.CoalitionWork]:
         submission = roll[member_id].submission_id
-        for row in works.submission_rows(session, submission) if submission else ():
+        for row in works.load_submission_rows(session, submission) if submission else ():
             titles = {"ja": row.title_ja, "en": row.title_en}
-            yield coalition.Work(
+            yield coalition.CoalitionWork(
                 (member_id,), row.title, {language: title for language, title in titles.items() if title}
             )
 
-    return coalition.bind(config, {member: line.names for member, line in roll.items()}, listed)
+    return coalition.resolve_coalition(config, {member: line.names for member, line in roll.items()}, listed)
 
 
-def frame_now(session: Session, act: Actor, letter: LetterView, lines: Iterable[RollLine]) -> dict[str, Any]:
+def build_frame(
+    session: Session, act: Actor, letter: LetterView, lines: Iterable[RollLine]
+) -> dict[str, Any]:
     """Build the frame from the current campaign, association and exhibits.
 
     To freeze the result, the caller must hold the campaign's lock. It is JSON, with texts keyed by language:
@@ -66,9 +70,9 @@ def frame_now(session: Session, act: Actor, letter: LetterView, lines: Iterable[
         same = dict(session.get_one(Round, first.round_id).frame)
         same.pop("coalition", None)
         return {**same, "supplements": {"reference": first.reference, "date": first.date}}
-    bound = coalition_now(session, letter, lines)
-    campaign = campaigns.get(session, act, letter.campaign_id)
-    association = members.association(session)
+    bound = resolve_letter_coalition(session, letter, lines)
+    campaign = campaigns.get_campaign(session, act, letter.campaign_id)
+    association = members.get_association(session)
     addressee = campaign.addressee
     return {
         "format": FORMAT,
@@ -82,7 +86,7 @@ def frame_now(session: Session, act: Actor, letter: LetterView, lines: Iterable[
             "names": dict(addressee["names"]),
             "office": addressee.get("office"),
             "person": addressee.get("person"),
-            "address": addressed(
+            "address": format_address_with_agent(
                 addressee.get("address") or {}, (letter.brief.get("addressee") or {}).get("agent")
             ),
         },
@@ -99,14 +103,14 @@ def frame_now(session: Session, act: Actor, letter: LetterView, lines: Iterable[
                 "note": dict(exhibit.note) or None,
                 **({"picture": dict(exhibit.picture)} if exhibit.picture else {}),
             }
-            for exhibit in evidence.exhibits(session, letter.campaign_id)
+            for exhibit in evidence.load_exhibits(session, letter.campaign_id)
         ],
         # The salt prevents guessing the featured works from the digest in `redact_frame`.
         **({} if bound is None else {"coalition": {**bound.wanted, "salt": secrets.token_hex(16)}}),
     }
 
 
-def kept(frame: Mapping[str, Any]) -> dict[str, Any]:
+def redact_frame(frame: Mapping[str, Any]) -> dict[str, Any]:
     """Return the frame for a signer's receipt, with ``coalition`` replaced by its digest.
 
     Members are competitors and must not learn which of each other's works are featured.
@@ -115,18 +119,18 @@ def kept(frame: Mapping[str, Any]) -> dict[str, Any]:
     return dict(frame) if config is None else {**frame, "coalition": digest_of(config)}
 
 
-def frame_digest(frame: Mapping[str, Any]) -> str:
+def digest_frame(frame: Mapping[str, Any]) -> str:
     """Return the digest of the redacted frame, as displayed to signers."""
-    return digest_of(kept(frame))
+    return digest_of(redact_frame(frame))
 
 
-def unsalted_digest(frame: Mapping[str, Any]) -> str:
+def digest_frame_unsalted(frame: Mapping[str, Any]) -> str:
     """Return a deterministic digest of the frame. Unsalted, so show it only to staff."""
     config = frame.get("coalition")
     unsalted = None if config is None else {key: value for key, value in config.items() if key != "salt"}
     return digest_of({**frame, "coalition": unsalted})
 
 
-def order_sentence(frame: Mapping[str, Any]) -> LazyMessage:
+def describe_signatory_order(frame: Mapping[str, Any]) -> LazyMessage:
     """Describe the order in which the members are listed."""
-    return names.rule_sentence(frame["order"])
+    return names.describe_order_rule(frame["order"])

@@ -23,14 +23,21 @@ from portal.signoffs import consents, emails, tally
 from portal.signoffs.dto import RoundView
 from portal.signoffs.models import RollEntry, Round, RoundState, Visibility
 from portal.signoffs.rounds import frame, readiness
-from portal.signoffs.rounds.preview import Seen, Terms, seen_now
-from portal.signoffs.rounds.roll import Rule, bound_rule, facts_now, roll_digest, roll_now, roll_row
+from portal.signoffs.rounds.preview import OpeningDigests, RoundTerms, compute_opening_digests
+from portal.signoffs.rounds.roll import (
+    Rule,
+    build_roll,
+    collect_readiness_facts,
+    digest_roll,
+    parse_rule_for_roll,
+    serialize_roll_line,
+)
 
 MAX_OFFICERS: Final = 20
 MAX_REASON: Final = 2_000
 """Maximum length of a reason, in characters."""
 
-MOVED: Final[Mapping[str, LazyMessage]] = {
+STALE_PREVIEW_MESSAGES: Final[Mapping[str, LazyMessage]] = {
     "revision": msg(
         "A newer revision was published after you opened this page. Read again what is put to the vote."
     ),
@@ -60,7 +67,7 @@ def open_round(
     deadline: datetime,
     visibility: Visibility = Visibility.nothing,
     officers_needed: int = 1,
-    seen: Seen | None = None,
+    seen: OpeningDigests | None = None,
     seal: readiness.SealFacts | None = None,
 ) -> RoundView:
     """Open a round on the letter's latest revision for the members that have joined the campaign.
@@ -76,26 +83,26 @@ def open_round(
     """
     require_permission(act, Permission.round_open)
     # Lock the campaign so that its participants, addressee and exhibits cannot change before they are frozen.
-    campaigns.lock_campaign(session, drafting.letter_of(session, letter_id).campaign_id)
-    letter = drafting.hold(session, letter_id)
-    lines = roll_now(session, letter)
-    bound = bound_rule(rule, lines)
+    campaigns.lock_campaign(session, drafting.load_letter(session, letter_id).campaign_id)
+    letter = drafting.lock_letter(session, letter_id)
+    lines = build_roll(session, letter)
+    bound = parse_rule_for_roll(rule, lines)
     if not 1 <= officers_needed <= MAX_OFFICERS:
         raise ValidationError(
             [FieldError("officers_needed", msg("At least one officer countersigns, 20 at most."))]
         )
     deadline = deadline.astimezone(UTC)
-    letter_frame = frame.frame_now(session, act, letter, lines)
+    letter_frame = frame.build_frame(session, act, letter, lines)
     if seen is not None:
-        terms = Terms(deadline, visibility, officers_needed)
-        _require_seen(seen, seen_now(letter, lines, bound, letter_frame, terms))
-    facts = facts_now(
+        terms = RoundTerms(deadline, visibility, officers_needed)
+        _require_preview_current(seen, compute_opening_digests(letter, lines, bound, letter_frame, terms))
+    facts = collect_readiness_facts(
         session, act, letter, lines, bound, deadline, officers_needed=officers_needed, seal=seal
     )
-    items = readiness.check(facts)
-    if not readiness.may_open(items) or letter.latest is None:
+    items = readiness.check_round_readiness(facts)
+    if not readiness.allows_opening(items) or letter.latest is None:
         raise Conflict(next(item.told for item in items if item.standing is readiness.Severity.stop))
-    texts = consents.consent_texts()
+    texts = consents.get_consent_texts()
     number = session.scalar(sa.select(sa.func.max(Round.number)).where(Round.letter_id == letter_id)) or 0
     row = Round(
         id=new_id(),
@@ -106,10 +113,10 @@ def open_round(
         rule=bound,
         rule_digest=digest_of(bound),
         consent_texts=texts,
-        consent_digest=consents.consent_digest(texts),
-        roll_digest=roll_digest(lines),
+        consent_digest=consents.digest_consent_texts(texts),
+        roll_digest=digest_roll(lines),
         frame=letter_frame,
-        frame_digest=frame.frame_digest(letter_frame),
+        frame_digest=frame.digest_frame(letter_frame),
         visibility=visibility,
         officers_needed=officers_needed,
         deadline=deadline,
@@ -119,23 +126,25 @@ def open_round(
     )
     session.add(row)
     session.flush()
-    db.bulk_insert(session, RollEntry.__table__, [{"round_id": row.id, **roll_row(line)} for line in lines])
-    view = tally.round_view(session, row)
-    log.append(session, act, "signoffs:round:opened", row.id, _logged(view, len(lines)))
-    emails.to_members(
+    db.bulk_insert(
+        session, RollEntry.__table__, [{"round_id": row.id, **serialize_roll_line(line)} for line in lines]
+    )
+    view = tally.build_round_view(session, row)
+    log.append(session, act, "signoffs:round:opened", row.id, _build_log_payload(view, len(lines)))
+    emails.notify_members(
         session, act, template="signoffs/opened", round_=view, member_ids=[line.member_id for line in lines]
     )
     return view
 
 
-def _require_seen(seen: Seen, now: Seen) -> None:
+def _require_preview_current(seen: OpeningDigests, now: OpeningDigests) -> None:
     """Raise `StaleDataError` if anything has changed since the preview (invariant 2, applied to staff)."""
     for name, digest in vars(now).items():
         if getattr(seen, name) != digest:
-            raise StaleDataError(MOVED[name])
+            raise StaleDataError(STALE_PREVIEW_MESSAGES[name])
 
 
-def _logged(view: RoundView, roll: int) -> dict[str, Any]:
+def _build_log_payload(view: RoundView, roll: int) -> dict[str, Any]:
     return {
         "letter": view.letter_id,
         "revision": view.revision_digest,

@@ -18,7 +18,7 @@ from sqlalchemy.orm import Session
 from portal.campaigns import service as campaigns
 from portal.core.actor import Actor, require_permission
 from portal.core.digest import digest_of
-from portal.core.i18n.dates import zone_of_country
+from portal.core.i18n.dates import get_country_time_zone
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission, Role
 from portal.drafting import service as drafting
@@ -27,14 +27,20 @@ from portal.members import service as members
 from portal.signoffs import consents, tally
 from portal.signoffs.dto import RollLine
 from portal.signoffs.models import Decision, Round, RoundState, Signoff, Visibility
-from portal.signoffs.quorum.evaluation import Voter, rule_sentence
+from portal.signoffs.quorum.evaluation import Voter, describe_quorum_rule
 from portal.signoffs.rounds import frame, readiness
 from portal.signoffs.rounds.readiness import CheckResult, RollFacts, SealFacts
-from portal.signoffs.rounds.roll import Rule, bound_rule, facts_now, roll_digest, roll_now
+from portal.signoffs.rounds.roll import (
+    Rule,
+    build_roll,
+    collect_readiness_facts,
+    digest_roll,
+    parse_rule_for_roll,
+)
 
 
 @dataclass(frozen=True)
-class Terms:
+class RoundTerms:
     """A round's settings other than the quorum rule. ``deadline`` is timezone-aware."""
 
     deadline: datetime
@@ -54,7 +60,7 @@ class Terms:
 
 
 @dataclass(frozen=True)
-class Seen:
+class OpeningDigests:
     """Digests of everything that a round would open with. ``frame`` excludes the random salt."""
 
     revision: str
@@ -66,7 +72,7 @@ class Seen:
 
 
 @dataclass(frozen=True)
-class Entitled:
+class EligibleMember:
     """A member that would be on the roll, with warnings about what it still lacks."""
 
     line: RollLine
@@ -74,7 +80,7 @@ class Entitled:
 
 
 @dataclass(frozen=True)
-class Absent:
+class IneligibleMember:
     """An invited member that would not be on the roll: why, since when, and any reason that it gave."""
 
     member_id: str
@@ -86,7 +92,7 @@ class Absent:
 
 
 @dataclass(frozen=True)
-class Earlier:
+class EarlierApproval:
     """A member's latest approval in an earlier round on the letter. It does not count in a new round."""
 
     names: Mapping[str, str]
@@ -99,23 +105,23 @@ class Earlier:
 
 
 @dataclass(frozen=True)
-class Outlook:
+class RoundPreview:
     """The preview of a round. ``rule`` names members by id; ``zones`` lists member names by time zone."""
 
     items: tuple[CheckResult, ...]
     rule: Mapping[str, Any]
     sentence: LazyMessage
-    roll: tuple[Entitled, ...]
-    absent: tuple[Absent, ...]
-    earlier: tuple[Earlier, ...]
+    roll: tuple[EligibleMember, ...]
+    absent: tuple[IneligibleMember, ...]
+    earlier: tuple[EarlierApproval, ...]
     zones: Mapping[str, tuple[Mapping[str, str], ...]]
     revision_id: str | None
     frame: Mapping[str, Any]
-    seen: Seen
+    seen: OpeningDigests
 
     @property
     def may_open(self) -> bool:
-        return readiness.may_open(self.items)
+        return readiness.allows_opening(self.items)
 
     @property
     def lines(self) -> tuple[RollLine, ...]:
@@ -123,51 +129,58 @@ class Outlook:
 
     @property
     def voters(self) -> tuple[Voter, ...]:
-        return tally.voters(self.lines, {})
+        return tally.build_voters(self.lines, {})
 
 
-def outlook(
-    session: Session, act: Actor, *, letter_id: str, rule: Rule, terms: Terms, seal: SealFacts | None = None
-) -> Outlook:
+def preview_round(
+    session: Session,
+    act: Actor,
+    *,
+    letter_id: str,
+    rule: Rule,
+    terms: RoundTerms,
+    seal: SealFacts | None = None,
+) -> RoundPreview:
     """Preview the round that would open now. Raises `ValidationError` for an invalid rule."""
     require_permission(act, Permission.round_open)
-    letter = drafting.letter(session, act, letter_id=letter_id)
-    lines = roll_now(session, letter)
-    bound = bound_rule(rule, lines)
-    letter_frame = frame.frame_now(session, act, letter, lines)
-    facts = facts_now(
+    letter = drafting.get_letter(session, act, letter_id=letter_id)
+    lines = build_roll(session, letter)
+    bound = parse_rule_for_roll(rule, lines)
+    letter_frame = frame.build_frame(session, act, letter, lines)
+    facts = collect_readiness_facts(
         session, act, letter, lines, bound, terms.deadline, officers_needed=terms.officers_needed, seal=seal
     )
-    return Outlook(
-        items=readiness.check(facts),
+    return RoundPreview(
+        items=readiness.check_round_readiness(facts),
         rule=bound,
-        sentence=rule_sentence(bound, {line.member_id: line.names for line in lines}),
+        sentence=describe_quorum_rule(bound, {line.member_id: line.names for line in lines}),
         roll=tuple(
-            Entitled(line, _lacks(member_facts)) for line, member_facts in zip(lines, facts.roll, strict=True)
+            EligibleMember(line, _list_member_warnings(member_facts))
+            for line, member_facts in zip(lines, facts.roll, strict=True)
         ),
-        absent=_absent(session, letter.campaign_id),
-        earlier=_earlier(session, letter, lines),
-        zones=_zones(session, lines, terms.deadline),
+        absent=_list_ineligible_members(session, letter.campaign_id),
+        earlier=_list_earlier_approvals(session, letter, lines),
+        zones=_group_by_time_zone(session, lines, terms.deadline),
         revision_id=letter.latest.id if letter.latest else None,
         frame=letter_frame,
-        seen=seen_now(letter, lines, bound, letter_frame, terms),
+        seen=compute_opening_digests(letter, lines, bound, letter_frame, terms),
     )
 
 
-def seen_now(
+def compute_opening_digests(
     letter: drafting.LetterView,
     lines: tuple[RollLine, ...],
     rule: Mapping[str, Any],
     around: Mapping[str, Any],
-    terms: Terms,
-) -> Seen:
+    terms: RoundTerms,
+) -> OpeningDigests:
     """Return the digests of everything that a round would open with."""
-    return Seen(
+    return OpeningDigests(
         revision=letter.latest.digest if letter.latest else "",
-        roll=roll_digest(lines),
+        roll=digest_roll(lines),
         rule=digest_of(rule),
-        frame=frame.unsalted_digest(around),
-        consents=consents.consent_digest(consents.consent_texts()),
+        frame=frame.digest_frame_unsalted(around),
+        consents=consents.digest_consent_texts(consents.get_consent_texts()),
         terms=terms.digest,
     )
 
@@ -175,7 +188,7 @@ def seen_now(
 # --- Eligible and ineligible members ---
 
 
-def _lacks(facts: RollFacts) -> tuple[LazyMessage, ...]:
+def _list_member_warnings(facts: RollFacts) -> tuple[LazyMessage, ...]:
     """Return warnings about a member's missing signatory or works list."""
     lacks = []
     if not facts.has_signatory:
@@ -202,28 +215,28 @@ def _lacks(facts: RollFacts) -> tuple[LazyMessage, ...]:
     return tuple(lacks)
 
 
-_WHY = {
+_INELIGIBILITY_REASONS = {
     "invited": msg("was asked and has not answered"),
     "declined": msg("declined to take part"),
     "left": msg("left the campaign"),
 }
 
 
-def _absent(session: Session, campaign_id: str) -> tuple[Absent, ...]:
+def _list_ineligible_members(session: Session, campaign_id: str) -> tuple[IneligibleMember, ...]:
     not_joined = [
         participant
-        for participant in campaigns.participants(session, campaign_id)
+        for participant in campaigns.list_participants(session, campaign_id)
         if participant.state != "joined"
     ]
-    registry = members.members(session, [participant.member_id for participant in not_joined])
+    registry = members.load_members(session, [participant.member_id for participant in not_joined])
     return tuple(
         sorted(
             (
-                Absent(
+                IneligibleMember(
                     participant.member_id,
                     registry[participant.member_id].names,
                     registry[participant.member_id].reading,
-                    _WHY[str(participant.state)],
+                    _INELIGIBILITY_REASONS[str(participant.state)],
                     participant.answered_at or participant.invited_at,
                     participant.reason,
                 )
@@ -237,7 +250,9 @@ def _absent(session: Session, campaign_id: str) -> tuple[Absent, ...]:
 # --- Earlier approvals and time zones ---
 
 
-def _earlier(session: Session, letter: drafting.LetterView, lines: Iterable[RollLine]) -> tuple[Earlier, ...]:
+def _list_earlier_approvals(
+    session: Session, letter: drafting.LetterView, lines: Iterable[RollLine]
+) -> tuple[EarlierApproval, ...]:
     """Return each member's latest approval in an earlier round on this letter, sorted by name reading."""
     rows = session.execute(
         sa.select(Signoff.member_id, Signoff.decision, Round.number, Signoff.act)
@@ -251,13 +266,13 @@ def _earlier(session: Session, letter: drafting.LetterView, lines: Iterable[Roll
         for (member, number), (decision, act) in last.items()
         if decision in {Decision.approve, Decision.approve_with_reservation}
     }
-    registry, roll = members.members(session, approvals), {line.member_id for line in lines}
+    registry, roll = members.load_members(session, approvals), {line.member_id for line in lines}
     results = []
     for member, (number, digest) in approvals.items():
-        text = tally.text_of(session, letter.id, digest)
+        text = tally.get_revision_by_digest(session, letter.id, digest)
         same = letter.latest is not None and digest == letter.latest.digest
         results.append(
-            Earlier(
+            EarlierApproval(
                 registry[member].names,
                 registry[member].reading,
                 number,
@@ -270,20 +285,20 @@ def _earlier(session: Session, letter: drafting.LetterView, lines: Iterable[Roll
     return tuple(sorted(results, key=lambda approval: approval.reading))
 
 
-def _zones(
+def _group_by_time_zone(
     session: Session, lines: Iterable[RollLine], at: datetime
 ) -> dict[str, tuple[Mapping[str, str], ...]]:
     """Group members by their signatories' time zones, falling back to the zone of the member's country."""
     lines = tuple(lines)
-    seats = members.live_seats_of(session, (line.member_id for line in lines), Role.signatory)
-    people = identity.people(
+    seats = members.get_active_seats_by_member(session, (line.member_id for line in lines), Role.signatory)
+    people = identity.get_people(
         session, {seat.person_id for member_seats in seats.values() for seat in member_seats}
     )
     by_zone: dict[str, list[Mapping[str, str]]] = {}
     for line in lines:
         chosen = {people[seat.person_id].timezone for seat in seats.get(line.member_id, ())}
         for zone in sorted(
-            {zone or zone_of_country(line.country, at) or "" for zone in chosen or {None}} - {""}
+            {zone or get_country_time_zone(line.country, at) or "" for zone in chosen or {None}} - {""}
         ):
             by_zone.setdefault(zone, []).append(line.names)
     return {zone: tuple(names) for zone, names in sorted(by_zone.items())}

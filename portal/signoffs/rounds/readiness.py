@@ -7,16 +7,23 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Final
 
-from portal.core.i18n.dates import on
+from portal.core.i18n.dates import lazy_date
 from portal.core.i18n.messages import LazyMessage, msg, msg_plural
-from portal.drafting.readiness.checks import CheckResult, Severity, may_open
-from portal.signoffs.quorum.evaluation import Names, joined
+from portal.drafting.readiness.checks import CheckResult, Severity, allows_opening
+from portal.signoffs.quorum.evaluation import LocalizedName, join_clauses
 
-__all__ = ["CheckResult", "Facts", "RollFacts", "Severity", "check", "may_open"]
+__all__ = [
+    "CheckResult",
+    "RollFacts",
+    "RoundReadinessFacts",
+    "Severity",
+    "allows_opening",
+    "check_round_readiness",
+]
 
-SHORTEST: Final = timedelta(hours=1)
+MIN_ROUND_DURATION: Final = timedelta(hours=1)
 """The minimum length of a round. Anything shorter is a mistake, usually in the time zone."""
-AFTERWARDS: Final = timedelta(days=14)
+ISSUANCE_MARGIN: Final = timedelta(days=14)
 """Time allowed after the deadline for countersigning and issuing the letter."""
 
 
@@ -39,7 +46,7 @@ class SealFacts:
 
 
 @dataclass(frozen=True)
-class Facts:
+class RoundReadinessFacts:
     """The input to the readiness checks. Times are UTC."""
 
     at: datetime
@@ -66,12 +73,12 @@ class Facts:
     """None if the caller has no information about the seal."""
 
 
-def check(facts: Facts) -> tuple[CheckResult, ...]:
+def check_round_readiness(facts: RoundReadinessFacts) -> tuple[CheckResult, ...]:
     """Run all checks and return the results in the order in which to address them."""
-    return (*_letter(facts), *_roll(facts), *_round(facts))
+    return (*_check_letter(facts), *_check_roll(facts), *_check_round(facts))
 
 
-def _letter(facts: Facts) -> tuple[CheckResult, ...]:
+def _check_letter(facts: RoundReadinessFacts) -> tuple[CheckResult, ...]:
     if facts.abandoned:
         return (CheckResult("letter", Severity.stop, msg("The letter was given up."), "letter"),)
     if facts.revision is None:
@@ -92,7 +99,7 @@ def _letter(facts: Facts) -> tuple[CheckResult, ...]:
     )
 
 
-def _roll(facts: Facts) -> tuple[CheckResult, ...]:
+def _check_roll(facts: RoundReadinessFacts) -> tuple[CheckResult, ...]:
     if not facts.roll:
         sentence = msg("No member has joined the campaign; there is nobody to vote.")
         return (CheckResult("roll", Severity.stop, sentence, "campaign"),)
@@ -107,7 +114,7 @@ def _roll(facts: Facts) -> tuple[CheckResult, ...]:
             CheckResult(
                 "signatories",
                 Severity.mind,
-                msg("Nobody may sign yet for: %(names)s.", names=_names(without_signatory)),
+                msg("Nobody may sign yet for: %(names)s.", names=_format_names(without_signatory)),
                 "members",
             )
         )
@@ -117,7 +124,7 @@ def _roll(facts: Facts) -> tuple[CheckResult, ...]:
             CheckResult(
                 "works",
                 Severity.mind,
-                msg("Still without a works list: %(names)s.", names=_names(without_works)),
+                msg("Still without a works list: %(names)s.", names=_format_names(without_works)),
                 "works",
             )
         )
@@ -135,13 +142,13 @@ def _roll(facts: Facts) -> tuple[CheckResult, ...]:
             "The brief wants %(names)s as examples; no member that votes has these names or lists these "
             "works, so the letter will not mention them.",
             len(facts.strangers),
-            names=joined([msg("“%(name)s”", name=name) for name in facts.strangers], together=True),
+            names=join_clauses([msg("“%(name)s”", name=name) for name in facts.strangers], together=True),
         )
         items.append(CheckResult("examples", Severity.mind, sentence, "letter"))
     return tuple(items)
 
 
-def _round(facts: Facts) -> tuple[CheckResult, ...]:
+def _check_round(facts: RoundReadinessFacts) -> tuple[CheckResult, ...]:
     items: list[CheckResult] = []
     if facts.open_round:
         items.append(
@@ -150,32 +157,32 @@ def _round(facts: Facts) -> tuple[CheckResult, ...]:
     if facts.carried_round:
         sentence = msg("The letter has been carried; it is with the officers or issued.")
         items.append(CheckResult("carried-round", Severity.stop, sentence, "round"))
-    if facts.deadline < facts.at + SHORTEST:
+    if facts.deadline < facts.at + MIN_ROUND_DURATION:
         sentence = msg("The deadline must be at least an hour away.")
         items.append(CheckResult("deadline", Severity.stop, sentence, "round"))
     if facts.roll and not facts.reachable:
         sentence = msg("The rule cannot be reached even if every member approves.")
         items.append(CheckResult("rule", Severity.stop, sentence, "round"))
-    return (*items, *_officers(facts), *_seal(facts))
+    return (*items, *_check_officers(facts), *_check_seal(facts))
 
 
-def _seal(facts: Facts) -> Iterator[CheckResult]:
+def _check_seal(facts: RoundReadinessFacts) -> Iterator[CheckResult]:
     """Check that the seal will still be valid at issuance, since a new certificate takes weeks to get."""
     if facts.seal is None:
         return
     if facts.seal.problem is not None:
         yield CheckResult("seal", Severity.stop, facts.seal.problem, "seal")
-    elif facts.seal.until < facts.deadline + AFTERWARDS:
+    elif facts.seal.until < facts.deadline + ISSUANCE_MARGIN:
         sentence = msg(
             "The certificate of the association’s seal ends on %(day)s. That is too soon after the deadline: "
             "officers still have to countersign then. Whoever runs the portal has to set a new certificate "
             "first.",
-            day=on(facts.seal.until.date()),
+            day=lazy_date(facts.seal.until.date()),
         )
         yield CheckResult("seal", Severity.stop, sentence, "seal")
 
 
-def _officers(facts: Facts) -> Iterator[CheckResult]:
+def _check_officers(facts: RoundReadinessFacts) -> Iterator[CheckResult]:
     """Check that enough officers can countersign. The number required is fixed when the round opens."""
     if facts.officers < facts.officers_needed:
         sentence = msg(
@@ -196,9 +203,9 @@ def _officers(facts: Facts) -> Iterator[CheckResult]:
         yield CheckResult("officers", Severity.mind, sentence, "officers")
 
 
-def _names(roll: list[RollFacts]) -> LazyMessage:
+def _format_names(roll: list[RollFacts]) -> LazyMessage:
     """List up to five names, followed by a count of the rest."""
-    names: list[LazyMessage] = [Names("—", names=member.names) for member in roll[:5]]
+    names: list[LazyMessage] = [LocalizedName("—", names=member.names) for member in roll[:5]]
     sentence = names[0]
     for name in names[1:]:
         sentence = msg("%(first)s, %(second)s", first=sentence, second=name)

@@ -6,13 +6,13 @@ from collections.abc import Iterable
 from datetime import datetime, timedelta
 from typing import Final
 
-APART: Final = timedelta(hours=12)
+MIN_SCHEDULED_INTERVAL: Final = timedelta(hours=12)
 """A scheduled reminder is skipped if it would follow the last message about the round by less than this."""
-BY_HAND: Final = timedelta(days=1)
+MIN_MANUAL_INTERVAL: Final = timedelta(days=1)
 """The minimum time between a member's last reminder and a manual one."""
 
 
-def next_reminder(days: Iterable[int], *, deadline: datetime, last: datetime) -> datetime | None:
+def compute_next_reminder(days: Iterable[int], *, deadline: datetime, last: datetime) -> datetime | None:
     """Return the time of the next scheduled reminder, or None if none is left before the deadline.
 
     *days* lists days before the deadline. *last* is when the member was last notified: at opening, on an
@@ -20,10 +20,10 @@ def next_reminder(days: Iterable[int], *, deadline: datetime, last: datetime) ->
     moves *last* past them all.
     """
     times = (deadline - timedelta(days=day) for day in sorted(days, reverse=True))
-    return next((at for at in times if at >= last + APART), None)
+    return next((at for at in times if at >= last + MIN_SCHEDULED_INTERVAL), None)
 
 
-def is_due(days: Iterable[int], *, deadline: datetime, last: datetime, at: datetime) -> bool:
+def is_reminder_due(days: Iterable[int], *, deadline: datetime, last: datetime, at: datetime) -> bool:
     """Return True if a scheduled reminder is due at time *at*."""
-    due = next_reminder(days, deadline=deadline, last=last)
+    due = compute_next_reminder(days, deadline=deadline, last=last)
     return due is not None and due <= at < deadline

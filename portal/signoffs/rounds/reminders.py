@@ -27,16 +27,20 @@ from portal.members import service as members
 from portal.signoffs import emails, tally
 from portal.signoffs.dto import ReminderView, RoundView
 from portal.signoffs.models import Reminder, ReminderStage, RollEntry, Round, RoundState
-from portal.signoffs.rounds.extension import extensions
-from portal.signoffs.rounds.reminder_schedule import BY_HAND, is_due, next_reminder
-from portal.signoffs.tally import round_row
+from portal.signoffs.rounds.extension import get_deadline_extensions
+from portal.signoffs.rounds.reminder_schedule import (
+    MIN_MANUAL_INTERVAL,
+    compute_next_reminder,
+    is_reminder_due,
+)
+from portal.signoffs.tally import get_round_row
 
-BATCH: Final = 200
+REMINDER_BATCH_SIZE: Final = 200
 """Maximum members reminded per transaction, since nobody can sign while it holds the round's lock."""
 
 
 @dataclass(frozen=True)
-class Reminded:
+class ReminderResult:
     """The result of a manual reminder: how many members were reminded, and how many skipped and why."""
 
     sent: int = 0
@@ -50,7 +54,7 @@ class Reminded:
 
 
 @dataclass(frozen=True)
-class _Standing:
+class _ReminderState:
     """The members that have not answered a round, and the reminders sent so far."""
 
     view: RoundView
@@ -74,11 +78,11 @@ class _Standing:
 
 
 @db.cached_query
-def reminders(session: Session, round_id: str) -> Mapping[str, tuple[ReminderView, ...]]:
+def get_reminder_history(session: Session, round_id: str) -> Mapping[str, tuple[ReminderView, ...]]:
     """Return the round's reminders by member id, oldest first."""
     query = sa.select(Reminder).where(Reminder.round_id == round_id)
     rows = session.scalars(query.order_by(Reminder.member_id, Reminder.number)).all()
-    people = identity.people(session, {row.person_id for row in rows if row.person_id})
+    people = identity.get_people(session, {row.person_id for row in rows if row.person_id})
     by_member: dict[str, list[ReminderView]] = {}
     for row in rows:
         by = people[row.person_id].name if row.person_id else None
@@ -87,37 +91,44 @@ def reminders(session: Session, round_id: str) -> Mapping[str, tuple[ReminderVie
     return {member_id: tuple(member_reminders) for member_id, member_reminders in by_member.items()}
 
 
-def upcoming(session: Session, act: Actor, *, round_id: str) -> datetime | None:
+def get_next_reminder_time(session: Session, act: Actor, *, round_id: str) -> datetime | None:
     """Return the time of the next scheduled reminder, or None if there is none."""
     require_permission(act, Permission.round_read)
-    if act.at >= round_row(session, round_id).deadline:
+    if act.at >= get_round_row(session, round_id).deadline:
         return None
-    return _upcoming(session, round_id, tally.turned(session, round_id, act.at))
+    return _compute_next_reminder_time(
+        session, round_id, tally.get_tally_cache_time(session, round_id, act.at)
+    )
 
 
 @db.cached_query
-def _upcoming(session: Session, round_id: str, at: datetime) -> datetime | None:
-    state = _standing(session, at, round_row(session, round_id))
+def _compute_next_reminder_time(session: Session, round_id: str, at: datetime) -> datetime | None:
+    state = _load_reminder_state(session, at, get_round_row(session, round_id))
     last_notified = {state.last(member_id) for member_id in state.missing if state.has_left(member_id)}
-    times = (next_reminder(state.days, deadline=state.view.deadline, last=last) for last in last_notified)
+    times = (
+        compute_next_reminder(state.days, deadline=state.view.deadline, last=last) for last in last_notified
+    )
     return min((at for at in times if at is not None), default=None)
 
 
-def _standing(session: Session, at: datetime, row: Round) -> _Standing:
-    view = tally.round_view(session, row)
-    answered = {**tally.current_signoffs(session, row.id, at), **tally.waiting(session, row.id, at)}
-    roll = [line.member_id for line in tally.roll(session, row.id)]
+def _load_reminder_state(session: Session, at: datetime, row: Round) -> _ReminderState:
+    view = tally.build_round_view(session, row)
+    answered = {
+        **tally.current_signoffs(session, row.id, at),
+        **tally.get_pending_approvals(session, row.id, at),
+    }
+    roll = [line.member_id for line in tally.get_roll(session, row.id)]
     association = members.find_association(session, None)
     settings = association.settings if association else {}
-    deadline_changes = extensions(session, [row.id]).get(row.id, ())
-    return _Standing(
+    deadline_changes = get_deadline_extensions(session, [row.id]).get(row.id, ())
+    return _ReminderState(
         view=view,
         missing=tuple(member_id for member_id in roll if member_id not in answered)
         if view.takes_acts(at)
         else (),
-        sent=reminders(session, row.id),
-        days=members.vote_schedule(settings),
-        most=members.vote_most(settings),
+        sent=get_reminder_history(session, row.id),
+        days=members.get_vote_reminder_days(settings),
+        most=members.get_max_vote_reminders(settings),
         told=deadline_changes[-1].at if deadline_changes else row.opened_at,
     )
 
@@ -125,17 +136,17 @@ def _standing(session: Session, at: datetime, row: Round) -> _Standing:
 # --- Manual reminders ---
 
 
-def remind(
+def send_manual_reminder_batch(
     session: Session, act: Actor, *, round_id: str, member_ids: Collection[str] | None = None
-) -> Reminded:
+) -> ReminderResult:
     """Remind one batch of the members in *member_ids* (default: all) that have not answered.
 
     Members that were reminded within the last day or have reached the association's limit are skipped. Raises
     `Conflict` if the round no longer accepts answers, and `NotFound` if a member is not on the roll.
     """
     require_permission(act, Permission.round_remind)
-    row = db.lock(session, Round, round_id)
-    state = _standing(session, act.at, row)
+    row = db.lock_row(session, Round, round_id)
+    state = _load_reminder_state(session, act.at, row)
     if not state.view.takes_acts(act.at):
         raise Conflict(msg("This vote takes no answers any more; there is nothing to remind of."))
     on_roll = set(session.scalars(sa.select(RollEntry.member_id).where(RollEntry.round_id == round_id)))
@@ -143,11 +154,11 @@ def remind(
     if not requested <= on_roll:
         raise NotFound
     missing = [member_id for member_id in state.missing if member_id in requested]
-    skipped = Counter(_why_not(state, member_id, act.at) for member_id in missing)
-    due = [member_id for member_id in missing if not _why_not(state, member_id, act.at)]
-    people = _people(session, due)
-    sent = _send(session, act, state, people)
-    return Reminded(
+    skipped = Counter(_get_skip_reason(state, member_id, act.at) for member_id in missing)
+    due = [member_id for member_id in missing if not _get_skip_reason(state, member_id, act.at)]
+    people = _find_recipients(session, due)
+    sent = _send_batch(session, act, state, people)
+    return ReminderResult(
         sent,
         len(requested) - len(missing),
         skipped["recent"],
@@ -157,28 +168,30 @@ def remind(
     )
 
 
-def remind_now(act: Actor, *, round_id: str, member_ids: Collection[str] | None = None) -> Reminded:
+def send_manual_reminders(
+    act: Actor, *, round_id: str, member_ids: Collection[str] | None = None
+) -> ReminderResult:
     """Run `send_manual_reminder_batch` until done, committing each batch so that members can sign."""
-    first = result = db.run(remind, act, round_id=round_id, member_ids=member_ids)
+    first = result = db.run(send_manual_reminder_batch, act, round_id=round_id, member_ids=member_ids)
     sent = result.sent
     while result.left and result.sent:
-        result = db.run(remind, act, round_id=round_id, member_ids=member_ids)
+        result = db.run(send_manual_reminder_batch, act, round_id=round_id, member_ids=member_ids)
         sent += result.sent
     return replace(first, sent=sent, left=0)
 
 
-def _why_not(state: _Standing, member_id: str, at: datetime) -> str:
+def _get_skip_reason(state: _ReminderState, member_id: str, at: datetime) -> str:
     """Return the reason to skip a manual reminder ("spent" or "recent"), or an empty string."""
     if not state.has_left(member_id):
         return "spent"
     sent = state.sent.get(member_id, ())
-    return "recent" if sent and at < sent[-1].at + BY_HAND else ""
+    return "recent" if sent and at < sent[-1].at + MIN_MANUAL_INTERVAL else ""
 
 
-def _people(session: Session, member_ids: Collection[str]) -> dict[str, list[members.SeatView]]:
+def _find_recipients(session: Session, member_ids: Collection[str]) -> dict[str, list[members.SeatView]]:
     """Return each member's signatories, or else its managers. Members with neither are omitted."""
     recipients = {}
-    for member_id, seats in members.live_seats_of(session, member_ids).items():
+    for member_id, seats in members.get_active_seats_by_member(session, member_ids).items():
         for role in (Role.signatory, Role.manager):
             if people := [seat for seat in seats if role in seat.roles]:
                 recipients[member_id] = people
@@ -186,12 +199,12 @@ def _people(session: Session, member_ids: Collection[str]) -> dict[str, list[mem
     return recipients
 
 
-def _send(
-    session: Session, act: Actor, state: _Standing, people: Mapping[str, Sequence[members.SeatView]]
+def _send_batch(
+    session: Session, act: Actor, state: _ReminderState, people: Mapping[str, Sequence[members.SeatView]]
 ) -> int:
     """Remind up to `REMINDER_BATCH_SIZE` members and return how many. Requires the round's lock."""
-    batch = sorted(people)[:BATCH]
-    read = drafting.readers(session, state.view.revision_id) if batch else {}
+    batch = sorted(people)[:REMINDER_BATCH_SIZE]
+    read = drafting.list_revision_readers(session, state.view.revision_id) if batch else {}
     for member_id in batch:
         number = len(state.sent.get(member_id, ())) + 1
         stage = ReminderStage.read if member_id in read else ReminderStage.unread
@@ -206,7 +219,7 @@ def _send(
                 person_id=act.person_id,
             )
         )
-        emails.reminder(session, act, round_=state.view, number=number, seats=people[member_id])
+        emails.queue_reminder_emails(session, act, round_=state.view, number=number, seats=people[member_id])
     if batch:
         session.flush()
         log.append(session, act, "signoffs:round:reminded", state.view.id, {"members": len(batch)})
@@ -216,31 +229,36 @@ def _send(
 # --- Scheduled reminders ---
 
 
-def due_reminders(session: Session, act: Actor) -> tuple[str, ...]:
+def list_rounds_to_remind(session: Session, act: Actor) -> tuple[str, ...]:
     """Return the ids of the open rounds that have scheduled reminders due."""
     rows = session.scalars(sa.select(Round).where(Round.state == RoundState.open, Round.deadline > act.at))
-    return tuple(row.id for row in rows.all() if _due(_standing(session, act.at, row), act.at))
+    return tuple(
+        row.id for row in rows.all() if _list_due_members(_load_reminder_state(session, act.at, row), act.at)
+    )
 
 
-def _due(state: _Standing, at: datetime) -> list[str]:
+def _list_due_members(state: _ReminderState, at: datetime) -> list[str]:
     deadline = state.view.deadline
     return [
         member_id
         for member_id in state.missing
         if state.has_left(member_id)
-        and is_due(state.days, deadline=deadline, last=state.last(member_id), at=at)
+        and is_reminder_due(state.days, deadline=deadline, last=state.last(member_id), at=at)
     ]
 
 
-def send_reminders(session: Session, act: Actor, *, round_id: str) -> int:
+def send_scheduled_reminders(session: Session, act: Actor, *, round_id: str) -> int:
     """Send one batch of a round's due reminders and return how many. Only the system actor may call this."""
     if Role.system not in act.roles:
         raise NotFound
-    row = db.lock(session, Round, round_id)
-    state = _standing(session, act.at, row)
-    return _send(session, act, state, _people(session, _due(state, act.at)))
+    row = db.lock_row(session, Round, round_id)
+    state = _load_reminder_state(session, act.at, row)
+    return _send_batch(session, act, state, _find_recipients(session, _list_due_members(state, act.at)))
 
 
-def remind_due(act: Actor) -> int:
+def send_due_reminders(act: Actor) -> int:
     """Send due reminders, in one transaction per round, and return how many. Run by the worker."""
-    return sum(db.run(send_reminders, act, round_id=round_id) for round_id in db.read(due_reminders, act))
+    return sum(
+        db.run(send_scheduled_reminders, act, round_id=round_id)
+        for round_id in db.read(list_rounds_to_remind, act)
+    )

@@ -19,15 +19,15 @@ from portal.members import service as members
 from portal.signoffs import tally
 from portal.signoffs.dto import RollLine
 from portal.signoffs.models import Round, RoundState
-from portal.signoffs.quorum.evaluation import VoteChoice, bind_members, evaluate, parse_rule
+from portal.signoffs.quorum.evaluation import VoteChoice, bind_members, evaluate_quorum, parse_rule
 from portal.signoffs.rounds import frame, separation_of_duties
-from portal.signoffs.rounds.readiness import Facts, RollFacts, SealFacts
+from portal.signoffs.rounds.readiness import RollFacts, RoundReadinessFacts, SealFacts
 from portal.works import service as works
 
 Rule = str | Mapping[str, Any]
 
 
-def roll_now(session: Session, letter: drafting.LetterView) -> tuple[RollLine, ...]:
+def build_roll(session: Session, letter: drafting.LetterView) -> tuple[RollLine, ...]:
     """Build the roll from the members that have joined, each with its latest works submission.
 
     A supplement's roll excludes members that signed the original letter (invariant 1).
@@ -36,12 +36,12 @@ def roll_now(session: Session, letter: drafting.LetterView) -> tuple[RollLine, .
     signed = set(letter.supplements.signed if letter.supplements else ())
     joined = sorted(
         participant.member_id
-        for participant in campaigns.participants(session, campaign_id)
+        for participant in campaigns.list_participants(session, campaign_id)
         if participant.state == "joined" and participant.member_id not in signed
     )
     lines = []
     for member in members.roll_members(session, joined):
-        submission = works.latest_submission(session, campaign_id, member.member_id)
+        submission = works.get_latest_submission(session, campaign_id, member.member_id)
         if submission is not None and submission.state == "returned":
             submission = None
         lines.append(
@@ -62,17 +62,17 @@ def roll_now(session: Session, letter: drafting.LetterView) -> tuple[RollLine, .
     return tuple(lines)
 
 
-def roll_row(line: RollLine) -> dict[str, Any]:
+def serialize_roll_line(line: RollLine) -> dict[str, Any]:
     """Return a roll line as `RollEntry` column values."""
     return dict(vars(line))
 
 
-def roll_digest(lines: tuple[RollLine, ...]) -> str:
+def digest_roll(lines: tuple[RollLine, ...]) -> str:
     """Return the digest of the roll's lines as JSON, sorted by member id."""
-    return digest_of([roll_row(line) for line in sorted(lines, key=lambda line: line.member_id)])
+    return digest_of([serialize_roll_line(line) for line in sorted(lines, key=lambda line: line.member_id)])
 
 
-def facts_now(
+def collect_readiness_facts(
     session: Session,
     act: Actor,
     letter: drafting.LetterView,
@@ -82,45 +82,56 @@ def facts_now(
     *,
     officers_needed: int,
     seal: SealFacts | None = None,
-) -> Facts:
+) -> RoundReadinessFacts:
     """Collect the input for `check_round_readiness`."""
-    revision = drafting.latest_revision(session, letter.id)
-    best = evaluate(rule, tally.voters(lines, {}), {line.member_id: VoteChoice.approve for line in lines})
-    bound = frame.coalition_now(session, letter, lines)
-    signed_for = members.live_seats_of(session, (line.member_id for line in lines), Role.signatory)
-    officers = {seat.person_id for seat in members.live_seats(session, None, Role.officer)}
-    return Facts(
+    revision = drafting.load_latest_revision(session, letter.id)
+    best = evaluate_quorum(
+        rule, tally.build_voters(lines, {}), {line.member_id: VoteChoice.approve for line in lines}
+    )
+    bound = frame.resolve_letter_coalition(session, letter, lines)
+    signed_for = members.get_active_seats_by_member(
+        session, (line.member_id for line in lines), Role.signatory
+    )
+    officers = {seat.person_id for seat in members.list_active_seats(session, None, Role.officer)}
+    return RoundReadinessFacts(
         at=act.at,
         deadline=deadline,
         abandoned=letter.abandoned_at is not None,
         revision=revision.number if revision else None,
-        text=readiness.looked_at(session, act, letter=letter, document=revision.document, due=deadline.date())
+        text=readiness.check_letter_readiness(
+            session, act, letter=letter, document=revision.document, due=deadline.date()
+        )
         if revision
         else (),
-        open_round=_open_row(session, letter.id) is not None,
-        carried_round=tally.carried_round(session, letter.id) is not None,
+        open_round=_find_open_round(session, letter.id) is not None,
+        carried_round=tally.find_carried_round(session, letter.id) is not None,
         roll=tuple(
-            _roll_facts(session, letter.campaign_id, line, line.member_id in signed_for) for line in lines
+            _collect_member_facts(session, letter.campaign_id, line, line.member_id in signed_for)
+            for line in lines
         ),
         reachable=best.reached,
         officers_needed=officers_needed,
         officers=len(officers),
         officers_free=len(
-            separation_of_duties.remaining(session, act, officers, revision.id) if revision else officers
+            separation_of_duties.filter_eligible_officers(session, act, officers, revision.id)
+            if revision
+            else officers
         ),
-        unsettled=len(works.unsettled(session, letter.campaign_id, _submissions(lines))),
+        unsettled=len(works.list_unsettled_claims(session, letter.campaign_id, _get_submission_ids(lines))),
         strangers=bound.unknown if bound else (),
         seal=seal,
     )
 
 
-def _submissions(lines: tuple[RollLine, ...]) -> dict[str, str]:
+def _get_submission_ids(lines: tuple[RollLine, ...]) -> dict[str, str]:
     """Return the ids of the submissions that would make up the schedule of works, by member id."""
     return {line.member_id: line.submission_id for line in lines if line.submission_id is not None}
 
 
-def _roll_facts(session: Session, campaign_id: str, line: RollLine, has_signatory: bool) -> RollFacts:
-    submission = works.latest_submission(session, campaign_id, line.member_id)
+def _collect_member_facts(
+    session: Session, campaign_id: str, line: RollLine, has_signatory: bool
+) -> RollFacts:
+    submission = works.get_latest_submission(session, campaign_id, line.member_id)
     return RollFacts(
         names=line.names,
         has_signatory=has_signatory,
@@ -128,13 +139,13 @@ def _roll_facts(session: Session, campaign_id: str, line: RollLine, has_signator
     )
 
 
-def bound_rule(rule: Rule, lines: tuple[RollLine, ...]) -> dict[str, Any]:
+def parse_rule_for_roll(rule: Rule, lines: tuple[RollLine, ...]) -> dict[str, Any]:
     """Parse a rule. Raises `ValidationError` if it is invalid or names a member not on the roll."""
     ids = {line.member_id: line.member_id for line in lines}
     return bind_members(parse_rule(rule), ids)
 
 
-def _open_row(session: Session, letter_id: str) -> Round | None:
+def _find_open_round(session: Session, letter_id: str) -> Round | None:
     return session.scalars(
         sa.select(Round).where(Round.letter_id == letter_id, Round.state == RoundState.open)
     ).one_or_none()

@@ -19,19 +19,19 @@ from portal.members import service as members
 from portal.signoffs.models import (
     Amendment,
     DeadlineChange,
-    HeardOutcome,
     OfflineAnswer,
+    OfflineAnswerOutcome,
     Reservation,
     Round,
     Signoff,
 )
 
 
-def objection(session: Session, act: Actor, row: Round) -> LazyMessage | None:
+def find_duty_conflict(session: Session, act: Actor, row: Round) -> LazyMessage | None:
     """Return the reason that the actor may not countersign this round, or None if they may."""
-    if not _wanted(session, act):
+    if not _is_enabled(session, act):
         return None
-    involvement = _part_in(session, act.person_id, row)
+    involvement = _describe_involvement(session, act.person_id, row)
     if involvement is None:
         return None
     return msg(
@@ -41,34 +41,38 @@ def objection(session: Session, act: Actor, row: Round) -> LazyMessage | None:
     )
 
 
-def remaining(session: Session, act: Actor, officers: Collection[str], revision_id: str) -> frozenset[str]:
+def filter_eligible_officers(
+    session: Session, act: Actor, officers: Collection[str], revision_id: str
+) -> frozenset[str]:
     """Return the *officers* who could countersign if the actor opened a round on this revision."""
-    if not _wanted(session, act):
+    if not _is_enabled(session, act):
         return frozenset(officers)
-    return frozenset(officers) - {drafting.published_by(session, revision_id), act.person_id}
+    return frozenset(officers) - {drafting.load_publisher_id(session, revision_id), act.person_id}
 
 
-def _wanted(session: Session, act: Actor) -> bool:
+def _is_enabled(session: Session, act: Actor) -> bool:
     association = members.find_association(session, act)
     return association is not None and bool(association.settings.get("officers_apart"))
 
 
-def _part_in(session: Session, person_id: str | None, row: Round) -> LazyMessage | None:
+def _describe_involvement(session: Session, person_id: str | None, row: Round) -> LazyMessage | None:
     if person_id is None:
         return None
-    if drafting.published_by(session, row.revision_id) == person_id:
+    if drafting.load_publisher_id(session, row.revision_id) == person_id:
         return msg("You published this text.")
     if row.opened_by == person_id:
         return msg("You opened this vote.")
     if row.closed_by == person_id:
         return msg("You closed this vote.")
-    for query, message in _deeds(row.id, person_id):
+    for query, message in _build_involvement_queries(row.id, person_id):
         if session.scalar(sa.select(query.exists())):
             return message
     return None
 
 
-def _deeds(round_id: str, person_id: str) -> tuple[tuple[sa.Select[str], LazyMessage], ...]:
+def _build_involvement_queries(
+    round_id: str, person_id: str
+) -> tuple[tuple[sa.Select[str], LazyMessage], ...]:
     """Return a (query, message) pair for each disqualifying action during a round."""
     return (
         (
@@ -86,10 +90,10 @@ def _deeds(round_id: str, person_id: str) -> tuple[tuple[sa.Select[str], LazyMes
         ),
         (
             sa.select(OfflineAnswer.round_id)
-            .outerjoin(HeardOutcome, HeardOutcome.heard_id == OfflineAnswer.id)
+            .outerjoin(OfflineAnswerOutcome, OfflineAnswerOutcome.heard_id == OfflineAnswer.id)
             .where(
                 OfflineAnswer.round_id == round_id,
-                sa.or_(OfflineAnswer.person_id == person_id, HeardOutcome.person_id == person_id),
+                sa.or_(OfflineAnswer.person_id == person_id, OfflineAnswerOutcome.person_id == person_id),
             ),
             msg("You recorded a member’s answer in this vote."),
         ),

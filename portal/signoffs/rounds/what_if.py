@@ -13,21 +13,23 @@ from portal.core.permissions import Permission
 from portal.signoffs import tally
 from portal.signoffs.dto import RollLine
 from portal.signoffs.models import Round
-from portal.signoffs.quorum.evaluation import Verdict, VoteChoice, evaluate
-from portal.signoffs.quorum.shortfall import Fewest, fewest_more
+from portal.signoffs.quorum.evaluation import Verdict, VoteChoice, evaluate_quorum
+from portal.signoffs.quorum.shortfall import ApprovalShortfall, compute_shortfall
 
 
 @dataclass(frozen=True)
-class Supposed:
+class SimulatedOutcome:
     """A simulated result. ``open`` lists the members that could still approve, with their current votes."""
 
     verdict: Verdict
-    fewest: Fewest | None
+    fewest: ApprovalShortfall | None
     open: tuple[tuple[RollLine, VoteChoice | None], ...]
     approving: frozenset[str]
 
 
-def suppose(session: Session, act: Actor, *, round_id: str, approving: Collection[str]) -> Supposed:
+def simulate_approvals(
+    session: Session, act: Actor, *, round_id: str, approving: Collection[str]
+) -> SimulatedOutcome:
     """Evaluate the round as if the members with the ids in *approving* had also approved. Staff only.
 
     Members that have already approved or are not on the roll are ignored.
@@ -36,7 +38,7 @@ def suppose(session: Session, act: Actor, *, round_id: str, approving: Collectio
     row = session.get(Round, round_id)
     if row is None:
         raise NotFound
-    signoffs, lines = tally.current_signoffs(session, round_id, act.at), tally.roll(session, round_id)
+    signoffs, lines = tally.current_signoffs(session, round_id, act.at), tally.get_roll(session, round_id)
     votes: Mapping[str, VoteChoice] = {
         member: signoff.voice for member, signoff in signoffs.items() if signoff.voice is not None
     }
@@ -45,7 +47,7 @@ def suppose(session: Session, act: Actor, *, round_id: str, approving: Collectio
         if row.rule["reservations"] == "hold"
         else {VoteChoice.approve, VoteChoice.reserve}
     )
-    waiting = tally.waiting(session, round_id, act.at)
+    waiting = tally.get_pending_approvals(session, round_id, act.at)
     choices = {**{member: signoff.voice for member, signoff in waiting.items()}, **votes}
     missing = tuple(
         (line, choices.get(line.member_id))
@@ -54,7 +56,10 @@ def suppose(session: Session, act: Actor, *, round_id: str, approving: Collectio
     )
     chosen = frozenset(approving) & {line.member_id for line, _voice in missing}
     simulated = {**votes, **dict.fromkeys(chosen, VoteChoice.approve)}
-    voters = tally.voters(lines, signoffs)
-    return Supposed(
-        evaluate(row.rule, voters, simulated), fewest_more(row.rule, voters, simulated), missing, chosen
+    voters = tally.build_voters(lines, signoffs)
+    return SimulatedOutcome(
+        evaluate_quorum(row.rule, voters, simulated),
+        compute_shortfall(row.rule, voters, simulated),
+        missing,
+        chosen,
     )

@@ -12,17 +12,28 @@ from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
-from portal.drafting.service import languages_first
+from portal.drafting.service import order_languages
 from portal.members import names
 from portal.signoffs import service
-from portal.signoffs.answers.coalition_preview import as_it_stands
-from portal.signoffs.answers.page_context import asked
-from portal.signoffs.answers.service import ANSWER_MOVED
-from portal.signoffs.forms.answers import LiftForm, SignForm, WithdrawForm
-from portal.signoffs.preconditions import MOVED, WITHDRAWING_MOVED, shown_now, withdrawing_now
-from portal.signoffs.views.base import bp, problems_of, show_now, signed_revision, with_
+from portal.signoffs.answers.coalition_preview import preview_coalition_paragraph
+from portal.signoffs.answers.page_context import build_signoff_page_context
+from portal.signoffs.answers.service import RESERVATION_CHANGED_MESSAGE
+from portal.signoffs.forms.answers import LiftReservationForm, SignoffForm, WithdrawSignoffForm
+from portal.signoffs.preconditions import (
+    STALE_CONTENT_MESSAGES,
+    WITHDRAWAL_CHANGED_MESSAGE,
+    get_current_digests,
+    get_withdrawal_effect,
+)
+from portal.signoffs.views.base import (
+    bp,
+    merge_form_errors,
+    refresh_digest_fields,
+    signed_revision,
+    to_form_errors,
+)
 from portal.web.access import route
-from portal.web.context import current_actor, language
+from portal.web.context import current_actor, current_language
 from portal.web.responses import flash_and_redirect
 from portal.works import service as works
 
@@ -30,16 +41,20 @@ from portal.works import service as works
 @route(bp, "/rounds/<round_id>/sign", Permission.round_read, methods=("GET", "POST"))
 def sign(round_id: str) -> ResponseReturnValue:
     """Show the sign-off page, and prepare or submit the member's answer."""
-    act, form = current_actor(), SignForm().binds(round_id)
+    act, form = current_actor(), SignoffForm().binds(round_id)
     problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
         try:
             if request.form.get("do") == "prepare":
-                db.run(service.prepare, act, round_id=round_id, **form.answer())
+                db.run(service.prepare_answer, act, round_id=round_id, **form.answer())
                 sentence = msg("The answer is prepared; your company’s signatories are told.")
                 return flash_and_redirect(sentence, "signoffs.sign", round_id=round_id)
             receipt_ = db.run(
-                service.sign, form.prove(), round_id=round_id, key=form.key.data or "", **form.answer()
+                service.submit_signoff,
+                form.prove(),
+                round_id=round_id,
+                key=form.key.data or "",
+                **form.answer(),
             )
             return flash_and_redirect(
                 msg("Your company’s answer is placed. This is the receipt."),
@@ -49,38 +64,46 @@ def sign(round_id: str) -> ResponseReturnValue:
         except NotFound:
             raise
         except PortalError as error:
-            problems = problems_of(error)
+            problems = to_form_errors(error)
             if isinstance(error, StaleDataError):
                 form.take_back()
                 form.key.data = None  # The next submission is a new answer and needs a new key.
-    return _sign_page(act, round_id, form, problems)
+    return _render_sign_page(act, round_id, form, problems)
 
 
-def _sign_page(
-    act: Actor, round_id: str, form: SignForm, problems: tuple[FieldError, ...]
+def _render_sign_page(
+    act: Actor, round_id: str, form: SignoffForm, problems: tuple[FieldError, ...]
 ) -> ResponseReturnValue:
     """Render the sign-off page with any errors, clearing the consents if the content has changed."""
-    ballot = db.read(service.ballot, act, round_id=round_id)
+    ballot = db.read(service.get_ballot, act, round_id=round_id)
     view = ballot.round
     submission = db.read(
-        lambda session, _act: works.latest_submission(session, view.campaign_id, ballot.line.member_id), act
+        lambda session, _act: works.get_latest_submission(session, view.campaign_id, ballot.line.member_id),
+        act,
     )
     if submission is not None and submission.state == "returned":
         submission = None
     # A member on the roll can read the round's text even after leaving the campaign.
-    revision = db.read(lambda session, _act: drafting.revision_of(session, view.revision_id), act)
-    codes = languages_first(revision.document.languages, language())
+    revision = db.read(lambda session, _act: drafting.load_revision(session, view.revision_id), act)
+    codes = order_languages(revision.document.languages, current_language())
     form.section.choices = [(section.id, section.heading) for section in revision.document.sections[codes[0]]]
-    digests = shown_now(view, submission.digest if submission else None)
+    digests = get_current_digests(view, submission.digest if submission else None)
     signed = signed_revision(view.letter_id)
-    context = db.read(asked, act, view=view, member_id=ballot.line.member_id, shown=digests, signed=signed)
+    context = db.read(
+        build_signoff_page_context,
+        act,
+        view=view,
+        member_id=ballot.line.member_id,
+        shown=digests,
+        signed=signed,
+    )
     if context.prepared is not None and request.method == "GET":
         form.fill(context.prepared.content)
     now = {name: digest or "" for name, digest in digests.as_json().items()}
-    stale_errors = show_now(form, now, MOVED)
+    stale_errors = refresh_digest_fields(form, now, STALE_CONTENT_MESSAGES)
     if stale_errors:
         form.take_back()
-    problems = with_(stale_errors, problems)
+    problems = merge_form_errors(stale_errors, problems)
     form.key.data = form.key.data or new_id()
     page = render_template(
         "signoffs/sign.html",
@@ -89,34 +112,34 @@ def _sign_page(
         revision=revision,
         codes=codes,
         submission=submission,
-        listed=_listed(act, submission.id) if submission else (),
+        listed=_count_works_by_listing(act, submission.id) if submission else (),
         form=form,
         problems=problems,
         takes=view.takes_acts(act.at),
         act=act,
         asked=context,
-        own_place=names.place_sentence(ballot.line, view.frame["order"]),
+        own_place=names.describe_list_position(ballot.line, view.frame["order"]),
         printed=names.printed_names(ballot.line.names, ballot.line.language),
-        behalf=db.read(as_it_stands, act, view=view, languages=codes),
+        behalf=db.read(preview_coalition_paragraph, act, view=view, languages=codes),
     )
     return page, 422 if problems or form.errors else 200
 
 
-def _listed(act: Actor, submission_id: str) -> list[tuple[LazyMessage, int]]:
+def _count_works_by_listing(act: Actor, submission_id: str) -> list[tuple[LazyMessage, int]]:
     """Return the number of works in the submission for each listing choice, with its label."""
-    counts = db.read(lambda session, _act: works.listed_where(session, submission_id), act)
-    return [(works.LISTING_WORDS[listing], number) for listing, number in counts.items()]
+    counts = db.read(lambda session, _act: works.count_works_by_consent(session, submission_id), act)
+    return [(works.LISTING_LABELS[listing], number) for listing, number in counts.items()]
 
 
 @route(bp, "/rounds/<round_id>/withdraw", Permission.signoff_withdraw, methods=("GET", "POST"))
 def withdraw(round_id: str) -> ResponseReturnValue:
     """Withdraw the member's answer."""
-    act, form = current_actor(), WithdrawForm().binds(round_id)
+    act, form = current_actor(), WithdrawSignoffForm().binds(round_id)
     problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
         try:
             receipt_ = db.run(
-                service.withdraw,
+                service.withdraw_signoff,
                 form.prove(),
                 round_id=round_id,
                 key=form.key.data or "",
@@ -126,10 +149,12 @@ def withdraw(round_id: str) -> ResponseReturnValue:
             sentence = msg("Your company’s answer is withdrawn. This is the receipt.")
             return flash_and_redirect(sentence, "signoffs.receipt", signoff_id=receipt_.signoff.id)
         except PortalError as error:
-            problems = problems_of(error)
-    ballot = db.read(service.ballot, act, round_id=round_id)
-    effect = withdrawing_now(ballot.round, act.at)
-    problems = with_(show_now(form, {"shown": effect}, {"shown": WITHDRAWING_MOVED}), problems)
+            problems = to_form_errors(error)
+    ballot = db.read(service.get_ballot, act, round_id=round_id)
+    effect = get_withdrawal_effect(ballot.round, act.at)
+    problems = merge_form_errors(
+        refresh_digest_fields(form, {"shown": effect}, {"shown": WITHDRAWAL_CHANGED_MESSAGE}), problems
+    )
     form.key.data = form.key.data or new_id()
     page = render_template(
         "signoffs/withdraw.html", ballot=ballot, round=ballot.round, does=effect, form=form, problems=problems
@@ -145,7 +170,7 @@ def withdraw(round_id: str) -> ResponseReturnValue:
 )
 def lift(round_id: str, reservation_id: str) -> ResponseReturnValue:
     """Lift the member's reservation."""
-    act, form = current_actor(), LiftForm().binds(reservation_id)
+    act, form = current_actor(), LiftReservationForm().binds(reservation_id)
     problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
         try:
@@ -158,12 +183,15 @@ def lift(round_id: str, reservation_id: str) -> ResponseReturnValue:
             )
             return flash_and_redirect(msg("The reservation is lifted."), "signoffs.sign", round_id=round_id)
         except PortalError as error:
-            problems = problems_of(error)
-    ballot = db.read(service.ballot, act, round_id=round_id)
+            problems = to_form_errors(error)
+    ballot = db.read(service.get_ballot, act, round_id=round_id)
     reservation = ballot.stands.reservation if ballot.stands else None
     if reservation is None or reservation.id != reservation_id:
         raise NotFound(msg("Your company has answered anew since; this reservation no longer stands."))
-    problems = with_(show_now(form, {"shown": reservation.digest}, {"shown": ANSWER_MOVED}), problems)
+    problems = merge_form_errors(
+        refresh_digest_fields(form, {"shown": reservation.digest}, {"shown": RESERVATION_CHANGED_MESSAGE}),
+        problems,
+    )
     page = render_template(
         "signoffs/lift.html", ballot=ballot, round=ballot.round, form=form, problems=problems
     )

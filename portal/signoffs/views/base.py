@@ -10,35 +10,40 @@ from flask import Blueprint
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.core.actor import Actor
-from portal.core.errors import Busy, FieldError, PortalError, ValidationError
+from portal.core.errors import DatabaseBusyError, FieldError, PortalError, ValidationError
 from portal.core.i18n.messages import LazyMessage
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
-from portal.drafting.service import languages_first
+from portal.drafting.service import order_languages
 from portal.signoffs import service
-from portal.signoffs.dto import Extension, RoundView
-from portal.signoffs.forms.answers import CLOSE_CODES, DECISIONS, STATES, VISIBILITIES
-from portal.signoffs.receipts.labels import CONSENTS, GIVEN
-from portal.signoffs.rounds.coalition import in_words
-from portal.signoffs.rounds.frame import order_sentence
-from portal.web.context import current_actor, language
+from portal.signoffs.dto import DeadlineExtension, RoundView
+from portal.signoffs.forms.answers import (
+    CLOSE_CODE_LABELS,
+    DECISION_LABELS,
+    ROUND_STATE_LABELS,
+    VISIBILITY_LABELS,
+)
+from portal.signoffs.receipts.labels import CONSENT_LABELS, CONSENT_VALUE_LABELS
+from portal.signoffs.rounds.coalition import render_coalition_paragraph
+from portal.signoffs.rounds.frame import describe_signatory_order
+from portal.web.context import current_actor, current_language
 from portal.web.forms import Form
 
 bp = Blueprint("signoffs", __name__)
-bp.add_app_template_filter(in_words, "behalf")  # Used by the published letter's page.
+bp.add_app_template_filter(render_coalition_paragraph, "behalf")  # Used by the published letter's page.
 
 
 @bp.context_processor
 def _words() -> dict[str, Any]:
     """Provide templates with labels and a permission check for showing buttons."""
     return {
-        "decisions": DECISIONS,
-        "states": STATES,
-        "close_codes": CLOSE_CODES,
-        "visibilities": VISIBILITIES,
-        "order_sentence": order_sentence,
-        "consent_names": CONSENTS,
-        "consent_answers": GIVEN,
+        "decisions": DECISION_LABELS,
+        "states": ROUND_STATE_LABELS,
+        "close_codes": CLOSE_CODE_LABELS,
+        "visibilities": VISIBILITY_LABELS,
+        "order_sentence": describe_signatory_order,
+        "consent_names": CONSENT_LABELS,
+        "consent_answers": CONSENT_VALUE_LABELS,
         "may": lambda permission: current_actor().may(Permission(permission)),
     }
 
@@ -47,13 +52,15 @@ def _words() -> dict[str, Any]:
 def signed_revision(letter_id: str) -> str | None:
     """Return the id of the last revision that the user's member approved, if any."""
     act = current_actor()
-    return db.read(service.signed_revision, act, letter_id=letter_id) if act.member_id else None
+    return db.read(service.get_last_approved_revision, act, letter_id=letter_id) if act.member_id else None
 
 
 @bp.app_template_global()
-def extensions_of(round_id: str) -> tuple[Extension, ...]:
+def extensions_of(round_id: str) -> tuple[DeadlineExtension, ...]:
     """Return a round's deadline extensions, which are visible to anyone who can see the round."""
-    by_round = db.read(lambda session, _act: service.extensions(session, [round_id]), current_actor())
+    by_round = db.read(
+        lambda session, _act: service.get_deadline_extensions(session, [round_id]), current_actor()
+    )
     return by_round.get(round_id, ())
 
 
@@ -69,21 +76,23 @@ def takes_part(campaign_id: str) -> bool:
 @bp.app_template_global()
 def kept_in(campaign_id: str) -> tuple[RoundView, LazyMessage] | None:
     """Return the round that prevents the user's member from leaving the campaign, and the reason."""
-    vote = db.read(service.keeps_in, current_actor(), campaign_id=campaign_id)
-    return None if vote is None else (vote, service.STAY[vote.state])
+    vote = db.read(service.find_round_blocking_leave, current_actor(), campaign_id=campaign_id)
+    return None if vote is None else (vote, service.CANNOT_LEAVE_MESSAGES[vote.state])
 
 
-def problems_of(error: PortalError) -> tuple[FieldError, ...]:
+def to_form_errors(error: PortalError) -> tuple[FieldError, ...]:
     """Convert an error to a list of errors to display above the form.
 
-    `Busy` is re-raised: the form is not at fault, and the action may even have succeeded.
+    `DatabaseBusyError` is re-raised: the form is not at fault, and the action may even have succeeded.
     """
-    if isinstance(error, Busy):
+    if isinstance(error, DatabaseBusyError):
         raise error
     return error.problems if isinstance(error, ValidationError) else (FieldError("", error.sentence),)
 
 
-def show_now(form: Form, now: Mapping[str, str], words: Mapping[str, LazyMessage]) -> tuple[FieldError, ...]:
+def refresh_digest_fields(
+    form: Form, now: Mapping[str, str], words: Mapping[str, LazyMessage]
+) -> tuple[FieldError, ...]:
     """Write the digests in *now* to the form's hidden fields and report those that have changed.
 
     Returns an error from *words* for each digest that differs from the posted one. Call this whenever the
@@ -99,14 +108,16 @@ def show_now(form: Form, now: Mapping[str, str], words: Mapping[str, LazyMessage
     return tuple(errors)
 
 
-def with_(moved: tuple[FieldError, ...], problems: tuple[FieldError, ...]) -> tuple[FieldError, ...]:
+def merge_form_errors(
+    moved: tuple[FieldError, ...], problems: tuple[FieldError, ...]
+) -> tuple[FieldError, ...]:
     """Combine errors, putting stale-content errors first and dropping repeats of them."""
     messages = [error.sentence for error in moved]
     return (*moved, *(error for error in problems if error.sentence not in messages))
 
 
-def headings(act: Actor, revision_id: str) -> dict[str, str]:
+def get_section_headings(act: Actor, revision_id: str) -> dict[str, str]:
     """Return the revision's section headings by id, in the user's language."""
-    document = db.read(drafting.revision, act, revision_id=revision_id).document
-    code = languages_first(document.languages, language())[0]
+    document = db.read(drafting.get_revision, act, revision_id=revision_id).document
+    code = order_languages(document.languages, current_language())[0]
     return {section.id: section.heading for section in document.sections[code]}

@@ -16,23 +16,23 @@ from portal.core.actor import Actor, step_up_binding
 from portal.core.errors import FieldError, NotFound, PortalError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
-from portal.drafting import corrections as drafts
+from portal.drafting import corrections as draft_corrections
 from portal.drafting import service as drafting
-from portal.drafting.service import languages_first
-from portal.drafting.text.redline import folded
+from portal.drafting.service import order_languages
+from portal.drafting.text.redline import group_redline_rows
 from portal.signoffs import service
 from portal.signoffs.corrections import objections
 from portal.signoffs.corrections import service as corrections
-from portal.signoffs.preconditions import MOVED
+from portal.signoffs.preconditions import STALE_CONTENT_MESSAGES
 from portal.signoffs.seat_check import is_same_person
-from portal.signoffs.views.base import bp, problems_of, show_now, with_
+from portal.signoffs.views.base import bp, merge_form_errors, refresh_digest_fields, to_form_errors
 from portal.web.access import route
-from portal.web.context import current_actor, language
+from portal.web.context import current_actor, current_language
 from portal.web.forms import Form, StepUpForm
 from portal.web.responses import flash_and_redirect
 
 
-class ProposeForm(Form):
+class ProposeCorrectionForm(Form):
     """The reason for a correction. The page adds a text field for each language."""
 
     shown = HiddenField()
@@ -42,7 +42,7 @@ class ProposeForm(Form):
     )
 
 
-class ConfirmForm(StepUpForm):
+class ConfirmCorrectionForm(StepUpForm):
     """A second person's confirmation that the changes are only typo fixes."""
 
     permission = Permission.correction_confirm
@@ -57,7 +57,7 @@ class ConfirmForm(StepUpForm):
         return step_up_binding(self.correction.data or "", self.shown.data or "")
 
 
-class ObjectForm(StepUpForm):
+class ObjectionForm(StepUpForm):
     """A member's objection to a correction."""
 
     permission = Permission.amendment_object
@@ -72,9 +72,11 @@ class ObjectForm(StepUpForm):
 
 
 @bp.app_template_global()
-def corrected_for(round_id: str, member_id: str) -> objections.Corrected | None:
+def corrected_for(round_id: str, member_id: str) -> objections.AmendedAnswerStatus | None:
     """Return the status of a member's answer for the corrected text."""
-    return db.read(objections.corrected, current_actor(), round_id=round_id, member_id=member_id)
+    return db.read(
+        objections.get_amended_answer_status, current_actor(), round_id=round_id, member_id=member_id
+    )
 
 
 @bp.app_template_global()
@@ -83,8 +85,8 @@ def correction_state(
 ) -> tuple[corrections.CorrectionView | None, dict[str, int]]:
     """Return the pending correction and the number of approvals by validity, for the staff page."""
     act = current_actor()
-    counts = db.read(objections.bearings, act, round_id=round_id)
-    return db.read(corrections.waiting, act, round_id=round_id), {
+    counts = db.read(objections.count_approvals_by_validity, act, round_id=round_id)
+    return db.read(corrections.get_pending_correction, act, round_id=round_id), {
         validity.value: counts[validity] for validity in counts
     }
 
@@ -92,9 +94,11 @@ def correction_state(
 @route(bp, "/rounds/<round_id>/correct", Permission.correction_propose, methods=("GET", "POST"))
 def correct(round_id: str) -> ResponseReturnValue:
     """Propose a correction."""
-    act, form = current_actor(), ProposeForm()
+    act, form = current_actor(), ProposeCorrectionForm()
     view = db.read(service.get_round, act, round_id=round_id)
-    texts = db.read(lambda session, _act: drafts.editable(session, view.revision_id), act)
+    texts = db.read(
+        lambda session, _act: draft_corrections.load_revision_sources(session, view.revision_id), act
+    )
     sent = {
         code: request.form.get(f"text_{code}", text).replace("\r\n", "\n") for code, text in texts.items()
     }
@@ -102,7 +106,7 @@ def correct(round_id: str) -> ResponseReturnValue:
     if form.validate_on_submit():
         try:
             db.run(
-                corrections.propose,
+                corrections.propose_correction,
                 act,
                 round_id=round_id,
                 shown=form.shown.data or "",
@@ -116,15 +120,20 @@ def correct(round_id: str) -> ResponseReturnValue:
         except NotFound:
             raise
         except PortalError as error:
-            problems = problems_of(error)
-    problems = with_(show_now(form, {"shown": view.revision_digest}, {"shown": MOVED["revision"]}), problems)
+            problems = to_form_errors(error)
+    problems = merge_form_errors(
+        refresh_digest_fields(
+            form, {"shown": view.revision_digest}, {"shown": STALE_CONTENT_MESSAGES["revision"]}
+        ),
+        problems,
+    )
     page = render_template(
         "signoffs/correct.html",
         round=view,
         form=form,
         texts=sent,
         problems=problems,
-        codes=languages_first(tuple(texts), language()),
+        codes=order_languages(tuple(texts), current_language()),
         takes=view.takes_acts(act.at),
     )
     return page, 422 if problems or form.errors else 200
@@ -133,17 +142,17 @@ def correct(round_id: str) -> ResponseReturnValue:
 @route(bp, "/rounds/<round_id>/correction", Permission.correction_propose)
 def correction(round_id: str) -> ResponseReturnValue:
     """Show the pending correction for review."""
-    return _waiting_page(current_actor(), round_id, ConfirmForm(formdata=None), ())
+    return _render_pending_correction(current_actor(), round_id, ConfirmCorrectionForm(formdata=None), ())
 
 
 @route(bp, "/rounds/<round_id>/correction/confirm", Permission.correction_confirm, methods=("POST",))
 def confirm_correction(round_id: str) -> ResponseReturnValue:
     """Confirm the pending correction as the second person."""
-    form = ConfirmForm()
+    form = ConfirmCorrectionForm()
     settings: Settings = current_app.extensions["rensho-settings"]
     try:
         db.run(
-            corrections.confirm,
+            corrections.confirm_correction,
             form.prove(),
             round_id=round_id,
             correction_id=form.correction.data or "",
@@ -154,7 +163,7 @@ def confirm_correction(round_id: str) -> ResponseReturnValue:
     except NotFound:
         raise
     except PortalError as error:
-        return _waiting_page(current_actor(), round_id, form, problems_of(error))
+        return _render_pending_correction(current_actor(), round_id, form, to_form_errors(error))
     return flash_and_redirect(
         msg("The text is corrected; every member on the roll is told."), "signoffs.show", round_id=round_id
     )
@@ -169,24 +178,26 @@ def end_correction(round_id: str) -> ResponseReturnValue:
         "reason": request.form.get("reason", ""),
     }
     try:
-        db.run(corrections.end, act, round_id=round_id, **arguments)
+        db.run(corrections.discard_correction, act, round_id=round_id, **arguments)
     except NotFound:
         raise
     except PortalError as error:
-        return _waiting_page(act, round_id, ConfirmForm(formdata=None), problems_of(error))
+        return _render_pending_correction(
+            act, round_id, ConfirmCorrectionForm(formdata=None), to_form_errors(error)
+        )
     return flash_and_redirect(msg("The text stays as it is."), "signoffs.show", round_id=round_id)
 
 
-def _waiting_page(
-    act: Actor, round_id: str, form: ConfirmForm, problems: tuple[FieldError, ...]
+def _render_pending_correction(
+    act: Actor, round_id: str, form: ConfirmCorrectionForm, problems: tuple[FieldError, ...]
 ) -> ResponseReturnValue:
     view = db.read(service.get_round, act, round_id=round_id)
-    pending = db.read(corrections.waiting, act, round_id=round_id)
+    pending = db.read(corrections.get_pending_correction, act, round_id=round_id)
     if pending is not None:
-        show_now(
+        refresh_digest_fields(
             form,
             {"correction": pending.id, "shown": pending.digest},
-            dict.fromkeys(("correction", "shown"), corrections.GONE),
+            dict.fromkeys(("correction", "shown"), corrections.NOT_PENDING_MESSAGE),
         )
     page = render_template(
         "signoffs/correction.html",
@@ -194,10 +205,12 @@ def _waiting_page(
         one=pending,
         form=form,
         problems=problems,
-        told=corrections.CARRIES,
+        told=corrections.CHANGE_CATEGORY_LABELS,
         mine=pending is not None and is_same_person(act, pending.proposed_by, pending.proposed_by_name),
-        stretches={code: folded(lines) for code, lines in pending.lines.items()} if pending else {},
-        codes=languages_first(pending.document.languages, language()) if pending else (),
+        stretches={code: group_redline_rows(lines) for code, lines in pending.lines.items()}
+        if pending
+        else {},
+        codes=order_languages(pending.document.languages, current_language()) if pending else (),
         hours=current_app.extensions["rensho-settings"].correction_hours,
     )
     return page, 422 if problems else 200
@@ -206,13 +219,13 @@ def _waiting_page(
 @route(bp, "/rounds/<round_id>/object", Permission.amendment_object, methods=("GET", "POST"))
 def object_to(round_id: str) -> ResponseReturnValue:
     """Object to the corrections made since the member's approval."""
-    act, form = current_actor(), ObjectForm().binds(round_id)
-    ballot = db.read(service.ballot, act, round_id=round_id)
+    act, form = current_actor(), ObjectionForm().binds(round_id)
+    ballot = db.read(service.get_ballot, act, round_id=round_id)
     problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
         try:
             db.run(
-                objections.object_to,
+                objections.object_to_amendments,
                 form.prove(),
                 round_id=round_id,
                 shown=form.shown.data or "",
@@ -221,19 +234,24 @@ def object_to(round_id: str) -> ResponseReturnValue:
             sentence = msg("Your company objects: its approval does not count for the corrected text.")
             return flash_and_redirect(sentence, "signoffs.sign", round_id=round_id)
         except PortalError as error:
-            problems = problems_of(error)
+            problems = to_form_errors(error)
     view, member_id = ballot.round, ballot.line.member_id
-    status = db.read(objections.corrected, act, round_id=round_id, member_id=member_id)
-    problems = with_(show_now(form, {"shown": view.revision_digest}, {"shown": MOVED["revision"]}), problems)
+    status = db.read(objections.get_amended_answer_status, act, round_id=round_id, member_id=member_id)
+    problems = merge_form_errors(
+        refresh_digest_fields(
+            form, {"shown": view.revision_digest}, {"shown": STALE_CONTENT_MESSAGES["revision"]}
+        ),
+        problems,
+    )
     old_id = view.revision_id if status is None else status.signed_id
-    _, _, lines = db.read(drafting.changes, act, old_id=old_id, new_id=view.revision_id)
+    _, _, lines = db.read(drafting.compare_revisions, act, old_id=old_id, new_id=view.revision_id)
     page = render_template(
         "signoffs/object.html",
         round=view,
         now=status,
         form=form,
         problems=problems,
-        stretches={code: folded(language_lines) for code, language_lines in lines.items()},
-        codes=languages_first(tuple(lines), language()),
+        stretches={code: group_redline_rows(language_lines) for code, language_lines in lines.items()},
+        codes=order_languages(tuple(lines), current_language()),
     )
     return page, 422 if problems or form.errors else 200

@@ -14,23 +14,29 @@ from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
-from portal.drafting.service import languages_first
-from portal.members.forms.authority import uploads_of
+from portal.drafting.service import order_languages
+from portal.members.forms.authority import read_evidence_uploads
 from portal.signoffs import service, tally
-from portal.signoffs.forms.offline import ConfirmForm, HeardForm, SendBackForm
+from portal.signoffs.forms.offline import ConfirmOfflineAnswerForm, OfflineAnswerForm, RejectOfflineAnswerForm
 from portal.signoffs.offline import service as offline
-from portal.signoffs.offline.validation import CHANNEL_WORDS, Channel
-from portal.signoffs.preconditions import MOVED, shown_now, submission_now
-from portal.signoffs.views.base import bp, headings, problems_of, show_now, with_
+from portal.signoffs.offline.validation import CHANNEL_LABELS, Channel
+from portal.signoffs.preconditions import STALE_CONTENT_MESSAGES, get_current_digests, get_current_submission
+from portal.signoffs.views.base import (
+    bp,
+    get_section_headings,
+    merge_form_errors,
+    refresh_digest_fields,
+    to_form_errors,
+)
 from portal.web.access import route
-from portal.web.context import current_actor, language
+from portal.web.context import current_actor, current_language
 from portal.web.responses import flash_and_redirect
 
 
 @bp.app_template_filter("by_which_way")
 def by_which_way(channel: str) -> str:
     """Return the label of an offline answer's channel in the user's language."""
-    return CHANNEL_WORDS[Channel(channel)].render(language())
+    return CHANNEL_LABELS[Channel(channel)].render(current_language())
 
 
 @route(bp, "/rounds/<round_id>/heard", Permission.answer_record)
@@ -39,9 +45,13 @@ def heard(round_id: str) -> ResponseReturnValue:
     act = current_actor()
     view = db.read(service.get_round, act, round_id=round_id)
     lines, answers = db.read(
-        lambda session, _act: (service.roll(session, round_id), tally.answers(session, round_id)), act
+        lambda session, _act: (
+            service.get_roll(session, round_id),
+            tally.get_latest_answers(session, round_id),
+        ),
+        act,
     )
-    entered = db.read(offline.of_round, act, round_id=round_id)
+    entered = db.read(offline.list_offline_answers, act, round_id=round_id)
     waiting = {answer.member_id for answer in entered if answer.state == "waiting"}
     answered_directly = {member for member, signoff in answers.items() if signoff.recorded is None}
     return render_template(
@@ -60,46 +70,50 @@ def heard(round_id: str) -> ResponseReturnValue:
 @route(bp, "/rounds/<round_id>/heard/<member_id>", Permission.answer_record, methods=("GET", "POST"))
 def record(round_id: str, member_id: str) -> ResponseReturnValue:
     """Record an offline answer for a member."""
-    act, form = current_actor(), HeardForm()
+    act, form = current_actor(), OfflineAnswerForm()
     problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
         try:
             entered = db.run(
-                offline.enter,
+                offline.record_offline_answer,
                 act,
                 round_id=round_id,
                 member_id=member_id,
                 **form.entered,
-                uploads=uploads_of(form.files),
+                uploads=read_evidence_uploads(form.files),
                 files=current_app.extensions["rensho-house"].files,
             )
         except NotFound:
             raise
         except PortalError as error:
-            problems = problems_of(error)
+            problems = to_form_errors(error)
         else:
             sentence = msg("It is written down, and counts once a colleague has confirmed it.")
             return flash_and_redirect(sentence, "signoffs.heard_answer", heard_id=entered.id)
-    return _record_page(act, round_id, member_id, form, problems)
+    return _render_record_page(act, round_id, member_id, form, problems)
 
 
-def _record_page(
-    act: Actor, round_id: str, member_id: str, form: HeardForm, problems: tuple[FieldError, ...]
+def _render_record_page(
+    act: Actor, round_id: str, member_id: str, form: OfflineAnswerForm, problems: tuple[FieldError, ...]
 ) -> ResponseReturnValue:
     view = db.read(service.get_round, act, round_id=round_id)
-    lines = db.read(lambda session, _act: service.roll(session, round_id), act)
+    lines = db.read(lambda session, _act: service.get_roll(session, round_id), act)
     line = next((entry for entry in lines if entry.member_id == member_id), None)
     if line is None:
         raise NotFound(msg("This company is not on the roll of this vote."))
-    submission = db.read(lambda session, _act: submission_now(session, view.campaign_id, member_id), act)
-    revision = db.read(drafting.revision, act, revision_id=view.revision_id)
-    code = languages_first(revision.document.languages, language())[0]
+    submission = db.read(
+        lambda session, _act: get_current_submission(session, view.campaign_id, member_id), act
+    )
+    revision = db.read(drafting.get_revision, act, revision_id=view.revision_id)
+    code = order_languages(revision.document.languages, current_language())[0]
     form.section.choices = [(section.id, section.heading) for section in revision.document.sections[code]]
-    now = shown_now(view, submission.digest).as_json()
-    stale_errors = show_now(form, {name: digest or "" for name, digest in now.items()}, MOVED)
-    problems = with_(stale_errors, problems)
+    now = get_current_digests(view, submission.digest).as_json()
+    stale_errors = refresh_digest_fields(
+        form, {name: digest or "" for name, digest in now.items()}, STALE_CONTENT_MESSAGES
+    )
+    problems = merge_form_errors(stale_errors, problems)
     form.key.data = form.key.data or new_id()
-    current = db.read(lambda session, _act: tally.answers(session, round_id).get(member_id), act)
+    current = db.read(lambda session, _act: tally.get_latest_answers(session, round_id).get(member_id), act)
     page = render_template(
         "signoffs/record.html",
         round=view,
@@ -117,21 +131,21 @@ def _record_page(
 @route(bp, "/heard/<heard_id>", Permission.heard_read)
 def heard_answer(heard_id: str) -> ResponseReturnValue:
     """Show an offline answer and its evidence, with forms for staff to confirm or reject it."""
-    return _heard_page(current_actor(), heard_id, None, None)
+    return _render_offline_answer(current_actor(), heard_id, None, None)
 
 
-def _heard_page(
+def _render_offline_answer(
     act: Actor,
     heard_id: str,
-    confirm: ConfirmForm | None,
-    back: SendBackForm | None,
+    confirm: ConfirmOfflineAnswerForm | None,
+    back: RejectOfflineAnswerForm | None,
     problems: tuple[FieldError, ...] = (),
 ) -> ResponseReturnValue:
-    view = db.read(offline.get, act, heard_id=heard_id)
+    view = db.read(offline.get_offline_answer, act, heard_id=heard_id)
     round_ = db.read(service.get_round, act, round_id=view.round_id)
     sent = confirm or back
-    confirm = confirm or ConfirmForm(formdata=None).binds(heard_id, view.digest)
-    back = back or SendBackForm(formdata=None, prefix="back")
+    confirm = confirm or ConfirmOfflineAnswerForm(formdata=None).binds(heard_id, view.digest)
+    back = back or RejectOfflineAnswerForm(formdata=None, prefix="back")
     confirm.shown.data = back.shown.data = view.digest
     page = render_template(
         "signoffs/heard_answer.html",
@@ -141,7 +155,7 @@ def _heard_page(
         back=back,
         sent=sent,
         problems=problems,
-        headings=headings(act, round_.revision_id),
+        headings=get_section_headings(act, round_.revision_id),
         takes=round_.takes_acts(act.at),
         mine=act.person_id == view.person_id,
     )
@@ -151,32 +165,32 @@ def _heard_page(
 @route(bp, "/heard/<heard_id>/confirm", Permission.answer_confirm, methods=("POST",))
 def confirm_heard(heard_id: str) -> ResponseReturnValue:
     """Confirm an offline answer that a colleague recorded, and notify the member."""
-    form = ConfirmForm()
+    form = ConfirmOfflineAnswerForm()
     shown = form.shown.data or ""
     form.binds(heard_id, shown)
     problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
         try:
-            placed = db.run(offline.confirm, form.prove(), heard_id=heard_id, shown=shown)
+            placed = db.run(offline.confirm_offline_answer, form.prove(), heard_id=heard_id, shown=shown)
         except NotFound:
             raise
         except PortalError as error:
-            problems = problems_of(error)
+            problems = to_form_errors(error)
         else:
             sentence = msg("The answer is placed, and the company is told. This is the receipt.")
             return flash_and_redirect(sentence, "signoffs.receipt", signoff_id=placed.signoff.id)
-    return _heard_page(current_actor(), heard_id, form, None, problems)
+    return _render_offline_answer(current_actor(), heard_id, form, None, problems)
 
 
 @route(bp, "/heard/<heard_id>/return", Permission.answer_record, methods=("POST",))
 def send_back(heard_id: str) -> ResponseReturnValue:
     """Reject an offline answer."""
-    form = SendBackForm(prefix="back")
+    form = RejectOfflineAnswerForm(prefix="back")
     problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
         try:
             view = db.run(
-                offline.send_back,
+                offline.reject_offline_answer,
                 current_actor(),
                 heard_id=heard_id,
                 shown=form.shown.data or "",
@@ -185,19 +199,19 @@ def send_back(heard_id: str) -> ResponseReturnValue:
         except NotFound:
             raise
         except PortalError as error:
-            problems = problems_of(error)
+            problems = to_form_errors(error)
         else:
             return flash_and_redirect(
                 msg("It is sent back and counts for nothing."), "signoffs.heard", round_id=view.round_id
             )
-    return _heard_page(current_actor(), heard_id, None, form, problems)
+    return _render_offline_answer(current_actor(), heard_id, None, form, problems)
 
 
 @route(bp, "/heard/<heard_id>/files/<int:number>", Permission.heard_read)
 def heard_file(heard_id: str, number: int) -> ResponseReturnValue:
     """Serve an evidence file, always as a download. Its extension reflects the detected content type."""
     metadata, data = db.read(
-        offline.evidence,
+        offline.get_offline_evidence_file,
         current_actor(),
         heard_id=heard_id,
         number=number,

@@ -16,26 +16,26 @@ from portal.core.errors import FieldError, PortalError, ValidationError
 from portal.core.i18n.messages import LANGUAGES, LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
-from portal.drafting.service import languages_first
+from portal.drafting.service import order_languages
 from portal.signoffs import service
 from portal.signoffs.dto import RollLine
-from portal.signoffs.forms.opening import KINDS, PRESETS, RoundForm
+from portal.signoffs.forms.opening import CONDITION_KIND_LABELS, PRESET_LABELS, RoundForm
 from portal.signoffs.quorum import builder
-from portal.signoffs.quorum.evaluation import VoteChoice, evaluate
-from portal.signoffs.quorum.shortfall import fewest_more
-from portal.signoffs.rounds.opening import MOVED
+from portal.signoffs.quorum.evaluation import VoteChoice, evaluate_quorum
+from portal.signoffs.quorum.shortfall import compute_shortfall
+from portal.signoffs.rounds.opening import STALE_PREVIEW_MESSAGES
 from portal.signoffs.rounds.readiness import SealFacts
-from portal.signoffs.rounds.roll import Rule, roll_digest, roll_now
-from portal.signoffs.views.base import bp, problems_of, show_now, with_
+from portal.signoffs.rounds.roll import Rule, build_roll, digest_roll
+from portal.signoffs.views.base import bp, merge_form_errors, refresh_digest_fields, to_form_errors
 from portal.web.access import route
-from portal.web.context import current_actor, language
+from portal.web.context import current_actor, current_language
 from portal.web.hooks import get_hooks
-from portal.web.jinja.filters import reader_zone
+from portal.web.jinja.filters import get_user_timezone
 from portal.web.responses import flash_and_redirect
 
-WEEKS: Final = timedelta(weeks=2)
+DEFAULT_ROUND_DURATION: Final = timedelta(weeks=2)
 """The default length of a round."""
-NO_QUORUM: Final = {"kind": "count", "at_least": 1}
+DEFAULT_SUPPLEMENT_RULE: Final = {"kind": "count", "at_least": 1}
 """The default rule for a supplement: one approval is enough."""
 
 
@@ -43,11 +43,11 @@ NO_QUORUM: Final = {"kind": "count", "at_least": 1}
 def rounds(letter_id: str) -> ResponseReturnValue:
     """List a letter's rounds."""
     act = current_actor()
-    letter = db.read(drafting.letter, act, letter_id=letter_id)
-    views = db.read(lambda session, _act: service.rounds_of(session, letter_id), act)
+    letter = db.read(drafting.get_letter, act, letter_id=letter_id)
+    views = db.read(lambda session, _act: service.list_letter_rounds(session, letter_id), act)
     verdicts = db.read(
         lambda session, _act: {
-            view.id: service.verdict(session, view.id, view.counted_at(act.at)) for view in views
+            view.id: service.get_verdict(session, view.id, view.counted_at(act.at)) for view in views
         },
         act,
     )
@@ -58,11 +58,11 @@ def rounds(letter_id: str) -> ResponseReturnValue:
 def open_(letter_id: str) -> ResponseReturnValue:
     """Configure, preview and open a round."""
     act = current_actor()
-    letter = db.read(drafting.letter, act, letter_id=letter_id)
-    lines = db.read(lambda session, _act: roll_now(session, letter), act)
-    five_pm = datetime.now(reader_zone()).replace(hour=17, minute=0, second=0, microsecond=0)
-    form = RoundForm(deadline=five_pm + WEEKS)
-    editor = _read(form, lines, supplement=letter.supplements is not None)
+    letter = db.read(drafting.get_letter, act, letter_id=letter_id)
+    lines = db.read(lambda session, _act: build_roll(session, letter), act)
+    five_pm = datetime.now(get_user_timezone()).replace(hour=17, minute=0, second=0, microsecond=0)
+    form = RoundForm(deadline=five_pm + DEFAULT_ROUND_DURATION)
+    editor = _read_editor_state(form, lines, supplement=letter.supplements is not None)
     if editor.rule is not None and editor.complete and "open" in request.form:
         terms = vars(form.chosen)
         try:
@@ -72,22 +72,22 @@ def open_(letter_id: str) -> ResponseReturnValue:
                 letter_id=letter_id,
                 rule=editor.rule,
                 seen=form.seen,
-                seal=_seal(act),
+                seal=_get_seal_facts(act),
                 **terms,
             )
             return flash_and_redirect(
                 msg("The vote is open; the members are told."), "signoffs.show", round_id=view.id
             )
         except PortalError as error:
-            editor.problems, editor.status = problems_of(error), error.status
-    return _page(act, letter, form, editor)
+            editor.problems, editor.status = to_form_errors(error), error.status
+    return _render_opening_page(act, letter, form, editor)
 
 
 @dataclass
-class _Sheet:
+class _RuleEditorState:
     """The rule editor's state: the conditions as entered, their errors, and the parsed rule if valid."""
 
-    tree: builder.Part
+    tree: builder.RuleNode
     rule: dict[str, Any] | None = None
     wrong: dict[str, LazyMessage] = field(default_factory=dict)
     problems: tuple[FieldError, ...] = ()
@@ -95,52 +95,64 @@ class _Sheet:
     status: int = 422
 
 
-def _read(form: RoundForm, lines: tuple[RollLine, ...], *, supplement: bool) -> _Sheet:
+def _read_editor_state(form: RoundForm, lines: tuple[RollLine, ...], *, supplement: bool) -> _RuleEditorState:
     """Apply the pressed button and return the editor's state. Edits to the tree suppress rule errors."""
     categories = sorted({line.category for line in lines})
     form_data = {name: request.form.getlist(name) for name in request.form}
-    tree = builder.read(form_data)
-    default_tree = builder.from_rule(NO_QUORUM) if supplement else builder.preset("two thirds", ())
-    editor = _Sheet(tree if tree and tree.is_group else default_tree)
+    tree = builder.parse_rule_form(form_data)
+    default_tree = (
+        builder.condition_to_tree(DEFAULT_SUPPLEMENT_RULE)
+        if supplement
+        else builder.build_preset_tree("two thirds", ())
+    )
+    editor = _RuleEditorState(tree if tree and tree.is_group else default_tree)
     editor.complete = request.method == "GET" or form.validate()
     start, do = request.form.get("start", ""), request.form.get("do", "")
-    if start in PRESETS:
-        editor.tree = builder.preset(start, categories)
+    if start in PRESET_LABELS:
+        editor.tree = builder.build_preset_tree(start, categories)
     elif do:
         kind = request.form.get(f"{do.partition(' ')[2]}.new", "")
-        editor.tree = builder.changed(editor.tree, do, kind, next(iter(categories), ""))
+        editor.tree = builder.edit_rule_tree(editor.tree, do, kind, next(iter(categories), ""))
     try:
         editor.tree = form.take_json() or editor.tree
     except ValidationError as error:
-        form.own.errors = [*form.own.errors, msg("Nothing of this is taken over yet.").render(language())]
+        form.own.errors = [
+            *form.own.errors,
+            msg("Nothing of this is taken over yet.").render(current_language()),
+        ]
         editor.problems = error.problems
         return editor
     try:
-        editor.rule = builder.as_rule(
+        editor.rule = builder.tree_to_rule(
             editor.tree, form.abstentions.data or "against", form.reservations.data or "count"
         )
     except ValidationError as error:
         if not do:
-            editor.wrong, editor.problems = builder.errors(error.problems)
+            editor.wrong, editor.problems = builder.map_rule_errors(error.problems)
     return editor
 
 
-def _page(act: Actor, letter: drafting.LetterView, form: RoundForm, sheet: _Sheet) -> ResponseReturnValue:
+def _render_opening_page(
+    act: Actor, letter: drafting.LetterView, form: RoundForm, sheet: _RuleEditorState
+) -> ResponseReturnValue:
     """Render the form and the preview. The roll is shown even if the form is incomplete."""
     whole = sheet.rule is not None and sheet.complete
-    terms = form.chosen if sheet.complete else service.Terms(act.at + WEEKS)
-    seal = _seal(act)
+    terms = form.chosen if sheet.complete else service.RoundTerms(act.at + DEFAULT_ROUND_DURATION)
+    seal = _get_seal_facts(act)
 
-    def look(rule: Rule) -> service.Outlook:
-        return db.read(service.outlook, act, letter_id=letter.id, rule=rule, terms=terms, seal=seal)
+    def look(rule: Rule) -> service.RoundPreview:
+        return db.read(service.preview_round, act, letter_id=letter.id, rule=rule, terms=terms, seal=seal)
 
     try:
         preview = look(sheet.rule or "1")
     except ValidationError as error:  # The rule names a member that is no longer on the roll.
         sheet.problems, whole = (*sheet.problems, *error.problems), False
         preview = look("1")
-    stale_errors = _moved(form, preview, whole=whole)
-    sheet.problems, sheet.status = with_(stale_errors, sheet.problems), 409 if stale_errors else sheet.status
+    stale_errors = _check_stale_preview(form, preview, whole=whole)
+    sheet.problems, sheet.status = (
+        merge_form_errors(stale_errors, sheet.problems),
+        409 if stale_errors else sheet.status,
+    )
     approving = set(request.form.getlist("approves"))
     votes = {line.member_id: VoteChoice.approve for line in preview.lines if line.member_id in approving}
     page = render_template(
@@ -153,37 +165,43 @@ def _page(act: Actor, letter: drafting.LetterView, form: RoundForm, sheet: _Shee
         terms=terms,
         votes=votes,
         moved=form.show_members(
-            {member.line.member_id: roll_digest((member.line,)) for member in preview.roll}
+            {member.line.member_id: digest_roll((member.line,)) for member in preview.roll}
         ),
-        counted=evaluate(preview.rule, preview.voters, votes) if whole else None,
-        fewest=fewest_more(preview.rule, preview.voters, votes) if whole else None,
+        counted=evaluate_quorum(preview.rule, preview.voters, votes) if whole else None,
+        fewest=compute_shortfall(preview.rule, preview.voters, votes) if whole else None,
         categories=sorted({line.category for line in preview.lines}),
-        kinds=KINDS,
-        presets=PRESETS,
-        clocks=_clocks(preview, terms.deadline),
-        codes=languages_first(LANGUAGES, language()),
+        kinds=CONDITION_KIND_LABELS,
+        presets=PRESET_LABELS,
+        clocks=_list_time_zones(preview, terms.deadline),
+        codes=order_languages(LANGUAGES, current_language()),
     )
     return page, sheet.status if sheet.problems or sheet.wrong or form.errors else 200
 
 
-def _seal(act: Actor) -> SealFacts:
+def _get_seal_facts(act: Actor) -> SealFacts:
     """Return the status of the sealing key, through a hook that `portal.letters` provides."""
     return get_hooks().describe_seal(act.at)
 
 
-def _moved(form: RoundForm, looked: service.Outlook, *, whole: bool) -> tuple[FieldError, ...]:
+def _check_stale_preview(
+    form: RoundForm, looked: service.RoundPreview, *, whole: bool
+) -> tuple[FieldError, ...]:
     """Report what changed since the last preview. The rule and terms are checked only on opening."""
     now, chosen = vars(looked.seen), {"rule", "terms"}
-    content_errors = show_now(form, {name: now[name] for name in now if name not in chosen}, MOVED)
-    settings_errors = show_now(
-        form, {name: now[name] if whole else "" for name in now if name in chosen}, MOVED
+    content_errors = refresh_digest_fields(
+        form, {name: now[name] for name in now if name not in chosen}, STALE_PREVIEW_MESSAGES
+    )
+    settings_errors = refresh_digest_fields(
+        form, {name: now[name] if whole else "" for name in now if name in chosen}, STALE_PREVIEW_MESSAGES
     )
     return (*content_errors, *settings_errors) if whole and "open" in request.form else content_errors
 
 
-def _clocks(looked: service.Outlook, at: datetime) -> list[tuple[LazyMessage, str, tuple[Any, ...]]]:
+def _list_time_zones(
+    looked: service.RoundPreview, at: datetime
+) -> list[tuple[LazyMessage, str, tuple[Any, ...]]]:
     """Return the time zones to show the deadline in, naming members whose UTC offset differs."""
-    association_zone, user_zone = current_app.extensions["rensho-settings"].timezone, reader_zone().key
+    association_zone, user_zone = current_app.extensions["rensho-settings"].timezone, get_user_timezone().key
     rows = [(msg("The association"), association_zone, ()), (msg("You"), user_zone, ())]
     offset = at.astimezone(ZoneInfo(association_zone)).utcoffset()
     other = [

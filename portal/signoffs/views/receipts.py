@@ -9,68 +9,74 @@ from flask import Response, current_app, render_template
 from flask.typing import ResponseReturnValue
 
 from portal import db
-from portal.core.digest import canonical
+from portal.core.digest import canonical_json
 from portal.core.errors import NotFound
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.signoffs import service
-from portal.signoffs.receipts.labels import FACTORS
+from portal.signoffs.receipts.labels import RECEIPT_FACTOR_LABELS
 from portal.signoffs.views.base import bp
 from portal.web.access import route
-from portal.web.context import current_actor, language
+from portal.web.context import current_actor, current_language
 
 
 @route(bp, "/signoffs/<signoff_id>", Permission.signoff_read)
 def receipt(signoff_id: str) -> ResponseReturnValue:
     """Show a sign-off's receipt."""
     act = current_actor()
-    view = db.read(service.receipt, act, signoff_id=signoff_id)
+    view = db.read(service.get_receipt, act, signoff_id=signoff_id)
     round_ = db.read(service.get_round, act, round_id=view.signoff.round_id)
-    proof = db.read(service.proof_text, act, signoff_id=signoff_id)
-    return render_template("signoffs/receipt.html", receipt=view, round=round_, proof=proof, factors=FACTORS)
+    proof = db.read(service.get_log_proof_text, act, signoff_id=signoff_id)
+    return render_template(
+        "signoffs/receipt.html", receipt=view, round=round_, proof=proof, factors=RECEIPT_FACTOR_LABELS
+    )
 
 
 @route(bp, "/signoffs/<signoff_id>/receipt.json", Permission.signoff_read)
 def receipt_json(signoff_id: str) -> ResponseReturnValue:
     """Download the receipt as JSON."""
-    view = db.read(service.receipt, current_actor(), signoff_id=signoff_id)
-    return _file(canonical(view.document), "application/json", f"receipt-{signoff_id[-8:]}.json")
+    view = db.read(service.get_receipt, current_actor(), signoff_id=signoff_id)
+    return _make_download(
+        canonical_json(view.document), "application/json", f"receipt-{signoff_id[-8:]}.json"
+    )
 
 
 @route(bp, "/signoffs/<signoff_id>/receipt.tlog-proof", Permission.signoff_read)
 def receipt_proof(signoff_id: str) -> ResponseReturnValue:
     """Download the sign-off's audit log inclusion proof."""
-    proof = db.read(service.proof_text, current_actor(), signoff_id=signoff_id)
+    proof = db.read(service.get_log_proof_text, current_actor(), signoff_id=signoff_id)
     if proof is None:
         raise NotFound(msg("The log has not been signed over this entry yet. Try again in a few seconds."))
-    return _file(proof.encode(), "text/plain; charset=utf-8", f"receipt-{signoff_id[-8:]}.tlog-proof")
+    return _make_download(
+        proof.encode(), "text/plain; charset=utf-8", f"receipt-{signoff_id[-8:]}.tlog-proof"
+    )
 
 
 @route(bp, "/signoffs/<signoff_id>/proof.json", Permission.signoff_read)
 def proof_json(signoff_id: str) -> ResponseReturnValue:
     """Download the proof document, which can be verified offline."""
-    data = canonical(_proved(signoff_id))
-    return _file(data, "application/json", f"receipt-{signoff_id[-8:]}.proof.json")
+    data = canonical_json(_load_proof_document(signoff_id))
+    return _make_download(data, "application/json", f"receipt-{signoff_id[-8:]}.proof.json")
 
 
 @route(bp, "/signoffs/<signoff_id>/receipt.pdf", Permission.signoff_read)
 def receipt_paper(signoff_id: str) -> ResponseReturnValue:
     """Download the receipt as a PDF in the user's language, with the proof document embedded."""
-    from portal.signoffs.receipts.pdf import receipt_pdf
+    from portal.signoffs.receipts.pdf import render_receipt_pdf
 
-    data = receipt_pdf(_proved(signoff_id), language())
-    return _file(data, "application/pdf", f"receipt-{signoff_id[-8:]}.pdf")
+    data = render_receipt_pdf(_load_proof_document(signoff_id), current_language())
+    return _make_download(data, "application/pdf", f"receipt-{signoff_id[-8:]}.pdf")
 
 
-def _proved(signoff_id: str) -> Mapping[str, Any]:
+def _load_proof_document(signoff_id: str) -> Mapping[str, Any]:
     vkey = current_app.extensions["rensho-log-key"].vkey
-    document = db.read(service.proof_document, current_actor(), signoff_id=signoff_id, vkey=vkey)
+    document = db.read(service.get_proof_document, current_actor(), signoff_id=signoff_id, vkey=vkey)
     if document is None:
         raise NotFound(msg("The log has not been signed over this entry yet. Try again in a few seconds."))
     return document
 
 
-def _file(data: bytes, mimetype: str, name: str) -> Response:
+def _make_download(data: bytes, mimetype: str, name: str) -> Response:
     response = Response(data, content_type=mimetype)
     response.headers["Content-Disposition"] = f'attachment; filename="{name}"'
     return response

@@ -12,17 +12,17 @@ from flask.typing import ResponseReturnValue
 from portal import db
 from portal.core.errors import FieldError, NotFound, PortalError
 from portal.core.i18n.messages import LazyMessage, msg, msg_plural
-from portal.core.parsing import instant_of
+from portal.core.parsing import parse_instant
 from portal.core.permissions import Permission
 from portal.signoffs import service
-from portal.signoffs.forms.answers import ExtendForm
+from portal.signoffs.forms.answers import ExtendDeadlineForm
 from portal.signoffs.models import Visibility
 from portal.signoffs.rounds import reminders
-from portal.signoffs.views.base import bp, problems_of
-from portal.signoffs.views.rounds import show_problems
+from portal.signoffs.views.base import bp, to_form_errors
+from portal.signoffs.views.rounds import render_round_page
 from portal.web.access import route
 from portal.web.context import current_actor
-from portal.web.jinja.filters import reader_zone
+from portal.web.jinja.filters import get_user_timezone
 from portal.web.responses import flash_and_redirect
 
 
@@ -31,13 +31,13 @@ def extend(round_id: str) -> ResponseReturnValue:
     """Extend the deadline, asking for confirmation if one of the letter's demands would be due by then."""
     act = current_actor()
     view = db.read(service.get_round, act, round_id=round_id)
-    form = ExtendForm(deadline=(view.deadline + timedelta(days=7)).astimezone(reader_zone()))
+    form = ExtendDeadlineForm(deadline=(view.deadline + timedelta(days=7)).astimezone(get_user_timezone()))
     problems: tuple[FieldError, ...] = ()
     early: Mapping[int, date] = {}
     despite = ""
     if form.validate_on_submit():
-        new_deadline = form.deadline.data.replace(tzinfo=reader_zone()).astimezone(UTC)
-        early = db.read(service.early_demands, act, round_id=round_id, until=form.deadline.data.date())
+        new_deadline = form.deadline.data.replace(tzinfo=get_user_timezone()).astimezone(UTC)
+        early = db.read(service.find_demands_due_by, act, round_id=round_id, until=form.deadline.data.date())
         despite = new_deadline.isoformat()
         if not early or request.form.get("despite") == despite:
             try:
@@ -47,12 +47,12 @@ def extend(round_id: str) -> ResponseReturnValue:
                     round_id=round_id,
                     deadline=new_deadline,
                     reason=form.reason.data or "",
-                    shown=_time(form.shown.data),
+                    shown=_parse_displayed_deadline(form.shown.data),
                 )
             except NotFound:
                 raise
             except PortalError as error:
-                problems = problems_of(error)
+                problems = to_form_errors(error)
             else:
                 sentence = msg("The deadline is moved; everybody on the roll is told.")
                 return flash_and_redirect(sentence, "signoffs.show", round_id=round_id)
@@ -63,9 +63,9 @@ def extend(round_id: str) -> ResponseReturnValue:
     return page, 422 if request.method == "POST" else 200
 
 
-def _time(text: str | None) -> datetime:
+def _parse_displayed_deadline(text: str | None) -> datetime:
     """Parse the displayed deadline. Invalid input yields a time that matches no deadline."""
-    return instant_of(text or "") or datetime.min.replace(tzinfo=UTC)
+    return parse_instant(text or "") or datetime.min.replace(tzinfo=UTC)
 
 
 @route(bp, "/rounds/<round_id>/visibility", Permission.round_change, methods=("POST",))
@@ -74,7 +74,7 @@ def tighten(round_id: str) -> ResponseReturnValue:
     act, requested = current_actor(), request.form.get("visibility", "")
     try:
         db.run(
-            service.show_less,
+            service.restrict_visibility,
             act,
             round_id=round_id,
             visibility=Visibility(requested) if requested in set(Visibility) else Visibility.nothing,
@@ -82,13 +82,13 @@ def tighten(round_id: str) -> ResponseReturnValue:
     except NotFound:
         raise
     except PortalError as error:
-        return show_problems(act, round_id, problems_of(error))
+        return render_round_page(act, round_id, to_form_errors(error))
     return flash_and_redirect(
         msg("Members see less of each other from now on."), "signoffs.show", round_id=round_id
     )
 
 
-_LIST: Final = ("q", "state", "category", "vote", "sort", "order")
+_BOARD_PARAMS: Final = ("q", "state", "category", "vote", "sort", "order")
 """The board's filter and sort parameters, preserved when redirecting back to it."""
 
 
@@ -101,19 +101,19 @@ def remind(round_id: str) -> ResponseReturnValue:
         sentence: LazyMessage = msg("Nobody was chosen, so nobody was reminded.")
     else:
         try:
-            result = reminders.remind_now(act, round_id=round_id, member_ids=chosen or None)
+            result = reminders.send_manual_reminders(act, round_id=round_id, member_ids=chosen or None)
         except NotFound:
             raise
         except PortalError as error:
-            return show_problems(act, round_id, problems_of(error))
-        sentence = _outcome(result)
+            return render_round_page(act, round_id, to_form_errors(error))
+        sentence = _summarize_reminders(result)
     if request.form.get("back") == "board":
-        board_params = {name: request.args[name] for name in _LIST if name in request.args}
+        board_params = {name: request.args[name] for name in _BOARD_PARAMS if name in request.args}
         return flash_and_redirect(sentence, "desk.board", campaign_id=view.campaign_id, **board_params)
     return flash_and_redirect(sentence, "signoffs.show", round_id=round_id)
 
 
-def _outcome(result: reminders.Reminded) -> LazyMessage:
+def _summarize_reminders(result: reminders.ReminderResult) -> LazyMessage:
     """Summarize how many members were reminded and why others were skipped."""
     recent, spent, alone = result.recent, result.spent, result.alone
     summary = msg_plural("%(n)s member was reminded.", "%(n)s members were reminded.", result.sent)

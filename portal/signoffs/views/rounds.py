@@ -11,9 +11,9 @@ from portal.core.errors import FieldError, NotFound, PortalError
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.signoffs import service
-from portal.signoffs.forms.answers import AnswerForm, CancelForm
+from portal.signoffs.forms.answers import CancelRoundForm, ReservationAnswerForm
 from portal.signoffs.rounds import reminders
-from portal.signoffs.views.base import bp, headings, problems_of
+from portal.signoffs.views.base import bp, get_section_headings, to_form_errors
 from portal.web.access import route
 from portal.web.context import current_actor
 from portal.web.responses import flash_and_redirect
@@ -26,20 +26,20 @@ def show(round_id: str) -> ResponseReturnValue:
     if not act.is_staff:
         db.read(service.get_round, act, round_id=round_id)  # 404 unless the member is on the roll.
         return redirect(url_for("signoffs.sign", round_id=round_id), 303)
-    return show_problems(act, round_id, ())
+    return render_round_page(act, round_id, ())
 
 
-def show_problems(act: Actor, round_id: str, problems: tuple[FieldError, ...]) -> ResponseReturnValue:
+def render_round_page(act: Actor, round_id: str, problems: tuple[FieldError, ...]) -> ResponseReturnValue:
     """Render the staff page of a round, with any errors from a failed action."""
     view = db.read(service.get_round, act, round_id=round_id)
     at = view.counted_at(act.at)
     verdict, lines, signoffs, waiting, reminded = db.read(
         lambda session, _act: (
-            service.verdict(session, round_id, at),
-            service.roll(session, round_id),
+            service.get_verdict(session, round_id, at),
+            service.get_roll(session, round_id),
             service.current_signoffs(session, round_id, at),
-            service.waiting(session, round_id, at),
-            service.reminders(session, round_id),
+            service.get_pending_approvals(session, round_id, at),
+            service.get_reminder_history(session, round_id),
         ),
         act,
     )
@@ -51,12 +51,12 @@ def show_problems(act: Actor, round_id: str, problems: tuple[FieldError, ...]) -
         lines=sorted(lines, key=lambda line: line.reading),
         stand=signoffs,
         waiting=waiting,
-        headings=headings(act, view.revision_id),
+        headings=get_section_headings(act, view.revision_id),
         problems=problems,
         due=act.at >= view.deadline,
         now=act.at,
         reminded=reminded,
-        upcoming=db.read(reminders.upcoming, act, round_id=round_id) if open_ else None,
+        upcoming=db.read(reminders.get_next_reminder_time, act, round_id=round_id) if open_ else None,
     )
     return page, 409 if problems else 200
 
@@ -68,11 +68,11 @@ def close(round_id: str) -> ResponseReturnValue:
     try:
         view = db.run(service.close_round, act, round_id=round_id)
     except PortalError as error:
-        return show_problems(act, round_id, problems_of(error))
-    return flash_and_redirect(_outcome(view.state), "signoffs.show", round_id=round_id)
+        return render_round_page(act, round_id, to_form_errors(error))
+    return flash_and_redirect(_describe_closed_state(view.state), "signoffs.show", round_id=round_id)
 
 
-def _outcome(state: str) -> LazyMessage:
+def _describe_closed_state(state: str) -> LazyMessage:
     return {
         "carried": msg("The letter is carried; the officers are asked to countersign."),
         "lapsed": msg("The deadline has passed without a quorum; the vote has lapsed."),
@@ -82,11 +82,11 @@ def _outcome(state: str) -> LazyMessage:
 @route(bp, "/rounds/<round_id>/cancel", Permission.round_cancel, methods=("POST",))
 def cancel(round_id: str) -> ResponseReturnValue:
     """Cancel the round."""
-    act, form = current_actor(), CancelForm()
+    act, form = current_actor(), CancelRoundForm()
     try:
         db.run(service.cancel_round, act, round_id=round_id, reason=form.reason.data or "")
     except PortalError as error:
-        return show_problems(act, round_id, problems_of(error))
+        return render_round_page(act, round_id, to_form_errors(error))
     return flash_and_redirect(
         msg("The vote is cancelled; the members are told."), "signoffs.show", round_id=round_id
     )
@@ -100,7 +100,7 @@ def cancel(round_id: str) -> ResponseReturnValue:
 )
 def answer(round_id: str, reservation_id: str) -> ResponseReturnValue:
     """Answer a reservation."""
-    act, form = current_actor(), AnswerForm()
+    act, form = current_actor(), ReservationAnswerForm()
     try:
         db.run(
             service.answer_reservation,
@@ -112,7 +112,7 @@ def answer(round_id: str, reservation_id: str) -> ResponseReturnValue:
     except NotFound:
         raise
     except PortalError as error:
-        return show_problems(act, round_id, problems_of(error))
+        return render_round_page(act, round_id, to_form_errors(error))
     return flash_and_redirect(msg("The answer is sent to the member."), "signoffs.show", round_id=round_id)
 
 

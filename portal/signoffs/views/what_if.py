@@ -18,5 +18,7 @@ def what_if(round_id: str) -> ResponseReturnValue:
     """Show the result as if the selected members had approved. Nothing is stored."""
     act = current_actor()
     view = db.read(service.get_round, act, round_id=round_id)
-    outcome = db.read(service.suppose, act, round_id=round_id, approving=request.args.getlist("approves"))
+    outcome = db.read(
+        service.simulate_approvals, act, round_id=round_id, approving=request.args.getlist("approves")
+    )
     return render_template("signoffs/what_if.html", round=view, supposed=outcome)

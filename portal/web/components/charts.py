@@ -8,23 +8,23 @@ from datetime import UTC, datetime
 
 from markupsafe import Markup
 
-from portal.lib.charts.bars import NARROW, WIDE
-from portal.lib.charts.shapes import Picture
-from portal.lib.charts.svg import svg
+from portal.lib.charts.bars import DESKTOP_WIDTH, PHONE_WIDTH
+from portal.lib.charts.shapes import ChartDrawing
+from portal.lib.charts.svg import render_svg
 
-Cell = str | int | datetime
+ChartCell = str | int | datetime
 
 
 @dataclass(frozen=True)
-class Table:
+class ChartTable:
     """The data of a chart: a header and rows of the same length. Numbers are right-aligned."""
 
     head: tuple[str, ...]
-    rows: tuple[tuple[Cell, ...], ...]
+    rows: tuple[tuple[ChartCell, ...], ...]
 
     def plain(self) -> list[list[str | int]]:
         """Return the header and rows for export, with times in ISO 8601, UTC."""
-        return [list(self.head), *([_plain(cell) for cell in row] for row in self.rows)]
+        return [list(self.head), *([_serialize_cell(cell) for cell in row] for row in self.rows)]
 
 
 @dataclass(frozen=True)
@@ -39,27 +39,27 @@ class ChartFigure:
     name: str
     title: str
     drawings: tuple[Markup, ...]
-    table: Table
+    table: ChartTable
     nothing: str
     note: str = ""
 
 
-def drawings(draw: Callable[[float], Picture]) -> tuple[Markup, ...]:
+def render_responsive_chart(draw: Callable[[float], ChartDrawing]) -> tuple[Markup, ...]:
     """Render a chart at desktop and phone widths. The style sheet shows the one that fits."""
-    return one_drawing(draw(WIDE), "wide") + one_drawing(draw(NARROW), "narrow")
+    return render_single_chart(draw(DESKTOP_WIDTH), "wide") + render_single_chart(draw(PHONE_WIDTH), "narrow")
 
 
-def one_drawing(picture: Picture, variant: str = "") -> tuple[Markup, ...]:
+def render_single_chart(picture: ChartDrawing, variant: str = "") -> tuple[Markup, ...]:
     """Render a chart as inline SVG."""
-    return (Markup(svg(picture, variant)),)  # noqa: S704 - portal.lib.charts.svg escapes all text
+    return (Markup(render_svg(picture, variant)),)  # noqa: S704 - portal.lib.charts.svg escapes all text
 
 
-def table(head: Sequence[str], rows: Sequence[Sequence[Cell]]) -> Table:
+def build_chart_table(head: Sequence[str], rows: Sequence[Sequence[ChartCell]]) -> ChartTable:
     """Build a `ChartTable` from arbitrary sequences."""
-    return Table(tuple(head), tuple(tuple(row) for row in rows))
+    return ChartTable(tuple(head), tuple(tuple(row) for row in rows))
 
 
-def _plain(cell: Cell) -> str | int:
+def _serialize_cell(cell: ChartCell) -> str | int:
     if isinstance(cell, datetime):
         return cell.astimezone(UTC).isoformat(timespec="seconds").replace("+00:00", "Z")
     return cell

@@ -60,7 +60,7 @@ SHORTCUTS: Final[Sequence[Shortcut]] = (
 )
 
 
-def shortcuts() -> list[Shortcut]:
+def list_shortcuts() -> list[Shortcut]:
     """Return the shortcuts available to the current actor."""
     act = current_actor()
     return [shortcut for shortcut in SHORTCUTS if shortcut.permission is None or act.may(shortcut.permission)]

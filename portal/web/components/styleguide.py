@@ -37,9 +37,9 @@ from portal.core.permissions import Permission
 from portal.lib.charts import bars
 from portal.lib.charts.shapes import ChartLabels
 from portal.web.access import public
-from portal.web.components.charts import ChartFigure, drawings, table
-from portal.web.components.table_view import listing
-from portal.web.components.tables import Choice, Column, Slice, Spec
+from portal.web.components.charts import ChartFigure, build_chart_table, render_responsive_chart
+from portal.web.components.table_view import get_table_listing
+from portal.web.components.tables import TableColumn, TableFilter, TablePage, TableSpec
 from portal.web.forms import Form
 
 bp = Blueprint("styleguide", __name__)
@@ -78,37 +78,45 @@ class SampleForm(Form):
     sign_in_again = None
 
 
-_LISTED = Spec(
-    columns=(Column("name", _l("Name")), Column("works", _l("Works"), numeric=True, falls=True)),
+_SAMPLE_TABLE = TableSpec(
+    columns=(TableColumn("name", _l("Name")), TableColumn("works", _l("Works"), numeric=True, falls=True)),
     sort="name",
-    choices=(Choice("country", _l("Country"), (("JP", _l("Japan")), ("FR", _l("France")))),),
+    choices=(TableFilter("country", _l("Country"), (("JP", _l("Japan")), ("FR", _l("France")))),),
     text=_l("Search names and readings"),
 )
 
 
 @dataclass(frozen=True)
-class _Piece:
+class _RedlineSpan:
     text: str
     change: str = ""
     emphasis: bool = False
 
 
-def _redline() -> list[Any]:
+def _build_sample_redline() -> list[Any]:
     """Return a sample redline whose last paragraph was moved."""
-    first = [_Piece("Use of our members' "), _Piece("works", "removed"), _Piece("characters", "added")]
-    second = [_Piece("Please answer "), _Piece("by 18 December 2026", "added"), _Piece(".")]
+    first = [
+        _RedlineSpan("Use of our members' "),
+        _RedlineSpan("works", "removed"),
+        _RedlineSpan("characters", "added"),
+    ]
+    second = [_RedlineSpan("Please answer "), _RedlineSpan("by 18 December 2026", "added"), _RedlineSpan(".")]
     return [
         SimpleNamespace(kind="subject", shown=first),
         SimpleNamespace(kind="paragraph", shown=second),
         SimpleNamespace(
             kind="paragraph",
-            shown=[_Piece("We are ready to talk "), _Piece("at any time", emphasis=True), _Piece(".")],
+            shown=[
+                _RedlineSpan("We are ready to talk "),
+                _RedlineSpan("at any time", emphasis=True),
+                _RedlineSpan("."),
+            ],
             told=gettext("Moved here; it was demand %(n)s.", n=2),
         ),
     ]
 
 
-def _letter() -> dict[str, Any]:
+def _build_sample_letter() -> dict[str, Any]:
     """Return a sample letter section with emphasis, footnotes and a demand."""
     text = "We write for *all* our members.^[They are named on the last page.]"
     demand = {"kind": "demand", "number": 1, "text": "Answer this letter.^[In writing.]", "deadline": None}
@@ -119,22 +127,24 @@ def _letter() -> dict[str, Any]:
     }
 
 
-def _picture() -> ChartFigure:
+def _build_sample_chart() -> ChartFigure:
     """Return a sample chart with its data table."""
     names = [gettext("approve"), gettext("other answers"), gettext("no answer yet")]
-    stacks = [bars.Stack("animation", (9, 1, 4)), bars.Stack("publishing", (3, 0, 2))]
+    stacks = [bars.StackedBar("animation", (9, 1, 4)), bars.StackedBar("publishing", (3, 0, 2))]
     title = gettext("Participation by category")
     labels = ChartLabels("sample", title, "; ".join(f"{stack.label} {stack.total}" for stack in stacks))
     return ChartFigure(
         "sample",
         title,
-        drawings(lambda width: bars.stacked(stacks, said=labels, names=names, width=width)),
-        table([gettext("Category"), *names], [(stack.label, *stack.parts) for stack in stacks]),
+        render_responsive_chart(
+            lambda width: bars.draw_stacked_bars(stacks, said=labels, names=names, width=width)
+        ),
+        build_chart_table([gettext("Category"), *names], [(stack.label, *stack.parts) for stack in stacks]),
         "",
     )
 
 
-def _line(waiting: Any, now: datetime) -> Any:
+def _build_sample_campaign_row(waiting: Any, now: datetime) -> Any:
     """Return a sample campaign row of the staff home page."""
     campaign = SimpleNamespace(
         id="0",
@@ -153,7 +163,7 @@ def _line(waiting: Any, now: datetime) -> Any:
     return SimpleNamespace(board=board, next=waiting, beside=[late])
 
 
-def _errand(steps: list[LazyMessage]) -> Any:
+def _build_sample_task(steps: list[LazyMessage]) -> Any:
     """Return a sample background task in its second step."""
     task_steps = [SimpleNamespace(words=label, unit="rows") for label in steps]
     return SimpleNamespace(
@@ -192,19 +202,21 @@ def styleguide() -> ResponseReturnValue:
     names = {"en": "Takahashi Eizo Inc.", "ja": "髙橋映像株式会社"}
     return render_template(
         "styleguide.html",
-        lines=[_line(todo, now)],
+        lines=[_build_sample_campaign_row(todo, now)],
         form=form,
         now=now,
         later=now + timedelta(days=8),
         day=date(2026, 11, 26),
-        listing=listing(_LISTED).of(Slice((), 2, 3, 101)),
-        words=normalization.asked("takahashi"),
+        listing=get_table_listing(_SAMPLE_TABLE).of(TablePage((), 2, 3, 101)),
+        words=normalization.parse_search_query("takahashi"),
         names=names,
-        picture=_picture(),
-        redline=_redline(),
-        letter=_letter(),
+        picture=_build_sample_chart(),
+        redline=_build_sample_redline(),
+        letter=_build_sample_letter(),
         waiting=todo,
-        errand=_errand([msg("Read the file"), msg("Check every row"), msg("Keep the rows for the preview")]),
+        errand=_build_sample_task(
+            [msg("Read the file"), msg("Check every row"), msg("Keep the rows for the preview")]
+        ),
         square=Markup('<svg width="66" height="66"><path d="M9 9h21v21h-21z"/></svg>'),
         title={"en": "General Counsel", "ja": "法務部長"},
         digest="sha256:" + "3f9a" * 16,

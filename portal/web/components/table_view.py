@@ -9,11 +9,11 @@ from typing import Any
 from flask import request, url_for
 
 from portal.web.components import tables
-from portal.web.components.tables import Choice, Slice, Spec, TableQuery
+from portal.web.components.tables import TableFilter, TablePage, TableQuery, TableSpec
 
 
 @dataclass(frozen=True)
-class Head:
+class ColumnHeader:
     """A column header. ``href`` sorts by the column; ``aria`` is its current sort direction, if any."""
 
     label: Any
@@ -23,10 +23,10 @@ class Head:
 
 
 @dataclass(frozen=True)
-class Listing:
+class TableListing:
     """The template context of a sortable table. ``kept`` holds the URL's unrelated query parameters."""
 
-    spec: Spec
+    spec: TableSpec
     wanted: TableQuery
     endpoint: str
     kept: tuple[tuple[str, str], ...]
@@ -34,7 +34,7 @@ class Listing:
     pages: int = 1
     found: int = 0
 
-    def of(self, shown: Slice[Any]) -> Listing:
+    def of(self, shown: TablePage[Any]) -> TableListing:
         """Return a copy with the page number, page count and row count of *shown*."""
         return replace(self, page=shown.page, pages=shown.pages, found=shown.found)
 
@@ -43,7 +43,7 @@ class Listing:
         values: dict[str, Any] = {}
         for name, value in self.kept:
             values.setdefault(name, []).append(value)
-        table_params = tables.parameters(self.spec, asked)
+        table_params = tables.to_query_parameters(self.spec, asked)
         return url_for(self.endpoint, **{**values, **table_params, **more, **(request.view_args or {})})
 
     def to_page(self, number: int) -> str:
@@ -51,29 +51,29 @@ class Listing:
         return self.address(replace(self.wanted, page=number))
 
     @property
-    def heads(self) -> Sequence[Head]:
+    def heads(self) -> Sequence[ColumnHeader]:
         """The headers of all columns, in order."""
         return [self._head(column) for column in self.spec.columns]
 
-    def _head(self, column: tables.Column) -> Head:
+    def _head(self, column: tables.TableColumn) -> ColumnHeader:
         if not column.sorts:
-            return Head(column.label, column.numeric, None, None)
+            return ColumnHeader(column.label, column.numeric, None, None)
         aria = None
         if self.wanted.sort == column.name:
             aria = "descending" if self.wanted.descending else "ascending"
-        href = self.address(tables.sorted_by(self.spec, self.wanted, column.name))
-        return Head(column.label, column.numeric, href, aria)
+        href = self.address(tables.toggle_sort(self.spec, self.wanted, column.name))
+        return ColumnHeader(column.label, column.numeric, href, aria)
 
     @property
     def hidden(self) -> list[tuple[str, str]]:
         """The hidden fields of the filter form: the sort order and the unrelated query parameters."""
-        order = tables.parameters(self.spec, replace(self.wanted, text="", chosen={}, page=1))
+        order = tables.to_query_parameters(self.spec, replace(self.wanted, text="", chosen={}, page=1))
         return [*self.kept, *order.items()]
 
     @property
     def filters(self) -> list[tuple[str, str]]:
         """The filter and sort parameters, for a form that acts on all matching rows."""
-        return list(tables.parameters(self.spec, replace(self.wanted, page=1)).items())
+        return list(tables.to_query_parameters(self.spec, replace(self.wanted, page=1)).items())
 
     @property
     def everything(self) -> str:
@@ -90,15 +90,17 @@ class Listing:
         """The URL of this page with every row selected, for browsers without JavaScript."""
         return self.address(replace(self.wanted, page=self.page), select="all")
 
-    def options(self, choice: Choice) -> list[tuple[str, Any, bool]]:
+    def options(self, choice: TableFilter) -> list[tuple[str, Any, bool]]:
         """Return a filter's options as (value, label, is selected)."""
         return [(value, label, value == self.wanted.of(choice.name)) for value, label in choice.options]
 
 
-def listing(spec: Spec) -> Listing:
+def get_table_listing(spec: TableSpec) -> TableListing:
     """Return the table view for the current request's query parameters."""
     first_values = {name: values[0] for name, values in request.args.lists() if values}
     other_params = tuple(
         (name, value) for name, values in request.args.lists() if name not in spec.own for value in values
     )
-    return Listing(spec, tables.wanted(spec, first_values), request.endpoint or "", other_params)
+    return TableListing(
+        spec, tables.parse_table_query(spec, first_values), request.endpoint or "", other_params
+    )

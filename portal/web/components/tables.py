@@ -17,13 +17,13 @@ SORT: Final = "sort"
 ORDER: Final = "order"
 PAGE: Final = "page"
 SELECT: Final = "select"
-MOST_PAGES: Final = 99_999_999
-LONGEST: Final = 200
+MAX_PAGE_NUMBER: Final = 99_999_999
+MAX_SEARCH_LENGTH: Final = 200
 """The maximum length of a search text, in characters."""
 
 
 @dataclass(frozen=True)
-class Column:
+class TableColumn:
     """A table column. ``falls`` makes it sort in descending order by default."""
 
     name: str
@@ -34,7 +34,7 @@ class Column:
 
 
 @dataclass(frozen=True)
-class Choice:
+class TableFilter:
     """A filter that selects one of ``options`` (value, label), or all rows."""
 
     name: str
@@ -43,21 +43,21 @@ class Choice:
 
 
 @dataclass(frozen=True)
-class Spec:
+class TableSpec:
     """The columns, filters and defaults of a table.
 
     ``sort`` is the default sort column and ``size`` the number of rows per page. ``text`` is the label of the
     search field (None for no search field) and ``text_name`` its query parameter.
     """
 
-    columns: tuple[Column, ...]
+    columns: tuple[TableColumn, ...]
     sort: str
-    choices: tuple[Choice, ...] = ()
+    choices: tuple[TableFilter, ...] = ()
     text: Any = None
     text_name: str = "q"
     size: int = 50
 
-    def column(self, name: str) -> Column | None:
+    def column(self, name: str) -> TableColumn | None:
         """Return the sortable column called *name*, or None."""
         return next((column for column in self.columns if column.name == name and column.sorts), None)
 
@@ -89,7 +89,7 @@ class TableQuery:
         return bool(self.text or self.chosen)
 
 
-def wanted(spec: Spec, query: Mapping[str, str]) -> TableQuery:
+def parse_table_query(spec: TableSpec, query: Mapping[str, str]) -> TableQuery:
     """Parse *query* (the first value of each parameter), ignoring anything that *spec* does not declare."""
     column = spec.column(query.get(SORT, "")) or spec.column(spec.sort)
     assert column is not None, f"the list is sorted by {spec.sort}, which is no column"
@@ -101,11 +101,11 @@ def wanted(spec: Spec, query: Mapping[str, str]) -> TableQuery:
         for choice in spec.choices
         if query.get(choice.name, "") and query[choice.name] in {value for value, _ in choice.options}
     }
-    text = query.get(spec.text_name, "").strip()[:LONGEST] if spec.text is not None else ""
+    text = query.get(spec.text_name, "").strip()[:MAX_SEARCH_LENGTH] if spec.text is not None else ""
     return TableQuery(column.name, descending, max(page, 1), text, chosen, query.get(SELECT) == "all")
 
 
-def parameters(spec: Spec, asked: TableQuery) -> dict[str, str]:
+def to_query_parameters(spec: TableSpec, asked: TableQuery) -> dict[str, str]:
     """Return the query parameters that represent *asked*, omitting defaults."""
     params: dict[str, str] = {}
     if asked.text:
@@ -122,7 +122,7 @@ def parameters(spec: Spec, asked: TableQuery) -> dict[str, str]:
     return params
 
 
-def sorted_by(spec: Spec, asked: TableQuery, name: str) -> TableQuery:
+def toggle_sort(spec: TableSpec, asked: TableQuery, name: str) -> TableQuery:
     """Return the query for a click on a column header: sort by that column or reverse it, from page 1."""
     column = spec.column(name)
     if column is None:
@@ -135,7 +135,7 @@ def sorted_by(spec: Spec, asked: TableQuery, name: str) -> TableQuery:
 
 
 @dataclass(frozen=True)
-class Slice(Generic[T]):
+class TablePage(Generic[T]):
     """One page of rows, with its number (from 1), the page count and the total row count (``found``)."""
 
     rows: tuple[T, ...]
@@ -144,30 +144,30 @@ class Slice(Generic[T]):
     found: int
 
 
-def cut(found: int, page: int, size: int) -> tuple[int, int, int]:
+def get_page_bounds(found: int, page: int, size: int) -> tuple[int, int, int]:
     """Return the page number clamped to *found* rows, the page count and the offset of the first row."""
     pages = max(1, -(-found // size))
     page = min(max(1, page), pages)
     return page, pages, (page - 1) * size
 
 
-def arranged(
-    spec: Spec, asked: TableQuery, rows: Iterable[T], keys: Mapping[str, Callable[[T], Any]]
-) -> Slice[T]:
+def sort_and_paginate(
+    spec: TableSpec, asked: TableQuery, rows: Iterable[T], keys: Mapping[str, Callable[[T], Any]]
+) -> TablePage[T]:
     """Sort already filtered *rows* and return the requested page. The sort is stable.
 
     *keys* maps each sortable column to a key function. Rows whose key is None come last in both directions.
     """
-    return paged(spec, asked, in_order(rows, keys[asked.sort], descending=asked.descending))
+    return paginate_rows(spec, asked, sort_rows(rows, keys[asked.sort], descending=asked.descending))
 
 
-def paged(spec: Spec, asked: TableQuery, rows: Sequence[T]) -> Slice[T]:
+def paginate_rows(spec: TableSpec, asked: TableQuery, rows: Sequence[T]) -> TablePage[T]:
     """Return the requested page of *rows*, which are already filtered and sorted."""
-    page, pages, first = cut(len(rows), asked.page, spec.size)
-    return Slice(tuple(rows[first : first + spec.size]), page, pages, len(rows))
+    page, pages, first = get_page_bounds(len(rows), asked.page, spec.size)
+    return TablePage(tuple(rows[first : first + spec.size]), page, pages, len(rows))
 
 
-def in_order(rows: Iterable[T], key: Callable[[T], Any], *, descending: bool) -> Sequence[T]:
+def sort_rows(rows: Iterable[T], key: Callable[[T], Any], *, descending: bool) -> Sequence[T]:
     """Sort *rows* by *key*, placing rows whose key is None last."""
     keyed: list[tuple[Any, T]] = []
     unkeyed: list[T] = []

@@ -13,10 +13,10 @@ from jinja2 import Template
 from markupsafe import Markup
 
 from portal.core.i18n import messages
-from portal.web.context import language
+from portal.web.context import current_language
 
 
-class Templates(Environment):
+class TemplateEnvironment(Environment):
     """The Jinja environment of all pages. Globals must be set before the first template is loaded."""
 
     _loading = threading.RLock()
@@ -31,14 +31,14 @@ class Templates(Environment):
         return {**self.globals, **(d or {})}
 
 
-def translated(msgid: str, /, **values: Any) -> Markup:
+def translate_markup(msgid: str, /, **values: Any) -> Markup:
     """Translate *msgid* like Jinja's ``_()``: the translation is trusted and the *values* are escaped."""
-    text = messages.catalogue(language()).gettext(msgid)
-    return Markup(text) % values if values else _whole(text)  # noqa: S704 - the catalogue is trusted
+    text = messages.load_catalogue(current_language()).gettext(msgid)
+    return Markup(text) % values if values else _get_cached_markup(text)  # noqa: S704 - the catalogue is trusted
 
 
 @lru_cache(maxsize=4_096)
-def _whole(text: str) -> Markup:
+def _get_cached_markup(text: str) -> Markup:
     return Markup(text) % {}  # noqa: S704 - the catalogue is trusted
 
 
@@ -54,4 +54,4 @@ def init(app: Flask) -> None:
             return app.url_for(endpoint, **values)
         return fixed(endpoint, request.script_root)
 
-    app.jinja_env.globals.update(_=translated, gettext=translated, url_for=address)
+    app.jinja_env.globals.update(_=translate_markup, gettext=translate_markup, url_for=address)

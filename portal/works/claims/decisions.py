@@ -13,40 +13,40 @@ from portal.audit import log
 from portal.core.actor import Actor
 from portal.core.digest import digest_bytes, digest_of
 from portal.core.ids import new_id
-from portal.works.claim_rules import Answer, Ruling
-from portal.works.claims.legacy_keys import earlier_key
-from portal.works.dto import Claim
+from portal.works.claim_rules import ClaimAnswer, ClaimRuling
+from portal.works.claims.legacy_keys import legacy_claim_key
+from portal.works.dto import WorkClaim
 from portal.works.fields.work import WorkRow
-from portal.works.matching.keys import Shared, keys_of
+from portal.works.matching.keys import SharedWork, get_match_keys
 from portal.works.models import ClaimDecision
 from portal.works.submissions.service import key_hash
 
-_LOGGED: Final = 500
+_LOG_BATCH_SIZE: Final = 500
 """Works per audit log entry, whose size is limited."""
 
 
-_KEY: Final = 16
+_KEY_DIGITS: Final = 16
 """Hex digits per key in `row_fingerprint`: the 64 bits that are stored with a submission."""
 
 
-def known_by(row: WorkRow) -> str:
+def row_fingerprint(row: WorkRow) -> str:
     """Return the fingerprint that identifies a row in later lists: all its keys and the member's code.
 
     One key would not be enough: seasons share a title, and many photographs are called 無題. An edited row
     counts as a different one, unless the shared work still has the same key.
     """
-    return "".join(key_hash(key)[:_KEY] for key in (*keys_of(row), f"code:{row.code}"))
+    return "".join(key_hash(key)[:_KEY_DIGITS] for key in (*get_match_keys(row), f"code:{row.code}"))
 
 
-def keys_in(known: str) -> tuple[str, ...]:
+def split_fingerprint(known: str) -> tuple[str, ...]:
     """Return the match keys in a `row_fingerprint`, for `portal.works.submissions.overlaps`."""
-    return tuple(known[at : at + _KEY] for at in range(0, len(known) - _KEY, _KEY))
+    return tuple(known[at : at + _KEY_DIGITS] for at in range(0, len(known) - _KEY_DIGITS, _KEY_DIGITS))
 
 
-_EARLIER: Final = "earlier:"
+_LEGACY_PREFIX: Final = "earlier:"
 
 
-class Decided:
+class ClaimHistory:
     """A campaign's claim decisions. For each member and for staff, the latest on a work applies.
 
     A work is looked up by its own key, which changes with what other members list, and by its rows'
@@ -64,61 +64,67 @@ class Decided:
         for position, decision in enumerate(decisions):
             self._earlier |= decision.row_keys is None
             for key in (
-                {_EARLIER + decision.key} if decision.row_keys is None else {decision.key, *decision.row_keys}
+                {_LEGACY_PREFIX + decision.key}
+                if decision.row_keys is None
+                else {decision.key, *decision.row_keys}
             ):
                 self._latest[decision.member_id, key] = (position, decision)
                 self._shares[decision.member_id, key] += bool(decision.answer and decision.answer["share"])
             if decision.member_id is not None:
-                disclaimed, ours = self.given_up[decision.member_id], _answer(decision).ours
+                disclaimed, ours = self.given_up[decision.member_id], _to_answer(decision).ours
                 disclaimed.difference_update(decision.row_keys or ())
                 disclaimed.update(() if ours else decision.row_keys or ())
 
-    def names(self, shared: Shared) -> tuple[str, ...]:
+    def names(self, shared: SharedWork) -> tuple[str, ...]:
         """Return a work's own key, then its legacy key if needed. Row fingerprints are not included."""
         key = key_hash(shared.key)
-        return (key, _EARLIER + key_hash(earlier_key(shared.rows))) if self._earlier else (key,)
+        return (key, _LEGACY_PREFIX + key_hash(legacy_claim_key(shared.rows))) if self._earlier else (key,)
 
     def _find(self, member_id: str | None, keys: Iterable[str]) -> ClaimDecision | None:
         matches = [self._latest[member_id, key] for key in keys if (member_id, key) in self._latest]
         return max(matches, key=lambda match: match[0])[1] if matches else None
 
-    def answer(self, member_id: str, keys: Iterable[str]) -> Answer | None:
+    def answer(self, member_id: str, keys: Iterable[str]) -> ClaimAnswer | None:
         """Return the member's latest answer under any of these keys, or None."""
         decision = self._find(member_id, keys)
-        return None if decision is None else _answer(decision)
+        return None if decision is None else _to_answer(decision)
 
-    def ruling(self, keys: Iterable[str]) -> tuple[Ruling | None, str | None]:
+    def ruling(self, keys: Iterable[str]) -> tuple[ClaimRuling | None, str | None]:
         """Return the latest staff ruling on the work, and its reason."""
         decision = self._find(None, keys)
         if decision is None:
             return None, None
         among = frozenset(decision.member_ids)
         owners = among if decision.owner_ids is None else frozenset(decision.owner_ids)
-        return Ruling(owners, among), decision.reason
+        return ClaimRuling(owners, among), decision.reason
 
     def shares_given(self, member_id: str, keys: Iterable[str]) -> int:
         """Return how often the member has declared a share of the work."""
         return max((self._shares[member_id, key] for key in keys), default=0)
 
 
-def _answer(decision: ClaimDecision) -> Answer:
-    return Answer(ours=True) if decision.answer is None else Answer.from_json(decision.answer)
+def _to_answer(decision: ClaimDecision) -> ClaimAnswer:
+    return ClaimAnswer(ours=True) if decision.answer is None else ClaimAnswer.from_json(decision.answer)
 
 
-def of_campaign(session: Session, campaign_id: str) -> Decided:
+def load_claim_history(session: Session, campaign_id: str) -> ClaimHistory:
     """Load all claim decisions of a campaign."""
     query = sa.select(ClaimDecision).where(ClaimDecision.campaign_id == campaign_id)
-    return Decided(session.scalars(query.order_by(ClaimDecision.decided_at, ClaimDecision.id)))
+    return ClaimHistory(session.scalars(query.order_by(ClaimDecision.decided_at, ClaimDecision.id)))
 
 
 def write_answers(
-    session: Session, act: Actor, campaign_id: str, member_id: str, given: Iterable[tuple[Claim, Answer]]
+    session: Session,
+    act: Actor,
+    campaign_id: str,
+    member_id: str,
+    given: Iterable[tuple[WorkClaim, ClaimAnswer]],
 ) -> None:
     """Store and log a member's answers."""
-    by_ownership: dict[bool, dict[str, Answer]] = {True: {}, False: {}}
+    by_ownership: dict[bool, dict[str, ClaimAnswer]] = {True: {}, False: {}}
     for claim, answer in given:
         by_ownership[answer.ours][claim.key] = answer
-        _add(
+        _add_decision(
             session,
             act,
             campaign_id,
@@ -130,14 +136,14 @@ def write_answers(
     session.flush()
     for ours, verb in ((True, "marked"), (False, "withdrawn")):
         answers = {key: answer.as_json() for key, answer in by_ownership[ours].items()}
-        _log(session, act, verb, campaign_id, answers, {"member": member_id, "reason": None})
+        _log_decisions(session, act, verb, campaign_id, answers, {"member": member_id, "reason": None})
 
 
 def write_rulings(
     session: Session,
     act: Actor,
     campaign_id: str,
-    given: Iterable[tuple[Claim, Collection[str]]],
+    given: Iterable[tuple[WorkClaim, Collection[str]]],
     reason: str,
 ) -> None:
     """Store and log staff rulings, given as (claim, owners' member IDs) pairs."""
@@ -145,9 +151,9 @@ def write_rulings(
     for claim, owner_ids in given:
         owners[claim.key] = sorted(owner_ids)
         keys = {key for fingerprints in claim.found_by.values() for key in fingerprints}
-        _add(session, act, campaign_id, claim, keys, owner_ids=owners[claim.key], reason=reason)
+        _add_decision(session, act, campaign_id, claim, keys, owner_ids=owners[claim.key], reason=reason)
     session.flush()
-    _log(
+    _log_decisions(
         session,
         act,
         "settled",
@@ -157,8 +163,13 @@ def write_rulings(
     )
 
 
-def _add(
-    session: Session, act: Actor, campaign_id: str, claim: Claim, row_keys: Iterable[str], **values: object
+def _add_decision(
+    session: Session,
+    act: Actor,
+    campaign_id: str,
+    claim: WorkClaim,
+    row_keys: Iterable[str],
+    **values: object,
 ) -> None:
     decision = ClaimDecision(
         id=new_id(),
@@ -173,7 +184,7 @@ def _add(
     session.add(decision)
 
 
-def _log(
+def _log_decisions(
     session: Session,
     act: Actor,
     verb: str,
@@ -183,7 +194,7 @@ def _log(
 ) -> None:
     """Log the decisions. Only a digest of their content is logged, because shares are confidential."""
     keys = list(said)
-    for start in range(0, len(keys), _LOGGED):
-        batch = keys[start : start + _LOGGED]
+    for start in range(0, len(keys), _LOG_BATCH_SIZE):
+        batch = keys[start : start + _LOG_BATCH_SIZE]
         payload = {**more, "works": batch, "said": digest_of({key: said[key] for key in batch})}
         log.append(session, act, f"works:claim:{verb}", campaign_id, payload)

@@ -14,40 +14,40 @@ from portal.core.actor import Actor
 from portal.core.permissions import POLICY, Permission
 from portal.members import service as members
 from portal.notifications import outbox
-from portal.works.claim_rules import MemberClaimStatus, seen_by
-from portal.works.claims.decisions import keys_in
-from portal.works.claims.service import shared_claims
+from portal.works.claim_rules import MemberClaimStatus, claim_status_for_member
+from portal.works.claims.decisions import split_fingerprint
+from portal.works.claims.service import list_shared_claims
 from portal.works.dto import SubmissionView
 from portal.works.models import Submission
-from portal.works.submissions.overlaps import known_to
-from portal.works.submissions.service import submissions
+from portal.works.submissions.overlaps import filter_submitted_keys
+from portal.works.submissions.service import get_latest_submissions
 
 
-def tell_of_claims(act: Actor, payload: Mapping[str, Any]) -> None:
+def notify_new_claims(act: Actor, payload: Mapping[str, Any]) -> None:
     """Email the members that must answer a claim because of a submission. The job is idempotent.
 
     Matching long lists is slow, so it holds no locks.
     """
     submission_id = payload["submission_id"]
-    campaign_id, counts = db.read(_news, act, submission_id=submission_id)
+    campaign_id, counts = db.read(_find_new_claims, act, submission_id=submission_id)
     if counts:
-        db.run(_write, act, submission_id=submission_id, campaign_id=campaign_id, asked=counts)
+        db.run(_queue_emails, act, submission_id=submission_id, campaign_id=campaign_id, asked=counts)
 
 
-def _news(session: Session, _act: Actor, *, submission_id: str) -> tuple[str, Mapping[str, int]]:
+def _find_new_claims(session: Session, _act: Actor, *, submission_id: str) -> tuple[str, Mapping[str, int]]:
     submission = session.get_one(Submission, submission_id)
-    latest = submissions(session, submission.campaign_id)
+    latest = get_latest_submissions(session, submission.campaign_id)
     if submission.member_id not in latest or latest[submission.member_id].id != submission_id:
         return submission.campaign_id, {}  # A later submission sends its own emails.
-    return submission.campaign_id, _asked(session, submission, latest)
+    return submission.campaign_id, _count_new_claims(session, submission, latest)
 
 
-def _write(
+def _queue_emails(
     session: Session, act: Actor, *, submission_id: str, campaign_id: str, asked: Mapping[str, int]
 ) -> None:
     for member_id, count in asked.items():
-        for seat in members.live_seats(session, member_id, *POLICY[Permission.claim_mark].roles):
-            outbox.add(
+        for seat in members.list_active_seats(session, member_id, *POLICY[Permission.claim_mark].roles):
+            outbox.enqueue_message(
                 session,
                 act,
                 key=f"works/claimed:{submission_id}:{seat.id}",
@@ -63,7 +63,7 @@ def _write(
             )
 
 
-def _asked(
+def _count_new_claims(
     session: Session, submission: Submission, latest: Mapping[str, SubmissionView]
 ) -> Mapping[str, int]:
     """Count, by member, the claims that need an answer because of this submission.
@@ -76,15 +76,17 @@ def _asked(
         Submission.member_id == submission.member_id,
         Submission.number == submission.number - 1,
     )
-    claims = shared_claims(session, submission.campaign_id)
+    claims = list_shared_claims(session, submission.campaign_id)
     keys = {
         claim.key: {
-            key for previous_keys in claim.found_by[submission.member_id] for key in keys_in(previous_keys)
+            key
+            for previous_keys in claim.found_by[submission.member_id]
+            for key in split_fingerprint(previous_keys)
         }
         for claim in claims
         if submission.member_id in claim.rows
     }
-    previous_keys = known_to(session, session.scalar(before), set(keys).union(*keys.values()))
+    previous_keys = filter_submitted_keys(session, session.scalar(before), set(keys).union(*keys.values()))
     counts: Counter[str] = Counter()
     for claim in claims:
         last = max(
@@ -99,6 +101,6 @@ def _asked(
             counts.update(
                 member_id
                 for member_id in claim.rows
-                if seen_by(member_id, claim.answers, claim.finding) is MemberClaimStatus.asked
+                if claim_status_for_member(member_id, claim.answers, claim.finding) is MemberClaimStatus.asked
             )
     return counts

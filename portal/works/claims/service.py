@@ -21,41 +21,48 @@ from portal.core.actor import Actor, require_permission
 from portal.core.errors import Conflict, FieldError, NotFound, StaleDataError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
-from portal.works.claim_rules import NOT_OURS, Answer, find, seen_by
+from portal.works.claim_rules import NOT_OURS, ClaimAnswer, claim_status_for_member, resolve_claim
 from portal.works.claims import decisions
-from portal.works.claims.decisions import Decided, keys_in, known_by
-from portal.works.dto import Claim, OwnClaim, ScheduleRow
-from portal.works.fields.work import Listing, WorkRow
-from portal.works.lists.service import locked_list
-from portal.works.matching.keys import Listed, Shared, shared_works
+from portal.works.claims.decisions import ClaimHistory, row_fingerprint, split_fingerprint
+from portal.works.dto import OwnClaim, ScheduleRow, WorkClaim
+from portal.works.fields.work import WorkListing, WorkRow
+from portal.works.lists.service import lock_works_list
+from portal.works.matching.keys import ListedWork, SharedWork, find_shared_works
 from portal.works.models import ListState, Submission, SubmittedWork, WorkKey
-from portal.works.repository import row_of
-from portal.works.submissions.overlaps import numbers_of
-from portal.works.submissions.service import key_hash, submission_rows, submissions, submissions_of
+from portal.works.repository import to_work_row
+from portal.works.submissions.overlaps import find_numbers_by_key
+from portal.works.submissions.service import (
+    get_latest_submissions,
+    get_latest_submissions_for,
+    key_hash,
+    load_submission_rows,
+)
 
-MOST_SHARES: Final = 5
+MAX_SHARE_ANSWERS: Final = 5
 """How often a member may declare its share of a work. Unlimited probing would reveal the others' shares."""
 
 
 # --- For staff ---
 
 
-def claims(session: Session, act: Actor, *, campaign_id: str) -> tuple[Claim, ...]:
+def list_work_claims(session: Session, act: Actor, *, campaign_id: str) -> tuple[WorkClaim, ...]:
     """Return, for staff, the campaign's works that several members list or that one has disclaimed."""
     require_permission(act, Permission.claim_read)
     if not act.is_staff:
         raise NotFound
-    derived = _now(session, campaign_id)
-    alone = [_given_up(session, derived, member_id) for member_id in sorted(derived.decided.given_up)]
+    derived = _derive_current(session, campaign_id)
+    alone = [
+        _iter_disclaimed_claims(session, derived, member_id) for member_id in sorted(derived.decided.given_up)
+    ]
     return (*derived.claims, *(claim for disclaimed in alone for claim in disclaimed))
 
 
-def shared_claims(session: Session, campaign_id: str) -> tuple[Claim, ...]:
+def list_shared_claims(session: Session, campaign_id: str) -> tuple[WorkClaim, ...]:
     """Return the works that several members list. For this package only; the caller checks access."""
-    return _now(session, campaign_id).claims
+    return _derive_current(session, campaign_id).claims
 
 
-def settle(
+def settle_claims(
     session: Session,
     act: Actor,
     *,
@@ -74,10 +81,10 @@ def settle(
     is not in two lists.
     """
     require_permission(act, Permission.claim_settle)
-    campaigns.get(session, act, campaign_id)
+    campaigns.get_campaign(session, act, campaign_id)
     if not reason.strip():
         raise ValidationError([FieldError("reason", msg("Say on what basis; it is kept with the decision."))])
-    by_key = {claim.key: claim for claim in _now(session, campaign_id).claims}
+    by_key = {claim.key: claim for claim in _derive_current(session, campaign_id).claims}
     if keys is None:
         keys = [key for key, claim in by_key.items() if not claim.settled]
     new = []
@@ -103,39 +110,49 @@ def settle(
 # --- For members ---
 
 
-def own_claims(session: Session, act: Actor, *, campaign_id: str, member_id: str) -> tuple[OwnClaim, ...]:
+def list_own_claims(
+    session: Session, act: Actor, *, campaign_id: str, member_id: str
+) -> tuple[OwnClaim, ...]:
     """Return the member's works that another member also lists, without revealing who.
 
     Works that the member has disclaimed are included even if nobody else lists them any more.
     """
     require_permission(act, Permission.claim_read, member_id=member_id)
-    campaigns.participation(session, campaign_id, member_id)
-    return _own_claims(session, campaign_id, member_id)
+    campaigns.get_participant(session, campaign_id, member_id)
+    return _load_own_claims(session, campaign_id, member_id)
 
 
 @db.cached_query
-def _own_claims(session: Session, campaign_id: str, member_id: str) -> tuple[OwnClaim, ...]:
-    derived = _around(session, campaign_id, member_id)
-    return tuple(_seen(claim, member_id) for claim in _of_member(session, derived, member_id).values())
+def _load_own_claims(session: Session, campaign_id: str, member_id: str) -> tuple[OwnClaim, ...]:
+    derived = _derive_overlapping(session, campaign_id, member_id)
+    return tuple(
+        _to_own_claim(claim, member_id) for claim in _get_member_claims(session, derived, member_id).values()
+    )
 
 
 @db.cached_query
-def open_claims(session: Session, campaign_id: str, member_id: str | None = None) -> int:
+def count_open_claims(session: Session, campaign_id: str, member_id: str | None = None) -> int:
     """Count the unsettled claims or, given *member_id*, those that need that member's action."""
-    relevant = _around(session, campaign_id, member_id).claims
+    relevant = _derive_overlapping(session, campaign_id, member_id).claims
     if member_id is None:
         return sum(not claim.settled for claim in relevant)
-    return sum(_seen(claim, member_id).asked for claim in relevant if member_id in claim.rows)
+    return sum(_to_own_claim(claim, member_id).asked for claim in relevant if member_id in claim.rows)
 
 
 def mark_joint(session: Session, act: Actor, *, campaign_id: str, member_id: str, keys: Iterable[str]) -> int:
     """Declare these works jointly owned, on the terms in the member's list. Return how many changed."""
     require_permission(act, Permission.claim_mark, member_id=member_id)
-    return _answer(session, act, campaign_id, member_id, dict.fromkeys(keys))
+    return _record_answers(session, act, campaign_id, member_id, dict.fromkeys(keys))
 
 
 def answer_claims(
-    session: Session, act: Actor, *, campaign_id: str, member_id: str, keys: Iterable[str], answer: Answer
+    session: Session,
+    act: Actor,
+    *,
+    campaign_id: str,
+    member_id: str,
+    keys: Iterable[str],
+    answer: ClaimAnswer,
 ) -> int:
     """Record the same answer for each work, superseding earlier ones. Return how many changed.
 
@@ -143,19 +160,19 @@ def answer_claims(
     share too often.
     """
     require_permission(act, Permission.claim_mark, member_id=member_id)
-    return _answer(session, act, campaign_id, member_id, dict.fromkeys(keys, answer))
+    return _record_answers(session, act, campaign_id, member_id, dict.fromkeys(keys, answer))
 
 
-def _answer(
-    session: Session, act: Actor, campaign_id: str, member_id: str, answers: Mapping[str, Answer | None]
+def _record_answers(
+    session: Session, act: Actor, campaign_id: str, member_id: str, answers: Mapping[str, ClaimAnswer | None]
 ) -> int:
     """Record answers by claim key. None means the list's values, unless the member already claims it."""
     campaigns.require_joined(session, campaign_id, member_id)
     if answers:
         # Serialize concurrent answers, so that all of them count towards the limit.
-        locked_list(session, campaign_id, member_id)
-    derived = _now(session, campaign_id)
-    own_by_key = _of_member(session, derived, member_id)
+        lock_works_list(session, campaign_id, member_id)
+    derived = _derive_current(session, campaign_id)
+    own_by_key = _get_member_claims(session, derived, member_id)
     new = []
     for key, requested in answers.items():
         claim = own_by_key.get(key)
@@ -164,15 +181,15 @@ def _answer(
         before = claim.answers[member_id]
         if requested is None and before is not None and before.ours:
             continue
-        answer = requested or Answer.of(claim.rows[member_id])
+        answer = requested or ClaimAnswer.of(claim.rows[member_id])
         if answer == before:
             continue
         keys = (claim.key, *claim.found_by[member_id])
-        if answer.share is not None and derived.decided.shares_given(member_id, keys) >= MOST_SHARES:
+        if answer.share is not None and derived.decided.shares_given(member_id, keys) >= MAX_SHARE_ANSWERS:
             raise Conflict(
                 msg(
                     "Your company has given its share of a title %(n)s times. Ask the association to decide.",
-                    n=MOST_SHARES,
+                    n=MAX_SHARE_ANSWERS,
                 )
             )
         new.append((claim, answer))
@@ -183,7 +200,7 @@ def _answer(
 # --- For letters ---
 
 
-def schedule(
+def build_works_schedule(
     session: Session, campaign_id: str, submission_ids: Mapping[str, str]
 ) -> tuple[ScheduleRow, ...]:
     """Build a letter's schedule from these submissions (by member ID), listing co-owned works once.
@@ -192,7 +209,9 @@ def schedule(
     owner. Works with an unsettled claim (see `list_unsettled_claims`) and works that the member has
     disclaimed are omitted. A settled work names only the owners that are in *submission_ids*.
     """
-    derived = _derived(session, campaign_id, {**standing(session, campaign_id), **submission_ids})
+    derived = _derive_claims(
+        session, campaign_id, {**get_current_submission_ids(session, campaign_id), **submission_ids}
+    )
     group_of = {(entry.member_id, entry.number): group for group in derived.shared for entry in group.rows}
     owners_of = {
         group.key: claim.finding.owners for group, claim in zip(derived.shared, derived.claims, strict=True)
@@ -200,64 +219,72 @@ def schedule(
     done: set[str] = set()
     rows: list[ScheduleRow] = []
     for member_id, submission_id in submission_ids.items():
-        disclaimed = _alone(session, derived, member_id)
-        for number, row in enumerate(submission_rows(session, submission_id), start=1):
+        disclaimed = _find_disclaimed_rows(session, derived, member_id)
+        for number, row in enumerate(load_submission_rows(session, submission_id), start=1):
             group = group_of.get((member_id, number))
             if group is None:
                 if number not in disclaimed:
-                    rows.append(_scheduled((member_id,), [row]))
+                    rows.append(_build_schedule_row((member_id,), [row]))
             elif member_id in owners_of[group.key] and group.key not in done:
                 done.add(group.key)
                 rows.append(
-                    _together(
+                    _merge_shared_work(
                         group, [owner_id for owner_id in submission_ids if owner_id in owners_of[group.key]]
                     )
                 )
     return tuple(rows)
 
 
-def unsettled(session: Session, campaign_id: str, submission_ids: Mapping[str, str]) -> tuple[Claim, ...]:
+def list_unsettled_claims(
+    session: Session, campaign_id: str, submission_ids: Mapping[str, str]
+) -> tuple[WorkClaim, ...]:
     """Return the unsettled claims that keep works of these submissions out of the schedule."""
-    derived = _derived(session, campaign_id, {**standing(session, campaign_id), **submission_ids})
+    derived = _derive_claims(
+        session, campaign_id, {**get_current_submission_ids(session, campaign_id), **submission_ids}
+    )
     return tuple(
         claim for claim in derived.claims if not claim.settled and claim.claiming & submission_ids.keys()
     )
 
 
-def not_owned(session: Session, campaign_id: str, member_id: str, submission_id: str) -> Mapping[int, bool]:
+def find_unowned_works(
+    session: Session, campaign_id: str, member_id: str, submission_id: str
+) -> Mapping[int, bool]:
     """Return, by number, the submitted works that must not be attributed to the member.
 
     The value is True if the claim is unsettled, and False if the work is another member's or was disclaimed.
     The caller checks access.
     """
-    derived = _derived(session, campaign_id, {**standing(session, campaign_id), member_id: submission_id})
+    derived = _derive_claims(
+        session, campaign_id, {**get_current_submission_ids(session, campaign_id), member_id: submission_id}
+    )
     others = {
         row.number: not claim.settled
         for group, claim in zip(derived.shared, derived.claims, strict=True)
         for row in group.rows
         if row.member_id == member_id and member_id not in claim.finding.owners
     }
-    return others | dict.fromkeys(_alone(session, derived, member_id), False)
+    return others | dict.fromkeys(_find_disclaimed_rows(session, derived, member_id), False)
 
 
 # --- Internals ---
 
 
-def standing(session: Session, campaign_id: str) -> dict[str, str]:
+def get_current_submission_ids(session: Session, campaign_id: str) -> dict[str, str]:
     """Map each participating member to its latest submission's ID, unless its list was returned."""
     joined = {
         participant.member_id
-        for participant in campaigns.participants(session, campaign_id)
+        for participant in campaigns.list_participants(session, campaign_id)
         if participant.state == "joined"
     }
     return {
         member_id: submission.id
-        for member_id, submission in sorted(submissions(session, campaign_id).items())
+        for member_id, submission in sorted(get_latest_submissions(session, campaign_id).items())
         if member_id in joined and submission.state is not ListState.returned
     }
 
 
-def _shared(session: Session, submission_ids: Mapping[str, str]) -> tuple[Shared, ...]:
+def _load_shared_works(session: Session, submission_ids: Mapping[str, str]) -> tuple[SharedWork, ...]:
     """Return the works in several of these submissions.
 
     The database finds the rows that share a key, and `find_shared_works` decides which are the same work.
@@ -291,42 +318,50 @@ def _shared(session: Session, submission_ids: Mapping[str, str]) -> tuple[Shared
     keys = sa.select(WorkKey.submission_id, WorkKey.key).where(among, WorkKey.key.in_(shared_keys)).distinct()
     for submission_id, key in session.execute(keys):
         keys_by_member[owner[submission_id]].add(key)
-    return shared_works(
-        (Listed(owner[row.submission_id], row.number, row_of(row)) for row in session.execute(query)),
+    return find_shared_works(
+        (
+            ListedWork(owner[row.submission_id], row.number, to_work_row(row))
+            for row in session.execute(query)
+        ),
         keys_by_member,
     )
 
 
 @dataclass(frozen=True)
-class _Derived:
+class _DerivedClaims:
     """The shared works of a set of submissions, a claim for each, and the campaign's decisions."""
 
     submission_ids: Mapping[str, str]
-    shared: tuple[Shared, ...]
-    claims: tuple[Claim, ...]
-    decided: Decided
+    shared: tuple[SharedWork, ...]
+    claims: tuple[WorkClaim, ...]
+    decided: ClaimHistory
 
 
-def _derived(session: Session, campaign_id: str, submission_ids: Mapping[str, str]) -> _Derived:
-    shared, history = _shared(session, submission_ids), decisions.of_campaign(session, campaign_id)
-    return _Derived(submission_ids, shared, tuple(_claim(work, history) for work in shared), history)
+def _derive_claims(session: Session, campaign_id: str, submission_ids: Mapping[str, str]) -> _DerivedClaims:
+    shared, history = (
+        _load_shared_works(session, submission_ids),
+        decisions.load_claim_history(session, campaign_id),
+    )
+    return _DerivedClaims(
+        submission_ids, shared, tuple(_build_claim(work, history) for work in shared), history
+    )
 
 
-def _now(session: Session, campaign_id: str) -> _Derived:
-    return _derived(session, campaign_id, standing(session, campaign_id))
+def _derive_current(session: Session, campaign_id: str) -> _DerivedClaims:
+    return _derive_claims(session, campaign_id, get_current_submission_ids(session, campaign_id))
 
 
-def _around(session: Session, campaign_id: str, member_id: str | None) -> _Derived:
+def _derive_overlapping(session: Session, campaign_id: str, member_id: str | None) -> _DerivedClaims:
     """Derive claims like `_derive_current`, but skip the lists that overlap no other.
 
     For a member whose list overlaps none, load only that list.
     """
     among = {member_id} if member_id else set()
-    if member_id is None or _meets(session, campaign_id, member_id):
-        among |= {row.member_id for row in _meeting(session, campaign_id)}
-    joined = campaigns.joined_among(session, campaign_id, sorted(among))
-    lists = sorted(submissions_of(session, campaign_id, sorted(joined)).items())
-    return _derived(
+    if member_id is None or _has_overlap_query(session, campaign_id, member_id):
+        among |= {row.member_id for row in _overlapping_members_query(session, campaign_id)}
+    joined = campaigns.filter_joined_members(session, campaign_id, sorted(among))
+    lists = sorted(get_latest_submissions_for(session, campaign_id, sorted(joined)).items())
+    return _derive_claims(
         session,
         campaign_id,
         {key: submission.id for key, submission in lists if submission.state is not ListState.returned},
@@ -338,27 +373,27 @@ def _with_shared_keys(campaign_id: str) -> sa.Select[str]:
     return sa.select(Submission.member_id).where(Submission.campaign_id == campaign_id, shares)
 
 
-_meeting: Final = db.prepared(_with_shared_keys)
+_overlapping_members_query: Final = db.prepared_query(_with_shared_keys)
 
 
-@db.prepared
-def _meets(campaign_id: str, member_id: str) -> sa.Executable:
+@db.prepared_query
+def _has_overlap_query(campaign_id: str, member_id: str) -> sa.Executable:
     return _with_shared_keys(campaign_id).where(Submission.member_id == member_id)
 
 
-def _claim(shared: Shared, history: Decided) -> Claim:
+def _build_claim(shared: SharedWork, history: ClaimHistory) -> WorkClaim:
     names = history.names(shared)
     rows: dict[str, WorkRow] = {}
     found_by: dict[str, list[str]] = defaultdict(list)
     for entry in shared.rows:
         rows.setdefault(entry.member_id, entry.row)
-        found_by[entry.member_id].append(known_by(entry.row))
+        found_by[entry.member_id].append(row_fingerprint(entry.row))
     answers = {member_id: history.answer(member_id, (*names, *keys)) for member_id, keys in found_by.items()}
     ruling, reason = history.ruling(
         {*names, *(fingerprint for keys in found_by.values() for fingerprint in keys)}
     )
-    finding = find(answers, ruling)
-    return Claim(
+    finding = resolve_claim(answers, ruling)
+    return WorkClaim(
         names[0],
         rows,
         {member_id: tuple(keys) for member_id, keys in found_by.items()},
@@ -368,41 +403,50 @@ def _claim(shared: Shared, history: Decided) -> Claim:
     )
 
 
-def _seen(claim: Claim, member_id: str) -> OwnClaim:
-    status = seen_by(member_id, claim.answers, claim.finding)
+def _to_own_claim(claim: WorkClaim, member_id: str) -> OwnClaim:
+    status = claim_status_for_member(member_id, claim.answers, claim.finding)
     return OwnClaim(claim.key, claim.rows[member_id], claim.answers[member_id], status, claim.finding.ruled)
 
 
-def _of_member(session: Session, derived: _Derived, member_id: str) -> dict[str, Claim]:
+def _get_member_claims(session: Session, derived: _DerivedClaims, member_id: str) -> dict[str, WorkClaim]:
     """Return a member's claims by key, including disclaimed works that nobody else lists any more."""
     listed = [claim for claim in derived.claims if member_id in claim.rows]
-    return {claim.key: claim for claim in (*_given_up(session, derived, member_id), *listed)}
+    return {claim.key: claim for claim in (*_iter_disclaimed_claims(session, derived, member_id), *listed)}
 
 
-def _given_up(session: Session, derived: _Derived, member_id: str) -> Iterable[Claim]:
+def _iter_disclaimed_claims(session: Session, derived: _DerivedClaims, member_id: str) -> Iterable[WorkClaim]:
     """Yield a claim for each work that the member has disclaimed and is now alone in listing."""
     answers = {member_id: NOT_OURS}
     for fingerprint, row in {
-        known_by(row): row for row in _alone(session, derived, member_id).values()
+        row_fingerprint(row): row for row in _find_disclaimed_rows(session, derived, member_id).values()
     }.items():
-        yield Claim(
-            key_hash(fingerprint), {member_id: row}, {member_id: (fingerprint,)}, answers, find(answers), None
+        yield WorkClaim(
+            key_hash(fingerprint),
+            {member_id: row},
+            {member_id: (fingerprint,)},
+            answers,
+            resolve_claim(answers),
+            None,
         )
 
 
-def _alone(session: Session, derived: _Derived, member_id: str) -> dict[int, WorkRow]:
+def _find_disclaimed_rows(session: Session, derived: _DerivedClaims, member_id: str) -> dict[int, WorkRow]:
     """Return, by number, the rows that the member has disclaimed and nobody else lists any more."""
     listed = {fingerprint for claim in derived.claims for fingerprint in claim.found_by.get(member_id, ())}
     alone = derived.decided.given_up.get(member_id, set()) - listed
     if not alone or member_id not in derived.submission_ids:
         return {}
-    return _rows_of(session, derived.submission_ids[member_id], alone)
+    return _find_rows_by_fingerprint(session, derived.submission_ids[member_id], alone)
 
 
-def _rows_of(session: Session, submission_id: str, fingerprints: Collection[str]) -> dict[int, WorkRow]:
+def _find_rows_by_fingerprint(
+    session: Session, submission_id: str, fingerprints: Collection[str]
+) -> dict[int, WorkRow]:
     """Return, by number, the submitted rows that have one of these `row_fingerprint` values."""
-    numbers = numbers_of(
-        session, submission_id, {key for fingerprint in fingerprints for key in keys_in(fingerprint)}
+    numbers = find_numbers_by_key(
+        session,
+        submission_id,
+        {key for fingerprint in fingerprints for key in split_fingerprint(fingerprint)},
     )
     rows: dict[int, WorkRow] = {}
     for start in range(0, len(numbers), 500):  # Stay below the limit on bound parameters.
@@ -411,22 +455,22 @@ def _rows_of(session: Session, submission_id: str, fingerprints: Collection[str]
             SubmittedWork.number.in_(numbers[start : start + 500]),
         )
         for work in session.scalars(query.order_by(SubmittedWork.number)):
-            if known_by(row := row_of(work)) in fingerprints:
+            if row_fingerprint(row := to_work_row(work)) in fingerprints:
                 rows[work.number] = row
     return rows
 
 
-_NARROWNESS = tuple(Listing)
+_NARROWNESS = tuple(WorkListing)
 
 
-def _together(group: Shared, owners: list[str]) -> ScheduleRow:
+def _merge_shared_work(group: SharedWork, owners: list[str]) -> ScheduleRow:
     """Merge the *owners*' entries for a work into one schedule row, in the owners' order."""
     listed = [entry for entry in group.rows if entry.member_id in owners]
     listed.sort(key=lambda entry: (owners.index(entry.member_id), entry.number))
-    return _scheduled(tuple(owners), [entry.row for entry in listed])
+    return _build_schedule_row(tuple(owners), [entry.row for entry in listed])
 
 
-def _scheduled(owners: tuple[str, ...], rows: list[WorkRow]) -> ScheduleRow:
+def _build_schedule_row(owners: tuple[str, ...], rows: list[WorkRow]) -> ScheduleRow:
     """Build a schedule row. Values that the first owner omits are taken from the next."""
     first = rows[0]
     titles = {
@@ -441,5 +485,5 @@ def _scheduled(owners: tuple[str, ...], rows: list[WorkRow]) -> ScheduleRow:
         kind=first.kind.value,
         year=next((row.year for row in rows if row.year), None),
         identifiers=tuple(identifiers.values()),
-        consent=max((row.consent or Listing.withheld for row in rows), key=_NARROWNESS.index),
+        consent=max((row.consent or WorkListing.withheld for row in rows), key=_NARROWNESS.index),
     )

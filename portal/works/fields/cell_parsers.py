@@ -16,14 +16,28 @@ from typing import Final
 from babel.core import Locale
 
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.lib.pdf.text.font_fallback import unprintable
-from portal.works.fields.columns import Column, normalize_header, words
-from portal.works.fields.identifiers import BadIdentifier, Identifier, Scheme, check, recognise
-from portal.works.fields.territories import UnknownTerritory, parse
-from portal.works.fields.work import CoOwner, Kind, Listing, OtherTitle, Right, Role, TitleType
+from portal.lib.pdf.text.font_fallback import find_unprintable_char
+from portal.works.fields.columns import WorkField, load_synonyms, normalize_header
+from portal.works.fields.identifiers import (
+    Identifier,
+    IdentifierScheme,
+    InvalidIdentifierError,
+    parse_identifier,
+    parse_prefixed_identifier,
+)
+from portal.works.fields.territories import UnknownTerritoryError, parse_territory_list
+from portal.works.fields.work import (
+    CoOwner,
+    HolderRole,
+    OtherTitle,
+    TitleType,
+    WorkKind,
+    WorkListing,
+    WorkRight,
+)
 
 
-class CellError(ValueError):  # noqa: N818
+class CellError(ValueError):
     """The text is not valid for its column. ``sentence`` is the error message."""
 
     def __init__(self, sentence: LazyMessage) -> None:
@@ -33,14 +47,14 @@ class CellError(ValueError):  # noqa: N818
 
 MAX_TEXT: Final = 500
 MAX_URL: Final = 1_000
-MAX_SEVERAL: Final = 5_000
+MAX_MULTI_VALUE: Final = 5_000
 MAX_CO_OWNERS: Final = 50
 MAX_TITLES: Final = 50
 FIRST_YEAR: Final = 1400
 LAST_YEAR: Final = 2100
 
-PRINTED: Final = frozenset({Column.title_main, Column.title_ja, Column.title_en})
-SEVERAL: Final = frozenset({Column.co_owners, Column.identifiers, Column.other_titles})
+PRINTED_COLUMNS: Final = frozenset({WorkField.title_main, WorkField.title_ja, WorkField.title_en})
+MULTI_VALUE_COLUMNS: Final = frozenset({WorkField.co_owners, WorkField.identifiers, WorkField.other_titles})
 """Columns whose cells can hold several values, on several lines."""
 
 # Control characters (Cc), which break tables and cannot be stored everywhere, and bidirectional controls,
@@ -54,29 +68,35 @@ _ESCAPED_FORMULA = re.compile(r"'+[=+\-@\t\r＝＋－＠]")
 # --- Text ---
 
 
-def longest(column: Column) -> int:
+def max_cell_length(column: WorkField) -> int:
     """Return the maximum number of characters in a cell of *column*."""
-    return MAX_SEVERAL if column in SEVERAL else MAX_URL if column is Column.url else MAX_TEXT
+    return (
+        MAX_MULTI_VALUE if column in MULTI_VALUE_COLUMNS else MAX_URL if column is WorkField.url else MAX_TEXT
+    )
 
 
-def text(column: Column, cell: str) -> str:
+def parse_cell_text(column: WorkField, cell: str) -> str:
     """Validate a cell's text and trim it. Collapse whitespace unless the column is multi-valued."""
     if _ESCAPED_FORMULA.match(cell):
         # Undo the escaping that exports add (`portal.works.formats.spreadsheet.escape_formula`).
         cell = cell[1:]
     if INVISIBLE.search(cell):
         raise CellError(msg("There are invisible control characters in this cell. Type the text again."))
-    cleaned = cell.strip() if column in SEVERAL else " ".join(cell.split())
-    if len(cleaned) > longest(column):
-        raise CellError(msg("This is longer than %(most)s characters.", most=longest(column)))
-    if column in PRINTED and not cleaned.isascii() and (code := unprintable(cleaned, "sans")):
+    cleaned = cell.strip() if column in MULTI_VALUE_COLUMNS else " ".join(cell.split())
+    if len(cleaned) > max_cell_length(column):
+        raise CellError(msg("This is longer than %(most)s characters.", most=max_cell_length(column)))
+    if (
+        column in PRINTED_COLUMNS
+        and not cleaned.isascii()
+        and (code := find_unprintable_char(cleaned, "sans"))
+    ):
         raise CellError(
             msg("No typeface of the letter has the character %(code)s; write it another way.", code=code)
         )
     return cleaned
 
 
-def url(given: str) -> str:
+def parse_work_url(given: str) -> str:
     """Validate an HTTP or HTTPS URL and return it unchanged."""
     if given and not re.fullmatch(r"https?://[^\s/?#\"'<>]+[^\s\"'<>]*", given):
         raise CellError(msg("“%(text)s” is no web address. It begins with https://.", text=given[:80]))
@@ -85,20 +105,20 @@ def url(given: str) -> str:
 
 # --- Choices ---
 
-_KINDS: Final = {word: Kind(value) for word, value in words("kinds").items()}
-_LISTINGS: Final = {word: Listing(value) for word, value in words("listing").items()}
-_ROLES: Final = {word: Role(value) for word, value in words("roles").items()}
-_RIGHTS: Final = {word: Right(value) for word, value in words("rights").items() if value != "all"}
-_ALL_RIGHTS: Final = frozenset(word for word, value in words("rights").items() if value == "all")
-_TITLE_TYPES: Final = {word: TitleType(value) for word, value in words("title_types").items()}
-_YES_NO: Final = {word: value == "yes" for word, value in words("reserved").items()}
-_AGREES: Final = {word: value == "yes" for word, value in words("agrees").items()}
+_KINDS: Final = {word: WorkKind(value) for word, value in load_synonyms("kinds").items()}
+_LISTINGS: Final = {word: WorkListing(value) for word, value in load_synonyms("listing").items()}
+_ROLES: Final = {word: HolderRole(value) for word, value in load_synonyms("roles").items()}
+_RIGHTS: Final = {word: WorkRight(value) for word, value in load_synonyms("rights").items() if value != "all"}
+_ALL_RIGHTS: Final = frozenset(word for word, value in load_synonyms("rights").items() if value == "all")
+_TITLE_TYPES: Final = {word: TitleType(value) for word, value in load_synonyms("title_types").items()}
+_YES_NO: Final = {word: value == "yes" for word, value in load_synonyms("reserved").items()}
+_AGREES: Final = {word: value == "yes" for word, value in load_synonyms("agrees").items()}
 
 
-def kind(given: str) -> Kind:
+def parse_work_kind(given: str) -> WorkKind:
     """Parse the kind of work. Empty text means ``other``."""
     if not given:
-        return Kind.other
+        return WorkKind.other
     parsed = _KINDS.get(normalize_header(given))
     if parsed is None:
         raise CellError(
@@ -110,7 +130,7 @@ def kind(given: str) -> Kind:
     return parsed
 
 
-def listing(given: str) -> Listing | None:
+def parse_listing(given: str) -> WorkListing | None:
     """Parse the consent that specifies where a work may be listed."""
     if not given:
         return None
@@ -122,7 +142,7 @@ def listing(given: str) -> Listing | None:
     return parsed
 
 
-def role(given: str) -> Role | None:
+def parse_holder_role(given: str) -> HolderRole | None:
     """Parse the capacity in which the member represents the work."""
     if not given:
         return None
@@ -137,7 +157,7 @@ def role(given: str) -> Role | None:
     return parsed
 
 
-def rights(given: str) -> tuple[Right, ...]:
+def parse_rights(given: str) -> tuple[WorkRight, ...]:
     """Parse the rights that the member holds, in enum order. An empty tuple means all rights."""
     parts = [normalize_header(part) for part in re.split(r"[|;,、，；\n/・]", given) if part.strip()]
     if any(part in _ALL_RIGHTS for part in parts):
@@ -151,10 +171,10 @@ def rights(given: str) -> tuple[Right, ...]:
                 text=given[:80],
             )
         )
-    return tuple(right for right in Right if right in parsed)
+    return tuple(right for right in WorkRight if right in parsed)
 
 
-def reserved(given: str) -> bool | None:
+def parse_reserved(given: str) -> bool | None:
     """Parse whether text and data mining is reserved."""
     if not given:
         return None
@@ -190,7 +210,7 @@ _SERIAL = re.compile(r"[2-7][0-9]{4}")
 _DAY_ZERO: Final = date(1899, 12, 30)
 
 
-def day(given: str) -> str:
+def parse_partial_date(given: str) -> str:
     """Parse a full or partial date into ISO 8601, converting Japanese era years to Gregorian.
 
     Five digits are read as a spreadsheet serial date: days since 1899-12-30.
@@ -207,14 +227,14 @@ def day(given: str) -> str:
     else:
         raise CellError(msg("“%(text)s” is not a date. Write 2012, 2012-04-13 or 平成24年.", text=given[:80]))
     month, day_of_month = int(match["m"] or 0), int(match["d"] or 0)
-    if not _possible(year, month, day_of_month, has_month=bool(match["m"])):
+    if not _is_valid_date(year, month, day_of_month, has_month=bool(match["m"])):
         raise CellError(msg("“%(text)s” is no possible date.", text=given[:80]))
     return (
         f"{year:04d}" + (f"-{month:02d}" if month else "") + (f"-{day_of_month:02d}" if day_of_month else "")
     )
 
 
-def _possible(year: int, month: int, day_of_month: int, *, has_month: bool) -> bool:
+def _is_valid_date(year: int, month: int, day_of_month: int, *, has_month: bool) -> bool:
     if not FIRST_YEAR <= year <= LAST_YEAR or month > 12 or (has_month and not month):
         return False
     if not day_of_month:
@@ -230,7 +250,7 @@ _FRACTION = re.compile(r"([0-9]{1,6})\s*/\s*([0-9]{1,6})")
 _PERCENT = re.compile(r"([0-9]{1,3}(?:\.[0-9]{1,6})?|\.[0-9]{1,6})\s*(%?)")
 
 
-def share(given: str) -> Fraction | None:
+def parse_ownership_share(given: str) -> Fraction | None:
     """Parse a share as a fraction of 1: ``50%``, ``50``, ``1/3`` or ``0.5`` (a spreadsheet's 50%)."""
     if not given.strip():
         return None
@@ -251,18 +271,18 @@ def share(given: str) -> Fraction | None:
 _SPACES = re.compile(r"\s+")
 _IN_BRACKETS = re.compile(r"(?P<text>.+?)\s*[\[［【](?P<about>[^\[\]［］【】]+)[\]］】]", re.DOTALL)
 """Square brackets only: parentheses can be part of a name or title, as in ``Cowboy Bebop (TV)``."""
-_APART = re.compile(r"(?<!\\)\||\n")
-_AT_SEMICOLONS = re.compile(r"(?<!\\)[|;；]|\n")
+_TITLE_SEPARATOR = re.compile(r"(?<!\\)\||\n")
+_NAME_SEPARATOR = re.compile(r"(?<!\\)[|;；]|\n")
 
 
-def _entries(cell: str, separator: re.Pattern[str]) -> Iterator[str]:
+def _split_entries(cell: str, separator: re.Pattern[str]) -> Iterator[str]:
     """Split a cell into entries. A backslash escapes a separator, as in `work.escape_cell_entries`."""
     for part in separator.split(cell):
         if entry := _SPACES.sub(" ", re.sub(r"\\([|;；])", r"\1", part)).strip():
             yield entry
 
 
-def _about(entry: str) -> tuple[str, list[str]]:
+def _split_annotations(entry: str) -> tuple[str, list[str]]:
     """Split an entry such as ``Example [50%, agrees]`` into its text and bracketed annotations."""
     match = _IN_BRACKETS.fullmatch(entry)
     if match is None:
@@ -272,14 +292,14 @@ def _about(entry: str) -> tuple[str, list[str]]:
     ]
 
 
-def co_owners(given: str) -> tuple[CoOwner, ...]:
+def parse_co_owners(given: str) -> tuple[CoOwner, ...]:
     """Parse co-owner names, each with an optional share and agreement in square brackets.
 
     Commas are not separators: "Example Co., Ltd." is one name.
     """
     by_name: dict[str, CoOwner] = {}
-    for entry in _entries(given, _AT_SEMICOLONS):
-        owner = _co_owner(entry)
+    for entry in _split_entries(given, _NAME_SEPARATOR):
+        owner = _parse_co_owner(entry)
         by_name.setdefault(owner.name, owner)
     if len(by_name) > MAX_CO_OWNERS:
         raise CellError(msg("There are more than %(most)s names.", most=MAX_CO_OWNERS))
@@ -289,16 +309,16 @@ def co_owners(given: str) -> tuple[CoOwner, ...]:
     return tuple(by_name.values())
 
 
-def _co_owner(entry: str) -> CoOwner:
+def _parse_co_owner(entry: str) -> CoOwner:
     """Parse one co-owner. Other bracketed text is part of the name: 霧島映像（旧・霧島映画）."""
-    name, annotations = _about(entry)
+    name, annotations = _split_annotations(entry)
     part, agrees = None, None
     for word in annotations:
         if normalize_header(word) in _AGREES:
             agrees = _AGREES[normalize_header(word)]
             continue
         try:
-            part = share(word)
+            part = parse_ownership_share(word)
         except CellError:
             return CoOwner(entry)
     return CoOwner(name, part, agrees) if annotations else CoOwner(entry)
@@ -313,12 +333,12 @@ def _is_language(word: str) -> bool:
     return match is not None and match[1].lower() in Locale("en").languages
 
 
-def other_titles(given: str) -> tuple[OtherTitle, ...]:
+def parse_other_titles(given: str) -> tuple[OtherTitle, ...]:
     """Parse alternative titles, each with an optional type and language: ``FMA [short, en]``.
 
     Semicolons are not separators: STEINS;GATE is one title.
     """
-    titles = dict.fromkeys(_other_title(entry) for entry in _entries(given, _APART))
+    titles = dict.fromkeys(_parse_other_title(entry) for entry in _split_entries(given, _TITLE_SEPARATOR))
     if len(titles) > MAX_TITLES:
         raise CellError(msg("There are more than %(most)s titles.", most=MAX_TITLES))
     if any(len(title.text) > MAX_TEXT for title in titles):
@@ -326,9 +346,9 @@ def other_titles(given: str) -> tuple[OtherTitle, ...]:
     return tuple(titles)
 
 
-def _other_title(entry: str) -> OtherTitle:
+def _parse_other_title(entry: str) -> OtherTitle:
     """Parse one alternative title. Unrecognised bracketed text is part of the title."""
-    title, annotations = _about(entry)
+    title, annotations = _split_annotations(entry)
     type_, language = None, ""
     for word in annotations:
         if normalize_header(word) in _TITLE_TYPES:
@@ -340,11 +360,11 @@ def _other_title(entry: str) -> OtherTitle:
     return OtherTitle(title, type_, language) if annotations else OtherTitle(entry)
 
 
-def territories(given: str) -> tuple[str, ...]:
+def parse_territories(given: str) -> tuple[str, ...]:
     """Parse a cell into country codes, or the code for the whole world."""
     try:
-        return parse(given)
-    except UnknownTerritory as error:
+        return parse_territory_list(given)
+    except UnknownTerritoryError as error:
         raise CellError(
             msg(
                 "“%(text)s” is no country we know. Write names or codes of countries, or “worldwide”.",
@@ -353,37 +373,37 @@ def territories(given: str) -> tuple[str, ...]:
         ) from error
 
 
-def identifiers(column: Column, given: str) -> tuple[Identifier, ...]:
+def parse_identifiers(column: WorkField, given: str) -> tuple[Identifier, ...]:
     """Parse the identifiers in a cell of a single scheme's column or the mixed identifiers column."""
     scheme = _SCHEMES.get(column)
     parts = (_PARTS if scheme in _WITH_COMMAS else _ALL_PARTS).split(given)
     try:
         parsed = [
-            recognise(part) if scheme is None else check(scheme, part)
+            parse_prefixed_identifier(part) if scheme is None else parse_identifier(scheme, part)
             for part in parts
             if part and not part.isspace()
         ]
-    except BadIdentifier as error:
+    except InvalidIdentifierError as error:
         raise CellError(error.sentence) from error
-    return distinct(parsed)
+    return dedupe_identifiers(parsed)
 
 
-_SCHEMES: Final = {Column(scheme.value): scheme for scheme in Scheme}
+_SCHEMES: Final = {WorkField(scheme.value): scheme for scheme in IdentifierScheme}
 _PARTS = re.compile(r"[|;\n；、，]|,(?=\s)|\s/\s")
 _ALL_PARTS = re.compile(r"[|;\n；、，,]|\s/\s")
-_WITH_COMMAS: Final = frozenset({None, Scheme.doi})
+_WITH_COMMAS: Final = frozenset({None, IdentifierScheme.doi})
 """Schemes that are not split at every comma, because a DOI can contain commas."""
 
 
-def distinct(found: Iterable[Identifier]) -> tuple[Identifier, ...]:
+def dedupe_identifiers(found: Iterable[Identifier]) -> tuple[Identifier, ...]:
     """Remove duplicate identifiers, however they are formatted."""
     items = tuple(found)
     if len(items) < 2:
         return items
-    return tuple(_by_key(items).values())
+    return tuple(_index_by_key(items).values())
 
 
-def _by_key(items: tuple[Identifier, ...]) -> Mapping[str, Identifier]:
+def _index_by_key(items: tuple[Identifier, ...]) -> Mapping[str, Identifier]:
     unique: dict[str, Identifier] = {}
     for identifier in items:
         unique.setdefault(identifier.key, identifier)

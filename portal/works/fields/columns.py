@@ -11,10 +11,10 @@ from enum import StrEnum
 from pathlib import Path
 from typing import Final
 
-from portal.works.fields.identifiers import NAMES, Scheme
+from portal.works.fields.identifiers import SCHEME_NAMES, IdentifierScheme
 
 
-class Column(StrEnum):
+class WorkField(StrEnum):
     """A field that a column of a works list can hold."""
 
     code = "code"
@@ -58,44 +58,44 @@ class Column(StrEnum):
     madb = "madb"
 
 
-TITLES: Final = (Column.title_main, Column.title_ja, Column.title_en)
+TITLE_FIELDS: Final = (WorkField.title_main, WorkField.title_ja, WorkField.title_en)
 
-HEADINGS: Final[Mapping[Column, tuple[str, str]]] = {
-    Column.code: ("Your code", "自社コード"),
-    Column.title_main: ("Title", "題名"),
-    Column.reading: ("Reading", "ヨミ"),
-    Column.title_ja: ("Japanese title", "日本語題名"),
-    Column.title_en: ("English title", "英語題名"),
-    Column.romanised: ("Romanised title", "ローマ字題名"),
-    Column.kind: ("Kind", "種別"),
-    Column.published: ("First published", "初公表"),
-    Column.territories: ("Territories", "権利地域"),
-    Column.co_owners: ("Co-owners", "共同権利者"),
-    Column.url: ("URL", "URL"),
-    Column.consent: ("Listing", "掲載"),
-    Column.identifiers: ("Identifiers", "識別番号"),
-    Column.other_titles: ("Other titles", "別題"),
-    Column.origin: ("Country of origin", "製作国"),
-    Column.role: ("Your role", "権利者区分"),
-    Column.rights: ("Rights", "権利種別"),
-    Column.share: ("Your share", "持分"),
-    Column.since: ("Rights from", "権利開始日"),
-    Column.until: ("Rights until", "権利終了日"),
-    Column.notice: ("Copyright notice", "著作権表示"),
-    Column.reserved: ("Data mining reserved", "データマイニング留保"),
-    Column.reservation: ("Reserved where", "留保の表示場所"),
-    **{Column(scheme.value): (NAMES[scheme], NAMES[scheme]) for scheme in Scheme},
+COLUMN_HEADERS: Final[Mapping[WorkField, tuple[str, str]]] = {
+    WorkField.code: ("Your code", "自社コード"),
+    WorkField.title_main: ("Title", "題名"),
+    WorkField.reading: ("Reading", "ヨミ"),
+    WorkField.title_ja: ("Japanese title", "日本語題名"),
+    WorkField.title_en: ("English title", "英語題名"),
+    WorkField.romanised: ("Romanised title", "ローマ字題名"),
+    WorkField.kind: ("Kind", "種別"),
+    WorkField.published: ("First published", "初公表"),
+    WorkField.territories: ("Territories", "権利地域"),
+    WorkField.co_owners: ("Co-owners", "共同権利者"),
+    WorkField.url: ("URL", "URL"),
+    WorkField.consent: ("Listing", "掲載"),
+    WorkField.identifiers: ("Identifiers", "識別番号"),
+    WorkField.other_titles: ("Other titles", "別題"),
+    WorkField.origin: ("Country of origin", "製作国"),
+    WorkField.role: ("Your role", "権利者区分"),
+    WorkField.rights: ("Rights", "権利種別"),
+    WorkField.share: ("Your share", "持分"),
+    WorkField.since: ("Rights from", "権利開始日"),
+    WorkField.until: ("Rights until", "権利終了日"),
+    WorkField.notice: ("Copyright notice", "著作権表示"),
+    WorkField.reserved: ("Data mining reserved", "データマイニング留保"),
+    WorkField.reservation: ("Reserved where", "留保の表示場所"),
+    **{WorkField(scheme.value): (SCHEME_NAMES[scheme], SCHEME_NAMES[scheme]) for scheme in IdentifierScheme},
 }
 """The header of each column in the template and in exports, as (English, Japanese)."""
 
-_WORDS: Final = tomllib.loads(Path(__file__).with_name("words.toml").read_text(encoding="utf-8"))
+_SYNONYMS: Final = tomllib.loads(Path(__file__).with_name("words.toml").read_text(encoding="utf-8"))
 
 
-def words(table: str) -> Mapping[str, str]:
+def load_synonyms(table: str) -> Mapping[str, str]:
     """Map each normalized synonym in a table of ``words.toml`` to its value."""
     return {
         normalize_header(word): value
-        for value, synonyms in _WORDS[table].items()
+        for value, synonyms in _SYNONYMS[table].items()
         for word in synonyms.split()
     }
 
@@ -109,8 +109,8 @@ def normalize_header(text: str) -> str:
     return re.sub(r"[\W_]", "", normal) or normal.strip()
 
 
-_KNOWN: Final = {word: Column(value) for word, value in words("columns").items()}
-LOOK_AT: Final = 25
+_FIELD_BY_HEADER: Final = {word: WorkField(value) for word, value in load_synonyms("columns").items()}
+HEADER_SEARCH_ROWS: Final = 25
 """Number of leading rows searched for the header, which may have captions and notes above it."""
 
 
@@ -125,11 +125,11 @@ class ColumnMapping:
 
     row: int
     names: tuple[str, ...]
-    columns: tuple[Column | None, ...]
+    columns: tuple[WorkField | None, ...]
     guessed: frozenset[int] = frozenset()
 
     @property
-    def taken(self) -> tuple[tuple[str, Column], ...]:
+    def taken(self) -> tuple[tuple[str, WorkField], ...]:
         """The imported columns, as (header, field) pairs."""
         return tuple((n, c) for n, c in zip(self.names, self.columns, strict=True) if c is not None)
 
@@ -142,39 +142,42 @@ class ColumnMapping:
     def names_title(self) -> bool:
         """Whether a title column was identified by its header rather than guessed."""
         return any(
-            column in TITLES and position not in self.guessed for position, column in enumerate(self.columns)
+            column in TITLE_FIELDS and position not in self.guessed
+            for position, column in enumerate(self.columns)
         )
 
     @property
     def has_title(self) -> bool:
         """Whether any column holds a title. No works can be read without one."""
-        return any(title in self.columns for title in TITLES)
+        return any(title in self.columns for title in TITLE_FIELDS)
 
 
-Remembered = Mapping[str, Column | None]
+SavedColumnChoices = Mapping[str, WorkField | None]
 """Saved column choices, keyed by `normalize_header` name. None means that the column is ignored."""
 
 
-def column_of(name: str) -> Column | None:
+def field_for_header(name: str) -> WorkField | None:
     """Return the field for the header *name*, which may be bilingual (``題名 / Title``), or None."""
     normal = unicodedata.normalize("NFKC", name)
     without_brackets = re.sub(r"[(\[【「〔].*?[)\]】」〕]", "", normal)
     for text in (normal, without_brackets, *re.split(r"[/|\n]", without_brackets)):
-        column = _KNOWN.get(normalize_header(text))
+        column = _FIELD_BY_HEADER.get(normalize_header(text))
         if column is not None:
             return column
     return None
 
 
-def find_mapping(rows: Sequence[Sequence[str]], remembered: Remembered | None = None) -> ColumnMapping | None:
+def find_mapping(
+    rows: Sequence[Sequence[str]], remembered: SavedColumnChoices | None = None
+) -> ColumnMapping | None:
     """Find the header row among the first 25 and map its columns. Return None if none names a title.
 
     Saved choices in *remembered* take precedence over the built-in headers. If two columns map to the same
     field, the first is used.
     """
     best: ColumnMapping | None = None
-    for number, row in enumerate(rows[:LOOK_AT]):
-        mapping = mapping_of(number, row, rows[number - 1] if number else (), remembered)
+    for number, row in enumerate(rows[:HEADER_SEARCH_ROWS]):
+        mapping = map_header_row(number, row, rows[number - 1] if number else (), remembered)
         if not mapping.has_title:
             continue
         # Headers merged over two rows appear in both. Take the lower row, as the data starts below it.
@@ -183,22 +186,22 @@ def find_mapping(rows: Sequence[Sequence[str]], remembered: Remembered | None = 
     return best
 
 
-def mapping_of(
-    number: int, row: Sequence[str], above: Sequence[str] = (), remembered: Remembered | None = None
+def map_header_row(
+    number: int, row: Sequence[str], above: Sequence[str] = (), remembered: SavedColumnChoices | None = None
 ) -> ColumnMapping:
     """Map the columns using *row* as the header. An unknown name is retried with the cell *above*."""
-    columns: list[Column | None] = []
+    columns: list[WorkField | None] = []
     for position, name in enumerate(row):
         column = None
-        if 0 < len(name) <= _LONGEST_NAME:
+        if 0 < len(name) <= _MAX_HEADER_LENGTH:
             if remembered and normalize_header(name) in remembered:
                 column = remembered[normalize_header(name)]
             else:
-                column = column_of(name) or (
-                    column_of(f"{above[position]} {name}") if position < len(above) else None
+                column = field_for_header(name) or (
+                    field_for_header(f"{above[position]} {name}") if position < len(above) else None
                 )
         columns.append(None if column in columns else column)
     return ColumnMapping(number, tuple(name.strip() for name in row), tuple(columns))
 
 
-_LONGEST_NAME: Final = 60
+_MAX_HEADER_LENGTH: Final = 60

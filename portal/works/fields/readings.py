@@ -12,36 +12,36 @@ from functools import lru_cache
 from typing import TYPE_CHECKING, Final
 
 from portal.core.extras import READINGS
-from portal.core.normalization import katakana
+from portal.core.normalization import to_katakana
 
 if TYPE_CHECKING:
     from sudachipy import Dictionary
 
 _KANA: Final = re.compile(r"[ァ-ヺー]+")
-LETTER: Final = re.compile("[ぁ-ゖァ-ヺｦ-ﾝ一-鿿㐀-䶿\U00020000-\U0003ffff]")
+JAPANESE_LETTER: Final = re.compile("[ぁ-ゖァ-ヺｦ-ﾝ一-鿿㐀-䶿\U00020000-\U0003ffff]")
 """Matches kana and kanji. The pattern also works in database queries."""
-_BETWEEN: Final = frozenset({"補助記号", "空白"})
+_SEPARATOR_TAGS: Final = frozenset({"補助記号", "空白"})
 """The dictionary's parts of speech for punctuation and whitespace."""
-_UNSURE: Final = re.compile("[A-Za-zＡ-Ｚａ-ｚ]|[0-9０-９]{2}")
+_UNRELIABLE: Final = re.compile("[A-Za-zＡ-Ｚａ-ｚ]|[0-9０-９]{2}")
 """The dictionary misreads these: Latin letters as units of measure, long numbers digit by digit."""
 
 
-def suggest(title: str) -> str:
+def suggest_reading(title: str) -> str:
     """Return the reading of *title* in katakana without punctuation, or "" if any part is unknown.
 
     Kana are read as written. The first call loads the dictionary, which takes about 0.2 s and 40 MB. Without
     the ``readings`` extra there are no suggestions.
     """
-    if not is_japanese(title) or _UNSURE.search(title) or not READINGS.is_installed():
+    if not is_japanese(title) or _UNRELIABLE.search(title) or not READINGS.is_installed():
         return ""
     words: list[str] = [""]
     # Create a tokenizer for each call: they are cheap, and not thread-safe.
-    for word in _dictionary().tokenizer().tokenize(title):
+    for word in _load_dictionary().tokenizer().tokenize(title):
         surface = word.surface()
-        if word.part_of_speech()[0] in _BETWEEN or not any(map(str.isalnum, surface)):
+        if word.part_of_speech()[0] in _SEPARATOR_TAGS or not any(map(str.isalnum, surface)):
             words.append("")
             continue
-        reading = katakana(surface)
+        reading = to_katakana(surface)
         if not _KANA.fullmatch(reading):
             reading = word.reading_form()
             if not _KANA.fullmatch(reading):
@@ -51,7 +51,7 @@ def suggest(title: str) -> str:
 
 
 @dataclass(frozen=True)
-class Word:
+class JapaneseWord:
     """A word of Japanese text.
 
     - ``means`` is equal for spelling variants (行なう, 行う) but not for inflections (行わない).
@@ -65,31 +65,31 @@ class Word:
     known: bool
 
 
-def words(text: str) -> tuple[Word, ...]:
+def tokenize_japanese(text: str) -> tuple[JapaneseWord, ...]:
     """Split Japanese text into words with normalized spellings, omitting spaces and punctuation.
 
     Raise `MissingExtraError` without the ``readings`` extra.
     """
     READINGS.require_installed()
     return tuple(
-        Word(
+        JapaneseWord(
             token.surface(),
             (token.normalized_form(), *token.part_of_speech()[4:]),
             token.part_of_speech()[1],
             not token.is_oov(),
         )
-        for token in _dictionary().tokenizer().tokenize(text)
-        if token.part_of_speech()[0] not in _BETWEEN
+        for token in _load_dictionary().tokenizer().tokenize(text)
+        if token.part_of_speech()[0] not in _SEPARATOR_TAGS
     )
 
 
 def is_japanese(title: str) -> bool:
     """Return True if *title* contains kana or kanji, and so may need a reading."""
-    return LETTER.search(title) is not None
+    return JAPANESE_LETTER.search(title) is not None
 
 
 @lru_cache(maxsize=1)
-def _dictionary() -> Dictionary:
+def _load_dictionary() -> Dictionary:
     from sudachipy import Dictionary
 
     return Dictionary(dict="small")

@@ -9,22 +9,22 @@ from typing import Final
 
 from babel.core import Locale, get_global
 
-from portal.core.i18n.dates import locale_of
-from portal.works.fields.columns import normalize_header, words
+from portal.core.i18n.dates import get_babel_locale
+from portal.works.fields.columns import load_synonyms, normalize_header
 
 WORLD: Final = "001"
 """The UN M.49 code for the whole world, as used by CLDR."""
 
 # CLDR territories that are not ISO 3166-1 countries: reserved codes, unions, subregions and pseudo-codes.
-_NO_COUNTRIES: Final = frozenset(
+_NON_COUNTRIES: Final = frozenset(
     {"AC", "CP", "CQ", "DG", "EA", "EU", "EZ", "IC", "QO", "TA", "UN", "XA", "XB", "ZZ"}
 )
 MAX_TERRITORIES: Final = 250
-_PARTS: Final = re.compile(r"[|;,\n；，、]")
-_FINER: Final = re.compile(r"[/・＋+&\s]+|\band\b|及び|および")
+_SEPARATORS: Final = re.compile(r"[|;,\n；，、]")
+_AMBIGUOUS_SEPARATORS: Final = re.compile(r"[/・＋+&\s]+|\band\b|及び|および")
 
 
-class UnknownTerritory(ValueError):  # noqa: N818
+class UnknownTerritoryError(ValueError):
     """The text does not name a country. ``text`` is the unrecognised part."""
 
     def __init__(self, text: str) -> None:
@@ -33,59 +33,59 @@ class UnknownTerritory(ValueError):  # noqa: N818
 
 
 @cache
-def codes() -> frozenset[str]:
+def get_country_codes() -> frozenset[str]:
     """Return all country codes (ISO 3166-1 alpha-2, plus XK)."""
     return frozenset(
-        code for code in map(str, Locale("en").territories) if len(code) == 2 and code not in _NO_COUNTRIES
+        code for code in map(str, Locale("en").territories) if len(code) == 2 and code not in _NON_COUNTRIES
     )
 
 
 @cache
-def _known() -> dict[str, str]:
+def _load_territory_lookup() -> dict[str, str]:
     """Map normalized English and Japanese names and two- and three-letter codes to territory codes."""
     lookup = {}
     # Include the names used in exports and pages.
-    for locale in (Locale("en"), locale_of("en"), locale_of("ja")):
+    for locale in (Locale("en"), get_babel_locale("en"), get_babel_locale("ja")):
         for code, name in locale.territories.items():
-            if code in codes():
+            if code in get_country_codes():
                 lookup[normalize_header(name)] = lookup[normalize_header(name.replace("&", "and"))] = code
                 lookup.setdefault(normalize_header(re.sub(r"\(.*?\)", "", name)), code)
     for alias, targets in get_global("territory_aliases").items():
-        if len(alias) == 3 and alias.isalpha() and targets[0] in codes():
+        if len(alias) == 3 and alias.isalpha() and targets[0] in get_country_codes():
             lookup.setdefault(normalize_header(alias), targets[0])
-    lookup |= {normalize_header(code): code for code in codes()}
-    return lookup | dict(words("territories"))
+    lookup |= {normalize_header(code): code for code in get_country_codes()}
+    return lookup | dict(load_synonyms("territories"))
 
 
-def parse(text: str) -> tuple[str, ...]:
+def parse_territory_list(text: str) -> tuple[str, ...]:
     """Return the sorted codes in a cell, or only `WORLD` if present. Raise `UnknownTerritoryError`."""
-    parsed = {code for part in _PARTS.split(text) if part.strip() for code in _codes_in(part)}
-    return normal(parsed)
+    parsed = {code for part in _SEPARATORS.split(text) if part.strip() for code in _parse_part(part)}
+    return normalize_territories(parsed)
 
 
-def normal(found: Iterable[str]) -> tuple[str, ...]:
+def normalize_territories(found: Iterable[str]) -> tuple[str, ...]:
     """Sort and deduplicate codes. If they include `WORLD`, return only that."""
     unique = set(found)
     return (WORLD,) if WORLD in unique else tuple(sorted(unique))
 
 
-def _codes_in(part: str) -> set[str]:
+def _parse_part(part: str) -> set[str]:
     """Parse one name, or several separated by characters that also occur in names (・, &, spaces)."""
-    whole = _known().get(normalize_header(part))
+    whole = _load_territory_lookup().get(normalize_header(part))
     if whole is not None:
         return {whole}
-    pieces = [piece for piece in _FINER.split(part) if piece.strip()]
-    code_by_piece = {piece: _known().get(normalize_header(piece)) for piece in pieces}
+    pieces = [piece for piece in _AMBIGUOUS_SEPARATORS.split(part) if piece.strip()]
+    code_by_piece = {piece: _load_territory_lookup().get(normalize_header(piece)) for piece in pieces}
     if len(pieces) < 2 or None in code_by_piece.values():
-        raise UnknownTerritory(part.strip())
+        raise UnknownTerritoryError(part.strip())
     return {code for code in code_by_piece.values() if code is not None}
 
 
-def written(found: Iterable[str]) -> str:
+def format_territories(found: Iterable[str]) -> str:
     """Format codes for exports and forms. `parse_territory_list` reads the result back."""
     return " | ".join("worldwide" if code == WORLD else code for code in found)
 
 
-def name(code: str, language: str) -> str:
+def get_territory_name(code: str, language: str) -> str:
     """Return the territory's name in *language*, or the code if it has no name."""
-    return str(locale_of(language).territories.get(code, code))
+    return str(get_babel_locale(language).territories.get(code, code))

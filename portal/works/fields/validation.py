@@ -12,15 +12,15 @@ from itertools import chain, compress
 from typing import Any, Final, TypeVar, overload
 
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.lib.pdf.text.font_fallback import unprintable
-from portal.works.fields import cell_parsers as rules
+from portal.lib.pdf.text.font_fallback import find_unprintable_char
+from portal.works.fields import cell_parsers
 from portal.works.fields.cell_parsers import CellError
-from portal.works.fields.columns import Column
-from portal.works.fields.identifiers import Identifier, Scheme
-from portal.works.fields.work import FIELDS, Kind, WorkRow
+from portal.works.fields.columns import WorkField
+from portal.works.fields.identifiers import Identifier, IdentifierScheme
+from portal.works.fields.work import WORK_FIELD_NAMES, WorkKind, WorkRow
 
 Value = TypeVar("Value", bound=Hashable)
-Report = Callable[[int, Column, LazyMessage], None]
+CellErrorReporter = Callable[[int, WorkField, LazyMessage], None]
 """Called for each error with the zero-based row index, the column and the message."""
 
 
@@ -34,7 +34,7 @@ class WorkColumns(Sequence[WorkRow]):
     __slots__ = ("fields",)
 
     def __init__(self, fields: Mapping[str, Sequence[Any]]) -> None:
-        self.fields = {name: fields[name] for name in FIELDS}
+        self.fields = {name: fields[name] for name in WORK_FIELD_NAMES}
 
     @classmethod
     def of(cls, rows: Iterable[WorkRow]) -> WorkColumns:
@@ -42,14 +42,19 @@ class WorkColumns(Sequence[WorkRow]):
         if isinstance(rows, WorkColumns):
             return rows
         row_list = list(rows)
-        return cls({name: [getattr(row, name) for row in row_list] for name in FIELDS})
+        return cls({name: [getattr(row, name) for row in row_list] for name in WORK_FIELD_NAMES})
 
     @classmethod
     def joined(cls, some: Sequence[WorkColumns]) -> WorkColumns:
         """Concatenate several `WorkColumns`."""
         if len(some) == 1:
             return some[0]
-        return cls({name: list(chain.from_iterable(batch.fields[name] for batch in some)) for name in FIELDS})
+        return cls(
+            {
+                name: list(chain.from_iterable(batch.fields[name] for batch in some))
+                for name in WORK_FIELD_NAMES
+            }
+        )
 
     def __len__(self) -> int:
         return len(self.fields["title"])
@@ -71,8 +76,8 @@ class WorkColumns(Sequence[WorkRow]):
         return WorkColumns({name: list(compress(column, chosen)) for name, column in self.fields.items()})
 
 
-def works_from(
-    cells: Mapping[Column, Sequence[str]], lines: Sequence[int], report: Report
+def parse_work_columns(
+    cells: Mapping[WorkField, Sequence[str]], lines: Sequence[int], report: CellErrorReporter
 ) -> tuple[WorkColumns, list[bool]]:
     """Parse a table and return its works with a validity flag for each. Pass errors to *report*.
 
@@ -81,73 +86,81 @@ def works_from(
     """
     valid = [True] * len(lines)
 
-    def reject(index: int, column: Column, sentence: LazyMessage) -> None:
+    def reject(index: int, column: WorkField, sentence: LazyMessage) -> None:
         valid[index] = False
         report(index, column, sentence)
 
-    texts = {column: _texts(column, column_cells, reject) for column, column_cells in cells.items()}
+    texts = {column: _clean_column(column, column_cells, reject) for column, column_cells in cells.items()}
     blanks = [""] * len(lines)
 
-    def texts_of(column: Column) -> Sequence[str]:
+    def texts_of(column: WorkField) -> Sequence[str]:
         return texts.get(column, blanks)
 
-    def parse_column(column: Column, rule: Callable[[str], Value], empty: Value) -> list[Value]:
+    def parse_column(column: WorkField, rule: Callable[[str], Value], empty: Value) -> list[Value]:
         return (
-            _each(column, texts_of(column), rule, empty, reject) if column in texts else [empty] * len(lines)
+            _parse_column(column, texts_of(column), rule, empty, reject)
+            if column in texts
+            else [empty] * len(lines)
         )
 
-    title_ja, title_en = texts_of(Column.title_ja), texts_of(Column.title_en)
-    titles = [a or b or c for a, b, c in zip(texts_of(Column.title_main), title_ja, title_en, strict=True)]
+    title_ja, title_en = texts_of(WorkField.title_ja), texts_of(WorkField.title_en)
+    titles = [a or b or c for a, b, c in zip(texts_of(WorkField.title_main), title_ja, title_en, strict=True)]
     if "" in titles:
         for index, title in enumerate(titles):
             if not title and valid[index]:
-                reject(index, Column.title_main, msg("The title is missing."))
+                reject(index, WorkField.title_main, msg("The title is missing."))
     works = WorkColumns(
         {
             "title": titles,
             "title_ja": title_ja,
             "title_en": title_en,
-            "romanised": texts_of(Column.romanised),
-            "reading": texts_of(Column.reading),
-            "kind": parse_column(Column.kind, rules.kind, Kind.other),
-            "published": parse_column(Column.published, rules.day, ""),
-            "identifiers": _identifiers(texts, len(lines), reject),
-            "co_owners": parse_column(Column.co_owners, rules.co_owners, ()),
-            "url": parse_column(Column.url, rules.url, ""),
-            "code": texts_of(Column.code),
-            "consent": parse_column(Column.consent, rules.listing, None),
-            "territories": parse_column(Column.territories, rules.territories, ()),
-            "other_titles": parse_column(Column.other_titles, rules.other_titles, ()),
-            "origin": parse_column(Column.origin, rules.territories, ()),
-            "role": parse_column(Column.role, rules.role, None),
-            "rights": parse_column(Column.rights, rules.rights, ()),
-            "share": parse_column(Column.share, rules.share, None),
-            "since": parse_column(Column.since, rules.day, ""),
-            "until": parse_column(Column.until, rules.day, ""),
-            "notice": texts_of(Column.notice),
-            "reserved": parse_column(Column.reserved, rules.reserved, None),
-            "reservation": texts_of(Column.reservation),
+            "romanised": texts_of(WorkField.romanised),
+            "reading": texts_of(WorkField.reading),
+            "kind": parse_column(WorkField.kind, cell_parsers.parse_work_kind, WorkKind.other),
+            "published": parse_column(WorkField.published, cell_parsers.parse_partial_date, ""),
+            "identifiers": _collect_identifiers(texts, len(lines), reject),
+            "co_owners": parse_column(WorkField.co_owners, cell_parsers.parse_co_owners, ()),
+            "url": parse_column(WorkField.url, cell_parsers.parse_work_url, ""),
+            "code": texts_of(WorkField.code),
+            "consent": parse_column(WorkField.consent, cell_parsers.parse_listing, None),
+            "territories": parse_column(WorkField.territories, cell_parsers.parse_territories, ()),
+            "other_titles": parse_column(WorkField.other_titles, cell_parsers.parse_other_titles, ()),
+            "origin": parse_column(WorkField.origin, cell_parsers.parse_territories, ()),
+            "role": parse_column(WorkField.role, cell_parsers.parse_holder_role, None),
+            "rights": parse_column(WorkField.rights, cell_parsers.parse_rights, ()),
+            "share": parse_column(WorkField.share, cell_parsers.parse_ownership_share, None),
+            "since": parse_column(WorkField.since, cell_parsers.parse_partial_date, ""),
+            "until": parse_column(WorkField.until, cell_parsers.parse_partial_date, ""),
+            "notice": texts_of(WorkField.notice),
+            "reserved": parse_column(WorkField.reserved, cell_parsers.parse_reserved, None),
+            "reservation": texts_of(WorkField.reservation),
             "line": lines,
         }
     )
-    _check_together(works, reject)
+    _validate_cross_fields(works, reject)
     return works, valid
 
 
-def row_from_cells(
-    cells: Mapping[Column, str], report: Callable[[Column, LazyMessage], None], *, line: int = 0
+def parse_work_row(
+    cells: Mapping[WorkField, str], report: Callable[[WorkField, LazyMessage], None], *, line: int = 0
 ) -> WorkRow | None:
     """Parse one work from its cells. If any is invalid, pass the errors to *report* and return None."""
     columns = {column: (cell,) for column, cell in cells.items()}
-    works, valid = works_from(columns, (line,), lambda _place, column, sentence: report(column, sentence))
+    works, valid = parse_work_columns(
+        columns, (line,), lambda _place, column, sentence: report(column, sentence)
+    )
     return works[0] if valid[0] else None
 
 
 # --- Columns ---
 
 
-def _each(
-    column: Column, texts: Sequence[str], rule: Callable[[str], Value], empty: Value, report: Report
+def _parse_column(
+    column: WorkField,
+    texts: Sequence[str],
+    rule: Callable[[str], Value],
+    empty: Value,
+    report: CellErrorReporter,
 ) -> list[Value]:
     """Apply *rule* to each text, calling it once per distinct value."""
     values: dict[str, Value] = {}
@@ -164,44 +177,60 @@ def _each(
     return [values[text] for text in texts]
 
 
-def _texts(column: Column, cells: Sequence[str], report: Report) -> Sequence[str]:
+def _clean_column(column: WorkField, cells: Sequence[str], report: CellErrorReporter) -> Sequence[str]:
     """Clean a column as `parse_cell_text` does, checking cells individually only if necessary."""
-    if _ordinary(column, cells):
-        return cells if column in rules.SEVERAL else [" ".join(text.split()) for text in cells]
-    return _each(column, cells, lambda text: rules.text(column, text), "", report)
+    if _is_clean_column(column, cells):
+        return (
+            cells
+            if column in cell_parsers.MULTI_VALUE_COLUMNS
+            else [" ".join(text.split()) for text in cells]
+        )
+    return _parse_column(column, cells, lambda text: cell_parsers.parse_cell_text(column, text), "", report)
 
 
-def _ordinary(column: Column, cells: Sequence[str]) -> bool:
+def _is_clean_column(column: WorkField, cells: Sequence[str]) -> bool:
     """Return True if `parse_cell_text` would reject no cell and change nothing but whitespace."""
     characters = "".join(set("".join(cells)))
     return (
-        column not in rules.SEVERAL
-        and max(map(len, cells), default=0) <= rules.longest(column)
-        and not rules.INVISIBLE.search(characters)
+        column not in cell_parsers.MULTI_VALUE_COLUMNS
+        and max(map(len, cells), default=0) <= cell_parsers.max_cell_length(column)
+        and not cell_parsers.INVISIBLE.search(characters)
         and not ("'" in characters and any(text.startswith("'") for text in cells))
-        and not (column in rules.PRINTED and not characters.isascii() and unprintable(characters, "sans"))
+        and not (
+            column in cell_parsers.PRINTED_COLUMNS
+            and not characters.isascii()
+            and find_unprintable_char(characters, "sans")
+        )
     )
 
 
-_SCHEMES: Final = frozenset(scheme.value for scheme in Scheme)
+_SCHEMES: Final = frozenset(scheme.value for scheme in IdentifierScheme)
 
 
-def _identifiers(
-    texts: Mapping[Column, Sequence[str]], count: int, report: Report
+def _collect_identifiers(
+    texts: Mapping[WorkField, Sequence[str]], count: int, report: CellErrorReporter
 ) -> Sequence[tuple[Identifier, ...]]:
     """Collect each work's identifiers from the per-scheme columns and the mixed column."""
     columns: list[list[tuple[Identifier, ...]]] = []
     for column, cells in texts.items():
-        if column.value in _SCHEMES or column is Column.identifiers:
+        if column.value in _SCHEMES or column is WorkField.identifiers:
             columns.append(
-                _each(column, cells, lambda text, at=column: rules.identifiers(at, text), (), report)
+                _parse_column(
+                    column,
+                    cells,
+                    lambda text, at=column: cell_parsers.parse_identifiers(at, text),
+                    (),
+                    report,
+                )
             )  # type: ignore[misc]  # the default argument binds the loop variable
     if not columns:
         return [()] * count
     if len(columns) == 1:
         return columns[0]
     return [
-        rules.distinct(identifier for cell_identifiers in of_work for identifier in cell_identifiers)
+        cell_parsers.dedupe_identifiers(
+            identifier for cell_identifiers in of_work for identifier in cell_identifiers
+        )
         for of_work in zip(*columns, strict=True)
     ]
 
@@ -209,24 +238,24 @@ def _identifiers(
 # --- Cross-field validation ---
 
 
-def _check_together(works: WorkColumns, report: Report) -> None:
+def _validate_cross_fields(works: WorkColumns, report: CellErrorReporter) -> None:
     since, until = works.fields["since"], works.fields["until"]
     if any(until):
         for index, (first, last) in enumerate(zip(since, until, strict=True)):
             if first and last and last < first[: len(last)]:
-                report(index, Column.until, msg("The rights end before they begin."))
+                report(index, WorkField.until, msg("The rights end before they begin."))
     shares = works.fields["share"]
     if any(shares):
         for index, (own_share, others) in enumerate(zip(shares, works.fields["co_owners"], strict=True)):
             if own_share and own_share + sum(co_owner.share or 0 for co_owner in others) > 1:
                 report(
                     index,
-                    Column.share,
+                    WorkField.share,
                     msg("Your share and those of the co-owners add up to more than 100 %."),
                 )
 
 
-def with_consent(works: WorkColumns, default: Any) -> WorkColumns:
+def apply_default_consent(works: WorkColumns, default: Any) -> WorkColumns:
     """Return the works with *default* as the consent of those that specify none."""
     consents = [default if consent is None else consent for consent in works.fields["consent"]]
     return WorkColumns({**works.fields, "consent": consents})

@@ -10,10 +10,10 @@ from fractions import Fraction
 from typing import Any, Final
 
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.works.fields.identifiers import Identifier, Scheme
+from portal.works.fields.identifiers import Identifier, IdentifierScheme
 
 
-class Kind(StrEnum):
+class WorkKind(StrEnum):
     """The kind of a work."""
 
     tv = "tv"
@@ -34,7 +34,7 @@ class Kind(StrEnum):
     other = "other"
 
 
-class Listing(StrEnum):
+class WorkListing(StrEnum):
     """Consent to where a work may be listed, ordered from widest to narrowest."""
 
     public = "public"
@@ -42,7 +42,7 @@ class Listing(StrEnum):
     withheld = "withheld"
 
 
-class Role(StrEnum):
+class HolderRole(StrEnum):
     """The capacity in which a member represents a work. ``committee`` means the production committee."""
 
     owner = "owner"
@@ -52,7 +52,7 @@ class Role(StrEnum):
     agent = "agent"
 
 
-class Right(StrEnum):
+class WorkRight(StrEnum):
     """A right that a member holds in a work. Specifying none means all that its role confers."""
 
     reproduction = "reproduction"
@@ -72,44 +72,44 @@ class TitleType(StrEnum):
     search = "search"
 
 
-KIND_WORDS: Final[Mapping[Kind, LazyMessage]] = {
-    Kind.tv: msg("Television"),
-    Kind.film: msg("Film"),
-    Kind.ova: msg("Video release"),
-    Kind.ona: msg("Web series"),
-    Kind.special: msg("Special"),
-    Kind.series: msg("Series"),
-    Kind.game: msg("Game"),
-    Kind.manga: msg("Manga"),
-    Kind.novel: msg("Novel"),
-    Kind.book: msg("Book"),
-    Kind.music: msg("Music"),
-    Kind.recording: msg("Recording"),
-    Kind.character: msg("Character"),
-    Kind.illustration: msg("Illustration"),
-    Kind.photograph: msg("Photograph"),
-    Kind.other: msg("Other"),
+KIND_LABELS: Final[Mapping[WorkKind, LazyMessage]] = {
+    WorkKind.tv: msg("Television"),
+    WorkKind.film: msg("Film"),
+    WorkKind.ova: msg("Video release"),
+    WorkKind.ona: msg("Web series"),
+    WorkKind.special: msg("Special"),
+    WorkKind.series: msg("Series"),
+    WorkKind.game: msg("Game"),
+    WorkKind.manga: msg("Manga"),
+    WorkKind.novel: msg("Novel"),
+    WorkKind.book: msg("Book"),
+    WorkKind.music: msg("Music"),
+    WorkKind.recording: msg("Recording"),
+    WorkKind.character: msg("Character"),
+    WorkKind.illustration: msg("Illustration"),
+    WorkKind.photograph: msg("Photograph"),
+    WorkKind.other: msg("Other"),
 }
-LISTING_WORDS: Final[Mapping[Listing, LazyMessage]] = {
-    Listing.public: msg("Publicly"),
-    Listing.addressee: msg("To the addressee only"),
-    Listing.withheld: msg("Not at all"),
+LISTING_LABELS: Final[Mapping[WorkListing, LazyMessage]] = {
+    WorkListing.public: msg("Publicly"),
+    WorkListing.addressee: msg("To the addressee only"),
+    WorkListing.withheld: msg("Not at all"),
 }
-ROLE_WORDS: Final[Mapping[Role, LazyMessage]] = {
-    Role.owner: msg("Owner of the copyright"),
-    Role.author: msg("Author"),
-    Role.licensee: msg("Exclusive licensee"),
-    Role.committee: msg("Member of the production committee"),
-    Role.agent: msg("Agent of the owner"),
+ROLE_LABELS: Final[Mapping[HolderRole, LazyMessage]] = {
+    HolderRole.owner: msg("Owner of the copyright"),
+    HolderRole.author: msg("Author"),
+    HolderRole.licensee: msg("Exclusive licensee"),
+    HolderRole.committee: msg("Member of the production committee"),
+    HolderRole.agent: msg("Agent of the owner"),
 }
-RIGHT_WORDS: Final[Mapping[Right, LazyMessage]] = {
-    Right.reproduction: msg("Reproduction"),
-    Right.transmission: msg("Public transmission"),
-    Right.adaptation: msg("Adaptation"),
-    Right.merchandising: msg("Merchandising"),
-    Right.neighbouring: msg("Neighbouring rights"),
+RIGHT_LABELS: Final[Mapping[WorkRight, LazyMessage]] = {
+    WorkRight.reproduction: msg("Reproduction"),
+    WorkRight.transmission: msg("Public transmission"),
+    WorkRight.adaptation: msg("Adaptation"),
+    WorkRight.merchandising: msg("Merchandising"),
+    WorkRight.neighbouring: msg("Neighbouring rights"),
 }
-TITLE_WORDS: Final[Mapping[TitleType, LazyMessage]] = {
+TITLE_LABELS: Final[Mapping[TitleType, LazyMessage]] = {
     TitleType.formal: msg("full title"),
     TitleType.short: msg("short title"),
     TitleType.former: msg("former title"),
@@ -146,17 +146,17 @@ class CoOwner:
     def __str__(self) -> str:
         agrees = {True: "agrees", False: "disagrees", None: ""}[self.agrees]
         annotations = [
-            part for part in (percent(self.share) if self.share is not None else "", agrees) if part
+            part for part in (format_share(self.share) if self.share is not None else "", agrees) if part
         ]
         return f"{self.name} [{', '.join(annotations)}]" if annotations else self.name
 
 
-def in_cell(some: Iterable[OtherTitle | CoOwner]) -> list[str]:
+def escape_cell_entries(some: Iterable[OtherTitle | CoOwner]) -> list[str]:
     """Format titles or co-owners for a cell, escaping the separators ``|`` and ``;``."""
     return [re.sub(r"([|;；])", r"\\\1", str(entry)) for entry in some]
 
 
-def percent(share: Fraction) -> str:
+def format_share(share: Fraction) -> str:
     """Format a share as ``12.5%``, or as ``1/3`` if two decimal places would not be exact."""
     hundredths = share * 100_00
     if hundredths.denominator != 1:
@@ -186,18 +186,18 @@ class WorkRow:
     title_en: str = ""
     romanised: str = ""
     reading: str = ""
-    kind: Kind = Kind.other
+    kind: WorkKind = WorkKind.other
     published: str = ""
     identifiers: tuple[Identifier, ...] = ()
     co_owners: tuple[CoOwner, ...] = ()
     url: str = ""
     code: str = ""
-    consent: Listing | None = None
+    consent: WorkListing | None = None
     territories: tuple[str, ...] = ()
     other_titles: tuple[OtherTitle, ...] = ()
     origin: tuple[str, ...] = ()
-    role: Role | None = None
-    rights: tuple[Right, ...] = ()
+    role: HolderRole | None = None
+    rights: tuple[WorkRight, ...] = ()
     share: Fraction | None = None
     since: str = ""
     until: str = ""
@@ -219,7 +219,7 @@ class WorkRow:
         """
         value: dict[str, Any] = {
             "code": self.code,
-            "co_owners": [co_owner_json(co_owner) for co_owner in self.co_owners],
+            "co_owners": [co_owner_to_json(co_owner) for co_owner in self.co_owners],
             "consent": None if self.consent is None else self.consent.value,
             "identifiers": [
                 [identifier.scheme.value, identifier.value, identifier.checked]
@@ -237,17 +237,17 @@ class WorkRow:
         }
         if self.territories:
             value["territories"] = list(self.territories)
-        if details := details_json({name: getattr(self, name) for name in DETAILS}):
+        if details := details_to_json({name: getattr(self, name) for name in DETAIL_FIELDS}):
             value["details"] = details
         return value
 
-    def with_consent(self, default: Listing) -> WorkRow:
+    def with_consent(self, default: WorkListing) -> WorkRow:
         """Return the row with *default* as its consent if it specifies none."""
         return self if self.consent is not None else replace(self, consent=default)
 
 
-FIELDS: Final = tuple(field.name for field in fields(WorkRow))
-DETAILS: Final = (
+WORK_FIELD_NAMES: Final = tuple(field.name for field in fields(WorkRow))
+DETAIL_FIELDS: Final = (
     "notice",
     "origin",
     "other_titles",
@@ -262,7 +262,7 @@ DETAILS: Final = (
 """The rarely used fields, which are stored together."""
 
 
-def from_json(value: Mapping[str, Any]) -> WorkRow:
+def work_from_json(value: Mapping[str, Any]) -> WorkRow:
     """Deserialize the output of `WorkRow.as_json`."""
     return WorkRow(
         title=value["title"],
@@ -270,41 +270,41 @@ def from_json(value: Mapping[str, Any]) -> WorkRow:
         title_en=value["title_en"],
         romanised=value["romanised"],
         reading=value["reading"],
-        kind=Kind(value["kind"]),
+        kind=WorkKind(value["kind"]),
         published=value["published"],
-        identifiers=identifiers_of(value["identifiers"]),
-        co_owners=co_owners_of(value["co_owners"]),
+        identifiers=identifiers_from_json(value["identifiers"]),
+        co_owners=co_owners_from_json(value["co_owners"]),
         url=value["url"],
         code=value["code"],
-        consent=None if value["consent"] is None else Listing(value["consent"]),
+        consent=None if value["consent"] is None else WorkListing(value["consent"]),
         territories=tuple(value.get("territories", ())),
-        **details_of(value.get("details", {})),
+        **details_from_json(value.get("details", {})),
     )
 
 
-def co_owner_json(one: CoOwner) -> Any:
+def co_owner_to_json(one: CoOwner) -> Any:
     """Serialize a co-owner as its name alone, or as ``[name, share, agrees]``."""
     if one.share is None and one.agrees is None:
         return one.name
     return [one.name, None if one.share is None else str(one.share), one.agrees]
 
 
-def co_owners_of(value: list[Any]) -> tuple[CoOwner, ...]:
+def co_owners_from_json(value: list[Any]) -> tuple[CoOwner, ...]:
     """Deserialize a list of `co_owner_to_json` values."""
     return tuple(
-        CoOwner(entry) if isinstance(entry, str) else CoOwner(entry[0], _fraction(entry[1]), entry[2])
+        CoOwner(entry) if isinstance(entry, str) else CoOwner(entry[0], _parse_fraction(entry[1]), entry[2])
         for entry in value
     )
 
 
-def identifiers_of(value: list[Any]) -> tuple[Identifier, ...]:
+def identifiers_from_json(value: list[Any]) -> tuple[Identifier, ...]:
     """Deserialize a list of ``[scheme, number, checked]`` entries."""
-    return tuple(Identifier(Scheme(scheme), number, checked) for scheme, number, checked in value)
+    return tuple(Identifier(IdentifierScheme(scheme), number, checked) for scheme, number, checked in value)
 
 
-def details_json(given: Mapping[str, Any]) -> dict[str, Any]:
+def details_to_json(given: Mapping[str, Any]) -> dict[str, Any]:
     """Serialize the non-empty fields of `DETAIL_FIELDS`."""
-    value = {name: given[name] for name in DETAILS if given[name] not in {None, "", ()}}
+    value = {name: given[name] for name in DETAIL_FIELDS if given[name] not in {None, "", ()}}
     if "other_titles" in value:
         value["other_titles"] = [
             [title.text, title.type.value if title.type else None, title.language]
@@ -319,7 +319,7 @@ def details_json(given: Mapping[str, Any]) -> dict[str, Any]:
     return value
 
 
-def details_of(value: Mapping[str, Any]) -> dict[str, Any]:
+def details_from_json(value: Mapping[str, Any]) -> dict[str, Any]:
     """Deserialize the output of `details_to_json`."""
     details = dict(value)
     if "other_titles" in details:
@@ -330,13 +330,13 @@ def details_of(value: Mapping[str, Any]) -> dict[str, Any]:
     if "origin" in details:
         details["origin"] = tuple(details["origin"])
     if "rights" in details:
-        details["rights"] = tuple(Right(right) for right in details["rights"])
+        details["rights"] = tuple(WorkRight(right) for right in details["rights"])
     if "role" in details:
-        details["role"] = Role(details["role"])
+        details["role"] = HolderRole(details["role"])
     if "share" in details:
-        details["share"] = _fraction(details["share"])
+        details["share"] = _parse_fraction(details["share"])
     return details
 
 
-def _fraction(text: str | None) -> Fraction | None:
+def _parse_fraction(text: str | None) -> Fraction | None:
     return None if text is None else Fraction(text)

@@ -9,14 +9,15 @@ from dataclasses import dataclass
 from typing import Final
 
 from portal.core.i18n.messages import msg
+from portal.lib.spreadsheets.formulas import escape_formula
 from portal.lib.spreadsheets.reader import Grid, ReadOptions, open_table
-from portal.works.formats.spreadsheet import MAX_ROWS, RowProblem, harmless
+from portal.works.formats.spreadsheet import MAX_ROWS, RowProblem
 
-HEADING: Final = msg("To mend")
+ERROR_COLUMN_HEADER: Final = msg("To mend")
 
 
 @dataclass(frozen=True)
-class Remarked:
+class ErrorReportFile:
     """An error report as a file to download."""
 
     data: bytes
@@ -28,9 +29,9 @@ class Remarked:
         return f"{given.rpartition('.')[0] or given}.{self.suffix}"
 
 
-def write(
+def write_error_report(
     data: bytes, how: ReadOptions, head: int, problems: Sequence[RowProblem], language: str
-) -> Remarked:
+) -> ErrorReportFile:
     """Copy the table in *data*, read with options *how*, adding a first column of errors in *language*.
 
     *head* is the index of the header row, or -1 if there is none. A workbook is written as XLSX. Text keeps
@@ -44,17 +45,17 @@ def write(
         errors_by_line.setdefault(problem.line, []).append(prefix + problem.sentence.render(language))
     remarks = [" / ".join(errors_by_line.get(line, ())) for line in grid.lines]
     if 0 <= head < len(remarks):
-        remarks[head] = HEADING.render(language)
+        remarks[head] = ERROR_COLUMN_HEADER.render(language)
     if how.encoding in {"xlsx", "ods"}:
-        return Remarked(
-            _workbook(remarks, grid),
+        return ErrorReportFile(
+            _write_xlsx(remarks, grid),
             "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet",
             "xlsx",
         )
-    return Remarked(_text(_rows(remarks, grid), how.separator or ","), "text/csv", "csv")
+    return ErrorReportFile(_write_csv(_annotate_rows(remarks, grid), how.separator or ","), "text/csv", "csv")
 
 
-def _rows(remarks: Sequence[str], grid: Grid) -> Iterable[tuple[str, ...]]:
+def _annotate_rows(remarks: Sequence[str], grid: Grid) -> Iterable[tuple[str, ...]]:
     """Prepend each row's errors, preserving its length so that an extra cell is still an error."""
     rows = zip(remarks, *grid.columns, strict=True)
     if not grid.lengths:
@@ -62,14 +63,14 @@ def _rows(remarks: Sequence[str], grid: Grid) -> Iterable[tuple[str, ...]]:
     return (row[: length + 1] for row, length in zip(rows, grid.lengths, strict=True))
 
 
-def _text(rows: Iterable[Sequence[str]], separator: str) -> bytes:
+def _write_csv(rows: Iterable[Sequence[str]], separator: str) -> bytes:
     text = io.StringIO(newline="")
     writer = csv.writer(text, delimiter=separator, lineterminator="\r\n")
-    writer.writerows([harmless(cell) for cell in row] for row in rows)
+    writer.writerows([escape_formula(cell) for cell in row] for row in rows)
     return b"\xef\xbb\xbf" + text.getvalue().encode()
 
 
-def _workbook(remarks: Sequence[str], grid: Grid) -> bytes:
+def _write_xlsx(remarks: Sequence[str], grid: Grid) -> bytes:
     import xlsxwriter
 
     out = io.BytesIO()
@@ -78,8 +79,10 @@ def _workbook(remarks: Sequence[str], grid: Grid) -> bytes:
         sheet = book.add_worksheet()
         marked = book.add_format({"bg_color": "#FCE4E4", "text_wrap": True})
         sheet.set_column(0, 0, 50)
-        for number, row in enumerate(_rows(remarks, grid)):
+        for number, row in enumerate(_annotate_rows(remarks, grid)):
             for position, cell in enumerate(row):
                 if cell:
-                    sheet.write_string(number, position, harmless(cell), marked if position == 0 else None)
+                    sheet.write_string(
+                        number, position, escape_formula(cell), marked if position == 0 else None
+                    )
     return out.getvalue()

@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import csv
 import io
-import re
 import zipfile
 import zlib
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
@@ -18,48 +17,48 @@ from itertools import chain
 from typing import Any, Final
 
 from portal.core.errors import FieldError
-from portal.core.gc_pause import no_search_for_cycles
+from portal.core.gc_pause import pause_gc
 from portal.core.i18n.messages import LazyMessage, msg
+from portal.lib.spreadsheets.formulas import escape_formula
 from portal.lib.spreadsheets.reader import MAX_BYTES, Grid, ReadError, ReadOptions, open_table
-from portal.lib.spreadsheets.writer import workbook
+from portal.lib.spreadsheets.writer import write_workbook
 from portal.works.fields.columns import (
-    HEADINGS,
-    LOOK_AT,
-    Column,
+    COLUMN_HEADERS,
+    HEADER_SEARCH_ROWS,
     ColumnMapping,
-    Remembered,
+    SavedColumnChoices,
+    WorkField,
     find_mapping,
-    mapping_of,
+    map_header_row,
     normalize_header,
 )
-from portal.works.fields.identifiers import NAMES, Scheme
-from portal.works.fields.territories import written
-from portal.works.fields.validation import WorkColumns, works_from
-from portal.works.fields.work import WorkRow, in_cell, percent
+from portal.works.fields.identifiers import SCHEME_NAMES, IdentifierScheme
+from portal.works.fields.territories import format_territories
+from portal.works.fields.validation import WorkColumns, parse_work_columns
+from portal.works.fields.work import WorkRow, escape_cell_entries, format_share
 from portal.works.formats import column_detection
 
 __all__ = [
     "MAX_BYTES",
     "MAX_ROWS",
     "SMALL_ROWS",
-    "Column",
     "ColumnMapping",
+    "RawInvalidRow",
     "ReadError",
     "ReadOptions",
     "ReadResult",
     "RowProblem",
-    "Told",
-    "Unread",
-    "Wanted",
-    "counted",
-    "csv_file",
-    "harmless",
-    "is_small",
-    "read",
-    "silent",
+    "RowProgressCallback",
+    "WorkField",
+    "WorksImportOptions",
+    "ignore_progress",
+    "import_options_from_json",
+    "is_small_file",
+    "iter_with_progress",
+    "read_works_file",
     "template_csv",
-    "wanted_from",
     "write_csv",
+    "write_safe_csv",
     "write_xlsx",
 ]
 
@@ -68,14 +67,14 @@ SMALL_ROWS: Final = 2_000
 SMALL_BYTES: Final = 512 << 10
 MAX_PROBLEMS: Final = 20_000
 """Further errors are counted but not described: nobody would read them, and they would fill memory."""
-MAX_UNREAD: Final = 2_000
+MAX_INVALID_ROWS: Final = 2_000
 """Maximum number of invalid rows retained for manual fixing. With more, the user must fix the file."""
 
 
 NO_TITLES: Final = msg(
     "No column says that it holds titles. Call one “%(ja)s” or “%(en)s”; the template has the others.",
-    ja=HEADINGS[Column.title_main][1],
-    en=HEADINGS[Column.title_main][0],
+    ja=COLUMN_HEADERS[WorkField.title_main][1],
+    en=COLUMN_HEADERS[WorkField.title_main][0],
 )
 """The error for callers that cannot prompt the user to choose the title column."""
 
@@ -91,7 +90,7 @@ class RowProblem:
     line: int
     column: str
     sentence: LazyMessage
-    holds: Column | None = None
+    holds: WorkField | None = None
 
     def as_problem(self) -> FieldError:
         """Convert to a `FieldError`. Its location is in English, for use outside web pages."""
@@ -99,15 +98,15 @@ class RowProblem:
 
 
 @dataclass(frozen=True)
-class Unread:
+class RawInvalidRow:
     """The original cell texts of an invalid row, for the user to fix."""
 
     line: int
-    cells: Mapping[Column, str]
+    cells: Mapping[WorkField, str]
 
 
 @dataclass(frozen=True)
-class Wanted:
+class WorksImportOptions:
     """The user's options for reading a file. Anything unspecified is detected.
 
     ``head`` is the index of the header among the non-empty rows, or -1 if there is none. ``columns`` maps
@@ -116,8 +115,8 @@ class Wanted:
 
     how: ReadOptions = field(default_factory=ReadOptions)
     head: int | None = None
-    columns: Mapping[int, Column | None] | None = None
-    remembered: Remembered = field(default_factory=dict)
+    columns: Mapping[int, WorkField | None] | None = None
+    remembered: SavedColumnChoices = field(default_factory=dict)
 
     def as_json(self) -> dict[str, Any]:
         """Serialize the options, except ``remembered``. `import_options_from_json` is the inverse."""
@@ -133,12 +132,12 @@ class Wanted:
         }
 
 
-def wanted_from(value: Mapping[str, Any], remembered: Remembered) -> Wanted:
+def import_options_from_json(value: Mapping[str, Any], remembered: SavedColumnChoices) -> WorksImportOptions:
     """Deserialize the output of `WorksImportOptions.as_json`, adding the saved column choices."""
     columns = value["columns"]
     if columns is not None:
-        columns = {position: Column(column) if column else None for position, column in columns}
-    return Wanted(ReadOptions(*value["how"]), value["head"], columns, remembered)
+        columns = {position: WorkField(column) if column else None for position, column in columns}
+    return WorksImportOptions(ReadOptions(*value["how"]), value["head"], columns, remembered)
 
 
 @dataclass(frozen=True)
@@ -152,7 +151,7 @@ class ReadResult:
 
     rows: WorkColumns
     problems: tuple[RowProblem, ...]
-    unread: tuple[Unread, ...]
+    unread: tuple[RawInvalidRow, ...]
     mapping: ColumnMapping
     left_out: int
     how: ReadOptions
@@ -160,19 +159,19 @@ class ReadResult:
     top: tuple[tuple[str, ...], ...]
 
 
-Told = Callable[[int, int], None]
+RowProgressCallback = Callable[[int, int], None]
 """Called periodically with the number of rows done and the total."""
-BLOCK: Final = 10_000
+VALIDATION_BATCH_SIZE: Final = 10_000
 """Rows validated per batch."""
-TOP: Final = 12
+RAW_PREVIEW_ROWS: Final = 12
 """Number of raw rows from the top of a file that the preview shows."""
 
 
-def silent(_done: int, _total: int) -> None:
+def ignore_progress(_done: int, _total: int) -> None:
     """Discard a progress report."""
 
 
-def is_small(data: bytes) -> bool:
+def is_small_file(data: bytes) -> bool:
     """Return True if a file can be read during a request: at most 512 KB and about 2,000 rows.
 
     A workbook is inspected only up to the size of that many rows, at about 1 KB per row of twelve cells.
@@ -187,26 +186,28 @@ def is_small(data: bytes) -> bool:
             if sum(part.file_size for part in archive.infolist()) > max_size:
                 return False
             sheets = [n for n in archive.namelist() if n.startswith("xl/worksheets/") or n == "content.xml"]
-            return all(_rows_in(archive, name, max_size) <= SMALL_ROWS + 1 for name in sheets)
+            return all(_count_sheet_rows(archive, name, max_size) <= SMALL_ROWS + 1 for name in sheets)
     except (zipfile.BadZipFile, zlib.error, ValueError, OSError, EOFError, NotImplementedError, RuntimeError):
         return True  # The file is unreadable, so report that without starting a task.
 
 
-def _rows_in(archive: zipfile.ZipFile, name: str, most: int) -> int:
+def _count_sheet_rows(archive: zipfile.ZipFile, name: str, most: int) -> int:
     with archive.open(name) as sheet:
         text = sheet.read(most)
     return text.count(b"<row") + text.count(b"<table:table-row")
 
 
-@no_search_for_cycles()
-def read(data: bytes, told: Told = silent, wanted: Wanted | None = None) -> ReadResult:
+@pause_gc()
+def read_works_file(
+    data: bytes, told: RowProgressCallback = ignore_progress, wanted: WorksImportOptions | None = None
+) -> ReadResult:
     """Read a works list of at most 64 MB, in any format that `portal.lib.spreadsheets.reader` opens.
 
     *told* receives the progress in rows. Raise `ReadError` if the file cannot be read at all.
     """
-    wanted = wanted or Wanted()
+    wanted = wanted or WorksImportOptions()
     table = open_table(data, wanted.how, max_rows=MAX_ROWS)
-    mapping = _mapping(table.grid, wanted)
+    mapping = _resolve_mapping(table.grid, wanted)
     first = mapping.row + 1
     total = len(table.grid.lines) - first
     if total > MAX_ROWS:
@@ -216,10 +217,12 @@ def read(data: bytes, told: Told = silent, wanted: Wanted | None = None) -> Read
     if total <= 0:
         last = table.grid.lines[mapping.row] if mapping.row >= 0 else 0
         raise ReadError(msg("There is no row below the column names."), line=last + 1, column=1)
-    results = _Found()
-    for start in range(first, first + total, BLOCK) if mapping.has_title else ():
+    results = _ReadAccumulator()
+    for start in range(first, first + total, VALIDATION_BATCH_SIZE) if mapping.has_title else ():
         told(start - first, total)
-        _check(table.grid, mapping, slice(start, min(start + BLOCK, first + total)), results)
+        _validate_rows(
+            table.grid, mapping, slice(start, min(start + VALIDATION_BATCH_SIZE, first + total)), results
+        )
     told(total, total)
     return ReadResult(
         WorkColumns.joined(results.works),
@@ -229,22 +232,22 @@ def read(data: bytes, told: Told = silent, wanted: Wanted | None = None) -> Read
         results.left_out,
         table.how,
         table.sheets,
-        table.grid.rows(0, TOP),
+        table.grid.rows(0, RAW_PREVIEW_ROWS),
     )
 
 
-def _mapping(grid: Grid, wanted: Wanted) -> ColumnMapping:
+def _resolve_mapping(grid: Grid, wanted: WorksImportOptions) -> ColumnMapping:
     """Map columns to fields by the user's choices, then by headers, then by values."""
-    top = grid.rows(0, LOOK_AT)
+    top = grid.rows(0, HEADER_SEARCH_ROWS)
     if wanted.head is None:
         mapping = find_mapping(top, wanted.remembered)
         if mapping is None:
-            mapping = column_detection.without_names(grid.columns)
+            mapping = column_detection.guess_headerless_mapping(grid.columns)
     elif wanted.head < 0:
-        mapping = column_detection.without_names(grid.columns)
+        mapping = column_detection.guess_headerless_mapping(grid.columns)
     else:
         header_row = min(wanted.head, len(top) - 1)
-        mapping = mapping_of(
+        mapping = map_header_row(
             header_row, top[header_row], top[header_row - 1] if header_row else (), wanted.remembered
         )
     if wanted.columns is not None:
@@ -256,18 +259,18 @@ def _mapping(grid: Grid, wanted: Wanted) -> ColumnMapping:
         for position, name in enumerate(mapping.names)
         if name and normalize_header(name) in ignored_names
     )
-    return column_detection.by_values(mapping, grid.columns, ignored_positions)
+    return column_detection.guess_columns(mapping, grid.columns, ignored_positions)
 
 
 @dataclass
-class _Found:
+class _ReadAccumulator:
     works: list[WorkColumns] = field(default_factory=list)
     problems: list[RowProblem] = field(default_factory=list)
-    unread: list[Unread] = field(default_factory=list)
+    unread: list[RawInvalidRow] = field(default_factory=list)
     left_out: int = 0
 
 
-def _check(grid: Grid, mapping: ColumnMapping, rows: slice, results: _Found) -> None:
+def _validate_rows(grid: Grid, mapping: ColumnMapping, rows: slice, results: _ReadAccumulator) -> None:
     """Validate a slice of rows and add the results to the accumulator."""
     lines = grid.lines[rows]
     cells = {
@@ -278,33 +281,33 @@ def _check(grid: Grid, mapping: ColumnMapping, rows: slice, results: _Found) -> 
     names = dict(reversed([(column, name) for name, column in mapping.taken]))
     errors: dict[int, list[RowProblem]] = {}
 
-    def report(index: int, column: Column, sentence: LazyMessage) -> None:
-        name = names.get(column) or HEADINGS[column][0]
+    def report(index: int, column: WorkField, sentence: LazyMessage) -> None:
+        name = names.get(column) or COLUMN_HEADERS[column][0]
         errors.setdefault(index, []).append(RowProblem(lines[index], name, sentence, column))
 
-    works, valid = works_from(cells, lines, report)
+    works, valid = parse_work_columns(cells, lines, report)
     named = grid.lengths[mapping.row] if grid.lengths and mapping.row >= 0 else len(mapping.names)
     for index, length in enumerate(grid.lengths[rows]):
         if length > named and any(column[rows][index].strip() for column in grid.columns[named:]):
             valid[index] = False
-            errors[index] = [RowProblem(lines[index], mapping.names[named - 1], _SURPLUS)]
+            errors[index] = [RowProblem(lines[index], mapping.names[named - 1], _TOO_MANY_CELLS)]
     if errors:
         results.left_out += len(errors)
         for index in sorted(errors):
             if len(results.problems) < MAX_PROBLEMS:
                 results.problems += errors[index]
-            if len(results.unread) < MAX_UNREAD:
+            if len(results.unread) < MAX_INVALID_ROWS:
                 texts = {
                     column: column_cells[index]
                     for column, column_cells in cells.items()
                     if column_cells[index]
                 }
-                results.unread.append(Unread(lines[index], texts))
+                results.unread.append(RawInvalidRow(lines[index], texts))
         works = works.only(valid)
     results.works.append(works)
 
 
-_SURPLUS: Final = msg(
+_TOO_MANY_CELLS: Final = msg(
     "This row has more cells than there are columns. A cell with a separator in it needs "
     'quotation marks (") around it.'
 )
@@ -312,37 +315,33 @@ _SURPLUS: Final = msg(
 
 # --- Export ---
 
-_LIVE = re.compile(r"'*[=+\-@\t\r＝＋－＠]")
 
-
-def harmless(text: str) -> str:
-    """Prevent formula (CSV) injection by putting an apostrophe before ``=``, ``+``, ``-`` or ``@``.
-
-    Importing the file removes the apostrophe again.
-    """
-    return "'" + text if _LIVE.match(text) else text
-
-
-def csv_file(rows: Iterable[Sequence[str | int]]) -> bytes:
+def write_safe_csv(rows: Iterable[Sequence[str | int]]) -> bytes:
     """Write any table, header row first, as CSV (UTF-8 with BOM, CRLF) with formulas escaped."""
-    return _csv([harmless(cell) if isinstance(cell, str) else cell for cell in row] for row in rows)
+    return _encode_csv(
+        [escape_formula(cell) if isinstance(cell, str) else cell for cell in row] for row in rows
+    )
 
 
-EXPORTED: Final = tuple(column for column in Column if column.value not in frozenset(Scheme))
+EXPORTED_COLUMNS: Final = tuple(
+    column for column in WorkField if column.value not in frozenset(IdentifierScheme)
+)
 """The columns of the template and of exports. All identifier schemes share one column."""
 
 
 def template_csv(language: str) -> bytes:
     """Return an empty works list as CSV, with a UTF-8 BOM so that spreadsheets display it correctly."""
-    return _csv([_headings(language)])
+    return _encode_csv([_header_row(language)])
 
 
-def write_csv(rows: Sequence[WorkRow], language: str, told: Told = silent) -> bytes:
+def write_csv(rows: Sequence[WorkRow], language: str, told: RowProgressCallback = ignore_progress) -> bytes:
     """Write works as CSV (UTF-8 with BOM, CRLF, formulas escaped) that `read_works_file` can import."""
-    return _csv(chain([_headings(language)], (_cells(row) for row in counted(rows, told))))
+    return _encode_csv(
+        chain([_header_row(language)], (_escaped_cells(row) for row in iter_with_progress(rows, told)))
+    )
 
 
-def counted(rows: Sequence[WorkRow], told: Told) -> Iterator[WorkRow]:
+def iter_with_progress(rows: Sequence[WorkRow], told: RowProgressCallback) -> Iterator[WorkRow]:
     """Yield the rows, reporting progress to *told*."""
     for number, row in enumerate(rows):
         if number % 1_000 == 0:
@@ -350,52 +349,54 @@ def counted(rows: Sequence[WorkRow], told: Told) -> Iterator[WorkRow]:
         yield row
 
 
-def write_xlsx(rows: Sequence[WorkRow], language: str, told: Told = silent) -> bytes:
+def write_xlsx(rows: Sequence[WorkRow], language: str, told: RowProgressCallback = ignore_progress) -> bytes:
     """Write works as a workbook. Every cell is text, so none can be a formula."""
-    return workbook("works", _headings(language), (_cells(row) for row in counted(rows, told)))
+    return write_workbook(
+        "works", _header_row(language), (_escaped_cells(row) for row in iter_with_progress(rows, told))
+    )
 
 
-def _headings(language: str) -> list[str]:
-    return [HEADINGS[column][1 if language == "ja" else 0] for column in EXPORTED]
+def _header_row(language: str) -> list[str]:
+    return [COLUMN_HEADERS[column][1 if language == "ja" else 0] for column in EXPORTED_COLUMNS]
 
 
-def _cells(row: WorkRow) -> list[str]:
-    cells = cells_of(row)
-    return [harmless(cells[column]) for column in EXPORTED]
+def _escaped_cells(row: WorkRow) -> list[str]:
+    cells = work_to_cells(row)
+    return [escape_formula(cells[column]) for column in EXPORTED_COLUMNS]
 
 
-def cells_of(row: WorkRow) -> Mapping[Column, str]:
+def work_to_cells(row: WorkRow) -> Mapping[WorkField, str]:
     """Return a work's cell texts for `EXPORTED_COLUMNS`, in a form that can be imported again."""
     return {
-        Column.code: row.code,
-        Column.title_main: row.title,
-        Column.reading: row.reading,
-        Column.title_ja: row.title_ja,
-        Column.title_en: row.title_en,
-        Column.romanised: row.romanised,
-        Column.kind: row.kind.value,
-        Column.published: row.published,
-        Column.territories: written(row.territories),
-        Column.co_owners: " | ".join(in_cell(row.co_owners)),
-        Column.url: row.url,
-        Column.consent: "" if row.consent is None else row.consent.value,
-        Column.other_titles: " | ".join(in_cell(row.other_titles)),
-        Column.origin: written(row.origin),
-        Column.role: row.role.value if row.role else "",
-        Column.rights: " | ".join(row.rights),
-        Column.share: percent(row.share) if row.share else "",
-        Column.since: row.since,
-        Column.until: row.until,
-        Column.notice: row.notice,
-        Column.reserved: {True: "yes", False: "no", None: ""}[row.reserved],
-        Column.reservation: row.reservation,
-        Column.identifiers: " | ".join(
-            f"{NAMES[identifier.scheme]} {identifier.value}" for identifier in row.identifiers
+        WorkField.code: row.code,
+        WorkField.title_main: row.title,
+        WorkField.reading: row.reading,
+        WorkField.title_ja: row.title_ja,
+        WorkField.title_en: row.title_en,
+        WorkField.romanised: row.romanised,
+        WorkField.kind: row.kind.value,
+        WorkField.published: row.published,
+        WorkField.territories: format_territories(row.territories),
+        WorkField.co_owners: " | ".join(escape_cell_entries(row.co_owners)),
+        WorkField.url: row.url,
+        WorkField.consent: "" if row.consent is None else row.consent.value,
+        WorkField.other_titles: " | ".join(escape_cell_entries(row.other_titles)),
+        WorkField.origin: format_territories(row.origin),
+        WorkField.role: row.role.value if row.role else "",
+        WorkField.rights: " | ".join(row.rights),
+        WorkField.share: format_share(row.share) if row.share else "",
+        WorkField.since: row.since,
+        WorkField.until: row.until,
+        WorkField.notice: row.notice,
+        WorkField.reserved: {True: "yes", False: "no", None: ""}[row.reserved],
+        WorkField.reservation: row.reservation,
+        WorkField.identifiers: " | ".join(
+            f"{SCHEME_NAMES[identifier.scheme]} {identifier.value}" for identifier in row.identifiers
         ),
     }
 
 
-def _csv(rows: Iterable[Sequence[str | int]]) -> bytes:
+def _encode_csv(rows: Iterable[Sequence[str | int]]) -> bytes:
     text = io.StringIO(newline="")
     csv.writer(text, lineterminator="\r\n").writerows(rows)
     return b"\xef\xbb\xbf" + text.getvalue().encode()

@@ -18,16 +18,16 @@ from urllib.parse import quote, urlsplit
 
 from portal.core.i18n.messages import msg
 
-RULES: Final = ".well-known/tdmrep.json"
+RULES_PATH: Final = ".well-known/tdmrep.json"
 """The path of the rules file on a server, as the report specifies."""
-POLICY: Final = "policies/tdm-policy.json"
+POLICY_PATH: Final = "policies/tdm-policy.json"
 """The path of the policy on a server. The rules link to it."""
 _ASCII: Final = "".join(map(chr, range(33, 127)))
 _HOST: Final = re.compile(r"[a-z0-9_]([a-z0-9._-]*[a-z0-9])?")
 
 
 @dataclass(frozen=True)
-class Holder:
+class TdmRightsHolder:
     """The rights holder to ask for consent. ``email`` may be empty."""
 
     name: str
@@ -35,7 +35,7 @@ class Holder:
 
 
 @dataclass(frozen=True)
-class Site:
+class TdmSite:
     """A web server's ``origin``, such as ``https://works.example``, and its reserved paths."""
 
     origin: str
@@ -47,14 +47,14 @@ class Site:
         return self.origin.partition("://")[2].replace(":", "_")
 
 
-def sites(addresses: Iterable[str]) -> tuple[Site, ...]:
+def group_by_site(addresses: Iterable[str]) -> tuple[TdmSite, ...]:
     """Group URLs by web server, sorted by server. Skip those without a valid host.
 
     HTTP and HTTPS URLs of one server form a single site, whose policy URL uses HTTPS.
     """
     by_server: dict[str, tuple[set[str], set[str]]] = {}
     for address in addresses:
-        parts = _parted(address)
+        parts = _split_url(address)
         if parts is not None:
             scheme, server, location = parts
             schemes, locations = by_server.setdefault(server, (set(), set()))
@@ -62,7 +62,7 @@ def sites(addresses: Iterable[str]) -> tuple[Site, ...]:
             locations.add(location)
     return tuple(
         # The first matching pattern applies, so put the longest first.
-        Site(
+        TdmSite(
             f"{max(schemes)}://{server}",
             tuple(sorted(locations, key=lambda pattern: (-len(pattern), pattern))),
         )
@@ -70,7 +70,7 @@ def sites(addresses: Iterable[str]) -> tuple[Site, ...]:
     )
 
 
-def _parted(address: str) -> tuple[str, str, str] | None:
+def _split_url(address: str) -> tuple[str, str, str] | None:
     """Split a URL into scheme, server and path pattern. Return None if it is invalid.
 
     Patterns match by prefix. A URL that ends in a slash covers everything beneath it; any other covers only
@@ -92,13 +92,13 @@ def _parted(address: str) -> tuple[str, str, str] | None:
     return parts.scheme, server, path if path.endswith("/") else f"{path}$"
 
 
-def rules(site: Site) -> list[dict[str, Any]]:
+def build_tdm_rules(site: TdmSite) -> list[dict[str, Any]]:
     """Build the site's ``tdmrep.json``."""
-    policy = f"{site.origin}/{POLICY}"
+    policy = f"{site.origin}/{POLICY_PATH}"
     return [{"location": location, "tdm-reservation": 1, "tdm-policy": policy} for location in site.locations]
 
 
-def policy(site: Site, holder: Holder) -> dict[str, Any]:
+def build_tdm_policy(site: TdmSite, holder: TdmRightsHolder) -> dict[str, Any]:
     """Build the site's policy, which permits mining only with the holder's prior consent."""
     assigner = {"uid": site.origin, "vcard:fn": holder.name}
     if holder.email:
@@ -107,23 +107,23 @@ def policy(site: Site, holder: Holder) -> dict[str, Any]:
         "@context": ["http://www.w3.org/ns/odrl.jsonld", "http://www.w3.org/ns/tdmrep.jsonld"],
         "@type": "Offer",
         "profile": "http://www.w3.org/ns/tdmrep",
-        "uid": f"{site.origin}/{POLICY}",
+        "uid": f"{site.origin}/{POLICY_PATH}",
         "assigner": assigner,
         "permission": [{"action": "tdm:mine", "duty": [{"action": "obtainConsent"}]}],
     }
 
 
-def archive(addresses: Iterable[str], holder: Holder, language: str) -> bytes:
+def build_tdmrep_archive(addresses: Iterable[str], holder: TdmRightsHolder, language: str) -> bytes:
     """Build a ZIP archive with a folder per web server and instructions in *language*."""
-    servers = sites(addresses)
-    files = {"README.txt": _readme(servers, language)}
+    servers = group_by_site(addresses)
+    files = {"README.txt": _build_readme(servers, language)}
     for site in servers:
-        files[f"{site.folder}/{RULES}"] = _json(rules(site))
-        files[f"{site.folder}/{POLICY}"] = _json(policy(site, holder))
-    return zipped({name: text.encode() for name, text in files.items()})
+        files[f"{site.folder}/{RULES_PATH}"] = _dump_json(build_tdm_rules(site))
+        files[f"{site.folder}/{POLICY_PATH}"] = _dump_json(build_tdm_policy(site, holder))
+    return build_reproducible_zip({name: text.encode() for name, text in files.items()})
 
 
-def zipped(files: Mapping[str, bytes]) -> bytes:
+def build_reproducible_zip(files: Mapping[str, bytes]) -> bytes:
     """Pack files into a reproducible ZIP archive."""
     out = io.BytesIO()
     with zipfile.ZipFile(out, "w", zipfile.ZIP_DEFLATED) as into:
@@ -132,17 +132,17 @@ def zipped(files: Mapping[str, bytes]) -> bytes:
     return out.getvalue()
 
 
-def _json(value: Any) -> str:
+def _dump_json(value: Any) -> str:
     return json.dumps(value, ensure_ascii=False, indent=2) + "\n"
 
 
-def _readme(servers: Sequence[Site], language: str) -> str:
-    addresses = "\n".join(f"{site.origin}/{path}" for site in servers for path in (RULES, POLICY))
-    first, where, *others = (paragraph.render(language) for paragraph in _EXPLAINED)
+def _build_readme(servers: Sequence[TdmSite], language: str) -> str:
+    addresses = "\n".join(f"{site.origin}/{path}" for site in servers for path in (RULES_PATH, POLICY_PATH))
+    first, where, *others = (paragraph.render(language) for paragraph in _README_PARAGRAPHS)
     return "\n\n".join((first, where, addresses, *others)) + "\n"
 
 
-_EXPLAINED: Final = (
+_README_PARAGRAPHS: Final = (
     msg(
         "These files tell programs that text and data mining of your works is reserved (TDM Reservation "
         "Protocol of a W3C Community Group)."

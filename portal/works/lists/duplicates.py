@@ -19,21 +19,28 @@ from portal.works.dto import NumberedRow
 from portal.works.fields.validation import WorkColumns
 from portal.works.fields.work import WorkRow
 from portal.works.lists import undo
-from portal.works.lists.service import count_rows, draft, find_list, open_list, require_own, touch
+from portal.works.lists.service import (
+    count_rows,
+    find_list,
+    load_draft_works,
+    mark_list_changed,
+    open_list_for_editing,
+    require_draft_owner,
+)
 from portal.works.matching import fuzzy
-from portal.works.matching.merge import united
-from portal.works.models import Doubles, TwoWorks, Work, WorksList
-from portal.works.repository import put, row_of
+from portal.works.matching.merge import merge_work_rows
+from portal.works.models import DistinctPair, DraftWork, DuplicateScan, WorksList
+from portal.works.repository import insert_works, to_work_row
 
-SMALL: Final = 5_000
+MAX_INLINE_SCAN_ROWS: Final = 5_000
 """The longest list that is scanned during a request, which takes about 0.25 s."""
-SHOWN: Final = 20
-KEPT: Final = 200
+MAX_SHOWN_PAIRS: Final = 20
+MAX_STORED_PAIRS: Final = 200
 """Maximum number of pairs stored for a long list. They are rechecked on each page view."""
 
 
 @dataclass(frozen=True)
-class Double:
+class DuplicatePair:
     """Two rows that may be the same work, with a similarity percentage (100 is certain) and a reason."""
 
     first: NumberedRow
@@ -43,21 +50,21 @@ class Double:
 
 
 @dataclass(frozen=True)
-class DoublesView:
+class DuplicatesView:
     """The first duplicate pairs and their total number.
 
     ``looked`` is whether the list has been scanned; a long list is scanned only on request. ``current`` is
     whether the list is unchanged since the scan.
     """
 
-    pairs: tuple[Double, ...]
+    pairs: tuple[DuplicatePair, ...]
     found: int
     looked: bool
     current: bool
 
 
 @dataclass(frozen=True)
-class Found:
+class DuplicateScanResult:
     """The pairs of row numbers found in one version of a list."""
 
     list_id: str
@@ -65,47 +72,57 @@ class Found:
     pairs: list[list[int]]
 
 
-def doubles(session: Session, act: Actor, *, campaign_id: str, member_id: str) -> DoublesView:
+def list_duplicate_works(session: Session, act: Actor, *, campaign_id: str, member_id: str) -> DuplicatesView:
     """Return possible duplicates in the member's own draft, except pairs marked as distinct."""
-    require_own(session, act, Permission.works_read, campaign_id, member_id)
+    require_draft_owner(session, act, Permission.works_read, campaign_id, member_id)
     row = find_list(session, campaign_id, member_id)
     if row is None:
-        return DoublesView((), 0, looked=True, current=True)
+        return DuplicatesView((), 0, looked=True, current=True)
     current = True
-    if is_long(session, row):
-        scan = session.get(Doubles, row.id)
+    if needs_background_scan(session, row):
+        scan = session.get(DuplicateScan, row.id)
         if scan is None:
-            return DoublesView((), 0, looked=False, current=False)
-        pairs, current = list(_still(session, row, scan.found)), scan.version == row.version
+            return DuplicatesView((), 0, looked=False, current=False)
+        pairs, current = list(_recheck_pairs(session, row, scan.found)), scan.version == row.version
     else:
-        pairs = list(_looked_through(*draft(session, row.id)))
-    distinct_pairs = _two(session, member_id)
+        pairs = list(_find_pairs(*load_draft_works(session, row.id)))
+    distinct_pairs = _load_distinct_pairs(session, member_id)
     remaining = [pair for pair in pairs if pair_digest(pair.first.row, pair.second.row) not in distinct_pairs]
-    return DoublesView(tuple(remaining[:SHOWN]), len(remaining), looked=True, current=current)
+    return DuplicatesView(tuple(remaining[:MAX_SHOWN_PAIRS]), len(remaining), looked=True, current=current)
 
 
-def is_long(session: Session, row: WorksList) -> bool:
+def needs_background_scan(session: Session, row: WorksList) -> bool:
     """Return True if the list is so long that a background task must scan it."""
-    return count_rows(session, row.id) > SMALL
+    return count_rows(session, row.id) > MAX_INLINE_SCAN_ROWS
 
 
-def _looked_through(numbers: Sequence[int], works: WorkColumns) -> Iterator[Double]:
-    for first, second, score, why in fuzzy.doubles(works):
-        yield Double(
+def _find_pairs(numbers: Sequence[int], works: WorkColumns) -> Iterator[DuplicatePair]:
+    for first, second, score, why in fuzzy.find_duplicate_pairs(works):
+        yield DuplicatePair(
             NumberedRow(numbers[first], works[first]), NumberedRow(numbers[second], works[second]), score, why
         )
 
 
-def _still(session: Session, row: WorksList, pairs: Sequence[Sequence[int]]) -> Iterator[Double]:
+def _recheck_pairs(
+    session: Session, row: WorksList, pairs: Sequence[Sequence[int]]
+) -> Iterator[DuplicatePair]:
     """Yield the stored pairs whose works still exist and are still similar."""
     numbers = sorted({number for pair in pairs for number in pair})
     works = {
-        work.number: row_of(work)
-        for work in session.scalars(sa.select(Work).where(Work.list_id == row.id, Work.number.in_(numbers)))
+        work.number: to_work_row(work)
+        for work in session.scalars(
+            sa.select(DraftWork).where(DraftWork.list_id == row.id, DraftWork.number.in_(numbers))
+        )
     }
     for first, second in pairs:
-        if first in works and second in works and (similarity := fuzzy.alike(works[first], works[second])):
-            yield Double(NumberedRow(first, works[first]), NumberedRow(second, works[second]), *similarity)
+        if (
+            first in works
+            and second in works
+            and (similarity := fuzzy.score_similarity(works[first], works[second]))
+        ):
+            yield DuplicatePair(
+                NumberedRow(first, works[first]), NumberedRow(second, works[second]), *similarity
+            )
 
 
 def pair_digest(one: WorkRow, other: WorkRow) -> str:
@@ -116,30 +133,34 @@ def pair_digest(one: WorkRow, other: WorkRow) -> str:
     return digest_of(sorted(named, key=repr))
 
 
-def look_through(session: Session, act: Actor, *, campaign_id: str, member_id: str) -> Found:
+def scan_for_duplicates(
+    session: Session, act: Actor, *, campaign_id: str, member_id: str
+) -> DuplicateScanResult:
     """Scan a long list, for `save_duplicate_scan` to store. This can take many seconds."""
-    require_own(session, act, Permission.works_edit, campaign_id, member_id)
+    require_draft_owner(session, act, Permission.works_edit, campaign_id, member_id)
     row = find_list(session, campaign_id, member_id)
     if row is None:
         raise NotFound
-    distinct_pairs = _two(session, member_id)
+    distinct_pairs = _load_distinct_pairs(session, member_id)
     pairs = [
         [pair.first.number, pair.second.number]
-        for pair in _looked_through(*draft(session, row.id))
+        for pair in _find_pairs(*load_draft_works(session, row.id))
         if pair_digest(pair.first.row, pair.second.row) not in distinct_pairs
     ]
-    return Found(row.id, row.version, pairs)
+    return DuplicateScanResult(row.id, row.version, pairs)
 
 
-def keep_found(session: Session, found: Found) -> None:
+def save_duplicate_scan(session: Session, found: DuplicateScanResult) -> None:
     """Store the scan result of a long list, replacing the previous one."""
     if session.get(WorksList, found.list_id) is not None:  # A member merge may have deleted the list.
-        session.merge(Doubles(list_id=found.list_id, version=found.version, found=found.pairs[:KEPT]))
+        session.merge(
+            DuplicateScan(list_id=found.list_id, version=found.version, found=found.pairs[:MAX_STORED_PAIRS])
+        )
         session.flush()
 
 
-def _two(session: Session, member_id: str) -> frozenset[str]:
-    return frozenset(session.scalars(sa.select(TwoWorks.pair).where(TwoWorks.member_id == member_id)))
+def _load_distinct_pairs(session: Session, member_id: str) -> frozenset[str]:
+    return frozenset(session.scalars(sa.select(DistinctPair.pair).where(DistinctPair.member_id == member_id)))
 
 
 def merge_rows(
@@ -150,25 +171,25 @@ def merge_rows(
     *shown* is as in `portal.works.lists.service.save_row`. Raise `NotFound` if either row is missing.
     """
     require_permission(act, Permission.works_edit, member_id=member_id)
-    row = open_list(session, act, campaign_id, member_id, shown=shown)
-    first_work, second_work = _both(session, row, first, second)
-    both_rows = Work.number.in_([first, second])
-    undo.remember(session, act, row, taken=both_rows, added_from=None)
-    session.execute(sa.delete(Work).where(Work.list_id == row.id, both_rows))
-    put(
+    row = open_list_for_editing(session, act, campaign_id, member_id, shown=shown)
+    first_work, second_work = _get_row_pair(session, row, first, second)
+    both_rows = DraftWork.number.in_([first, second])
+    undo.save_undo_point(session, act, row, taken=both_rows, added_from=None)
+    session.execute(sa.delete(DraftWork).where(DraftWork.list_id == row.id, both_rows))
+    insert_works(
         session,
-        Work.__table__,
+        DraftWork.__table__,
         {"list_id": row.id},
-        WorkColumns.of((united(first_work, second_work),)),
+        WorkColumns.of((merge_work_rows(first_work, second_work),)),
         first=first,
     )
-    touch(row, act)
+    mark_list_changed(row, act)
     log.append(
         session, act, "works:row:merged", row.id, {"row": first, "gone": second, "version": row.version}
     )
 
 
-def keep_apart(
+def mark_rows_distinct(
     session: Session,
     act: Actor,
     *,
@@ -184,18 +205,20 @@ def keep_apart(
     The list is unchanged. The other parameters and the errors are as for `merge_rows`.
     """
     require_permission(act, Permission.works_edit, member_id=member_id)
-    row = open_list(session, act, campaign_id, member_id, shown=shown)
-    pair = pair_digest(*_both(session, row, first, second))
+    row = open_list_for_editing(session, act, campaign_id, member_id, shown=shown)
+    pair = pair_digest(*_get_row_pair(session, row, first, second))
     if apart:
-        session.merge(TwoWorks(member_id=member_id, pair=pair))
+        session.merge(DistinctPair(member_id=member_id, pair=pair))
     else:
-        session.execute(sa.delete(TwoWorks).where(TwoWorks.member_id == member_id, TwoWorks.pair == pair))
+        session.execute(
+            sa.delete(DistinctPair).where(DistinctPair.member_id == member_id, DistinctPair.pair == pair)
+        )
     session.flush()
     log.append(session, act, "works:row:kept_apart", row.id, {"rows": [first, second], "apart": apart})
 
 
-def _both(session: Session, row: WorksList, first: int, second: int) -> tuple[WorkRow, WorkRow]:
-    works = [session.get(Work, (row.id, number)) for number in (first, second)]
+def _get_row_pair(session: Session, row: WorksList, first: int, second: int) -> tuple[WorkRow, WorkRow]:
+    works = [session.get(DraftWork, (row.id, number)) for number in (first, second)]
     if first == second or None in works:
         raise NotFound
-    return row_of(works[0]), row_of(works[1])
+    return to_work_row(works[0]), to_work_row(works[1])

@@ -15,18 +15,18 @@ from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.works.fields import cell_parsers, readings
-from portal.works.fields.columns import Column
+from portal.works.fields.columns import WorkField
 from portal.works.fields.validation import WorkColumns
 from portal.works.lists import service as lists
 from portal.works.lists import undo
-from portal.works.models import Work
-from portal.works.repository import put, row_of
+from portal.works.models import DraftWork
+from portal.works.repository import insert_works, to_work_row
 
-PAGE: Final = 50
+READINGS_PAGE_SIZE: Final = 50
 
 
 @dataclass(frozen=True)
-class Unread:
+class MissingReading:
     """A work without a reading: its number, its Japanese title and a suggestion, which may be empty."""
 
     number: int
@@ -35,38 +35,38 @@ class Unread:
 
 
 @dataclass(frozen=True)
-class UnreadPage:
+class MissingReadingsPage:
     """Up to 50 works without a reading. ``following`` is the next page's cursor, or None at the end."""
 
-    works: tuple[Unread, ...]
+    works: tuple[MissingReading, ...]
     following: int | None
 
 
-def without_reading(
+def list_missing_readings(
     session: Session, act: Actor, *, campaign_id: str, member_id: str, after: int = 0
-) -> UnreadPage:
+) -> MissingReadingsPage:
     """Return the next works without a reading in the member's own draft, after row number *after*."""
-    lists.require_own(session, act, Permission.works_edit, campaign_id, member_id)
+    lists.require_draft_owner(session, act, Permission.works_edit, campaign_id, member_id)
     draft_list = lists.find_list(session, campaign_id, member_id)
     if draft_list is None:
-        return UnreadPage((), None)
-    query = sa.select(Work.number, Work.title, Work.title_ja).where(
-        Work.list_id == draft_list.id,
-        Work.number > after,
-        Work.reading == "",
-        (Work.title + Work.title_ja).regexp_match(readings.LETTER.pattern),
+        return MissingReadingsPage((), None)
+    query = sa.select(DraftWork.number, DraftWork.title, DraftWork.title_ja).where(
+        DraftWork.list_id == draft_list.id,
+        DraftWork.number > after,
+        DraftWork.reading == "",
+        (DraftWork.title + DraftWork.title_ja).regexp_match(readings.JAPANESE_LETTER.pattern),
     )
-    works = session.execute(query.order_by(Work.number).limit(PAGE + 1)).all()
-    page = tuple(_unread(*row) for row in works[:PAGE])
-    return UnreadPage(page, page[-1].number if len(works) > PAGE else None)
+    works = session.execute(query.order_by(DraftWork.number).limit(READINGS_PAGE_SIZE + 1)).all()
+    page = tuple(_to_missing_reading(*row) for row in works[:READINGS_PAGE_SIZE])
+    return MissingReadingsPage(page, page[-1].number if len(works) > READINGS_PAGE_SIZE else None)
 
 
-def _unread(number: int, title: str, title_ja: str) -> Unread:
+def _to_missing_reading(number: int, title: str, title_ja: str) -> MissingReading:
     japanese = title if readings.is_japanese(title) else title_ja
-    return Unread(number, japanese, readings.suggest(japanese))
+    return MissingReading(number, japanese, readings.suggest_reading(japanese))
 
 
-def give_readings(
+def save_readings(
     session: Session,
     act: Actor,
     *,
@@ -82,28 +82,28 @@ def give_readings(
     them all.
     """
     require_permission(act, Permission.works_edit, member_id=member_id)
-    texts = _checked(given)
-    row = lists.open_list(session, act, campaign_id, member_id, shown=shown)
-    chosen = sa.and_(Work.list_id == row.id, Work.number.in_(texts), Work.reading == "")
-    works = session.scalars(sa.select(Work).where(chosen).order_by(Work.number)).all()
+    texts = _validate_readings(given)
+    row = lists.open_list_for_editing(session, act, campaign_id, member_id, shown=shown)
+    chosen = sa.and_(DraftWork.list_id == row.id, DraftWork.number.in_(texts), DraftWork.reading == "")
+    works = session.scalars(sa.select(DraftWork).where(chosen).order_by(DraftWork.number)).all()
     if not works:
         return 0
     numbers = [work.number for work in works]
-    changed = WorkColumns.of(replace(row_of(work), reading=texts[work.number]) for work in works)
-    undo.remember(session, act, row, taken=Work.number.in_(numbers), added_from=None)
-    session.execute(sa.delete(Work).where(Work.list_id == row.id, Work.number.in_(numbers)))
-    put(session, Work.__table__, {"list_id": row.id}, changed, more={"number": numbers})
-    lists.touch(row, act)
+    changed = WorkColumns.of(replace(to_work_row(work), reading=texts[work.number]) for work in works)
+    undo.save_undo_point(session, act, row, taken=DraftWork.number.in_(numbers), added_from=None)
+    session.execute(sa.delete(DraftWork).where(DraftWork.list_id == row.id, DraftWork.number.in_(numbers)))
+    insert_works(session, DraftWork.__table__, {"list_id": row.id}, changed, more={"number": numbers})
+    lists.mark_list_changed(row, act)
     log.append(session, act, "works:readings:given", row.id, {"rows": len(numbers), "version": row.version})
     return len(numbers)
 
 
-def _checked(given: Mapping[int, str]) -> dict[int, str]:
+def _validate_readings(given: Mapping[int, str]) -> dict[int, str]:
     texts: dict[int, str] = {}
     problems: list[FieldError] = []
     for number, text in given.items():
         try:
-            texts[number] = cell_parsers.text(Column.reading, text)
+            texts[number] = cell_parsers.parse_cell_text(WorkField.reading, text)
         except cell_parsers.CellError as error:
             problems.append(FieldError(str(number), error.sentence))
     if not problems and not any(texts.values()):

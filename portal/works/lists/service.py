@@ -20,42 +20,42 @@ from portal.core.permissions import Permission
 from portal.core.state_machine import transition
 from portal.works import remarks
 from portal.works.dto import ListView, NumberedRow, RowsPage, SubmissionView, UploadView
-from portal.works.fields.columns import Column
-from portal.works.fields.validation import WorkColumns, row_from_cells
-from portal.works.fields.work import Listing, WorkRow
+from portal.works.fields.columns import WorkField
+from portal.works.fields.validation import WorkColumns, parse_work_row
+from portal.works.fields.work import WorkListing, WorkRow
 from portal.works.formats.spreadsheet import MAX_ROWS
 from portal.works.lists import undo
 from portal.works.models import (
-    LIST_MOVES,
+    LIST_TRANSITIONS,
+    DraftWork,
     InvalidRow,
     ListState,
     Submission,
     SubmittedText,
     SubmittedWork,
     Upload,
-    Work,
     WorksList,
 )
-from portal.works.repository import put, raw, row_of, works_of
+from portal.works.repository import insert_works, raw_work_columns, to_work_row, works_from_raw_rows
 
-PAGE: Final = 50
-DEFAULT_CONSENT: Final = Listing.addressee
+DRAFT_PAGE_SIZE: Final = 50
+DEFAULT_CONSENT: Final = WorkListing.addressee
 """The default discloses works only to the addressee, who must know what the letter is about."""
 
 
 # --- Queries ---
 
 
-def works_list(session: Session, act: Actor, *, campaign_id: str, member_id: str) -> ListView:
+def get_works_list(session: Session, act: Actor, *, campaign_id: str, member_id: str) -> ListView:
     """Return a member's list. Raise `NotFound` unless the actor belongs to that member or is staff."""
     _require_reader(session, act, campaign_id, member_id)
-    return _list_view(session, campaign_id, member_id, for_staff=act.is_staff)
+    return _load_list_view(session, campaign_id, member_id, for_staff=act.is_staff)
 
 
 @db.cached_query
-def _list_view(session: Session, campaign_id: str, member_id: str, *, for_staff: bool) -> ListView:
+def _load_list_view(session: Session, campaign_id: str, member_id: str, *, for_staff: bool) -> ListView:
     row = find_list(session, campaign_id, member_id)
-    submission = latest_submission(session, campaign_id, member_id)
+    submission = get_latest_submission(session, campaign_id, member_id)
     if row is None:
         return ListView(
             campaign_id,
@@ -83,14 +83,14 @@ def _list_view(session: Session, campaign_id: str, member_id: str, *, for_staff:
         row.consent,
         row.reason,
         row.changed_at,
-        upload_view(upload) if upload is not None and not for_staff else None,
+        to_upload_view(upload) if upload is not None and not for_staff else None,
         submission,
-        not for_staff and undo.is_possible(session, row),
-        0 if for_staff else count_to_mend(session, row.id),
+        not for_staff and undo.can_undo_change(session, row),
+        0 if for_staff else count_invalid_rows(session, row.id),
     )
 
 
-def rows(
+def get_draft_page(
     session: Session,
     act: Actor,
     *,
@@ -108,9 +108,9 @@ def rows(
     *search* matches substrings of titles, readings and codes. *sort* is ``number``, ``title`` (by reading, if
     there is one), ``kind`` or ``year``. *only* restricts the result to these row numbers.
     """
-    require_own(session, act, Permission.works_read, campaign_id, member_id)
+    require_draft_owner(session, act, Permission.works_read, campaign_id, member_id)
     chosen = None if only is None else tuple(only)
-    return _rows(
+    return _load_draft_page(
         session,
         campaign_id,
         member_id,
@@ -124,7 +124,7 @@ def rows(
 
 
 @db.cached_query
-def _rows(
+def _load_draft_page(
     session: Session,
     campaign_id: str,
     member_id: str,
@@ -139,26 +139,28 @@ def _rows(
     row = find_list(session, campaign_id, member_id)
     if row is None:
         return RowsPage((), 1, 1, 0)
-    where = [Work.list_id == row.id]
+    where = [DraftWork.list_id == row.id]
     if search.strip():
-        where.append(db.holds(Work.search, normalization.asked(search) or ((),)))
+        where.append(db.search_condition(DraftWork.search, normalization.parse_search_query(search) or ((),)))
     if kind:
-        where.append(Work.kind == kind)
+        where.append(DraftWork.kind == kind)
     if only is not None:
-        where.append(Work.number.in_(only))
-    keyed = [*where, in_their_order(Work)]
-    total = session.scalar(sa.select(sa.func.count()).select_from(Work).where(*keyed)) or 0
-    pages = max(1, -(-total // PAGE))
+        where.append(DraftWork.number.in_(only))
+    keyed = [*where, primary_key_hint(DraftWork)]
+    total = session.scalar(sa.select(sa.func.count()).select_from(DraftWork).where(*keyed)) or 0
+    pages = max(1, -(-total // DRAFT_PAGE_SIZE))
     page = min(max(1, page), pages)
-    order = work_order(Work, Work.sorted_by, sort, descending=descending)
+    order = works_order_by(DraftWork, DraftWork.sorted_by, sort, descending=descending)
     # Select the numbers first, which are indexed in order or cheap to sort, then load only 50 full rows.
-    query = sa.select(Work.number).where(*(where if sort == "title" else keyed)).order_by(*order)
-    numbers = session.scalars(query.limit(PAGE).offset((page - 1) * PAGE)).all()
-    chosen = session.scalars(sa.select(Work).where(Work.list_id == row.id, Work.number.in_(numbers)))
-    return RowsPage(in_order(numbers, chosen), page, pages, total)
+    query = sa.select(DraftWork.number).where(*(where if sort == "title" else keyed)).order_by(*order)
+    numbers = session.scalars(query.limit(DRAFT_PAGE_SIZE).offset((page - 1) * DRAFT_PAGE_SIZE)).all()
+    chosen = session.scalars(
+        sa.select(DraftWork).where(DraftWork.list_id == row.id, DraftWork.number.in_(numbers))
+    )
+    return RowsPage(order_by_numbers(numbers, chosen), page, pages, total)
 
 
-def in_their_order(table: type[Work | SubmittedWork | SubmittedText]) -> sa.ColumnElement[bool]:
+def primary_key_hint(table: type[DraftWork | SubmittedWork | SubmittedText]) -> sa.ColumnElement[bool]:
     """Return an always-true condition that makes SQLite scan a list by its primary key.
 
     Without it, SQLite may choose the title index and look up each row separately. For this package only.
@@ -166,34 +168,38 @@ def in_their_order(table: type[Work | SubmittedWork | SubmittedText]) -> sa.Colu
     return table.number > 0
 
 
-def in_order(numbers: Sequence[int], works: Iterable[Any]) -> tuple[NumberedRow, ...]:
+def order_by_numbers(numbers: Sequence[int], works: Iterable[Any]) -> tuple[NumberedRow, ...]:
     """Convert stored works to rows in the order of *numbers*. For this package only."""
-    rows = {work.number: row_of(work) for work in works}
+    rows = {work.number: to_work_row(work) for work in works}
     return tuple(NumberedRow(number, rows[number]) for number in numbers if number in rows)
 
 
 def get_row(session: Session, act: Actor, *, campaign_id: str, member_id: str, number: int) -> NumberedRow:
     """Return one row of the member's own draft, or raise `NotFound`."""
-    require_own(session, act, Permission.works_read, campaign_id, member_id)
+    require_draft_owner(session, act, Permission.works_read, campaign_id, member_id)
     row = find_list(session, campaign_id, member_id)
-    work = session.get(Work, (row.id, number)) if row is not None else None
+    work = session.get(DraftWork, (row.id, number)) if row is not None else None
     if work is None:
         raise NotFound
-    return NumberedRow(number, row_of(work))
+    return NumberedRow(number, to_work_row(work))
 
 
-def all_rows(session: Session, act: Actor, *, campaign_id: str, member_id: str) -> WorkColumns:
+def get_draft_works(session: Session, act: Actor, *, campaign_id: str, member_id: str) -> WorkColumns:
     """Return all rows of the member's own draft in order, for exports."""
-    require_own(session, act, Permission.works_read, campaign_id, member_id)
+    require_draft_owner(session, act, Permission.works_read, campaign_id, member_id)
     row = find_list(session, campaign_id, member_id)
-    return WorkColumns.of(()) if row is None else draft(session, row.id)[1]
+    return WorkColumns.of(()) if row is None else load_draft_works(session, row.id)[1]
 
 
-def draft(session: Session, list_id: str) -> tuple[Sequence[int], WorkColumns]:
+def load_draft_works(session: Session, list_id: str) -> tuple[Sequence[int], WorkColumns]:
     """Return a list's row numbers and works, in order. For this package only."""
-    query = sa.select(Work.number, *raw(Work)).where(Work.list_id == list_id).order_by(Work.number)
+    query = (
+        sa.select(DraftWork.number, *raw_work_columns(DraftWork))
+        .where(DraftWork.list_id == list_id)
+        .order_by(DraftWork.number)
+    )
     rows = session.execute(query).all()
-    return [row[0] for row in rows], works_of(row[1:] for row in rows)
+    return [row[0] for row in rows], works_from_raw_rows(row[1:] for row in rows)
 
 
 # --- Bulk changes ---
@@ -210,23 +216,23 @@ def replace_rows(
 ) -> int:
     """Replace the list's rows with *rows*, or append them if *add*. Return the new row count."""
     require_permission(act, Permission.works_upload, member_id=member_id)
-    row = open_list(session, act, campaign_id, member_id)
+    row = open_list_for_editing(session, act, campaign_id, member_id)
     works = WorkColumns.of(rows)
-    first = last_number(session, row.id) + 1 if add else 1
-    require_room(session, row, len(works), add=add)
-    undo.remember(session, act, row, taken=sa.false() if add else sa.true(), added_from=first)
+    first = max_row_number(session, row.id) + 1 if add else 1
+    require_list_capacity(session, row, len(works), add=add)
+    undo.save_undo_point(session, act, row, taken=sa.false() if add else sa.true(), added_from=first)
     if not add:
-        session.execute(sa.delete(Work).where(Work.list_id == row.id))
-        remarks.renumbered(session, row)
-    put(session, Work.__table__, {"list_id": row.id}, works, first=first)
-    touch(row, act)
+        session.execute(sa.delete(DraftWork).where(DraftWork.list_id == row.id))
+        remarks.clear_remark_positions(session, row)
+    insert_works(session, DraftWork.__table__, {"list_id": row.id}, works, first=first)
+    mark_list_changed(row, act)
     log.append(
         session, act, "works:list:filled", row.id, {"rows": len(works), "added": add, "version": row.version}
     )
     return count_rows(session, row.id)
 
 
-def require_room(session: Session, row: WorksList, number: int, *, add: bool = True) -> None:
+def require_list_capacity(session: Session, row: WorksList, number: int, *, add: bool = True) -> None:
     """Raise `Conflict` unless *number* rows fit in the list, in addition to its rows if *add*."""
     if (count_rows(session, row.id) if add else 0) + number > MAX_ROWS:
         raise Conflict(msg("A list can have %(most)s rows at most.", most=MAX_ROWS))
@@ -241,7 +247,7 @@ def save_row(
     *,
     campaign_id: str,
     member_id: str,
-    cells: Mapping[Column, str],
+    cells: Mapping[WorkField, str],
     number: int | None = None,
     mends: int | None = None,
     shown: int,
@@ -255,25 +261,27 @@ def save_row(
     """
     require_permission(act, Permission.works_edit, member_id=member_id)
     problems: list[FieldError] = []
-    work = row_from_cells(cells, lambda column, why: problems.append(FieldError(column.value, why)))
+    work = parse_work_row(cells, lambda column, why: problems.append(FieldError(column.value, why)))
     if work is None:
         raise ValidationError(problems)
-    row = open_list(session, act, campaign_id, member_id, shown=shown)
+    row = open_list_for_editing(session, act, campaign_id, member_id, shown=shown)
     if number is None:
-        number = last_number(session, row.id) + 1
-        require_room(session, row, 1)
-        undo.remember(session, act, row, taken=sa.false(), added_from=number, mending=mends is not None)
-    elif session.get(Work, (row.id, number)) is None:
+        number = max_row_number(session, row.id) + 1
+        require_list_capacity(session, row, 1)
+        undo.save_undo_point(
+            session, act, row, taken=sa.false(), added_from=number, mending=mends is not None
+        )
+    elif session.get(DraftWork, (row.id, number)) is None:
         raise NotFound
     else:
-        undo.remember(
-            session, act, row, taken=Work.number == number, added_from=None, mending=mends is not None
+        undo.save_undo_point(
+            session, act, row, taken=DraftWork.number == number, added_from=None, mending=mends is not None
         )
     if mends is not None:
-        session.delete(to_mend(session, row, mends))
-    session.execute(sa.delete(Work).where(Work.list_id == row.id, Work.number == number))
-    put(session, Work.__table__, {"list_id": row.id}, WorkColumns.of((work,)), first=number)
-    touch(row, act)
+        session.delete(load_invalid_row(session, row, mends))
+    session.execute(sa.delete(DraftWork).where(DraftWork.list_id == row.id, DraftWork.number == number))
+    insert_works(session, DraftWork.__table__, {"list_id": row.id}, WorkColumns.of((work,)), first=number)
+    mark_list_changed(row, act)
     log.append(session, act, "works:row:saved", row.id, {"row": number, "version": row.version})
     return number
 
@@ -283,32 +291,32 @@ def delete_row(
 ) -> None:
     """Delete a row without renumbering the others. *shown* is as in `save_row`."""
     require_permission(act, Permission.works_edit, member_id=member_id)
-    row = open_list(session, act, campaign_id, member_id, shown=shown)
-    work = session.get(Work, (row.id, number))
+    row = open_list_for_editing(session, act, campaign_id, member_id, shown=shown)
+    work = session.get(DraftWork, (row.id, number))
     if work is None:
         raise NotFound
-    undo.remember(session, act, row, taken=Work.number == number, added_from=None)
+    undo.save_undo_point(session, act, row, taken=DraftWork.number == number, added_from=None)
     session.delete(work)
-    touch(row, act)
+    mark_list_changed(row, act)
     log.append(session, act, "works:row:deleted", row.id, {"row": number, "version": row.version})
 
 
-def undo_last(session: Session, act: Actor, *, campaign_id: str, member_id: str, shown: int) -> None:
+def undo_last_change(session: Session, act: Actor, *, campaign_id: str, member_id: str, shown: int) -> None:
     """Undo the draft's last change. *shown* is as in `save_row`.
 
     Raise `StaleDataError` if the list has changed since or the undo data has expired.
     """
     require_permission(act, Permission.works_edit, member_id=member_id)
-    row = open_list(session, act, campaign_id, member_id, shown=shown)
-    if not undo.is_possible(session, row):
+    row = open_list_for_editing(session, act, campaign_id, member_id, shown=shown)
+    if not undo.can_undo_change(session, row):
         raise StaleDataError(msg("The last change cannot be undone any more."))
-    undo.restore(session, row)
-    touch(row, act)
+    undo.restore_undo_point(session, row)
+    mark_list_changed(row, act)
     log.append(session, act, "works:list:undone", row.id, {"version": row.version})
 
 
-def work_order(
-    table: type[Work | SubmittedWork], sorted_by: Any, sort: str, *, descending: bool
+def works_order_by(
+    table: type[DraftWork | SubmittedWork], sorted_by: Any, sort: str, *, descending: bool
 ) -> list[sa.ColumnElement[Any]]:
     """Return the ORDER BY clauses for works. *sorted_by* is the column that sorts them by reading."""
     first = {"number": table.number, "title": sorted_by, "kind": table.kind, "year": table.year}[sort]
@@ -321,16 +329,16 @@ def work_order(
 # --- Internals ---
 
 
-def latest_submission(session: Session, campaign_id: str, member_id: str) -> SubmissionView | None:
+def get_latest_submission(session: Session, campaign_id: str, member_id: str) -> SubmissionView | None:
     """Return the member's latest submission, or None.
 
     A returned submission keeps that state until the next one is made.
     """
-    row = db.first(_latest(session, campaign_id, member_id))
-    return None if row is None else submission_view(row, row.state or ListState.submitted)
+    row = db.first_or_none(_latest_submission_query(session, campaign_id, member_id))
+    return None if row is None else to_submission_view(row, row.state or ListState.submitted)
 
 
-def with_states(campaign_id: str) -> sa.Select[Submission, ListState]:
+def select_submissions_with_state(campaign_id: str) -> sa.Select[Submission, ListState]:
     """Select the campaign's submissions, each with its list's state (None if the list is gone)."""
     same_list = (WorksList.campaign_id == Submission.campaign_id) & (
         WorksList.member_id == Submission.member_id
@@ -342,13 +350,13 @@ def with_states(campaign_id: str) -> sa.Select[Submission, ListState]:
     )
 
 
-@db.prepared
-def _latest(campaign_id: str, member_id: str) -> sa.Executable:
-    query = with_states(campaign_id).where(Submission.member_id == member_id)
+@db.prepared_query
+def _latest_submission_query(campaign_id: str, member_id: str) -> sa.Executable:
+    query = select_submissions_with_state(campaign_id).where(Submission.member_id == member_id)
     return query.order_by(Submission.number.desc()).limit(1)
 
 
-def submission_view(row: Submission, state: ListState) -> SubmissionView:
+def to_submission_view(row: Submission, state: ListState) -> SubmissionView:
     """Build the view of a list's latest submission, given the list's *state*."""
     now = ListState.returned if state is ListState.draft else state
     return SubmissionView(
@@ -356,12 +364,12 @@ def submission_view(row: Submission, state: ListState) -> SubmissionView:
     )
 
 
-def locked_list(session: Session, campaign_id: str, member_id: str) -> WorksList:
+def lock_works_list(session: Session, campaign_id: str, member_id: str) -> WorksList:
     """Lock the list until the transaction ends and return it. Raise `NotFound` if there is none."""
     row = find_list(session, campaign_id, member_id)
     if row is None:
         raise NotFound
-    return db.lock(session, WorksList, row.id)
+    return db.lock_row(session, WorksList, row.id)
 
 
 def find_list(session: Session, campaign_id: str, member_id: str) -> WorksList | None:
@@ -373,22 +381,25 @@ def find_list(session: Session, campaign_id: str, member_id: str) -> WorksList |
 
 def count_rows(session: Session, list_id: str) -> int:
     """Return the number of rows in the draft."""
-    return session.scalar(sa.select(sa.func.count()).select_from(Work).where(Work.list_id == list_id)) or 0
+    return (
+        session.scalar(sa.select(sa.func.count()).select_from(DraftWork).where(DraftWork.list_id == list_id))
+        or 0
+    )
 
 
-def last_number(session: Session, list_id: str) -> int:
+def max_row_number(session: Session, list_id: str) -> int:
     """Return the highest row number in use or reserved by a remark, or 0."""
-    last = session.scalar(sa.select(sa.func.max(Work.number)).where(Work.list_id == list_id)) or 0
-    return max(last, remarks.last_place(session, list_id))
+    last = session.scalar(sa.select(sa.func.max(DraftWork.number)).where(DraftWork.list_id == list_id)) or 0
+    return max(last, remarks.max_remarked_row(session, list_id))
 
 
-def count_to_mend(session: Session, list_id: str) -> int:
+def count_invalid_rows(session: Session, list_id: str) -> int:
     """Return the number of invalid rows waiting to be fixed."""
     waiting = sa.select(sa.func.count()).select_from(InvalidRow).where(InvalidRow.list_id == list_id)
     return session.scalar(waiting) or 0
 
 
-def to_mend(session: Session, row: WorksList, number: int) -> InvalidRow:
+def load_invalid_row(session: Session, row: WorksList, number: int) -> InvalidRow:
     """Return an invalid row, or raise `NotFound`."""
     invalid_row = session.get(InvalidRow, (row.id, number))
     if invalid_row is None:
@@ -398,10 +409,10 @@ def to_mend(session: Session, row: WorksList, number: int) -> InvalidRow:
 
 def _require_reader(session: Session, act: Actor, campaign_id: str, member_id: str) -> None:
     require_permission(act, Permission.works_read, member_id=member_id)
-    campaigns.participation(session, campaign_id, member_id)
+    campaigns.get_participant(session, campaign_id, member_id)
 
 
-def require_own(
+def require_draft_owner(
     session: Session, act: Actor, permission: Permission, campaign_id: str, member_id: str
 ) -> None:
     """Require *permission*, and raise `NotFound` for staff, because drafts are private to the member.
@@ -411,10 +422,10 @@ def require_own(
     require_permission(act, permission, member_id=member_id)
     if act.member_id is None and act.person_id is not None:
         raise NotFound
-    campaigns.participation(session, campaign_id, member_id)
+    campaigns.get_participant(session, campaign_id, member_id)
 
 
-def open_list(
+def open_list_for_editing(
     session: Session, act: Actor, campaign_id: str, member_id: str, *, shown: int | None = None
 ) -> WorksList:
     """Lock the list for editing and return it, creating it if necessary.
@@ -437,7 +448,7 @@ def open_list(
         )
         session.add(row)
         session.flush()
-    row = db.lock(session, WorksList, row.id)
+    row = db.lock_row(session, WorksList, row.id)
     if shown is not None and row.version != shown:
         raise StaleDataError(msg("The list was changed meanwhile. Look at it again before you change it."))
     if row.state in {ListState.submitted, ListState.accepted}:
@@ -449,15 +460,15 @@ def open_list(
     return row
 
 
-def touch(row: WorksList, act: Actor) -> None:
+def mark_list_changed(row: WorksList, act: Actor) -> None:
     """Record a change: increment the version and move a returned list back to draft."""
     row.version += 1
     row.changed_at = act.at
     if row.state is ListState.returned:
-        row.state = transition(LIST_MOVES, row.state, ListState.draft, msg("The works list"))
+        row.state = transition(LIST_TRANSITIONS, row.state, ListState.draft, msg("The works list"))
 
 
-def upload_view(row: Upload) -> UploadView:
+def to_upload_view(row: Upload) -> UploadView:
     return UploadView(
         row.upload_id,
         row.file_name,

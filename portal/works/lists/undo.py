@@ -13,14 +13,16 @@ from sqlalchemy.orm import Session
 from portal.core.actor import Actor
 from portal.core.ids import new_id
 from portal.works import remarks
-from portal.works.models import InvalidRow, StagedWork, Undo, Work, WorksList
+from portal.works.models import DraftWork, InvalidRow, StagedWork, UndoRecord, WorksList
 
 _STAGED = StagedWork.__table__.columns
-_WORK = Work.__table__.columns
-_SAME = [column.name for column in _STAGED if column.name not in {"upload_id", "number", "target", "same"}]
+_WORK = DraftWork.__table__.columns
+_COPIED_COLUMNS = [
+    column.name for column in _STAGED if column.name not in {"upload_id", "number", "target", "same"}
+]
 
 
-def remember(
+def save_undo_point(
     session: Session,
     act: Actor,
     row: WorksList,
@@ -34,64 +36,72 @@ def remember(
     *taken* is a condition on `DraftWork` that selects the rows the change removes. *added_from* is the first
     row number that it adds, or None. Set *mending* if the change affects the invalid rows.
     """
-    forget(session, row)
+    discard_undo_point(session, row)
     snapshot_id = new_id()
     chosen = sa.select(
         sa.literal(snapshot_id, type_=_STAGED["upload_id"].type),
         _WORK["number"],
-        *(_WORK[name] for name in _SAME),
+        *(_WORK[name] for name in _COPIED_COLUMNS),
     ).where(_WORK["list_id"] == row.id, taken)
-    session.execute(sa.insert(StagedWork).from_select(["upload_id", "number", *_SAME], chosen))
+    session.execute(sa.insert(StagedWork).from_select(["upload_id", "number", *_COPIED_COLUMNS], chosen))
     session.add(
-        Undo(
+        UndoRecord(
             list_id=row.id,
             version=row.version + 1,
             kept_id=snapshot_id,
             added_from=added_from,
             changed_at=act.at,
-            to_mend=_waiting(session, row) if mending else None,
+            to_mend=_snapshot_invalid_rows(session, row) if mending else None,
         )
     )
     session.flush()
 
 
-def _waiting(session: Session, row: WorksList) -> list[dict[str, Any]]:
+def _snapshot_invalid_rows(session: Session, row: WorksList) -> list[dict[str, Any]]:
     """Serialize the list's invalid rows: at most 2,000, and usually only a few."""
     invalid_rows = session.scalars(sa.select(InvalidRow).where(InvalidRow.list_id == row.id))
-    return [{name: getattr(invalid_row, name) for name in _TO_MEND} for invalid_row in invalid_rows]
+    return [
+        {name: getattr(invalid_row, name) for name in _INVALID_ROW_FIELDS} for invalid_row in invalid_rows
+    ]
 
 
-_TO_MEND: Final = ("number", "line", "cells", "problems")
+_INVALID_ROW_FIELDS: Final = ("number", "line", "cells", "problems")
 
 
-def forget(session: Session, row: WorksList) -> None:
+def discard_undo_point(session: Session, row: WorksList) -> None:
     """Delete the list's undo data."""
-    old = session.get(Undo, row.id)
+    old = session.get(UndoRecord, row.id)
     if old is not None:
         session.execute(sa.delete(StagedWork).where(StagedWork.upload_id == old.kept_id))
         session.delete(old)
         session.flush()
 
 
-def is_possible(session: Session, row: WorksList) -> bool:
+def can_undo_change(session: Session, row: WorksList) -> bool:
     """Return True if undo data exists for the list's current version."""
-    return session.scalar(sa.select(Undo.version).where(Undo.list_id == row.id)) == row.version
+    return session.scalar(sa.select(UndoRecord.version).where(UndoRecord.list_id == row.id)) == row.version
 
 
-def restore(session: Session, row: WorksList) -> None:
+def restore_undo_point(session: Session, row: WorksList) -> None:
     """Restore the rows to their state before the last change. Check `can_undo_change` first."""
-    last = session.get_one(Undo, row.id)
+    last = session.get_one(UndoRecord, row.id)
     if last.added_from is not None:
-        session.execute(sa.delete(Work).where(Work.list_id == row.id, Work.number >= last.added_from))
+        session.execute(
+            sa.delete(DraftWork).where(DraftWork.list_id == row.id, DraftWork.number >= last.added_from)
+        )
     chosen = sa.select(
-        sa.literal(row.id, type_=_WORK["list_id"].type), _STAGED["number"], *(_STAGED[n] for n in _SAME)
+        sa.literal(row.id, type_=_WORK["list_id"].type),
+        _STAGED["number"],
+        *(_STAGED[n] for n in _COPIED_COLUMNS),
     ).where(_STAGED["upload_id"] == last.kept_id)
     restored_numbers = sa.select(_STAGED["number"]).where(_STAGED["upload_id"] == last.kept_id)
-    session.execute(sa.delete(Work).where(Work.list_id == row.id, Work.number.in_(restored_numbers)))
-    session.execute(sa.insert(Work).from_select(["list_id", "number", *_SAME], chosen))
+    session.execute(
+        sa.delete(DraftWork).where(DraftWork.list_id == row.id, DraftWork.number.in_(restored_numbers))
+    )
+    session.execute(sa.insert(DraftWork).from_select(["list_id", "number", *_COPIED_COLUMNS], chosen))
     if last.added_from == 1:
-        remarks.renumbered(session, row)
+        remarks.clear_remark_positions(session, row)
     if last.to_mend is not None:
         session.execute(sa.delete(InvalidRow).where(InvalidRow.list_id == row.id))
         session.add_all(InvalidRow(list_id=row.id, **values) for values in last.to_mend)
-    forget(session, row)
+    discard_undo_point(session, row)

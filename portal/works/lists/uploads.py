@@ -22,64 +22,78 @@ from portal.audit import log
 from portal.core.actor import Actor, require_permission
 from portal.core.digest import digest_bytes
 from portal.core.errors import NotFound, StaleDataError
-from portal.core.gc_pause import no_search_for_cycles
-from portal.core.i18n.messages import from_json, msg
+from portal.core.gc_pause import pause_gc
+from portal.core.i18n.messages import message_from_json, msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
-from portal.works.dto import Preview, UploadView
-from portal.works.fields.columns import TITLES, Column, ColumnMapping, normalize_header
+from portal.works.dto import UploadPreview, UploadView
+from portal.works.fields.columns import TITLE_FIELDS, ColumnMapping, WorkField, normalize_header
 from portal.works.fields.validation import WorkColumns
-from portal.works.formats.spreadsheet import ReadOptions, ReadResult, RowProblem, Told, silent
+from portal.works.formats.spreadsheet import (
+    ReadOptions,
+    ReadResult,
+    RowProblem,
+    RowProgressCallback,
+    ignore_progress,
+)
 from portal.works.lists import undo
 from portal.works.lists.service import (
     count_rows,
-    draft,
     find_list,
-    last_number,
-    open_list,
-    require_own,
-    require_room,
-    touch,
-    upload_view,
+    load_draft_works,
+    mark_list_changed,
+    max_row_number,
+    open_list_for_editing,
+    require_draft_owner,
+    require_list_capacity,
+    to_upload_view,
 )
 from portal.works.matching import keys
-from portal.works.matching.diff import Paired, paired
-from portal.works.models import InvalidRow, MemberColumn, StagedWork, Undo, Upload, Work, WorksList
-from portal.works.repository import put, row_of
+from portal.works.matching.diff import ImportMatches, match_imported_works
+from portal.works.models import DraftWork, InvalidRow, MemberColumn, StagedWork, UndoRecord, Upload, WorksList
+from portal.works.repository import insert_works, to_work_row
 
-SAMPLE: Final = 20
-BATCH: Final = 10_000
+PREVIEW_ROWS: Final = 20
+STAGING_BATCH_SIZE: Final = 10_000
 """Rows staged per transaction, which blocks other writers for about 0.2 s."""
-_A_DAY: Final = 24 * 3600 * 1000
+_DAY_MS: Final = 24 * 3600 * 1000
 
 
 @dataclass(frozen=True)
-class Compared:
+class UploadComparison:
     """A file's rows compared with the list at ``version``: existing works, and repeats in the file.
 
     ``gone`` counts the listed works that are missing from the file.
     """
 
-    pairs: Paired
+    pairs: ImportMatches
     gone: int
     version: int
     repeated: tuple[tuple[int, int], ...]
 
 
-@no_search_for_cycles()
-def compare(
-    session: Session, act: Actor, *, campaign_id: str, member_id: str, result: ReadResult, told: Told = silent
-) -> Compared:
+@pause_gc()
+def compare_upload(
+    session: Session,
+    act: Actor,
+    *,
+    campaign_id: str,
+    member_id: str,
+    result: ReadResult,
+    told: RowProgressCallback = ignore_progress,
+) -> UploadComparison:
     """Compare a file's rows with the list and with each other. This is read-only and can take seconds."""
     require_permission(act, Permission.works_upload, member_id=member_id)
     row = find_list(session, campaign_id, member_id)
-    numbers, existing = draft(session, row.id) if row is not None else ((), WorkColumns.of(()))
+    numbers, existing = load_draft_works(session, row.id) if row is not None else ((), WorkColumns.of(()))
     rows = result.rows
     told(0, len(rows))
-    repeated = keys.repeated(rows)
+    repeated = keys.find_repeated_rows(rows)
     lines = rows.fields["line"]
-    pairs = paired(existing, numbers, rows, frozenset(column for _, column in result.mapping.taken))
-    return Compared(
+    pairs = match_imported_works(
+        existing, numbers, rows, frozenset(column for _, column in result.mapping.taken)
+    )
+    return UploadComparison(
         pairs,
         len(existing) - len(rows) + pairs.new,
         row.version if row is not None else 0,
@@ -87,11 +101,13 @@ def compare(
     )
 
 
-def stage(session: Session, _act: Actor, *, upload_id: str, pairs: Paired, first: int, last: int) -> None:
+def stage_upload_rows(
+    session: Session, _act: Actor, *, upload_id: str, pairs: ImportMatches, first: int, last: int
+) -> None:
     """Stage the rows at positions ``first:last``. `save_upload` attaches them to a list."""
     batch = slice(first, last)
     more = {"target": pairs.targets[batch], "same": pairs.same[batch]}
-    put(
+    insert_works(
         session,
         StagedWork.__table__,
         {"upload_id": upload_id},
@@ -101,12 +117,12 @@ def stage(session: Session, _act: Actor, *, upload_id: str, pairs: Paired, first
     )
 
 
-def unstage(session: Session, _act: Actor, *, upload_id: str) -> None:
+def delete_staged_rows(session: Session, _act: Actor, *, upload_id: str) -> None:
     """Delete the staged rows of an upload."""
     session.execute(sa.delete(StagedWork).where(StagedWork.upload_id == upload_id))
 
 
-def keep_upload(
+def save_upload(
     session: Session,
     act: Actor,
     *,
@@ -115,7 +131,7 @@ def keep_upload(
     file_name: str,
     data: bytes,
     result: ReadResult,
-    compared: Compared | None = None,
+    compared: UploadComparison | None = None,
     staged: str | None = None,
 ) -> UploadView:
     """Save a parsed file until it is confirmed, replacing any pending upload.
@@ -126,13 +142,15 @@ def keep_upload(
     file store.
     """
     require_permission(act, Permission.works_upload, member_id=member_id)
-    row = open_list(session, act, campaign_id, member_id)
-    _drop(session, row)
+    row = open_list_for_editing(session, act, campaign_id, member_id)
+    _delete_upload(session, row)
     if compared is None:
-        compared = compare(session, act, campaign_id=campaign_id, member_id=member_id, result=result)
+        compared = compare_upload(session, act, campaign_id=campaign_id, member_id=member_id, result=result)
     upload_id = staged or new_id()
     if staged is None:
-        stage(session, act, upload_id=upload_id, pairs=compared.pairs, first=0, last=len(result.rows))
+        stage_upload_rows(
+            session, act, upload_id=upload_id, pairs=compared.pairs, first=0, last=len(result.rows)
+        )
     upload = Upload(
         list_id=row.id,
         file_name=file_name[:200],
@@ -141,7 +159,7 @@ def keep_upload(
         rows=len(result.rows),
         left_out=result.left_out,
         upload_id=upload_id,
-        content=_pack(result, compared),
+        content=_pack_content(result, compared),
         file=data if staged is None else None,
         version=compared.version,
         uploaded_at=act.at,
@@ -149,32 +167,32 @@ def keep_upload(
     )
     session.add(upload)
     session.flush()
-    return upload_view(upload)
+    return to_upload_view(upload)
 
 
-def preview(
+def get_upload_preview(
     session: Session, act: Actor, *, campaign_id: str, member_id: str, most: int | None = None
-) -> Preview:
+) -> UploadPreview:
     """Return what confirming the pending upload would do, with at most *most* of its errors.
 
     Raise `NotFound` if no upload is pending.
     """
-    require_own(session, act, Permission.works_upload, campaign_id, member_id)
-    row, upload = _waiting(session, campaign_id, member_id)
-    content = _content(upload)
+    require_draft_owner(session, act, Permission.works_upload, campaign_id, member_id)
+    row, upload = _get_pending_upload(session, campaign_id, member_id)
+    content = _unpack_content(upload)
     sample = sa.select(StagedWork).where(StagedWork.upload_id == upload.upload_id)
-    return Preview(
-        upload_view(upload),
+    return UploadPreview(
+        to_upload_view(upload),
         tuple(
-            row_of(staged_work)
-            for staged_work in session.scalars(sample.order_by(StagedWork.number).limit(SAMPLE))
+            to_work_row(staged_work)
+            for staged_work in session.scalars(sample.order_by(StagedWork.number).limit(PREVIEW_ROWS))
         ),
         tuple(
-            RowProblem(line, column, from_json(message))
+            RowProblem(line, column, message_from_json(message))
             for line, column, message in content["problems"][:most]
         ),
         len(content["problems"]),
-        _mapping(content["mapping"]),
+        _mapping_from_json(content["mapping"]),
         ReadOptions(*content["how"]),
         tuple(content["sheets"]),
         tuple(tuple(cells) for cells in content["top"]),
@@ -186,26 +204,28 @@ def preview(
     )
 
 
-def file_of(
+def get_upload_file(
     session: Session, act: Actor, *, campaign_id: str, member_id: str
 ) -> tuple[UploadView, bytes | None]:
     """Return the pending upload and its bytes, which are None if it is in the temporary file store."""
-    require_own(session, act, Permission.works_upload, campaign_id, member_id)
-    _row, upload = _waiting(session, campaign_id, member_id)
-    return upload_view(upload), upload.file
+    require_draft_owner(session, act, Permission.works_upload, campaign_id, member_id)
+    _row, upload = _get_pending_upload(session, campaign_id, member_id)
+    return to_upload_view(upload), upload.file
 
 
 # --- Saved column choices ---
 
 
-def remembered(session: Session, act: Actor, *, member_id: str) -> Mapping[str, Column | None]:
+def get_column_choices(session: Session, act: Actor, *, member_id: str) -> Mapping[str, WorkField | None]:
     """Return the member's saved column choices, keyed by `normalize_header` name."""
     require_permission(act, Permission.works_upload, member_id=member_id)
     rows = session.scalars(sa.select(MemberColumn).where(MemberColumn.member_id == member_id))
-    return {row.name: Column(row.holds) if row.holds else None for row in rows}
+    return {row.name: WorkField(row.holds) if row.holds else None for row in rows}
 
 
-def remember(session: Session, act: Actor, *, member_id: str, said: Mapping[str, Column | None]) -> None:
+def save_column_choices(
+    session: Session, act: Actor, *, member_id: str, said: Mapping[str, WorkField | None]
+) -> None:
     """Save the member's column choices, keyed by header, for its next file."""
     require_permission(act, Permission.works_upload, member_id=member_id)
     for name, column in said.items():
@@ -229,8 +249,8 @@ def confirm_upload(
     has changed since.
     """
     require_permission(act, Permission.works_upload, member_id=member_id)
-    row = open_list(session, act, campaign_id, member_id)
-    _row, upload = _waiting(session, campaign_id, member_id)
+    row = open_list_for_editing(session, act, campaign_id, member_id)
+    _row, upload = _get_pending_upload(session, campaign_id, member_id)
     if upload.upload_id != shown:
         raise StaleDataError(
             msg("The file was read again meanwhile. Look at the preview before you confirm.")
@@ -239,33 +259,33 @@ def confirm_upload(
         raise StaleDataError(
             msg("The list was changed since the file was read. Read it again before you confirm.")
         )
-    content = _content(upload)
-    require_room(session, row, content["new"] if add else upload.rows, add=add)
-    before = last_number(session, row.id) if add else 0
+    content = _unpack_content(upload)
+    require_list_capacity(session, row, content["new"] if add else upload.rows, add=add)
+    before = max_row_number(session, row.id) if add else 0
     staged = StagedWork.__table__.columns
     in_upload = staged["upload_id"] == upload.upload_id
-    replaced = Work.number.in_(
+    replaced = DraftWork.number.in_(
         sa.select(staged["target"]).where(in_upload, staged["target"].is_not(None), ~staged["same"])
     )
-    undo.remember(
+    undo.save_undo_point(
         session, act, row, taken=replaced if add else sa.true(), added_from=before + 1, mending=True
     )
-    session.execute(sa.delete(Work).where(Work.list_id == row.id, replaced if add else sa.true()))
-    _settle_what_waits(session, row, upload, content["unread"] if add else None)
-    _copy(session, upload.upload_id, row.id, before, add=add)
-    _wait_to_be_mended(session, row, content["unread"])
+    session.execute(sa.delete(DraftWork).where(DraftWork.list_id == row.id, replaced if add else sa.true()))
+    _delete_superseded_invalid_rows(session, row, upload, content["unread"] if add else None)
+    _copy_staged_rows(session, upload.upload_id, row.id, before, add=add)
+    _store_invalid_rows(session, row, content["unread"])
     number = content["new"] + content["changed"] if add else upload.rows
-    _drop(session, row)
-    touch(row, act)
+    _delete_upload(session, row)
+    mark_list_changed(row, act)
     log.append(
         session, act, "works:list:filled", row.id, {"rows": number, "added": add, "version": row.version}
     )
     return number
 
 
-def _copy(session: Session, upload_id: str, list_id: str, before: int, *, add: bool) -> None:
+def _copy_staged_rows(session: Session, upload_id: str, list_id: str, before: int, *, add: bool) -> None:
     """Copy the staged rows into the list, within the database."""
-    work, staged = Work.__table__.columns, StagedWork.__table__.columns
+    work, staged = DraftWork.__table__.columns, StagedWork.__table__.columns
     same = [column.name for column in staged if column.name not in {"upload_id", "number", "target", "same"}]
     number = staged["number"] + before
     chosen = sa.select(
@@ -275,36 +295,36 @@ def _copy(session: Session, upload_id: str, list_id: str, before: int, *, add: b
     ).where(staged["upload_id"] == upload_id)
     if add:
         chosen = chosen.where(~staged["same"])
-    session.execute(sa.insert(Work).from_select(["list_id", "number", *same], chosen))
+    session.execute(sa.insert(DraftWork).from_select(["list_id", "number", *same], chosen))
 
 
-def _settle_what_waits(
+def _delete_superseded_invalid_rows(
     session: Session, row: WorksList, upload: Upload, unread: Sequence[Mapping[str, Any]] | None
 ) -> None:
     """Delete earlier invalid rows that the new file has again, valid or not; all if *unread* is None."""
     waiting = session.scalars(sa.select(InvalidRow).where(InvalidRow.list_id == row.id)).all()
     if unread is not None and waiting:
-        names = {_called(invalid_row.cells) for invalid_row in waiting}
+        names = {_raw_row_key(invalid_row.cells) for invalid_row in waiting}
         staged = sa.select(StagedWork.code, StagedWork.title).where(
             StagedWork.upload_id == upload.upload_id,
             sa.or_(StagedWork.code.in_(names), StagedWork.title.in_(names)),
         )
         resubmitted = {name for staged_row in session.execute(staged) for name in staged_row} | {
-            _called(entry["cells"]) for entry in unread
+            _raw_row_key(entry["cells"]) for entry in unread
         }
-        waiting = [invalid_row for invalid_row in waiting if _called(invalid_row.cells) in resubmitted]
+        waiting = [invalid_row for invalid_row in waiting if _raw_row_key(invalid_row.cells) in resubmitted]
     for invalid_row in waiting:
         session.delete(invalid_row)
     session.flush()
 
 
-def _called(cells: Mapping[str, str]) -> str:
+def _raw_row_key(cells: Mapping[str, str]) -> str:
     """Identify a raw row by the member's own code, else by its title, else by all its cells."""
-    names = (cells.get(column) for column in (Column.code, *TITLES))
+    names = (cells.get(column) for column in (WorkField.code, *TITLE_FIELDS))
     return next(filter(None, names), "\n".join(sorted(cells.values())))
 
 
-def _wait_to_be_mended(session: Session, row: WorksList, unread: Sequence[Mapping[str, Any]]) -> None:
+def _store_invalid_rows(session: Session, row: WorksList, unread: Sequence[Mapping[str, Any]]) -> None:
     last = session.scalar(sa.select(sa.func.max(InvalidRow.number)).where(InvalidRow.list_id == row.id)) or 0
     db.bulk_insert(
         session,
@@ -315,24 +335,26 @@ def _wait_to_be_mended(session: Session, row: WorksList, unread: Sequence[Mappin
 
 def discard_upload(session: Session, act: Actor, *, campaign_id: str, member_id: str) -> None:
     """Discard the pending upload, leaving the list unchanged."""
-    require_own(session, act, Permission.works_upload, campaign_id, member_id)
+    require_draft_owner(session, act, Permission.works_upload, campaign_id, member_id)
     row = find_list(session, campaign_id, member_id)
     if row is not None:
-        _drop(session, row)
+        _delete_upload(session, row)
 
 
-def _drop(session: Session, row: WorksList) -> None:
+def _delete_upload(session: Session, row: WorksList) -> None:
     old = session.scalar(sa.select(Upload.upload_id).where(Upload.list_id == row.id))
     if old is not None:
         session.execute(sa.delete(StagedWork).where(StagedWork.upload_id == old))
         session.execute(sa.delete(Upload).where(Upload.list_id == row.id))
 
 
-def sweep(session: Session, act: Actor) -> int:
+def clean_up_staged_rows(session: Session, act: Actor) -> int:
     """Delete undo data and orphaned staged rows older than a day. Return the number of staged rows."""
-    session.execute(sa.delete(Undo).where(Undo.changed_at < act.at - timedelta(milliseconds=_A_DAY)))
-    day_ago = f"{int(act.at.timestamp() * 1000) - _A_DAY:012x}"  # UUIDv7 IDs start with their timestamp.
-    referenced = sa.union(sa.select(Upload.upload_id), sa.select(Undo.kept_id))
+    session.execute(
+        sa.delete(UndoRecord).where(UndoRecord.changed_at < act.at - timedelta(milliseconds=_DAY_MS))
+    )
+    day_ago = f"{int(act.at.timestamp() * 1000) - _DAY_MS:012x}"  # UUIDv7 IDs start with their timestamp.
+    referenced = sa.union(sa.select(Upload.upload_id), sa.select(UndoRecord.kept_id))
     orphans = sa.delete(StagedWork).where(
         StagedWork.upload_id < day_ago, StagedWork.upload_id.not_in(referenced)
     )
@@ -342,7 +364,7 @@ def sweep(session: Session, act: Actor) -> int:
 # --- Stored parse results ---
 
 
-def _pack(result: ReadResult, compared: Compared) -> bytes:
+def _pack_content(result: ReadResult, compared: UploadComparison) -> bytes:
     problems: dict[int, list[Any]] = {}
     for problem in result.problems:
         problems.setdefault(problem.line, []).append(
@@ -375,19 +397,19 @@ def _pack(result: ReadResult, compared: Compared) -> bytes:
     return zlib.compress(json.dumps(content, ensure_ascii=False, separators=(",", ":")).encode(), 1)
 
 
-def _content(upload: Upload) -> dict[str, Any]:
+def _unpack_content(upload: Upload) -> dict[str, Any]:
     content: dict[str, Any] = json.loads(zlib.decompress(upload.content))
     return content
 
 
-def _mapping(value: Sequence[Any]) -> ColumnMapping:
+def _mapping_from_json(value: Sequence[Any]) -> ColumnMapping:
     row, names, columns, guessed = value
     return ColumnMapping(
-        row, tuple(names), tuple(Column(c) if c else None for c in columns), frozenset(guessed)
+        row, tuple(names), tuple(WorkField(c) if c else None for c in columns), frozenset(guessed)
     )
 
 
-def _waiting(session: Session, campaign_id: str, member_id: str) -> tuple[WorksList, Upload]:
+def _get_pending_upload(session: Session, campaign_id: str, member_id: str) -> tuple[WorksList, Upload]:
     row = find_list(session, campaign_id, member_id)
     upload = session.get(Upload, row.id) if row is not None else None
     if row is None or upload is None:

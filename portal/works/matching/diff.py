@@ -8,21 +8,21 @@ from dataclasses import dataclass
 from difflib import SequenceMatcher
 from typing import Any, Final
 
-from portal.works.fields.cell_parsers import distinct
-from portal.works.fields.columns import Column
-from portal.works.fields.identifiers import Scheme
+from portal.works.fields.cell_parsers import dedupe_identifiers
+from portal.works.fields.columns import WorkField
+from portal.works.fields.identifiers import IdentifierScheme
 from portal.works.fields.validation import WorkColumns
-from portal.works.fields.work import FIELDS, WorkRow
-from portal.works.matching.keys import certainly_different, keys_each
+from portal.works.fields.work import WORK_FIELD_NAMES, WorkRow
+from portal.works.matching.keys import are_certainly_different, build_match_keys
 from portal.works.matching.titles import title_key, title_keys
 
-COMPARED: Final = tuple(name for name in FIELDS if name != "line")
-ALIKE: Final = 0.5
+COMPARED_FIELDS: Final = tuple(name for name in WORK_FIELD_NAMES if name != "line")
+MIN_CORRECTION_SIMILARITY: Final = 0.5
 """Minimum similarity (0 to 1) for a title at the same position to count as a correction."""
 
 
 @dataclass(frozen=True)
-class Paired:
+class ImportMatches:
     """For each imported work, its row number in the list (None if new) and whether it is unchanged.
 
     ``works`` are the imported works, with the fields that the table lacks filled in from the list.
@@ -43,12 +43,15 @@ class Paired:
         return len(self.targets) - self.new - sum(self.same)
 
 
-ALL: Final = frozenset(Column)
+ALL_COLUMNS: Final = frozenset(WorkField)
 
 
-def paired(
-    there: WorkColumns, numbers: Sequence[int], given: WorkColumns, columns: frozenset[Column] = ALL
-) -> Paired:
+def match_imported_works(
+    there: WorkColumns,
+    numbers: Sequence[int],
+    given: WorkColumns,
+    columns: frozenset[WorkField] = ALL_COLUMNS,
+) -> ImportMatches:
     """Match the imported works *given* one-to-one to the existing works *there*, numbered *numbers*.
 
     *columns* are the columns of the imported table. Unchanged works are matched first. The rest are matched
@@ -57,9 +60,11 @@ def paired(
     sufficient.
     """
     if not there or not given:
-        return Paired(given, (None,) * len(given), (False,) * len(given))
-    matches = _alike(there, given, [name for name in COMPARED if _said(name, columns)])
-    by_title = not {Column.kind, Column.published} <= columns
+        return ImportMatches(given, (None,) * len(given), (False,) * len(given))
+    matches = _match_identical(
+        there, given, [name for name in COMPARED_FIELDS if _specifies_field(name, columns)]
+    )
+    by_title = not {WorkField.kind, WorkField.published} <= columns
     left = sorted(set(range(len(there))) - set(matches))
     new = [index for index, position in enumerate(matches) if position is None]
     if left and new:
@@ -68,19 +73,24 @@ def paired(
             WorkColumns.of(given[index] for index in new),
         )
         for index, position in zip(
-            new, _by_keys(unmatched_existing, unmatched_imported, by_title=by_title), strict=True
+            new, _match_by_keys(unmatched_existing, unmatched_imported, by_title=by_title), strict=True
         ):
             matches[index] = None if position is None else left[position]
-    works = _completed(there, given, matches, columns)
-    old, current = [there.fields[name] for name in COMPARED], [works.fields[name] for name in COMPARED]
+    works = _fill_missing_fields(there, given, matches, columns)
+    old, current = (
+        [there.fields[name] for name in COMPARED_FIELDS],
+        [works.fields[name] for name in COMPARED_FIELDS],
+    )
     same = tuple(
         position is not None and all(a[position] == b[index] for a, b in zip(old, current, strict=True))
         for index, position in enumerate(matches)
     )
-    return Paired(works, tuple(None if position is None else numbers[position] for position in matches), same)
+    return ImportMatches(
+        works, tuple(None if position is None else numbers[position] for position in matches), same
+    )
 
 
-def _alike(existing: WorkColumns, imported: WorkColumns, names: Sequence[str]) -> list[int | None]:
+def _match_identical(existing: WorkColumns, imported: WorkColumns, names: Sequence[str]) -> list[int | None]:
     """Return, for each imported work, the index of an unused existing work equal in these fields."""
     indexes_by_values: dict[tuple[Any, ...], list[int]] = {}
     for index, row in enumerate(zip(*(existing.fields[name] for name in names), strict=True)):
@@ -91,22 +101,24 @@ def _alike(existing: WorkColumns, imported: WorkColumns, names: Sequence[str]) -
     return [indexes_by_values[row].pop() if indexes_by_values.get(row) else None for row in rows]
 
 
-def _by_keys(existing: WorkColumns, imported: WorkColumns, *, by_title: bool) -> list[int | None]:
+def _match_by_keys(existing: WorkColumns, imported: WorkColumns, *, by_title: bool) -> list[int | None]:
     """Match each imported work by its most reliable key that is unique on both sides."""
     positions: dict[str, int] = {}
-    for index, keys in enumerate(_keys(existing, by_title=by_title)):
+    for index, keys in enumerate(_unique_keys(existing, by_title=by_title)):
         for key in keys:
             positions[key] = index
     matched: set[int] = set()
     matches: list[int | None] = []
-    for index, keys in enumerate(_keys(imported, by_title=by_title)):
+    for index, keys in enumerate(_unique_keys(imported, by_title=by_title)):
         position = next(
             (
                 positions[key]
                 for key in keys
                 if key in positions
                 and positions[key] not in matched
-                and not (key.startswith("title:") and differ(existing[positions[key]], imported[index]))
+                and not (
+                    key.startswith("title:") and are_distinct_works(existing[positions[key]], imported[index])
+                )
             ),
             None,
         )
@@ -116,44 +128,44 @@ def _by_keys(existing: WorkColumns, imported: WorkColumns, *, by_title: bool) ->
     return matches
 
 
-def differ(one: WorkRow, other: WorkRow) -> bool:
+def are_distinct_works(one: WorkRow, other: WorkRow) -> bool:
     """Return True if two works with the same title are distinct, by their keys or the member's codes."""
-    return certainly_different(one, other) or bool(one.code and other.code and one.code != other.code)
+    return are_certainly_different(one, other) or bool(one.code and other.code and one.code != other.code)
 
 
-def _keys(works: WorkColumns, *, by_title: bool) -> Iterator[tuple[str, ...]]:
+def _unique_keys(works: WorkColumns, *, by_title: bool) -> Iterator[tuple[str, ...]]:
     """Yield each work's lookup keys, most reliable first, omitting those that several works share."""
     titles = title_keys(works.fields["title"]) if by_title else [""] * len(works)
     keys_per_work = []
-    for code, keys, title in zip(works.fields["code"], keys_each(works), titles, strict=True):
+    for code, keys, title in zip(works.fields["code"], build_match_keys(works), titles, strict=True):
         candidates = (f"code:{code}" if code else "", *keys, f"title:{title}" if title else "")
         keys_per_work.append(tuple(dict.fromkeys(key for key in candidates if key)))
     count = Counter(key for keys in keys_per_work for key in keys)
     return (tuple(key for key in keys if count[key] == 1) for keys in keys_per_work)
 
 
-def _said(name: str, columns: frozenset[Column]) -> bool:
+def _specifies_field(name: str, columns: frozenset[WorkField]) -> bool:
     """Return True if a table with these columns fully specifies the field."""
     if name == "identifiers":
-        return Column.identifiers in columns
-    return Column(name) in columns
+        return WorkField.identifiers in columns
+    return WorkField(name) in columns
 
 
-def _completed(
-    existing: WorkColumns, imported: WorkColumns, matches: Sequence[int | None], columns: frozenset[Column]
+def _fill_missing_fields(
+    existing: WorkColumns, imported: WorkColumns, matches: Sequence[int | None], columns: frozenset[WorkField]
 ) -> WorkColumns:
     """Fill in the fields that the imported table lacks from each work's match."""
-    schemes = frozenset(Scheme) & columns
+    schemes = frozenset(IdentifierScheme) & columns
     fields = dict(imported.fields)
-    for name in COMPARED:
-        if _said(name, columns):
+    for name in COMPARED_FIELDS:
+        if _specifies_field(name, columns):
             continue
         old = existing.fields[name]
         if name == "identifiers" and schemes:
             fields[name] = [
                 new
                 if position is None
-                else distinct(
+                else dedupe_identifiers(
                     (*new, *(identifier for identifier in old[position] if identifier.scheme not in schemes))
                 )
                 for new, position in zip(imported.fields[name], matches, strict=True)
@@ -167,7 +179,7 @@ def _completed(
 
 
 @dataclass(frozen=True)
-class Difference:
+class WorkDifference:
     """A work that was added (``before`` is None), removed (``after`` is None) or changed in ``fields``."""
 
     before: WorkRow | None
@@ -177,32 +189,35 @@ class Difference:
 
 def changed_fields(before: WorkRow, after: WorkRow) -> tuple[str, ...]:
     """Return the fields that differ between two versions of a work."""
-    return tuple(name for name in COMPARED if getattr(before, name) != getattr(after, name))
+    return tuple(name for name in COMPARED_FIELDS if getattr(before, name) != getattr(after, name))
 
 
-def differences(before: WorkColumns, after: WorkColumns) -> tuple[Difference, ...]:
+def diff_works(before: WorkColumns, after: WorkColumns) -> tuple[WorkDifference, ...]:
     """Return the differences between two versions of a list: changed and new works, then removed ones."""
-    targets = followed(before, after)
-    same = [before.fields[name] for name in COMPARED], [after.fields[name] for name in COMPARED]
+    targets = match_list_versions(before, after)
+    same = [before.fields[name] for name in COMPARED_FIELDS], [after.fields[name] for name in COMPARED_FIELDS]
     changes = []
     for position, target in enumerate(targets):
         if target is None:
-            changes.append(Difference(None, after[position]))
+            changes.append(WorkDifference(None, after[position]))
         elif any(old[target] != new[position] for old, new in zip(*same, strict=True)):
             old, row = before[target], after[position]
-            changes.append(Difference(old, row, changed_fields(old, row)))
+            changes.append(WorkDifference(old, row, changed_fields(old, row)))
     matched = set(targets)
-    return (*changes, *(Difference(row, None) for index, row in enumerate(before) if index not in matched))
+    return (
+        *changes,
+        *(WorkDifference(row, None) for index, row in enumerate(before) if index not in matched),
+    )
 
 
-def followed(before: WorkColumns, after: WorkColumns) -> list[int | None]:
+def match_list_versions(before: WorkColumns, after: WorkColumns) -> list[int | None]:
     """Return the index in *before* of each work in *after*, a later version of the list; None if new.
 
     This is more lenient than `match_imported_works`, which handles unreviewed files. A work whose kind or
     year was corrected is matched by title, and one whose title was corrected by position and title
     similarity.
     """
-    targets = _alike(before, after, COMPARED)  # This usually matches nearly all works.
+    targets = _match_identical(before, after, COMPARED_FIELDS)  # This usually matches nearly all works.
     left = sorted(set(range(len(before))) - set(targets))
     new = [position for position, target in enumerate(targets) if target is None]
     if left and new:
@@ -211,14 +226,16 @@ def followed(before: WorkColumns, after: WorkColumns) -> list[int | None]:
             WorkColumns.of(after[position] for position in new),
         )
         for position, target in zip(
-            new, paired(unmatched_before, left, unmatched_after).targets, strict=True
+            new, match_imported_works(unmatched_before, left, unmatched_after).targets, strict=True
         ):
             targets[position] = target
-        _look_closer(before, after, targets, set(left) - set(targets))
+        _match_leniently(before, after, targets, set(left) - set(targets))
     return targets
 
 
-def _look_closer(before: WorkColumns, after: WorkColumns, targets: list[int | None], gone: set[int]) -> None:
+def _match_leniently(
+    before: WorkColumns, after: WorkColumns, targets: list[int | None], gone: set[int]
+) -> None:
     """Match works that share no key with their old version. *gone* holds the unmatched old indexes."""
     by_title: dict[str, list[int]] = {}
     for index in sorted(gone):
@@ -227,28 +244,32 @@ def _look_closer(before: WorkColumns, after: WorkColumns, targets: list[int | No
         if target is None:
             alike = by_title.get(title_key(after.fields["title"][position]), [])
             match = next(
-                (index for index in alike if index in gone and not differ(before[index], after[position])),
+                (
+                    index
+                    for index in alike
+                    if index in gone and not are_distinct_works(before[index], after[position])
+                ),
                 None,
             )
             if match is None:
-                match = _in_its_place(before, after, targets, gone, position)
+                match = _match_by_position(before, after, targets, gone, position)
             if match is not None:
                 targets[position] = match
                 gone.discard(match)
 
 
-def _in_its_place(
+def _match_by_position(
     before: WorkColumns, after: WorkColumns, targets: Sequence[int | None], gone: set[int], place: int
 ) -> int | None:
     """Return the old work that followed the same neighbour, if it could be this work."""
     neighbour = targets[place - 1] if place else -1
     at = None if neighbour is None else neighbour + 1
-    return at if at in gone and could_be(before[at], after[place]) else None
+    return at if at in gone and is_title_correction(before[at], after[place]) else None
 
 
-def could_be(before: WorkRow, after: WorkRow) -> bool:
+def is_title_correction(before: WorkRow, after: WorkRow) -> bool:
     """Return True if two works at the same position could be one work with a corrected title."""
-    if differ(before, after):
+    if are_distinct_works(before, after):
         return False
     titles = title_key(before.title), title_key(after.title)
-    return SequenceMatcher(None, *titles, autojunk=False).ratio() >= ALIKE
+    return SequenceMatcher(None, *titles, autojunk=False).ratio() >= MIN_CORRECTION_SIMILARITY

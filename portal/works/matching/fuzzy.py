@@ -15,23 +15,28 @@ from typing import Final, NamedTuple
 from rapidfuzz.fuzz import ratio
 
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.works.fields.identifiers import NAMES, Scheme
+from portal.works.fields.identifiers import SCHEME_NAMES, IdentifierScheme
 from portal.works.fields.validation import WorkColumns
 from portal.works.fields.work import WorkRow
-from portal.works.matching.keys import OFTEN, certainly_different, keys_each, repeated
-from portal.works.matching.titles import spaced
+from portal.works.matching.keys import (
+    MAX_ROWS_PER_TITLE,
+    are_certainly_different,
+    build_match_keys,
+    find_repeated_rows,
+)
+from portal.works.matching.titles import normalize_titles
 
-ALIKE: Final = 87
+MIN_TITLE_SIMILARITY: Final = 87
 """Minimum title similarity in percent: about one character in eight may differ."""
-WORDS_ALIKE: Final = 75
+MIN_WORD_SIMILARITY: Final = 75
 """Minimum similarity in percent of the words that differ: one character in four may differ."""
-CROWD: Final = 100
+MAX_TITLES_PER_BIGRAM: Final = 100
 """A bigram is ignored if more titles than this have it among their rarest."""
 
 _TITLES: Final = ("title", "title_ja", "title_en")
 
 
-class Pair(NamedTuple):
+class SimilarPair(NamedTuple):
     """The indexes of two works, their similarity in percent (100 is certain) and the reason."""
 
     first: int
@@ -40,24 +45,26 @@ class Pair(NamedTuple):
     why: LazyMessage
 
 
-def doubles(works: WorkColumns) -> tuple[Pair, ...]:
+def find_duplicate_pairs(works: WorkColumns) -> tuple[SimilarPair, ...]:
     """Return likely duplicates: certain ones in list order, then the others by decreasing similarity."""
-    keys = keys_each(works)
+    keys = build_match_keys(works)
     sure = {}
-    for pair in repeated(works):
+    for pair in find_repeated_rows(works):
         common = next(key for key in keys[pair[0]] if key in keys[pair[1]])
-        if why := _same(common, works[pair[0]], works[pair[1]]):
-            sure[pair] = Pair(*pair, 100, why)
-    return (*sure.values(), *near(works, besides=sure.keys()))
+        if why := _describe_shared_key(common, works[pair[0]], works[pair[1]]):
+            sure[pair] = SimilarPair(*pair, 100, why)
+    return (*sure.values(), *find_similar_titles(works, besides=sure.keys()))
 
 
-def alike(one: WorkRow, other: WorkRow) -> tuple[int, LazyMessage] | None:
+def score_similarity(one: WorkRow, other: WorkRow) -> tuple[int, LazyMessage] | None:
     """Return the similarity of two works in percent and the reason, or None if they are distinct."""
-    pairs = doubles(WorkColumns.of((one, other)))
+    pairs = find_duplicate_pairs(WorkColumns.of((one, other)))
     return (pairs[0].score, pairs[0].why) if pairs else None
 
 
-def near(works: WorkColumns, *, besides: Container[tuple[int, int]] = ()) -> tuple[Pair, ...]:
+def find_similar_titles(
+    works: WorkColumns, *, besides: Container[tuple[int, int]] = ()
+) -> tuple[SimilarPair, ...]:
     """Return pairs with similar titles, the same kind and years at most one apart, best match first.
 
     Pairs in *besides* are omitted. Titles that differ in a number never match, nor does a title that many
@@ -66,19 +73,21 @@ def near(works: WorkColumns, *, besides: Container[tuple[int, int]] = ()) -> tup
     groups: dict[tuple[str, ...], dict[str, set[int]]] = defaultdict(lambda: defaultdict(set))
     kinds = works.fields["kind"]
     for name in _TITLES:
-        for position, text in enumerate(spaced(works.fields[name])):
+        for position, text in enumerate(normalize_titles(works.fields[name])):
             if text:
-                groups[kinds[position], *_parts(text)][text].add(position)
+                groups[kinds[position], *_find_part_markers(text)][text].add(position)
     scores: dict[tuple[int, int], int] = {}
     for titles in groups.values():
-        for first, second, score in _alike(titles):
-            for pair in _places(titles, first, second):
+        for first, second, score in _iter_similar_titles(titles):
+            for pair in _iter_index_pairs(titles, first, second):
                 scores[pair] = max(score, scores.get(pair, 0))
     years = [int(day[:4]) if day else None for day in works.fields["published"]]
     pairs = [
-        Pair(a, b, score, msg("titles %(score)s %% alike", score=score))
+        SimilarPair(a, b, score, msg("titles %(score)s %% alike", score=score))
         for (a, b), score in scores.items()
-        if (a, b) not in besides and _near_years(years[a], years[b]) and not _apart(works[a], works[b])
+        if (a, b) not in besides
+        and _are_years_close(years[a], years[b])
+        and not _are_distinct(works[a], works[b])
     ]
     return tuple(sorted(pairs, key=lambda pair: (-pair.score, pair.first, pair.second)))
 
@@ -86,28 +95,30 @@ def near(works: WorkColumns, *, besides: Container[tuple[int, int]] = ()) -> tup
 # --- Shared keys ---
 
 
-def _same(key: str, first: WorkRow, second: WorkRow) -> LazyMessage | None:
+def _describe_shared_key(key: str, first: WorkRow, second: WorkRow) -> LazyMessage | None:
     """Describe what two works with this match key share. Return None for parts of a series."""
     key_type, _, value = key.partition(":")
     if key_type == "id":
-        return msg("same %(number)s", number=NAMES[Scheme(value.partition(":")[0])])
+        return msg("same %(number)s", number=SCHEME_NAMES[IdentifierScheme(value.partition(":")[0])])
     if key_type == "at":
         return msg("same web address")
-    if _apart(first, second):
+    if _are_distinct(first, second):
         return None
     return msg("same title, kind and year") if first.published else msg("same title and kind")
 
 
-def _apart(first: WorkRow, second: WorkRow) -> bool:
+def _are_distinct(first: WorkRow, second: WorkRow) -> bool:
     """Return True if two works are certainly distinct, or are parts of a series in any language."""
-    if certainly_different(first, second):
+    if are_certainly_different(first, second):
         return True
     titles = [(getattr(first, name), getattr(second, name)) for name in _TITLES]
     both = [pair for pair in titles if all(pair) and pair[0] != pair[1]]
-    return any(_parts(a) != _parts(b) for a, b in map(spaced, both) if a and b)
+    return any(
+        _find_part_markers(a) != _find_part_markers(b) for a, b in map(normalize_titles, both) if a and b
+    )
 
 
-def _near_years(first: int | None, second: int | None) -> bool:
+def _are_years_close(first: int | None, second: int | None) -> bool:
     return first is None or second is None or abs(first - second) <= 1
 
 
@@ -119,7 +130,7 @@ _PART: Final = re.compile(
 )
 
 
-def _parts(text: str) -> list[str]:
+def _find_part_markers(text: str) -> list[str]:
     """Return a title's series part markers. Titles whose markers differ are distinct works."""
     return _PART.findall(text)
 
@@ -127,12 +138,14 @@ def _parts(text: str) -> list[str]:
 # --- Similar titles ---
 
 
-_SMALL: Final = frozenset(("a", "an", "and", "of", "the", "to", "in", "on", "no", "wa", "ga", "wo", "de"))
+_STOPWORDS: Final = frozenset(("a", "an", "and", "of", "the", "to", "in", "on", "no", "wa", "ga", "wo", "de"))
 
 
-def _alike(titles: dict[str, set[int]]) -> Iterator[tuple[str, str, int]]:
+def _iter_similar_titles(titles: dict[str, set[int]]) -> Iterator[tuple[str, str, int]]:
     """Yield title pairs that reach `MIN_TITLE_SIMILARITY`, and pair each repeated title with itself."""
-    named = {title: title.replace(" ", "") for title, places in titles.items() if len(places) <= OFTEN}
+    named = {
+        title: title.replace(" ", "") for title, places in titles.items() if len(places) <= MAX_ROWS_PER_TITLE
+    }
     yield from ((title, title, 100) for title in named if len(titles[title]) > 1)
     if len(named) < 2:
         return
@@ -140,36 +153,43 @@ def _alike(titles: dict[str, set[int]]) -> Iterator[tuple[str, str, int]]:
     count = Counter(chain.from_iterable(grams.values()))
     index: dict[str, list[str]] = defaultdict(list)
     for title, text in named.items():
-        for gram in sorted(grams[title], key=lambda bigram: (count[bigram], bigram))[: _telling(len(text))]:
+        for gram in sorted(grams[title], key=lambda bigram: (count[bigram], bigram))[
+            : _bigrams_needed(len(text))
+        ]:
             index[gram].append(title)
     seen: set[tuple[str, str]] = set()
     for candidates in index.values():
-        for pair in combinations(candidates, 2) if len(candidates) <= CROWD else ():
+        for pair in combinations(candidates, 2) if len(candidates) <= MAX_TITLES_PER_BIGRAM else ():
             if pair not in seen:
                 seen.add(pair)
-                score = ratio(named[pair[0]], named[pair[1]], score_cutoff=ALIKE)
-                if score and _is_slip(*pair):
+                score = ratio(named[pair[0]], named[pair[1]], score_cutoff=MIN_TITLE_SIMILARITY)
+                if score and _is_typo(*pair):
                     yield *pair, int(score)
 
 
-def _is_slip(first: str, second: str) -> bool:
+def _is_typo(first: str, second: str) -> bool:
     """Return True if titles differ only within words. An extra or different word means another work."""
     words = [first.split(), second.split()]
-    left = ["".join(w for w in words[n] if w not in words[1 - n] and w not in _SMALL) for n in (0, 1)]
-    return left == ["", ""] or ratio(*left) >= WORDS_ALIKE
+    left = ["".join(w for w in words[n] if w not in words[1 - n] and w not in _STOPWORDS) for n in (0, 1)]
+    return left == ["", ""] or ratio(*left) >= MIN_WORD_SIMILARITY
 
 
-def _telling(length: int) -> int:
+def _bigrams_needed(length: int) -> int:
     """Return how many rare bigrams of a title to index so that any similar title shares one.
 
     With S = `MIN_TITLE_SIMILARITY`, a similar title is at most (200 - S) / S times as long, and each inserted
     or deleted character destroys two bigrams.
     """
-    spoilt = (100 - ALIKE) / 100 * length * (1 + (200 - ALIKE) / ALIKE)
+    spoilt = (
+        (100 - MIN_TITLE_SIMILARITY)
+        / 100
+        * length
+        * (1 + (200 - MIN_TITLE_SIMILARITY) / MIN_TITLE_SIMILARITY)
+    )
     return 2 * int(spoilt) + 1
 
 
-def _places(titles: dict[str, set[int]], first: str, second: str) -> Iterator[tuple[int, int]]:
+def _iter_index_pairs(titles: dict[str, set[int]], first: str, second: str) -> Iterator[tuple[int, int]]:
     if first == second:
         yield from combinations(sorted(titles[first]), 2)
         return

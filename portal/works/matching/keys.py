@@ -30,12 +30,12 @@ from portal.works.fields.validation import WorkColumns
 from portal.works.fields.work import OtherTitle, TitleType, WorkRow
 from portal.works.matching.titles import title_keys
 
-OFTEN: Final = 20
+MAX_ROWS_PER_TITLE: Final = 20
 """A title, kind and year shared by more rows of one list than this does not identify a work."""
 
 
 @dataclass(frozen=True)
-class Listed:
+class ListedWork:
     """A row of a member's list. ``number`` is its one-based position."""
 
     member_id: str
@@ -44,14 +44,14 @@ class Listed:
 
 
 @dataclass(frozen=True)
-class Shared:
+class SharedWork:
     """A work that two or more members list.
 
     ``key`` identifies it, and is the same for the same lists. ``rows`` are ordered by member and number.
     """
 
     key: str
-    rows: tuple[Listed, ...]
+    rows: tuple[ListedWork, ...]
 
     @property
     def member_ids(self) -> tuple[str, ...]:
@@ -61,15 +61,15 @@ class Shared:
 
 # --- Keys ---
 
-_ADDRESS: Final = re.compile(
+_URL: Final = re.compile(
     r"[a-z][a-z0-9+.-]*://(?:[^/?#@]*@)?(?:www\.)?([^/?#:\[\]]+)(?::[0-9]*)?(/[^?#]*)?(\?[^#]+)?",
     re.IGNORECASE,
 )
 
 
-def address_key(url: str) -> str:
+def url_match_key(url: str) -> str:
     """Strip a URL's scheme, ``www.``, port and trailing slash. Return "" if it names no single entry."""
-    match = _ADDRESS.match(url)
+    match = _URL.match(url)
     if match is None:
         return ""
     host, path, query = match.groups("")
@@ -78,16 +78,16 @@ def address_key(url: str) -> str:
     return f"{host.lower()}{path}{query}" if path or query else ""
 
 
-def keys_of(row: WorkRow) -> tuple[str, ...]:
+def get_match_keys(row: WorkRow) -> tuple[str, ...]:
     """Return a row's match keys, most reliable first. Each is prefixed with its type."""
-    return keys_each(WorkColumns.of((row,)))[0]
+    return build_match_keys(WorkColumns.of((row,)))[0]
 
 
-def keys_each(works: WorkColumns) -> list[tuple[str, ...]]:
+def build_match_keys(works: WorkColumns) -> list[tuple[str, ...]]:
     """Return `get_match_keys` for each work, normalizing all titles in one batch."""
     fields = works.fields
     columns = [fields["title"], fields["title_ja"], fields["title_en"]]
-    others = _naming(fields["other_titles"])
+    others = _matchable_other_titles(fields["other_titles"])
     texts = list(dict.fromkeys(chain(*columns, *others.values())))
     keys = dict(zip(texts, title_keys(texts), strict=True))
     years = (day[:4] for day in fields["published"])
@@ -95,30 +95,30 @@ def keys_each(works: WorkColumns) -> list[tuple[str, ...]]:
     numbers = fields["identifiers"]
     key_columns = [
         [f"id:{identifiers[0].key}" if identifiers else "" for identifiers in numbers],
-        [f"at:{key}" if url and (key := address_key(url)) else "" for url in fields["url"]],
-        *(_titled(prefixes, [keys[text] for text in column]) for column in columns if any(column)),
+        [f"at:{key}" if url and (key := url_match_key(url)) else "" for url in fields["url"]],
+        *(_prefix_title_keys(prefixes, [keys[text] for text in column]) for column in columns if any(column)),
     ]
-    keys_per_work = list(map(_distinct, zip(*key_columns, strict=True)))
+    keys_per_work = list(map(_dedupe_keys, zip(*key_columns, strict=True)))
     for position, identifiers in enumerate(numbers):
         if len(identifiers) > 1:
-            keys_per_work[position] = _distinct(
+            keys_per_work[position] = _dedupe_keys(
                 [f"id:{identifier.key}" for identifier in identifiers] + list(keys_per_work[position])
             )
     for position, titles in others.items():
         more = [prefixes[position] + keys[text] for text in titles if keys[text]]
-        keys_per_work[position] = _distinct([*keys_per_work[position], *more])
+        keys_per_work[position] = _dedupe_keys([*keys_per_work[position], *more])
     return keys_per_work
 
 
-def _titled(prefixes: Sequence[str], keys: Sequence[str]) -> list[str]:
+def _prefix_title_keys(prefixes: Sequence[str], keys: Sequence[str]) -> list[str]:
     return [prefix + key if key else "" for prefix, key in zip(prefixes, keys, strict=True)]
 
 
-def _distinct(keys: Iterable[str]) -> tuple[str, ...]:
+def _dedupe_keys(keys: Iterable[str]) -> tuple[str, ...]:
     return tuple(dict.fromkeys(filter(None, keys)))
 
 
-def _naming(column: Sequence[tuple[OtherTitle, ...]]) -> dict[int, list[str]]:
+def _matchable_other_titles(column: Sequence[tuple[OtherTitle, ...]]) -> dict[int, list[str]]:
     """Return, by position, the alternative titles under which another member may list a work."""
     if not any(column):
         return {}
@@ -130,66 +130,66 @@ def _naming(column: Sequence[tuple[OtherTitle, ...]]) -> dict[int, list[str]]:
     }
 
 
-def _most(key: str) -> int:
+def _max_rows_for_key(key: str) -> int:
     """Return how many rows of one list may share *key* before it stops identifying a work."""
-    return {"id": sys.maxsize, "at": 1, "title": OFTEN}[key.partition(":")[0]]
+    return {"id": sys.maxsize, "at": 1, "title": MAX_ROWS_PER_TITLE}[key.partition(":")[0]]
 
 
-def telling(keys: Iterable[tuple[str, ...]]) -> Iterator[tuple[str, ...]]:
+def drop_common_keys(keys: Iterable[tuple[str, ...]]) -> Iterator[tuple[str, ...]]:
     """Filter the output of `build_match_keys`, dropping keys that too many works of the list share."""
     keys_per_work = list(keys)
     count = Counter(chain.from_iterable(keys_per_work))
-    too_common = {key for key, number in count.items() if number > 1 and number > _most(key)}
+    too_common = {key for key, number in count.items() if number > 1 and number > _max_rows_for_key(key)}
     if not too_common:
         return iter(keys_per_work)
     return (tuple(key for key in work_keys if key not in too_common) for work_keys in keys_per_work)
 
 
-def packed_keys(works: WorkColumns) -> tuple[bytes, bytes]:
+def pack_match_keys(works: WorkColumns) -> tuple[bytes, bytes]:
     """Pack a list's match keys for storage. Return the keys and, for each key, its work's number.
 
     A key is the first 64 bits of its SHA-256, and a number (one-based) has 32 bits. Both are signed and
     little-endian. A hash collision only causes one unnecessary comparison.
     """
-    keys_per_work = list(telling(keys_each(works)))
-    keys = b"".join([_packed(key) for work_keys in keys_per_work for key in work_keys])
+    keys_per_work = list(drop_common_keys(build_match_keys(works)))
+    keys = b"".join([_hash_key(key) for work_keys in keys_per_work for key in work_keys])
     numbers = array(
         "i", [number for number, work_keys in enumerate(keys_per_work, start=1) for _ in work_keys]
     )
-    return keys, _little(numbers).tobytes()
+    return keys, _to_little_endian(numbers).tobytes()
 
 
-def _packed(key: str) -> bytes:
+def _hash_key(key: str) -> bytes:
     return sha256(key.encode()).digest()[:8]
 
 
-def unpacked_keys(packed: bytes, size: str = "q") -> array[int]:
+def unpack_match_keys(packed: bytes, size: str = "q") -> array[int]:
     """Unpack the keys from `pack_match_keys`, or the numbers if *size* is ``i``."""
     values = array(size)
     values.frombytes(packed)
-    return _little(values)
+    return _to_little_endian(values)
 
 
-def _little(numbers: array[int]) -> array[int]:
+def _to_little_endian(numbers: array[int]) -> array[int]:
     if sys.byteorder == "big":
         numbers.byteswap()
     return numbers
 
 
-def certainly_different(one: WorkRow, other: WorkRow) -> bool:
+def are_certainly_different(one: WorkRow, other: WorkRow) -> bool:
     """Return True if identifiers, URLs or seasons show that two similarly titled rows are distinct."""
     if one.identifiers and other.identifiers:
         numbers = [{i.scheme: i.key for i in row.identifiers} for row in (one, other)]
         if numbers[0].keys() & numbers[1].keys():
             return not {i.key for i in one.identifiers} & {i.key for i in other.identifiers}
     if one.url and other.url:
-        first, second = address_key(one.url), address_key(other.url)
-        if first and second and _host(first) == _host(second):
+        first, second = url_match_key(one.url), url_match_key(other.url)
+        if first and second and _get_host(first) == _get_host(second):
             return first != second
-    return _other_seasons(one, other)
+    return _have_different_seasons(one, other)
 
 
-def _other_seasons(first: WorkRow, second: WorkRow) -> bool:
+def _have_different_seasons(first: WorkRow, second: WorkRow) -> bool:
     """Return True if titles in the same language name different seasons or parts."""
     titles = [(row.title, row.title_ja, row.title_en) for row in (first, second)]
     if titles[0] == titles[1]:
@@ -201,16 +201,16 @@ def _other_seasons(first: WorkRow, second: WorkRow) -> bool:
 _SEASON: Final = re.compile("第[0-9]+[期部]")
 
 
-def _host(address: str) -> str:
+def _get_host(address: str) -> str:
     return re.split(r"[/?]", address, maxsplit=1)[0]
 
 
 # --- Matching ---
 
 
-def shared_works(
-    lists: Iterable[Listed], told: Mapping[str, Collection[int]] | None = None
-) -> tuple[Shared, ...]:
+def find_shared_works(
+    lists: Iterable[ListedWork], told: Mapping[str, Collection[int]] | None = None
+) -> tuple[SharedWork, ...]:
     """Return the works that two or more members list, ordered by their first row.
 
     The cost is that of building an index plus comparing the pairs that share a key. Matching is transitive: a
@@ -220,35 +220,39 @@ def shared_works(
     `unpack_match_keys`) that are distinctive in its complete list.
     """
     rows = list(lists)
-    keys_per_work = keys_each(WorkColumns.of(entry.row for entry in rows))
+    keys_per_work = build_match_keys(WorkColumns.of(entry.row for entry in rows))
     index: dict[str, list[int]] = defaultdict(list)
     for place, work_keys in enumerate(keys_per_work):
         for key in work_keys:
-            if told is None or unpacked_keys(_packed(key))[0] in told[rows[place].member_id]:
+            if told is None or unpack_match_keys(_hash_key(key))[0] in told[rows[place].member_id]:
                 index[key].append(place)
     parent = list(range(len(rows)))
     shared_keys: dict[int, list[str]] = defaultdict(list)
     for key, places in index.items():
-        for first, second in _meeting(rows, key, places) if len(places) > 1 else ():
-            _join(parent, first, second)
+        for first, second in _iter_matching_pairs(rows, key, places) if len(places) > 1 else ():
+            _union_groups(parent, first, second)
             shared_keys[first].append(key)
     groups: dict[int, list[int]] = defaultdict(list)
     keys: dict[int, list[str]] = defaultdict(list)
     for place in {place for positions in index.values() if len(positions) > 1 for place in positions}:
-        groups[_root(parent, place)].append(place)
+        groups[_find_root(parent, place)].append(place)
     for place, found_keys in shared_keys.items():
-        keys[_root(parent, place)] += found_keys
+        keys[_find_root(parent, place)] += found_keys
     shared_groups = [groups[root] for root in sorted(keys)]  # A group's root is its first row.
-    names = _names([min(keys[root], key=_surest) for root in sorted(keys)], shared_groups, keys_per_work)
+    names = _name_groups(
+        [min(keys[root], key=_reliability_order) for root in sorted(keys)], shared_groups, keys_per_work
+    )
     return tuple(
-        Shared(
+        SharedWork(
             name, tuple(sorted((rows[p] for p in places), key=lambda entry: (entry.member_id, entry.number)))
         )
         for name, places in zip(names, shared_groups, strict=True)
     )
 
 
-def _names(keys: list[str], groups: list[list[int]], keys_per_work: list[tuple[str, ...]]) -> Iterator[str]:
+def _name_groups(
+    keys: list[str], groups: list[list[int]], keys_per_work: list[tuple[str, ...]]
+) -> Iterator[str]:
     """Yield each group's key. If groups share a key, append all the keys of their rows."""
     count = Counter(keys)
     for key, places in zip(keys, groups, strict=True):
@@ -260,10 +264,10 @@ def _names(keys: list[str], groups: list[list[int]], keys_per_work: list[tuple[s
         yield "\n".join((key, *all_keys))
 
 
-def _meeting(rows: list[Listed], key: str, places: list[int]) -> Iterator[tuple[int, int]]:
+def _iter_matching_pairs(rows: list[ListedWork], key: str, places: list[int]) -> Iterator[tuple[int, int]]:
     """Yield enough pairs of different members' rows that match on *key* to connect all that do."""
     count = Counter(rows[place].member_id for place in places)
-    places = [place for place in places if count[rows[place].member_id] <= _most(key)]
+    places = [place for place in places if count[rows[place].member_id] <= _max_rows_for_key(key)]
     if len({rows[place].member_id for place in places}) < 2:
         return
     if not key.startswith("title:"):
@@ -277,36 +281,36 @@ def _meeting(rows: list[Listed], key: str, places: list[int]) -> Iterator[tuple[
     for at, first in enumerate(places):
         for second in places[at + 1 :]:
             first_entry, second_entry = rows[first], rows[second]
-            if first_entry.member_id != second_entry.member_id and not certainly_different(
+            if first_entry.member_id != second_entry.member_id and not are_certainly_different(
                 first_entry.row, second_entry.row
             ):
                 yield first, second
 
 
-def _root(parent: list[int], place: int) -> int:
+def _find_root(parent: list[int], place: int) -> int:
     while parent[place] != place:
         parent[place] = parent[parent[place]]
         place = parent[place]
     return place
 
 
-def _join(parent: list[int], first: int, second: int) -> None:
-    a, b = _root(parent, first), _root(parent, second)
+def _union_groups(parent: list[int], first: int, second: int) -> None:
+    a, b = _find_root(parent, first), _find_root(parent, second)
     parent[max(a, b)] = min(a, b)
 
 
-def _surest(key: str) -> tuple[int, bool, str]:
+def _reliability_order(key: str) -> tuple[int, bool, str]:
     """Sort keys by reliability. Prefer titles that name a season, as others may name the whole series."""
     return (("id", "at", "title").index(key.split(":", 1)[0]), not _SEASON.search(key), key)
 
 
-def repeated(rows: Iterable[WorkRow]) -> tuple[tuple[int, int], ...]:
+def find_repeated_rows(rows: Iterable[WorkRow]) -> tuple[tuple[int, int], ...]:
     """Return the rows of a list that appear to duplicate an earlier one, as (earlier, later) indexes.
 
     `WorkColumns` are processed without creating an object for every row.
     """
     works = WorkColumns.of(rows)
-    keys = keys_each(works)
+    keys = build_match_keys(works)
     repeated_keys = {key for key, number in Counter(chain.from_iterable(keys)).items() if number > 1}
     first_index: dict[str, int] = {}
     pairs: list[tuple[int, int]] = []
@@ -314,7 +318,7 @@ def repeated(rows: Iterable[WorkRow]) -> tuple[tuple[int, int], ...]:
         earlier = {first_index.setdefault(key, place) for key in keys[place]} - {place}
         if earlier:
             row = works[place]
-            same = (at for at in sorted(earlier) if not certainly_different(works[at], row))
+            same = (at for at in sorted(earlier) if not are_certainly_different(works[at], row))
             if (first := next(same, None)) is not None:
                 pairs.append((first, place))
     return tuple(pairs)

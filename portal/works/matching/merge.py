@@ -7,33 +7,35 @@ from dataclasses import replace
 from fractions import Fraction
 from typing import Any, Final
 
-from portal.works.fields.cell_parsers import MAX_CO_OWNERS, MAX_TITLES, distinct
-from portal.works.fields.territories import normal
-from portal.works.fields.work import CoOwner, Kind, Listing, OtherTitle, WorkRow
+from portal.works.fields.cell_parsers import MAX_CO_OWNERS, MAX_TITLES, dedupe_identifiers
+from portal.works.fields.territories import normalize_territories
+from portal.works.fields.work import CoOwner, OtherTitle, WorkKind, WorkListing, WorkRow
 from portal.works.matching.titles import title_key
 
-_TAKEN_OVER: Final = ("title_ja", "title_en", "url", "code", "notice")
-_IN_IT: Final = ("role", "rights", "share", "since", "until")
+_FALLBACK_FIELDS: Final = ("title_ja", "title_en", "url", "code", "notice")
+_INTEREST_FIELDS: Final = ("role", "rights", "share", "since", "until")
 """The fields that describe the member's interest in a work. They always come from a single row."""
-_NARROWNESS: Final = tuple(Listing)
+_NARROWNESS: Final = tuple(WorkListing)
 
 
-def united(first: WorkRow, second: WorkRow) -> WorkRow:
+def merge_work_rows(first: WorkRow, second: WorkRow) -> WorkRow:
     """Return the first row with its gaps filled from the second.
 
     Titles that would be lost become alternative titles. Identifiers, co-owners, territories and countries of
     origin are combined. The narrower consent applies, so that nothing is listed more widely than either row
     allowed.
     """
-    changes: dict[str, Any] = {name: getattr(first, name) or getattr(second, name) for name in _TAKEN_OVER}
+    changes: dict[str, Any] = {
+        name: getattr(first, name) or getattr(second, name) for name in _FALLBACK_FIELDS
+    }
     if title_key(first.title) == title_key(second.title):  # A reading applies only to its own title.
         changes |= {name: getattr(first, name) or getattr(second, name) for name in ("reading", "romanised")}
-    if first.kind is Kind.other:
+    if first.kind is WorkKind.other:
         changes["kind"] = second.kind
     if second.published.startswith(first.published):
         changes["published"] = second.published
-    if not any(getattr(first, name) for name in _IN_IT):
-        changes |= {name: getattr(second, name) for name in _IN_IT}
+    if not any(getattr(first, name) for name in _INTEREST_FIELDS):
+        changes |= {name: getattr(second, name) for name in _INTEREST_FIELDS}
         if (second.share or 0) + sum(co_owner.share or 0 for co_owner in first.co_owners) > 1:
             changes["share"] = None
     if first.reserved is None:
@@ -42,19 +44,19 @@ def united(first: WorkRow, second: WorkRow) -> WorkRow:
     row = replace(
         first,
         **changes,
-        identifiers=distinct((*first.identifiers, *second.identifiers)),
-        territories=normal((*first.territories, *second.territories)),
-        origin=normal((*first.origin, *second.origin)),
+        identifiers=dedupe_identifiers((*first.identifiers, *second.identifiers)),
+        territories=normalize_territories((*first.territories, *second.territories)),
+        origin=normalize_territories((*first.origin, *second.origin)),
         consent=max(consents, key=_NARROWNESS.index, default=None),
     )
     return replace(
         row,
-        other_titles=_other_titles(row, second),
-        co_owners=_co_owners(row.share, first.co_owners, second.co_owners),
+        other_titles=_merge_other_titles(row, second),
+        co_owners=_merge_co_owners(row.share, first.co_owners, second.co_owners),
     )
 
 
-def _other_titles(row: WorkRow, second: WorkRow) -> tuple[OtherTitle, ...]:
+def _merge_other_titles(row: WorkRow, second: WorkRow) -> tuple[OtherTitle, ...]:
     """Combine both rows' alternative titles, adding the second row's titles that *row* lacks."""
     lost = (
         OtherTitle(second.title),
@@ -72,7 +74,7 @@ def _other_titles(row: WorkRow, second: WorkRow) -> tuple[OtherTitle, ...]:
     return tuple(titles)[:MAX_TITLES]
 
 
-def _co_owners(
+def _merge_co_owners(
     share: Fraction | None, first: Iterable[CoOwner], second: Iterable[CoOwner]
 ) -> tuple[CoOwner, ...]:
     """Merge co-owners by name. Take a share from the second row only if the total stays within 100%."""

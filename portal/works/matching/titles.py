@@ -13,11 +13,11 @@ import unicodedata
 from collections.abc import Sequence
 from typing import Final
 
-_BETWEEN: Final = "\0"
+_SEPARATOR: Final = "\0"
 """Separates titles while they are normalized as one string. Stored text cannot contain it."""
 
 
-class _Letters(dict[int, str]):
+class _FoldingTable(dict[int, str]):
     """A `str.translate` table that maps hiragana to katakana, and non-alphanumerics to a space."""
 
     def __missing__(self, code: int) -> str:
@@ -32,9 +32,9 @@ class _Letters(dict[int, str]):
         return char
 
 
-_EACH: Final = _Letters({0: _BETWEEN})
+_FOLDING_TABLE: Final = _FoldingTable({0: _SEPARATOR})
 
-_WORDS: Final = {
+_NUMBER_BY_WORD: Final = {
     word: number
     for number, words in enumerate(
         (
@@ -54,55 +54,55 @@ _WORDS: Final = {
     for word in words.split()
 }
 _ORDINAL: Final = "[0-9]{1,2}(?:st|nd|rd|th)|first|second|third|fourth|fifth|sixth|seventh|eighth|ninth|tenth"
-_AFTER: Final = (
+_NUMBER_SUFFIX: Final = (
     "(?: ?([0-9]{1,2}|ii|iii|iv|v|vi|vii|viii|ix)| (i|x|one|two|three|four|five|six|seven|eight|nine|ten))"
     "(?![a-z0-9])"
 )
 _NUMBER: Final = "[0-9]{1,2}|[一二三四五六七八九十]"
 _ENDS: Final = r"(?= |$)"
 
-_FORMS: Final = tuple(
+_SEASON_PATTERNS: Final = tuple(
     (re.compile(pattern), unit)
     for pattern, unit in (
         (rf"(?<![a-z])(?:the )?({_ORDINAL}) ?(?:season|シズン)", "期"),
         (r"(ファスト|セカンド|サド|フォス|フィフス) ?シズン", "期"),
-        (rf"(?:season|シズン){_AFTER}", "期"),
+        (rf"(?:season|シズン){_NUMBER_SUFFIX}", "期"),
         (rf"第 ?({_NUMBER}) ?(?:期|シズン)", "期"),
         (rf"(?<![0-9第])([0-9]{{1,2}}) ?(?:期|シズン){_ENDS}", "期"),
         (rf"(?<![a-z0-9])s([0-9]{{1,2}}){_ENDS}", "期"),
-        (rf"(?<![a-z])(?:part|パト){_AFTER}", "部"),
+        (rf"(?<![a-z])(?:part|パト){_NUMBER_SUFFIX}", "部"),
         (rf"第 ?({_NUMBER}) ?部", "部"),
         (r"(?<![a-z0-9])(ii|iii|iv|vi|vii|viii|ix) ?$", "期"),
     )
 )
 """Patterns for a season (期) or part (部) number, applied in order."""
-_ANY: Final = re.compile("[期部]|シズン|season|part|パト|s[0-9]{1,2}(?![0-9])|(?:ii|iv|vi|ix)$")
+_SEASON_HINT: Final = re.compile("[期部]|シズン|season|part|パト|s[0-9]{1,2}(?![0-9])|(?:ii|iv|vi|ix)$")
 
 
-def spaced(titles: Sequence[str]) -> list[str]:
+def normalize_titles(titles: Sequence[str]) -> list[str]:
     """Normalize each title to space-separated words, with seasons and parts written as 第2期 and 第2部."""
-    return [_numbered(title) for title in _plain(titles).split(_BETWEEN)] if titles else []
+    return [_normalize_seasons(title) for title in _fold_titles(titles).split(_SEPARATOR)] if titles else []
 
 
 def title_keys(titles: Sequence[str]) -> list[str]:
     """Return each title's match key. A title of only punctuation keeps it, so that its key is not empty."""
     if not titles:
         return []
-    plain = _plain(titles)
-    keys = plain.replace(" ", "").split(_BETWEEN)
-    words = plain.split(_BETWEEN)
+    plain = _fold_titles(titles)
+    keys = plain.replace(" ", "").split(_SEPARATOR)
+    words = plain.split(_SEPARATOR)
     for index, key in enumerate(keys):
         if not key:
-            keys[index] = _signs(titles[index])
-        elif _ANY.search(key):
-            keys[index] = _numbered(words[index]).replace(" ", "")
+            keys[index] = _punctuation_key(titles[index])
+        elif _SEASON_HINT.search(key):
+            keys[index] = _normalize_seasons(words[index]).replace(" ", "")
     return keys
 
 
-def _plain(titles: Sequence[str]) -> str:
-    joined = unicodedata.normalize("NFKC", _BETWEEN.join(titles)).casefold()
+def _fold_titles(titles: Sequence[str]) -> str:
+    joined = unicodedata.normalize("NFKC", _SEPARATOR.join(titles)).casefold()
     # Normalize again, because case folding can undo NFKC (İ).
-    return unicodedata.normalize("NFKC", joined).translate(_EACH)
+    return unicodedata.normalize("NFKC", joined).translate(_FOLDING_TABLE)
 
 
 def title_key(title: str) -> str:
@@ -110,21 +110,21 @@ def title_key(title: str) -> str:
     return title_keys((title,))[0]
 
 
-def _signs(title: str) -> str:
+def _punctuation_key(title: str) -> str:
     return "".join(unicodedata.normalize("NFKC", unicodedata.normalize("NFKC", title).casefold()).split())
 
 
-def _numbered(title: str) -> str:
+def _normalize_seasons(title: str) -> str:
     title = " ".join(title.split())
-    if not _ANY.search(title):
+    if not _SEASON_HINT.search(title):
         return title
-    for pattern, unit in _FORMS:
-        title = pattern.sub(lambda match, unit=unit: _written(match, unit), title)  # type: ignore[misc]  # the default argument binds the loop variable
+    for pattern, unit in _SEASON_PATTERNS:
+        title = pattern.sub(lambda match, unit=unit: _format_season(match, unit), title)  # type: ignore[misc]  # the default argument binds the loop variable
     return " ".join(title.split())
 
 
-def _written(match: re.Match[str], unit: str) -> str:
+def _format_season(match: re.Match[str], unit: str) -> str:
     number = next(filter(None, match.groups()))
     digits = re.match("[0-9]+", number)
-    value = int(digits[0]) if digits else _WORDS.get(number)
+    value = int(digits[0]) if digits else _NUMBER_BY_WORD.get(number)
     return match[0] if value is None else f" 第{value}{unit} "

@@ -11,12 +11,12 @@ import zlib
 from collections.abc import Iterable, Iterator, Mapping
 from typing import TypeVar
 
-from portal.core.normalization import Words, contains
+from portal.core.normalization import SearchTerms, matches_search
 
 Key = TypeVar("Key")
 
 
-def of_text(text: str) -> set[str]:
+def text_bigrams(text: str) -> set[str]:
     """Return the bigrams within the words of *text* (normalized for storage), and its single kanji."""
     bigrams = {text[n : n + 2] for n in range(len(text) - 1)}
     return {pair for pair in bigrams if " " not in pair and "\n" not in pair} | {
@@ -29,7 +29,7 @@ def is_kanji(char: str) -> bool:
     return len(char) == 1 and ("\u3400" <= char <= "\u9fff" or char > "\U0001ffff")
 
 
-def of_form(form: str) -> frozenset[str]:
+def query_bigrams(form: str) -> frozenset[str]:
     """Return the index terms that a text containing *form* must have.
 
     These are its bigrams. A single kanji is its own term, and any other single character has none.
@@ -39,17 +39,17 @@ def of_form(form: str) -> frozenset[str]:
     return frozenset(form[n : n + 2] for n in range(len(form) - 1))
 
 
-def index(texts: Iterable[tuple[int, str]]) -> Iterator[tuple[str, bytes]]:
+def build_bigram_index(texts: Iterable[tuple[int, str]]) -> Iterator[tuple[str, bytes]]:
     """Yield each index term with the packed bitmap of its works. *texts* are (number, search text)."""
     numbers: dict[str, list[int]] = {}
     for number, text in texts:
-        for gram in of_text(text):
+        for gram in text_bigrams(text):
             numbers.setdefault(gram, []).append(number)
     for gram in sorted(numbers):
-        yield gram, pack(numbers[gram])
+        yield gram, pack_bitmap(numbers[gram])
 
 
-def pack(numbers: Iterable[int]) -> bytes:
+def pack_bitmap(numbers: Iterable[int]) -> bytes:
     """Pack non-negative integers into a deflated bitmap. Most bigrams are rare, so most bits are zero."""
     values = list(numbers)
     bits = bytearray((max(values, default=0) >> 3) + 1)
@@ -60,12 +60,12 @@ def pack(numbers: Iterable[int]) -> bytes:
     return compressor.compress(bytes(bits)) + compressor.flush()
 
 
-def unpack(packed: bytes) -> int:
+def unpack_bitmap(packed: bytes) -> int:
     """Unpack a bitmap into an integer."""
     return int.from_bytes(zlib.decompress(packed, -9), "little")
 
 
-def candidates(words: Words, bits: Mapping[str, int]) -> int:
+def find_candidate_bitmap(words: SearchTerms, bits: Mapping[str, int]) -> int:
     """Return the bitmap of works that have, for every word, all bigrams of one of its forms.
 
     *bits* maps each bigram to its bitmap. A missing bigram matches no works.
@@ -75,25 +75,25 @@ def candidates(words: Words, bits: Mapping[str, int]) -> int:
         any_form = 0
         for form in forms:
             all_grams = -1
-            for gram in of_form(form):
+            for gram in query_bigrams(form):
                 all_grams &= bits.get(gram, 0)
             any_form |= all_grams
         all_words &= any_form
     return max(all_words, 0)
 
 
-def exact(words: Words) -> bool:
+def is_exact_query(words: SearchTerms) -> bool:
     """Return True if the index alone answers the query, so that the texts need no check."""
     return all(len(form) == 2 or is_kanji(form) for forms in words for form in forms)
 
 
-def members_of(bits: int) -> Iterator[int]:
+def iter_set_bits(bits: int) -> Iterator[int]:
     """Yield the positions of the set bits in ascending order."""
     for offset, byte in enumerate(bits.to_bytes((bits.bit_length() + 7) // 8, "little")):
         if byte:
             yield from (8 * offset + n for n in range(8) if byte >> n & 1)
 
 
-def really(texts: Iterable[tuple[Key, str]], words: Words) -> list[tuple[Key, str]]:
+def filter_true_matches(texts: Iterable[tuple[Key, str]], words: SearchTerms) -> list[tuple[Key, str]]:
     """Return the candidates whose text contains the words."""
-    return [candidate for candidate in texts if contains(candidate[1], words)]
+    return [candidate for candidate in texts if matches_search(candidate[1], words)]

@@ -2,7 +2,7 @@
 
 Members search their own lists, and staff the latest submissions, which can hold a million works. Submitting
 stores each work's search text and builds a bigram index of the member's latest submission
-(`portal.works.search.bigram_index`). docs/decisions/0007-search-by-pairs-of-letters.md explains why the
+(`portal.works.search.bigram_index`). docs/decisions/0007-bigram-search-index.md explains why the
 databases' own indexes are not used.
 """
 
@@ -18,22 +18,22 @@ from sqlalchemy.orm import Session, aliased
 
 from portal import db
 from portal.core.actor import Actor, require_permission
-from portal.core.normalization import Words, rank
+from portal.core.normalization import SearchTerms, rank_search_match
 from portal.core.permissions import Permission
 from portal.works.fields.work import WorkRow
-from portal.works.models import Gram, Submission, SubmittedText, SubmittedWork, Work, WorksList
-from portal.works.repository import row_of
+from portal.works.models import DraftWork, Submission, SubmittedText, SubmittedWork, WorkBigram, WorksList
+from portal.works.repository import to_work_row
 from portal.works.search import bigram_index
 
-MOST: Final = 1_000
+MAX_RANKED_WORKS: Final = 1_000
 """Maximum number of matches that are inspected and ranked. The rest are at most counted."""
 
-Place = tuple[str, int]
+WorkRowKey = tuple[str, int]
 """A list or submission ID, and a row number."""
 
 
 @dataclass(frozen=True)
-class FoundWork:
+class WorkSearchHit:
     """A matching work, with the campaign, member and row ``number`` of its list entry."""
 
     campaign_id: str
@@ -43,15 +43,15 @@ class FoundWork:
 
 
 @dataclass(frozen=True)
-class FoundWorks:
+class WorkSearchResults:
     """A page of matches, best first. ``found`` is the total, or a lower bound if ``more`` is set."""
 
-    works: tuple[FoundWork, ...]
+    works: tuple[WorkSearchHit, ...]
     found: int
     more: bool
 
 
-INDEX: Final = "works.index"
+INDEX_SUBMISSION_JOB: Final = "works.index"
 """Job kind that indexes a long submission. Indexing takes seconds, so it runs in the background."""
 
 
@@ -68,11 +68,11 @@ def index_submission(session: Session, _act: Actor, *, submission_id: str) -> No
         return  # A later submission supersedes this one.
     texts = sa.select(SubmittedText.number, SubmittedText.text)
     text_rows = session.execute(texts.where(SubmittedText.submission_id == submission_id))
-    entries = list(bigram_index.index(text_rows.tuples()))
-    session.execute(sa.delete(Gram).where(Gram.submission_id.in_(submission_ids)))
+    entries = list(bigram_index.build_bigram_index(text_rows.tuples()))
+    session.execute(sa.delete(WorkBigram).where(WorkBigram.submission_id.in_(submission_ids)))
     db.bulk_copy(
         session,
-        Gram.__table__,
+        WorkBigram.__table__,
         {
             "gram": [gram for gram, _ in entries],
             "submission_id": [submission_id] * len(entries),
@@ -81,63 +81,75 @@ def index_submission(session: Session, _act: Actor, *, submission_id: str) -> No
     )
 
 
-def indexer(act: Actor, payload: Mapping[str, Any]) -> None:
+def handle_index_submission(act: Actor, payload: Mapping[str, Any]) -> None:
     """Handle an `INDEX_SUBMISSION_JOB` job."""
     db.run(index_submission, act, submission_id=payload["submission_id"])
 
 
-def find_works(session: Session, act: Actor, *, words: Words, first: int, number: int) -> FoundWorks:
+def find_works(
+    session: Session, act: Actor, *, words: SearchTerms, first: int, number: int
+) -> WorkSearchResults:
     """Return up to *number* works that match *words*, starting at offset *first*.
 
     A member searches its own current lists, submitted or not. Staff search the latest submissions.
     """
     require_permission(act, Permission.works_read)
     if act.is_staff:
-        return _submitted(session, words, first, number)
-    return _own(session, act.member_id or "", words, first, number)
+        return _search_submissions(session, words, first, number)
+    return _search_own_lists(session, act.member_id or "", words, first, number)
 
 
-def _own(session: Session, member_id: str, words: Words, first: int, number: int) -> FoundWorks:
-    where = (Work.list_id == WorksList.id, WorksList.member_id == member_id, db.holds(Work.search, words))
-    query = sa.select(Work.list_id, Work.number, Work.search).where(*where).limit(MOST)
+def _search_own_lists(
+    session: Session, member_id: str, words: SearchTerms, first: int, number: int
+) -> WorkSearchResults:
+    where = (
+        DraftWork.list_id == WorksList.id,
+        WorksList.member_id == member_id,
+        db.search_condition(DraftWork.search, words),
+    )
+    query = (
+        sa.select(DraftWork.list_id, DraftWork.number, DraftWork.search).where(*where).limit(MAX_RANKED_WORKS)
+    )
     texts = [((list_id, n), text) for list_id, n, text in session.execute(query)]
     total = len(texts)
-    if total == MOST:
-        total = session.scalar(sa.select(sa.func.count()).select_from(Work).where(*where)) or 0
-    places = _nearest(texts, words, first, number)
-    page_keys = _places(places)
+    if total == MAX_RANKED_WORKS:
+        total = session.scalar(sa.select(sa.func.count()).select_from(DraftWork).where(*where)) or 0
+    places = _rank_and_slice(texts, words, first, number)
+    page_keys = _keys_as_table(places)
     rows = session.execute(
-        sa.select(WorksList.campaign_id, Work)
-        .join(page_keys, sa.and_(Work.list_id == page_keys.c.owner, Work.number == page_keys.c.number))
-        .join(WorksList, WorksList.id == Work.list_id)
+        sa.select(WorksList.campaign_id, DraftWork)
+        .join(
+            page_keys, sa.and_(DraftWork.list_id == page_keys.c.owner, DraftWork.number == page_keys.c.number)
+        )
+        .join(WorksList, WorksList.id == DraftWork.list_id)
     )
     works = {
-        (work.list_id, work.number): FoundWork(campaign_id, member_id, work.number, row_of(work))
+        (work.list_id, work.number): WorkSearchHit(campaign_id, member_id, work.number, to_work_row(work))
         for campaign_id, work in (rows if places else ())
     }
-    return FoundWorks(tuple(works[place] for place in places if place in works), total, more=False)
+    return WorkSearchResults(tuple(works[place] for place in places if place in works), total, more=False)
 
 
-def _submitted(session: Session, words: Words, first: int, number: int) -> FoundWorks:
-    candidates = _candidates(session, words)
-    total, exact = sum(bits.bit_count() for bits in candidates.values()), bigram_index.exact(words)
-    if total > MOST and not exact:
+def _search_submissions(session: Session, words: SearchTerms, first: int, number: int) -> WorkSearchResults:
+    candidates = _find_candidates(session, words)
+    total, exact = sum(bits.bit_count() for bits in candidates.values()), bigram_index.is_exact_query(words)
+    if total > MAX_RANKED_WORKS and not exact:
         # The bigrams are common, as in codes with many zeros, so a sequential scan is faster than lookups.
         query = sa.select(SubmittedText.submission_id, SubmittedText.number, SubmittedText.text).where(
-            SubmittedText.submission_id.in_(candidates), db.holds(SubmittedText.text, words)
+            SubmittedText.submission_id.in_(candidates), db.search_condition(SubmittedText.text, words)
         )
-        texts = [((owner, n), text) for owner, n, text in session.execute(query.limit(MOST))]
+        texts = [((owner, n), text) for owner, n, text in session.execute(query.limit(MAX_RANKED_WORKS))]
         total = len(texts)
     else:
         inspected = [
             (submission_id, n)
             for submission_id in sorted(candidates, reverse=True)
-            for n in islice(bigram_index.members_of(candidates[submission_id]), MOST)
-        ][:MOST]
-        texts = bigram_index.really(_texts(session, inspected), words)
+            for n in islice(bigram_index.iter_set_bits(candidates[submission_id]), MAX_RANKED_WORKS)
+        ][:MAX_RANKED_WORKS]
+        texts = bigram_index.filter_true_matches(_load_texts(session, inspected), words)
         total = total if exact else len(texts)
-    places = _nearest(texts, words, first, number)
-    page_keys = _places(places)
+    places = _rank_and_slice(texts, words, first, number)
+    page_keys = _keys_as_table(places)
     rows = session.execute(
         sa.select(Submission.campaign_id, Submission.member_id, SubmittedWork)
         .join(Submission, Submission.id == SubmittedWork.submission_id)
@@ -149,32 +161,37 @@ def _submitted(session: Session, words: Words, first: int, number: int) -> Found
         )
     )
     works = {
-        (work.submission_id, work.number): FoundWork(campaign_id, member_id, work.number, row_of(work))
+        (work.submission_id, work.number): WorkSearchHit(
+            campaign_id, member_id, work.number, to_work_row(work)
+        )
         for campaign_id, member_id, work in (rows if places else ())
     }
-    return FoundWorks(
+    return WorkSearchResults(
         tuple(works[place] for place in places if place in works),
         total,
-        more=total == MOST and not exact,
+        more=total == MAX_RANKED_WORKS and not exact,
     )
 
 
-def _candidates(session: Session, words: Words) -> dict[str, int]:
+def _find_candidates(session: Session, words: SearchTerms) -> dict[str, int]:
     """Return, by submission, the bitmap of works that have all the query's bigrams."""
-    pairs = {gram for forms in words for form in forms for gram in bigram_index.of_form(form)}
-    query = sa.select(Gram.submission_id, Gram.gram, Gram.numbers).where(Gram.gram.in_(pairs))
+    pairs = {gram for forms in words for form in forms for gram in bigram_index.query_bigrams(form)}
+    query = sa.select(WorkBigram.submission_id, WorkBigram.gram, WorkBigram.numbers).where(
+        WorkBigram.gram.in_(pairs)
+    )
     bits: dict[str, dict[str, int]] = {}
     for submission_id, gram, packed in session.execute(query):
-        bits.setdefault(submission_id, {})[gram] = bigram_index.unpack(packed)
+        bits.setdefault(submission_id, {})[gram] = bigram_index.unpack_bitmap(packed)
     bitmaps = {
-        submission_id: bigram_index.candidates(words, by_gram) for submission_id, by_gram in bits.items()
+        submission_id: bigram_index.find_candidate_bitmap(words, by_gram)
+        for submission_id, by_gram in bits.items()
     }
     return {submission_id: bitmap for submission_id, bitmap in bitmaps.items() if bitmap}
 
 
-def _texts(session: Session, places: Sequence[Place]) -> Iterable[tuple[Place, str]]:
+def _load_texts(session: Session, places: Sequence[WorkRowKey]) -> Iterable[tuple[WorkRowKey, str]]:
     for start in range(0, len(places), 1_000):  # SQLite allows 32,766 bound parameters.
-        batch_keys = _places(places[start : start + 1_000])
+        batch_keys = _keys_as_table(places[start : start + 1_000])
         query = sa.select(SubmittedText.submission_id, SubmittedText.number, SubmittedText.text).join(
             batch_keys,
             sa.and_(
@@ -185,12 +202,16 @@ def _texts(session: Session, places: Sequence[Place]) -> Iterable[tuple[Place, s
             yield (submission_id, number), text
 
 
-def _nearest(texts: Iterable[tuple[Place, str]], words: Words, first: int, number: int) -> list[Place]:
-    in_order = sorted(texts, key=lambda match: (rank(match[1], words), len(match[1]), match[1], match[0]))
+def _rank_and_slice(
+    texts: Iterable[tuple[WorkRowKey, str]], words: SearchTerms, first: int, number: int
+) -> list[WorkRowKey]:
+    in_order = sorted(
+        texts, key=lambda match: (rank_search_match(match[1], words), len(match[1]), match[1], match[0])
+    )
     return [place for place, _ in in_order[first : first + number]]
 
 
-def _places(places: Sequence[Place]) -> Any:
+def _keys_as_table(places: Sequence[WorkRowKey]) -> Any:
     """Return the row keys as a VALUES table, which both databases join by primary key."""
     columns = sa.values(sa.column("owner", sa.String), sa.column("number", sa.Integer), name="wanted")
     return columns.data(list(places) or [("", 0)]).cte("wanted")

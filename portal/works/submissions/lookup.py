@@ -13,15 +13,15 @@ from portal.core.actor import Actor
 from portal.core.errors import NotFound
 from portal.works.dto import NumberedRow
 from portal.works.models import SubmittedWork
-from portal.works.repository import row_of
-from portal.works.submissions.service import history
+from portal.works.repository import to_work_row
+from portal.works.submissions.service import list_submission_history
 
 _TITLES: Final = ("title", "title_ja", "title_en", "romanised")
-_AT_ONCE: Final = 500
+_BATCH_SIZE: Final = 500
 """Names per query. Each is bound four times, and SQLite allows 32,766 parameters."""
 
 
-def called(
+def find_works_by_name(
     session: Session,
     act: Actor,
     *,
@@ -35,23 +35,24 @@ def called(
     Raise `NotFound` unless the actor belongs to the submission's member or is staff.
     """
     if submission_id not in {
-        submission.id for submission in history(session, act, campaign_id=campaign_id, member_id=member_id)
+        submission.id
+        for submission in list_submission_history(session, act, campaign_id=campaign_id, member_id=member_id)
     }:
         raise NotFound
     matches: dict[str, list[NumberedRow]] = {name: [] for name in names}
     unique_names = list(matches)
-    for start in range(0, len(unique_names), _AT_ONCE):
-        batch = unique_names[start : start + _AT_ONCE]
+    for start in range(0, len(unique_names), _BATCH_SIZE):
+        batch = unique_names[start : start + _BATCH_SIZE]
         query = sa.select(SubmittedWork).where(
             SubmittedWork.submission_id == submission_id,
             sa.or_(*(getattr(SubmittedWork, title).in_(batch) for title in _TITLES)),
         )
         for work in session.scalars(query.order_by(SubmittedWork.number)):
             for name in {getattr(work, title) for title in _TITLES}.intersection(batch):
-                matches[name].append(NumberedRow(work.number, row_of(work)))
+                matches[name].append(NumberedRow(work.number, to_work_row(work)))
     for name, works in matches.items():
         if not works and re.fullmatch("[0-9]{1,7}", name):
             numbered = session.get(SubmittedWork, (submission_id, int(name)))
             if numbered is not None:
-                works.append(NumberedRow(numbered.number, row_of(numbered)))
+                works.append(NumberedRow(numbered.number, to_work_row(numbered)))
     return {name: tuple(works) for name, works in matches.items()}

@@ -14,29 +14,33 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.works.fields.validation import WorkColumns
-from portal.works.matching.keys import packed_keys, unpacked_keys
+from portal.works.matching.keys import pack_match_keys, unpack_match_keys
 from portal.works.models import Submission, SubmittedKeys, WorkKey
 
 
-def keep_keys(session: Session, submission: Submission, works: WorkColumns) -> int:
+def store_match_keys(session: Session, submission: Submission, works: WorkColumns) -> int:
     """Store a new submission's match keys, and return how many of them other members share.
 
     A lock per campaign serializes this, so that one of two concurrent submissions sees the other.
     """
-    keys, numbers = packed_keys(works)
-    db.in_turn(session, f"works:meeting:{submission.campaign_id}")
-    own_keys = frozenset(unpacked_keys(keys))
-    stored = _known(session, submission, own_keys)
+    keys, numbers = pack_match_keys(works)
+    db.acquire_advisory_lock(session, f"works:meeting:{submission.campaign_id}")
+    own_keys = frozenset(unpack_match_keys(keys))
+    stored = _load_stored_keys(session, submission, own_keys)
     shared: set[int] = set()
     rows: list[tuple[int, str, int]] = []
-    for owner, their_keys, their_numbers in session.execute(_others(submission)):
-        other_keys = unpacked_keys(their_keys)
+    for owner, their_keys, their_numbers in session.execute(_select_other_keys(submission)):
+        other_keys = unpack_match_keys(their_keys)
         if common := own_keys.intersection(other_keys):
             shared |= common
             new = {key for key in common if (owner, key) not in stored}
-            rows += _places(owner, new, other_keys, unpacked_keys(their_numbers, "i")) if new else ()
+            rows += (
+                _build_key_rows(owner, new, other_keys, unpack_match_keys(their_numbers, "i")) if new else ()
+            )
     if shared:
-        rows += _places(submission.id, shared, unpacked_keys(keys), unpacked_keys(numbers, "i"))
+        rows += _build_key_rows(
+            submission.id, shared, unpack_match_keys(keys), unpack_match_keys(numbers, "i")
+        )
         rows.sort()  # Insert in primary key order, for locality.
         columns = zip(*rows, strict=True)
         db.bulk_copy(
@@ -47,16 +51,18 @@ def keep_keys(session: Session, submission: Submission, works: WorkColumns) -> i
     return len(shared)
 
 
-def known_to(session: Session, submission_id: str | None, hashes: Collection[str]) -> frozenset[str]:
+def filter_submitted_keys(
+    session: Session, submission_id: str | None, hashes: Collection[str]
+) -> frozenset[str]:
     """Return those *hashes* (as for `find_numbers_by_key`) that a work in the submission has."""
     packed = session.get(SubmittedKeys, submission_id) if submission_id else None
     if packed is None:
         return frozenset()
-    keys = frozenset(unpacked_keys(packed.keys))
-    return frozenset(digest for digest in hashes if unpacked_keys(bytes.fromhex(digest)[:8])[0] in keys)
+    keys = frozenset(unpack_match_keys(packed.keys))
+    return frozenset(digest for digest in hashes if unpack_match_keys(bytes.fromhex(digest)[:8])[0] in keys)
 
 
-def numbers_of(session: Session, submission_id: str, hashes: Collection[str]) -> list[int]:
+def find_numbers_by_key(session: Session, submission_id: str, hashes: Collection[str]) -> list[int]:
     """Return the sorted numbers of the submission's works that have one of these keys, shared or not.
 
     *hashes* are as stored in decisions: see `portal.works.submissions.service.key_hash`.
@@ -64,12 +70,12 @@ def numbers_of(session: Session, submission_id: str, hashes: Collection[str]) ->
     packed = session.get(SubmittedKeys, submission_id)
     if packed is None or not hashes:
         return []
-    search_keys = {key for digest in hashes for key in unpacked_keys(bytes.fromhex(digest)[:8])}
-    keys, numbers = unpacked_keys(packed.keys), unpacked_keys(packed.numbers, "i")
+    search_keys = {key for digest in hashes for key in unpack_match_keys(bytes.fromhex(digest)[:8])}
+    keys, numbers = unpack_match_keys(packed.keys), unpack_match_keys(packed.numbers, "i")
     return sorted({number for key, number in zip(keys, numbers, strict=True) if key in search_keys})
 
 
-def _others(submission: Submission) -> sa.Select[str, bytes, bytes]:
+def _select_other_keys(submission: Submission) -> sa.Select[str, bytes, bytes]:
     """Select the packed keys of all other members' submissions, streamed in small batches.
 
     Older submissions are included, because a letter being signed uses the lists from when its round opened.
@@ -82,7 +88,9 @@ def _others(submission: Submission) -> sa.Select[str, bytes, bytes]:
     )
 
 
-def _known(session: Session, submission: Submission, own_keys: frozenset[int]) -> set[tuple[str, int]]:
+def _load_stored_keys(
+    session: Session, submission: Submission, own_keys: frozenset[int]
+) -> set[tuple[str, int]]:
     """Return the (submission ID, key) pairs already stored for these keys."""
     query = (
         sa.select(WorkKey.submission_id, WorkKey.key)
@@ -93,7 +101,7 @@ def _known(session: Session, submission: Submission, own_keys: frozenset[int]) -
     return {(owner, key) for owner, key in session.execute(query) if key in own_keys}
 
 
-def _places(
+def _build_key_rows(
     owner: str, shared_keys: Iterable[int], keys: Iterable[int], numbers: Iterable[int]
 ) -> list[tuple[int, str, int]]:
     """Build `WorkKey` rows for the submission's works that have one of the given keys."""

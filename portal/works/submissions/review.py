@@ -19,30 +19,32 @@ from portal.members import service as members
 from portal.notifications import outbox
 from portal.works import remarks
 from portal.works.dto import NumberedRow, SubmissionView
-from portal.works.lists.service import find_list, latest_submission, locked_list, submission_view
-from portal.works.models import LIST_MOVES, ListState, Submission, SubmittedWork, WorkRemark, WorksList
+from portal.works.lists.service import find_list, get_latest_submission, lock_works_list, to_submission_view
+from portal.works.models import LIST_TRANSITIONS, ListState, Submission, SubmittedWork, WorkRemark, WorksList
 from portal.works.remarks import Remark
-from portal.works.repository import row_of
-from portal.works.submissions.service import readable
+from portal.works.repository import to_work_row
+from portal.works.submissions.service import get_readable_submission
 
 MAX_REMARK: Final = 1_000
 """Maximum length of a remark, in characters."""
 
 
-def accept(
+def accept_submission(
     session: Session, act: Actor, *, campaign_id: str, member_id: str, submission_id: str
 ) -> SubmissionView:
     """Accept a submission. *submission_id* is the one that the reviewer saw."""
     require_permission(act, Permission.works_accept)
-    row, submission = _under_review(session, campaign_id, member_id, submission_id)
-    row.state = transition(LIST_MOVES, row.state, ListState.accepted, msg("The works list"))
+    row, submission = _lock_for_review(session, campaign_id, member_id, submission_id)
+    row.state = transition(LIST_TRANSITIONS, row.state, ListState.accepted, msg("The works list"))
     log.append(
         session, act, "works:list:accepted", submission_id, {"campaign": campaign_id, "member": member_id}
     )
-    return submission_view(submission, row.state)
+    return to_submission_view(submission, row.state)
 
 
-def accept_several(session: Session, act: Actor, *, campaign_id: str, submission_ids: Iterable[str]) -> int:
+def accept_submissions(
+    session: Session, act: Actor, *, campaign_id: str, submission_ids: Iterable[str]
+) -> int:
     """Accept all these submissions, or none if any can no longer be accepted. Return their number."""
     require_permission(act, Permission.works_accept)
     submissions = [session.get(Submission, submission_id) for submission_id in set(submission_ids)]
@@ -55,13 +57,13 @@ def accept_several(session: Session, act: Actor, *, campaign_id: str, submission
         raise NotFound
     # Lock in a consistent order to avoid deadlocks.
     for submission in sorted(chosen, key=lambda submission: submission.member_id):
-        accept(
+        accept_submission(
             session, act, campaign_id=campaign_id, member_id=submission.member_id, submission_id=submission.id
         )
     return len(chosen)
 
 
-def remark(
+def save_work_remark(
     session: Session,
     act: Actor,
     *,
@@ -76,7 +78,7 @@ def remark(
     Only staff can see the remark until the submission is returned. After that it cannot be changed.
     """
     require_permission(act, Permission.works_return)
-    row, submission = _under_review(session, campaign_id, member_id, submission_id)
+    row, submission = _lock_for_review(session, campaign_id, member_id, submission_id)
     if row.state is ListState.returned:
         raise Conflict(msg("The list is returned already; the member is mending it."))
     if not 1 <= number <= submission.count:
@@ -102,7 +104,7 @@ def remark(
     )
 
 
-def return_(
+def return_submission(
     session: Session, act: Actor, *, campaign_id: str, member_id: str, submission_id: str, reason: str
 ) -> SubmissionView:
     """Return a submission to its member. This requires a reason or remarks on its works.
@@ -110,10 +112,10 @@ def return_(
     The member is notified and can edit the list again.
     """
     require_permission(act, Permission.works_return)
-    row, submission = _under_review(session, campaign_id, member_id, submission_id)
-    row.state = transition(LIST_MOVES, row.state, ListState.returned, msg("The works list"))
+    row, submission = _lock_for_review(session, campaign_id, member_id, submission_id)
+    row.state = transition(LIST_TRANSITIONS, row.state, ListState.returned, msg("The works list"))
     row.reason, row.changed_at = reason.strip(), act.at
-    sent = remarks.send(session, act, row, submission)
+    sent = remarks.mark_remarks_sent(session, act, row, submission)
     if not row.reason and not sent:
         raise ValidationError(
             [
@@ -135,16 +137,16 @@ def return_(
             "remarks": sent,
         },
     )
-    _tell(session, act, row, submission_id, sent)
-    return submission_view(submission, row.state)
+    _notify_returned(session, act, row, submission_id, sent)
+    return to_submission_view(submission, row.state)
 
 
-def _tell(session: Session, act: Actor, row: WorksList, submission_id: str, sent: int) -> None:
+def _notify_returned(session: Session, act: Actor, row: WorksList, submission_id: str, sent: int) -> None:
     """Email each of the member's users who can edit the list."""
-    for seat in members.live_seats(session, row.member_id):
-        if not act_may_mend(seat.roles):
+    for seat in members.list_active_seats(session, row.member_id):
+        if not can_edit_works(seat.roles):
             continue
-        outbox.add(
+        outbox.enqueue_message(
             session,
             act,
             key=f"works/returned:{submission_id}:{seat.id}",
@@ -161,19 +163,19 @@ def _tell(session: Session, act: Actor, row: WorksList, submission_id: str, sent
         )
 
 
-def act_may_mend(roles: Iterable[Any]) -> bool:
+def can_edit_works(roles: Iterable[Any]) -> bool:
     """Return True if these roles allow editing a returned list."""
     return bool(POLICY[Permission.works_edit].roles & frozenset(roles))
 
 
-def _under_review(
+def _lock_for_review(
     session: Session, campaign_id: str, member_id: str, submission_id: str
 ) -> tuple[WorksList, Submission]:
-    row = locked_list(session, campaign_id, member_id)
+    row = lock_works_list(session, campaign_id, member_id)
     submission = session.get(Submission, submission_id)
     if submission is None or (submission.campaign_id, submission.member_id) != (campaign_id, member_id):
         raise NotFound
-    latest = latest_submission(session, campaign_id, member_id)
+    latest = get_latest_submission(session, campaign_id, member_id)
     if latest is None or latest.id != submission_id:
         raise StaleDataError(msg("The member has submitted another list meanwhile. Look at that one."))
     if row.state is ListState.draft:
@@ -184,34 +186,38 @@ def _under_review(
 # --- Queries ---
 
 
-def submitted_work(
+def get_submitted_work(
     session: Session, act: Actor, *, campaign_id: str, member_id: str, submission_id: str, number: int
 ) -> NumberedRow:
     """Return a submitted work. Raise `NotFound` unless the actor belongs to the member or is staff."""
-    readable(session, act, campaign_id=campaign_id, member_id=member_id, submission_id=submission_id)
+    get_readable_submission(
+        session, act, campaign_id=campaign_id, member_id=member_id, submission_id=submission_id
+    )
     work = session.get(SubmittedWork, (submission_id, number))
     if work is None:
         raise NotFound
-    return NumberedRow(number, row_of(work))
+    return NumberedRow(number, to_work_row(work))
 
 
-def remarks_at(
+def get_submission_remarks(
     session: Session, act: Actor, *, campaign_id: str, member_id: str, submission_id: str
 ) -> tuple[Mapping[int, Remark], Sequence[Remark]]:
     """Return a submission's remarks by work number, and the previous one's remarks compared with it.
 
     Only staff get unsent remarks.
     """
-    submission = readable(
+    submission = get_readable_submission(
         session, act, campaign_id=campaign_id, member_id=member_id, submission_id=submission_id
     )
-    return remarks.at_works(session, submission_id, unsent=act.is_staff), remarks.before(session, submission)
+    return remarks.get_remarks_by_number(
+        session, submission_id, unsent=act.is_staff
+    ), remarks.list_previous_remarks(session, submission)
 
 
-def own_remarks(session: Session, act: Actor, *, campaign_id: str, member_id: str) -> Sequence[Remark]:
+def list_own_remarks(session: Session, act: Actor, *, campaign_id: str, member_id: str) -> Sequence[Remark]:
     """Return the remarks on the member's returned list, until it is submitted again."""
     require_permission(act, Permission.works_read, member_id=member_id)
-    campaigns.participation(session, campaign_id, member_id)
+    campaigns.get_participant(session, campaign_id, member_id)
     row = find_list(session, campaign_id, member_id)
     open_ = row is not None and row.state in {ListState.draft, ListState.returned}
-    return remarks.in_draft(session, row) if row is not None and open_ and not act.is_staff else ()
+    return remarks.list_draft_remarks(session, row) if row is not None and open_ and not act.is_staff else ()

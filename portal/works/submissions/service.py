@@ -17,53 +17,59 @@ from portal.core.actor import Actor, require_permission
 from portal.core.errors import FieldError, NotFound, StaleDataError, ValidationError
 from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 from portal.core.ids import new_id
-from portal.core.normalization import Words
+from portal.core.normalization import SearchTerms
 from portal.core.permissions import Permission
 from portal.core.state_machine import transition
 from portal.jobs import queue
 from portal.works import remarks
 from portal.works.dto import NumberedRow, RowsPage, SubmissionView
 from portal.works.fields.validation import WorkColumns
-from portal.works.fields.work import Listing, WorkRow
+from portal.works.fields.work import WorkListing, WorkRow
 from portal.works.formats.spreadsheet import SMALL_ROWS
 from portal.works.lists.service import (
-    count_to_mend,
-    in_order,
-    in_their_order,
-    locked_list,
-    submission_view,
-    with_states,
-    work_order,
+    count_invalid_rows,
+    lock_works_list,
+    order_by_numbers,
+    primary_key_hint,
+    select_submissions_with_state,
+    to_submission_view,
+    works_order_by,
 )
 from portal.works.models import (
-    LIST_MOVES,
+    LIST_TRANSITIONS,
+    DraftWork,
     ListState,
     Submission,
     SubmittedText,
     SubmittedWork,
-    Work,
     WorksList,
 )
-from portal.works.repository import COLUMNS, columns_of, json_rows, raw, works_of
-from portal.works.search.service import INDEX, index_submission
-from portal.works.submissions.overlaps import keep_keys
+from portal.works.repository import (
+    STORED_COLUMNS,
+    iter_canonical_rows,
+    raw_work_columns,
+    to_stored_columns,
+    works_from_raw_rows,
+)
+from portal.works.search.service import INDEX_SUBMISSION_JOB, index_submission
+from portal.works.submissions.overlaps import store_match_keys
 
-FORMAT: Final = "rensho/works/1"
-TELL: Final = "works.tell_of_claims"
+SUBMISSION_FORMAT: Final = "rensho/works/1"
+NOTIFY_CLAIMS_JOB: Final = "works.tell_of_claims"
 """Job kind that notifies members of works that others also list (`portal.works.claims.emails`)."""
-PAGE: Final = 50
+SUBMISSION_PAGE_SIZE: Final = 50
 
 
 def rows_digest(rows: Iterable[WorkRow]) -> str:
     """Return the digest of the RFC 8785 JSON ``{"format": "rensho/works/1", "rows": […]}``."""
-    return _digest(columns_of(WorkColumns.of(rows)))
+    return _digest_columns(to_stored_columns(WorkColumns.of(rows)))
 
 
-def _digest(columns: Mapping[str, Sequence[Any]]) -> str:
+def _digest_columns(columns: Mapping[str, Sequence[Any]]) -> str:
     """Compute the digest incrementally from stored columns, without building one large string."""
-    digest = sha256(f'{{"format":"{FORMAT}","rows":['.encode())
+    digest = sha256(f'{{"format":"{SUBMISSION_FORMAT}","rows":['.encode())
     separator = ""
-    for row in json_rows(columns):
+    for row in iter_canonical_rows(columns):
         digest.update((separator + row).encode())
         separator = ","
     digest.update(b"]}")
@@ -75,34 +81,42 @@ def key_hash(key: str) -> str:
     return sha256(key.encode()).hexdigest()
 
 
-def what_would_be_submitted(
+def preview_submission_digests(
     session: Session, act: Actor, *, campaign_id: str, member_id: str
-) -> tuple[Mapping[Listing, str], int]:
+) -> tuple[Mapping[WorkListing, str], int]:
     """Return the digest that submitting would produce for each default consent, and the row count."""
     require_permission(act, Permission.works_submit, member_id=member_id)
-    campaigns.participation(session, campaign_id, member_id)
-    row = _list(session, campaign_id, member_id)
-    columns = _columns(session, row) if row is not None else columns_of(WorkColumns.of(()))
-    return {consent: _digest(_consenting(columns, consent)) for consent in Listing}, len(columns["title"])
+    campaigns.get_participant(session, campaign_id, member_id)
+    row = _find_list(session, campaign_id, member_id)
+    columns = _load_draft_columns(session, row) if row is not None else to_stored_columns(WorkColumns.of(()))
+    return {
+        consent: _digest_columns(_fill_default_consent(columns, consent)) for consent in WorkListing
+    }, len(columns["title"])
 
 
-def _columns(session: Session, row: WorksList) -> dict[str, Sequence[Any]]:
+def _load_draft_columns(session: Session, row: WorksList) -> dict[str, Sequence[Any]]:
     """Load the draft's raw stored values, by column."""
-    rows = session.execute(sa.select(*raw(Work)).where(Work.list_id == row.id).order_by(Work.number)).all()
-    return dict(zip(COLUMNS, zip(*rows, strict=True) if rows else [()] * len(COLUMNS), strict=True))
+    rows = session.execute(
+        sa.select(*raw_work_columns(DraftWork)).where(DraftWork.list_id == row.id).order_by(DraftWork.number)
+    ).all()
+    return dict(
+        zip(STORED_COLUMNS, zip(*rows, strict=True) if rows else [()] * len(STORED_COLUMNS), strict=True)
+    )
 
 
-def _consenting(columns: Mapping[str, Sequence[Any]], consent: Listing) -> dict[str, Sequence[Any]]:
+def _fill_default_consent(
+    columns: Mapping[str, Sequence[Any]], consent: WorkListing
+) -> dict[str, Sequence[Any]]:
     return {**columns, "consent": [row_consent or consent.value for row_consent in columns["consent"]]}
 
 
-def submit(
+def submit_list(
     session: Session,
     act: Actor,
     *,
     campaign_id: str,
     member_id: str,
-    consent: Listing | str,
+    consent: WorkListing | str,
     shown: int | None = None,
 ) -> SubmissionView:
     """Submit the list. *consent* is the default for works that specify none.
@@ -112,23 +126,23 @@ def submit(
     """
     require_permission(act, Permission.works_submit, member_id=member_id)
     campaigns.require_joined(session, campaign_id, member_id)
-    if consent not in set(Listing):
+    if consent not in set(WorkListing):
         raise ValidationError([FieldError("consent", msg("Choose where your works may be listed."))])
-    row = locked_list(session, campaign_id, member_id)
+    row = lock_works_list(session, campaign_id, member_id)
     if shown is not None and row.version != shown:
         raise StaleDataError(msg("The list was changed meanwhile. Look at it again before you submit it."))
-    row.state = _from_returned(row.state)
-    row.state = transition(LIST_MOVES, row.state, ListState.submitted, msg("The works list"))
-    row.consent, row.reason, row.changed_at = Listing(consent), None, act.at
-    if waiting := count_to_mend(session, row.id):
-        raise ValidationError([FieldError("list", _to_mend(waiting))])
-    columns = _consenting(_columns(session, row), row.consent)
+    row.state = _reopen_if_returned(row.state)
+    row.state = transition(LIST_TRANSITIONS, row.state, ListState.submitted, msg("The works list"))
+    row.consent, row.reason, row.changed_at = WorkListing(consent), None, act.at
+    if waiting := count_invalid_rows(session, row.id):
+        raise ValidationError([FieldError("list", _invalid_rows_message(waiting))])
+    columns = _fill_default_consent(_load_draft_columns(session, row), row.consent)
     if not columns["title"]:
         raise ValidationError(
             [FieldError("list", msg("The list is empty. Upload a table or add works first."))]
         )
-    submission = _write(session, act, row, columns)
-    remarks.carry(session, row, submission)
+    submission = _create_submission(session, act, row, columns)
+    remarks.carry_remarks_forward(session, row, submission)
     log.append(
         session,
         act,
@@ -142,20 +156,26 @@ def submit(
             "works": submission.count,
         },
     )
-    queue.add(session, TELL, f"{TELL}:{submission.id}", {"submission_id": submission.id}, act.at)
-    return submission_view(submission, row.state)
+    queue.enqueue_job(
+        session,
+        NOTIFY_CLAIMS_JOB,
+        f"{NOTIFY_CLAIMS_JOB}:{submission.id}",
+        {"submission_id": submission.id},
+        act.at,
+    )
+    return to_submission_view(submission, row.state)
 
 
-def _from_returned(state: ListState) -> ListState:
+def _reopen_if_returned(state: ListState) -> ListState:
     """Move a returned list to draft, so that it can be resubmitted even if it needed no change."""
     return (
-        transition(LIST_MOVES, state, ListState.draft, msg("The works list"))
+        transition(LIST_TRANSITIONS, state, ListState.draft, msg("The works list"))
         if state is ListState.returned
         else state
     )
 
 
-def _to_mend(waiting: int) -> LazyMessage:
+def _invalid_rows_message(waiting: int) -> LazyMessage:
     return msg_plural(
         "%(n)s row still waits to be mended. Mend it, or take it out, before you submit the list.",
         "%(n)s rows still wait to be mended. Mend them, or take them out, before you submit the list.",
@@ -163,7 +183,9 @@ def _to_mend(waiting: int) -> LazyMessage:
     )
 
 
-def _write(session: Session, act: Actor, row: WorksList, columns: Mapping[str, Sequence[Any]]) -> Submission:
+def _create_submission(
+    session: Session, act: Actor, row: WorksList, columns: Mapping[str, Sequence[Any]]
+) -> Submission:
     last = session.scalar(
         sa.select(sa.func.max(Submission.number)).where(
             Submission.campaign_id == row.campaign_id, Submission.member_id == row.member_id
@@ -175,38 +197,44 @@ def _write(session: Session, act: Actor, row: WorksList, columns: Mapping[str, S
         campaign_id=row.campaign_id,
         member_id=row.member_id,
         number=(last or 0) + 1,
-        digest=_digest(columns),
+        digest=_digest_columns(columns),
         count=count,
         submitted_at=act.at,
         submitted_by=act.person_id,
     )
     session.add(submission)
     session.flush()
-    _copy(session, submission, row)
-    keep_keys(session, submission, works_of(zip(*columns.values(), strict=True)))
+    _copy_draft_rows(session, submission, row)
+    store_match_keys(session, submission, works_from_raw_rows(zip(*columns.values(), strict=True)))
     if count <= SMALL_ROWS:
         index_submission(session, act, submission_id=submission.id)
     else:
-        queue.add(session, INDEX, f"{INDEX}:{submission.id}", {"submission_id": submission.id}, act.at)
+        queue.enqueue_job(
+            session,
+            INDEX_SUBMISSION_JOB,
+            f"{INDEX_SUBMISSION_JOB}:{submission.id}",
+            {"submission_id": submission.id},
+            act.at,
+        )
     return submission
 
 
-def _copy(session: Session, submission: Submission, row: WorksList) -> None:
+def _copy_draft_rows(session: Session, submission: Submission, row: WorksList) -> None:
     """Copy the draft's rows, renumbered, and their search texts into the submission, within the database."""
-    number = sa.func.row_number().over(order_by=Work.number)
+    number = sa.func.row_number().over(order_by=DraftWork.number)
     owner_id = sa.literal(submission.id, type_=SubmittedWork.__table__.columns["submission_id"].type)
-    consent = sa.func.coalesce(Work.consent, row.consent.value)
-    values = [consent if name == "consent" else getattr(Work, name) for name in COLUMNS]
-    in_list = Work.list_id == row.id
+    consent = sa.func.coalesce(DraftWork.consent, row.consent.value)
+    values = [consent if name == "consent" else getattr(DraftWork, name) for name in STORED_COLUMNS]
+    in_list = DraftWork.list_id == row.id
     session.execute(
         sa.insert(SubmittedWork).from_select(
-            ["submission_id", "number", *COLUMNS], sa.select(owner_id, number, *values).where(in_list)
+            ["submission_id", "number", *STORED_COLUMNS], sa.select(owner_id, number, *values).where(in_list)
         )
     )
     session.execute(
         sa.insert(SubmittedText).from_select(
             ["submission_id", "number", "text", "sorted_by"],
-            sa.select(owner_id, number, Work.search, Work.sorted_by).where(in_list),
+            sa.select(owner_id, number, DraftWork.search, DraftWork.sorted_by).where(in_list),
         )
     )
 
@@ -215,16 +243,16 @@ def _copy(session: Session, submission: Submission, row: WorksList) -> None:
 
 
 @db.cached_query
-def submissions(session: Session, campaign_id: str) -> Mapping[str, SubmissionView]:
+def get_latest_submissions(session: Session, campaign_id: str) -> Mapping[str, SubmissionView]:
     """Return each member's latest submission in the campaign, by member ID. The caller checks access."""
-    return _latest(_of_campaign(session, campaign_id))
+    return _latest_by_member(_campaign_submissions_query(session, campaign_id))
 
 
-def submissions_of(
+def get_latest_submissions_for(
     session: Session, campaign_id: str, member_ids: Iterable[str]
 ) -> Mapping[str, SubmissionView]:
     """Return `get_latest_submissions` for these members only."""
-    return _latest(_of_members(session, campaign_id, tuple(member_ids)))
+    return _latest_by_member(_member_submissions_query(session, campaign_id, tuple(member_ids)))
 
 
 @db.cached_query
@@ -234,52 +262,58 @@ def count_unreviewed(session: Session, campaign_id: str) -> int:
     return session.scalar(sa.select(sa.func.count()).where(*waiting)) or 0
 
 
-def _latest(rows: Iterable[Any]) -> Mapping[str, SubmissionView]:
+def _latest_by_member(rows: Iterable[Any]) -> Mapping[str, SubmissionView]:
     # An entry that was merged into another still has submissions, but no list.
-    return {row.member_id: submission_view(row, row.state) for row in rows if row.state is not None}
+    return {row.member_id: to_submission_view(row, row.state) for row in rows if row.state is not None}
 
 
-@db.prepared
-def _of_campaign(campaign_id: str) -> sa.Executable:
-    return with_states(campaign_id).order_by(Submission.number)
+@db.prepared_query
+def _campaign_submissions_query(campaign_id: str) -> sa.Executable:
+    return select_submissions_with_state(campaign_id).order_by(Submission.number)
 
 
-@db.prepared
-def _of_members(campaign_id: str, member_ids: tuple[str, ...]) -> sa.Executable:
-    return with_states(campaign_id).where(Submission.member_id.in_(member_ids)).order_by(Submission.number)
+@db.prepared_query
+def _member_submissions_query(campaign_id: str, member_ids: tuple[str, ...]) -> sa.Executable:
+    return (
+        select_submissions_with_state(campaign_id)
+        .where(Submission.member_id.in_(member_ids))
+        .order_by(Submission.number)
+    )
 
 
-def history(session: Session, act: Actor, *, campaign_id: str, member_id: str) -> tuple[SubmissionView, ...]:
+def list_submission_history(
+    session: Session, act: Actor, *, campaign_id: str, member_id: str
+) -> tuple[SubmissionView, ...]:
     """Return a member's submissions, newest first. ``state`` is meaningful only for the first."""
     require_permission(act, Permission.works_read, member_id=member_id)
-    campaigns.participation(session, campaign_id, member_id)
-    row = _list(session, campaign_id, member_id)
+    campaigns.get_participant(session, campaign_id, member_id)
+    row = _find_list(session, campaign_id, member_id)
     rows = session.scalars(
         sa.select(Submission)
         .where(Submission.campaign_id == campaign_id, Submission.member_id == member_id)
         .order_by(Submission.number.desc())
     )
     return tuple(
-        submission_view(submission, row.state if row else ListState.submitted) for submission in rows
+        to_submission_view(submission, row.state if row else ListState.submitted) for submission in rows
     )
 
 
-def submission_rows(session: Session, submission_id: str) -> WorkColumns:
+def load_submission_rows(session: Session, submission_id: str) -> WorkColumns:
     """Return a submission's rows in order, with explicit consents. The caller checks access."""
-    query = sa.select(*raw(SubmittedWork)).where(SubmittedWork.submission_id == submission_id)
-    return works_of(session.execute(query.order_by(SubmittedWork.number)).all())
+    query = sa.select(*raw_work_columns(SubmittedWork)).where(SubmittedWork.submission_id == submission_id)
+    return works_from_raw_rows(session.execute(query.order_by(SubmittedWork.number)).all())
 
 
 @db.cached_query
-def listed_where(session: Session, submission_id: str) -> Mapping[Listing, int]:
+def count_works_by_consent(session: Session, submission_id: str) -> Mapping[WorkListing, int]:
     """Count a submission's works by consent, widest first. The caller checks access."""
     where = SubmittedWork.submission_id == submission_id
     query = sa.select(SubmittedWork.consent, sa.func.count()).where(where).group_by(SubmittedWork.consent)
     counts = {row[0]: row[1] for row in session.execute(query)}
-    return {consent: counts[consent] for consent in Listing if consent in counts}
+    return {consent: counts[consent] for consent in WorkListing if consent in counts}
 
 
-def submitted_page(
+def get_submission_page(
     session: Session,
     act: Actor,
     *,
@@ -298,25 +332,29 @@ def submitted_page(
     *search*, *kind*, *sort* and *only* are as for `portal.works.lists.service.get_draft_page`. Raise
     `NotFound` unless the actor belongs to the member or is staff.
     """
-    readable(session, act, campaign_id=campaign_id, member_id=member_id, submission_id=submission_id)
-    words = normalization.asked(search) or ((),) if search.strip() else ()
-    matching = _numbers(submission_id, words, kind, only)
+    get_readable_submission(
+        session, act, campaign_id=campaign_id, member_id=member_id, submission_id=submission_id
+    )
+    words = normalization.parse_search_query(search) or ((),) if search.strip() else ()
+    matching = _select_numbers(submission_id, words, kind, only)
     total = session.scalar(sa.select(sa.func.count()).select_from(matching.subquery())) or 0
-    pages = max(1, -(-total // PAGE))
+    pages = max(1, -(-total // SUBMISSION_PAGE_SIZE))
     page = min(max(1, page), pages)
-    order = work_order(SubmittedWork, SubmittedText.sorted_by, sort, descending=descending)
-    query = _numbers(submission_id, words, kind, only, texts=sort == "title").order_by(*order)
-    numbers = session.scalars(query.limit(PAGE).offset((page - 1) * PAGE)).all()
+    order = works_order_by(SubmittedWork, SubmittedText.sorted_by, sort, descending=descending)
+    query = _select_numbers(submission_id, words, kind, only, texts=sort == "title").order_by(*order)
+    numbers = session.scalars(
+        query.limit(SUBMISSION_PAGE_SIZE).offset((page - 1) * SUBMISSION_PAGE_SIZE)
+    ).all()
     chosen = session.scalars(
         sa.select(SubmittedWork).where(
             SubmittedWork.submission_id == submission_id, SubmittedWork.number.in_(numbers)
         )
     )
-    return RowsPage(in_order(numbers, chosen), page, pages, total)
+    return RowsPage(order_by_numbers(numbers, chosen), page, pages, total)
 
 
-def _numbers(
-    submission_id: str, words: Words, kind: str, only: Collection[int] | None, *, texts: bool = False
+def _select_numbers(
+    submission_id: str, words: SearchTerms, kind: str, only: Collection[int] | None, *, texts: bool = False
 ) -> sa.Select[Any]:
     """Select the numbers of the matching works. Join the search texts only if needed."""
     query = sa.select(SubmittedWork.number).where(SubmittedWork.submission_id == submission_id)
@@ -329,19 +367,21 @@ def _numbers(
             SubmittedText.submission_id == submission_id, SubmittedText.number == SubmittedWork.number
         )
     if words:
-        query = query.where(db.holds(SubmittedText.text, words))
-    return query if texts or not words else query.where(in_their_order(SubmittedText))
+        query = query.where(db.search_condition(SubmittedText.text, words))
+    return query if texts or not words else query.where(primary_key_hint(SubmittedText))
 
 
-def submitted_rows(
+def get_submitted_rows(
     session: Session, act: Actor, *, campaign_id: str, member_id: str, submission_id: str
 ) -> WorkColumns:
     """Return all rows of a submission for export, to its member or to staff."""
-    readable(session, act, campaign_id=campaign_id, member_id=member_id, submission_id=submission_id)
-    return submission_rows(session, submission_id)
+    get_readable_submission(
+        session, act, campaign_id=campaign_id, member_id=member_id, submission_id=submission_id
+    )
+    return load_submission_rows(session, submission_id)
 
 
-def place_of(session: Session, act: Actor, submission_id: str) -> dict[str, str]:
+def get_submission_scope(session: Session, act: Actor, submission_id: str) -> dict[str, str]:
     """Return a submission's campaign, member and own ID, as keyword arguments for service functions.
 
     Raise `NotFound` for another member's submission.
@@ -353,19 +393,19 @@ def place_of(session: Session, act: Actor, submission_id: str) -> dict[str, str]
     return {"campaign_id": row.campaign_id, "member_id": row.member_id, "submission_id": row.id}
 
 
-def submitted_from(
+def get_submitted_range(
     session: Session, act: Actor, *, submission_id: str, first: int, limit: int
 ) -> tuple[NumberedRow, ...]:
     """Return up to *limit* works of a submission, starting at number *first*, to its member or to staff."""
-    place_of(session, act, submission_id)
+    get_submission_scope(session, act, submission_id)
     query = sa.select(SubmittedWork).where(
         SubmittedWork.submission_id == submission_id, SubmittedWork.number >= first
     )
     works = session.scalars(query.order_by(SubmittedWork.number).limit(limit)).all()
-    return in_order([work.number for work in works], works)
+    return order_by_numbers([work.number for work in works], works)
 
 
-def readable(
+def get_readable_submission(
     session: Session, act: Actor, *, campaign_id: str, member_id: str, submission_id: str
 ) -> Submission:
     """Return a submission's row. Raise `NotFound` unless the actor belongs to the member or is staff.
@@ -379,7 +419,7 @@ def readable(
     return row
 
 
-def _list(session: Session, campaign_id: str, member_id: str) -> WorksList | None:
+def _find_list(session: Session, campaign_id: str, member_id: str) -> WorksList | None:
     return session.scalars(
         sa.select(WorksList).where(WorksList.campaign_id == campaign_id, WorksList.member_id == member_id)
     ).one_or_none()

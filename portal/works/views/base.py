@@ -12,44 +12,51 @@ from portal.campaigns import service as campaigns
 from portal.core.actor import Actor
 from portal.core.errors import NotFound
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.tasks.service import Files
-from portal.web.responses import as_file
-from portal.works.fields.columns import Column
-from portal.works.fields.identifiers import NAMES
-from portal.works.fields.work import KIND_WORDS, LISTING_WORDS, RIGHT_WORDS, ROLE_WORDS, TITLE_WORDS, percent
-from portal.works.filters import STATE_WORDS
+from portal.tasks.service import TempFileStore
+from portal.web.responses import build_content_disposition
+from portal.works.fields.columns import WorkField
+from portal.works.fields.identifiers import SCHEME_NAMES
+from portal.works.fields.work import (
+    KIND_LABELS,
+    LISTING_LABELS,
+    RIGHT_LABELS,
+    ROLE_LABELS,
+    TITLE_LABELS,
+    format_share,
+)
+from portal.works.filters import STATE_LABELS
 
 bp = Blueprint("works", __name__)
 
-COLUMN_WORDS: dict[str, LazyMessage | str] = {
-    Column.code: msg("Your own code"),
-    Column.title_main: msg("Title of the work"),
-    Column.reading: msg("Reading (kana)"),
-    Column.title_ja: msg("Japanese title"),
-    Column.title_en: msg("English title"),
-    Column.romanised: msg("Romanised title"),
-    Column.kind: msg("Kind"),
-    Column.published: msg("First published"),
-    Column.territories: msg("Territories of your rights"),
-    Column.co_owners: msg("Co-owners"),
-    Column.url: msg("Web address"),
-    Column.consent: msg("May be listed"),
-    Column.identifiers: msg("Identifiers"),
-    Column.other_titles: msg("Other titles"),
-    Column.origin: msg("Country of origin"),
-    Column.role: msg("Your role"),
-    Column.rights: msg("Rights"),
-    Column.share: msg("Your share"),
-    Column.since: msg("Rights from"),
-    Column.until: msg("Rights until"),
-    Column.notice: msg("Copyright notice"),
-    Column.reserved: msg("Data mining reserved"),
-    Column.reservation: msg("Reserved where"),
-    **{scheme.value: name for scheme, name in NAMES.items()},
+COLUMN_LABELS: dict[str, LazyMessage | str] = {
+    WorkField.code: msg("Your own code"),
+    WorkField.title_main: msg("Title of the work"),
+    WorkField.reading: msg("Reading (kana)"),
+    WorkField.title_ja: msg("Japanese title"),
+    WorkField.title_en: msg("English title"),
+    WorkField.romanised: msg("Romanised title"),
+    WorkField.kind: msg("Kind"),
+    WorkField.published: msg("First published"),
+    WorkField.territories: msg("Territories of your rights"),
+    WorkField.co_owners: msg("Co-owners"),
+    WorkField.url: msg("Web address"),
+    WorkField.consent: msg("May be listed"),
+    WorkField.identifiers: msg("Identifiers"),
+    WorkField.other_titles: msg("Other titles"),
+    WorkField.origin: msg("Country of origin"),
+    WorkField.role: msg("Your role"),
+    WorkField.rights: msg("Rights"),
+    WorkField.share: msg("Your share"),
+    WorkField.since: msg("Rights from"),
+    WorkField.until: msg("Rights until"),
+    WorkField.notice: msg("Copyright notice"),
+    WorkField.reserved: msg("Data mining reserved"),
+    WorkField.reservation: msg("Reserved where"),
+    **{scheme.value: name for scheme, name in SCHEME_NAMES.items()},
 }
 
 
-def own_member(act: Actor) -> str:
+def require_member_id(act: Actor) -> str:
     """Return the acting member's ID. Raise `NotFound` if the actor does not belong to a member."""
     if act.member_id is None:
         raise NotFound
@@ -58,39 +65,39 @@ def own_member(act: Actor) -> str:
 
 def member_scope(act: Actor, campaign_id: str) -> dict[str, Any]:
     """Return the campaign and acting member IDs, as keyword arguments for service functions."""
-    return {"campaign_id": campaign_id, "member_id": own_member(act)}
+    return {"campaign_id": campaign_id, "member_id": require_member_id(act)}
 
 
 def render_page(template: str, act: Actor, campaign_id: str, **values: Any) -> str:
     """Render a works template with the campaign and the shared labels in its context."""
-    campaign = db.read(campaigns.get, act, campaign_id)
+    campaign = db.read(campaigns.get_campaign, act, campaign_id)
     return render_template(
         f"works/{template}.html",
         campaign=campaign,
-        states=STATE_WORDS,
-        kinds=KIND_WORDS,
-        listings=LISTING_WORDS,
-        columns=COLUMN_WORDS,
-        roles=ROLE_WORDS,
-        rights=RIGHT_WORDS,
-        title_types=TITLE_WORDS,
-        percent=percent,
+        states=STATE_LABELS,
+        kinds=KIND_LABELS,
+        listings=LISTING_LABELS,
+        columns=COLUMN_LABELS,
+        roles=ROLE_LABELS,
+        rights=RIGHT_LABELS,
+        title_types=TITLE_LABELS,
+        percent=format_share,
         **values,
     )
 
 
-def wait(errand_id: str) -> ResponseReturnValue:
+def redirect_to_task(errand_id: str) -> ResponseReturnValue:
     """Redirect to a background task's progress page."""
     return redirect(url_for("errands.show", errand_id=errand_id), 303)
 
 
-def passing() -> Files:
+def get_temp_file_store() -> TempFileStore:
     """Return the temporary file store."""
-    return cast("Files", current_app.extensions["rensho-passing"])
+    return cast("TempFileStore", current_app.extensions["rensho-passing"])
 
 
-def download(data: bytes, mimetype: str, name: str) -> Response:
+def download_response(data: bytes, mimetype: str, name: str) -> Response:
     """Return *data* as a file download."""
     response = Response(data, mimetype=mimetype)
-    response.headers["Content-Disposition"] = as_file(name)
+    response.headers["Content-Disposition"] = build_content_disposition(name)
     return response

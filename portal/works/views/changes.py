@@ -11,19 +11,21 @@ from portal import db
 from portal.core.actor import Actor
 from portal.core.permissions import Permission
 from portal.web.access import route
-from portal.web.context import current_actor, language
+from portal.web.context import current_actor, current_language
 from portal.works.submissions import changes
-from portal.works.views.base import bp, download, member_scope, render_page, wait
+from portal.works.views.base import bp, download_response, member_scope, redirect_to_task, render_page
 
 
-def _file(act: Actor, campaign_id: str, **source: Any) -> ResponseReturnValue:
+def _send_changes(act: Actor, campaign_id: str, **source: Any) -> ResponseReturnValue:
     scope = {"campaign_id": campaign_id, **source}
-    list_changes = db.read(changes.changes, act, **scope)
+    list_changes = db.read(changes.get_list_changes, act, **scope)
     listed = () if list_changes is None else list_changes.listed
     if listed is not None:
-        return download(changes.written(listed, language()), "text/csv", "changes.csv")
+        return download_response(
+            changes.write_changes_csv(listed, current_language()), "text/csv", "changes.csv"
+        )
     if request.method == "POST":
-        return wait(db.run(changes.ask, act, **scope))
+        return redirect_to_task(db.run(changes.enqueue_changes_export, act, **scope))
     return render_page("changes", act, campaign_id, changes=list_changes)
 
 
@@ -31,7 +33,7 @@ def _file(act: Actor, campaign_id: str, **source: Any) -> ResponseReturnValue:
 def own_changes(campaign_id: str) -> ResponseReturnValue:
     """Download the changes in the acting member's draft since its last submission."""
     act = current_actor()
-    return _file(act, **member_scope(act, campaign_id))
+    return _send_changes(act, **member_scope(act, campaign_id))
 
 
 @route(
@@ -42,4 +44,4 @@ def own_changes(campaign_id: str) -> ResponseReturnValue:
 )
 def submitted_changes(campaign_id: str, member_id: str, submission_id: str) -> ResponseReturnValue:
     """Download the changes in a submission since the previous one."""
-    return _file(current_actor(), campaign_id, member_id=member_id, submission_id=submission_id)
+    return _send_changes(current_actor(), campaign_id, member_id=member_id, submission_id=submission_id)

@@ -6,18 +6,18 @@ from flask_babel import gettext, ngettext
 
 from portal.lib.charts import bars
 from portal.lib.charts.shapes import ChartLabels
-from portal.web.components.charts import ChartFigure, drawings, table
-from portal.web.context import language
-from portal.works.fields.work import KIND_WORDS
-from portal.works.stats import WorksFigures
+from portal.web.components.charts import ChartFigure, build_chart_table, render_responsive_chart
+from portal.web.context import current_language
+from portal.works.fields.work import KIND_LABELS
+from portal.works.stats import WorksStatistics
 
 
-def kinds_and_years(figures: WorksFigures) -> ChartFigure:
+def build_kind_year_chart(figures: WorksStatistics) -> ChartFigure:
     """Chart works by kind and year of first publication. Its data table uses the same year ranges."""
-    kind_labels = {kind: KIND_WORDS[kind].render(language()) for kind in figures.kinds}
+    kind_labels = {kind: KIND_LABELS[kind].render(current_language()) for kind in figures.kinds}
     counts = {kind_labels[kind]: years for kind, years in figures.kinds.items()}
     unknown = gettext("year not known")
-    bins, rows = bars.binned(counts)
+    bins, rows = bars.bin_by_year(counts)
     title = gettext("Works by kind and year")
     chart_labels = ChartLabels(
         "works",
@@ -29,15 +29,17 @@ def kinds_and_years(figures: WorksFigures) -> ChartFigure:
     return ChartFigure(
         "works",
         title,
-        drawings(lambda width: bars.years(counts, said=chart_labels, unknown=unknown, width=width))
+        render_responsive_chart(
+            lambda width: bars.draw_year_histograms(counts, said=chart_labels, unknown=unknown, width=width)
+        )
         if counts
         else (),
-        table(
+        build_chart_table(
             [gettext("Kind"), gettext("Year"), gettext("Works")],
             [
                 (label, years, n)
                 for label, (row, other) in rows.items()
-                for years, n in zip((*map(bars.span_words, bins), unknown), (*row, other), strict=True)
+                for years, n in zip((*map(bars.format_year_range, bins), unknown), (*row, other), strict=True)
                 if n
             ],
         ),

@@ -19,22 +19,22 @@ from portal.web.access import route
 from portal.web.context import current_actor
 from portal.web.responses import flash_and_redirect
 from portal.works import service
-from portal.works.claim_rules import NOT_OURS, MemberClaimStatus, State
+from portal.works.claim_rules import NOT_OURS, ClaimState, MemberClaimStatus
 from portal.works.dto import OwnClaim
-from portal.works.forms import ClaimForm, SettleForm
+from portal.works.forms import ClaimAnswerForm, SettleForm
 from portal.works.views.base import bp, member_scope, render_page
 
-PAGE: Final = 50
+CLAIMS_PAGE_SIZE: Final = 50
 """Claims per page."""
 
-STATE_WORDS: Final[dict[State, tuple[LazyMessage, str]]] = {
-    State.waits: (msg("Open"), "wait"),
-    State.excess: (msg("More than 100 %"), "bad"),
-    State.joint: (msg("Jointly owned"), "good"),
-    State.single: (msg("One owner"), "good"),
-    State.nobodys: (msg("Given up by all"), "plain"),
+STATE_LABELS: Final[dict[ClaimState, tuple[LazyMessage, str]]] = {
+    ClaimState.waits: (msg("Open"), "wait"),
+    ClaimState.excess: (msg("More than 100 %"), "bad"),
+    ClaimState.joint: (msg("Jointly owned"), "good"),
+    ClaimState.single: (msg("One owner"), "good"),
+    ClaimState.nobodys: (msg("Given up by all"), "plain"),
 }
-OWN_WORDS: Final[dict[MemberClaimStatus, tuple[LazyMessage, str]]] = {
+OWN_LABELS: Final[dict[MemberClaimStatus, tuple[LazyMessage, str]]] = {
     MemberClaimStatus.asked: (msg("Waits for you"), "wait"),
     MemberClaimStatus.waits: (msg("Answered, not settled yet"), "info"),
     MemberClaimStatus.excess: (msg("More than 100 %"), "bad"),
@@ -43,11 +43,11 @@ OWN_WORDS: Final[dict[MemberClaimStatus, tuple[LazyMessage, str]]] = {
     MemberClaimStatus.given_up: (msg("You said: not ours"), "plain"),
     MemberClaimStatus.others: (msg("Not listed under your company"), "plain"),
 }
-_WORDS: Final[dict[str, Any]] = {
-    "claim_states": STATE_WORDS,
-    "own_states": OWN_WORDS,
+_LABEL_CONTEXT: Final[dict[str, Any]] = {
+    "claim_states": STATE_LABELS,
+    "own_states": OWN_LABELS,
 }
-One = TypeVar("One")
+ItemT = TypeVar("ItemT")
 
 
 @route(bp, "/campaigns/<campaign_id>/works/claims", Permission.claim_read)
@@ -55,17 +55,21 @@ def claims(campaign_id: str) -> ResponseReturnValue:
     """List claims: all of them for staff, or a member's own without the other members' names."""
     act = current_actor()
     if act.is_staff:
-        return _staff(act, campaign_id, SettleForm())
-    member_claims = db.read(service.own_claims, act, **member_scope(act, campaign_id))
-    context = _paged(sorted(member_claims, key=lambda item: not item.asked))
-    return render_page("own_claims", act, campaign_id, **context, **_WORDS)
+        return _render_staff_claims(act, campaign_id, SettleForm())
+    member_claims = db.read(service.list_own_claims, act, **member_scope(act, campaign_id))
+    context = _paginate(sorted(member_claims, key=lambda item: not item.asked))
+    return render_page("own_claims", act, campaign_id, **context, **_LABEL_CONTEXT)
 
 
-def _paged(items: Sequence[One]) -> dict[str, Any]:
+def _paginate(items: Sequence[ItemT]) -> dict[str, Any]:
     """Return the template context for the requested page of claims."""
-    pages = max(1, -(-len(items) // PAGE))
+    pages = max(1, -(-len(items) // CLAIMS_PAGE_SIZE))
     page = min(max(1, request.args.get("page", 1, type=int)), pages)
-    return {"claims": items[(page - 1) * PAGE : page * PAGE], "page": page, "pages": pages}
+    return {
+        "claims": items[(page - 1) * CLAIMS_PAGE_SIZE : page * CLAIMS_PAGE_SIZE],
+        "page": page,
+        "pages": pages,
+    }
 
 
 # --- For members ---
@@ -97,8 +101,10 @@ def mark(campaign_id: str) -> ResponseReturnValue:
 def claim(campaign_id: str, claim_key: str) -> ResponseReturnValue:
     """Show a work that another member also lists, with the acting member's answer."""
     act = current_actor()
-    own_claim = _own(act, campaign_id, claim_key)
-    return _claim(act, campaign_id, own_claim, ClaimForm(data=ClaimForm.of(own_claim)).prepare())
+    own_claim = _get_own_claim(act, campaign_id, claim_key)
+    return _render_claim(
+        act, campaign_id, own_claim, ClaimAnswerForm(data=ClaimAnswerForm.of(own_claim)).prepare()
+    )
 
 
 @route(
@@ -106,40 +112,46 @@ def claim(campaign_id: str, claim_key: str) -> ResponseReturnValue:
 )
 def answer_claim(campaign_id: str, claim_key: str) -> ResponseReturnValue:
     """Save the member's interest in a work, or that it disclaims the work."""
-    act, form = current_actor(), ClaimForm().prepare()
-    own_claim = _own(act, campaign_id, claim_key)
+    act, form = current_actor(), ClaimAnswerForm().prepare()
+    own_claim = _get_own_claim(act, campaign_id, claim_key)
     if not form.validate_on_submit():
-        return _claim(act, campaign_id, own_claim, form, status=422)
+        return _render_claim(act, campaign_id, own_claim, form, status=422)
     scope = member_scope(act, campaign_id)
     try:
         db.run(service.answer_claims, act, **scope, keys=[claim_key], answer=form.answer(own_claim.row))
     except Conflict as error:
-        return _claim(act, campaign_id, own_claim, form, error, error.status)
+        return _render_claim(act, campaign_id, own_claim, form, error, error.status)
     return flash_and_redirect(msg("Your answer is kept."), ".claims", campaign_id=campaign_id)
 
 
-def _own(act: Actor, campaign_id: str, claim_key: str) -> OwnClaim:
-    member_claims = db.read(service.own_claims, act, **member_scope(act, campaign_id))
+def _get_own_claim(act: Actor, campaign_id: str, claim_key: str) -> OwnClaim:
+    member_claims = db.read(service.list_own_claims, act, **member_scope(act, campaign_id))
     own_claim = next((item for item in member_claims if item.key == claim_key), None)
     if own_claim is None:
         raise NotFound(msg("This title does not stand in another member’s list any more."))
     return own_claim
 
 
-def _claim(
+def _render_claim(
     act: Actor,
     campaign_id: str,
     own_claim: OwnClaim,
-    form: ClaimForm,
+    form: ClaimAnswerForm,
     error: PortalError | None = None,
     status: int = 200,
 ) -> ResponseReturnValue:
     return render_page(
-        "claim", act, campaign_id, claim=own_claim, form=form, problems=_problems(error), **_WORDS
+        "claim",
+        act,
+        campaign_id,
+        claim=own_claim,
+        form=form,
+        problems=_to_field_errors(error),
+        **_LABEL_CONTEXT,
     ), status
 
 
-def _problems(error: PortalError | None) -> tuple[FieldError, ...]:
+def _to_field_errors(error: PortalError | None) -> tuple[FieldError, ...]:
     if isinstance(error, ValidationError):
         return error.problems
     return () if error is None else (FieldError("", error.sentence),)
@@ -148,15 +160,22 @@ def _problems(error: PortalError | None) -> tuple[FieldError, ...]:
 # --- For staff ---
 
 
-def _staff(
+def _render_staff_claims(
     act: Actor, campaign_id: str, form: SettleForm, error: PortalError | None = None, status: int = 200
 ) -> ResponseReturnValue:
-    all_claims = db.read(service.claims, act, campaign_id=campaign_id)
-    context = _paged(sorted(all_claims, key=lambda item: item.settled))
+    all_claims = db.read(service.list_work_claims, act, campaign_id=campaign_id)
+    context = _paginate(sorted(all_claims, key=lambda item: item.settled))
     ids = {member_id for item in context["claims"] for member_id in item.rows}
     names = db.read(lambda s, _a: members.member_names(s, ids), act)
     return render_page(
-        "claims", act, campaign_id, **context, names=names, form=form, problems=_problems(error), **_WORDS
+        "claims",
+        act,
+        campaign_id,
+        **context,
+        names=names,
+        form=form,
+        problems=_to_field_errors(error),
+        **_LABEL_CONTEXT,
     ), status
 
 
@@ -165,21 +184,26 @@ def settle(campaign_id: str) -> ResponseReturnValue:
     """Record a ruling, with a reason, on who owns the selected works."""
     form, act, keys = SettleForm(), current_actor(), request.form.getlist("key")
     if not form.validate_on_submit():
-        return _staff(act, campaign_id, form, status=422)
+        return _render_staff_claims(act, campaign_id, form, status=422)
     owners: dict[str, list[str]] = defaultdict(list)
-    for key, member_id in _pairs("owner"):
+    for key, member_id in _parse_keyed_values("owner"):
         owners[key].append(member_id)
-    arguments = {"reason": form.reason.data, "keys": keys, "owners": owners, "shown": dict(_pairs("shown"))}
+    arguments = {
+        "reason": form.reason.data,
+        "keys": keys,
+        "owners": owners,
+        "shown": dict(_parse_keyed_values("shown")),
+    }
     try:
-        number = db.run(service.settle, act, campaign_id=campaign_id, **arguments)
+        number = db.run(service.settle_claims, act, campaign_id=campaign_id, **arguments)
     except (ValidationError, Conflict) as error:
-        return _staff(act, campaign_id, form, error, error.status)
+        return _render_staff_claims(act, campaign_id, form, error, error.status)
     message = msg_plural(
         "It is decided whose %(n)s title is.", "It is decided whose %(n)s titles are.", number
     )
     return flash_and_redirect(message, ".claims", campaign_id=campaign_id)
 
 
-def _pairs(name: str) -> list[tuple[str, str]]:
+def _parse_keyed_values(name: str) -> list[tuple[str, str]]:
     """Parse the form values named *name*, each of the form ``<claim key>:<value>``."""
     return [(key, value) for key, _, value in (entry.partition(":") for entry in request.form.getlist(name))]

@@ -11,24 +11,28 @@ from portal import db
 from portal.core.actor import Actor
 from portal.core.permissions import Permission
 from portal.web.access import route
-from portal.web.context import current_actor, language
+from portal.web.context import current_actor, current_language
 from portal.works import exports
 from portal.works.formats import spreadsheet
-from portal.works.views.base import bp, download, member_scope, render_page, wait
+from portal.works.views.base import bp, download_response, member_scope, redirect_to_task, render_page
 
 
-def _export(act: Actor, kind: str, **scope: Any) -> ResponseReturnValue:
+def _send_export(act: Actor, kind: str, **scope: Any) -> ResponseReturnValue:
     """Send a small export directly. A large one is requested by POST and runs as a background task."""
     if request.method == "POST":
-        return wait(db.run(exports.ask_export, act, **scope, kind=kind))
+        return redirect_to_task(db.run(exports.enqueue_works_export, act, **scope, kind=kind))
     exports.require_format(kind)
-    if db.read(exports.offered, act, **scope).is_large:
-        return _offer(act, **scope)
-    data = exports.written(db.read(exports.content, act, **scope, kind=kind), kind, language())
-    return download(data, exports.FORMATS[kind].mimetype, exports.file_name(scope["submission_id"], kind))
+    if db.read(exports.summarize_export, act, **scope).is_large:
+        return _render_formats(act, **scope)
+    data = exports.write_works_export(
+        db.read(exports.load_export_content, act, **scope, kind=kind), kind, current_language()
+    )
+    return download_response(
+        data, exports.EXPORT_FORMATS[kind].mimetype, exports.export_file_name(scope["submission_id"], kind)
+    )
 
 
-def _offer(act: Actor, **scope: Any) -> ResponseReturnValue:
+def _render_formats(act: Actor, **scope: Any) -> ResponseReturnValue:
     """Render the page that lists the export formats and their purposes."""
     url_args = {"campaign_id": scope["campaign_id"]}
     if scope["submission_id"] is None:
@@ -48,10 +52,10 @@ def _offer(act: Actor, **scope: Any) -> ResponseReturnValue:
         "export",
         act,
         scope["campaign_id"],
-        offered=db.read(exports.offered, act, **scope),
+        offered=db.read(exports.summarize_export, act, **scope),
         files=[
             (export_format, url_for(endpoint, **url_args, kind=kind), kind)
-            for kind, export_format in exports.FORMATS.items()
+            for kind, export_format in exports.EXPORT_FORMATS.items()
         ],
         back=back,
         submission=None if scope["submission_id"] is None else scope,
@@ -61,21 +65,21 @@ def _offer(act: Actor, **scope: Any) -> ResponseReturnValue:
 @route(bp, "/works/template.csv", Permission.works_read)
 def template() -> ResponseReturnValue:
     """Download an empty CSV template."""
-    return download(spreadsheet.template_csv(language()), "text/csv", "works.csv")
+    return download_response(spreadsheet.template_csv(current_language()), "text/csv", "works.csv")
 
 
 @route(bp, "/campaigns/<campaign_id>/works/files", Permission.works_read)
 def files(campaign_id: str) -> ResponseReturnValue:
     """List the export formats for the acting member's draft."""
     act = current_actor()
-    return _offer(act, **member_scope(act, campaign_id), submission_id=None)
+    return _render_formats(act, **member_scope(act, campaign_id), submission_id=None)
 
 
 @route(bp, "/campaigns/<campaign_id>/works/works.<kind>", Permission.works_read, methods=("GET", "POST"))
 def export(campaign_id: str, kind: str) -> ResponseReturnValue:
     """Export the acting member's draft in format *kind*."""
     act = current_actor()
-    return _export(act, kind, **member_scope(act, campaign_id), submission_id=None)
+    return _send_export(act, kind, **member_scope(act, campaign_id), submission_id=None)
 
 
 @route(
@@ -86,7 +90,7 @@ def export(campaign_id: str, kind: str) -> ResponseReturnValue:
 def submission_files(campaign_id: str, member_id: str, submission_id: str) -> ResponseReturnValue:
     """List the export formats for a submission."""
     scope = {"campaign_id": campaign_id, "member_id": member_id}
-    return _offer(current_actor(), **scope, submission_id=submission_id)
+    return _render_formats(current_actor(), **scope, submission_id=submission_id)
 
 
 @route(
@@ -98,4 +102,4 @@ def submission_files(campaign_id: str, member_id: str, submission_id: str) -> Re
 def export_submission(campaign_id: str, member_id: str, submission_id: str, kind: str) -> ResponseReturnValue:
     """Export a submission in format *kind*."""
     scope = {"campaign_id": campaign_id, "member_id": member_id}
-    return _export(current_actor(), kind, **scope, submission_id=submission_id)
+    return _send_export(current_actor(), kind, **scope, submission_id=submission_id)

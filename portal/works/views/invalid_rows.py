@@ -15,14 +15,14 @@ from portal.core.permissions import Permission
 from portal.web.access import route
 from portal.web.context import current_actor
 from portal.works import service
-from portal.works.fields import cell_parsers as rules
+from portal.works.fields import cell_parsers
 from portal.works.fields.cell_parsers import CellError
-from portal.works.fields.columns import Column
-from portal.works.fields.identifiers import NAMES, Scheme
-from portal.works.forms import RowForm
+from portal.works.fields.columns import WorkField
+from portal.works.fields.identifiers import SCHEME_NAMES, IdentifierScheme
+from portal.works.forms import WorkForm
 from portal.works.lists import invalid_rows
 from portal.works.views.base import bp, member_scope, render_page
-from portal.works.views.lists import column_words, done_undoably, saved
+from portal.works.views.lists import get_error_location, redirect_to_list_with_undo, save_work_form
 
 
 @route(bp, "/campaigns/<campaign_id>/works/mend", Permission.works_edit)
@@ -31,9 +31,9 @@ def to_mend(campaign_id: str) -> ResponseReturnValue:
     act, page = current_actor(), request.args.get("page", "1")
     number = int(page) if page.isascii() and page.isdigit() and len(page) < 6 else 1
     scope = member_scope(act, campaign_id)
-    rows, total = db.read(service.waiting_to_be_mended, act, **scope, page=max(1, number))
-    view = db.read(service.works_list, act, **scope)
-    pages = max(1, -(-total // invalid_rows.PAGE))
+    rows, total = db.read(service.list_invalid_rows, act, **scope, page=max(1, number))
+    view = db.read(service.get_works_list, act, **scope)
+    pages = max(1, -(-total // invalid_rows.INVALID_ROWS_PAGE_SIZE))
     return render_page("mend", act, campaign_id, rows=rows, found=total, page=number, pages=pages, list=view)
 
 
@@ -42,20 +42,22 @@ def mend(campaign_id: str, number: int) -> ResponseReturnValue:
     """Edit an invalid row in the work form. Saving turns it into a work."""
     act = current_actor()
     scope = member_scope(act, campaign_id)
-    row = db.read(service.to_mend, act, **scope, number=number)
-    before = RowForm.of(row.target.row) if row.target else {}
-    initial = {**before, **_shown(row.cells)}
+    row = db.read(service.get_invalid_row, act, **scope, number=number)
+    before = WorkForm.of(row.target.row) if row.target else {}
+    initial = {**before, **_to_form_data(row.cells)}
     target = row.target.number if row.target else None
-    form = RowForm(data={**initial, "version": db.read(service.works_list, act, **scope).version}).prepare()
+    form = WorkForm(
+        data={**initial, "version": db.read(service.get_works_list, act, **scope).version}
+    ).prepare()
     problems = tuple(
-        FieldError(column_words(FieldError(column.value, message)) if column else "", message)
+        FieldError(get_error_location(FieldError(column.value, message)) if column else "", message)
         for column, message in row.problems
     )
     status = 200
     if form.validate_on_submit():
-        problems, status = saved(act, scope, form, number=target, mends=number)
+        problems, status = save_work_form(act, scope, form, number=target, mends=number)
         if not problems:
-            return done_undoably(msg("The work is in your list now."), act, campaign_id)
+            return redirect_to_list_with_undo(msg("The work is in your list now."), act, campaign_id)
     elif form.errors:
         problems, status = (), 422
     return render_page("row", act, campaign_id, form=form, number=None, mends=row, problems=problems), status
@@ -72,42 +74,44 @@ def take_out(campaign_id: str) -> ResponseReturnValue:
     if not all(text.isascii() and text.isdigit() and len(text) < 9 for text in (version, row_number or "0")):
         raise NotFound
     number = db.run(
-        invalid_rows.take_out,
+        invalid_rows.delete_invalid_rows,
         act,
         **member_scope(act, campaign_id),
         number=int(row_number) if row_number else None,
         shown=int(version),
     )
     message = msg_plural("%(n)s row is taken out.", "%(n)s rows are taken out.", number)
-    return done_undoably(message, act, campaign_id)
+    return redirect_to_list_with_undo(message, act, campaign_id)
 
 
-_CHOSEN: Final[Mapping[Column, Callable[[str], Any]]] = {
-    Column.kind: rules.kind,
-    Column.consent: rules.listing,
-    Column.role: rules.role,
-    Column.reserved: rules.reserved,
+_SELECT_PARSERS: Final[Mapping[WorkField, Callable[[str], Any]]] = {
+    WorkField.kind: cell_parsers.parse_work_kind,
+    WorkField.consent: cell_parsers.parse_listing,
+    WorkField.role: cell_parsers.parse_holder_role,
+    WorkField.reserved: cell_parsers.parse_reserved,
 }
 """Select fields and their parsers. The form cannot display arbitrary text in these."""
 
 
-def _shown(cells: Mapping[Column, str]) -> dict[str, str]:
+def _to_form_data(cells: Mapping[WorkField, str]) -> dict[str, str]:
     """Convert an invalid row's cells to initial form data, unchanged where there is a text field."""
-    initial = {column.value: text for column, text in cells.items() if column not in _CHOSEN}
-    for column, rule in _CHOSEN.items():
+    initial = {column.value: text for column, text in cells.items() if column not in _SELECT_PARSERS}
+    for column, rule in _SELECT_PARSERS.items():
         if text := cells.get(column, ""):
-            initial[column.value] = _value(rule, text)
-    numbers = [cells.get(Column.identifiers, "")]
+            initial[column.value] = _to_choice_value(rule, text)
+    numbers = [cells.get(WorkField.identifiers, "")]
     numbers += [
-        f"{NAMES[scheme]} {initial.pop(scheme.value)}" for scheme in Scheme if initial.get(scheme.value)
+        f"{SCHEME_NAMES[scheme]} {initial.pop(scheme.value)}"
+        for scheme in IdentifierScheme
+        if initial.get(scheme.value)
     ]
     initial["identifiers"] = "\n".join(filter(None, numbers))
-    if not cells.get(Column.title_main):
-        initial["title"] = cells.get(Column.title_ja) or cells.get(Column.title_en) or ""
+    if not cells.get(WorkField.title_main):
+        initial["title"] = cells.get(WorkField.title_ja) or cells.get(WorkField.title_en) or ""
     return initial
 
 
-def _value(rule: Callable[[str], Any], text: str) -> str:
+def _to_choice_value(rule: Callable[[str], Any], text: str) -> str:
     try:
         parsed = rule(text)
     except CellError:

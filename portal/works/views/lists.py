@@ -15,15 +15,15 @@ from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.members import service as members
 from portal.web.access import route
-from portal.web.components.table_view import listing
-from portal.web.components.tables import Slice
-from portal.web.context import current_actor, language
-from portal.web.responses import done_for_now, flash_and_redirect
+from portal.web.components.table_view import get_table_listing
+from portal.web.components.tables import TablePage
+from portal.web.context import current_actor, current_language
+from portal.web.responses import flash_and_redirect, flash_undo_and_redirect
 from portal.works import filters, service, stats, tasks
 from portal.works.formats import spreadsheet
-from portal.works.forms import RowForm, SubmitForm, UploadForm
+from portal.works.forms import SubmitListForm, UploadForm, WorkForm
 from portal.works.views import charts
-from portal.works.views.base import COLUMN_WORDS, bp, member_scope, render_page, wait
+from portal.works.views.base import COLUMN_LABELS, bp, member_scope, redirect_to_task, render_page
 
 
 @route(bp, "/campaigns/<campaign_id>/works", Permission.works_read)
@@ -31,58 +31,63 @@ def show(campaign_id: str) -> ResponseReturnValue:
     """Show the acting member's list or, for staff, every member's submission."""
     act = current_actor()
     if act.is_staff:
-        return _submitted(act, campaign_id)
-    return list_page(act, campaign_id, UploadForm())
+        return _render_staff_overview(act, campaign_id)
+    return render_list_page(act, campaign_id, UploadForm())
 
 
-def list_page(
+def render_list_page(
     act: Actor, campaign_id: str, form: UploadForm, refused: PortalError | None = None, status: int = 200
 ) -> ResponseReturnValue:
     """Render the member's own list with the upload form and any error from the last upload."""
     scope = member_scope(act, campaign_id)
-    remarks = db.read(service.own_remarks, act, **scope)
-    table, at_rows = listing(filters.REMARKED if remarks else filters.WORKS), _at_rows(remarks)
+    remarks = db.read(service.list_own_remarks, act, **scope)
+    table, at_rows = (
+        get_table_listing(filters.REMARKED_WORKS_TABLE if remarks else filters.WORKS_TABLE),
+        _remarks_by_row(remarks),
+    )
     only = sorted(at_rows) if table.wanted.of("remarks") else None
-    rows_page = db.read(service.rows, act, **scope, **filters.asked(table.wanted), only=only)
+    rows_page = db.read(
+        service.get_draft_page, act, **scope, **filters.works_query_args(table.wanted), only=only
+    )
     page = render_page(
         "show",
         act,
         campaign_id,
-        list=db.read(service.works_list, act, **scope),
+        list=db.read(service.get_works_list, act, **scope),
         page=rows_page,
-        table=table.of(Slice(rows_page.rows, rows_page.page, rows_page.pages, rows_page.found)),
-        claims=db.read(service.own_claims, act, **scope),
+        table=table.of(TablePage(rows_page.rows, rows_page.page, rows_page.pages, rows_page.found)),
+        claims=db.read(service.list_own_claims, act, **scope),
         remarks=remarks,
         at_rows=at_rows,
-        picture=charts.kinds_and_years(db.read(stats.of_member, act, **scope)),
+        picture=charts.build_kind_year_chart(db.read(stats.draft_works_stats, act, **scope)),
         form=form,
         refused=refused,
     )
     return page, status
 
 
-def _at_rows(remarks: Sequence[service.Remark]) -> dict[int, service.Remark]:
+def _remarks_by_row(remarks: Sequence[service.Remark]) -> dict[int, service.Remark]:
     """Index the remarks on works that are still in the draft by row number."""
     return {remark.place: remark for remark in remarks if remark.place is not None}
 
 
-def _submitted(act: Actor, campaign_id: str) -> ResponseReturnValue:
-    db.read(campaigns.get, act, campaign_id)
+def _render_staff_overview(act: Actor, campaign_id: str) -> ResponseReturnValue:
+    db.read(campaigns.get_campaign, act, campaign_id)
     joined = [
         participant.member_id
-        for participant in db.read(lambda s, _a: campaigns.participants(s, campaign_id), act)
+        for participant in db.read(lambda s, _a: campaigns.list_participants(s, campaign_id), act)
         if participant.state == "joined"
     ]
-    views = db.read(lambda s, _a: members.members(s, joined), act)
-    submissions = db.read(lambda s, _a: service.submissions(s, campaign_id), act)
+    views = db.read(lambda s, _a: members.load_members(s, joined), act)
+    submissions = db.read(lambda s, _a: service.get_latest_submissions(s, campaign_id), act)
     lists = [
-        filters.MemberList(
+        filters.MemberListRow(
             key, member.names, member.reading, member.category, member.kind, submissions.get(key)
         )
         for key, member in views.items()
     ]
-    table = listing(filters.LISTS)
-    table_page = filters.shown(table.wanted, lists, language())
+    table = get_table_listing(filters.MEMBER_LISTS_TABLE)
+    table_page = filters.paginate_member_lists(table.wanted, lists, current_language())
     return render_page(
         "submitted",
         act,
@@ -90,54 +95,61 @@ def _submitted(act: Actor, campaign_id: str) -> ResponseReturnValue:
         lists=table_page.rows,
         joined=len(joined),
         table=table.of(table_page),
-        claims=db.read(lambda s, _a: service.open_claims(s, campaign_id), act),
+        claims=db.read(lambda s, _a: service.count_open_claims(s, campaign_id), act),
     )
 
 
 @route(bp, "/campaigns/<campaign_id>/works/rows/new", Permission.works_edit, methods=("GET", "POST"))
 def new_row(campaign_id: str) -> ResponseReturnValue:
     """Add a work manually."""
-    return _row(campaign_id, None)
+    return _handle_work_form(campaign_id, None)
 
 
 @route(bp, "/campaigns/<campaign_id>/works/rows/<int:number>", Permission.works_edit, methods=("GET", "POST"))
 def edit_row(campaign_id: str, number: int) -> ResponseReturnValue:
     """Edit a work."""
-    return _row(campaign_id, number)
+    return _handle_work_form(campaign_id, number)
 
 
-def column_words(problem: FieldError) -> str | LazyMessage:
+def get_error_location(problem: FieldError) -> str | LazyMessage:
     """Return an error's location: a form field's name, which the form labels and links, or a label."""
     where = str(problem.where)
-    return where if hasattr(RowForm, where) else COLUMN_WORDS.get(where, problem.place)
+    return where if hasattr(WorkForm, where) else COLUMN_LABELS.get(where, problem.place)
 
 
-def _row(campaign_id: str, number: int | None) -> ResponseReturnValue:
+def _handle_work_form(campaign_id: str, number: int | None) -> ResponseReturnValue:
     act = current_actor()
     scope = member_scope(act, campaign_id)
-    initial = {} if number is None else RowForm.of(db.read(service.get_row, act, **scope, number=number).row)
-    form = RowForm(data={**initial, "version": db.read(service.works_list, act, **scope).version}).prepare()
+    initial = {} if number is None else WorkForm.of(db.read(service.get_row, act, **scope, number=number).row)
+    form = WorkForm(
+        data={**initial, "version": db.read(service.get_works_list, act, **scope).version}
+    ).prepare()
     problems: tuple[FieldError, ...] = ()
     status = 422
     if form.validate_on_submit():
-        problems, status = saved(act, scope, form, number=number)
+        problems, status = save_work_form(act, scope, form, number=number)
         if not problems:
-            if _in_the_table() and number is not None:
-                return _line(campaign_id, number, saved=True)
-            return done_undoably(msg("The work is saved."), act, campaign_id)
+            if _is_inline_edit() and number is not None:
+                return _render_table_row(campaign_id, number, saved=True)
+            return redirect_to_list_with_undo(msg("The work is saved."), act, campaign_id)
     template = "row"
-    if _in_the_table() and number is not None:
+    if _is_inline_edit() and number is not None:
         if "line" in request.args:
-            return _line(campaign_id, number)
+            return _render_table_row(campaign_id, number)
         template = "row_inline"
         form.apart(f"-{number}")  # Several rows can be edited at once.
-    remark = _at_rows(db.read(service.own_remarks, act, **scope)).get(number or 0)
+    remark = _remarks_by_row(db.read(service.list_own_remarks, act, **scope)).get(number or 0)
     page = render_page(template, act, campaign_id, form=form, number=number, problems=problems, remark=remark)
     return page, status if form.errors or problems else 200
 
 
-def saved(
-    act: Actor, here: Mapping[str, str], form: RowForm, *, number: int | None = None, mends: int | None = None
+def save_work_form(
+    act: Actor,
+    here: Mapping[str, str],
+    form: WorkForm,
+    *,
+    number: int | None = None,
+    mends: int | None = None,
 ) -> tuple[tuple[FieldError, ...], int]:
     """Save the work form. Return any errors and the HTTP status; the form keeps the user's input."""
     try:
@@ -151,23 +163,25 @@ def saved(
             shown=form.version.data,
         )
     except ValidationError as error:
-        return tuple(FieldError(column_words(problem), problem.sentence) for problem in error.problems), 422
+        return tuple(
+            FieldError(get_error_location(problem), problem.sentence) for problem in error.problems
+        ), 422
     except Conflict as error:  # The list or the campaign has changed.
         problems: tuple[FieldError, ...] = (FieldError("", error.sentence),)
         if isinstance(error, StaleDataError):
             problems += (FieldError("", msg("Look at the list; then save again, or leave it.")),)
             form.version.raw_data = None
-            form.version.data = db.read(service.works_list, act, **here).version
+            form.version.data = db.read(service.get_works_list, act, **here).version
         return problems, error.status
     return (), 200
 
 
-def _in_the_table() -> bool:
+def _is_inline_edit() -> bool:
     """Return True for an htmx request, which edits a row inline."""
     return request.headers.get("HX-Request") == "true"
 
 
-def _line(campaign_id: str, number: int, *, saved: bool = False) -> ResponseReturnValue:
+def _render_table_row(campaign_id: str, number: int, *, saved: bool = False) -> ResponseReturnValue:
     """Render a single row of the works table."""
     act = current_actor()
     scope = member_scope(act, campaign_id)
@@ -176,8 +190,8 @@ def _line(campaign_id: str, number: int, *, saved: bool = False) -> ResponseRetu
         act,
         campaign_id,
         one=db.read(service.get_row, act, **scope, number=number),
-        list=db.read(service.works_list, act, **scope),
-        at_rows=_at_rows(db.read(service.own_remarks, act, **scope)),
+        list=db.read(service.get_works_list, act, **scope),
+        at_rows=_remarks_by_row(db.read(service.list_own_remarks, act, **scope)),
         saved=saved,
     )
 
@@ -191,14 +205,16 @@ def delete_row(campaign_id: str, number: int) -> ResponseReturnValue:
     if not (version.isascii() and version.isdigit() and len(version) < 9):
         raise NotFound
     db.run(service.delete_row, act, **member_scope(act, campaign_id), number=number, shown=int(version))
-    return done_undoably(msg("The work is taken out of the list."), act, campaign_id)
+    return redirect_to_list_with_undo(msg("The work is taken out of the list."), act, campaign_id)
 
 
-def done_undoably(sentence: LazyMessage, act: Actor, campaign_id: str) -> ResponseReturnValue:
+def redirect_to_list_with_undo(sentence: LazyMessage, act: Actor, campaign_id: str) -> ResponseReturnValue:
     """Redirect to the list with a confirmation message and an undo button."""
-    view = db.read(service.works_list, act, **member_scope(act, campaign_id))
+    view = db.read(service.get_works_list, act, **member_scope(act, campaign_id))
     undo_url = url_for(".undo", campaign_id=campaign_id)
-    return done_for_now(sentence, undo_url, {"version": str(view.version)}, ".show", campaign_id=campaign_id)
+    return flash_undo_and_redirect(
+        sentence, undo_url, {"version": str(view.version)}, ".show", campaign_id=campaign_id
+    )
 
 
 @route(bp, "/campaigns/<campaign_id>/works/undo", Permission.works_edit, methods=("POST",))
@@ -207,7 +223,7 @@ def undo(campaign_id: str) -> ResponseReturnValue:
     act, version = current_actor(), request.form.get("version", "")
     if not (version.isascii() and version.isdigit() and len(version) < 9):
         raise NotFound
-    db.run(service.undo_last, act, **member_scope(act, campaign_id), shown=int(version))
+    db.run(service.undo_last_change, act, **member_scope(act, campaign_id), shown=int(version))
     return flash_and_redirect(msg("The last change is undone."), ".show", campaign_id=campaign_id)
 
 
@@ -216,19 +232,19 @@ def submit(campaign_id: str) -> ResponseReturnValue:
     """Review the list and submit it."""
     act = current_actor()
     scope = member_scope(act, campaign_id)
-    view = db.read(service.works_list, act, **scope)
-    form = SubmitForm(data={"version": view.version}).prepare()
+    view = db.read(service.get_works_list, act, **scope)
+    form = SubmitListForm(data={"version": view.version}).prepare()
     if form.validate_on_submit():
         arguments = {"consent": form.consent.data, "shown": form.version.data}
-        if (task_id := db.run(tasks.ask_submit, act, **scope, **arguments)) is not None:
-            return wait(task_id)
-        submission = db.run(service.submit, act, **scope, **arguments)
-        return flash_and_redirect(tasks.submitted(submission), ".show", campaign_id=campaign_id)
-    digests: Mapping[service.Listing, str] = {}
+        if (task_id := db.run(tasks.enqueue_submit_list, act, **scope, **arguments)) is not None:
+            return redirect_to_task(task_id)
+        submission = db.run(service.submit_list, act, **scope, **arguments)
+        return flash_and_redirect(tasks.submission_message(submission), ".show", campaign_id=campaign_id)
+    digests: Mapping[service.WorkListing, str] = {}
     if (
         view.count <= spreadsheet.SMALL_ROWS
     ):  # A long list's digest takes seconds, so it is shown only after submitting.
-        digests, _count = db.read(service.what_would_be_submitted, act, **scope)
-    changes = db.read(service.changes, act, **scope)
+        digests, _count = db.read(service.preview_submission_digests, act, **scope)
+    changes = db.read(service.get_list_changes, act, **scope)
     page = render_page("submit", act, campaign_id, form=form, list=view, digests=digests, changes=changes)
     return page, 422 if form.errors else 200

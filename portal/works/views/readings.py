@@ -17,13 +17,13 @@ from portal.core.permissions import Permission
 from portal.web.access import route
 from portal.web.context import current_actor
 from portal.web.forms import Form
-from portal.web.responses import done_for_now
+from portal.web.responses import flash_undo_and_redirect
 from portal.works import service
 from portal.works.lists import missing_readings
 from portal.works.views.base import bp, member_scope, render_page
 
 
-def _form(page: missing_readings.UnreadPage, version: int) -> Form:
+def _build_form(page: missing_readings.MissingReadingsPage, version: int) -> Form:
     """Build a form with a field per work, prefilled with its suggestion, for this list *version*."""
 
     class ReadingsForm(Form):
@@ -41,9 +41,9 @@ def readings(campaign_id: str) -> ResponseReturnValue:
     act = current_actor()
     scope, after = member_scope(act, campaign_id), request.args.get("after", "")
     first = int(after) if after.isascii() and after.isdigit() and len(after) < 9 else 0
-    missing = db.read(missing_readings.without_reading, act, **scope, after=first)
-    version = db.read(service.works_list, act, **scope).version
-    form = _form(missing, version)
+    missing = db.read(missing_readings.list_missing_readings, act, **scope, after=first)
+    version = db.read(service.get_works_list, act, **scope).version
+    form = _build_form(missing, version)
     problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
         fields = {work.number: form[f"work-{work.number}"] for work in missing.works}
@@ -51,7 +51,7 @@ def readings(campaign_id: str) -> ResponseReturnValue:
         entered = {number: field.data or "" for number, field in fields.items() if field.raw_data}
         try:
             count = db.run(
-                missing_readings.give_readings, act, **scope, given=entered, shown=form["version"].data
+                missing_readings.save_readings, act, **scope, given=entered, shown=form["version"].data
             )
         except ValidationError as error:
             problems = tuple(
@@ -63,7 +63,7 @@ def readings(campaign_id: str) -> ResponseReturnValue:
             problems = (FieldError("", error.sentence),)
             form["version"].raw_data, form["version"].data = None, version
         else:
-            return _done(count, act, campaign_id, first)
+            return _redirect_after_save(count, act, campaign_id, first)
     next_url = missing.following and url_for(".readings", campaign_id=campaign_id, after=missing.following)
     hint = None if READINGS.is_installed() else READINGS.install_hint
     page = render_page(
@@ -79,10 +79,10 @@ def readings(campaign_id: str) -> ResponseReturnValue:
     return page, 422 if form.errors or problems else 200
 
 
-def _done(count: int, act: Actor, campaign_id: str, first: int) -> ResponseReturnValue:
+def _redirect_after_save(count: int, act: Actor, campaign_id: str, first: int) -> ResponseReturnValue:
     """Redirect to the remaining works, with an undo button."""
     message = msg_plural("%(n)s work has a reading now.", "%(n)s works have a reading now.", count)
-    view = db.read(service.works_list, act, **member_scope(act, campaign_id))
+    view = db.read(service.get_works_list, act, **member_scope(act, campaign_id))
     undo = url_for(".undo", campaign_id=campaign_id)
     url_args = {"campaign_id": campaign_id, "after": first or None}
-    return done_for_now(message, undo, {"version": str(view.version)}, ".readings", **url_args)
+    return flash_undo_and_redirect(message, undo, {"version": str(view.version)}, ".readings", **url_args)

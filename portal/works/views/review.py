@@ -15,12 +15,12 @@ from portal.core.i18n.messages import msg, msg_plural
 from portal.core.permissions import Permission
 from portal.members import service as members
 from portal.web.access import route
-from portal.web.components.table_view import listing
-from portal.web.components.tables import Slice
+from portal.web.components.table_view import get_table_listing
+from portal.web.components.tables import TablePage
 from portal.web.context import current_actor
 from portal.web.responses import flash_and_redirect
 from portal.works import filters, service
-from portal.works.forms import RemarkForm, ReturnForm
+from portal.works.forms import RemarkForm, ReturnListForm
 from portal.works.views.base import bp, member_scope, render_page
 
 UNDER_REVIEW: Final = frozenset({service.ListState.submitted, service.ListState.accepted})
@@ -30,25 +30,29 @@ UNDER_REVIEW: Final = frozenset({service.ListState.submitted, service.ListState.
 @route(bp, "/campaigns/<campaign_id>/works/members/<member_id>", Permission.works_read)
 def staff(campaign_id: str, member_id: str) -> ResponseReturnValue:
     """Show a member's submissions, for staff to accept or return and for that member to view."""
-    return _review(campaign_id, member_id, ReturnForm())
+    return _render_review(campaign_id, member_id, ReturnListForm())
 
 
-def _review(
+def _render_review(
     campaign_id: str,
     member_id: str,
-    form: ReturnForm,
+    form: ReturnListForm,
     status: int = 200,
     problems: tuple[FieldError, ...] = (),
 ) -> ResponseReturnValue:
     act = current_actor()
     scope: dict[str, Any] = {"campaign_id": campaign_id, "member_id": member_id}
-    view = db.read(service.works_list, act, **scope)
-    history = db.read(service.history, act, **scope)
+    view = db.read(service.get_works_list, act, **scope)
+    history = db.read(service.list_submission_history, act, **scope)
     requested_id = request.args.get("submission") or (history[0].id if history else "")
     chosen = next((submission for submission in history if submission.id == requested_id), None)
     if requested_id and chosen is None:
         raise NotFound
-    context = _shown(act, scope, chosen) if chosen is not None else {"table": listing(filters.WORKS)}
+    context = (
+        _submission_context(act, scope, chosen)
+        if chosen is not None
+        else {"table": get_table_listing(filters.WORKS_TABLE)}
+    )
     names = db.read(lambda s, _a: members.member_names(s, [member_id]), act).get(member_id)
     page = render_page(
         "staff",
@@ -66,21 +70,23 @@ def _review(
     return page, status
 
 
-def _shown(act: Actor, scope: dict[str, Any], chosen: service.SubmissionView) -> dict[str, Any]:
+def _submission_context(act: Actor, scope: dict[str, Any], chosen: service.SubmissionView) -> dict[str, Any]:
     """Return the template context for one submission: its works, remarks and changes."""
     scope = {**scope, "submission_id": chosen.id}
-    remarks, earlier = db.read(service.remarks_at, act, **scope)
+    remarks, earlier = db.read(service.get_submission_remarks, act, **scope)
     answers = {previous.place: previous for previous in earlier if previous.place is not None}
-    table = listing(filters.REMARKED if remarks or answers else filters.WORKS)
+    table = get_table_listing(filters.REMARKED_WORKS_TABLE if remarks or answers else filters.WORKS_TABLE)
     only = sorted(remarks.keys() | answers.keys()) if table.wanted.of("remarks") else None
-    rows = db.read(service.submitted_page, act, **scope, **filters.asked(table.wanted), only=only)
+    rows = db.read(
+        service.get_submission_page, act, **scope, **filters.works_query_args(table.wanted), only=only
+    )
     return {
-        "table": table.of(Slice(rows.rows, rows.page, rows.pages, rows.found)),
+        "table": table.of(TablePage(rows.rows, rows.page, rows.pages, rows.found)),
         "rows": rows,
         "remarks": remarks,
         "answers": answers,
         "earlier": earlier,
-        "changes": db.read(service.changes, act, **scope),
+        "changes": db.read(service.get_list_changes, act, **scope),
     }
 
 
@@ -92,23 +98,25 @@ def own_work(campaign_id: str, number: int) -> ResponseReturnValue:
     return render_page("work", act, campaign_id, one=work, chosen=None)
 
 
-_WORK = "/campaigns/<campaign_id>/works/members/<member_id>/submissions/<submission_id>/works/<int:number>"
+_WORK_PATH = (
+    "/campaigns/<campaign_id>/works/members/<member_id>/submissions/<submission_id>/works/<int:number>"
+)
 
 
-@route(bp, _WORK, Permission.works_read)
+@route(bp, _WORK_PATH, Permission.works_read)
 def submitted_work(campaign_id: str, member_id: str, submission_id: str, number: int) -> ResponseReturnValue:
     """Show all fields of a submitted work, with the staff remark."""
     scope = {"campaign_id": campaign_id, "member_id": member_id}
-    return _work(scope, submission_id, number)
+    return _render_submitted_work(scope, submission_id, number)
 
 
-def _work(
+def _render_submitted_work(
     scope: dict[str, str], submission_id: str, number: int, problems: tuple[FieldError, ...] = ()
 ) -> ResponseReturnValue:
     act, submission_scope = current_actor(), {**scope, "submission_id": submission_id}
-    work = db.read(service.submitted_work, act, **submission_scope, number=number)
-    remarks, earlier = db.read(service.remarks_at, act, **submission_scope)
-    history = db.read(service.history, act, **scope)
+    work = db.read(service.get_submitted_work, act, **submission_scope, number=number)
+    remarks, earlier = db.read(service.get_submission_remarks, act, **submission_scope)
+    history = db.read(service.list_submission_history, act, **scope)
     remark = remarks.get(number)
     page = render_page(
         "work",
@@ -126,16 +134,21 @@ def _work(
     return page, 422 if problems else 200
 
 
-@route(bp, f"{_WORK}/remark", Permission.works_return, methods=("POST",))
+@route(bp, f"{_WORK_PATH}/remark", Permission.works_return, methods=("POST",))
 def remark(campaign_id: str, member_id: str, submission_id: str, number: int) -> ResponseReturnValue:
     """Save a remark on a work. The member sees it when the list is returned."""
     scope, text = {"campaign_id": campaign_id, "member_id": member_id}, request.form.get("text", "")
     try:
         db.run(
-            service.remark, current_actor(), **scope, submission_id=submission_id, number=number, text=text
+            service.save_work_remark,
+            current_actor(),
+            **scope,
+            submission_id=submission_id,
+            number=number,
+            text=text,
         )
     except ValidationError as error:
-        return _work(scope, submission_id, number, error.problems)
+        return _render_submitted_work(scope, submission_id, number, error.problems)
     if text.strip():
         return flash_and_redirect(
             msg("The remark is kept. The member reads it when you return the list."), ".staff", **scope
@@ -152,16 +165,20 @@ def remark(campaign_id: str, member_id: str, submission_id: str, number: int) ->
 def accept(campaign_id: str, member_id: str) -> ResponseReturnValue:
     """Accept the submission that the reviewer saw."""
     scope = {"campaign_id": campaign_id, "member_id": member_id}
-    db.run(service.accept, current_actor(), **scope, submission_id=request.form.get("submission", ""))
+    db.run(
+        service.accept_submission, current_actor(), **scope, submission_id=request.form.get("submission", "")
+    )
     return flash_and_redirect(msg("The works list is accepted."), ".staff", **scope)
 
 
 @route(bp, "/campaigns/<campaign_id>/works/accept", Permission.works_accept, methods=("POST",))
 def accept_several(campaign_id: str) -> ResponseReturnValue:
     """Accept the selected submissions, in the versions that the reviewer saw."""
-    db.read(campaigns.get, current_actor(), campaign_id)
+    db.read(campaigns.get_campaign, current_actor(), campaign_id)
     chosen = request.form.getlist("submission")
-    number = db.run(service.accept_several, current_actor(), campaign_id=campaign_id, submission_ids=chosen)
+    number = db.run(
+        service.accept_submissions, current_actor(), campaign_id=campaign_id, submission_ids=chosen
+    )
     message = msg_plural("%(n)s works list is accepted.", "%(n)s works lists are accepted.", number)
     return flash_and_redirect(
         message if number else msg("Choose at least one list."), ".show", campaign_id=campaign_id
@@ -176,14 +193,16 @@ def accept_several(campaign_id: str) -> ResponseReturnValue:
 )
 def return_(campaign_id: str, member_id: str) -> ResponseReturnValue:
     """Return the submission that the reviewer saw to its member, with a reason or remarks."""
-    form, scope = ReturnForm(), {"campaign_id": campaign_id, "member_id": member_id}
+    form, scope = ReturnListForm(), {"campaign_id": campaign_id, "member_id": member_id}
     if not form.validate_on_submit():
-        return _review(campaign_id, member_id, form, 422)
+        return _render_review(campaign_id, member_id, form, 422)
     submission_id, reason = request.form.get("submission", ""), form.reason.data or ""
     try:
-        db.run(service.return_, current_actor(), **scope, submission_id=submission_id, reason=reason)
+        db.run(
+            service.return_submission, current_actor(), **scope, submission_id=submission_id, reason=reason
+        )
     except ValidationError as error:
-        return _review(campaign_id, member_id, form, 422, error.problems)
+        return _render_review(campaign_id, member_id, form, 422, error.problems)
     return flash_and_redirect(
         msg("The works list is returned; the member gets a message."), ".staff", **scope
     )

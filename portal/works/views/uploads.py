@@ -18,18 +18,26 @@ from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import msg, msg_plural
 from portal.core.permissions import Permission
 from portal.web.access import route
-from portal.web.context import current_actor, language
-from portal.web.parameters import name_sent
+from portal.web.context import current_actor, current_language
+from portal.web.parameters import get_upload_name
 from portal.web.responses import flash_and_redirect
 from portal.works import service, tasks
-from portal.works.dto import Preview
-from portal.works.fields.columns import Column, normalize_header
+from portal.works.dto import UploadPreview
+from portal.works.fields.columns import WorkField, normalize_header
 from portal.works.formats import error_report, spreadsheet
-from portal.works.formats.spreadsheet import ReadError, ReadOptions, ReadResult, Wanted
-from portal.works.forms import ConfirmForm, PasteForm, UploadForm
+from portal.works.formats.spreadsheet import ReadError, ReadOptions, ReadResult, WorksImportOptions
+from portal.works.forms import ConfirmUploadForm, PasteForm, UploadForm
 from portal.works.lists import uploads
-from portal.works.views.base import COLUMN_WORDS, bp, download, member_scope, passing, render_page, wait
-from portal.works.views.lists import done_undoably, list_page
+from portal.works.views.base import (
+    COLUMN_LABELS,
+    bp,
+    download_response,
+    get_temp_file_store,
+    member_scope,
+    redirect_to_task,
+    render_page,
+)
+from portal.works.views.lists import redirect_to_list_with_undo, render_list_page
 
 SEPARATORS: Final = {",": msg("comma"), ";": msg("semicolon"), "\t": msg("tab")}
 ENCODINGS: Final = {
@@ -40,11 +48,11 @@ ENCODINGS: Final = {
     "utf-16-be": "UTF-16 BE",
     "cp1252": "Windows-1252",
 }
-SHOWN: Final = 50
+MAX_PREVIEW_ERRORS: Final = 50
 """Number of errors shown in the preview. The error report has all of them."""
 EXAMPLES: Final = 3
 """Number of example values shown for each column in the preview."""
-TOP: Final = spreadsheet.TOP
+TOP: Final = spreadsheet.RAW_PREVIEW_ROWS
 
 
 # --- Upload ---
@@ -55,13 +63,13 @@ def upload(campaign_id: str) -> ResponseReturnValue:
     """Read an uploaded file, in the background if it is large. The list is unchanged until confirmed."""
     act, form = current_actor(), UploadForm()
     if not form.validate_on_submit():
-        return list_page(act, campaign_id, form, status=422)
+        return render_list_page(act, campaign_id, form, status=422)
     data = form.file.data.read(spreadsheet.MAX_BYTES + 1)
-    name = name_sent(form.file.data)
+    name = get_upload_name(form.file.data)
     try:
-        return _given(act, campaign_id, name, data)
+        return _start_import(act, campaign_id, name, data)
     except ReadError as error:
-        return list_page(act, campaign_id, form, refused=error, status=422)
+        return render_list_page(act, campaign_id, form, refused=error, status=422)
 
 
 @route(bp, "/campaigns/<campaign_id>/works/paste", Permission.works_upload, methods=("GET", "POST"))
@@ -71,36 +79,40 @@ def paste(campaign_id: str) -> ResponseReturnValue:
     refused = None
     if form.validate_on_submit():
         try:
-            return _given(act, campaign_id, gettext("pasted table"), form.table.data.encode())
+            return _start_import(act, campaign_id, gettext("pasted table"), form.table.data.encode())
         except ReadError as error:
             refused = error
     page = render_page("paste", act, campaign_id, form=form, refused=refused)
     return page, 422 if form.errors or refused else 200
 
 
-def _given(act: Actor, campaign_id: str, name: str, data: bytes) -> ResponseReturnValue:
+def _start_import(act: Actor, campaign_id: str, name: str, data: bytes) -> ResponseReturnValue:
     """Read a file and redirect to its preview or its task's progress page. Raise `ReadError`."""
     scope = member_scope(act, campaign_id)
     # Check access first, so that unauthorized users cannot make the server parse a file. Parse outside a
     # transaction, because it can take seconds.
     db.read(lambda s, _a: campaigns.require_joined(s, **scope), act)
-    if not spreadsheet.is_small(data) and len(data) <= spreadsheet.MAX_BYTES:
-        digest = passing().put(data)
-        return wait(db.run(tasks.ask_read, act, **scope, file_name=name[:200], given=digest))
-    saved_columns = db.read(service.remembered, act, member_id=scope["member_id"])
-    result = spreadsheet.read(data, wanted=Wanted(remembered=saved_columns))
-    return _kept(act, campaign_id, name, data, result)
+    if not spreadsheet.is_small_file(data) and len(data) <= spreadsheet.MAX_BYTES:
+        digest = get_temp_file_store().put(data)
+        return redirect_to_task(
+            db.run(tasks.enqueue_read_upload, act, **scope, file_name=name[:200], given=digest)
+        )
+    saved_columns = db.read(service.get_column_choices, act, member_id=scope["member_id"])
+    result = spreadsheet.read_works_file(data, wanted=WorksImportOptions(remembered=saved_columns))
+    return _save_and_preview(act, campaign_id, name, data, result)
 
 
-def _kept(act: Actor, campaign_id: str, name: str, data: bytes, result: ReadResult) -> ResponseReturnValue:
+def _save_and_preview(
+    act: Actor, campaign_id: str, name: str, data: bytes, result: ReadResult
+) -> ResponseReturnValue:
     """Save the upload and redirect to its preview. Compare first, so as not to block other writers."""
     scope = member_scope(act, campaign_id)
-    compared = db.read(uploads.compare, act, **scope, result=result)
-    db.run(service.keep_upload, act, **scope, file_name=name, data=data, result=result, compared=compared)
-    return _to_preview(campaign_id)
+    compared = db.read(uploads.compare_upload, act, **scope, result=result)
+    db.run(service.save_upload, act, **scope, file_name=name, data=data, result=result, compared=compared)
+    return _redirect_to_preview(campaign_id)
 
 
-def _to_preview(campaign_id: str) -> ResponseReturnValue:
+def _redirect_to_preview(campaign_id: str) -> ResponseReturnValue:
     return redirect(url_for("works.preview", campaign_id=campaign_id), 303)
 
 
@@ -110,27 +122,29 @@ def _to_preview(campaign_id: str) -> ResponseReturnValue:
 @route(bp, "/campaigns/<campaign_id>/works/preview", Permission.works_upload)
 def preview(campaign_id: str) -> ResponseReturnValue:
     """Show how the file was read and what confirming it would do."""
-    return _preview(current_actor(), campaign_id)
+    return _render_preview(current_actor(), campaign_id)
 
 
-def _preview(act: Actor, campaign_id: str, problems: tuple[FieldError, ...] = ()) -> ResponseReturnValue:
+def _render_preview(
+    act: Actor, campaign_id: str, problems: tuple[FieldError, ...] = ()
+) -> ResponseReturnValue:
     scope = member_scope(act, campaign_id)
-    upload_preview = db.read(service.preview, act, **scope, most=SHOWN)
+    upload_preview = db.read(service.get_upload_preview, act, **scope, most=MAX_PREVIEW_ERRORS)
     page = render_page(
         "preview",
         act,
         campaign_id,
         preview=upload_preview,
-        form=ConfirmForm(data={"shown": upload_preview.upload.id}),
-        list=db.read(service.works_list, act, **scope),
+        form=ConfirmUploadForm(data={"shown": upload_preview.upload.id}),
+        list=db.read(service.get_works_list, act, **scope),
         problems=problems,
-        most_to_mend=spreadsheet.MAX_UNREAD,
-        **_choices(upload_preview),
+        most_to_mend=spreadsheet.MAX_INVALID_ROWS,
+        **_build_option_choices(upload_preview),
     )
     return page, 422 if problems else 200
 
 
-def _choices(upload_preview: Preview) -> dict[str, Any]:
+def _build_option_choices(upload_preview: UploadPreview) -> dict[str, Any]:
     """Return the choices for the import options, and example values for each column."""
     below = upload_preview.top[upload_preview.mapping.row + 1 :]
     encoding = upload_preview.how.encoding
@@ -145,7 +159,7 @@ def _choices(upload_preview: Preview) -> dict[str, Any]:
                 for n, row in enumerate(upload_preview.top)
             ),
         ],
-        "held": [("", msg("not read")), *((column.value, COLUMN_WORDS[column]) for column in Column)],
+        "held": [("", msg("not read")), *((column.value, COLUMN_LABELS[column]) for column in WorkField)],
         "examples": [
             [row[n] for row in below if row[n]][:EXAMPLES] for n in range(len(upload_preview.mapping.names))
         ],
@@ -155,15 +169,15 @@ def _choices(upload_preview: Preview) -> dict[str, Any]:
 @route(bp, "/campaigns/<campaign_id>/works/read", Permission.works_upload, methods=("POST",))
 def read_again(campaign_id: str) -> ResponseReturnValue:
     """Read the pending file with the user's options. Column choices are saved for the next file."""
-    act, form = current_actor(), ConfirmForm()
+    act, form = current_actor(), ConfirmUploadForm()
     scope = member_scope(act, campaign_id)
-    upload_preview = db.read(service.preview, act, **scope)
+    upload_preview = db.read(service.get_upload_preview, act, **scope)
     if not form.validate_on_submit() or form.shown.data != upload_preview.upload.id:
-        return _to_preview(campaign_id)
+        return _redirect_to_preview(campaign_id)
     try:
-        options = _wanted(upload_preview, request.form)
+        options = _parse_import_options(upload_preview, request.form)
     except ValidationError as error:
-        return _preview(act, campaign_id, error.problems)
+        return _render_preview(act, campaign_id, error.problems)
     column_choices = {}
     if options.columns is not None:
         column_choices = {
@@ -171,64 +185,68 @@ def read_again(campaign_id: str) -> ResponseReturnValue:
             for position, name in enumerate(upload_preview.mapping.names)
             if name
         }
-    return _read(act, campaign_id, options, column_choices)
+    return _reread_upload(act, campaign_id, options, column_choices)
 
 
-def _read(
-    act: Actor, campaign_id: str, wanted: Wanted, said: Mapping[str, Column | None]
+def _reread_upload(
+    act: Actor, campaign_id: str, wanted: WorksImportOptions, said: Mapping[str, WorkField | None]
 ) -> ResponseReturnValue:
     """Read the file again. Save the column choices in the same transaction as the upload or task."""
     scope = member_scope(act, campaign_id)
-    upload, data = db.read(service.file_of, act, **scope)
+    upload, data = db.read(service.get_upload_file, act, **scope)
 
     def with_columns(session: Session, act: Actor, /, use_case: Callable[..., Any], **more: Any) -> Any:
-        service.remember(session, act, member_id=scope["member_id"], said=said)
+        service.save_column_choices(session, act, member_id=scope["member_id"], said=said)
         return use_case(session, act, **scope, file_name=upload.file_name, **more)
 
     if data is None:
-        return wait(db.run(with_columns, act, tasks.ask_read, given=upload.file_digest, wanted=wanted))
-    saved_columns = dict(db.read(service.remembered, act, member_id=scope["member_id"]))
+        return redirect_to_task(
+            db.run(with_columns, act, tasks.enqueue_read_upload, given=upload.file_digest, wanted=wanted)
+        )
+    saved_columns = dict(db.read(service.get_column_choices, act, member_id=scope["member_id"]))
     saved_columns |= {
         normalize_header(name): column for name, column in said.items() if normalize_header(name)
     }
     try:
-        result = spreadsheet.read(data, wanted=replace(wanted, remembered=saved_columns))
+        result = spreadsheet.read_works_file(data, wanted=replace(wanted, remembered=saved_columns))
     except ReadError as error:
-        return _preview(act, campaign_id, (FieldError("", error.sentence),))
-    compared = db.read(uploads.compare, act, **scope, result=result)
-    db.run(with_columns, act, service.keep_upload, data=data, result=result, compared=compared)
-    return _to_preview(campaign_id)
+        return _render_preview(act, campaign_id, (FieldError("", error.sentence),))
+    compared = db.read(uploads.compare_upload, act, **scope, result=result)
+    db.run(with_columns, act, service.save_upload, data=data, result=result, compared=compared)
+    return _redirect_to_preview(campaign_id)
 
 
-def _wanted(upload_preview: Preview, given: Mapping[str, str]) -> Wanted:
+def _parse_import_options(upload_preview: UploadPreview, given: Mapping[str, str]) -> WorksImportOptions:
     """Parse the import options. Raise `ValidationError` if two columns map to the same field."""
     read_options = ReadOptions(
         *(given.get(name, getattr(upload_preview.how, name)) for name in ("encoding", "separator", "sheet"))
     )
-    header_row = int(given["head"]) if given.get("head") in _HEADS else upload_preview.mapping.row
+    header_row = (
+        int(given["head"]) if given.get("head") in _HEADER_ROW_CHOICES else upload_preview.mapping.row
+    )
     if read_options != upload_preview.how or header_row != upload_preview.mapping.row:
-        return Wanted(
+        return WorksImportOptions(
             read_options, header_row if read_options == upload_preview.how else None
         )  # The columns may have changed.
-    columns: dict[int, Column | None] = {}
+    columns: dict[int, WorkField | None] = {}
     problems = []
     for position in range(len(upload_preview.mapping.names)):
         holds = given.get(f"column-{position}", "")
-        column = Column(holds) if holds in set(Column) else None
+        column = WorkField(holds) if holds in set(WorkField) else None
         if column is not None and column in columns.values():
             problems.append(
                 FieldError(
                     f"column-{position}",
-                    msg("Two columns are said to hold “%(what)s”.", what=COLUMN_WORDS[column]),
+                    msg("Two columns are said to hold “%(what)s”.", what=COLUMN_LABELS[column]),
                 )
             )
         columns[position] = column
     if problems:
         raise ValidationError(problems)
-    return Wanted(read_options, header_row, columns)
+    return WorksImportOptions(read_options, header_row, columns)
 
 
-_HEADS: Final = frozenset(str(number) for number in range(-1, TOP))
+_HEADER_ROW_CHOICES: Final = frozenset(str(number) for number in range(-1, TOP))
 
 
 @route(bp, "/campaigns/<campaign_id>/works/remarks", Permission.works_upload, methods=("GET", "POST"))
@@ -237,15 +255,15 @@ def remarks(campaign_id: str) -> ResponseReturnValue:
     act = current_actor()
     scope = member_scope(act, campaign_id)
     if request.method == "POST":
-        return wait(db.run(tasks.ask_remarks, act, **scope))
-    upload_preview = db.read(service.preview, act, **scope)
-    _upload, data = db.read(service.file_of, act, **scope)
+        return redirect_to_task(db.run(tasks.enqueue_error_report, act, **scope))
+    upload_preview = db.read(service.get_upload_preview, act, **scope)
+    _upload, data = db.read(service.get_upload_file, act, **scope)
     if data is None:
-        return _to_preview(campaign_id)
-    file = error_report.write(
-        data, upload_preview.how, upload_preview.mapping.row, upload_preview.problems, language()
+        return _redirect_to_preview(campaign_id)
+    file = error_report.write_error_report(
+        data, upload_preview.how, upload_preview.mapping.row, upload_preview.problems, current_language()
     )
-    return download(file.data, file.mimetype, file.named(upload_preview.upload.file_name))
+    return download_response(file.data, file.mimetype, file.named(upload_preview.upload.file_name))
 
 
 # --- Confirming ---
@@ -254,7 +272,7 @@ def remarks(campaign_id: str) -> ResponseReturnValue:
 @route(bp, "/campaigns/<campaign_id>/works/confirm", Permission.works_upload, methods=("POST",))
 def confirm(campaign_id: str) -> ResponseReturnValue:
     """Replace the list with the uploaded works, add them to it, or discard the upload."""
-    act, form = current_actor(), ConfirmForm()
+    act, form = current_actor(), ConfirmUploadForm()
     scope, action = member_scope(act, campaign_id), request.form.get("do", "")
     if action == "discard":
         db.run(service.discard_upload, act, **scope)
@@ -262,12 +280,12 @@ def confirm(campaign_id: str) -> ResponseReturnValue:
             msg("The file is thrown away; your list is as it was."), ".show", campaign_id=campaign_id
         )
     if not form.validate_on_submit() or action not in {"replace", "add"}:
-        return _to_preview(campaign_id)
+        return _redirect_to_preview(campaign_id)
     upload_id, add = form.shown.data, action == "add"
-    if (task_id := db.run(tasks.ask_confirm, act, **scope, shown=upload_id, add=add)) is not None:
-        return wait(task_id)
+    if (task_id := db.run(tasks.enqueue_confirm_upload, act, **scope, shown=upload_id, add=add)) is not None:
+        return redirect_to_task(task_id)
     number = db.run(service.confirm_upload, act, **scope, shown=upload_id, add=add)
     message = msg_plural("%(n)s work is in your list now.", "%(n)s works are in your list now.", number)
     if add:
         message = msg_plural("%(n)s work is new or changed.", "%(n)s works are new or changed.", number)
-    return done_undoably(message, act, campaign_id)
+    return redirect_to_list_with_undo(message, act, campaign_id)

@@ -8,31 +8,31 @@ import pytest
 
 from portal import db
 from portal.api.auth import tokens
-from portal.api.auth.tokens import TokenNeeded
+from portal.api.auth.tokens import InvalidTokenError
 from portal.api.rest.scopes import Scope
 from portal.api.v1 import OPERATIONS
-from portal.core.actor import StepUpProof, about_typed, require_permission, step_up_binding
-from portal.core.errors import Conflict, Forbidden, NotFound, ProofNeeded, ValidationError
+from portal.core.actor import StepUpProof, require_permission, step_up_binding, step_up_binding_with_input
+from portal.core.errors import Conflict, Forbidden, NotFound, StepUpRequiredError, ValidationError
 from portal.core.permissions import MEMBER_ROLES, POLICY, STAFF_ROLES, Permission, Role
 from portal.identity.people import activity
 from portal.members import service as members
 from portal.privacy import erasure
-from tests.api.scenario import address, colleague, column, now, program, token
+from tests.api.scenario import address, colleague, column, create_api_client, now, token
 from tests.application.small_app import client_of
 from tests.conftest import make_act
 
 MEMBERS = "/api/v1/members"
 
 
-def used(secret: str, **later: float) -> tokens.Caller:
-    return db.read(tokens.caller, make_act(at=now().at + timedelta(**later)), secret=secret)
+def used(secret: str, **later: float) -> tokens.ApiCaller:
+    return db.read(tokens.resolve_caller, make_act(at=now().at + timedelta(**later)), secret=secret)
 
 
 def test_a_token_does_nothing_that_binds(database):
     act = used(token(colleague(*STAFF_ROLES)).secret).act
     require_permission(act, Permission.member_edit)
     for permission in (one for one, rule in POLICY.items() if rule.proof):
-        with pytest.raises((Forbidden, ProofNeeded)):
+        with pytest.raises((Forbidden, StepUpRequiredError)):
             require_permission(act, permission)
 
 
@@ -40,7 +40,9 @@ def test_a_token_does_nothing_that_binds(database):
 def test_every_operation_asks_for_its_scope(portal):
     act = colleague()
     signed_in = client_of(portal, act)
-    lacking = {scope: program(portal, token(act, scopes=set(Scope) - {scope}).secret) for scope in Scope}
+    lacking = {
+        scope: create_api_client(portal, token(act, scopes=set(Scope) - {scope}).secret) for scope in Scope
+    }
     assert {name for name, one in OPERATIONS.items() if not one.scope} == {
         "get_checkpoint",
         "list_letters",
@@ -62,7 +64,7 @@ def test_every_operation_asks_for_its_scope(portal):
 @pytest.mark.asvs("10.3.3")
 def test_it_has_the_roles_of_its_seat_and_ends_with_it(empty):
     act, entry = colleague(), {"names": {"en": "Kumo"}, "category": "games"}
-    api, (seat_id,) = program(empty, token(act).secret), column("SELECT id FROM seat")
+    api, (seat_id,) = create_api_client(empty, token(act).secret), column("SELECT id FROM seat")
     assert api.post(MEMBERS, json=entry).status_code == 201
     db.run(members.grant_roles, now(), seat_id=seat_id, roles=[Role.auditor])
     assert (api.post(MEMBERS, json=entry).status_code, api.get(MEMBERS).status_code) == (403, 200)
@@ -75,11 +77,11 @@ def test_it_ends_with_its_time_and_rests_with_the_account(database):
     act = colleague()
     secret = token(act).secret
     assert used(secret, days=8.9)
-    with pytest.raises(TokenNeeded):
+    with pytest.raises(InvalidTokenError):
         used(secret, days=9.1)
-    with db.current().write.begin() as connection:
+    with db.get_database().write.begin() as connection:
         connection.exec_driver_sql("UPDATE person SET disabled_at = created_at")
-    with pytest.raises(TokenNeeded):
+    with pytest.raises(InvalidTokenError):
         used(secret)
 
 
@@ -87,15 +89,17 @@ def test_it_ends_with_its_time_and_rests_with_the_account(database):
 def test_an_intruders_token_ends_for_good_when_the_account_is_taken_back(database, kind):
     act = colleague()
     stolen, of_another = token(act).secret, token().secret
-    db.run(activity.note, now(), person_id=act.person_id, kind=activity.EventKind(kind))
+    db.run(activity.record_account_event, now(), person_id=act.person_id, kind=activity.EventKind(kind))
     new = token(replace(act, at=now().at)).secret
-    with pytest.raises(TokenNeeded):
+    with pytest.raises(InvalidTokenError):
         used(stolen)
-    assert db.read(tokens.has_forfeited, now())
-    db.run(tokens.revoke_forfeited, now())
-    assert not db.read(tokens.has_forfeited, now())
-    assert db.run(activity.sweep, replace(now(), at=now().at + timedelta(days=2)), kept=timedelta(days=1))
-    with pytest.raises(TokenNeeded):
+    assert db.read(tokens.has_compromised_tokens, now())
+    db.run(tokens.revoke_compromised_tokens, now())
+    assert not db.read(tokens.has_compromised_tokens, now())
+    assert db.run(
+        activity.purge_account_events, replace(now(), at=now().at + timedelta(days=2)), kept=timedelta(days=1)
+    )
+    with pytest.raises(InvalidTokenError):
         used(stolen)
     assert used(new)
     assert used(of_another)
@@ -106,23 +110,26 @@ def test_no_kept_answer_holds_an_erased_address(empty):
     (email,), (seat_id,) = column("SELECT email FROM person"), column("SELECT id FROM seat")
     for key, contact in (("theirs", email), ("other", f"x{email}")):
         entry = {"names": {"en": key}, "category": "games", "contact_email": contact}
-        assert program(empty).post(MEMBERS, json=entry, headers={"Idempotency-Key": key}).status_code == 201
+        assert (
+            create_api_client(empty).post(MEMBERS, json=entry, headers={"Idempotency-Key": key}).status_code
+            == 201
+        )
     db.run(members.end_seat, now(), seat_id=seat_id)
-    db.run(erasure.erase, now(), shown=db.read(erasure.plan, now(), **who).digest, **who)
+    db.run(erasure.erase_account, now(), shown=db.read(erasure.preview_erasure, now(), **who).digest, **who)
     assert column("SELECT key FROM api_answer") == ["other"]
 
 
 def test_only_its_owner_and_administrators_see_and_revoke_it(database):
     owner, other, administrator = colleague(), colleague(), colleague(Role.administrator)
     made = token(owner)
-    assert [len(db.read(tokens.tokens, one)) for one in (owner, other, administrator)] == [1, 0, 1]
+    assert [len(db.read(tokens.list_tokens, one)) for one in (owner, other, administrator)] == [1, 0, 1]
     with pytest.raises(NotFound):
-        db.run(tokens.revoke, other, token_id=made.id)
-    db.run(tokens.revoke, administrator, token_id=made.id)
-    with pytest.raises(TokenNeeded):
+        db.run(tokens.revoke_token, other, token_id=made.id)
+    db.run(tokens.revoke_token, administrator, token_id=made.id)
+    with pytest.raises(InvalidTokenError):
         used(made.secret)
     with pytest.raises(Conflict):
-        db.run(tokens.revoke, owner, token_id=made.id)
+        db.run(tokens.revoke_token, owner, token_id=made.id)
 
 
 def test_what_is_not_made(database):
@@ -140,16 +147,18 @@ def test_what_is_not_made(database):
         token(make_act(*MEMBER_ROLES, member_id="m"))
     for_the_log = replace(
         act,
-        proof=StepUpProof(Permission.token_manage, about_typed(step_up_binding("new"), ["log:read"]), act.at),
+        proof=StepUpProof(
+            Permission.token_manage, step_up_binding_with_input(step_up_binding("new"), ["log:read"]), act.at
+        ),
     )
     assert token(for_the_log, scopes=[Scope.log_read])
-    with pytest.raises(ProofNeeded):
+    with pytest.raises(StepUpRequiredError):
         token(for_the_log)
 
 
 def test_the_last_use_is_noted_once_a_minute(portal):
     made, query = token(), "SELECT last_used_at FROM api_token"
-    api = program(portal, made.secret)
+    api = create_api_client(portal, made.secret)
     assert column(query) == [None]
     api.get(MEMBERS)
     first = column(query)
@@ -159,7 +168,7 @@ def test_the_last_use_is_noted_once_a_minute(portal):
 
 
 def test_wrong_tokens_wait_and_right_ones_do_not(portal, api):
-    assert {program(portal, "rensho_x").get(MEMBERS).status_code for _ in range(23)} == {401, 429}
+    assert {create_api_client(portal, "rensho_x").get(MEMBERS).status_code for _ in range(23)} == {401, 429}
     assert api.get(MEMBERS).status_code == 200
 
 
@@ -177,11 +186,11 @@ def test_an_access_token_is_narrow_short_and_ends_with_its_client(empty):
     made = token(client=True)
     answer = granted(empty, made.id, made.secret, scope="members:read")
     assert (answer.json["expires_in"], answer.headers["Cache-Control"]) == (3600, "no-store")
-    api = program(empty, answer.json["access_token"])
+    api = create_api_client(empty, answer.json["access_token"])
     assert (api.get(MEMBERS).status_code, api.get("/api/v1/campaigns").status_code) == (200, 403)
-    with pytest.raises(TokenNeeded):
+    with pytest.raises(InvalidTokenError):
         used(answer.json["access_token"], minutes=61)
-    db.run(tokens.revoke, now(), token_id=made.id)
+    db.run(tokens.revoke_token, now(), token_id=made.id)
     assert api.get(MEMBERS).status_code == granted(empty, made.id, made.secret).status_code == 401
 
 
@@ -202,7 +211,7 @@ def test_what_gets_no_access_token(portal):
         assert granted(portal, made.id, made.secret, grant_type=grant).status_code == 400
     odd = {"headers": {"Authorization": "Basic //4="}, "data": {"grant_type": "client_credentials"}}
     assert portal.test_client().post("/api/oauth/token", **odd).status_code == 400
-    assert program(portal, made.secret).get(MEMBERS).status_code == 401
+    assert create_api_client(portal, made.secret).get(MEMBERS).status_code == 401
 
 
 @pytest.mark.asvs("11.4.3")
@@ -210,27 +219,27 @@ def test_no_secret_is_in_the_database_or_the_log(portal, caplog):
     made = token(client=True)
     with caplog.at_level(logging.DEBUG):
         secrets = token().secret, made.secret, granted(portal, made.id, made.secret).json["access_token"]
-    with db.current().read.connect() as connection:
+    with db.get_database().read.connect() as connection:
         rows = [
             tuple(row) for one in db.Base.metadata.tables.values() for row in connection.execute(one.select())
         ]
     everything = repr(rows) + caplog.text
     assert made.id in everything
-    assert not any(one.removeprefix(tokens.PREFIX) in everything for one in secrets)
+    assert not any(one.removeprefix(tokens.TOKEN_PREFIX) in everything for one in secrets)
 
 
 def test_migrating_down_and_up_lets_no_token_do_more(tmp_path):
     database = db.Database(f"sqlite:///{tmp_path / 'migrated.db'}")
-    db.use(database)
+    db.set_database(database)
     try:
-        db.migrate(database)
+        db.run_migrations(database)
         reading = {Scope.campaigns_read, Scope.members_read}
         as_before, narrow = token(scopes=reading), token(scopes=[Scope.log_read])
-        db.migrate(database, "0036", down=True)
-        db.migrate(database)
+        db.run_migrations(database, "0036", down=True)
+        db.run_migrations(database)
         assert used(as_before.secret).scopes == reading
-        with pytest.raises(TokenNeeded):
+        with pytest.raises(InvalidTokenError):
             used(narrow.secret)
     finally:
-        db.use(None)
+        db.set_database(None)
         database.dispose()

@@ -12,7 +12,7 @@ from portal.api.rest.schemas import IfMatch
 from portal.api.v1 import OPERATIONS
 from portal.core.actor import system_actor
 from portal.members import service as members
-from tests.api.scenario import address, brief, column, now, program, things, token
+from tests.api.scenario import address, brief, column, create_api_client, list_path_values, now, token
 
 MEMBERS, CAMPAIGNS = "/api/v1/members", "/api/v1/campaigns"
 MEMBER = {"names": {"en": "Kumo Lanterns"}, "category": "games"}
@@ -36,9 +36,10 @@ def test_everything_is_read_and_lists_are_the_same_in_any_pages(api):
             whole = walked(api, path, 500)
             assert walked(api, path, max(1, len(whole) // 3)) == whole, one.name
         if one.parts:
-            assert api.get(path.replace(things()[next(iter(one.parts))][0], "0" * 32)).status_code == 404, (
-                one.name
-            )
+            assert (
+                api.get(path.replace(list_path_values()[next(iter(one.parts))][0], "0" * 32)).status_code
+                == 404
+            ), one.name
 
 
 def test_the_log_is_followed_without_gaps(api):
@@ -59,7 +60,7 @@ def test_every_edit_needs_the_version_that_was_read(api):
         "extend_round": {"deadline": (now().at + timedelta(days=9)).isoformat(), "reason": "Holidays."},
     }  # fmt: skip
     for one in (one for one in OPERATIONS.values() if one.method in {"PUT", "PATCH"}):
-        path = "/api/v1" + one.path.format(**{part: some[-1] for part, some in things().items()})
+        path = "/api/v1" + one.path.format(**{part: some[-1] for part, some in list_path_values().items()})
         tag, request = api.get(path).headers["ETag"], {"method": one.method, "json": bodies[one.name]}
         assert api.get(path, headers={"If-None-Match": tag}).status_code == 304
         assert api.open(path, **request).status_code == 428
@@ -81,11 +82,11 @@ def at_once(monkeypatch, owner, name: str, send) -> list:
 )
 def test_of_two_edits_at_once_one_is_taken(empty, monkeypatch, path, body, field):
     secret = token().secret
-    made = program(empty, secret).post(path, json=body)
+    made = create_api_client(empty, secret).post(path, json=body)
 
     def send(number):
         changed = body | {field: {"en": f"Name {number}"}}
-        return program(empty, secret).put(
+        return create_api_client(empty, secret).put(
             made.location, json=changed, headers={"If-Match": made.headers["ETag"]}
         )
 
@@ -96,7 +97,7 @@ def test_a_request_sent_twice_at_once_is_done_once(empty, monkeypatch):
     secret = token().secret
 
     def send(_number):
-        return program(empty, secret).post(MEMBERS, json=MEMBER, headers={"Idempotency-Key": "one"})
+        return create_api_client(empty, secret).post(MEMBERS, json=MEMBER, headers={"Idempotency-Key": "one"})
 
     answers = at_once(monkeypatch, members, "create_member", send)
     assert {(one.status_code, one.json["id"]) for one in answers} == {(201, *column("SELECT id FROM member"))}
@@ -105,13 +106,16 @@ def test_a_request_sent_twice_at_once_is_done_once(empty, monkeypatch):
 
 def test_an_edit_sent_twice_at_once_gets_its_answer_twice(empty, monkeypatch):
     secret = token().secret
-    made = program(empty, secret).post(MEMBERS, json=MEMBER)
+    made = create_api_client(empty, secret).post(MEMBERS, json=MEMBER)
     request = {
         "json": MEMBER | {"weight": 2},
         "headers": {"Idempotency-Key": "one", "If-Match": made.headers["ETag"]},
     }
     answers = at_once(
-        monkeypatch, IfMatch, "require", lambda _: program(empty, secret).put(made.location, **request)
+        monkeypatch,
+        IfMatch,
+        "require",
+        lambda _: create_api_client(empty, secret).put(made.location, **request),
     )
     assert [one.status_code for one in answers] == [200, 200]
 
@@ -124,11 +128,11 @@ def test_a_key_is_of_one_token_one_request_and_one_day(portal, api):
         api.post(MEMBERS, json=MEMBER | {"weight": 2}, headers=key).json["problems"][0]["where"]
         == "Idempotency-Key"
     )
-    assert program(portal).post(MEMBERS, json=MEMBER, headers=key).json["id"] != first
+    assert create_api_client(portal).post(MEMBERS, json=MEMBER, headers=key).json["id"] != first
     for hours, is_kept in ((23, True), (25, False)):
         later = system_actor(now().at + timedelta(hours=hours))
-        assert db.read(idempotency.is_past, later) != is_kept
-        db.run(idempotency.sweep, later)
+        assert db.read(idempotency.has_expired_responses, later) != is_kept
+        db.run(idempotency.delete_expired_responses, later)
         assert (api.post(MEMBERS, json=MEMBER, headers=key).json["id"] == first) == is_kept
 
 
@@ -152,7 +156,7 @@ def test_what_is_wrong_is_said_with_its_place_in_the_callers_language(api):
 
 def test_only_the_revision_that_is_named_is_put_to_the_vote(api):
     draft = api.post(address(OPERATIONS["create_draft"]), json={"brief": brief()}).location
-    copy, rounds = api.get(f"{draft}/text").json, things()["round_id"]
+    copy, rounds = api.get(f"{draft}/text").json, list_path_values()["round_id"]
     old = api.post(f"{draft}/revisions", json={"versions": copy["versions"], "note": "One."}).location
     texts = {"en": copy["texts"]["en"].replace("Since then the", "Since then, the")}
     copy = api.put(f"{draft}/text", json={"texts": texts}, headers={"If-Match": "*"}).json
@@ -161,7 +165,7 @@ def test_only_the_revision_that_is_named_is_put_to_the_vote(api):
         f"{old}/rounds", json={"rule": "1", "deadline": (now().at + timedelta(days=3)).isoformat()}
     )
     assert "Only the latest" in answer.json["title"]
-    assert things()["round_id"] == rounds
+    assert list_path_values()["round_id"] == rounds
 
 
 def test_an_invitation_is_sent_again_and_withdrawn(api):
@@ -173,12 +177,12 @@ def test_an_invitation_is_sent_again_and_withdrawn(api):
 
 
 def test_a_list_is_returned_and_a_vote_cancelled(api):
-    vote, why = f"/api/v1/rounds/{things()['round_id'][-1]}", {"reason": "A year is missing."}
+    vote, why = f"/api/v1/rounds/{list_path_values()['round_id'][-1]}", {"reason": "A year is missing."}
     assert api.post(f"{vote}/cancel", json=why).json["close_reason"] == why["reason"]
     assert api.post(address(OPERATIONS["return_submission"]), json=why).json["state"] == "returned"
 
 
 def test_a_campaign_goes_up_its_ladder_and_not_down(api):
-    path = f"/api/v1/campaigns/{things()['campaign_id'][0]}/stage"
+    path = f"/api/v1/campaigns/{list_path_values()['campaign_id'][0]}/stage"
     assert api.post(path, json={"stage": "settlement", "reason": "Agreed."}).json["stage"] == "settlement"
     assert api.post(path, json={"stage": "outreach"}).status_code == 409

@@ -21,7 +21,7 @@ from portal.api.webhooks import delivery
 from portal.api.webhooks import service as webhooks
 from portal.audit import log
 from portal.core.actor import Actor, StepUpProof, system_actor
-from portal.core.errors import Conflict, Forbidden, ProofNeeded
+from portal.core.errors import Conflict, Forbidden, StepUpRequiredError
 from portal.core.permissions import Role
 from portal.jobs.models import Job
 from portal.jobs.worker import Worker
@@ -97,7 +97,7 @@ def person_row(session, act: Actor) -> None:
 def registered(url: str, *kinds: str) -> str:
     admin = act_of()
     db.run(person_row, admin)
-    return db.run(webhooks.register, admin, url=url, kinds=kinds, secret_key=KEY, loopback=True)
+    return db.run(webhooks.register_endpoint, admin, url=url, kinds=kinds, secret_key=KEY, loopback=True)
 
 
 def write(session, act: Actor, *, kind: str = "letters:letter:issued") -> None:
@@ -107,7 +107,7 @@ def write(session, act: Actor, *, kind: str = "letters:letter:issued") -> None:
 def jobs() -> list[dict]:
     def query(session, _act):
         rows = session.execute(
-            sa.select(Job.key, Job.payload).where(Job.kind == delivery.JOB).order_by(Job.id)
+            sa.select(Job.key, Job.payload).where(Job.kind == delivery.WEBHOOK_JOB).order_by(Job.id)
         )
         return [payload for _key, payload in rows]
 
@@ -129,7 +129,7 @@ def attempts() -> list[tuple[int | None, str]]:
 def test_signature_of_the_specifications_libraries() -> None:
     """The vector that the reference libraries test themselves with."""
     assert (
-        webhooks.signature(
+        webhooks.sign_webhook(
             "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw",
             "msg_p5jXN8AQM9LWM0D4loKWxJek",
             1614265330,
@@ -143,9 +143,9 @@ def test_an_entry_is_told_signed_and_once(database, receiver) -> None:
     db.run(write, SYSTEM)  # before anybody asked
     secret = registered(receiver.url)
     db.run(write, SYSTEM)
-    assert db.run(delivery.queue_calls, SYSTEM) == 2  # the registration itself is an entry too
-    assert db.run(delivery.queue_calls, SYSTEM) == 0
-    deliver = delivery.deliverer(KEY, loopback=True)
+    assert db.run(delivery.enqueue_webhooks, SYSTEM) == 2  # the registration itself is an entry too
+    assert db.run(delivery.enqueue_webhooks, SYSTEM) == 0
+    deliver = delivery.make_webhook_handler(KEY, loopback=True)
     for payload in jobs():
         deliver(SYSTEM, payload)
     kinds = [json.loads(body)["type"] for _, body in receiver.calls]
@@ -168,17 +168,17 @@ def test_only_the_kinds_asked_for(database, receiver) -> None:
     registered(receiver.url, "letters:")
     db.run(write, SYSTEM, kind="members:seat:added")
     db.run(write, SYSTEM)
-    assert db.run(delivery.queue_calls, SYSTEM) == 1
+    assert db.run(delivery.enqueue_webhooks, SYSTEM) == 1
 
 
 @pytest.mark.parametrize("status", [302, 400, 429, 500])
 def test_a_refusal_is_tried_again_with_the_same_id(database, receiver, status) -> None:
     registered(receiver.url, "letters:")
     db.run(write, SYSTEM)
-    db.run(delivery.queue_calls, SYSTEM)
+    db.run(delivery.enqueue_webhooks, SYSTEM)
     (payload,) = jobs()
     receiver.status = status
-    deliver = delivery.deliverer(KEY, loopback=True)
+    deliver = delivery.make_webhook_handler(KEY, loopback=True)
     for _ in range(2):
         deliver(SYSTEM, payload)
     assert len(receiver.calls) == 2  # a redirect was not followed
@@ -189,38 +189,38 @@ def test_a_refusal_is_tried_again_with_the_same_id(database, receiver, status) -
 def test_gone_means_no_more(database, receiver) -> None:
     registered(receiver.url, "letters:")
     db.run(write, SYSTEM)
-    db.run(delivery.queue_calls, SYSTEM)
+    db.run(delivery.enqueue_webhooks, SYSTEM)
     (payload,) = jobs()
     receiver.status = 410
-    deliver = delivery.deliverer(KEY, loopback=True)
+    deliver = delivery.make_webhook_handler(KEY, loopback=True)
     deliver(SYSTEM, payload)
     deliver(SYSTEM, payload)  # done: nothing to call any more
-    assert db.read(log.entries, SYSTEM)[0].kind == "api:webhook:disabled"
+    assert db.read(log.list_log_entries, SYSTEM)[0].kind == "api:webhook:disabled"
     db.run(write, SYSTEM)
-    assert db.run(delivery.queue_calls, SYSTEM) == 0
+    assert db.run(delivery.enqueue_webhooks, SYSTEM) == 0
     assert len(receiver.calls) == 1
 
 
 def test_a_disabled_endpoint_is_not_called(database, receiver) -> None:
     registered(receiver.url, "letters:")
     admin = act_of()
-    (endpoint,) = db.read(webhooks.endpoints, admin)
+    (endpoint,) = db.read(webhooks.list_endpoints, admin)
     db.run(write, SYSTEM)
-    db.run(delivery.queue_calls, SYSTEM)
-    db.run(webhooks.disable, admin, endpoint_id=endpoint.id)
+    db.run(delivery.enqueue_webhooks, SYSTEM)
+    db.run(webhooks.disable_endpoint, admin, endpoint_id=endpoint.id)
     for payload in jobs():
-        delivery.deliverer(KEY, loopback=True)(SYSTEM, payload)
+        delivery.make_webhook_handler(KEY, loopback=True)(SYSTEM, payload)
     assert receiver.calls == []
     with pytest.raises(Conflict):
-        db.run(webhooks.disable, admin, endpoint_id=endpoint.id)
+        db.run(webhooks.disable_endpoint, admin, endpoint_id=endpoint.id)
 
 
 def test_loopback_is_refused_where_it_is_not_a_test(database, receiver) -> None:
     """An endpoint that slipped into the table is stopped at the call as well."""
     registered(receiver.url, "letters:")
     db.run(write, SYSTEM)
-    db.run(delivery.queue_calls, SYSTEM)
-    delivery.deliverer(KEY)(SYSTEM, jobs()[0])
+    db.run(delivery.enqueue_webhooks, SYSTEM)
+    delivery.make_webhook_handler(KEY)(SYSTEM, jobs()[0])
     assert receiver.calls == []
     assert attempts()[0][0] is None
 
@@ -235,35 +235,37 @@ def test_the_secret_is_not_in_the_database(database, receiver) -> None:
 def test_who_may_register(database) -> None:
     call = {"url": "https://hooks.example/x", "kinds": (), "secret_key": KEY}
     with pytest.raises(Forbidden):
-        db.run(webhooks.register, act_of(Role.case_manager), **call)
-    with pytest.raises(ProofNeeded):
+        db.run(webhooks.register_endpoint, act_of(Role.case_manager), **call)
+    with pytest.raises(StepUpRequiredError):
         db.run(
-            webhooks.register, act_of(proof=StepUpProof(None, "", SYSTEM.at - timedelta(minutes=6))), **call
+            webhooks.register_endpoint,
+            act_of(proof=StepUpProof(None, "", SYSTEM.at - timedelta(minutes=6))),
+            **call,
         )
 
 
 def test_three_days_of_tries_then_a_replay(database, receiver) -> None:
     registered(receiver.url, "letters.letter")
     db.run(write, SYSTEM)
-    db.run(delivery.queue_calls, SYSTEM)
-    here = {"endpoint_id": db.read(webhooks.endpoints, SYSTEM)[0].id}
+    db.run(delivery.enqueue_webhooks, SYSTEM)
+    here = {"endpoint_id": db.read(webhooks.list_endpoints, SYSTEM)[0].id}
     worker, at, receiver.status = (
-        Worker({delivery.JOB: delivery.deliverer(KEY, loopback=True)}),
+        Worker({delivery.WEBHOOK_JOB: delivery.make_webhook_handler(KEY, loopback=True)}),
         SYSTEM.at,
         500,
     )
     while at:
-        assert db.read(delivery.given_up, SYSTEM, **here) == []
+        assert db.read(delivery.list_failed_positions, SYSTEM, **here) == []
         assert not worker.run_once(at - timedelta(seconds=1))
         assert worker.run_once(at)
-        last = db.read(delivery.attempts, SYSTEM, **here).rows[0]
+        last = db.read(delivery.list_webhook_attempts, SYSTEM, **here).rows[0]
         at = last.again_at
     assert (len(receiver.calls), (last.at - SYSTEM.at).days) == (10, 3)
     receiver.status = 204
     for which in (None, last.id):
-        assert db.run(delivery.replay, SYSTEM, attempt_id=which, **here) == 1
+        assert db.run(delivery.replay_webhooks, SYSTEM, attempt_id=which, **here) == 1
         assert worker.run_once(last.at)
-        assert db.read(delivery.given_up, SYSTEM, **here) == []
+        assert db.read(delivery.list_failed_positions, SYSTEM, **here) == []
     assert len(receiver.calls) == 12
     assert len({(headers["webhook-id"], body) for headers, body in receiver.calls}) == 1
 
@@ -274,8 +276,8 @@ def test_three_days_of_tries_then_a_replay(database, receiver) -> None:
 def called(receiver: Receiver, **ago: float) -> tuple[dict[str, str], bytes]:
     """The call for a new entry, made so long ago."""
     db.run(write, SYSTEM)
-    db.run(delivery.queue_calls, SYSTEM)
-    delivery.deliverer(KEY, loopback=True)(system_actor(now().at - timedelta(**ago)), jobs()[-1])
+    db.run(delivery.enqueue_webhooks, SYSTEM)
+    delivery.make_webhook_handler(KEY, loopback=True)(system_actor(now().at - timedelta(**ago)), jobs()[-1])
     headers, body = receiver.calls[-1]
     return {name: value for name, value in headers.items() if name.startswith("webhook-")}, body
 
@@ -301,7 +303,7 @@ def test_the_sample_receiver_takes_ours_once_and_nothing_altered_or_stale(
             ),
             ("unsigned", ({}, body), 401),
         ):
-            assert delivery.post(url, *call, loopback=True) == (status, ""), name
+            assert delivery.post_webhook(url, *call, loopback=True) == (status, ""), name
     assert events == [json.loads(body)]
 
 
@@ -310,8 +312,10 @@ def test_the_sample_receiver_takes_ours_once_and_nothing_altered_or_stale(
 )
 def test_the_old_secret_signs_for_a_day(database, receiver, hours, at_once, both) -> None:
     old, then = registered(receiver.url, "letters:"), system_actor(now().at - timedelta(hours=hours))
-    (endpoint,) = db.read(webhooks.endpoints, then)
-    new = db.run(webhooks.rotate, then, endpoint_id=endpoint.id, secret_key=KEY, at_once=at_once)
+    (endpoint,) = db.read(webhooks.list_endpoints, then)
+    new = db.run(
+        webhooks.rotate_endpoint_secret, then, endpoint_id=endpoint.id, secret_key=KEY, at_once=at_once
+    )
     headers, body = called(receiver)
     assert Webhook(new).verify(body, headers)
     with nullcontext() if both else pytest.raises(WebhookVerificationError):
@@ -323,11 +327,11 @@ def test_the_old_secret_signs_for_a_day(database, receiver, hours, at_once, both
 
 def test_what_stops_a_call_is_noted(monkeypatch) -> None:
     tried = resolves_to(monkeypatch, "1.1.1.1", "169.254.169.254")
-    status, detail = delivery.post("https://hooks.example/x", {}, b"")
+    status, detail = delivery.post_webhook("https://hooks.example/x", {}, b"")
     assert (status, tried) == (None, [])
     assert "not public" in detail
     tried = resolves_to(monkeypatch, "1.1.1.1")
-    status, detail = delivery.post("https://hooks.example:8443/x", {}, b"")
+    status, detail = delivery.post_webhook("https://hooks.example:8443/x", {}, b"")
     assert (status, tried) == (None, [("1.1.1.1", 8443)])
     assert "ConnectionRefusedError" in detail
-    assert delivery.post("http://hooks.example/x", {}, b"")[1] == "the address is not allowed"
+    assert delivery.post_webhook("http://hooks.example/x", {}, b"")[1] == "the address is not allowed"

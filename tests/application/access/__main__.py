@@ -15,10 +15,14 @@ from tests.application.access.world import world
 def main(write: bool) -> int:
     """Print the rows that differ. Return 1 if there are any and *write* is false."""
     load_models()
-    with tempfile.TemporaryDirectory() as folder, world(Path(folder)) as test_world, walk.undone():
-        walked = [walk.line(test_world, rule, method) for rule, method in walk.routes(test_world)]
+    with (
+        tempfile.TemporaryDirectory() as folder,
+        world(Path(folder)) as test_world,
+        walk.roll_back_transactions(),
+    ):
+        walked = [walk.build_matrix_row(test_world, rule, method) for rule, method in walk.routes(test_world)]
     expected = set(walk.TABLE.read_text("utf-8").splitlines()) if walk.TABLE.exists() else set()
-    text = walk.written(walked)
+    text = walk.format_matrix(walked)
     differing = [row for row in text.splitlines() if row not in expected]
     sys.stdout.write("".join(f"{row}\n" for row in differing))
     if write:

@@ -56,25 +56,27 @@ def _file(data: str = "text", name: str = "file.csv") -> tuple[io.BytesIO, str]:
 
 
 def _as_word(world: World) -> bytes:
-    revision = _read(drafting.revision, revision_id=world.things["own"]["revision_id"])
-    return writer.write(revision.document, writer.About(1, revision.number, revision.published_at))
+    revision = _read(drafting.get_revision, revision_id=world.things["own"]["revision_id"])
+    return writer.write_docx(
+        revision.document, writer.DocxMetadata(1, revision.number, revision.published_at)
+    )
 
 
-def _early(world: World) -> dict[str, str]:
+def _early_scope(world: World) -> dict[str, str]:
     own = world.things["own"]
     return {"campaign_id": own["early_campaign_id"], "member_id": own["member_id"]}
 
 
 def _version(world: World) -> str:
-    return str(_read(works.works_list, **_early(world)).version)
+    return str(_read(works.get_works_list, **_early_scope(world)).version)
 
 
 def _upload_digest(world: World) -> str:
-    return str(_read(works.preview, **_early(world)).upload.id)
+    return str(_read(works.get_upload_preview, **_early_scope(world)).upload.id)
 
 
 def _adapt(world: World) -> Body:
-    _view, now = _read(proposals.now, proposal_id=world.things["own"]["proposal_id"])
+    _view, now = _read(proposals.get_proposal_with_passage, proposal_id=world.things["own"]["proposal_id"])
     return {"text": "Words of ours.", "instead_of": now}
 
 
@@ -96,8 +98,8 @@ def _open_vote(world: World) -> Body:
     """Build the form that opens a round, with the digests that its page displays."""
     rule = {"kind": "count", "at_least": 1}
     deadline = datetime.fromisoformat(_SOON).replace(tzinfo=ZoneInfo("Asia/Tokyo"))
-    letter_id, terms = world.things["own"]["letter_id"], signoffs.Terms(deadline)
-    outlook = _read(signoffs.outlook, letter_id=letter_id, rule=rule, terms=terms)
+    letter_id, terms = world.things["own"]["letter_id"], signoffs.RoundTerms(deadline)
+    outlook = _read(signoffs.preview_round, letter_id=letter_id, rule=rule, terms=terms)
     return {
         **vars(outlook.seen), "rule.kind": "all", "rule.1.kind": "count", "rule.1.at_least": "1",
         "abstentions": "against", "reservations": "count", "deadline": _SOON, "visibility": "nothing",
@@ -108,7 +110,7 @@ def _open_vote(world: World) -> Body:
 def _sign(world: World, name: str = "round_id") -> Body:
     round_, own = _round(world, name), world.things["own"]
     submission = db.read(
-        lambda session, _act: works.latest_submission(session, own["campaign_id"], own["member_id"]),
+        lambda session, _act: works.get_latest_submission(session, own["campaign_id"], own["member_id"]),
         system_actor(datetime.now().astimezone()),
     )
     shown = {
@@ -128,12 +130,12 @@ def _record(world: World) -> Body:
     }  # fmt: skip
 
 
-def _heard_digest(world: World) -> str:
-    return str(_read(offline.get, heard_id=world.things["own"]["waiting_heard_id"]).digest)
+def _offline_answer_digest(world: World) -> str:
+    return str(_read(offline.get_offline_answer, heard_id=world.things["own"]["waiting_heard_id"]).digest)
 
 
-def _confirm_heard(world: World) -> Body:
-    return {"shown": _heard_digest(world)}
+def _confirm_offline_answer(world: World) -> Body:
+    return {"shown": _offline_answer_digest(world)}
 
 
 def _lift(world: World) -> Body:
@@ -157,7 +159,7 @@ def _correct(world: World) -> Body:
 
 
 def _waiting_correction(world: World) -> Body:
-    correction = _read(corrections.waiting, round_id=world.things["own"]["corrected_round_id"])
+    correction = _read(corrections.get_pending_correction, round_id=world.things["own"]["corrected_round_id"])
     accepted = [finding.key for finding in correction.findings]
     return {
         "correction": correction.id,
@@ -173,7 +175,7 @@ def _countersign(world: World) -> Body:
 
 
 def _edit_text(world: World) -> Body:
-    copy = _read(drafting.working_copy, letter_id=world.things["own"]["letter_id"])
+    copy = _read(drafting.get_working_copy, letter_id=world.things["own"]["letter_id"])
     return {f"text_{code}": draft.text for code, draft in copy.items()} | {
         f"version_{code}": str(draft.version) for code, draft in copy.items()
     }
@@ -186,7 +188,7 @@ _CLAUSE = {
 
 
 def _release(world: World) -> Body:
-    history = _read(library.history, clause_id=world.things["own"]["clause_id"])
+    history = _read(library.get_clause_history, clause_id=world.things["own"]["clause_id"])
     return {"do": "release", "shown": history.newest.clause.digest, "reason": "Read in full."}
 
 
@@ -231,30 +233,30 @@ def _claim_digest(world: World) -> str:
 def _respond(world: World) -> Body:
     from portal.correspondence import service as correspondence
 
-    demands = _read(correspondence.demands, issue_id=world.things["own"]["issue_id"])
+    demands = _read(correspondence.list_issue_demands, issue_id=world.things["own"]["issue_id"])
     return {"received_at": _now(), "from_text": "Addressee", "summary": "No."} | {
         f"demand_{demand.number}": "refused" for demand in demands
     }
 
 
-_MENDED = {"title": "雲の駅", "kind": "film", "published": "2019", "consent": ""}
+_FIXED_ROW = {"title": "雲の駅", "kind": "film", "published": "2019", "consent": ""}
 
 
-def _mended(world: World) -> Body:
+def _invalid_rows_version(world: World) -> Body:
     own = world.things["own"]
     scope = {"campaign_id": own["mending_campaign_id"], "member_id": own["member_id"]}
-    return {"version": str(_read(works.works_list, **scope).version)}
+    return {"version": str(_read(works.get_works_list, **scope).version)}
 
 
 def _brief_version(world: World) -> str:
-    return str(_read(wizard.guided, campaign_id=world.things["own"]["campaign_id"]).version)
+    return str(_read(wizard.get_wizard_state, campaign_id=world.things["own"]["campaign_id"]).version)
 
 
 def _row(world: World) -> Body:
     return {"version": _version(world), "title": "新しい作品", "kind": "tv", "consent": ""}
 
 
-def _many(_made: World) -> Body:
+def _invite_many(_made: World) -> Body:
     """Build a confirmed bulk invitation, with the digest of its preview."""
     text = "company-own, one@company.example, 一ノ瀬 光"
     lines, _problems = members.read_invitation_lines(text)
@@ -267,24 +269,27 @@ def _many(_made: World) -> Body:
 def _merge(world: World) -> Body:
     """Build the form that merges an unused company into the persona's own."""
     kept_id, twin_id = world.things["own"]["member_id"], world.things["own"]["twin_id"]
-    return {"twin": twin_id, "shown": _read(member_merge.plan, kept_id=kept_id, twin_id=twin_id).digest}
+    return {
+        "twin": twin_id,
+        "shown": _read(member_merge.preview_member_merge, kept_id=kept_id, twin_id=twin_id).digest,
+    }
 
 
 def _erase(world: World) -> Body:
     person_id = world.things["own"]["seatless_person_id"]
-    return {"shown": _read(erasure.plan, person_id=person_id).digest}
+    return {"shown": _read(erasure.preview_erasure, person_id=person_id).digest}
 
 
 def _periods(_made: World) -> Body:
     shown = _read(members.find_association).digest
-    return {period.setting: str(period.days) for period in retention.CHOSEN} | {
+    return {period.setting: str(period.days) for period in retention.CONFIGURABLE_RULES} | {
         "kept_mails": "400",
         "shown": shown,
     }
 
 
-Maker = Body | Callable[[World], Body]
-BODIES: Mapping[str, Maker] = {
+BodySource = Body | Callable[[World], Body]
+BODIES: Mapping[str, BodySource] = {
     "api.disable": {}, "api.revoke": {},
     "api.tokens": {"name": "Another", "days": "9", "scopes": "log:read"},
     "api.calendar": {}, "api.end_feed": {}, "api.replay": {}, "api.webhook": {},
@@ -309,7 +314,7 @@ BODIES: Mapping[str, Maker] = {
     "correspondence.follow_up": {"deadline": _SOON[:10]},
     "correspondence.mandate": {"do": "give"},
     "correspondence.opinion": lambda world: {
-        "circle": _read(mandates.gate, campaign_id=world.things["own"]["campaign_id"]).circle,
+        "circle": _read(mandates.get_negotiation_clearance, campaign_id=world.things["own"]["campaign_id"]).circle,
         "decision": "cleared", "reason": "Their share is small.",
     },
     "correspondence.publication": {"until": _SOON},
@@ -340,7 +345,7 @@ BODIES: Mapping[str, Maker] = {
     "drafting.edit": _edit_text,
     "drafting.edit_clause": lambda _made: {**_CLAUSE, "after": "0"},
     "drafting.new_clause": {**_CLAUSE, "id": "jp-another"},
-    "drafting.new": lambda _made: {"text": examples.example("brief.toml", datetime.now(UTC).date())},
+    "drafting.new": lambda _made: {"text": examples.load_example_brief("brief.toml", datetime.now(UTC).date())},
     "drafting.publish": lambda world: {"note": "Clearer.", **_edit_text(world)},
     "drafting.read": {},
     "drafting.take_word": {"file": "0" * 64, "audience": "staff", "do": "discard"},
@@ -390,7 +395,7 @@ BODIES: Mapping[str, Maker] = {
     "members.import": lambda _made: {"file": _file(_MEMBERS, "members.csv")},
     "members.invitation": {"answer": "decline", "reason": ""},
     "members.invite": {**_INVITED, "roles": Role.viewer.value},
-    "members.invite_many": _many,
+    "members.invite_many": _invite_many,
     "members.invite_staff": {**_INVITED, "roles": Role.auditor.value},
     "members.new": _MEMBER,
     "members.resend": {}, "members.revoke": {}, "members.invite_named": {}, "members.set_aside": {},
@@ -408,7 +413,7 @@ BODIES: Mapping[str, Maker] = {
     "signoffs.correct": _correct,
     "signoffs.countersign": _countersign,
     "signoffs.extend": _extend,
-    "signoffs.confirm_heard": _confirm_heard,
+    "signoffs.confirm_heard": _confirm_offline_answer,
     "signoffs.end_correction": _waiting_correction,
     "signoffs.leave": {"reason": ""},
     "signoffs.lift": _lift,
@@ -417,7 +422,7 @@ BODIES: Mapping[str, Maker] = {
     "signoffs.open": _open_vote,
     "signoffs.refuse": {"refuse-reason": "The name is wrong."},
     "signoffs.record": _record,
-    "signoffs.send_back": lambda world: {"back-reason": "It is another company.", "back-shown": _heard_digest(world)},
+    "signoffs.send_back": lambda world: {"back-reason": "It is another company.", "back-shown": _offline_answer_digest(world)},
     "signoffs.sign": _sign,
     "signoffs.tighten": {"visibility": "nothing"},
     "signoffs.withdraw": lambda _made: {"key": new_id(), "shown": "undoes"},
@@ -430,10 +435,10 @@ BODIES: Mapping[str, Maker] = {
     "works.edit_row": _row,
     "works.export": {}, "works.export_submission": {},
     "works.look_for_doubles": {}, "works.mark": {}, "works.new_row": _row,
-    "works.mend": lambda world: {**_mended(world), **_MENDED},
+    "works.mend": lambda world: {**_invalid_rows_version(world), **_FIXED_ROW},
     "works.paste": {"table": "Title\tYear\nCloud Station\t2019"},
     "works.read_again": lambda world: {"shown": _upload_digest(world), "head": "0"},
-    "works.remarks": {}, "works.take_out": _mended,
+    "works.remarks": {}, "works.take_out": _invalid_rows_version,
     "works.own_changes": {}, "works.submitted_changes": {},
     "works.remark": {"text": "The year?"},
     "works.readings": lambda world: {"version": _version(world), "work-1": "シンサク"},

@@ -20,14 +20,14 @@ from portal.core.ids import new_id
 from portal.core.permissions import Role
 from portal.correspondence import service as correspondence
 from portal.correspondence.escalation import mandates
-from portal.correspondence.service import Assessment, Attachment, Channel
+from portal.correspondence.service import Assessment, Attachment, DeliveryChannel
 from portal.drafting import service as drafting
 from portal.drafting import visibility
 from portal.drafting.antitrust import holds
 from portal.drafting.composition import brief as briefs
-from portal.drafting.corrections import editable
+from portal.drafting.corrections import load_revision_sources
 from portal.drafting.discussion import comments, policy, proposals
-from portal.drafting.text.edits import Change, ChangeKind
+from portal.drafting.text.edits import ChangeKind, TextChange
 from portal.drafting.wizard import service as wizard
 from portal.identity import service as identity
 from portal.letters import service as letters
@@ -38,45 +38,49 @@ from portal.signoffs import service as signoffs
 from portal.signoffs.corrections import service as corrections
 from portal.signoffs.offline import service as offline
 from portal.signoffs.offline.validation import Channel as By
-from portal.signoffs.offline.validation import Heard
+from portal.signoffs.offline.validation import OfflineAnswerSource
 from portal.tasks import service as tasks
 from portal.works import service as works
 
 WORKS = "作品名,英題,種別,発表年\n星空ニュース劇場,Starlit News,テレビ,2003\n宙の天気図{n},Weather Map {n},テレビ,2012\n"
 CONSENTS = {"text": True, "mandate": True, "naming": "public", "listing": "public", "corrections": True}
-_BASIS = members.Basis(members.AuthorityKind.representative, "Representative director", date(2026, 11, 1))
-FIXED = frozenset(
+_BASIS = members.AuthorityBasis(
+    members.AuthorityKind.representative, "Representative director", date(2026, 11, 1)
+)
+CHOICE_PARAMETERS = frozenset(
     {"kind", "edition", "file_kind", "level", "step", "section_id", "block_id", "code", "purpose"}
 )
 """URL parameters that hold a fixed choice, not an ID."""
 
 
 @dataclass
-class Played:
+class CampaignIds:
     """IDs by URL parameter name: those shared by the campaign, and those of each member."""
 
     shared: dict[str, str] = field(default_factory=dict)
     of: dict[str, dict[str, str]] = field(default_factory=dict)
 
 
-def played(app: Flask, staff: Actor, acts: list[Actor], facts: briefs.Brief) -> Played:
+def build_campaign(app: Flask, staff: Actor, acts: list[Actor], facts: briefs.Brief) -> CampaignIds:
     """Create a campaign for the members of *acts*, with letters in every state."""
     house, worker = app.extensions["rensho-house"], app.extensions["rensho-worker"]()
-    result = Played()
+    result = CampaignIds()
     campaign = scenario.set_up_campaign(staff, facts, [actor.member_id or "" for actor in acts], "gojuon")
     result.shared["campaign_id"] = campaign.id
     scenario.add_exhibits(staff, house, campaign.id, facts)
     for number, act in enumerate(acts):
-        db.run(campaigns.answer, act, campaign_id=campaign.id, member_id=act.member_id, join=True)
-        submission = scenario.give_works(act, campaign.id, WORKS.format(n=number).encode(), "works.csv")
+        db.run(campaigns.answer_invitation, act, campaign_id=campaign.id, member_id=act.member_id, join=True)
+        submission = scenario.submit_works_file(
+            act, campaign.id, WORKS.format(n=number).encode(), "works.csv"
+        )
         result.of[act.member_id or ""] = {"submission_id": submission.id, "number": "1"}
-    result.shared["claim_key"] = db.read(works.claims, staff, campaign_id=campaign.id)[0].key
+    result.shared["claim_key"] = db.read(works.list_work_claims, staff, campaign_id=campaign.id)[0].key
     _other_campaigns(result, staff, acts, facts)
     _drafting(result, staff, campaign.id, facts)
     _discussed(result, staff, acts)
     _voting(result, staff, acts, campaign.id, facts)
-    _heard(result, staff, acts, campaign.id, facts, house)
-    now = [fresh(actor) for actor in (staff, *acts)]
+    _offline_answers(result, staff, acts, campaign.id, facts, house)
+    now = [refresh_actor(actor) for actor in (staff, *acts)]
     _corrected(result, now[0], now[1:], campaign.id, facts)
     _carried(result, now[0], now[1:], campaign.id, facts)
     issue = _issued(result, now[0], now[1:], campaign.id, facts, app)
@@ -87,7 +91,7 @@ def played(app: Flask, staff: Actor, acts: list[Actor], facts: briefs.Brief) -> 
     return result
 
 
-def _other_campaigns(result: Played, staff: Actor, acts: list[Actor], facts: briefs.Brief) -> None:
+def _other_campaigns(result: CampaignIds, staff: Actor, acts: list[Actor], facts: briefs.Brief) -> None:
     """Add three campaigns: one with draft works lists, one with invalid rows, and one not yet joined."""
     ids = [actor.member_id or "" for actor in acts]
     result.shared["asked_campaign_id"] = scenario.set_up_campaign(staff, facts, ids, "gojuon").id
@@ -96,31 +100,36 @@ def _other_campaigns(result: Played, staff: Actor, acts: list[Actor], facts: bri
         staff, facts, ids, "gojuon"
     ).id
     for act in acts:
-        _to_mend(act, with_invalid_rows)
+        _upload_invalid_rows(act, with_invalid_rows)
         scope = {"campaign_id": early, "member_id": act.member_id}
-        db.run(campaigns.answer, act, **scope, join=True)
+        db.run(campaigns.answer_invitation, act, **scope, join=True)
         for number in range(2):
             data = (WORKS + "塩の道,Salt Road,映画,2013\n").format(n=number).encode()
             upload = db.run(
-                works.keep_upload, act, **scope, file_name="works.csv", data=data, result=works.read(data)
+                works.save_upload,
+                act,
+                **scope,
+                file_name="works.csv",
+                data=data,
+                result=works.read_works_file(data),
             )
             if number == 0:  # The second upload stays unconfirmed.
                 db.run(works.confirm_upload, act, **scope, shown=upload.id)
-                version = db.read(works.works_list, act, **scope).version
-                db.run(works.delete_row, fresh(act), **scope, number=2, shown=version)
+                version = db.read(works.get_works_list, act, **scope).version
+                db.run(works.delete_row, refresh_actor(act), **scope, number=2, shown=version)
 
 
-def _to_mend(act: Actor, campaign_id: str) -> None:
+def _upload_invalid_rows(act: Actor, campaign_id: str) -> None:
     scope = {"campaign_id": campaign_id, "member_id": act.member_id}
-    db.run(campaigns.answer, act, **scope, join=True)
+    db.run(campaigns.answer_invitation, act, **scope, join=True)
     data = (WORKS.format(n=1) + "雲の駅,,映画,20x1\n").encode()
     upload = db.run(
-        works.keep_upload, act, **scope, file_name="works.csv", data=data, result=works.read(data)
+        works.save_upload, act, **scope, file_name="works.csv", data=data, result=works.read_works_file(data)
     )
     db.run(works.confirm_upload, act, **scope, shown=upload.id)
 
 
-def fresh(act: Actor) -> Actor:
+def refresh_actor(act: Actor) -> Actor:
     """Return *act* with its time and step-up proof set to now."""
     at = datetime.now(UTC)
     return replace(act, at=at, proof=StepUpProof(None, "", at))
@@ -128,7 +137,7 @@ def fresh(act: Actor) -> Actor:
 
 def _first(table: str, **where: Any) -> str:
     columns = db.Base.metadata.tables[table].c
-    with db.current().readers() as session:
+    with db.get_database().readers() as session:
         query = sa.select(columns.id).where(*(columns[key] == value for key, value in where.items()))
         return str(session.scalars(query.order_by(columns.id)).first())
 
@@ -137,19 +146,21 @@ def _publish(staff: Actor, campaign_id: str, facts: briefs.Brief) -> drafting.Re
     return scenario.publish_draft(staff, campaign_id, facts, "First.")
 
 
-def _drafting(result: Played, staff: Actor, campaign_id: str, facts: briefs.Brief) -> None:
+def _drafting(result: CampaignIds, staff: Actor, campaign_id: str, facts: briefs.Brief) -> None:
     """Add a letter with two revisions and no vote."""
     first = _publish(staff, campaign_id, facts)
     _change(staff, first.letter_id, "Soon.")
-    copy = db.read(drafting.working_copy, staff, letter_id=first.letter_id)
+    copy = db.read(drafting.get_working_copy, staff, letter_id=first.letter_id)
     versions = {code: draft.version for code, draft in copy.items()}
-    second = db.run(drafting.publish, staff, letter_id=first.letter_id, versions=versions, note="Second.")
+    second = db.run(
+        drafting.publish_revision, staff, letter_id=first.letter_id, versions=versions, note="Second."
+    )
     _change(staff, first.letter_id, "Very soon.")
     # A completed brief, for the next letter.
     answers = {"brief": facts.as_json(), "version": 0}
-    db.run(wizard.start_again, staff, campaign_id=campaign_id, **answers)
-    about = {"kind": holds.LETTER, "thing_id": first.letter_id, "campaign_id": campaign_id}
-    held = db.run(holds.hold, staff, **about, text="None of us will license.", language="en")
+    db.run(wizard.reset_wizard, staff, campaign_id=campaign_id, **answers)
+    about = {"kind": holds.LETTER_KIND, "thing_id": first.letter_id, "campaign_id": campaign_id}
+    held = db.run(holds.hold_if_flagged, staff, **about, text="None of us will license.", language="en")
     assert held is not None
     result.shared |= {
         "letter_id": first.letter_id,
@@ -159,20 +170,20 @@ def _drafting(result: Played, staff: Actor, campaign_id: str, facts: briefs.Brie
     }
 
 
-def _discussed(result: Played, staff: Actor, acts: list[Actor]) -> None:
+def _discussed(result: CampaignIds, staff: Actor, acts: list[Actor]) -> None:
     """Add comments and proposals by each member, both for staff only and for all participants."""
     campaign_id, revision_id = result.shared["campaign_id"], result.shared["revision_id"]
     db.run(
-        policy.set_rules,
+        policy.set_discussion_rules,
         staff,
         campaign_id=campaign_id,
-        shared=visibility.SharedWhen.moderated,
+        shared=visibility.SharingMode.moderated,
         named=False,
     )
-    section = db.read(drafting.revision, staff, revision_id=revision_id).document.sections["en"][0]
+    section = db.read(drafting.get_revision, staff, revision_id=revision_id).document.sections["en"][0]
     place = (section.id, section.blocks[0].id)
     result.shared |= {"section_id": place[0], "block_id": place[1], "code": "en"}
-    change = Change(ChangeKind.reword, place, 0, 0, "Now, ")
+    change = TextChange(ChangeKind.reword, place, 0, 0, "Now, ")
     at = {"revision_id": revision_id, "language": "en"}
     for act in acts:
         things = result.of[act.member_id or ""]
@@ -181,12 +192,14 @@ def _discussed(result: Played, staff: Actor, acts: list[Actor]) -> None:
             ("waiting_", visibility.Audience.participants),
         ):
             comment = db.run(
-                comments.comment, act, **at, place=place, quote="", text="Why?", audience=readers
+                comments.add_comment, act, **at, place=place, quote="", text="Why?", audience=readers
             )
-            (proposal,) = db.run(proposals.propose, act, **at, changes=[change], reason="", audience=readers)
+            (proposal,) = db.run(
+                proposals.create_proposals, act, **at, changes=[change], reason="", audience=readers
+            )
             things |= {f"{name}comment_id": comment.id, f"{name}proposal_id": proposal.id}
         done = db.run(
-            comments.comment,
+            comments.add_comment,
             act,
             **at,
             place=place,
@@ -194,13 +207,13 @@ def _discussed(result: Played, staff: Actor, acts: list[Actor]) -> None:
             text="Fine.",
             audience=visibility.Audience.staff,
         )
-        db.run(comments.resolve, staff, comment_id=done.id)
+        db.run(comments.resolve_thread, staff, comment_id=done.id)
         things["resolved_comment_id"] = done.id
 
 
 def _change(staff: Actor, letter_id: str, more: str) -> None:
     """Append a sentence to the longest paragraph in each language."""
-    copy = db.read(drafting.working_copy, staff, letter_id=letter_id)
+    copy = db.read(drafting.get_working_copy, staff, letter_id=letter_id)
     longest = {code: max(draft.text.splitlines(), key=len) for code, draft in copy.items()}
     texts = {
         code: draft.text.replace(longest[code], f"{longest[code]} {more}", 1) for code, draft in copy.items()
@@ -215,15 +228,17 @@ def _open(staff: Actor, letter_id: str) -> signoffs.RoundView:
 
 
 def _sign(act: Actor, round_id: str, decision: str, **more: Any) -> signoffs.ReceiptView:
-    ballot = db.read(signoffs.ballot, act, round_id=round_id)
+    ballot = db.read(signoffs.get_ballot, act, round_id=round_id)
     db.run(drafting.confirm_read, act, revision_id=ballot.round.revision_id)
     return db.run(
-        signoffs.sign, act, round_id=round_id, decision=decision, shown=scenario.shown(ballot, act), key=new_id(),
+        signoffs.submit_signoff, act, round_id=round_id, decision=decision, shown=scenario.get_displayed_digests(ballot, act), key=new_id(),
         consents=CONSENTS, **more,
     )  # fmt: skip
 
 
-def _voting(result: Played, staff: Actor, acts: list[Actor], campaign_id: str, facts: briefs.Brief) -> None:
+def _voting(
+    result: CampaignIds, staff: Actor, acts: list[Actor], campaign_id: str, facts: briefs.Brief
+) -> None:
     """Add a letter with an open vote, which every member has approved with a reservation."""
     revision = _publish(staff, campaign_id, facts)
     round_ = _open(staff, revision.letter_id)
@@ -241,30 +256,35 @@ def _voting(result: Played, staff: Actor, acts: list[Actor], campaign_id: str, f
     result.shared |= {"round_id": round_.id, "voting_letter_id": revision.letter_id}
 
 
-def _heard(
-    result: Played, staff: Actor, acts: list[Actor], campaign_id: str, facts: briefs.Brief, house: Any
+def _offline_answers(
+    result: CampaignIds, staff: Actor, acts: list[Actor], campaign_id: str, facts: briefs.Brief, house: Any
 ) -> None:
     """Add two open votes with offline answers: confirmed in one, awaiting confirmation in the other."""
-    colleague = scenario.acting(_staff(f"colleague-{campaign_id[-6:]}"), datetime.now(UTC))
+    colleague = scenario.actor_for_seat(_staff(f"colleague-{campaign_id[-6:]}"), datetime.now(UTC))
     for name, confirmed in (("heard_id", True), ("waiting_heard_id", False)):
         round_ = _open(staff, _publish(staff, campaign_id, facts).letter_id)
         if confirmed:
             result.shared["heard_round_id"] = round_.id
         for act in acts:
-            now, ballot = fresh(staff), db.read(signoffs.ballot, act, round_id=round_.id)
+            now, ballot = refresh_actor(staff), db.read(signoffs.get_ballot, act, round_id=round_.id)
             entered = db.run(
-                offline.enter, now, round_id=round_.id, member_id=act.member_id or "", decision="approve",
-                heard=Heard("Somebody", "Director", By.telephone, now.at), shown=scenario.shown(ballot, act),
-                uploads=[members.Upload("note.txt", b"They approve.")], files=house.files, key=new_id(),
+                offline.record_offline_answer, now, round_id=round_.id, member_id=act.member_id or "", decision="approve",
+                heard=OfflineAnswerSource("Somebody", "Director", By.telephone, now.at), shown=scenario.get_displayed_digests(ballot, act),
+                uploads=[members.EvidenceUpload("note.txt", b"They approve.")], files=house.files, key=new_id(),
                 consents=CONSENTS,
             )  # fmt: skip
             result.of[act.member_id or ""][name] = entered.id
             if confirmed:
-                db.run(offline.confirm, fresh(colleague), heard_id=entered.id, shown=entered.digest)
+                db.run(
+                    offline.confirm_offline_answer,
+                    refresh_actor(colleague),
+                    heard_id=entered.id,
+                    shown=entered.digest,
+                )
 
 
 def _corrected(
-    result: Played, staff: Actor, acts: list[Actor], campaign_id: str, facts: briefs.Brief
+    result: CampaignIds, staff: Actor, acts: list[Actor], campaign_id: str, facts: briefs.Brief
 ) -> None:
     """Add a vote with a correction that members may still object to, and another that is pending."""
     revision = _publish(staff, campaign_id, facts)
@@ -276,11 +296,11 @@ def _corrected(
         view = db.read(signoffs.get_round, staff, round_id=round_.id)
         texts = corrected_texts(view, reason)
         shown = {"round_id": view.id, "shown": view.revision_digest}
-        correction = db.run(corrections.propose, colleague, **shown, texts=texts, reason=reason)
+        correction = db.run(corrections.propose_correction, colleague, **shown, texts=texts, reason=reason)
         if reason == "A comma.":
             proven = replace(staff, at=datetime.now(UTC))
             db.run(
-                corrections.confirm, proven, round_id=view.id, correction_id=correction.id, shown=correction.digest,
+                corrections.confirm_correction, proven, round_id=view.id, correction_id=correction.id, shown=correction.digest,
                 accepted=[finding.key for finding in correction.findings], window=timedelta(days=2),
             )  # fmt: skip
     result.shared["corrected_round_id"] = round_.id
@@ -288,7 +308,9 @@ def _corrected(
 
 def corrected_texts(view: signoffs.RoundView, reason: str) -> dict[str, str]:
     """Return the round's text with a comma added to its longest English paragraph that is not a demand."""
-    texts = db.read(lambda session, _act: editable(session, view.revision_id), system_actor(view.opened_at))
+    texts = db.read(
+        lambda session, _act: load_revision_sources(session, view.revision_id), system_actor(view.opened_at)
+    )
     longest = max((line for line in texts["en"].splitlines() if line[:1].isalpha()), key=len)
     return {"en": texts["en"].replace(longest, longest.replace(" ", ", ", len(reason) // 8), 1)}
 
@@ -301,7 +323,9 @@ def _decided(staff: Actor, acts: list[Actor], campaign_id: str, facts: briefs.Br
     return db.run(signoffs.close_round, staff, round_id=round_.id)
 
 
-def _carried(result: Played, staff: Actor, acts: list[Actor], campaign_id: str, facts: briefs.Brief) -> None:
+def _carried(
+    result: CampaignIds, staff: Actor, acts: list[Actor], campaign_id: str, facts: briefs.Brief
+) -> None:
     """Add a letter that awaits countersignatures and one that awaits issue."""
     result.shared["carried_round_id"] = _decided(staff, acts, campaign_id, facts).id
     result.shared["countersigned_letter_id"] = _countersigned(staff, acts, campaign_id, facts)
@@ -310,20 +334,20 @@ def _carried(result: Played, staff: Actor, acts: list[Actor], campaign_id: str, 
 def _countersigned(staff: Actor, acts: list[Actor], campaign_id: str, facts: briefs.Brief) -> str:
     round_ = _decided(staff, acts, campaign_id, facts)
     shown = {"revision_digest": round_.revision_digest, "frame_digest": round_.frame_digest}
-    db.run(signoffs.countersign, staff, round_id=round_.id, **shown)
+    db.run(signoffs.countersign_letter, staff, round_id=round_.id, **shown)
     return round_.letter_id
 
 
 def _issued(
-    result: Played, staff: Actor, acts: list[Actor], campaign_id: str, facts: briefs.Brief, app: Flask
+    result: CampaignIds, staff: Actor, acts: list[Actor], campaign_id: str, facts: briefs.Brief, app: Flask
 ) -> str:
     """Add a published letter and a sealed one that a member could still join. Return the first's ID."""
     house, worker = app.extensions["rensho-house"], app.extensions["rensho-worker"]()
     sealed, out = (
-        scenario.issue(staff, _countersigned(staff, who, campaign_id, facts), house, worker)
+        scenario.issue_letter(staff, _countersigned(staff, who, campaign_id, facts), house, worker)
         for who in (acts[:1], acts)
     )
-    db.run(letters.publish, staff, issue_id=out.id)
+    db.run(letters.publish_issue, staff, issue_id=out.id)
     result.shared |= {
         "sealed_issue_id": sealed.id, "issue_id": out.id, "reference": out.reference,
         "edition": "public", "file_kind": "letter.pdf", "kind": "csv",
@@ -332,11 +356,11 @@ def _issued(
     return out.id
 
 
-def _correspondence(result: Played, staff: Actor, acts: list[Actor], issue_id: str, house: Any) -> None:
+def _correspondence(result: CampaignIds, staff: Actor, acts: list[Actor], issue_id: str, house: Any) -> None:
     """Add deliveries in every state, a response, and an inquiry from each member."""
     states = ("delivery_id", "dispatched_id", "confirmed_id")
     for number, name in enumerate(states):
-        delivery = db.run(correspondence.prepare_delivery, staff, issue_id=issue_id, channel=Channel.courier, to_text="1 Model Way", note="")  # fmt: skip
+        delivery = db.run(correspondence.prepare_delivery, staff, issue_id=issue_id, channel=DeliveryChannel.courier, to_text="1 Model Way", note="")  # fmt: skip
         result.shared[name] = delivery.id
         if number > 0:
             db.run(
@@ -347,7 +371,7 @@ def _correspondence(result: Played, staff: Actor, acts: list[Actor], issue_id: s
             db.run(
                 correspondence.confirm_delivery, staff, delivery_id=delivery.id, at=staff.at, proof=receipt
             )
-    demands = db.read(correspondence.demands, staff, issue_id=issue_id)
+    demands = db.read(correspondence.list_issue_demands, staff, issue_id=issue_id)
     answer = db.run(
         correspondence.record_response, staff, issue_id=issue_id, received_at=staff.at, from_text="Addressee",
         summary="In part.", assessed={demand.number: Assessment.refused for demand in demands},
@@ -364,15 +388,15 @@ def _correspondence(result: Played, staff: Actor, acts: list[Actor], issue_id: s
             exhibits=[Attachment("clip.mp4", house.files.put(b"clip"))],
         )
         result.of[act.member_id or ""]["inquiry_id"] = raised.id
-    db.run(mandates.place_mandate, acts[-1], campaign_id=result.shared["campaign_id"], given=True)
+    db.run(mandates.set_mandate, acts[-1], campaign_id=result.shared["campaign_id"], given=True)
 
 
-def _people(result: Played, staff: Actor, house: Any) -> None:
+def _people(result: CampaignIds, staff: Actor, house: Any) -> None:
     """Add an invitation, a viewer's seat and an authority claim for each member."""
     for number, (member_id, own) in enumerate(result.of.items()):
         key = f"{number}-{result.shared['campaign_id'][-6:]}"
         own["invitation_id"] = db.run(
-            members.invite, staff, email=f"new-{key}@company.example", name="", roles=[Role.viewer],
+            members.invite_person, staff, email=f"new-{key}@company.example", name="", roles=[Role.viewer],
             member_id=member_id, authority="",
         ).id  # fmt: skip
         own["named_invitation_id"] = _redirected(staff, member_id, key)
@@ -383,13 +407,13 @@ def _people(result: Played, staff: Actor, house: Any) -> None:
 def _redirected(staff: Actor, member_id: str, key: str) -> str:
     """Create an invitation that its recipient has redirected to a colleague."""
     sent = db.run(
-        members.invite, staff, email=f"away-{key}@company.example", name="", roles=[Role.viewer],
+        members.invite_person, staff, email=f"away-{key}@company.example", name="", roles=[Role.viewer],
         member_id=member_id, authority="",
     )  # fmt: skip
     message = db.Base.metadata.tables["message"].c
-    with db.current().readers() as session:
+    with db.get_database().readers() as session:
         secret = session.scalar(sa.select(message.secret).where(message.recipient == sent.email))
-    token = mailer.current().decrypt(secret)["path"].rpartition("/")[2]
+    token = mailer.get_mailer().decrypt(secret)["path"].rpartition("/")[2]
     db.run(
         members.redirect_invitation, system_actor(staff.at), token=token, name="Colleague",
         email=f"colleague-{key}@company.example",
@@ -401,20 +425,20 @@ def _claim(staff: Actor, seat_id: str, house: Any) -> dict[str, str]:
     """Create an authority claim with a document, pending review by another staff user."""
     claim = db.run(
         members.claim_authority, staff, seat_id=seat_id, basis=_BASIS, files=house.files,
-        uploads=[members.Upload("extract.pdf", b"%PDF-1.7\n1 0 obj\n<<>>\nendobj\n%%EOF\n")],
+        uploads=[members.EvidenceUpload("extract.pdf", b"%PDF-1.7\n1 0 obj\n<<>>\nendobj\n%%EOF\n")],
     )  # fmt: skip
     return {"authority_id": claim.id, "file_id": _first("authority_file", authority_id=claim.id)}
 
 
-def programs(app: Flask, staff: Actor, member: Actor) -> dict[str, str]:
+def create_api_credentials(app: Flask, staff: Actor, member: Actor) -> dict[str, str]:
     """Create an API token, a calendar feed and a webhook endpoint.
 
     Call this last, or the endpoint would be notified of every event.
     """
-    token = db.run(tokens.create, staff, name="Board", valid_for=timedelta(days=9), scopes=list(Scope))
-    feed = db.run(tokens.subscribe, member)
+    token = db.run(tokens.create_token, staff, name="Board", valid_for=timedelta(days=9), scopes=list(Scope))
+    feed = db.run(tokens.create_calendar_token, member)
     secret = app.extensions["rensho-settings"].secret_key
-    db.run(webhooks.register, staff, url="https://hooks.example/in", kinds=(), secret_key=secret)
+    db.run(webhooks.register_endpoint, staff, url="https://hooks.example/in", kinds=(), secret_key=secret)
     return {"token_id": token.id, "feed_token": feed.secret, "endpoint_id": _first("webhook_endpoint")}
 
 
@@ -434,14 +458,14 @@ def _staff(name: str) -> members.SeatView:
     return db.run(members.add_seat, system, person_id=person.id, member_id=None, roles=[Role.case_manager])
 
 
-def errands_of(app: Flask, person_id: str, member_id: str | None) -> dict[str, str]:
+def create_tasks(app: Flask, person_id: str, member_id: str | None) -> dict[str, str]:
     """Create two background tasks for a user: one queued, and one finished with a file."""
     act = replace(system_actor(datetime.now(UTC)), person_id=person_id, member_id=member_id)
     ids = {}
     for name in ("errand_id", "done_errand_id"):
         ids[name] = db.run(
-            tasks.ask, act, kind="test", key=name, title=msg("Read “%(name)s”", name="works.csv"), payload={},
-            steps=(tasks.Step(msg("Read the file"), 1),),
+            tasks.enqueue_task, act, kind="test", key=name, title=msg("Read “%(name)s”", name="works.csv"), payload={},
+            steps=(tasks.TaskStep(msg("Read the file"), 1),),
         )  # fmt: skip
     file = {
         "digest": app.extensions["rensho-passing"].put(b"made"),

@@ -14,14 +14,14 @@ import pytest
 import sqlalchemy as sa
 from werkzeug.test import TestResponse
 
-from portal.core.permissions import OWN, POLICY, Permission, Role
+from portal.core.permissions import POLICY, SELF_SERVICE_PERMISSIONS, Permission, Role
 from portal.db import Base
 from portal.web import responses
 from tests.application.access import walk
 from tests.application.access.bodies import BODIES
-from tests.application.access.walk import Line
-from tests.application.access.world import MEMBERS_ALONE, PERSONAS, STAFF_ALONE, World, sign_in, world
-from tests.application.crawl import Alike, local
+from tests.application.access.walk import MatrixRow
+from tests.application.access.world import MEMBER_PERSONAS, PERSONAS, STAFF_PERSONAS, World, sign_in, world
+from tests.application.crawl import SimilarUrlFilter, resolve_local_url
 from tests.conftest import empty_postgres
 from tests.support.tiers import SOAK
 
@@ -37,13 +37,15 @@ EXEMPT_TABLES = {"throttle", "letter_editor"}
 class Walked:
     """What was answered, and which rows a look has changed."""
 
-    lines: dict[tuple[str, str], Line] = field(default_factory=dict)
+    lines: dict[tuple[str, str], MatrixRow] = field(default_factory=dict)
     changed: list[str] = field(default_factory=list)
     heads: list[str] = field(default_factory=list)
     access: dict[str, str] = field(default_factory=dict)
     led_to: dict[tuple[str, str], str] = field(default_factory=dict)
     """By persona and address, the page that led there."""
-    alike: defaultdict[str, Alike] = field(default_factory=lambda: defaultdict(lambda: Alike(2)))
+    alike: defaultdict[str, SimilarUrlFilter] = field(
+        default_factory=lambda: defaultdict(lambda: SimilarUrlFilter(2))
+    )
     answered: dict[tuple[str, str], int] = field(default_factory=dict)
     """The statuses of own pages, by persona and address."""
     dead: list[str] = field(default_factory=list)
@@ -83,10 +85,10 @@ def walked(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFact
         for rule, method in walk.routes(made):
             found.access[rule.endpoint] = walk.access(made, rule.endpoint)
             if method == "POST":
-                with walk.undone():
-                    one = walk.line(made, rule, method)
+                with walk.roll_back_transactions():
+                    one = walk.build_matrix_row(made, rule, method)
             else:
-                one = walk.line(made, rule, method, partial(_gather_links, found))
+                one = walk.build_matrix_row(made, rule, method, partial(_gather_links, found))
                 found.heads += _heads(made, rule, one)
             found.lines[one.key] = one
             if version != (version := _version(watch)):
@@ -101,13 +103,13 @@ def walked(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFact
 
 def _gather_links(found: Walked, persona: str, address: str, answer: TestResponse) -> None:
     """Where somebody's own page leads: of addresses that differ in ids only, the first two."""
-    if persona not in {*MEMBERS_ALONE, *STAFF_ALONE} or address == "/styleguide":
+    if persona not in {*MEMBER_PERSONAS, *STAFF_PERSONAS} or address == "/styleguide":
         return  # the style guide's links are examples
     found.answered[persona, address] = answer.status_code
     if answer.status_code != 200 or answer.mimetype != "text/html":
         return
     for href in re.findall(r'<a [^>]*?href="([^"]*)"', answer.text):
-        target = local(address, html.unescape(href))
+        target = resolve_local_url(address, html.unescape(href))
         if target and found.alike[persona].takes(target):
             found.led_to[persona, target] = address
 
@@ -122,27 +124,29 @@ def _dead_ends(made: World, found: Walked) -> list[str]:
     return dead
 
 
-def _heads(made: World, rule: walk.Rule, one: Line) -> list[str]:
+def _heads(made: World, rule: walk.Rule, one: MatrixRow) -> list[str]:
     """Where HEAD is answered differently from GET, as a stranger, a company's person and staff to their own."""
     wrong = []
-    for persona in ("anonymous", MEMBERS_ALONE[0], STAFF_ALONE[0]):
-        (address,) = walk.addresses(made, rule, persona, "own")
-        answer = walk.ask(made, rule, "HEAD", persona, address)
+    for persona in ("anonymous", MEMBER_PERSONAS[0], STAFF_PERSONAS[0]):
+        (address,) = walk.build_urls(made, rule, persona, "own")
+        answer = walk.send_request(made, rule, "HEAD", persona, address)
         if str(answer.status_code) != one.cells[persona]["own"] or answer.data:
             wrong.append(f"HEAD {rule.rule} as {persona} → {answer.status_code}")
     return wrong
 
 
 @pytest.fixture(scope="module")
-def table() -> dict[tuple[str, str], Line]:
-    return {one.key: one for one in walk.table()}
+def table() -> dict[tuple[str, str], MatrixRow]:
+    return {one.key: one for one in walk.read_matrix()}
 
 
 # --- the walk -------------------------------------------------------------------------------------
 
 
 @pytest.mark.asvs("8.2.1", "8.2.2", "8.3.1")
-def test_everybody_is_answered_as_the_table_says(walked: Walked, table: dict[tuple[str, str], Line]) -> None:
+def test_everybody_is_answered_as_the_table_says(
+    walked: Walked, table: dict[tuple[str, str], MatrixRow]
+) -> None:
     wrong = [
         f"{key[1]} {one.address} as {persona}: {one.cells[persona]} and not {table[key].cells[persona]}"
         for key, one in walked.lines.items()
@@ -153,7 +157,9 @@ def test_everybody_is_answered_as_the_table_says(walked: Walked, table: dict[tup
     assert wrong == [], "\n".join(wrong)
 
 
-def test_the_table_has_every_route_and_no_other(walked: Walked, table: dict[tuple[str, str], Line]) -> None:
+def test_the_table_has_every_route_and_no_other(
+    walked: Walked, table: dict[tuple[str, str], MatrixRow]
+) -> None:
     assert sorted(set(walked.lines) - set(table)) == [], "add a row: python -m tests.application.access"
     assert sorted(set(table) - set(walked.lines)) == [], "take the row out"
 
@@ -214,7 +220,9 @@ def test_everybody_may_follow_every_link_that_they_are_shown(walked: Walked) -> 
 # --- the table itself -----------------------------------------------------------------------------
 
 
-def rules(walked: Walked, table: dict[tuple[str, str], Line]) -> Iterator[tuple[Line, str, frozenset[str]]]:
+def rules(
+    walked: Walked, table: dict[tuple[str, str], MatrixRow]
+) -> Iterator[tuple[MatrixRow, str, frozenset[str]]]:
     """The lines that need a permission, that permission, and the personas whose role has it."""
     for one in table.values():
         access = walked.access[one.endpoint]
@@ -223,26 +231,26 @@ def rules(walked: Walked, table: dict[tuple[str, str], Line]) -> Iterator[tuple[
             yield one, access, frozenset(role.value for role in Role if role in roles)
 
 
-def _associations(one: Line) -> bool:
+def _associations(one: MatrixRow) -> bool:
     """Whether the thing in the address is the association's, and no member's."""
     return any(part in one.address for part in ("endpoint_id", "token_id", "position"))
 
 
 @pytest.mark.asvs("8.2.1", "8.3.1")
-def test_who_may_not_is_refused(walked: Walked, table: dict[tuple[str, str], Line]) -> None:
+def test_who_may_not_is_refused(walked: Walked, table: dict[tuple[str, str], MatrixRow]) -> None:
     for one, access, allowed in rules(walked, table):
-        for persona in (*MEMBERS_ALONE, *STAFF_ALONE):
+        for persona in (*MEMBER_PERSONAS, *STAFF_PERSONAS):
             own = one.cells[persona]["own"]
             # Not every colleague sees a company's seats, claims and invitations: then there are none.
-            refused = {"403", "404"} if persona in MEMBERS_ALONE else {"403"}
+            refused = {"403", "404"} if persona in MEMBER_PERSONAS else {"403"}
             assert persona in allowed or own in refused, f"{one.address} ({access}) as {persona}: {own}"
 
 
 @pytest.mark.asvs("8.2.2", "8.4.1")
-def test_what_is_not_ones_own_is_not_found(walked: Walked, table: dict[tuple[str, str], Line]) -> None:
+def test_what_is_not_ones_own_is_not_found(walked: Walked, table: dict[tuple[str, str], MatrixRow]) -> None:
     """404 and never 403, whoever asks, and the same for what does not exist."""
     for one, _access, _allowed in rules(walked, table):
-        for persona in MEMBERS_ALONE:
+        for persona in MEMBER_PERSONAS:
             others = {cell for whose, cell in one.cells[persona].items() if whose != "own"}
             if _associations(one):
                 assert others <= {"403", "404"}
@@ -250,25 +258,29 @@ def test_what_is_not_ones_own_is_not_found(walked: Walked, table: dict[tuple[str
                 assert others <= {"404"}, f"{one.method} {one.address} as {persona}: {one.cells[persona]}"
 
 
-def test_what_does_not_exist_is_found_by_nobody(walked: Walked, table: dict[tuple[str, str], Line]) -> None:
+def test_what_does_not_exist_is_found_by_nobody(
+    walked: Walked, table: dict[tuple[str, str], MatrixRow]
+) -> None:
     for one in table.values():
         if one.endpoint == "identity.oidc_start":
             continue  # who is signed in is led home, whatever the address names
         if one.endpoint.startswith("v1.") and one.cells["administrator"]["own"] == "401":
             continue  # without a token nothing is looked for
-        for persona in (*MEMBERS_ALONE, *STAFF_ALONE):
+        for persona in (*MEMBER_PERSONAS, *STAFF_PERSONAS):
             for whose in {"none", "mixed"} & set(one.cells[persona]):
                 assert one.cells[persona][whose] in {"403", "404"}, f"{one.address} as {persona}"
 
 
 @pytest.mark.asvs("7.4.2", "8.2.1")
-def test_who_is_not_signed_in_is_asked_to_sign_in(walked: Walked, table: dict[tuple[str, str], Line]) -> None:
+def test_who_is_not_signed_in_is_asked_to_sign_in(
+    walked: Walked, table: dict[tuple[str, str], MatrixRow]
+) -> None:
     """Strangers, and whoever is disabled; who has no seat (any more) is asked to choose one."""
     for one, access, _allowed in rules(walked, table):
         for persona in STRANGERS:
             expected = "401" if one.method == "POST" else "303"
             assert set(one.cells[persona].values()) == {expected}, f"{one.address} as {persona}"
         for persona in SEATLESS:
-            if access not in OWN:
+            if access not in SELF_SERVICE_PERMISSIONS:
                 expected = "409" if one.method == "POST" else "303"
                 assert set(one.cells[persona].values()) == {expected}, f"{one.address} as {persona}"

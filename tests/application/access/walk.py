@@ -15,15 +15,15 @@ from werkzeug.test import TestResponse
 
 from portal import db
 from portal.api.v1 import OPERATIONS
-from portal.web.access import access_of
+from portal.web.access import get_endpoint_access
 from tests.application.access.bodies import body_for
-from tests.application.access.campaign import FIXED
+from tests.application.access.campaign import CHOICE_PARAMETERS
 from tests.application.access.world import PERSONAS, World, sign_in
 
 TABLE: Final = Path(__file__).with_name("matrix.csv")
 OWNERSHIPS: Final = ("own", "other", "elsewhere", "none", "mixed")
 """``mixed`` is a URL in which one parameter belongs to the persona's company and another does not."""
-COMPANYS: Final = frozenset(
+OWNED_PARAMETERS: Final = frozenset(
     {
         "member_id", "submission_id", "signoff_id", "reservation_id", "inquiry_id", "invitation_id", "seat_id",
         "session_id", "errand_id", "authority_id", "file_id", "passkey_id", "link_id", "provider_id", "person_id",
@@ -31,7 +31,7 @@ COMPANYS: Final = frozenset(
     }
 )  # fmt: skip
 """URL parameters that identify an object of one company or user."""
-EVERYBODYS: Final = frozenset(
+GLOBAL_PARAMETERS: Final = frozenset(
     {
         "token_id",
         "endpoint_id",
@@ -49,7 +49,7 @@ EVERYBODYS: Final = frozenset(
 """URL parameters that identify an object outside any campaign."""
 _EARLY: Final = {"campaign_id": "early_campaign_id"}
 _CORRECTED: Final = {"round_id": "corrected_round_id"}
-_MENDING: Final = {"campaign_id": "mending_campaign_id"}
+_WITH_INVALID_ROWS: Final = {"campaign_id": "mending_campaign_id"}
 IN_STATE: Final[Mapping[str, Mapping[str, str]]] = {
     "api.feed": {"token": "feed_token"},
     "campaigns.answer": {"campaign_id": "asked_campaign_id"},
@@ -89,7 +89,7 @@ IN_STATE: Final[Mapping[str, Mapping[str, str]]] = {
     "signoffs.record": {"round_id": "heard_round_id"},
     "signoffs.send_back": {"heard_id": "waiting_heard_id"},
     "signoffs.refuse": {"round_id": "carried_round_id"},
-    **dict.fromkeys(("works.mend", "works.take_out", "works.to_mend"), _MENDING),
+    **dict.fromkeys(("works.mend", "works.take_out", "works.to_mend"), _WITH_INVALID_ROWS),
     **dict.fromkeys(
         (
             "works.confirm",
@@ -114,13 +114,13 @@ IN_STATE: Final[Mapping[str, Mapping[str, str]]] = {
 """By endpoint, substitutes for URL parameters whose default object is in the wrong state."""
 
 
-Looks = Callable[[str, str, TestResponse], None]
+ResponseCheck = Callable[[str, str, TestResponse], None]
 """Callback that inspects a response: ``(persona, url, response)``."""
-_ASKED = count()
+_REQUEST_COUNTER = count()
 
 
 @dataclass(frozen=True)
-class Line:
+class MatrixRow:
     """One route and method, with its status codes by persona and applicable ownership."""
 
     endpoint: str
@@ -153,14 +153,14 @@ def routes(made: World) -> list[tuple[Rule, str]]:
 
 def ownerships(rule: Rule) -> tuple[str, ...]:
     """Return the `OWNERSHIPS` that change this route's URL."""
-    parts = rule.arguments - FIXED - {"name" if rule.endpoint == "desk.export_figures" else ""}
+    parts = rule.arguments - CHOICE_PARAMETERS - {"name" if rule.endpoint == "desk.export_figures" else ""}
     if not parts:
         return ("own",)
-    if parts <= EVERYBODYS:
+    if parts <= GLOBAL_PARAMETERS:
         return ("own", "none")
     applicable = [
         "own",
-        "other" if parts & COMPANYS else "",
+        "other" if parts & OWNED_PARAMETERS else "",
         "elsewhere",
         "none",
         "mixed" if len(parts - {"number"}) > 1 else "",
@@ -170,7 +170,7 @@ def ownerships(rule: Rule) -> tuple[str, ...]:
     return tuple(ownership for ownership in applicable if ownership)
 
 
-def addresses(made: World, rule: Rule, persona: str, whose: str) -> list[str]:
+def build_urls(made: World, rule: Rule, persona: str, whose: str) -> list[str]:
     """Return the URLs of *rule* for the ownership *whose*. Only ``mixed`` gives more than one."""
     names = {part: IN_STATE.get(rule.endpoint, {}).get(part, part) for part in rule.arguments}
 
@@ -178,13 +178,13 @@ def addresses(made: World, rule: Rule, persona: str, whose: str) -> list[str]:
         return {part: made.thing(persona, whose, name) for part, name in names.items()}
 
     if whose != "mixed":
-        return [_built(made, rule, given(whose))]
+        return [_build_url(made, rule, given(whose))]
     own, foreign = given("own"), given("elsewhere")
-    varied = sorted(rule.arguments & (COMPANYS | {"campaign_id", "revision_id", "since", "round_id"}))
-    return [_built(made, rule, {**own, part: foreign[part]}) for part in varied]
+    varied = sorted(rule.arguments & (OWNED_PARAMETERS | {"campaign_id", "revision_id", "since", "round_id"}))
+    return [_build_url(made, rule, {**own, part: foreign[part]}) for part in varied]
 
 
-def _built(made: World, rule: Rule, values: Mapping[str, str]) -> str:
+def _build_url(made: World, rule: Rule, values: Mapping[str, str]) -> str:
     adapter = made.app.url_map.bind("localhost")
     numbers = {
         key: int(value) if value.isdigit() and len(value) < 9 else value for key, value in values.items()
@@ -193,7 +193,7 @@ def _built(made: World, rule: Rule, values: Mapping[str, str]) -> str:
     return adapter.build(rule.endpoint, typed)
 
 
-def ask(
+def send_request(
     made: World,
     rule: Rule,
     method: str,
@@ -202,7 +202,7 @@ def ask(
     body: Callable[[str, World], object] = body_for,
 ) -> TestResponse:
     """Send one request as *persona*. A POST gets a valid body."""
-    client, number = sign_in(made, persona), next(_ASKED)
+    client, number = sign_in(made, persona), next(_REQUEST_COUNTER)
     # Use a different loopback subnet for each request, to avoid rate limits.
     environ = {"REMOTE_ADDR": f"127.{1 + number // 250}.{1 + number % 250}.1"}
     if method != "POST":
@@ -210,23 +210,23 @@ def ask(
     return client.post(address, data=body(rule.endpoint, made), environ_overrides=environ)
 
 
-def line(made: World, rule: Rule, method: str, looks: Looks | None = None) -> Line:
+def build_matrix_row(made: World, rule: Rule, method: str, looks: ResponseCheck | None = None) -> MatrixRow:
     """Request a route as every persona and return its row. *looks* gets each ``own`` response."""
     cells: dict[str, dict[str, str]] = {}
     for persona in PERSONAS:
         cells[persona] = {}
         for whose in ownerships(rule):
             answers = set()
-            for address in addresses(made, rule, persona, whose):
-                answer = ask(made, rule, method, persona, address)
+            for address in build_urls(made, rule, persona, whose):
+                answer = send_request(made, rule, method, persona, address)
                 answers.add(str(answer.status_code))
                 if looks is not None and whose == "own":
                     looks(persona, address, answer)
             cells[persona][whose] = "+".join(sorted(answers))
-    return Line(rule.endpoint, method, rule.rule, cells)
+    return MatrixRow(rule.endpoint, method, rule.rule, cells)
 
 
-class undone:  # noqa: N801
+class roll_back_transactions:  # noqa: N801
     """A context manager in which every transaction runs to the end and is then rolled back."""
 
     def __enter__(self) -> Self:
@@ -248,7 +248,7 @@ class undone:  # noqa: N801
 # --- CSV file ---
 
 
-def written(lines: Iterable[Line]) -> str:
+def format_matrix(lines: Iterable[MatrixRow]) -> str:
     """Return the matrix as CSV text."""
     import io
 
@@ -262,16 +262,16 @@ def written(lines: Iterable[Line]) -> str:
     return text.getvalue()
 
 
-def table(path: Path = TABLE) -> Iterator[Line]:
+def read_matrix(path: Path = TABLE) -> Iterator[MatrixRow]:
     """Yield the rows of the checked-in matrix."""
     with path.open(encoding="utf-8", newline="") as file:
         for row in csv.DictReader(file):
             whose = row["whose"].split("/")
             cells = {persona: dict(zip(whose, row[persona].split("/"), strict=True)) for persona in PERSONAS}
-            yield Line(row["endpoint"], row["method"], row["address"], cells)
+            yield MatrixRow(row["endpoint"], row["method"], row["address"], cells)
 
 
 def access(made: World, endpoint: str) -> str:
     """Return the access that a route declares: a permission, or ``public``."""
     with made.app.app_context():
-        return str(access_of(endpoint) or "")
+        return str(get_endpoint_access(endpoint) or "")

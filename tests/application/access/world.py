@@ -21,10 +21,10 @@ from portal import db
 from portal.app import create_app
 from portal.config import Settings
 from portal.core.actor import Actor, system_actor
-from portal.core.encryption import box
+from portal.core.encryption import create_cipher
 from portal.core.permissions import MEMBER_ROLES, STAFF_ROLES, Role
 from portal.drafting.composition import brief as briefs
-from portal.drafting.composition.clauses import library
+from portal.drafting.composition.clauses import load_builtin_clauses
 from portal.drafting.wizard import examples
 from portal.identity import service as identity
 from portal.letters import letterhead
@@ -32,15 +32,15 @@ from portal.members import service as members
 from portal.rehearsal import inputs, scenario
 from tests.application.access import campaign
 from tests.application.rows import insert
-from tests.support.sessions import begin, vouch
+from tests.support.sessions import bypass_step_up, start_test_session
 
 OWNERSHIPS = ("own", "other", "elsewhere", "none")
-MEMBERS_ALONE = tuple(role.value for role in Role if role in MEMBER_ROLES)
-STAFF_ALONE = tuple(role.value for role in Role if role in STAFF_ROLES)
-PERSONAS = ("anonymous", "no seat", "ended seat", "disabled", *MEMBERS_ALONE, *STAFF_ALONE)
+MEMBER_PERSONAS = tuple(role.value for role in Role if role in MEMBER_ROLES)
+STAFF_PERSONAS = tuple(role.value for role in Role if role in STAFF_ROLES)
+PERSONAS = ("anonymous", "no seat", "ended seat", "disabled", *MEMBER_PERSONAS, *STAFF_PERSONAS)
 """Four kinds of user without access, and one user for each single role."""
 PASSWORD = scenario.PASSWORD
-NOTHING = "0" * 32
+UNKNOWN_ID = "0" * 32
 PERSONAL = ("session_id", "errand_id", "done_errand_id", "passkey_id", "link_id")
 
 
@@ -74,15 +74,15 @@ class World:
 @contextmanager
 def world(folder: Path, url: str = "") -> Iterator[World]:
     """Build the world through the use cases, and make its database (SQLite, or *url*) the current one."""
-    with _opened(folder, url) as state:
-        db.migrate(state.database)
+    with _open_app(folder, url) as state:
+        db.run_migrations(state.database)
         _fill(state)
-        _let_in(state)
+        _sign_in_personas(state)
         yield state
 
 
 @contextmanager
-def kept_world(folder: Path) -> Iterator[World]:
+def open_saved_world(folder: Path) -> Iterator[World]:
     """Open the world saved in *folder*, building it first if necessary. Sessions are always new."""
     notes = folder / "world.json"
     if not notes.exists():
@@ -90,15 +90,15 @@ def kept_world(folder: Path) -> Iterator[World]:
         with world(folder) as state:
             personas = {name: asdict(persona) for name, persona in state.personas.items()}
             notes.write_text(json.dumps([personas, state.things, state.personal]))
-    with _opened(folder) as state:
+    with _open_app(folder) as state:
         personas, state.things, state.personal = json.loads(notes.read_text())
         state.personas = {name: Persona(**persona) for name, persona in personas.items()}
-        _let_in(state)
+        _sign_in_personas(state)
         yield state
 
 
 @contextmanager
-def _opened(folder: Path, url: str = "") -> Iterator[World]:
+def _open_app(folder: Path, url: str = "") -> Iterator[World]:
     """Open the application on the data in *folder*."""
     settings = Settings(
         data_dir=folder,
@@ -108,24 +108,24 @@ def _opened(folder: Path, url: str = "") -> Iterator[World]:
     )
     app = create_app(settings)
     app.testing = True
-    app.extensions["csrf"].protect = _take_any_form  # CSRF has its own tests.
-    vouch(app)  # Step-up authentication has its own tests.
-    state = World(app, db.current())
+    app.extensions["csrf"].protect = _skip_csrf_check  # CSRF has its own tests.
+    bypass_step_up(app)  # Step-up authentication has its own tests.
+    state = World(app, db.get_database())
     try:
         yield state
     finally:
-        db.use(None)
+        db.set_database(None)
         state.database.dispose()
 
 
-def _let_in(made: World) -> None:
+def _sign_in_personas(made: World) -> None:
     """Sign in every persona that has an account."""
     made.cookies = {
         name: _cookie(made, persona) for name, persona in made.personas.items() if persona.person_id
     }
 
 
-def _take_any_form(**_options: bool) -> None:
+def _skip_csrf_check(**_options: bool) -> None:
     g.csrf_valid = True
 
 
@@ -147,7 +147,7 @@ def _session(persona: Persona) -> identity.SessionGrant:
     disabled = persona.name == "disabled"
     if disabled:
         _set_disabled(persona.person_id, None)
-    entered = begin(persona.person_id, persona.seat_id)
+    entered = start_test_session(persona.person_id, persona.seat_id)
     if disabled:
         _set_disabled(persona.person_id, datetime.now(UTC))
     return entered
@@ -175,19 +175,21 @@ def _fill(made: World) -> None:
     )
     pictures = {part: (inputs.EXAMPLE / f"{part}.png").read_bytes() for part in letterhead.SIZES}
     files = made.app.extensions["rensho-house"].files
-    db.run(letterhead.change, system, given=pictures, removed=frozenset(), files=files)
-    staff = scenario.acting(_seat(system, None, "staff", sorted(STAFF_ROLES)), begin)
+    db.run(letterhead.update_letterhead, system, given=pictures, removed=frozenset(), files=files)
+    staff = scenario.actor_for_seat(_seat(system, None, "staff", sorted(STAFF_ROLES)), begin)
     companies = {
         name: _company(staff, name, number) for number, name in enumerate(("own", "other", "elsewhere"), 1)
     }
     acting = {
-        name: scenario.acting(_seat(system, member_id, name, sorted(MEMBER_ROLES)), begin)
+        name: scenario.actor_for_seat(_seat(system, member_id, name, sorted(MEMBER_ROLES)), begin)
         for name, member_id in companies.items()
     }
     _people(made, system, companies["own"])
-    facts = briefs.read_toml(examples.example("brief.toml", datetime.now(UTC).date()).encode(), "brief.toml")
-    first = campaign.played(made.app, staff, [acting["own"], acting["other"]], facts)
-    second = campaign.played(made.app, staff, [acting["other"], acting["elsewhere"]], facts)
+    facts = briefs.brief_from_toml(
+        examples.load_example_brief("brief.toml", datetime.now(UTC).date()).encode(), "brief.toml"
+    )
+    first = campaign.build_campaign(made.app, staff, [acting["own"], acting["other"]], facts)
+    second = campaign.build_campaign(made.app, staff, [acting["other"], acting["elsewhere"]], facts)
     made.things = {
         "own": {**first.shared, **first.of[companies["own"]], "member_id": companies["own"]},
         "other": {**first.shared, **first.of[companies["other"]], "member_id": companies["other"]},
@@ -204,16 +206,19 @@ def _fill(made: World) -> None:
         things["seatless_person_id"] = _seatless(system, whose)
         things["mailed_token"] = "no-such-token"
     made.things["own"]["twin_id"] = _company(staff, "twin", 4)  # Is in no campaign.
-    fixed = {**_files(made), **campaign.programs(made.app, campaign.fresh(staff), acting["own"])}
+    fixed = {
+        **_files(made),
+        **campaign.create_api_credentials(made.app, campaign.refresh_actor(staff), acting["own"]),
+    }
     for whose in ("own", "other", "elsewhere"):
         made.things[whose] |= fixed
     made.things["own"]["token"], made.things["other"]["token"] = _tokens(made, first)
     made.things["none"] = {
-        name: "4242" if value.isdigit() else "NONE-2000-0001" if name == "reference" else NOTHING
+        name: "4242" if value.isdigit() else "NONE-2000-0001" if name == "reference" else UNKNOWN_ID
         for name, value in made.things["own"].items()
     }
     made.things["none"] |= {
-        name: value for name, value in made.things["own"].items() if name in campaign.FIXED
+        name: value for name, value in made.things["own"].items() if name in campaign.CHOICE_PARAMETERS
     }
     _personal(made)
 
@@ -224,11 +229,11 @@ def _files(made: World) -> dict[str, str]:
     return {
         "position": "0", "level": "0", "step": "law", "tile": "000.p/1", "filename": "vendor/VENDOR.toml", "figure": "quorum",
         "name": min(made.app.extensions["rensho-assets"]), "message_id": min(outbox.glob("*.eml")).stem,
-        "clause_id": next(clause.id for clause in library() if clause.verified_on is None), "outgoing_id": _returned(),
+        "clause_id": next(clause.id for clause in load_builtin_clauses() if clause.verified_on is None), "outgoing_id": _bounce_message(),
     }  # fmt: skip
 
 
-def _returned() -> str:
+def _bounce_message() -> str:
     """Mark a sent message as bounced and return its ID."""
     with db.transaction() as session:
         query = "SELECT max(id) FROM message WHERE template = 'campaigns/invited' AND state = 'sent'"
@@ -238,9 +243,9 @@ def _returned() -> str:
     return message_id
 
 
-def _tokens(made: World, here: campaign.Played) -> tuple[str, str]:
+def _tokens(made: World, here: campaign.CampaignIds) -> tuple[str, str]:
     """Return the tokens that were emailed in a campaign's two invitations."""
-    mailed = scenario._tokens_mailed(made.app.extensions["rensho-settings"].outbox_dir)
+    mailed = scenario._read_invitation_tokens(made.app.extensions["rensho-settings"].outbox_dir)
     key = here.shared["campaign_id"][-6:]
     first, second = (mailed[f"new-{number}-{key}@company.example"][-1] for number in range(2))
     return first, second
@@ -287,13 +292,13 @@ def _seat(system: Actor, member_id: str | None, name: str, roles: Iterable[Role]
 def _people(made: World, system: Actor, own: str) -> None:
     """Create the `PERSONAS`, and a colleague whose personal objects they must not see."""
     made.personas["anonymous"] = Persona("anonymous")
-    for name in ("no seat", "ended seat", "disabled", *MEMBERS_ALONE, "colleague"):
-        roles = [Role(name)] if name in MEMBERS_ALONE else [Role.viewer]
+    for name in ("no seat", "ended seat", "disabled", *MEMBER_PERSONAS, "colleague"):
+        roles = [Role(name)] if name in MEMBER_PERSONAS else [Role.viewer]
         seat = _seat(system, own, name, roles)
         made.personas[name] = Persona(name, seat.person_id, None if name == "no seat" else seat.id)
         if name in {"no seat", "ended seat"}:
             db.run(members.end_seat, system, seat_id=seat.id)
-    for name in STAFF_ALONE:
+    for name in STAFF_PERSONAS:
         seat = _seat(system, None, name, [Role(name)])
         made.personas[name] = Persona(name, seat.person_id, seat.id)
 
@@ -301,15 +306,15 @@ def _people(made: World, system: Actor, own: str) -> None:
 def _personal(made: World) -> None:
     """Create each user's personal objects: a session, a passkey, an SSO link and background tasks."""
     for name, persona in made.personas.items():
-        made.personal[name] = dict.fromkeys(PERSONAL, NOTHING)
+        made.personal[name] = dict.fromkeys(PERSONAL, UNKNOWN_ID)
         if persona.person_id is not None:
             made.personal[name] = {
                 "session_id": _session(persona).session_id,
                 "passkey_id": _passkey(persona.person_id),
                 "link_id": _link(made.things["own"]["provider_id"], persona.person_id),
-                **campaign.errands_of(made.app, persona.person_id, _member_of(persona.seat_id)),
+                **campaign.create_tasks(made.app, persona.person_id, _member_of(persona.seat_id)),
             }
-    nothing = dict.fromkeys(PERSONAL, NOTHING)
+    nothing = dict.fromkeys(PERSONAL, UNKNOWN_ID)
     for things in made.things.values():
         things.update(nothing)
 
@@ -320,7 +325,7 @@ def _provider(member_id: str, name: str) -> str:
         row = insert(
             session, "oidc_provider", member_id=member_id, name=name, issuer=f"https://127.0.0.1:1/{name}",
             domains=[f"{name}.example"], disabled_at=None,
-            secret=box("s" * 40, "oidc").encrypt(b"secret"),
+            secret=create_cipher("s" * 40, "oidc").encrypt(b"secret"),
         )  # fmt: skip
         return str(row["id"])
 
@@ -341,11 +346,11 @@ def _passkey(person_id: str) -> str:
 
 def _person_of(seat_id: str) -> str:
     seat = db.Base.metadata.tables["seat"]
-    with db.current().readers() as session:
+    with db.get_database().readers() as session:
         return str(session.scalar(sa.select(seat.c.person_id).where(seat.c.id == seat_id)))
 
 
 def _member_of(seat_id: str | None) -> str | None:
     seat = db.Base.metadata.tables["seat"]
-    with db.current().readers() as session:
+    with db.get_database().readers() as session:
         return session.scalar(sa.select(seat.c.member_id).where(seat.c.id == seat_id))

@@ -8,44 +8,44 @@ from playwright.sync_api import Browser
 from tests.browser.scenes import api, campaigns, errors, invitations, people, sign_in, votes
 from tests.browser.scenes.director import Director
 from tests.browser.site import Site
-from tests.browser.walk import Found, Seen
+from tests.browser.walk import ReachablePages, WalkResult
 
 
 def play_scenes(
     browser: Browser,
     site: Site,
     language: str,
-    seen: Seen,
+    seen: WalkResult,
     axe: str | None,
-    found: Found,
+    found: ReachablePages,
 ) -> None:
     """Run all scenes that the portal's state allows. *found* holds the pages each visitor can reach."""
     director = Director(browser, site, language, seen, axe)
     if site.state == "in the vote":
-        errors.refusals(director)
-        invitations.an_invitation(director)
-        sign_in.a_lost_password(director)
-        sign_in.a_companys_provider(director)
-        sign_in.second_factors(director)
-        sign_in.an_account(director)
-        campaigns.tables_with_mistakes(director)
-        errors.forms_sent_empty(director, found)
-        invitations.many_at_once(director)
-        invitations.invitations_answered(director)
-        invitations.an_invitation_of_somebody_known(director)
-        people.an_authority(director)
-        people.an_account_shut(director)
-        people.companies_that_belong_together(director)
-        api.a_token_and_a_webhook(director)
-        campaigns.a_vote_being_prepared(director)
-        campaigns.a_reservation(director)
-        campaigns.a_title_of_two(director)
-        votes.an_answer_heard(director)
-        votes.a_slip_corrected(director)
-        campaigns.the_vote_goes_on(director)
+        errors.show_error_pages(director)
+        invitations.show_invitation(director)
+        sign_in.show_password_reset(director)
+        sign_in.show_single_sign_on(director)
+        sign_in.show_second_factors(director)
+        sign_in.show_account(director)
+        campaigns.show_invalid_uploads(director)
+        errors.submit_empty_forms(director, found)
+        invitations.show_bulk_invitation(director)
+        invitations.show_invitation_states(director)
+        invitations.show_existing_user_invitation(director)
+        people.show_authority_claim(director)
+        people.show_disabled_account(director)
+        people.show_affiliates_and_merge(director)
+        api.show_token_and_webhook(director)
+        campaigns.show_vote_opening(director)
+        campaigns.show_reservation(director)
+        campaigns.show_conflicting_claim(director)
+        votes.show_offline_answer(director)
+        votes.show_correction(director)
+        campaigns.show_closing_and_countersigning(director)
     else:
-        campaigns.letters_checked(director)
-        errors.forms_sent_empty(director, found)
-        campaigns.a_second_revision(director)
-        campaigns.words_for_counsel(director)
-    errors.something_breaks(director)
+        campaigns.show_verification(director)
+        errors.submit_empty_forms(director, found)
+        campaigns.show_revision_changes(director)
+        campaigns.show_antitrust_hold(director)
+    errors.show_server_error(director)

@@ -8,15 +8,17 @@ from tests.api.scenario import token
 from tests.browser.scenes.director import Director, staff
 
 
-def a_token_and_a_webhook(director: Director) -> None:
+def show_token_and_webhook(director: Director) -> None:
     """Show the token and webhook pages. The endpoint matches no event, so nothing is sent."""
     act, secrets = staff(Role.administrator), director.site.app.extensions["rensho-settings"].secrets
     token(act, client=True)
-    db.run(webhooks.register, act, url="https://hooks.example/in", kinds=("none:",), secret_key=secrets)
-    endpoint = db.read(webhooks.endpoints, act)[0].id
+    db.run(
+        webhooks.register_endpoint, act, url="https://hooks.example/in", kinds=("none:",), secret_key=secrets
+    )
+    endpoint = db.read(webhooks.list_endpoints, act)[0].id
     for position, status in enumerate((204, 500)):
-        payload = {"endpoint": endpoint, "position": position, "tried": len(delivery.RETRIES)}
-        db.run(delivery._note_attempt, act, payload=payload, status=status, detail="")
+        payload = {"endpoint": endpoint, "position": position, "tried": len(delivery.WEBHOOK_RETRY_DELAYS)}
+        db.run(delivery._record_attempt, act, payload=payload, status=status, detail="")
     director.stages(
         "sakura",
         lambda walker: [

@@ -15,7 +15,7 @@ from portal.signoffs import service as signoffs
 from portal.works import service as works
 from portal.works.lists import invalid_rows
 from tests.application import demo_after_issue
-from tests.browser.scenes.director import Director, arrives, staff, with_a_file
+from tests.browser.scenes.director import Director, check_navigation, file_submitter, staff
 from tests.browser.walk import Walker
 
 WORKS = """作品名,英題,種別,発表年,備考
@@ -30,28 +30,30 @@ nami,Nami Studio Inc.,,,,ZZ,nowhere,x
 """
 
 
-def tables_with_mistakes(director: Director) -> None:
+def show_invalid_uploads(director: Director) -> None:
     """Upload works and member tables with errors, then show the pages of a draft works list."""
     site = director.site
     works = f"/campaigns/{director.ids('campaign')[0]}/works"
 
     def of_works(walker: Walker) -> None:
         walker.page.goto(site.url + works)
-        arrives(
-            walker, with_a_file(walker.page, "works.xlsx", b"PK\x03\x04 no workbook"), f"{works} unreadable"
+        check_navigation(
+            walker,
+            file_submitter(walker.page, "works.xlsx", b"PK\x03\x04 no workbook"),
+            f"{works} unreadable",
         )
         walker.page.goto(site.url + works)
-        arrives(
-            walker, with_a_file(walker.page, "works.csv", WORKS.encode()), f"{works}/preview with mistakes"
+        check_navigation(
+            walker, file_submitter(walker.page, "works.csv", WORKS.encode()), f"{works}/preview with mistakes"
         )
         walker.opens(works)
         walker.page.goto(f"{site.url}{works}/preview")
         again = walker.page.locator("#how button")
         walker.page.locator("#column-4").select_option("title")
-        arrives(walker, again.click, f"{works}/preview two columns alike")
+        check_navigation(walker, again.click, f"{works}/preview two columns alike")
         walker.page.goto(f"{site.url}{works}/preview")
         button = walker.page.locator("main button[name=do][value=replace]")
-        arrives(walker, button.click, f"{works} with works")
+        check_navigation(walker, button.click, f"{works} with works")
         for page in (
             "rows/1",
             "rows/1/all",
@@ -71,27 +73,29 @@ def tables_with_mistakes(director: Director) -> None:
     def of_members(walker: Walker) -> None:
         for mistakes, table in (("with mistakes", MEMBERS), ("", "\n".join(MEMBERS.splitlines()[:2]))):
             walker.page.goto(site.url + "/members/import")
-            arrives(
-                walker, with_a_file(walker.page, "members.csv", table.encode()), f"/members/import {mistakes}"
+            check_navigation(
+                walker,
+                file_submitter(walker.page, "members.csv", table.encode()),
+                f"/members/import {mistakes}",
             )
 
     director.stages("taku", of_works)
     director.stages("sakura", of_members)
 
 
-def a_title_of_two(director: Director) -> None:
+def show_conflicting_claim(director: Director) -> None:
     """Show the pages for a title that two members claim, as a member and as staff."""
     act, campaign = director.acting("taku"), director.ids("campaign")[0]
     scope = {"campaign_id": campaign, "member_id": act.member_id}
-    submissions = db.read(lambda session, _act: works.submissions(session, campaign), act)
+    submissions = db.read(lambda session, _act: works.get_latest_submissions(session, campaign), act)
     theirs = next(
         submission for member_id, submission in sorted(submissions.items()) if member_id != act.member_id
     )
-    rows = db.read(lambda session, _act: works.submission_rows(session, theirs.id), act)
-    version = db.read(works.works_list, act, **scope).version
-    db.run(invalid_rows.take_out, act, **scope, number=None, shown=version)
+    rows = db.read(lambda session, _act: works.load_submission_rows(session, theirs.id), act)
+    version = db.read(works.get_works_list, act, **scope).version
+    db.run(invalid_rows.delete_invalid_rows, act, **scope, number=None, shown=version)
     db.run(works.replace_rows, act, **scope, rows=rows[:1])
-    db.run(works.submit, act, **scope, consent="public")
+    db.run(works.submit_list, act, **scope, consent="public")
     claims = f"/campaigns/{campaign}/works/claims"
 
     def of_the_member(walker: Walker) -> None:
@@ -105,7 +109,7 @@ def a_title_of_two(director: Director) -> None:
     director.stages("sakura", lambda walker: walker.opens(claims))
 
 
-def a_vote_being_prepared(director: Director) -> None:
+def show_vote_opening(director: Director) -> None:
     """Show the page that opens a vote and its checks. Uses a second letter, as the first has a vote."""
     letter = second_letter(director)
     address = f"/drafts/{letter}/rounds/new"
@@ -113,37 +117,39 @@ def a_vote_being_prepared(director: Director) -> None:
     def scene(walker: Walker) -> None:
         walker.opens(address)
         walker.page.goto(director.site.url + address)
-        arrives(walker, walker.page.locator("main button[name=check]").click, f"{address} checked")
+        check_navigation(walker, walker.page.locator("main button[name=check]").click, f"{address} checked")
 
     director.stages("sakura", scene)
 
 
 def second_letter(director: Director) -> str:
     """Create a second letter with one revision and return its ID."""
-    facts = briefs.read_toml(examples.example("brief.toml", datetime.now(UTC).date()).encode(), "brief.toml")
+    facts = briefs.brief_from_toml(
+        examples.load_example_brief("brief.toml", datetime.now(UTC).date()).encode(), "brief.toml"
+    )
     campaign = director.ids("campaign")[0]
     return scenario.publish_draft(staff(Role.case_manager), campaign, facts, "Another letter.").letter_id
 
 
-def _said_differently(text: str) -> str:
+def _append_sentence(text: str) -> str:
     """Append a sentence to the longest paragraph of *text*."""
     longest = max(text.splitlines(), key=len)
     return text.replace(longest, f"{longest} We ask for an answer in writing.", 1)
 
 
-def a_second_revision(director: Director) -> None:
+def show_revision_changes(director: Director) -> None:
     """Show the changes between two revisions."""
     letter = second_letter(director)
     act = staff(Role.case_manager)
-    copy = db.read(drafting.working_copy, act, letter_id=letter)
+    copy = db.read(drafting.get_working_copy, act, letter_id=letter)
     db.run(
         drafting.save_texts, act, letter_id=letter, versions={key: draft.version for key, draft in copy.items()},
-        texts={key: _said_differently(draft.text) for key, draft in copy.items()},
+        texts={key: _append_sentence(draft.text) for key, draft in copy.items()},
     )  # fmt: skip
     versions = {
-        key: draft.version for key, draft in db.read(drafting.working_copy, act, letter_id=letter).items()
+        key: draft.version for key, draft in db.read(drafting.get_working_copy, act, letter_id=letter).items()
     }
-    second = db.run(drafting.publish, act, letter_id=letter, versions=versions, note="Clearer.")
+    second = db.run(drafting.publish_revision, act, letter_id=letter, versions=versions, note="Clearer.")
     first = director.ids("revision", f"letter_id = '{letter}' AND id != '{second.id}'")[0]
 
     def scene(walker: Walker) -> None:
@@ -153,18 +159,18 @@ def a_second_revision(director: Director) -> None:
     director.stages("sakura", scene)
 
 
-def words_for_counsel(director: Director) -> None:
+def show_antitrust_hold(director: Director) -> None:
     """Show wording that is on hold for antitrust review."""
     campaign, letter = director.ids("campaign")[0], director.ids("letter")[0]
     held = db.run(
-        holds.hold, staff(Role.counsel), kind=holds.LETTER, thing_id=letter, campaign_id=campaign,
+        holds.hold_if_flagged, staff(Role.counsel), kind=holds.LETTER_KIND, thing_id=letter, campaign_id=campaign,
         text="None of us will license its works to the Company.", language="en",
     )  # fmt: skip
     assert held is not None
     director.stages("sakura", lambda walker: walker.opens(f"/wording/{held.id}"))
 
 
-def a_reservation(director: Director) -> None:
+def show_reservation(director: Director) -> None:
     """Show an approval with a reservation to staff, and the page on which the member lifts it."""
     site = director.site
     round_id = director.ids("round", "state = 'open'")[0]
@@ -173,12 +179,12 @@ def a_reservation(director: Director) -> None:
         for actor in demo_after_issue._signatories()
         if actor.person_id == site.visitors["shota"].person_id
     )
-    ballot = db.read(signoffs.ballot, act, round_id=round_id)
-    revision = db.read(drafting.revision, act, revision_id=ballot.round.revision_id)
+    ballot = db.read(signoffs.get_ballot, act, round_id=round_id)
+    revision = db.read(drafting.get_revision, act, revision_id=ballot.round.revision_id)
     section = next(iter(revision.document.sections.values()))[0].id
     db.run(drafting.confirm_read, act, revision_id=ballot.round.revision_id)
     db.run(
-        signoffs.sign, act, round_id=round_id, decision="approve_with_reservation", shown=scenario.shown(ballot, act), key=new_id(),
+        signoffs.submit_signoff, act, round_id=round_id, decision="approve_with_reservation", shown=scenario.get_displayed_digests(ballot, act), key=new_id(),
         consents={"text": True, "mandate": True, "naming": "public", "listing": "public", "corrections": True},
         reservation={"section_id": section, "text": "Please name the release too."},
     )  # fmt: skip
@@ -193,11 +199,11 @@ def a_reservation(director: Director) -> None:
     director.stages("shota", of_the_member)
 
 
-def the_vote_goes_on(director: Director) -> None:
+def show_closing_and_countersigning(director: Director) -> None:
     """Close and countersign the vote, showing each page on the way to issue."""
     round_id, letter_id = director.ids("round", "state = 'open'")[0], ""
     for act in demo_after_issue._signatories():
-        if not db.read(lambda session, act: signoffs.verdict(session, round_id, act.at), act).reached:
+        if not db.read(lambda session, act: signoffs.get_verdict(session, round_id, act.at), act).reached:
             demo_after_issue._approve(act, round_id)
     director.stages("sakura", lambda walker: (walker.opens("/"), walker.opens(f"/rounds/{round_id}")))
     round_ = db.run(signoffs.close_round, staff(Role.case_manager), round_id=round_id)
@@ -207,13 +213,13 @@ def the_vote_goes_on(director: Director) -> None:
     )
     director.stages("shota", lambda walker: walker.opens("/"))
     db.run(
-        signoffs.countersign, staff(Role.officer), round_id=round_id,
+        signoffs.countersign_letter, staff(Role.officer), round_id=round_id,
         revision_digest=round_.revision_digest, frame_digest=round_.frame_digest,
     )  # fmt: skip
     director.stages("sakura", lambda walker: (walker.opens("/"), walker.opens(f"/letters/{letter_id}/issue")))
 
 
-def letters_checked(director: Director) -> None:
+def show_verification(director: Director) -> None:
     """Verify the genuine letter, a copy with an extra byte, and a file that is not a PDF."""
     site = director.site
 
@@ -225,7 +231,7 @@ def letters_checked(director: Director) -> None:
         assert letter.startswith(b"%PDF"), letter[:80]
         for name, data in (("genuine", letter), ("altered", letter + b"\n"), ("no letter", b"none at all")):
             walker.page.goto(site.url + "/verify")
-            arrives(walker, with_a_file(walker.page, "letter.pdf", data), f"/verify {name}")
+            check_navigation(walker, file_submitter(walker.page, "letter.pdf", data), f"/verify {name}")
         walker.opens(reference.group(1).replace("/letters/", "/verify/"))
         walker.opens("/verify/FCA-1999-0001")
 

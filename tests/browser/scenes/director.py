@@ -10,15 +10,17 @@ from portal.core.actor import Actor
 from portal.core.permissions import Role
 from tests.application import demo_after_issue
 from tests.browser.site import Site
-from tests.browser.walk import Known, Seen, Walker, walker
+from tests.browser.walk import CheckedStructures, Walker, WalkResult, walker
 
 
 class Director:
     """A scene runner for one portal, with browsers set to *language*."""
 
-    def __init__(self, browser: Browser, site: Site, language: str, seen: Seen, axe: str | None) -> None:
+    def __init__(
+        self, browser: Browser, site: Site, language: str, seen: WalkResult, axe: str | None
+    ) -> None:
         self.browser, self.site, self.language, self.seen, self.axe = browser, site, language, seen, axe
-        self.looked_at: Known = {}
+        self.looked_at: CheckedStructures = {}
 
     def stages(self, who: str, scene: Callable[[Walker], None]) -> None:
         """Run *scene* in a browser signed in as *who*."""
@@ -40,7 +42,7 @@ class Director:
         return self.acting(who).member_id or ""
 
 
-def arrives(one: Walker, act: Callable[[], object], name: str, *, status: int | None = None) -> None:
+def check_navigation(one: Walker, act: Callable[[], object], name: str, *, status: int | None = None) -> None:
     """Call *act*, wait for the resulting page to load, and check it."""
     one.listener.start(one.where(name), name)
     with one.page.expect_navigation(wait_until="load") as coming:
@@ -64,7 +66,7 @@ _SEND = """([number, empty]) => {
 }"""
 
 
-ASKING = """() => [...document.querySelectorAll("main form")].map((form) =>
+FORMS_WITH_REQUIRED_FIELDS = """() => [...document.querySelectorAll("main form")].map((form) =>
   form.method === "post" && [...form.elements].some((one) => one.required && !["hidden", "select-one"].includes(one.type))
     ? form.action : "")"""
 
@@ -73,7 +75,7 @@ def send(page: Page, number: int = 0, *, empty: bool = False) -> Callable[[], No
     return lambda: page.evaluate(_SEND, [number, empty])
 
 
-def with_a_file(page: Page, name: str, data: bytes | Path) -> Callable[[], None]:
+def file_submitter(page: Page, name: str, data: bytes | Path) -> Callable[[], None]:
     """Return a function that chooses a file and submits its form. Pass a path for large *data*."""
     given = data if isinstance(data, Path) else {"name": name, "mimeType": "text/plain", "buffer": data}
 
@@ -87,7 +89,7 @@ def with_a_file(page: Page, name: str, data: bytes | Path) -> Callable[[], None]
     return give
 
 
-def change(page: Page, name: str, value: str) -> None:
+def set_hidden_field(page: Page, name: str, value: str) -> None:
     """Set a hidden field in every form, to simulate a stale page."""
     page.evaluate(
         "([name, value]) => { for (const one of document.querySelectorAll(`[name=${name}]`)) one.value = value }",

@@ -3,11 +3,18 @@
 import sqlite3
 from collections.abc import Callable
 
-from tests.browser.scenes.director import ASKING, Director, arrives, change, send, with_a_file
-from tests.browser.walk import Found, Walker, shows_more
+from tests.browser.scenes.director import (
+    FORMS_WITH_REQUIRED_FIELDS,
+    Director,
+    check_navigation,
+    file_submitter,
+    send,
+    set_hidden_field,
+)
+from tests.browser.walk import ReachablePages, Walker, has_new_structure
 
 
-def refusals(director: Director) -> None:
+def show_error_pages(director: Director) -> None:
     """Show the error page for each status that a user may encounter."""
     site = director.site
     campaign = director.ids("campaign")[0]
@@ -16,38 +23,38 @@ def refusals(director: Director) -> None:
         walker.opens("/no-such-page")
         walker.opens("/sign-out")  # Accepts only POST.
         walker.page.goto(site.url + "/sign-in")
-        change(walker.page, "csrf_token", "old")
-        arrives(walker, send(walker.page), "/sign-in sent late", status=400)
+        set_hidden_field(walker.page, "csrf_token", "old")
+        check_navigation(walker, send(walker.page), "/sign-in sent late", status=400)
         walker.page.goto(site.url + "/verify")
         most = site.app.view_functions["letters.verify"].most_bytes  # type: ignore[attr-defined]
         large = site.folder / "large.pdf"
         with large.open("wb") as file:
             file.truncate((most or 64 << 20) + 1)
-        arrives(walker, with_a_file(walker.page, "", large), "/verify sent too much", status=413)
-        wrong_until_it_waits(walker)
+        check_navigation(walker, file_submitter(walker.page, "", large), "/verify sent too much", status=413)
+        trigger_rate_limit(walker)
 
     def of_a_member(walker: Walker) -> None:
         walker.opens("/members")
         walker.page.goto(f"{site.url}/campaigns/{campaign}/works/rows/new")
-        change(walker.page, "acting_seat", "0" * 32)
-        arrives(walker, send(walker.page), "a form of another seat", status=409)
+        set_hidden_field(walker.page, "acting_seat", "0" * 32)
+        check_navigation(walker, send(walker.page), "a form of another seat", status=409)
         walker.page.goto(f"{site.url}/campaigns/{campaign}/works/rows/new")
         with sqlite3.connect(site.folder / "rensho.db", timeout=10) as database:
             database.execute("DELETE FROM session WHERE person_id = ?", (site.visitors["taku"].person_id,))
-        arrives(walker, send(walker.page), "a form after the session has ended", status=401)
+        check_navigation(walker, send(walker.page), "a form after the session has ended", status=401)
 
     director.stages("anonymous", as_anonymous)
     director.stages("taku", of_a_member)
 
 
-def wrong_until_it_waits(one: Walker) -> None:
+def trigger_rate_limit(one: Walker) -> None:
     """Submit wrong passwords until rate limited. The delay grows, so slow machines hit it too."""
     for number in range(16):
         one.page.goto(one.site.url + "/sign-in")
         one.page.fill("#email", "nobody@alliance.example")
         one.page.fill("#password", "a wrong password")
         if number == 0:
-            arrives(one, send(one.page, 1), "/sign-in wrong", status=None)
+            check_navigation(one, send(one.page, 1), "/sign-in wrong", status=None)
             continue
         one.listener.start(one.where("/sign-in wrong too often"), "/sign-in")
         with one.page.expect_navigation(wait_until="load") as coming:
@@ -59,7 +66,7 @@ def wrong_until_it_waits(one: Walker) -> None:
     raise AssertionError("however often a wrong password is given, nothing makes it wait")
 
 
-def something_breaks(director: Director) -> None:
+def show_server_error(director: Director) -> None:
     def unforeseen(walker: Walker) -> None:
         with director.site.broken("message"):
             walker.opens("/messages")
@@ -67,14 +74,14 @@ def something_breaks(director: Director) -> None:
     director.stages("sakura", unforeseen)
 
 
-def forms_sent_empty(director: Director, found: Found) -> None:
+def submit_empty_forms(director: Director, found: ReachablePages) -> None:
     """Submit every form with required fields empty, on the pages in *found*."""
     for who, pages in found.items():
         asking = [
             path
             for path, (endpoint, made_of) in pages.items()
             if any(" required=" in element for _around, element in made_of)
-            and shows_more(director.looked_at, endpoint, made_of)
+            and has_new_structure(director.looked_at, endpoint, made_of)
         ]
         if asking:
             director.stages(who, _sends_empty(director, asking))
@@ -84,9 +91,11 @@ def _sends_empty(director: Director, paths: list[str]) -> Callable[[Walker], Non
     def scene(walker: Walker) -> None:
         for path in paths:
             walker.page.goto(director.site.url + path)
-            for number, action in enumerate(walker.page.evaluate(ASKING)):
+            for number, action in enumerate(walker.page.evaluate(FORMS_WITH_REQUIRED_FIELDS)):
                 if action:
                     walker.page.goto(director.site.url + path)
-                    arrives(walker, send(walker.page, number, empty=True), f"{path} form {number} sent empty")
+                    check_navigation(
+                        walker, send(walker.page, number, empty=True), f"{path} form {number} sent empty"
+                    )
 
     return scene

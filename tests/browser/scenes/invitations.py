@@ -8,11 +8,11 @@ from datetime import UTC, datetime
 
 from portal import db
 from portal.core.actor import system_actor
+from portal.core.digest import hash_token
 from portal.core.permissions import Role
 from portal.members import service as members
 from portal.members.invitations.dto import message_key
-from portal.members.invitations.service import token_hash
-from tests.browser.scenes.director import ASKING, Director, arrives, send, staff
+from tests.browser.scenes.director import FORMS_WITH_REQUIRED_FIELDS, Director, check_navigation, send, staff
 from tests.browser.walk import Walker
 
 MANY = """takahashi, one@takahashi-eizo.example, 一ノ瀬 光
@@ -21,17 +21,19 @@ takahashi, not an address
 """
 
 
-def an_invitation(director: Director) -> None:
+def show_invitation(director: Director) -> None:
     """Show an invitation's page, its validation errors, and the page for an invalid link."""
     site = director.site
 
     def scene(walker: Walker) -> None:
         link = newest_invitation(walker)
         walker.opens(link)
-        for number, asks in enumerate(walker.page.evaluate(ASKING)):
+        for number, asks in enumerate(walker.page.evaluate(FORMS_WITH_REQUIRED_FIELDS)):
             if asks:
                 walker.page.goto(site.url + link)
-                arrives(walker, send(walker.page, number, empty=True), "/invitation sent empty", status=422)
+                check_navigation(
+                    walker, send(walker.page, number, empty=True), "/invitation sent empty", status=422
+                )
         walker.opens("/invitation/no-such-token")
 
     director.stages("anonymous", scene)
@@ -49,7 +51,7 @@ def newest_invitation(one: Walker) -> str:
 # --- Invitations that need follow-up ---
 
 
-def invitations_answered(director: Director) -> None:
+def show_invitation_states(director: Director) -> None:
     """Show an invitation in each state to its recipient, to staff and to the company's manager."""
     sent = {what: _invited(director, what) for what in ("bounced", "declined", "named", "late", "withdrawn")}
     holder = system_actor(datetime.now(UTC))
@@ -59,7 +61,7 @@ def invitations_answered(director: Director) -> None:
         email="kawase@ginga-doga.example", reason="今月から川瀬が担当しています。",
     )  # fmt: skip
     db.run(members.revoke_invitation, staff(Role.administrator), invitation_id=sent["withdrawn"])
-    _comes_back(director, sent["bounced"])
+    _mark_bounced(director, sent["bounced"])
     with sqlite3.connect(director.site.folder / "rensho.db", timeout=10) as database:
         (past,) = database.execute("SELECT min(sent_at) FROM invitation").fetchone()
         database.execute("UPDATE invitation SET expires_at = ? WHERE id = ?", (past, sent["late"]))
@@ -71,7 +73,9 @@ def invitations_answered(director: Director) -> None:
     director.stages(
         "anonymous", lambda walker: [walker.opens(f"/invitation/{link}") for link in links.values()]
     )
-    follows = db.run(members.invite_named, staff(Role.administrator), invitation_id=sent["named"])
+    follows = db.run(
+        members.invite_referred_colleague, staff(Role.administrator), invitation_id=sent["named"]
+    )
     director.stages("sakura", lambda walker: walker.opens(f"/invitations/{follows.id}"))
 
 
@@ -81,7 +85,7 @@ def _invited(director: Director, name: str) -> str:
     address = f"{name}@ginga-doga.example"
     roles = [Role.signatory, Role.manager]
     return db.run(
-        members.invite, staff(Role.administrator), email=address, name="風見 亮", roles=roles, member_id=member,
+        members.invite_person, staff(Role.administrator), email=address, name="風見 亮", roles=roles, member_id=member,
         authority="Head of Legal",
     ).id  # fmt: skip
 
@@ -91,12 +95,12 @@ def _link(director: Director, invitation_id: str) -> str:
     token = secrets.token_urlsafe(32)
     with sqlite3.connect(director.site.folder / "rensho.db", timeout=10) as database:
         database.execute(
-            "UPDATE invitation SET token_hash = ? WHERE id = ?", (token_hash(token), invitation_id)
+            "UPDATE invitation SET token_hash = ? WHERE id = ?", (hash_token(token), invitation_id)
         )
     return token
 
 
-def _comes_back(director: Director, invitation_id: str) -> None:
+def _mark_bounced(director: Director, invitation_id: str) -> None:
     """Wait for the worker to deliver the invitation, then mark it as bounced."""
     sent = False
     until = time.monotonic() + 15
@@ -119,15 +123,20 @@ def _followed_up(walker: Walker, sent: dict[str, str]) -> None:
     address = f"/invitations/{sent['bounced']}/address"
     walker.opens(address)
     walker.page.fill("#email", "no address")
-    arrives(walker, send(walker.page), f"{address} no address", status=422)
+    check_navigation(walker, send(walker.page), f"{address} no address", status=422)
 
 
-def an_invitation_of_somebody_known(director: Director) -> None:
+def show_existing_user_invitation(director: Director) -> None:
     """Show an invitation to an existing user: signed out, signed in, and signed in as someone else."""
     staffs = staff(Role.administrator)
     member = director.member_of("shota")
     sent = db.run(
-        members.invite, staffs, email="taku@hoshizora.example", name="", roles=[Role.viewer], member_id=member
+        members.invite_person,
+        staffs,
+        email="taku@hoshizora.example",
+        name="",
+        roles=[Role.viewer],
+        member_id=member,
     )
     link = f"/invitation/{_link(director, sent.id)}"
     for who in ("anonymous", "taku", "naoko"):
@@ -143,7 +152,7 @@ def an_invitation_of_somebody_known(director: Director) -> None:
     director.stages("taku", lambda walker: walker.opens("/seats"))
 
 
-def many_at_once(director: Director) -> None:
+def show_bulk_invitation(director: Director) -> None:
     """Show the preview of a bulk invitation, with valid and invalid lines."""
 
     def scene(walker: Walker) -> None:
@@ -152,6 +161,6 @@ def many_at_once(director: Director) -> None:
             walker.page.fill("#lines", lines)
             form = walker.page.locator("main form").filter(has=walker.page.locator("#lines"))
             button = form.locator("button[type=submit]").last
-            arrives(walker, button.click, f"/members/invitations {len(lines.splitlines())} lines")
+            check_navigation(walker, button.click, f"/members/invitations {len(lines.splitlines())} lines")
 
     director.stages("sakura", scene)

@@ -7,13 +7,13 @@ from portal.core.actor import system_actor
 from portal.core.permissions import Role
 from portal.identity import service as identity
 from portal.members import service as members
-from tests.browser.scenes.director import Director, arrives, send, staff
+from tests.browser.scenes.director import Director, check_navigation, send, staff
 from tests.browser.walk import Walker
 
 
-def an_authority(director: Director) -> None:
+def show_authority_claim(director: Director) -> None:
     """Show an authority claim as pending, queried and verified, and the claim and handover forms."""
-    claim = a_claim(director)
+    claim = create_authority_claim(director)
     place, seat = f"/authority/{claim.id}", f"/seats/{claim.seat.id}"
 
     def of_staff(walker: Walker) -> None:
@@ -23,13 +23,13 @@ def an_authority(director: Director) -> None:
         number = walker.page.evaluate(
             "() => [...document.querySelectorAll('main form')].findIndex((form) => form.action.endsWith('/decide'))"
         )
-        arrives(walker, send(walker.page, number), f"{place}/decide without a proof", status=422)
+        check_navigation(walker, send(walker.page, number), f"{place}/decide without a proof", status=422)
 
     def of_the_manager(walker: Walker) -> None:
         for path in (place, seat, f"{seat}/authority", f"{seat}/hand-over", "/seats"):
             walker.opens(path)
         walker.page.goto(f"{director.site.url}{seat}/authority")
-        arrives(walker, send(walker.page, empty=True), f"{seat}/authority sent empty", status=422)
+        check_navigation(walker, send(walker.page, empty=True), f"{seat}/authority sent empty", status=422)
 
     director.stages("sakura", of_staff)
     director.stages("shota", of_the_manager)
@@ -49,7 +49,7 @@ def an_authority(director: Director) -> None:
     director.stages("shota", lambda walker: [walker.opens(path) for path in (seat, place)])
 
 
-def an_account_shut(director: Director) -> None:
+def show_disabled_account(director: Director) -> None:
     """Show an active and a disabled account to an administrator."""
     act = staff(Role.administrator)
     person = db.run(
@@ -62,14 +62,14 @@ def an_account_shut(director: Director) -> None:
     def scene(walker: Walker) -> None:
         walker.opens(f"/people/{director.site.visitors['shota'].person_id}")
         number = walker.page.evaluate("() => document.querySelectorAll('main form').length - 1")
-        arrives(walker, send(walker.page, number), "/people/* without a proof", status=422)
+        check_navigation(walker, send(walker.page, number), "/people/* without a proof", status=422)
         walker.opens(f"/people/{person.id}")
 
     db.run(members.disable_person, act, person_id=person.id)
     director.stages("sakura", scene)
 
 
-def a_claim(director: Director) -> members.ClaimView:
+def create_authority_claim(director: Director) -> members.ClaimView:
     """Create a manager's claim, with a document, that a clerk may sign for the member."""
     manager = director.acting("shota")
     clerk = db.run(
@@ -86,20 +86,20 @@ def a_claim(director: Director) -> members.ClaimView:
         member_id=manager.member_id,
         roles=[Role.contributor],
     )
-    basis = members.Basis(
+    basis = members.AuthorityBasis(
         members.AuthorityKind.power_of_attorney,
         "代表取締役の委任による法務課長",
         manager.at.date(),
         manager.at + timedelta(days=20),
     )
-    upload = members.Upload("委任状.pdf", b"%PDF-1.7\n%%EOF\n")
+    upload = members.EvidenceUpload("委任状.pdf", b"%PDF-1.7\n%%EOF\n")
     files = director.site.app.extensions["rensho-house"].files
     return db.run(
         members.claim_authority, manager, seat_id=seat.id, basis=basis, uploads=[upload], files=files
     )
 
 
-def companies_that_belong_together(director: Director) -> None:
+def show_affiliates_and_merge(director: Director) -> None:
     """Show the affiliate pages, and the merge preview for a possible and a blocked merge."""
     first, second = director.member_of("shota"), director.member_of("taku")
     act = staff(Role.administrator)
@@ -108,7 +108,7 @@ def companies_that_belong_together(director: Director) -> None:
         country="JP",
     )  # fmt: skip
     twin = db.run(members.create_member, act, row=row).id
-    db.run(members.add_sister, act, member_id=first, sister_id=second)
+    db.run(members.add_affiliate, act, member_id=first, sister_id=second)
 
     def scene(walker: Walker) -> None:
         for path in (f"/members/{first}", f"/members/{first}/sisters?q=a", f"/members/{first}/sisters?q=zzz"):
@@ -116,6 +116,6 @@ def companies_that_belong_together(director: Director) -> None:
         for query in ("?q=Ginga", f"?twin={twin}", f"?twin={second}"):
             walker.opens(f"/members/{first}/merge{query}")
         walker.page.goto(f"{director.site.url}/members/{first}/merge?twin={twin}")
-        arrives(walker, send(walker.page), "/members/*/merge without a proof", status=422)
+        check_navigation(walker, send(walker.page), "/members/*/merge without a proof", status=422)
 
     director.stages("sakura", scene)

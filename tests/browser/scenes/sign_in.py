@@ -13,19 +13,19 @@ from portal.identity import challenges
 from portal.identity import service as identity
 from portal.identity.models import OidcIdentity, Passkey
 from portal.rehearsal import scenario
-from tests.browser.scenes.director import Director, arrives, send, staff
+from tests.browser.scenes.director import Director, check_navigation, send, staff
 from tests.browser.walk import Walker
-from tests.support.sessions import begin, next_code
+from tests.support.sessions import next_code, start_test_session
 
 
-def a_lost_password(director: Director) -> None:
+def show_password_reset(director: Director) -> None:
     """Show the pages for a password reset and a change of email address."""
     site = director.site
     person_id = site.visitors["sakura"].person_id
 
     def link(kind: str, address: str = "") -> str:
         token = db.run(
-            challenges.issue, system_actor(datetime.now(UTC)), kind=kind, valid_for=timedelta(minutes=30),
+            challenges.issue_challenge, system_actor(datetime.now(UTC)), kind=kind, valid_for=timedelta(minutes=30),
             person_id=person_id, data={"email": address},
         )  # fmt: skip
         return f"/reset/{token}" if kind == "reset" else f"/account/email/{token}"
@@ -33,14 +33,14 @@ def a_lost_password(director: Director) -> None:
     def as_anonymous(walker: Walker) -> None:
         walker.page.goto(site.url + "/reset")
         walker.page.fill("#email", "nobody@alliance.example")
-        arrives(walker, send(walker.page), "/reset/sent")
+        check_navigation(walker, send(walker.page), "/reset/sent")
         walker.opens("/reset/sent")
         walker.opens("/reset/no-such-token")
         address = link("reset")
         walker.opens(address)
         walker.page.goto(site.url + address)
         walker.page.fill("#new", "short")
-        arrives(walker, send(walker.page), "/reset with a short password", status=422)
+        check_navigation(walker, send(walker.page), "/reset with a short password", status=422)
 
     def of_staff(walker: Walker) -> None:
         walker.opens(link("email", "sakura.new@alliance.example"))
@@ -50,7 +50,7 @@ def a_lost_password(director: Director) -> None:
     director.stages("sakura", of_staff)
 
 
-def second_factors(director: Director) -> None:
+def show_second_factors(director: Director) -> None:
     """Show the second sign-in step and the second-factor setup, with their errors."""
     site = director.site
 
@@ -58,16 +58,16 @@ def second_factors(director: Director) -> None:
         walker.page.goto(site.url + "/sign-in")
         walker.page.fill("#email", "iris@alliance.example")
         walker.page.fill("#password", scenario.PASSWORD)
-        arrives(walker, send(walker.page, 1), "/sign-in second step", status=200)
+        check_navigation(walker, send(walker.page, 1), "/sign-in second step", status=200)
         walker.page.fill("#code", "000000")
-        arrives(walker, send(walker.page), "/sign-in/second wrong", status=422)
+        check_navigation(walker, send(walker.page), "/sign-in/second wrong", status=422)
 
     def of_a_member(walker: Walker) -> None:
         page = "/account/second-factor"
         walker.opens("/account")
         walker.opens(page)
         walker.page.fill("#new_code", "000000")
-        arrives(walker, send(walker.page, 1), f"{page} wrong", status=422)
+        check_navigation(walker, send(walker.page, 1), f"{page} wrong", status=422)
 
     def of_a_weak_session(walker: Walker) -> None:
         with sqlite3.connect(site.folder / "rensho.db", timeout=10) as database:
@@ -81,13 +81,13 @@ def second_factors(director: Director) -> None:
     director.stages("taku", of_a_weak_session)
 
 
-def an_account(director: Director) -> None:
+def show_account(director: Director) -> None:
     """Show an account with passkeys, an authenticator app, recovery codes and several sessions."""
     iris = director.site.visitors["iris"]
-    keep_passkeys(iris.person_id or "")
+    add_dummy_passkeys(iris.person_id or "")
 
     def scene(walker: Walker) -> None:
-        begin(iris.person_id, iris.seat_id)
+        start_test_session(iris.person_id, iris.seat_id)
         walker.opens("/account")
         walker.opens("/account/second-factor")
         walker.page.goto(director.site.url + "/account")
@@ -96,15 +96,17 @@ def an_account(director: Director) -> None:
             "() => { for (const one of document.querySelectorAll('main details')) one.open = true }"
         )
         form.locator("input[name=code]").fill(next_code("iris@alliance.example"))
-        arrives(walker, form.locator("button[type=submit]").click, "/account/recovery-codes", status=200)
+        check_navigation(
+            walker, form.locator("button[type=submit]").click, "/account/recovery-codes", status=200
+        )
         walker.page.goto(director.site.url + "/account/email")
-        arrives(walker, send(walker.page, empty=True), "/account/email sent empty", status=422)
+        check_navigation(walker, send(walker.page, empty=True), "/account/email sent empty", status=422)
         walker.opens("/account/events")
 
     director.stages("iris", scene)
 
 
-def keep_passkeys(person_id: str) -> None:
+def add_dummy_passkeys(person_id: str) -> None:
     """Add two dummy passkeys for this user. They can be listed and removed, but not used."""
 
     def keep(session: Session, act: Actor) -> None:
@@ -120,14 +122,14 @@ def keep_passkeys(person_id: str) -> None:
     db.run(keep, system_actor(datetime.now(UTC)))
 
 
-def a_companys_provider(director: Director) -> None:
+def show_single_sign_on(director: Director) -> None:
     """Show single sign-on: discovery by domain, a failed callback, and the staff's settings pages."""
     act = system_actor(datetime.now(UTC))
     member = director.member_of("naoko")
     provider = db.run(
         identity.add_provider, act, member_id=member, name="Accounts", issuer="https://login.kaze.example",
         client_id=new_id(), secret="s" * 40, domains=["kaze.example"], max_age=None,
-        setup=identity.setup_of(director.site.app.extensions["rensho-settings"]),
+        setup=identity.build_sso_config(director.site.app.extensions["rensho-settings"]),
     )  # fmt: skip
     page = f"/oidc-providers/{provider.id}"
 
@@ -136,7 +138,7 @@ def a_companys_provider(director: Director) -> None:
         for address in ("legal@kaze.example", "legal@nobody.example"):
             walker.page.goto(director.site.url + "/oidc")
             walker.page.fill("#address", address)
-            arrives(walker, send(walker.page), f"/oidc asked for {address}", status=200)
+            check_navigation(walker, send(walker.page), f"/oidc asked for {address}", status=200)
 
     def of_staff(walker: Walker) -> None:
         for path in (
@@ -148,7 +150,7 @@ def a_companys_provider(director: Director) -> None:
             walker.opens(path)
         walker.page.goto(director.site.url + page)
         asking = walker.page.locator("main form").filter(has=walker.page.locator("[name=do][value=ask]"))
-        arrives(walker, asking.locator("button").click, f"{page} asked in vain", status=200)
+        check_navigation(walker, asking.locator("button").click, f"{page} asked in vain", status=200)
 
     director.stages("anonymous", as_anonymous)
     director.stages("sakura", of_staff)

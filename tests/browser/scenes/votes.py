@@ -16,12 +16,12 @@ from portal.rehearsal import scenario
 from portal.signoffs import service as signoffs
 from portal.signoffs.corrections import service as corrections
 from portal.signoffs.offline import service as offline
-from portal.signoffs.offline.validation import Channel, Heard
+from portal.signoffs.offline.validation import Channel, OfflineAnswerSource
 from tests.application import demo_after_issue
 from tests.browser.scenes.director import Director, staff
 
 
-def an_answer_heard(director: Director) -> None:
+def show_offline_answer(director: Director) -> None:
     """Show an offline answer that awaits confirmation by a second staff user."""
     site = director.site
     round_id, act = director.ids("round", "state = 'open'")[0], staff(Role.case_manager)
@@ -29,13 +29,13 @@ def an_answer_heard(director: Director) -> None:
     silent = next(
         actor
         for actor in demo_after_issue._signatories()
-        if actor.member_id not in stand and _votes(actor, round_id)
+        if actor.member_id not in stand and _is_on_roll(actor, round_id)
     )
-    ballot = db.read(signoffs.ballot, silent, round_id=round_id)
+    ballot = db.read(signoffs.get_ballot, silent, round_id=round_id)
     answer = db.run(
-        offline.enter, act, round_id=round_id, member_id=silent.member_id or "", decision="abstain",
-        heard=Heard("山田 花子", "法務部長", Channel.telephone, act.at - timedelta(hours=1)), consents=None,
-        shown=scenario.shown(ballot, silent), uploads=[members.Upload("note.txt.pdf", b"%PDF-1.7\n%%EOF")],
+        offline.record_offline_answer, act, round_id=round_id, member_id=silent.member_id or "", decision="abstain",
+        heard=OfflineAnswerSource("山田 花子", "法務部長", Channel.telephone, act.at - timedelta(hours=1)), consents=None,
+        shown=scenario.get_displayed_digests(ballot, silent), uploads=[members.EvidenceUpload("note.txt.pdf", b"%PDF-1.7\n%%EOF")],
         files=site.app.extensions["rensho-house"].files, key=new_id(),
     )  # fmt: skip
     director.stages(
@@ -43,9 +43,9 @@ def an_answer_heard(director: Director) -> None:
     )
 
 
-def _votes(act: Actor, round_id: str) -> bool:
+def _is_on_roll(act: Actor, round_id: str) -> bool:
     try:
-        return bool(db.read(signoffs.ballot, act, round_id=round_id))
+        return bool(db.read(signoffs.get_ballot, act, round_id=round_id))
     except NotFound:
         return False
 
@@ -59,27 +59,27 @@ def _colleague(act: Actor) -> str:
     return person.id
 
 
-def correct_a_slip(round_id: str, meanwhile: Callable[[], object] = lambda: None) -> None:
+def correct_typo(round_id: str, meanwhile: Callable[[], object] = lambda: None) -> None:
     """Propose adding a comma, call *meanwhile*, and have a second staff user confirm the correction."""
     act = staff(Role.case_manager)
     view = db.read(signoffs.get_round, act, round_id=round_id)
-    texts = db.read(lambda session, _act: drafts.editable(session, view.revision_id), act)
+    texts = db.read(lambda session, _act: drafts.load_revision_sources(session, view.revision_id), act)
     correction = db.run(
-        corrections.propose, act, round_id=round_id, shown=view.revision_digest, reason="A comma was missing.",
+        corrections.propose_correction, act, round_id=round_id, shown=view.revision_digest, reason="A comma was missing.",
         texts={code: text.replace("Since then the Members", "Since then, the Members", 1) for code, text in texts.items()},
     )  # fmt: skip
     meanwhile()
     second = replace(act, person_id=_colleague(act), person_name="霧島 光")
     db.run(
-        corrections.confirm, second, round_id=round_id, correction_id=correction.id, shown=correction.digest,
+        corrections.confirm_correction, second, round_id=round_id, correction_id=correction.id, shown=correction.digest,
         accepted=[finding.key for finding in correction.findings], window=timedelta(hours=48),
     )  # fmt: skip
 
 
-def a_slip_corrected(director: Director) -> None:
+def show_correction(director: Director) -> None:
     """Show a correction to the confirming staff user, then to a member that had approved."""
     round_id = director.ids("round", "state = 'open'")[0]
-    correct_a_slip(
+    correct_typo(
         round_id,
         lambda: director.stages("sakura", lambda walker: walker.opens(f"/rounds/{round_id}/correction")),
     )

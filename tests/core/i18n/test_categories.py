@@ -2,7 +2,7 @@
 
 import pytest
 
-from portal.core.i18n.categories import _KNOWN, category_words
+from portal.core.i18n.categories import _KNOWN_CATEGORIES, get_category_label
 
 
 @pytest.mark.parametrize(
@@ -26,12 +26,12 @@ from portal.core.i18n.categories import _KNOWN, category_words
     ],
 )
 def test_words(typed: str, english: str, japanese: str) -> None:
-    assert category_words(typed).render("en") == english
-    assert category_words(typed).render("ja") == japanese
+    assert get_category_label(typed).render("en") == english
+    assert get_category_label(typed).render("ja") == japanese
 
 
 def test_no_word_stands_for_two_categories_and_each_translation_is_understood() -> None:
-    words = [word for sentence, others in _KNOWN for word in (sentence.msgid, *others)]
+    words = [word for sentence, others in _KNOWN_CATEGORIES for word in (sentence.msgid, *others)]
     assert len(words) == len(set(words))
-    for sentence, _ in _KNOWN:
-        assert category_words(sentence.render("ja")).msgid == sentence.msgid, sentence
+    for sentence, _ in _KNOWN_CATEGORIES:
+        assert get_category_label(sentence.render("ja")).msgid == sentence.msgid, sentence

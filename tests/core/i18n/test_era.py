@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from portal.core.i18n.era import ERAS, GREGORIAN, era_date, era_year
+from portal.core.i18n.era import ERAS, GREGORIAN_ADOPTION, format_era_date, get_era_year
 
 
 @pytest.mark.parametrize(
@@ -42,7 +42,7 @@ from portal.core.i18n.era import ERAS, GREGORIAN, era_date, era_year
     ],
 )
 def test_era_date(day: date, written: str) -> None:
-    assert era_date(day) == written
+    assert format_era_date(day) == written
 
 
 def test_the_table() -> None:
@@ -51,10 +51,10 @@ def test_the_table() -> None:
     assert [name for name, _ in ERAS] == ["令和", "平成", "昭和", "大正", "明治"]
 
 
-@given(st.dates(min_value=GREGORIAN, max_value=date(2150, 12, 31)))
+@given(st.dates(min_value=GREGORIAN_ADOPTION, max_value=date(2150, 12, 31)))
 def test_days_count_up(day: date) -> None:
     """From one day to the next the year stays, or goes up by one on 1 January, or begins an era at 1."""
-    (era, year), (next_era, next_year) = era_year(day), era_year(day + timedelta(days=1))
+    (era, year), (next_era, next_year) = get_era_year(day), get_era_year(day + timedelta(days=1))
     if next_era != era:
         assert next_year == 1
         assert (day + timedelta(days=1)) in {first for _, first in ERAS}

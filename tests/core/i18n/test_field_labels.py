@@ -7,7 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from portal.core.errors import FieldError
-from portal.core.i18n.field_labels import FIELDS, words_of
+from portal.core.i18n.field_labels import ERROR_FIELD_LABELS, describe_error_location
 from portal.core.i18n.messages import LazyMessage, msg
 
 
@@ -30,21 +30,21 @@ from portal.core.i18n.messages import LazyMessage, msg
     ],
 )
 def test_places_in_english(place, english):
-    assert str(words_of(place)) == english
+    assert str(describe_error_location(place)) == english
 
 
 @pytest.mark.parametrize("place", ["reason", "line 3", "line 3, email", "code", "password"])
 def test_places_in_japanese_have_no_english_in_them(place):
-    words = words_of(place)
+    words = describe_error_location(place)
     assert isinstance(words, LazyMessage)
     assert not re.search("[a-z]{3}", words.render("ja")), words.render("ja")
 
 
 @given(st.text())
 def test_any_text_is_a_place(text):
-    words = words_of(text)
+    words = describe_error_location(text)
     assert str(words) == str(FieldError(text, msg("Wrong.")).place)
-    if text not in FIELDS and not re.search(r"[,/.\[]|line|demand", text):
+    if text not in ERROR_FIELD_LABELS and not re.search(r"[,/.\[]|line|demand", text):
         assert words == text
 
 

@@ -3,16 +3,16 @@
 import pytest
 
 from portal.core.i18n.salutations import (
-    TO_COMPANY,
-    TO_PERSON,
-    addressee_block,
-    bare,
-    honoured,
-    in_order,
-    listed,
-    name_language,
-    runs_to_left,
-    salutation,
+    COMPANY_HONORIFIC,
+    PERSON_HONORIFIC,
+    add_honorific,
+    build_addressee_block,
+    build_salutation,
+    detect_name_language,
+    is_right_to_left,
+    join_names,
+    order_names_for_language,
+    strip_honorific,
 )
 
 REGISTERED = [
@@ -33,32 +33,32 @@ REGISTERED = [
 
 @pytest.mark.parametrize("name", REGISTERED)
 def test_the_form_of_a_company_stays_where_it_was_registered(name: str) -> None:
-    assert honoured(name, "en", TO_COMPANY) == name
-    assert honoured(name, "ja", TO_COMPANY) == f"{name} 御中"
-    assert [shown for _, shown in in_order({"ja": name, "en": name}, "ja")] == [name]
-    assert addressee_block(name, "", "", "en") == [name]
+    assert add_honorific(name, "en", COMPANY_HONORIFIC) == name
+    assert add_honorific(name, "ja", COMPANY_HONORIFIC) == f"{name} 御中"
+    assert [shown for _, shown in order_names_for_language({"ja": name, "en": name}, "ja")] == [name]
+    assert build_addressee_block(name, "", "", "en") == [name]
 
 
 @pytest.mark.parametrize(
     ("name", "language", "title", "addressed"),
     [
-        ("水城 彩", "ja", TO_PERSON, "水城 彩 様"),  # family name first stays first
-        ("Aya Mizuki", "ja", TO_PERSON, "Aya Mizuki 様"),  # as she writes it
-        ("MIZUKI Aya", "en", TO_PERSON, "MIZUKI Aya"),
-        ("水城 彩", "en", TO_PERSON, "水城 彩"),
-        ("水城 彩様", "ja", TO_PERSON, "水城 彩様"),  # typed with its title
-        ("代表取締役社長 水城 彩 殿", "ja", TO_PERSON, "代表取締役社長 水城 彩 殿"),
-        ("架空 太郎 先生", "ja", TO_PERSON, "架空 太郎 先生"),
-        ("法務部御中", "ja", TO_COMPANY, "法務部御中"),
-        (" 法務部 ", "ja", TO_COMPANY, "法務部 御中"),
-        ("会員各位", "ja", TO_COMPANY, "会員各位"),
-        ("", "ja", TO_PERSON, ""),
-        ("水城 彩", "ja-JP", TO_PERSON, "水城 彩 様"),
-        ("水城 彩", "jam", TO_PERSON, "水城 彩"),
+        ("水城 彩", "ja", PERSON_HONORIFIC, "水城 彩 様"),  # family name first stays first
+        ("Aya Mizuki", "ja", PERSON_HONORIFIC, "Aya Mizuki 様"),  # as she writes it
+        ("MIZUKI Aya", "en", PERSON_HONORIFIC, "MIZUKI Aya"),
+        ("水城 彩", "en", PERSON_HONORIFIC, "水城 彩"),
+        ("水城 彩様", "ja", PERSON_HONORIFIC, "水城 彩様"),  # typed with its title
+        ("代表取締役社長 水城 彩 殿", "ja", PERSON_HONORIFIC, "代表取締役社長 水城 彩 殿"),
+        ("架空 太郎 先生", "ja", PERSON_HONORIFIC, "架空 太郎 先生"),
+        ("法務部御中", "ja", COMPANY_HONORIFIC, "法務部御中"),
+        (" 法務部 ", "ja", COMPANY_HONORIFIC, "法務部 御中"),
+        ("会員各位", "ja", COMPANY_HONORIFIC, "会員各位"),
+        ("", "ja", PERSON_HONORIFIC, ""),
+        ("水城 彩", "ja-JP", PERSON_HONORIFIC, "水城 彩 様"),
+        ("水城 彩", "jam", PERSON_HONORIFIC, "水城 彩"),
     ],
 )
 def test_titles(name: str, language: str, title: str, addressed: str) -> None:
-    assert honoured(name, language, title) == addressed
+    assert add_honorific(name, language, title) == addressed
 
 
 @pytest.mark.parametrize(
@@ -76,7 +76,7 @@ def test_titles(name: str, language: str, title: str, addressed: str) -> None:
 def test_one_title_for_one_addressee(
     company: str, office: str, person: str, language: str, lines: list[str]
 ) -> None:
-    assert addressee_block(company, office, person, language) == lines
+    assert build_addressee_block(company, office, person, language) == lines
 
 
 @pytest.mark.parametrize(
@@ -90,19 +90,19 @@ def test_one_title_for_one_addressee(
     ],
 )
 def test_salutations(company: str, person: str, english: str, japanese: str) -> None:
-    sentence = salutation(company, person)
+    sentence = build_salutation(company, person)
     assert sentence is not None
     assert sentence.render("en") == english
     assert sentence.render("ja") == japanese
 
 
 def test_nobody_is_not_greeted() -> None:
-    assert salutation("", "") is None
+    assert build_salutation("", "") is None
 
 
 @pytest.mark.parametrize(("name", "without"), [("水城 彩 様", "水城 彩"), ("様", "様"), ("先生", "先生")])
 def test_bare(name: str, without: str) -> None:
-    assert bare(name) == without
+    assert strip_honorific(name) == without
 
 
 @pytest.mark.parametrize(
@@ -130,12 +130,12 @@ def test_bare(name: str, without: str) -> None:
     ],
 )
 def test_a_name_is_marked_with_the_language_of_its_script(name: str, given: str, tag: str) -> None:
-    assert name_language(name, given) == tag
+    assert detect_name_language(name, given) == tag
 
 
 @pytest.mark.parametrize(("tag", "left"), [("ar", True), ("he-IL", True), ("ar-Latn", False), ("ja", False)])
 def test_direction(tag: str, left: bool) -> None:
-    assert runs_to_left(tag) is left
+    assert is_right_to_left(tag) is left
 
 
 @pytest.mark.parametrize(
@@ -153,7 +153,7 @@ def test_direction(tag: str, left: bool) -> None:
 def test_both_names_when_they_differ(
     names: dict[str, str], language: str, shown: list[tuple[str, str]]
 ) -> None:
-    assert list(in_order(names, language)) == shown
+    assert list(order_names_for_language(names, language)) == shown
 
 
 @pytest.mark.parametrize(
@@ -169,4 +169,4 @@ def test_both_names_when_they_differ(
     ],
 )
 def test_names_in_a_row(names: list[str], language: str, row: str) -> None:
-    assert listed(names, language) == row
+    assert join_names(names, language) == row

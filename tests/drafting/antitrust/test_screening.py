@@ -6,10 +6,10 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from portal.drafting.antitrust.screening import Concern, from_json, touched
+from portal.drafting.antitrust.screening import AntitrustConcern, finding_from_json, screen_text
 from portal.drafting.composition import brief as briefs
-from portal.drafting.composition.clauses import library
-from portal.drafting.composition.composer import compose
+from portal.drafting.composition.clauses import load_builtin_clauses
+from portal.drafting.composition.composer import compose_draft
 from tests.signoffs.stage import EXAMPLE
 
 FLAGGED = {
@@ -233,31 +233,31 @@ def test_the_tables_are_as_long_as_they_must_be():
 @pytest.mark.parametrize(("language", "line"), rows(FLAGGED))
 def test_these_words_wait_for_counsel(language, line):
     concern, _, text = line.partition(": ")
-    found = touched(text, language)
-    assert Concern(concern) in {one for finding in found for one in finding.concerns}, found
+    found = screen_text(text, language)
+    assert AntitrustConcern(concern) in {one for finding in found for one in finding.concerns}, found
     assert all(text[one.start : one.end].strip() for one in found)
 
 
 @pytest.mark.parametrize(("language", "text"), rows(QUIET))
 def test_these_words_do_not(language, text):
-    assert [text[one.start : one.end] for one in touched(text, language)] == []
+    assert [text[one.start : one.end] for one in screen_text(text, language)] == []
 
 
-@pytest.mark.parametrize("clause", library(), ids=lambda clause: clause.id)
+@pytest.mark.parametrize("clause", load_builtin_clauses(), ids=lambda clause: clause.id)
 def test_the_library_is_quiet(clause):
-    assert {language: touched(text, language) for language, text in clause.text.items()} == dict.fromkeys(
+    assert {language: screen_text(text, language) for language, text in clause.text.items()} == dict.fromkeys(
         clause.text, ()
     )
 
 
 def test_the_example_letter_is_quiet():
-    brief = briefs.read_toml(EXAMPLE.encode())
-    document = compose(
+    brief = briefs.brief_from_toml(EXAMPLE.encode())
+    document = compose_draft(
         brief, {"en": "Fictional Content Association", "ja": "架空協会"}, on=date(2026, 11, 21)
     ).document
     for language, sections in document.sections.items():
         for text in (block.text for section in sections for block in section.blocks):
-            assert [text[one.start : one.end] for one in touched(text, language)] == []
+            assert [text[one.start : one.end] for one in screen_text(text, language)] == []
 
 
 @pytest.mark.parametrize(
@@ -272,15 +272,15 @@ def test_the_example_letter_is_quiet():
     ],
 )
 def test_the_words_are_found_where_they_stand_however_they_are_written(text, words):
-    (found,) = touched(text, "en")
+    (found,) = screen_text(text, "en")
     assert text[found.start : found.end] == words
-    assert from_json(found.as_json()) == found
+    assert finding_from_json(found.as_json()) == found
 
 
 @given(
     st.text(alphabet="we all 一律の料率ﾎﾞｲ*\n3%license boycott.", max_size=60), st.sampled_from(["en", "ja"])
 )
 def test_findings_are_in_order_and_apart(text, language):
-    found = touched(text, language)
+    found = screen_text(text, language)
     ends = [0, *(one.end for one in found)]
     assert all(end <= one.start < one.end <= len(text) for end, one in zip(ends, found, strict=False))

@@ -11,11 +11,11 @@ from portal.drafting.composition.clauses import (
     JURISDICTIONS,
     SLOT,
     Clause,
-    Purpose,
-    chosen,
-    library,
-    parse,
-    usable,
+    ClausePurpose,
+    check_clause_usable,
+    load_builtin_clauses,
+    parse_clause,
+    select_clauses,
 )
 from portal.drafting.text.markup import check_marks
 
@@ -29,7 +29,7 @@ FRAMES = {
 SOUND = 'id = "x"\npurpose = "talks"\n[text]\nen = "We may talk."\nja = "協議いたします。"\n'
 
 
-@pytest.mark.parametrize("clause", library(), ids=lambda clause: clause.id)
+@pytest.mark.parametrize("clause", load_builtin_clauses(), ids=lambda clause: clause.id)
 def test_a_shipped_clause_is_whole(clause: Clause):
     assert clause.jurisdiction in JURISDICTIONS
     assert set(clause.text) == {"en", "ja"}
@@ -47,38 +47,48 @@ def test_a_shipped_clause_is_whole(clause: Clause):
 
 
 def test_only_what_nobody_has_checked_is_kept_out_of_letters():
-    assert [clause.id for clause in library() if usable(clause, DAY)] == ["jp-article-47-5"]
+    assert [clause.id for clause in load_builtin_clauses() if check_clause_usable(clause, DAY)] == [
+        "jp-article-47-5"
+    ]
 
 
 @pytest.mark.parametrize("jurisdiction", list(FRAMES))
 @pytest.mark.parametrize("tone", list(Tone))
 def test_every_jurisdiction_pleads_its_law_and_answers_the_other_side(jurisdiction, tone):
-    law = chosen(library(), Purpose.law, jurisdiction, tone)
+    law = select_clauses(load_builtin_clauses(), ClausePurpose.law, jurisdiction, tone)
     assert len(law) >= 3
-    assert all(usable(clause, DAY) is None for clause in law)
-    answers = {clause.id for clause in chosen(library(), Purpose.frame, jurisdiction, tone)}
+    assert all(check_clause_usable(clause, DAY) is None for clause in law)
+    answers = {
+        clause.id
+        for clause in select_clauses(load_builtin_clauses(), ClausePurpose.frame, jurisdiction, tone)
+    }
     assert answers >= {f"{jurisdiction}-frame-{frame}" for frame in FRAMES[jurisdiction]}
     assert "any-frame-publicly-available" in answers
 
 
 def test_an_optional_clause_is_there_where_it_is_named():
     def law(*named):
-        return {clause.id for clause in chosen(library(), Purpose.law, "uk", Tone.notice, named)}
+        return {
+            clause.id
+            for clause in select_clauses(load_builtin_clauses(), ClausePurpose.law, "uk", Tone.notice, named)
+        }
 
     assert law("uk-trained-there") - law() == {"uk-trained-there"}
 
 
 def test_a_clause_is_usable_while_it_holds():
-    clause = dataclasses.replace(parse(SOUND, "any"), verified_on=DAY, valid_from=DAY, valid_until=DAY)
-    assert usable(clause, DAY) is None
-    assert "18 Dec 2026" in str(usable(clause, DAY - timedelta(1)))
-    assert "18 Dec 2026" in str(usable(clause, DAY + timedelta(1)))
+    clause = dataclasses.replace(parse_clause(SOUND, "any"), verified_on=DAY, valid_from=DAY, valid_until=DAY)
+    assert check_clause_usable(clause, DAY) is None
+    assert "18 Dec 2026" in str(check_clause_usable(clause, DAY - timedelta(1)))
+    assert "18 Dec 2026" in str(check_clause_usable(clause, DAY + timedelta(1)))
 
 
 def test_a_clause_that_nobody_verified_waits_for_counsel():
-    clause = parse(SOUND, "any")
-    assert "counsel" in str(usable(clause, DAY))
-    assert usable(dataclasses.replace(clause, released_on=DAY, released_by="Somebody"), DAY) is None
+    clause = parse_clause(SOUND, "any")
+    assert "counsel" in str(check_clause_usable(clause, DAY))
+    assert (
+        check_clause_usable(dataclasses.replace(clause, released_on=DAY, released_by="Somebody"), DAY) is None
+    )
 
 
 @pytest.mark.parametrize(
@@ -93,20 +103,20 @@ def test_a_clause_that_nobody_verified_waits_for_counsel():
 )
 def test_a_file_that_is_wrong_says_where(old, new, message):
     with pytest.raises(ValueError, match=message):
-        parse(SOUND.replace(old, new, 1), "any")
+        parse_clause(SOUND.replace(old, new, 1), "any")
 
 
 def test_japanese_lines_join_without_a_space_and_latin_words_keep_theirs():
-    clause = parse(
+    clause = parse_clause(
         'id = "x"\npurpose = "talks"\n[text]\nja = """会員は、\nFable Video 2 の\nA\nB\n"""\n', "any"
     )
     assert clause.text["ja"] == "会員は、Fable Video 2のA B"
 
 
 def test_the_digest_is_of_the_words_and_of_what_they_plead():
-    clause = parse(SOUND, "any")
+    clause = parse_clause(SOUND, "any")
     same = dataclasses.replace(clause, order=1, contested_by="Somebody.", released_on=DAY)
     assert same.digest == clause.digest
     assert dataclasses.replace(clause, citation="Article 1").digest != clause.digest
     assert dataclasses.replace(clause, valid_until=DAY).digest != clause.digest
-    assert parse(SOUND.replace("may", "must"), "any").digest != clause.digest
+    assert parse_clause(SOUND.replace("may", "must"), "any").digest != clause.digest

@@ -8,15 +8,15 @@ import pytest
 
 from portal.config import ROOT
 from portal.core.errors import ValidationError
-from portal.drafting.composition.brief import Demand, Publication, Tone, from_json, read_toml
-from portal.drafting.composition.brief_parser import toml_of
-from portal.drafting.composition.clauses import SLOT, Purpose, library
-from portal.drafting.composition.composer import compose, due_in_words, exhibits_in_words
-from portal.drafting.text.document import problems
-from portal.drafting.text.markup import plain
-from portal.drafting.wizard.fields import typed_of
-from portal.drafting.wizard.questions import answers, questions
-from portal.drafting.wizard.steps import Known, Member, assembled, parts_of
+from portal.drafting.composition.brief import Demand, Publication, Tone, brief_from_json, brief_from_toml
+from portal.drafting.composition.brief_parser import dump_toml
+from portal.drafting.composition.clauses import SLOT, ClausePurpose, load_builtin_clauses
+from portal.drafting.composition.composer import compose_draft, format_deadline, format_exhibit_numbers
+from portal.drafting.text.document import find_document_errors
+from portal.drafting.text.markup import strip_markup
+from portal.drafting.wizard.fields import to_form_value
+from portal.drafting.wizard.questions import build_questions, parse_step_answers
+from portal.drafting.wizard.steps import WizardContext, WizardMember, assemble_brief, split_brief
 from portal.letters.pdf.labels import WORDS
 
 EXAMPLE = ROOT / "portal" / "rehearsal" / "example" / "brief.toml"
@@ -31,7 +31,7 @@ def source():
 
 @pytest.fixture(scope="module")
 def brief(source):
-    return read_toml(source.encode())
+    return brief_from_toml(source.encode())
 
 
 def text_of(document, language, section):
@@ -41,8 +41,8 @@ def text_of(document, language, section):
 
 
 def test_the_example_makes_a_letter_with_all_five_elements(brief):
-    document = compose(brief, NAMES, on=DAY).document
-    assert problems(document) == ()
+    document = compose_draft(brief, NAMES, on=DAY).document
+    assert find_document_errors(document) == ()
     assert [section.id for section in document.sections["en"]] == [
         "standing", "facts", "finding", "law", "frame", "demands", "talks", "rights",
     ]  # fmt: skip
@@ -59,7 +59,7 @@ def test_the_example_makes_a_letter_with_all_five_elements(brief):
 
 
 def test_permission_is_required_generally_and_never_without_that_word(brief):
-    document = compose(brief, NAMES, on=DAY).document
+    document = compose_draft(brief, NAMES, on=DAY).document
     assert "prior permission of the rightholder is generally required" in text_of(document, "en", "law")
     assert "原則として" in text_of(document, "ja", "law")
     for language in document.languages:
@@ -67,42 +67,45 @@ def test_permission_is_required_generally_and_never_without_that_word(brief):
 
 
 def test_no_count_and_no_empty_place(brief):
-    composition = compose(brief, NAMES, on=DAY)
+    composition = compose_draft(brief, NAMES, on=DAY)
     text = json.dumps(composition.document.as_json(), ensure_ascii=False)
     assert not SLOT.search(text.replace('{"', ""))
     assert "36" not in text
 
 
 def test_every_passage_knows_its_clause(brief):
-    composition = compose(brief, NAMES, on=DAY)
+    composition = compose_draft(brief, NAMES, on=DAY)
     places = {
         f"{section.id}/{block.id}"
         for section in composition.document.sections["en"]
         for block in section.blocks
     }
     assert set(composition.origins) == places
-    known = {clause.id for clause in library()} | {""}
+    known = {clause.id for clause in load_builtin_clauses()} | {""}
     assert set(composition.origins.values()) <= known
 
 
 def test_same_input_same_text(brief):
-    assert compose(brief, NAMES, on=DAY).document.digest == compose(brief, NAMES, on=DAY).document.digest
+    assert (
+        compose_draft(brief, NAMES, on=DAY).document.digest
+        == compose_draft(brief, NAMES, on=DAY).document.digest
+    )
 
 
 @pytest.mark.parametrize("tone", list(Tone))
 def test_every_tone_makes_a_whole_letter(brief, tone):
-    document = compose(dataclasses.replace(brief, tone=tone), NAMES, on=DAY).document
-    assert problems(document) == ()
+    document = compose_draft(dataclasses.replace(brief, tone=tone), NAMES, on=DAY).document
+    assert find_document_errors(document) == ()
     assert {"request": "要望書", "notice": "申入書", "warning": "警告書"}[tone] in document.subject["ja"]
 
 
 def test_an_unverified_clause_is_refused(brief):
     clauses = [
         dataclasses.replace(clause, verified_on=None) if clause.id == "jp-output" else clause
-        for clause in library()
+        for clause in load_builtin_clauses()
     ]
     with pytest.raises(ValidationError) as caught:
-        compose(brief, NAMES, clauses, on=DAY)
+        compose_draft(brief, NAMES, clauses, on=DAY)
     assert {problem.where for problem in caught.value.problems} == {"jp-output"}
 
 
@@ -110,22 +113,24 @@ def test_an_unverified_clause_is_refused(brief):
     "purpose", ["standing", "trigger", "finding", "law", "demands", "talks", "rights", "subject"]
 )
 def test_a_missing_part_is_named(brief, purpose):
-    clauses = [clause for clause in library() if clause.purpose != Purpose(purpose)]
+    clauses = [clause for clause in load_builtin_clauses() if clause.purpose != ClausePurpose(purpose)]
     with pytest.raises(ValidationError):
-        compose(brief, NAMES, clauses, on=DAY)
+        compose_draft(brief, NAMES, clauses, on=DAY)
 
 
 @pytest.mark.parametrize("jurisdiction", ["eu", "uk", "us"])
 def test_every_jurisdiction_makes_a_whole_letter(brief, jurisdiction):
-    document = compose(dataclasses.replace(brief, jurisdictions=(jurisdiction,)), NAMES, on=DAY).document
-    assert problems(document) == ()
+    document = compose_draft(
+        dataclasses.replace(brief, jurisdictions=(jurisdiction,)), NAMES, on=DAY
+    ).document
+    assert find_document_errors(document) == ()
     whole = json.dumps(document.as_json(), ensure_ascii=False)
     assert "Japan" not in whole
     assert "日本" not in whole
 
 
 def test_each_law_has_its_own_passages_and_the_first_governs(brief):
-    composition = compose(dataclasses.replace(brief, jurisdictions=("eu", "jp")), NAMES, on=DAY)
+    composition = compose_draft(dataclasses.replace(brief, jurisdictions=("eu", "jp")), NAMES, on=DAY)
     document = composition.document
     assert [section.id for section in document.sections["en"]][3:6] == ["law", "law-jp", "frame"]
     assert "European Union" in text_of(document, "en", "law")
@@ -138,13 +143,13 @@ def test_clauses_that_exclude_each_other_are_refused(brief):
     demands = (Demand("answer-claims", None, None), Demand("answer-claims-by-channel", None, None))
     asked = dataclasses.replace(brief, demands=demands, channel={"en": "the form", "ja": "フォーム"})
     with pytest.raises(ValidationError) as caught:
-        compose(asked, NAMES, on=DAY)
+        compose_draft(asked, NAMES, on=DAY)
     assert [problem.where for problem in caught.value.problems] == ["answer-claims-by-channel"]
 
 
 def test_a_passage_that_is_asked_for_takes_the_place_of_the_usual_one(brief):
     british = dataclasses.replace(brief, jurisdictions=("uk",), clauses=("uk-trained-there",))
-    used = set(compose(british, NAMES, on=DAY).origins.values())
+    used = set(compose_draft(british, NAMES, on=DAY).origins.values())
     assert "uk-trained-there" in used
     assert "uk-territory" not in used
 
@@ -152,13 +157,13 @@ def test_a_passage_that_is_asked_for_takes_the_place_of_the_usual_one(brief):
 def test_what_a_clause_speaks_of_has_to_be_in_the_brief(brief):
     asked = dataclasses.replace(brief, demands=(Demand("answer-claims-by-channel", None, None),))
     with pytest.raises(ValidationError) as caught:
-        compose(asked, NAMES, on=DAY)
+        compose_draft(asked, NAMES, on=DAY)
     assert {problem.where for problem in caught.value.problems} == {"channel"}
 
 
 def test_a_clause_is_not_used_before_its_day(brief):
     with pytest.raises(ValidationError) as caught:
-        compose(dataclasses.replace(brief, jurisdictions=("eu",)), NAMES, on=date(2025, 8, 1))
+        compose_draft(dataclasses.replace(brief, jurisdictions=("eu",)), NAMES, on=date(2025, 8, 1))
     assert "eu-ai-act-policy" in {problem.where for problem in caught.value.problems}
 
 
@@ -168,7 +173,7 @@ def test_a_clause_is_not_used_before_its_day(brief):
 )
 def test_the_addressee_is_told_what_goes_public(brief, publication, words):
     publication = publication and Publication(publication)
-    document = compose(dataclasses.replace(brief, publication=publication), NAMES, on=DAY).document
+    document = compose_draft(dataclasses.replace(brief, publication=publication), NAMES, on=DAY).document
     told = [
         block.text for block in document.sections["en"][0].blocks if "make this letter public" in block.text
     ]
@@ -178,32 +183,34 @@ def test_the_addressee_is_told_what_goes_public(brief, publication, words):
 
 def test_names_that_look_like_marks_stay_names(brief):
     product = dataclasses.replace(brief.product, names={"en": "Fable*2*", "ja": "Fable*2*"}, version="3")
-    document = compose(dataclasses.replace(brief, product=product), NAMES, on=DAY).document
+    document = compose_draft(dataclasses.replace(brief, product=product), NAMES, on=DAY).document
     assert "Fable*2*" in document.subject["en"]
-    assert "released version 3 of Fable*2*" in plain(document.sections["en"][1].blocks[0].text)
-    assert "「Fable*2*」バージョン3" in plain(document.sections["ja"][1].blocks[0].text)
+    assert "released version 3 of Fable*2*" in strip_markup(document.sections["en"][1].blocks[0].text)
+    assert "「Fable*2*」バージョン3" in strip_markup(document.sections["ja"][1].blocks[0].text)
 
 
 @pytest.mark.parametrize("day", [date(2026, 12, 18), "2026-12-18"])
 def test_a_deadline_is_shown_as_it_is_printed(day):
     printed = {language: WORDS["by_deadline"][language] for language in ("en", "ja")}
-    assert due_in_words(day, "en") == printed["en"].format(date="18 December 2026")
-    assert due_in_words(day, "ja") == printed["ja"].format(date="2026年12月18日")
+    assert format_deadline(day, "en") == printed["en"].format(date="18 December 2026")
+    assert format_deadline(day, "ja") == printed["ja"].format(date="2026年12月18日")
 
 
 def test_what_people_type_keeps_its_asterisks(brief):
     typed = {"en": "It said *hello*^[1].", "ja": "*こんにちは*^[1]と出力されました。"}
     fact = dataclasses.replace(brief.facts[0], text=typed, exhibits=())
     demand = Demand(None, typed, None)
-    document = compose(dataclasses.replace(brief, facts=(fact,), demands=(demand,)), NAMES, on=DAY).document
+    document = compose_draft(
+        dataclasses.replace(brief, facts=(fact,), demands=(demand,)), NAMES, on=DAY
+    ).document
     for language, words in typed.items():
-        assert plain(document.sections[language][1].blocks[1].text) == words
-        assert plain(document.demands(language)[0].text) == words
+        assert strip_markup(document.sections[language][1].blocks[1].text) == words
+        assert strip_markup(document.demands(language)[0].text) == words
 
 
 def test_own_words_of_a_demand(brief, source):
     changed = source.replace('clause = "answer-claims"', 'text = { en = "Do a thing.", ja = "あること。" }')
-    document = compose(read_toml(changed.encode()), NAMES, on=DAY).document
+    document = compose_draft(brief_from_toml(changed.encode()), NAMES, on=DAY).document
     assert document.demands("en")[3].text == "Do a thing."
 
 
@@ -227,7 +234,7 @@ def test_own_words_of_a_demand(brief, source):
 def test_a_bad_brief_says_line_and_field(source, old, new, where):
     assert old in source
     with pytest.raises(ValidationError) as caught:
-        read_toml(source.replace(old, new, 1).encode(), "my.toml")
+        brief_from_toml(source.replace(old, new, 1).encode(), "my.toml")
     places = [problem.where for problem in caught.value.problems]
     assert any(where in place and place.startswith("my.toml") for place in places), places
 
@@ -235,7 +242,7 @@ def test_a_bad_brief_says_line_and_field(source, old, new, where):
 def test_a_bad_field_of_a_list_has_its_own_line(source):
     changed = source.replace("exhibits = [3]", "exhibits = [7]")
     with pytest.raises(ValidationError) as caught:
-        read_toml(changed.encode())
+        brief_from_toml(changed.encode())
     line = changed[: changed.index("exhibits = [7]")].count("\n") + 1
     assert caught.value.problems[0].where == f"brief.toml, line {line}, facts[2].exhibits"
 
@@ -267,12 +274,12 @@ def full(source):
     changed = changed.replace("[addressee]", f"[addressee]\n{AGENT}").replace(
         "[product]", '[product]\nversion = "2"'
     )
-    return read_toml(changed.encode())
+    return brief_from_toml(changed.encode())
 
 
 def test_a_brief_survives_json(brief, full):
     for one in (brief, full):
-        assert from_json(json.loads(json.dumps(one.as_json()))) == one
+        assert brief_from_json(json.loads(json.dumps(one.as_json()))) == one
     assert full.jurisdiction == "us"
     assert all(value for value in vars(full).values())
     assert all(value for value in vars(full.addressee).values() if value != full.addressee.person)
@@ -280,26 +287,28 @@ def test_a_brief_survives_json(brief, full):
 
 def test_a_brief_survives_a_file(brief, full):
     for one in (brief, full):
-        assert read_toml(toml_of(one.as_json()).encode()) == one
+        assert brief_from_toml(dump_toml(one.as_json()).encode()) == one
 
 
 def test_a_brief_survives_the_pages(full):
     """Each step's fields, filled in as a page shows them and read again, give the same brief."""
-    members = (Member({"ja": "髙橋映像株式会社"}, "髙橋映像株式会社", "animation"),)
+    members = (WizardMember({"ja": "髙橋映像株式会社"}, "髙橋映像株式会社", "animation"),)
     plain = full.as_json()
-    known = Known(full.title, plain["addressee"], tuple(plain["exhibits"]), members, library())
+    known = WizardContext(
+        full.title, plain["addressee"], tuple(plain["exhibits"]), members, load_builtin_clauses()
+    )
     parts = {}
-    for step, part in parts_of(plain, known).items():
-        groups = questions(step, part, known, full.languages, "en")
-        typed = {one.name: typed_of(one) for group in groups for one in group.questions}
-        parts[step] = answers(step, groups, typed)
-    again = from_json(assembled(parts, known))
+    for step, part in split_brief(plain, known).items():
+        groups = build_questions(step, part, known, full.languages, "en")
+        typed = {one.name: to_form_value(one) for group in groups for one in group.questions}
+        parts[step] = parse_step_answers(step, groups, typed)
+    again = brief_from_json(assemble_brief(parts, known))
     assert again == dataclasses.replace(full, languages=("ja", "en")), "the addressee's language comes first"
 
 
 def test_bytes_that_are_no_text_are_refused():
     with pytest.raises(ValidationError) as caught:
-        read_toml("a = 1\nb = \x82".encode("latin-1"))
+        brief_from_toml("a = 1\nb = \x82".encode("latin-1"))
     assert caught.value.problems[0].where == "brief.toml, line 2"
 
 
@@ -308,5 +317,5 @@ def test_bytes_that_are_no_text_are_refused():
     [((), "", ""), ((1,), "Exhibit 1", "証拠1"), ((1, 2, 5), "Exhibits 1, 2 and 5", "証拠1・2・5")],
 )
 def test_exhibits_in_words(numbers, en, ja):
-    assert exhibits_in_words(numbers, "en") == en
-    assert exhibits_in_words(numbers, "ja") == ja
+    assert format_exhibit_numbers(numbers, "en") == en
+    assert format_exhibit_numbers(numbers, "ja") == ja

@@ -12,15 +12,20 @@ from portal.core.errors import Conflict, Forbidden, NotFound, StaleDataError, Va
 from portal.core.permissions import Role
 from portal.drafting.composition import custom_clauses, library
 from portal.drafting.composition.brief import Tone
-from portal.drafting.composition.clauses import Clause, Purpose, State, usable
-from portal.drafting.composition.clauses import library as shipped
+from portal.drafting.composition.clauses import (
+    Clause,
+    ClausePurpose,
+    ClauseStatus,
+    check_clause_usable,
+    load_builtin_clauses,
+)
 from portal.identity import service as identity
 from tests.conftest import make_act
 
 WHY = "Read against the official text."
 OWN = Clause(
     id="uk-voice",
-    purpose=Purpose.law,
+    purpose=ClausePurpose.law,
     jurisdiction="uk",
     tones=frozenset(Tone),
     order=60,
@@ -54,16 +59,16 @@ def counsel():
 
 
 def now(clause_id):
-    found = db.read(lambda session, _act: library.clauses_now(session), make_act(Role.auditor))
+    found = db.read(lambda session, _act: library.load_current_clauses(session), make_act(Role.auditor))
     return next((one for one in found if one.id == clause_id), None)
 
 
 def wrong(clause_id):
-    return usable(now(clause_id), date(2026, 12, 18))
+    return check_clause_usable(now(clause_id), date(2026, 12, 18))
 
 
 def write(act, clause=OWN, after=None, note="Asked for by a member."):
-    db.run(library.add_version, act, clause=clause, after=after, note=note)
+    db.run(library.add_clause_version, act, clause=clause, after=after, note=note)
 
 
 def decide(use_case, act, clause=OWN, reason=WHY):
@@ -72,10 +77,10 @@ def decide(use_case, act, clause=OWN, reason=WHY):
 
 def test_words_are_usable_once_counsel_released_them_and_other_words_are_not(database, staff, counsel):
     write(staff)
-    assert now("uk-voice").state is State.unverified
+    assert now("uk-voice").state is ClauseStatus.unverified
     assert now("uk-voice").optional  # it keeps no letter from being composed
     assert wrong("uk-voice")
-    decide(library.release, counsel)
+    decide(library.release_clause, counsel)
     assert wrong("uk-voice") is None
     assert now("uk-voice").released_by == counsel.person_name
     assert now("uk-voice").released_on == counsel.at.date()
@@ -90,26 +95,26 @@ def test_words_are_usable_once_counsel_released_them_and_other_words_are_not(dat
 def test_a_release_is_taken_back_and_given_again(database, staff, counsel):
     write(staff)
     for _ in range(2):
-        decide(library.release, counsel)
+        decide(library.release_clause, counsel)
         assert wrong("uk-voice") is None
         with pytest.raises(Conflict):
-            decide(library.release, counsel)
-        decide(library.withdraw_release, counsel, reason="Repealed.")
+            decide(library.release_clause, counsel)
+        decide(library.withdraw_clause_release, counsel, reason="Repealed.")
         assert wrong("uk-voice")
         with pytest.raises(Conflict):
-            decide(library.withdraw_release, counsel)
-    seen = db.read(library.history, counsel, clause_id="uk-voice")
+            decide(library.withdraw_clause_release, counsel)
+    seen = db.read(library.get_clause_history, counsel, clause_id="uk-voice")
     assert len(seen.decisions) == 4
 
 
 def test_a_shipped_clause_that_nobody_verified_is_released_too(database, counsel):
-    (clause,) = (one for one in shipped() if one.verified_on is None)
+    (clause,) = (one for one in load_builtin_clauses() if one.verified_on is None)
     assert wrong(clause.id)
-    decide(library.release, counsel, clause)
+    decide(library.release_clause, counsel, clause)
     assert wrong(clause.id) is None
-    verified = next(one for one in shipped() if one.verified_on is not None)
+    verified = next(one for one in load_builtin_clauses() if one.verified_on is not None)
     with pytest.raises(Conflict):
-        decide(library.release, counsel, verified)
+        decide(library.release_clause, counsel, verified)
 
 
 def test_an_own_version_of_a_shipped_clause_takes_its_place_when_it_is_released(database, staff, counsel):
@@ -117,11 +122,11 @@ def test_an_own_version_of_a_shipped_clause_takes_its_place_when_it_is_released(
     own = replace(before, text=before.text | {"en": "Output may infringe copyright."}, keep={})
     write(staff, own, after=0)
     assert now("uk-output") == before
-    (entry,) = (one for one in db.read(library.entries, staff) if one.clause.id == "uk-output")
+    (entry,) = (one for one in db.read(library.list_clause_entries, staff) if one.clause.id == "uk-output")
     assert entry.waiting.text == own.text
-    decide(library.release, counsel, own)
+    decide(library.release_clause, counsel, own)
     assert now("uk-output").text == own.text
-    seen = db.read(library.history, staff, clause_id="uk-output")
+    seen = db.read(library.get_clause_history, staff, clause_id="uk-output")
     assert [one.number for one in seen.versions] == [1, 0]
 
 
@@ -130,11 +135,11 @@ def test_who_may_what(database, staff, counsel):
         write(make_act(Role.auditor))
     write(staff)
     with pytest.raises(Forbidden):
-        decide(library.release, staff)
+        decide(library.release_clause, staff)
     with pytest.raises(Forbidden):
-        db.read(library.entries, make_act(Role.signatory, member_id="a" * 32))
+        db.read(library.list_clause_entries, make_act(Role.signatory, member_id="a" * 32))
     with pytest.raises(NotFound):
-        db.read(library.history, staff, clause_id="nothing")
+        db.read(library.get_clause_history, staff, clause_id="nothing")
 
 
 def test_what_is_on_the_screen_counts(database, staff, counsel):
@@ -144,16 +149,16 @@ def test_what_is_on_the_screen_counts(database, staff, counsel):
     with pytest.raises(StaleDataError):
         write(staff, replace(OWN, order=1), after=1)
     with pytest.raises(StaleDataError):
-        decide(library.release, counsel)  # the words before
+        decide(library.release_clause, counsel)  # the words before
     with pytest.raises(Conflict):
         write(staff, later, after=2)
     with pytest.raises(ValidationError):
-        decide(library.release, counsel, later, reason=" ")
+        decide(library.release_clause, counsel, later, reason=" ")
 
 
 def test_versions_and_decisions_never_change_and_are_in_the_log(database, staff, counsel):
     write(staff)
-    decide(library.release, counsel)
+    decide(library.release_clause, counsel)
     for statement in ("UPDATE clause_version SET note = 'x'", "DELETE FROM clause_release"):
         with pytest.raises(sa.exc.DBAPIError, match="append-only"), db.transaction() as session:
             session.execute(sa.text(statement))
@@ -167,7 +172,7 @@ def test_versions_and_decisions_never_change_and_are_in_the_log(database, staff,
     [
         ({"id": "With Space"}, "id"),
         ({"id": "jp-output"}, "id"),
-        ({"purpose": Purpose.frame}, "id"),
+        ({"purpose": ClausePurpose.frame}, "id"),
         ({"jurisdiction": "fr"}, "jurisdiction"),
         ({"tones": frozenset()}, "tones"),
         ({"text": {}, "keep": {}}, "text"),
@@ -190,8 +195,8 @@ def test_a_clause_that_is_not_fit_says_where(database, staff, change, where):
     assert where in [problem.where for problem in caught.value.problems]
 
 
-@pytest.mark.parametrize("clause", [*shipped(), OWN], ids=lambda clause: clause.id)
+@pytest.mark.parametrize("clause", [*load_builtin_clauses(), OWN], ids=lambda clause: clause.id)
 def test_a_clause_survives_json(clause):
-    again = custom_clauses.from_json(custom_clauses.as_json(clause))
+    again = custom_clauses.clause_from_json(custom_clauses.clause_to_json(clause))
     assert again == replace(clause, verified_by="", verified_on=None, notes={})
-    assert not custom_clauses.problems(clause, {one.id for one in shipped()})
+    assert not custom_clauses.find_clause_errors(clause, {one.id for one in load_builtin_clauses()})

@@ -13,20 +13,20 @@ from portal.drafting import service
 from portal.drafting.antitrust import holds
 from portal.drafting.discussion import comments, policy
 from portal.drafting.text import edits, plain_text
-from portal.drafting.text.edits import Change, ChangeKind
-from portal.drafting.visibility import Audience, SharedWhen
+from portal.drafting.text.edits import ChangeKind, TextChange
+from portal.drafting.visibility import Audience, SharingMode
 from tests.conftest import make_act
-from tests.signoffs.stage import set_the_stage
+from tests.signoffs.stage import build_scenario
 
 
 @pytest.fixture
 def stage(database):
-    return set_the_stage(3)
+    return build_scenario(3)
 
 
 @pytest.fixture
 def lite(database):
-    return set_the_stage(3)
+    return build_scenario(3)
 
 
 def member(stage, n=0):
@@ -34,20 +34,20 @@ def member(stage, n=0):
 
 
 def latest(stage):
-    return db.read(service.letter, stage.staff, letter_id=stage.letter_id).latest
+    return db.read(service.get_letter, stage.staff, letter_id=stage.letter_id).latest
 
 
 def block(stage, language="en", section=1, n=0):
     """A passage of the latest revision, and its words."""
-    document = db.read(service.revision, stage.staff, revision_id=latest(stage).id).document
+    document = db.read(service.get_revision, stage.staff, revision_id=latest(stage).id).document
     section = document.sections[language][section]
     return (section.id, section.blocks[n].id), section.blocks[n].text
 
 
 def text_at(stage, place):
     """The words of a passage of the latest revision."""
-    document = db.read(service.revision, stage.staff, revision_id=latest(stage).id).document
-    return edits.source_at(plain_text.ParsedText("", document.sections["en"]), place)
+    document = db.read(service.get_revision, stage.staff, revision_id=latest(stage).id).document
+    return edits.get_passage_source(plain_text.ParsedText("", document.sections["en"]), place)
 
 
 def say_something(stage, act, text="Too strong.", **kw):
@@ -59,17 +59,19 @@ def say_something(stage, act, text="Too strong.", **kw):
         "audience": Audience.staff,
         **kw,
     }
-    return db.run(comments.comment, act, text=text, **given)
+    return db.run(comments.add_comment, act, text=text, **given)
 
 
 def read_by(stage, act, revision=None):
     """The texts of the comments that the act may read."""
-    found = db.read(comments.threads, act, revision_id=(revision or latest(stage)).id)
+    found = db.read(comments.list_threads, act, revision_id=(revision or latest(stage)).id)
     return [one.text for thread in found for one in thread.comments]
 
 
 def allow(stage, shared, *, named=False):
-    db.run(policy.set_rules, stage.staff, campaign_id=stage.campaign_id, shared=shared, named=named)
+    db.run(
+        policy.set_discussion_rules, stage.staff, campaign_id=stage.campaign_id, shared=shared, named=named
+    )
 
 
 def test_what_is_written_for_the_secretariat_is_read_by_it_and_its_company_only(stage):
@@ -78,18 +80,18 @@ def test_what_is_written_for_the_secretariat_is_read_by_it_and_its_company_only(
     assert read_by(stage, member(stage)) == read_by(stage, colleague) == ["Too strong."]
     assert read_by(stage, stage.staff) == ["Too strong."]
     assert read_by(stage, member(stage, 1)) == []
-    allow(stage, SharedWhen.at_once)
+    allow(stage, SharingMode.at_once)
     assert read_by(stage, member(stage, 1)) == []
 
 
 def test_an_officer_reads_what_participants_do_and_no_more(lite):
     """Officers are mostly executives of members."""
     officer = lite.officers[0]
-    allow(lite, SharedWhen.at_once)
+    allow(lite, SharingMode.at_once)
     say_something(lite, member(lite))
     say_something(lite, member(lite), "For all.", audience=Audience.participants)
     assert read_by(lite, officer) == ["For all."]
-    (thread,) = db.read(comments.threads, officer, revision_id=latest(lite).id)
+    (thread,) = db.read(comments.list_threads, officer, revision_id=latest(lite).id)
     assert thread.comments[0].author.member is None
     auditor = make_act(Role.auditor, at=lite.staff.at)
     assert read_by(lite, auditor) == ["Too strong.", "For all."]
@@ -98,38 +100,40 @@ def test_an_officer_reads_what_participants_do_and_no_more(lite):
 def test_members_write_to_each_other_only_where_the_campaign_allows_it(lite):
     with pytest.raises(ValidationError, match="entry"):
         say_something(lite, member(lite), audience=Audience.participants)
-    allow(lite, SharedWhen.moderated)
+    allow(lite, SharingMode.moderated)
     written = say_something(lite, member(lite), audience=Audience.participants)
     assert read_by(lite, member(lite, 1)) == []
     with pytest.raises(Forbidden):
-        db.run(comments.moderate, member(lite, 1), comment_id=written.id, let=True)
-    db.run(comments.moderate, lite.staff, comment_id=written.id, let=True)
+        db.run(comments.moderate_comment, member(lite, 1), comment_id=written.id, let=True)
+    db.run(comments.moderate_comment, lite.staff, comment_id=written.id, let=True)
     assert read_by(lite, member(lite, 1)) == ["Too strong."]
-    db.run(comments.moderate, lite.staff, comment_id=written.id, let=False, reason="It names a price.")
+    db.run(
+        comments.moderate_comment, lite.staff, comment_id=written.id, let=False, reason="It names a price."
+    )
     assert read_by(lite, member(lite, 1)) == []
-    (thread,) = db.read(comments.threads, member(lite), revision_id=latest(lite).id)
+    (thread,) = db.read(comments.list_threads, member(lite), revision_id=latest(lite).id)
     assert thread.comments[0].sharing_reason == "It names a price."
 
 
 def test_nobody_lets_others_read_what_was_written_for_the_secretariat(lite):
-    allow(lite, SharedWhen.at_once)
+    allow(lite, SharingMode.at_once)
     written = say_something(lite, member(lite))
     with pytest.raises(Conflict):
-        db.run(comments.moderate, lite.staff, comment_id=written.id, let=True)
+        db.run(comments.moderate_comment, lite.staff, comment_id=written.id, let=True)
     assert read_by(lite, member(lite, 1)) == []
 
 
 def test_the_author_is_named_to_other_members_only_where_the_campaign_says_so(lite):
-    allow(lite, SharedWhen.at_once)
+    allow(lite, SharingMode.at_once)
     say_something(lite, member(lite), audience=Audience.participants)
 
     def author(act):
-        (thread,) = db.read(comments.threads, act, revision_id=latest(lite).id)
+        (thread,) = db.read(comments.list_threads, act, revision_id=latest(lite).id)
         return thread.comments[0].author
 
     other = author(member(lite, 1))
     assert (other.member, other.member_id, other.person, other.is_mine) == (None, None, "", False)
-    allow(lite, SharedWhen.at_once, named=True)
+    allow(lite, SharingMode.at_once, named=True)
     other = author(member(lite, 1))
     assert other.member
     assert (other.member_id, other.person) == (None, "")
@@ -137,7 +141,7 @@ def test_the_author_is_named_to_other_members_only_where_the_campaign_says_so(li
 
 
 def test_an_answer_is_read_by_whoever_may_read_what_it_answers(stage):
-    allow(stage, SharedWhen.at_once)
+    allow(stage, SharingMode.at_once)
     private = say_something(stage, member(stage), "For you only.")
     answer = say_something(
         stage, stage.staff, "We see.", audience=Audience.participants, answers=private.id, place=("", "")
@@ -163,51 +167,53 @@ def test_a_comment_survives_three_revisions(stage):
     def publish(change):
         return stage.publish(
             "A change.",
-            lambda code, text: plain_text.written(edits.applied(plain_text.parse(text), [change]), code),
+            lambda code, text: plain_text.text_to_source(
+                edits.apply_changes(plain_text.parse_source(text), [change]), code
+            ),
         )
 
     def thread(revision):
-        (found,) = db.read(comments.threads, member(stage), revision_id=revision.id)
+        (found,) = db.read(comments.list_threads, member(stage), revision_id=revision.id)
         assert (found.passage, found.quote, found.revision_number) == (words, words[:12], 1)
         return found
 
-    reworded = publish(Change(ChangeKind.reword, place, 0, 0, "Now, "))
+    reworded = publish(TextChange(ChangeKind.reword, place, 0, 0, "Now, "))
     assert thread(reworded).place == place
-    moved = publish(Change(ChangeKind.move, place, behind=("law", "p1")))
+    moved = publish(TextChange(ChangeKind.move, place, behind=("law", "p1")))
     assert thread(moved).place[0] == "law"
     assert text_at(stage, thread(moved).place) == "Now, " + words
-    gone = publish(Change(ChangeKind.remove, thread(moved).place))
+    gone = publish(TextChange(ChangeKind.remove, thread(moved).place))
     assert thread(gone).place is None
     assert thread(reworded).place == place  # whoever reads an older revision finds it there
     say_something(stage, member(stage), "New.")
-    assert len(db.read(comments.threads, member(stage), revision_id=moved.id)) == 1
+    assert len(db.read(comments.list_threads, member(stage), revision_id=moved.id)) == 1
 
 
 def test_threads_are_resolved_by_staff_and_by_whoever_began_them(lite):
-    allow(lite, SharedWhen.at_once)
+    allow(lite, SharingMode.at_once)
     written = say_something(lite, member(lite), audience=Audience.participants)
     with pytest.raises(NotFound):
-        db.run(comments.resolve, member(lite, 1), comment_id=written.id)
-    db.run(comments.resolve, lite.staff, comment_id=written.id)
+        db.run(comments.resolve_thread, member(lite, 1), comment_id=written.id)
+    db.run(comments.resolve_thread, lite.staff, comment_id=written.id)
     with pytest.raises(Conflict):
-        db.run(comments.resolve, lite.staff, comment_id=written.id)
+        db.run(comments.resolve_thread, lite.staff, comment_id=written.id)
 
     def is_resolved():
-        return db.read(comments.threads, lite.staff, revision_id=latest(lite).id)[0].is_resolved
+        return db.read(comments.list_threads, lite.staff, revision_id=latest(lite).id)[0].is_resolved
 
     assert is_resolved()
-    db.run(comments.reopen, member(lite), comment_id=written.id)
-    db.run(comments.resolve, lite.staff, comment_id=written.id)
+    db.run(comments.reopen_thread, member(lite), comment_id=written.id)
+    db.run(comments.resolve_thread, lite.staff, comment_id=written.id)
     say_something(lite, member(lite), "But…", answers=written.id)
     assert not is_resolved()
 
 
 def test_a_withdrawn_comment_is_shown_as_withdrawn(lite):
-    allow(lite, SharedWhen.at_once)
+    allow(lite, SharingMode.at_once)
     written = say_something(lite, member(lite), audience=Audience.participants)
     with pytest.raises(NotFound):
-        db.run(comments.withdraw, member(lite, 1), comment_id=written.id)
-    db.run(comments.withdraw, member(lite), comment_id=written.id)
+        db.run(comments.withdraw_comment, member(lite, 1), comment_id=written.id)
+    db.run(comments.withdraw_comment, member(lite), comment_id=written.id)
     assert read_by(lite, member(lite, 1)) == [""]
     assert read_by(lite, lite.staff) == ["Too strong."]
 
@@ -240,20 +246,22 @@ def test_who_takes_no_part_neither_reads_nor_writes(lite):
 
 
 def test_words_that_could_touch_competition_law_wait_for_counsel(stage):
-    allow(stage, SharedWhen.at_once)
+    allow(stage, SharingMode.at_once)
     text = "We should all charge the same licence fee."
     written = say_something(stage, member(stage), text, audience=Audience.participants)
     assert written.is_held
     assert (read_by(stage, member(stage)), read_by(stage, stage.staff)) == ([text], [text])
     assert read_by(stage, member(stage, 1)) == []
-    (waiting,) = db.read(holds.waiting, stage.staff, campaign_id=stage.campaign_id)
+    (waiting,) = db.read(holds.list_pending_holds, stage.staff, campaign_id=stage.campaign_id)
 
     def decide(clear):
-        db.run(holds.decide, stage.staff, hold_id=waiting.id, clear=clear, reason="It is a price.")
+        db.run(holds.decide_hold, stage.staff, hold_id=waiting.id, clear=clear, reason="It is a price.")
 
     decide(False)
     assert read_by(stage, member(stage, 1)) == []
-    assert db.read(comments.threads, member(stage), revision_id=latest(stage).id)[0].comments[0].held_reason
+    assert (
+        db.read(comments.list_threads, member(stage), revision_id=latest(stage).id)[0].comments[0].held_reason
+    )
     decide(True)
     assert read_by(stage, member(stage, 1)) == [text]
 
@@ -261,7 +269,7 @@ def test_words_that_could_touch_competition_law_wait_for_counsel(stage):
 def test_what_a_company_said_goes_with_it_where_two_entries_become_one(lite):
     say_something(lite, member(lite))
     twin, kept = lite.member_ids[:2]
-    assert db.read(lambda session, _act: policy.count_said(session, twin), lite.staff) == 1
-    db.run(policy.move_member, lite.staff, twin_id=twin, kept_id=kept)
+    assert db.read(lambda session, _act: policy.count_member_contributions(session, twin), lite.staff) == 1
+    db.run(policy.reassign_contributions, lite.staff, twin_id=twin, kept_id=kept)
     assert read_by(lite, member(lite, 1)) == ["Too strong."]
     assert read_by(lite, member(lite)) == []

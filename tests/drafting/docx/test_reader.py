@@ -8,17 +8,24 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from portal.core.errors import ValidationError
-from portal.drafting.discussion.policy import MAX_WORDS
+from portal.drafting.discussion.policy import MAX_COMMENT_LENGTH
 from portal.drafting.docx import package, reader
 from portal.drafting.docx.char_stream import ChangeAuthor
 from portal.drafting.docx.structure import W
-from tests.drafting.docx.word_editor import Word, element, part, q, repacked
-from tests.drafting.docx.word_letter import LETTER, after, all_aloud, back, exported, replace
+from tests.drafting.docx.word_editor import WordSimulator, make_element, qualify_name, read_part, repack_docx
+from tests.drafting.docx.word_letter import (
+    LETTER,
+    apply_imported_changes,
+    export_letter,
+    import_letter,
+    list_all_displayed_lines,
+    replace,
+)
 from tests.support.tiers import sample_size
 
 AOI, REN = "Aoi Minato", "Ren Aoki"
 MADE = Path(__file__).parent / "word"
-FILE = exported()
+FILE = export_letter()
 
 
 def told(reading):
@@ -147,12 +154,12 @@ CASES = {
 @pytest.mark.parametrize("name", CASES)
 def test_edits_come_back_as_changes_of_their_passages(name):
     edits, expected = CASES[name]
-    word = Word(FILE)
+    word = WordSimulator(FILE)
     for what, *values in edits:
         getattr(word, what)(*values)
-    reading = back(word.save())
+    reading = import_letter(word.save())
     assert told(reading) == expected
-    assert all_aloud(reading) == shown(word)
+    assert list_all_displayed_lines(reading) == shown(word)
     assert reading.unplaced == ()
     assert all(one.by.tracked is ("not tracked" not in name) for one in reading.changes)
 
@@ -191,12 +198,12 @@ FROM_LIBREOFFICE = {
 @pytest.mark.parametrize("name", FROM_LIBREOFFICE)
 def test_files_that_libreoffice_saved(name):
     data = (MADE / f"{name}.docx").read_bytes()
-    reading = back(data)
+    reading = import_letter(data)
     assert told(reading) == FROM_LIBREOFFICE[name]
-    assert all_aloud(reading) == shown(Word(data))
+    assert list_all_displayed_lines(reading) == shown(WordSimulator(data))
     assert (reading.unplaced, reading.missing) == ((), ())
     assert {one.by.author for one in reading.changes} <= {AOI, REN}
-    assert reader.written_from(package.opened(data)) == LETTER.digest
+    assert reader.get_source_digest(package.open_docx(data)) == LETTER.digest
 
 
 def test_every_file_made_with_libreoffice_is_read():
@@ -224,10 +231,10 @@ def test_a_paragraph_as_word_writes_it():
     """Runs cut by revision marks and the spelling check, formatting changed, a deletion in an insertion."""
     from lxml import etree
 
-    word = Word(FILE)
+    word = WordSimulator(FILE)
     old = word.find("They state this")
     word.body.replace(old, etree.fromstring(AS_WORD_WRITES, etree.XMLParser(remove_blank_text=True)))
-    reading = back(word.save())
+    reading = import_letter(word.save())
     (found,) = reading.changes
     assert (found.change.place, found.change.text) == (("facts", "p3"), "the above")
     assert LETTER.sections["en"][0].blocks[2].text[found.change.start : found.change.end] == "this"
@@ -237,14 +244,14 @@ def test_a_paragraph_as_word_writes_it():
 
 
 def test_comments_come_back_with_their_passage_and_words():
-    word = Word(FILE)
+    word = WordSimulator(FILE)
     word.remark("three clips", "Which ones?")
     word.remark("担当者", "役職も。", AOI)
     word.remark("each of them", "Really?")
     word.type("They state this", 0, "In short: ", AOI)
     word.remark("In short", "Is it?")
     word.remark("Upload your edited Word file", "Where is that?")
-    reading = back(word.save())
+    reading = import_letter(word.save())
     assert [(one.language, one.place, one.quoted, one.text, one.by.author) for one in reading.comments] == [
         ("en", ("facts", "p1"), "three clips", "Which ones?", REN),
         ("ja", ("demands", "d2"), "担当者", "役職も。", AOI),
@@ -255,14 +262,16 @@ def test_comments_come_back_with_their_passage_and_words():
 
 
 def test_what_fits_nowhere_is_listed_with_its_text():
-    word = Word(FILE)
+    word = WordSimulator(FILE)
     word.add("Upload your edited Word file", "A line above the letter.")
     word.replace("[by 2026-12-18]", "[by 2027-01-15]")
     word.remove("What has been observed")
     word.add("Our readiness to talk", "Another heading")
-    word.find("Another heading").find(q("pPr")).find(q("pStyle")).set(q("val"), "Heading1")
+    word.find("Another heading").find(qualify_name("pPr")).find(qualify_name("pStyle")).set(
+        qualify_name("val"), "Heading1"
+    )
     word.type("以上は、", 0, "{名前}")
-    reading = back(word.save())
+    reading = import_letter(word.save())
     assert sorted((one.text, one.by.author) for one in reading.unplaced) == [
         ("A line above the letter.", AOI),
         ("Another heading", AOI),
@@ -275,25 +284,25 @@ def test_what_fits_nowhere_is_listed_with_its_text():
 
 
 def test_damaged_bookmarks_do_not_matter():
-    word = Word(FILE)
+    word = WordSimulator(FILE)
     word.replace("three", "four")
     word.replace("担当者", "責任者")
-    expected = told(back(word.save()))
-    for one in list(word.body.iter(q("bookmarkStart"))):
-        one.set(q("name"), "en_demands_d2")  # all say that they are the same passage
-    assert told(back(word.save())) == expected
+    expected = told(import_letter(word.save()))
+    for one in list(word.body.iter(qualify_name("bookmarkStart"))):
+        one.set(qualify_name("name"), "en_demands_d2")  # all say that they are the same passage
+    assert told(import_letter(word.save())) == expected
     for name in ("bookmarkStart", "bookmarkEnd"):
-        for one in list(word.body.iter(q(name))):
+        for one in list(word.body.iter(qualify_name(name))):
             one.getparent().remove(one)
-    assert told(back(word.save())) == expected
+    assert told(import_letter(word.save())) == expected
 
 
 def test_a_language_that_was_cut_out_is_not_taken_for_removed():
-    word = Word(FILE)
+    word = WordSimulator(FILE)
     word.replace("三つ", "四つ")
     for one in list(word.body)[: next(n for n, p in enumerate(word.body) if "要望書" in word.live(p))]:
         word.body.remove(one)
-    reading = back(word.save())
+    reading = import_letter(word.save())
     assert reading.missing == ("en",)
     assert told(reading) == ["ja reword facts/p1 [四つ]"]
 
@@ -303,7 +312,7 @@ def test_another_text_is_refused():
     section = replace(LETTER.sections["en"][0], heading="別", blocks=blocks)
     other = replace(LETTER, languages=("en",), subject={"en": "別件"}, sections={"en": (section,)})
     with pytest.raises(ValidationError, match="another text"):
-        back(FILE, other)
+        import_letter(FILE, other)
 
 
 PLACES = [
@@ -330,7 +339,7 @@ EDIT = st.tuples(
 def _make(word, edit):
     """An edit where the letter still has such a place."""
     what, where, at, length, text, who = edit
-    paragraph = next((one for one in word.body.iter(q("p")) if where in word.live(one)), None)
+    paragraph = next((one for one in word.body.iter(qualify_name("p")) if where in word.live(one)), None)
     if paragraph is None or word._joined(paragraph):
         return
     end = len(word.live(paragraph))
@@ -352,30 +361,30 @@ def _make(word, edit):
 @settings(max_examples=sample_size(60), deadline=None)
 @given(st.lists(EDIT, min_size=1, max_size=6))
 def test_accepting_all_gives_the_text_that_word_shows(edits):
-    word = Word(FILE)
+    word = WordSimulator(FILE)
     for edit in edits:
         _make(word, edit)
-    reading = back(word.save())
+    reading = import_letter(word.save())
     if not reading.unplaced:  # what a letter cannot hold is told instead
-        assert all_aloud(reading) == shown(word)
+        assert list_all_displayed_lines(reading) == shown(word)
     for language in LETTER.languages:
-        after(reading, language)  # whatever was done, the changes can be made together
+        apply_imported_changes(reading, language)  # whatever was done, the changes can be made together
 
 
 # --- files that mean harm -------------------------------------------------------------------------
 
 
 def with_body(text):
-    return repacked(FILE, {"word/document.xml": text})
+    return repack_docx(FILE, {"word/document.xml": text})
 
 
 def with_part(name, text):
-    return repacked(FILE, {name: text})
+    return repack_docx(FILE, {name: text})
 
 
-BODY = part(FILE, "word/document.xml").decode()
-RELATIONS = part(FILE, "word/_rels/document.xml.rels").decode()
-TYPES = part(FILE, "[Content_Types].xml").decode()
+BODY = read_part(FILE, "word/document.xml").decode()
+RELATIONS = read_part(FILE, "word/_rels/document.xml.rels").decode()
+TYPES = read_part(FILE, "[Content_Types].xml").decode()
 ENTITY = '<!DOCTYPE w [<!ENTITY x SYSTEM "file:///etc/passwd">]>'
 LAUGHS = (
     '<!DOCTYPE w [<!ENTITY a "ha"><!ENTITY b "&a;&a;&a;&a;&a;&a;&a;&a;"><!ENTITY c "&b;&b;&b;&b;&b;&b;">]>'
@@ -398,7 +407,7 @@ def with_parts(parts, body=BODY):
     )
     relations = RELATIONS.replace("</Relationships>", f"{named}</Relationships>")
     made = {f"word/own-{kind}.xml": text for kind, (_times, text) in parts.items()}
-    return repacked(FILE, {"word/document.xml": body, "word/_rels/document.xml.rels": relations, **made})
+    return repack_docx(FILE, {"word/document.xml": body, "word/_rels/document.xml.rels": relations, **made})
 
 
 def all_remarked():
@@ -414,7 +423,7 @@ HOSTILE = {
     "no file": (lambda: b"", "no Word file"),
     "text": (lambda: b"Dear Sirs", "no Word file"),
     "old Word": (lambda: b"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1" + b"\0" * 600, "old Word file"),
-    "another ZIP": (lambda: repacked(FILE, {"[Content_Types].xml": None}), "no Word file"),
+    "another ZIP": (lambda: repack_docx(FILE, {"[Content_Types].xml": None}), "no Word file"),
     "cut off": (lambda: FILE[: len(FILE) // 2], "no Word file"),
     "entity of a file": (lambda: with_body(BODY.replace("?>", "?>" + ENTITY, 1)), "document type"),
     "laughs": (lambda: with_body(BODY.replace("?>", "?>" + LAUGHS, 1).replace("three", "&c;")), "document type"),
@@ -439,7 +448,7 @@ HOSTILE = {
 def test_a_file_that_means_harm_is_refused_with_the_reason(name):
     make, reason = HOSTILE[name]
     with pytest.raises(ValidationError, match=reason):
-        back(make())
+        import_letter(make())
 
 
 @pytest.mark.hostile
@@ -452,15 +461,15 @@ def test_footnotes_that_name_each_other_are_read_once():
     notes += f'<w:footnote w:id="1040"><w:p>{mark.format(1_040)}</w:p></w:footnote>'
     part = f'<w:footnotes xmlns:w="{W}">{notes}</w:footnotes>'
     body = BODY.replace("<w:body>", f"<w:body><w:p>{mark.format(1_000)}</w:p>")
-    assert len(back(with_parts({"footnotes": (1, part)}, body)).unplaced) <= 1
+    assert len(import_letter(with_parts({"footnotes": (1, part)}, body)).unplaced) <= 1
 
 
 @pytest.mark.hostile
 def test_hostile_words_are_harmless_text_or_listed():
-    word = Word(FILE)
+    word = WordSimulator(FILE)
     word.type("They state this", 0, "\u202eevil\u200b <img src=/etc/passwd> ")
     word.add("以上は、", "あ" * 10_000)
-    reading = back(word.save())
+    reading = import_letter(word.save())
     assert told(reading) == ["en reword facts/p3 [evil <img src=/etc/passwd> ]"]
     assert reading.hidden == 2
     (long,) = reading.unplaced
@@ -470,16 +479,16 @@ def test_hostile_words_are_harmless_text_or_listed():
 @pytest.mark.hostile
 def test_a_link_and_a_template_are_in_many_letters_and_never_followed():
     for kind in ("hyperlink", "attachedTemplate"):
-        assert back(outside(kind, "file:///C:/Templates/Letter.dotm")).changes == ()
+        assert import_letter(outside(kind, "file:///C:/Templates/Letter.dotm")).changes == ()
 
 
 def test_text_boxes_and_pictures_are_told():
-    word = Word(FILE)
-    box = element("p", element("r", element("t")))
-    next(box.iter(q("t"))).text = "In a box"
-    word.find("They state").append(element("r", element("pict", element("txbxContent", box))))
-    word.find("To name").append(element("r", element("drawing")))
-    reading = back(word.save())
+    word = WordSimulator(FILE)
+    box = make_element("p", make_element("r", make_element("t")))
+    next(box.iter(qualify_name("t"))).text = "In a box"
+    word.find("They state").append(make_element("r", make_element("pict", make_element("txbxContent", box))))
+    word.find("To name").append(make_element("r", make_element("drawing")))
+    reading = import_letter(word.save())
     assert reading.changes == ()
     assert sorted((one.text, str(one.why)) for one in reading.unplaced) == [
         ("", "A letter has no pictures."),
@@ -489,25 +498,25 @@ def test_text_boxes_and_pictures_are_told():
 
 def test_the_line_that_says_how_it_comes_back_may_have_said_something_else():
     """The portal's words change, and a file may have been written before."""
-    word = Word(FILE)
+    word = WordSimulator(FILE)
     guide = word.find("Upload your edited Word file")
     word.delete(guide, 0, len(word.live(guide)), None)
     word.type(guide, 0, "Send this to the secretariat.", None)
-    reading = back(word.save())
+    reading = import_letter(word.save())
     assert (reading.changes, reading.unplaced) == ((), ())
 
 
 def test_the_same_words_written_again_are_no_change():
-    word = Word(FILE)
+    word = WordSimulator(FILE)
     word.replace("three", "three")
-    assert back(word.save()).changes == ()
+    assert import_letter(word.save()).changes == ()
 
 
 @pytest.mark.hostile
 def test_a_comment_is_such_as_can_be_written_on_a_page():
-    word = Word(FILE)
+    word = WordSimulator(FILE)
     word.remark("three clips", "\u202eWhich\u00ad ones?")
-    word.remark("They state", "x" * (MAX_WORDS + 1))
-    reading = back(word.save())
+    word.remark("They state", "x" * (MAX_COMMENT_LENGTH + 1))
+    reading = import_letter(word.save())
     assert [one.text for one in reading.comments] == ["Which ones?"]
-    assert [len(one.text) for one in reading.unplaced] == [MAX_WORDS + 1]
+    assert [len(one.text) for one in reading.unplaced] == [MAX_COMMENT_LENGTH + 1]

@@ -8,53 +8,68 @@ from hypothesis import given
 from hypothesis import strategies as st
 from lxml import etree
 
-from portal.drafting.docx.structure import NOTE_MARK, bookmarks, chars_of, passages
+from portal.drafting.docx.structure import (
+    NOTE_MARK,
+    assign_bookmark_names,
+    list_docx_passages,
+    map_source_chars,
+)
 from portal.drafting.text import markup
 from portal.drafting.text.document import Block, BlockKind
 from portal.drafting.text.markup import Span, SpanKind
-from tests.drafting.docx.word_editor import Word, part, q
-from tests.drafting.docx.word_letter import LETTER, after, back, exported, read_aloud, replace
+from tests.drafting.docx.word_editor import WordSimulator, qualify_name, read_part
+from tests.drafting.docx.word_letter import (
+    LETTER,
+    apply_imported_changes,
+    export_letter,
+    import_letter,
+    list_displayed_lines,
+    replace,
+)
 
 
 def paragraphs(data):
-    return list(Word(data).body.iter(q("p")))
+    return list(WordSimulator(data).body.iter(qualify_name("p")))
 
 
 def val(parent, *path):
-    found = parent.find("/".join(q(one) for one in path))
-    return None if found is None else found.get(q("val"))
+    found = parent.find("/".join(qualify_name(one) for one in path))
+    return None if found is None else found.get(qualify_name("val"))
 
 
 def test_the_same_revision_gives_the_same_bytes():
-    assert exported() == exported()
-    with zipfile.ZipFile(io.BytesIO(exported())) as archive:
+    assert export_letter() == export_letter()
+    with zipfile.ZipFile(io.BytesIO(export_letter())) as archive:
         assert {one.date_time for one in archive.infolist()} == {(1980, 1, 1, 0, 0, 0)}
         assert archive.namelist()[0] == "[Content_Types].xml"
 
 
 def test_it_has_both_languages_one_after_the_other_and_says_first_how_it_comes_back():
-    word = Word(exported())
+    word = WordSimulator(export_letter())
     texts = word.texts()
-    english, japanese = (read_aloud(after(back(exported()), code), code) for code in ("en", "ja"))
+    english, japanese = (
+        list_displayed_lines(apply_imported_changes(import_letter(export_letter()), code), code)
+        for code in ("en", "ja")
+    )
     assert texts == english + japanese
-    assert "open revision 3" in word.live(next(word.body.iter(q("p"))))
+    assert "open revision 3" in word.live(next(word.body.iter(qualify_name("p"))))
 
 
 def test_headings_and_demands_are_numbered_by_word():
     found = [
         (val(one, "pPr", "pStyle"), val(one, "pPr", "numPr", "numId"))
-        for one in paragraphs(exported())
-        if one.find(f"{q('pPr')}/{q('numPr')}") is not None
+        for one in paragraphs(export_letter())
+        if one.find(f"{qualify_name('pPr')}/{qualify_name('numPr')}") is not None
     ]
     one = [("Heading1", "1"), ("Heading1", "1"), ("ListNumber", "2"), ("ListNumber", "2"), ("Heading1", "1")]
     assert found == one + [(style, str(int(number) + 2)) for style, number in one]
 
 
 def test_emphasis_and_footnotes_are_words_own():
-    english = next(one for one in paragraphs(exported()) if "three clips" in "".join(one.itertext()))
-    (run,) = [one for one in english.iter(q("r")) if val(one, "rPr", "rStyle") == "Emphasis"]
+    english = next(one for one in paragraphs(export_letter()) if "three clips" in "".join(one.itertext()))
+    (run,) = [one for one in english.iter(qualify_name("r")) if val(one, "rPr", "rStyle") == "Emphasis"]
     assert "".join(run.itertext()) == "each of them"
-    notes = etree.fromstring(part(exported(), "word/footnotes.xml"))
+    notes = etree.fromstring(read_part(export_letter(), "word/footnotes.xml"))
     assert ["".join(one.itertext()).strip() for one in notes][2:] == [
         "As far as the Members know.",
         "会員の知る限りです。",
@@ -62,18 +77,21 @@ def test_emphasis_and_footnotes_are_words_own():
 
 
 def test_every_run_has_its_language_and_japanese_its_fonts():
-    for paragraph in paragraphs(exported()):
-        for run in paragraph.findall(q("r")):
-            if run.find(q("t")) is None:
+    for paragraph in paragraphs(export_letter()):
+        for run in paragraph.findall(qualify_name("r")):
+            if run.find(qualify_name("t")) is None:
                 continue
-            language = run.find(f"{q('rPr')}/{q('lang')}").get(q("val"))
-            fonts = run.find(f"{q('rPr')}/{q('rFonts')}")
+            language = run.find(f"{qualify_name('rPr')}/{qualify_name('lang')}").get(qualify_name("val"))
+            fonts = run.find(f"{qualify_name('rPr')}/{qualify_name('rFonts')}")
             assert (language, fonts is not None) in {("en-GB", False), ("ja-JP", True)}
 
 
 def test_each_passage_is_in_a_bookmark_that_names_it():
-    names = [one.get(q("name")) for one in Word(exported()).body.iter(q("bookmarkStart"))]
-    assert len(set(names)) == len(names) == len(passages(LETTER, 3))
+    names = [
+        one.get(qualify_name("name"))
+        for one in WordSimulator(export_letter()).body.iter(qualify_name("bookmarkStart"))
+    ]
+    assert len(set(names)) == len(names) == len(list_docx_passages(LETTER, 3))
     assert {"en_demands_d1", "ja_demands_d1", "ja_facts", "en_subject"} <= set(names)
 
 
@@ -81,17 +99,17 @@ def test_a_bookmark_is_never_longer_than_word_takes():
     section = LETTER.sections["en"][0]
     twins = tuple(replace(section, id="a-very-long-name-of-a-section-indeed-" + x) for x in "ab")
     document = replace(LETTER, languages=("en",), sections={"en": twins})
-    names = list(bookmarks(passages(document, 1)).values())
+    names = list(assign_bookmark_names(list_docx_passages(document, 1)).values())
     assert len(set(names)) == len(names)
     assert all(len(one) <= 40 and one.replace("_", "").isalnum() for one in names)
 
 
 def test_it_says_of_which_revision_it_is_and_tracks_changes():
-    about = part(exported(), "docProps/custom.xml").decode()
+    about = read_part(export_letter(), "docProps/custom.xml").decode()
     assert LETTER.digest in about
-    assert "trackRevisions" in part(exported(), "word/settings.xml").decode()
+    assert "trackRevisions" in read_part(export_letter(), "word/settings.xml").decode()
     for number, words in ((1, "Revision 3"), (2, "第3版")):
-        header = part(exported(), f"word/header{number}.xml").decode()
+        header = read_part(export_letter(), f"word/header{number}.xml").decode()
         assert words in header
         assert "NUMPAGES" in header
 
@@ -110,9 +128,9 @@ SPAN = st.one_of(
 
 @given(st.lists(SPAN, max_size=6))
 def test_every_character_knows_where_it_stands_in_the_source(spans):
-    source = markup.written(tuple(spans))
-    chars = chars_of(source)
-    read = "".join(NOTE_MARK if one.kind is SpanKind.note else one.text for one in markup.spans(source))
+    source = markup.spans_to_source(tuple(spans))
+    chars = map_source_chars(source)
+    read = "".join(NOTE_MARK if one.kind is SpanKind.note else one.text for one in markup.parse_spans(source))
     assert "".join(one.text for one in chars) == read
     end = 0
     for one in chars:
@@ -126,11 +144,11 @@ def test_every_character_knows_where_it_stands_in_the_source(spans):
 
 @given(st.lists(SPAN, min_size=1, max_size=6))
 def test_whatever_a_paragraph_holds_goes_out_and_comes_back(spans):
-    source = markup.written(tuple(spans)).strip()
-    if not markup.plain(source).strip():
+    source = markup.spans_to_source(tuple(spans)).strip()
+    if not markup.strip_markup(source).strip():
         return
     block = Block("d1", BlockKind.demand, source, 1, date(2026, 12, 18))
     section = replace(LETTER.sections["en"][0], blocks=(block,))
     document = replace(LETTER, languages=("en",), subject={"en": "Request"}, sections={"en": (section,)})
-    reading = back(exported(document), document)
+    reading = import_letter(export_letter(document), document)
     assert (reading.changes, reading.unplaced) == ((), ())

@@ -15,24 +15,24 @@ AT = "2026-11-25T10:15:00Z"
 LIVE = ("r", "ins", "moveTo")
 
 
-def q(name):
+def qualify_name(name):
     return f"{{{W}}}{name}"
 
 
-def element(name, /, *inside, **attributes):
-    node = etree.Element(q(name), {q(key): value for key, value in attributes.items()})
+def make_element(name, /, *inside, **attributes):
+    node = etree.Element(qualify_name(name), {qualify_name(key): value for key, value in attributes.items()})
     node.extend(inside)
     return node
 
 
-def run(text, properties=None, name="t"):
-    words = element(name)
+def make_run(text, properties=None, name="t"):
+    words = make_element(name)
     words.text = text
     words.set(SPACE, "preserve")
-    return element("r", *([] if properties is None else [deepcopy(properties)]), words, rsidR="00A1B2C3")
+    return make_element("r", *([] if properties is None else [deepcopy(properties)]), words, rsidR="00A1B2C3")
 
 
-def repacked(data, changed):
+def repack_docx(data, changed):
     """Return the file with the parts in *changed* replaced or added. A value of None removes the part."""
     file = io.BytesIO()
     with zipfile.ZipFile(io.BytesIO(data)) as old, zipfile.ZipFile(file, "w", zipfile.ZIP_DEFLATED) as new:
@@ -45,18 +45,18 @@ def repacked(data, changed):
     return file.getvalue()
 
 
-def part(data, name):
+def read_part(data, name):
     with zipfile.ZipFile(io.BytesIO(data)) as archive:
         return archive.read(name)
 
 
-class Word:
+class WordSimulator:
     """An open file. Each edit takes its author as *who*; None makes it untracked."""
 
     def __init__(self, data):
         self.data = data
-        self.root = etree.fromstring(part(data, "word/document.xml"))
-        self.body = self.root.find(q("body"))
+        self.root = etree.fromstring(read_part(data, "word/document.xml"))
+        self.body = self.root.find(qualify_name("body"))
         self.remarks = []
         self._id = 1000
 
@@ -68,22 +68,28 @@ class Word:
 
     @staticmethod
     def _length_text(one):
-        if one.tag not in map(q, LIVE):
+        if one.tag not in map(qualify_name, LIVE):
             return ""
-        gone = {id(t) for d in one.iter(q("del")) for t in d.iter(q("t"), q("delText"))}
-        return "".join(t.text or "" for t in one.iter(q("t")) if id(t) not in gone)
+        gone = {
+            id(t)
+            for d in one.iter(qualify_name("del"))
+            for t in d.iter(qualify_name("t"), qualify_name("delText"))
+        }
+        return "".join(t.text or "" for t in one.iter(qualify_name("t")) if id(t) not in gone)
 
     @staticmethod
     def _joined(paragraph):
-        mark = paragraph.find(f"{q('pPr')}/{q('rPr')}")
-        return mark is not None and any(child.tag in {q("del"), q("moveFrom")} for child in mark)
+        mark = paragraph.find(f"{qualify_name('pPr')}/{qualify_name('rPr')}")
+        return mark is not None and any(
+            child.tag in {qualify_name("del"), qualify_name("moveFrom")} for child in mark
+        )
 
     def texts(self):
         """Return the paragraphs with all changes accepted, except empty ones and the return instructions."""
         paragraphs, open_ = [], ""
-        for paragraph in self.body.iter(q("p")):
-            style = paragraph.find(f"{q('pPr')}/{q('pStyle')}")
-            if style is not None and style.get(q("val")) == "Guide":
+        for paragraph in self.body.iter(qualify_name("p")):
+            style = paragraph.find(f"{qualify_name('pPr')}/{qualify_name('pStyle')}")
+            if style is not None and style.get(qualify_name("val")) == "Guide":
                 continue
             open_ += self.live(paragraph)
             if not self._joined(paragraph):
@@ -93,13 +99,15 @@ class Word:
 
     def find(self, text):
         """Return the first paragraph element that contains *text*."""
-        return next(paragraph for paragraph in self.body.iter(q("p")) if text in self.live(paragraph))
+        return next(
+            paragraph for paragraph in self.body.iter(qualify_name("p")) if text in self.live(paragraph)
+        )
 
     # --- Editing ---
 
     def _by(self, name, who, *inside):
         self._id += 1
-        return element(name, *inside, id=str(self._id), author=who, date=AT)
+        return make_element(name, *inside, id=str(self._id), author=who, date=AT)
 
     def _cut(self, paragraph, at):
         """Return the index of the child that starts at character *at*, splitting a run if necessary."""
@@ -112,8 +120,8 @@ class Word:
                 return place
             if at < seen + len(text):
                 tail = deepcopy(child)
-                (head_text,) = child.iter(q("t"))
-                (tail_text,) = tail.iter(q("t"))
+                (head_text,) = child.iter(qualify_name("t"))
+                (tail_text,) = tail.iter(qualify_name("t"))
                 head_text.text, tail_text.text = text[: at - seen], text[at - seen :]
                 paragraph.insert(place + 1, tail)
                 return place + 1
@@ -124,7 +132,7 @@ class Word:
     def type(self, where, at, text, who="Aoi Minato", *, bold=False):
         paragraph = self.find(where) if isinstance(where, str) else where
         place = self._cut(paragraph, at)
-        new = run(text, element("rPr", element("b")) if bold else None)
+        new = make_run(text, make_element("rPr", make_element("b")) if bold else None)
         paragraph.insert(place, new if who is None else self._by("ins", who, new))
 
     def emphasise(self, where, at, text):
@@ -140,22 +148,22 @@ class Word:
             text = self._length_text(child)
             if left <= 0:
                 break
-            if not text and child.find(q("footnoteReference")) is None:
+            if not text and child.find(qualify_name("footnoteReference")) is None:
                 continue
             left -= len(text)
-            if who is None or (child.tag != q("r") and child.get(q("author")) == who):
+            if who is None or (child.tag != qualify_name("r") and child.get(qualify_name("author")) == who):
                 paragraph.remove(child)
-            elif child.tag == q("r"):
+            elif child.tag == qualify_name("r"):
                 paragraph.replace(child, self._by("del", who, self._dead(child)))
             else:  # Inserted by another author: nest the deletion inside the insertion.
-                (inner,) = child.iter(q("r"))
+                (inner,) = child.iter(qualify_name("r"))
                 child.replace(inner, self._by("del", who, self._dead(inner)))
 
     @staticmethod
     def _dead(one):
         dead = deepcopy(one)
-        for words in dead.iter(q("t")):
-            words.tag = q("delText")
+        for words in dead.iter(qualify_name("t")):
+            words.tag = qualify_name("delText")
         return dead
 
     def replace(self, old, new, who="Aoi Minato"):
@@ -166,14 +174,14 @@ class Word:
         self.delete(paragraph, at, at + len(old), who)
 
     def _mark(self, paragraph, name, who):
-        properties = paragraph.find(q("pPr"))
+        properties = paragraph.find(qualify_name("pPr"))
         if properties is None:
-            properties = element("pPr")
+            properties = make_element("pPr")
             paragraph.insert(0, properties)
-        mark = properties.find(q("rPr"))
+        mark = properties.find(qualify_name("rPr"))
         if mark is None:
-            mark = element("rPr")
-            after = properties.find(q("sectPr"))
+            mark = make_element("rPr")
+            after = properties.find(qualify_name("sectPr"))
             properties.insert(len(properties) if after is None else properties.index(after), mark)
         mark.append(self._by(name, who))
 
@@ -181,11 +189,11 @@ class Word:
         """Split the paragraph, as pressing Enter does. Return the new element, which is the first half."""
         paragraph = self.find(where) if isinstance(where, str) else where
         place = self._cut(paragraph, at)
-        properties = paragraph.find(q("pPr"))
-        new = element("p")
+        properties = paragraph.find(qualify_name("pPr"))
+        new = make_element("p")
         if properties is not None:
             new.append(deepcopy(properties))
-            for child in (*new[0].findall(q("sectPr")), *new[0].findall(q("rPr"))):
+            for child in (*new[0].findall(qualify_name("sectPr")), *new[0].findall(qualify_name("rPr"))):
                 new[0].remove(child)
         for child in list(paragraph)[:place]:
             if child is not properties:
@@ -201,9 +209,9 @@ class Word:
         if who is not None:
             self._mark(paragraph, "del", who)
             return
-        following = next(node for node in paragraph.itersiblings() if node.tag == q("p"))
+        following = next(node for node in paragraph.itersiblings() if node.tag == qualify_name("p"))
         for node in list(following):
-            if node.tag != q("pPr"):
+            if node.tag != qualify_name("pPr"):
                 paragraph.append(node)
         self.body.remove(following)
 
@@ -211,10 +219,12 @@ class Word:
         """Press Enter at the end of a paragraph and type a new one."""
         paragraph = self.find(behind) if isinstance(behind, str) else behind
         self.enter(paragraph, len(self.live(paragraph)), who)
-        properties = paragraph.find(q("pPr"))
-        if properties.find(q("pStyle")).get(q("val")) == "Heading1":  # A heading is followed by body text.
-            properties.find(q("pStyle")).set(q("val"), "BodyText")
-            properties.remove(properties.find(q("numPr")))
+        properties = paragraph.find(qualify_name("pPr"))
+        if (
+            properties.find(qualify_name("pStyle")).get(qualify_name("val")) == "Heading1"
+        ):  # A heading is followed by body text.
+            properties.find(qualify_name("pStyle")).set(qualify_name("val"), "BodyText")
+            properties.remove(properties.find(qualify_name("numPr")))
         self.type(paragraph, 0, text, who)
 
     def remove(self, where, who="Aoi Minato"):
@@ -232,20 +242,20 @@ class Word:
         if who is None:
             target.addnext(paragraph)
             return
-        for child in copy.findall(q("bookmarkStart")) + copy.findall(q("bookmarkEnd")):
+        for child in copy.findall(qualify_name("bookmarkStart")) + copy.findall(qualify_name("bookmarkEnd")):
             copy.remove(child)
-        for child in copy.findall(q("r")):
+        for child in copy.findall(qualify_name("r")):
             copy.replace(child, self._by("moveTo", who, deepcopy(child)))
         self._mark(copy, "moveTo", who)
-        for child in paragraph.findall(q("r")):
+        for child in paragraph.findall(qualify_name("r")):
             paragraph.replace(child, self._by("moveFrom", who, deepcopy(child)))
         self._mark(paragraph, "moveFrom", who)
         self._id += 2
         for around, name in ((paragraph, "moveFrom"), (copy, "moveTo")):
             around.insert(
-                1, element(f"{name}RangeStart", id=str(self._id), name="move1", author=who, date=AT)
+                1, make_element(f"{name}RangeStart", id=str(self._id), name="move1", author=who, date=AT)
             )
-            around.append(element(f"{name}RangeEnd", id=str(self._id)))
+            around.append(make_element(f"{name}RangeEnd", id=str(self._id)))
         target.addnext(copy)
 
     def remark(self, about, text, who="Ren Aoki"):
@@ -254,21 +264,23 @@ class Word:
         at = self.live(paragraph).index(about)
         number = str(len(self.remarks))
         end = self._cut(paragraph, at + len(about))
-        paragraph.insert(end, element("r", element("commentReference", id=number)))
-        paragraph.insert(end, element("commentRangeEnd", id=number))
-        paragraph.insert(self._cut(paragraph, at), element("commentRangeStart", id=number))
-        self.remarks.append(element("comment", element("p", run(text)), id=number, author=who, date=AT))
+        paragraph.insert(end, make_element("r", make_element("commentReference", id=number)))
+        paragraph.insert(end, make_element("commentRangeEnd", id=number))
+        paragraph.insert(self._cut(paragraph, at), make_element("commentRangeStart", id=number))
+        self.remarks.append(
+            make_element("comment", make_element("p", make_run(text)), id=number, author=who, date=AT)
+        )
 
     def save(self):
         changed = {"word/document.xml": etree.tostring(self.root, encoding="UTF-8", xml_declaration=True)}
         if self.remarks:
-            relations = part(self.data, "word/_rels/document.xml.rels").decode()
+            relations = read_part(self.data, "word/_rels/document.xml.rels").decode()
             kind = "http://schemas.openxmlformats.org/officeDocument/2006/relationships/comments"
             changed["word/comments.xml"] = etree.tostring(
-                element("comments", *self.remarks), encoding="UTF-8"
+                make_element("comments", *self.remarks), encoding="UTF-8"
             )
             changed["word/_rels/document.xml.rels"] = relations.replace(
                 "</Relationships>",
                 f'<Relationship Id="rIdC" Type="{kind}" Target="comments.xml"/></Relationships>',
             )
-        return repacked(self.data, changed)
+        return repack_docx(self.data, changed)

@@ -4,16 +4,16 @@ from dataclasses import replace
 from datetime import UTC, date, datetime
 
 from portal.drafting.docx import package, reader, writer
-from portal.drafting.docx.writer import About
+from portal.drafting.docx.writer import DocxMetadata
 from portal.drafting.text import markup
-from portal.drafting.text.document import Block, BlockKind, Document, Section, check
-from portal.drafting.text.edits import applied
+from portal.drafting.text.document import Block, BlockKind, Document, Section, validate_document
+from portal.drafting.text.edits import apply_changes
 from portal.drafting.text.plain_text import ParsedText
 
-ABOUT = About(letter=1, revision=3, published_at=datetime(2026, 11, 21, 9, tzinfo=UTC))
+ABOUT = DocxMetadata(letter=1, revision=3, published_at=datetime(2026, 11, 21, 9, tzinfo=UTC))
 
 
-def section(name, heading, *texts):
+def make_section(name, heading, *texts):
     blocks = [
         Block(f"p{n}", BlockKind.paragraph, item)
         if isinstance(item, str)
@@ -23,68 +23,68 @@ def section(name, heading, *texts):
     return Section(name, heading, tuple(blocks))
 
 
-LETTER = check(
+LETTER = validate_document(
     Document(
         ("en", "ja"),
         "en",
         {"en": "Request concerning Fable Video 2", "ja": "「Fable Video 2」に関する要望書"},
         {
             "en": (
-                section(
+                make_section(
                     "facts",
                     "What has been observed",
                     "The Members have seen three clips, and *each of them* resembles one of their works.",
                     "Nobody asked them for permission^[As far as the Members know.] before the release.",
                     "They state this to the best of their knowledge.",
                 ),
-                section(
+                make_section(
                     "demands",
                     "Requests",
                     "The Members therefore ask the Company to do the following.",
                     (1, "To stop training on their works.", date(2026, 12, 18)),
                     (2, "To name a person who answers."),
                 ),
-                section(
+                make_section(
                     "talks", "Our readiness to talk", "The Association would be glad to meet the Company."
                 ),
             ),
             "ja": (
-                section(
+                make_section(
                     "facts",
                     "確認された事実",
                     "会員は三つの映像を確認しており、*そのいずれも*会員の著作物に類似しています。",
                     "公開前に許諾を求められた会員はありません^[会員の知る限りです。]。",
                     "以上は、会員の知る限りの事実です。",
                 ),
-                section(
+                make_section(
                     "demands",
                     "要望事項",
                     "そこで、会員は貴社に次の事項を要望いたします。",
                     (1, "会員の著作物を用いた学習を停止すること。", date(2026, 12, 18)),
                     (2, "回答の担当者を定めること。"),
                 ),
-                section("talks", "協議について", "当団体は、貴社との協議の機会を歓迎いたします。"),
+                make_section("talks", "協議について", "当団体は、貴社との協議の機会を歓迎いたします。"),
             ),
         },
     )
 )
 
 
-def exported(document=LETTER):
-    return writer.write(document, ABOUT)
+def export_letter(document=LETTER):
+    return writer.write_docx(document, ABOUT)
 
 
-def back(data, document=LETTER):
-    return reader.read(package.opened(data), document, ABOUT.revision)
+def import_letter(data, document=LETTER):
+    return reader.read_docx_edits(package.open_docx(data), document, ABOUT.revision)
 
 
-def after(reading, language, document=LETTER):
+def apply_imported_changes(reading, language, document=LETTER):
     """Return the text in *language* with all imported changes applied."""
     changes = [imported.change for imported in reading.changes if imported.language == language]
-    return applied(ParsedText(document.subject[language], document.sections[language]), changes)
+    return apply_changes(ParsedText(document.subject[language], document.sections[language]), changes)
 
 
-def read_aloud(text, language):
+def list_displayed_lines(text, language):
     """Return the subject, headings and paragraphs as they appear in a Word file, without footnotes."""
     lines = [text.subject]
     for text_section in text.sections:
@@ -95,18 +95,27 @@ def read_aloud(text, language):
                 if block.deadline is None
                 else f" [{'期限' if language == 'ja' else 'by'} {block.deadline}]"
             )
-            lines.append(markup.plain(block.text) + due)
+            lines.append(markup.strip_markup(block.text) + due)
     return lines
 
 
-def all_aloud(reading, document=LETTER):
+def list_all_displayed_lines(reading, document=LETTER):
     """Return the displayed lines of all languages after the import, except those missing from the file."""
     return [
         line
         for language in document.languages
         if language not in reading.missing
-        for line in read_aloud(after(reading, language, document), language)
+        for line in list_displayed_lines(apply_imported_changes(reading, language, document), language)
     ]
 
 
-__all__ = ["ABOUT", "LETTER", "after", "all_aloud", "back", "exported", "read_aloud", "replace"]
+__all__ = [
+    "ABOUT",
+    "LETTER",
+    "apply_imported_changes",
+    "export_letter",
+    "import_letter",
+    "list_all_displayed_lines",
+    "list_displayed_lines",
+    "replace",
+]

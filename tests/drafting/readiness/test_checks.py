@@ -6,15 +6,21 @@ from datetime import date
 import pytest
 
 from portal.config import ROOT
-from portal.drafting.composition.brief import Coalition, Flagship, read_toml
-from portal.drafting.composition.clauses import library
-from portal.drafting.composition.composer import compose
-from portal.drafting.readiness.checks import CHECKS, Given, Severity, check, may_open
-from portal.drafting.readiness.consistency_checks import country_of
+from portal.drafting.composition.brief import Coalition, Flagship, brief_from_toml
+from portal.drafting.composition.clauses import load_builtin_clauses
+from portal.drafting.composition.composer import compose_draft
+from portal.drafting.readiness.checks import (
+    CHECKS,
+    ReadinessInput,
+    Severity,
+    allows_opening,
+    run_readiness_checks,
+)
+from portal.drafting.readiness.consistency_checks import detect_country
 from portal.drafting.text.document import Block, BlockKind
-from portal.drafting.wizard.steps import EXAMPLES
-from portal.rehearsal.example_letters import brief_of
-from portal.rehearsal.inputs import example_association
+from portal.drafting.wizard.steps import EXAMPLE_BRIEFS
+from portal.rehearsal.example_letters import load_example_brief
+from portal.rehearsal.inputs import load_example_association
 
 NAMES = {"en": "Fictional Content Association", "ja": "一般社団法人架空コンテンツ協会"}
 TODAY = date(2026, 11, 21)
@@ -25,14 +31,14 @@ STOP, MIND = Severity.stop, Severity.mind
 
 def given():
     coalition = Coalition(flagships=(Flagship(MEMBER["ja"], ("星空ニュース劇場",)),))
-    brief = replace(read_toml(EXAMPLE.read_bytes()), coalition=coalition)
-    draft = compose(brief, NAMES, on=TODAY)
-    return Given(
+    brief = replace(brief_from_toml(EXAMPLE.read_bytes()), coalition=coalition)
+    draft = compose_draft(brief, NAMES, on=TODAY)
+    return ReadinessInput(
         document=draft.document,
         brief=brief,
         association=NAMES,
         origins=draft.origins,
-        clauses={one.id: one for one in library()},
+        clauses={one.id: one for one in load_builtin_clauses()},
         exhibits=frozenset(one.number for one in brief.exhibits),
         members=(MEMBER,),
         country="US",
@@ -164,38 +170,38 @@ BROKEN = {
 
 
 def test_the_example_passes():
-    items = check(GOOD)
+    items = run_readiness_checks(GOOD)
     assert [one.code for one in items if one.standing is not Severity.good] == []
     assert [one.code for one in items] == [code for code, _, _ in CHECKS]
-    assert may_open(items)
+    assert allows_opening(items)
 
 
-@pytest.mark.parametrize("jurisdiction", EXAMPLES)
+@pytest.mark.parametrize("jurisdiction", EXAMPLE_BRIEFS)
 def test_every_example_passes(jurisdiction):
-    brief = brief_of(jurisdiction)
-    draft = compose(brief, NAMES, on=TODAY)
+    brief = load_example_brief(jurisdiction)
+    draft = compose_draft(brief, NAMES, on=TODAY)
     letter = replace(
         GOOD,
         document=draft.document,
         brief=brief,
         origins=draft.origins,
         exhibits=frozenset(one.number for one in brief.exhibits),
-        members=tuple(one["names"] for one in example_association()["member"]),
-        country=country_of(brief.addressee.address),
+        members=tuple(one["names"] for one in load_example_association()["member"]),
+        country=detect_country(brief.addressee.address),
     )
     assert letter.country == {"jp": "US", "uk": "GB", "us": "US", "eu": "DE"}[jurisdiction]
-    wrong = {one.code for one in check(letter) if one.standing is not Severity.good}
+    wrong = {one.code for one in run_readiness_checks(letter) if one.standing is not Severity.good}
     assert wrong <= ({"flagships"} if not brief.coalition.flagships else set())
 
 
 @pytest.mark.parametrize("name", BROKEN)
 def test_what_is_broken_is_named_and_nothing_else(name):
     letter, codes, worst = BROKEN[name]
-    items = [one for one in check(letter) if one.standing is not Severity.good]
+    items = [one for one in run_readiness_checks(letter) if one.standing is not Severity.good]
     assert {one.code for one in items} == codes, [
         (one.code, str(one.where), str(one.sentence)) for one in items
     ]
-    assert may_open(items) is (worst is not STOP)
+    assert allows_opening(items) is (worst is not STOP)
     assert all(one.fix for one in items)
 
 
@@ -204,18 +210,22 @@ def test_the_table_breaks_everything():
 
 
 def test_the_passage_is_named():
-    (item,) = (one for one in check(words("第23条", "第24条", "ja")) if one.language == "ja")
+    (item,) = (one for one in run_readiness_checks(words("第23条", "第24条", "ja")) if one.language == "ja")
     assert (str(item.where), item.language) == ("“法的な考え方”, paragraph 5", "ja")
 
 
 def test_what_counsel_cleared_is_clear():
     letter = added("talks", "A joint refusal is not meant.", "共同の取引拒絶を意味するものではありません。")
-    assert not may_open(check(letter))
+    assert not allows_opening(run_readiness_checks(letter))
     texts = {one.text for some in letter.document.sections.values() for s in some for one in s.blocks}
-    assert may_open(check(replace(letter, cleared=frozenset(texts))))
+    assert allows_opening(run_readiness_checks(replace(letter, cleared=frozenset(texts))))
 
 
 def test_an_unknown_country_has_its_weekend():
-    assert may_open(check(replace(GOOD, country="")))
-    (item,) = (one for one in check(replace(due(date(2026, 12, 20)), country="")) if one.code == "deadlines")
+    assert allows_opening(run_readiness_checks(replace(GOOD, country="")))
+    (item,) = (
+        one
+        for one in run_readiness_checks(replace(due(date(2026, 12, 20)), country=""))
+        if one.code == "deadlines"
+    )
     assert item.standing is Severity.mind

@@ -3,7 +3,7 @@
 from hypothesis import given
 from hypothesis import strategies as st
 
-from portal.drafting.text.alignment import continued, followed, keep_ids
+from portal.drafting.text.alignment import match_blocks, preserve_block_ids, track_passage
 from portal.drafting.text.document import Block, BlockKind, Document, Section
 
 TEXTS = {
@@ -32,7 +32,7 @@ def test_a_paragraph_before_it_moves_no_comment():
         sections(facts=[TEXTS["stop"], TEXTS["tell"]]),
         sections(facts=["Now.", TEXTS["stop"], TEXTS["tell"]]),
     )
-    assert continued(old, new) == {("facts", "p2"): ("facts", "p1"), ("facts", "p3"): ("facts", "p2")}
+    assert match_blocks(old, new) == {("facts", "p2"): ("facts", "p1"), ("facts", "p3"): ("facts", "p2")}
 
 
 def test_reworded_moved_and_gone():
@@ -40,22 +40,22 @@ def test_reworded_moved_and_gone():
     second = sections(
         facts=[TEXTS["tell"].replace("tells", "informs")], law=[TEXTS["opt"], TEXTS["law"], TEXTS["stop"]]
     )
-    assert followed(("facts", "p1"), [first, second]) == ("law", "p3")
-    assert followed(("facts", "p2"), [first, second]) == ("facts", "p1")
-    assert followed(("law", "p2"), [first, second]) == ("law", "p1")
+    assert track_passage(("facts", "p1"), [first, second]) == ("law", "p3")
+    assert track_passage(("facts", "p2"), [first, second]) == ("facts", "p1")
+    assert track_passage(("law", "p2"), [first, second]) == ("law", "p1")
     third = sections(facts=[TEXTS["filter"]], law=[TEXTS["law"]])
-    assert followed(("facts", "p2"), [first, second, third]) is None
-    assert followed(("law", "p1"), [first, second, third]) == ("law", "p1")
-    assert followed(("law", ""), [first, second, third]) == ("law", "")
-    assert followed(("law", ""), [first, sections(facts=["A"])]) is None
+    assert track_passage(("facts", "p2"), [first, second, third]) is None
+    assert track_passage(("law", "p1"), [first, second, third]) == ("law", "p1")
+    assert track_passage(("law", ""), [first, second, third]) == ("law", "")
+    assert track_passage(("law", ""), [first, sections(facts=["A"])]) is None
 
 
 def test_ids_stay_and_are_never_used_again():
     first = document(facts=[TEXTS["stop"], TEXTS["tell"]])
-    second = keep_ids(first, document(facts=[TEXTS["filter"], TEXTS["tell"]]))
+    second = preserve_block_ids(first, document(facts=[TEXTS["filter"], TEXTS["tell"]]))
     assert [block.id for block in second.sections["ja"][0].blocks] == ["p3", "p2"]
     used = {("facts", "p1"), ("facts", "p2"), ("facts", "p3")}
-    third = keep_ids(second, document(facts=[TEXTS["tell"], TEXTS["opt"]]), used)
+    third = preserve_block_ids(second, document(facts=[TEXTS["tell"], TEXTS["opt"]]), used)
     assert [block.id for block in third.sections["en"][0].blocks] == ["p2", "p4"]
 
 
@@ -68,8 +68,8 @@ def test_the_same_text_gets_the_same_ids_again(first, second):
     names = "abc"
     older = document(**dict(zip(names, first, strict=False)))
     counted = document(**dict(zip(names, second, strict=False)))
-    published = keep_ids(older, counted)
-    assert keep_ids(published, counted).digest == published.digest
+    published = preserve_block_ids(older, counted)
+    assert preserve_block_ids(published, counted).digest == published.digest
 
 
 @given(st.permutations(list(TEXTS.values())), st.integers(0, 5))
@@ -82,7 +82,7 @@ def test_however_they_are_ordered_each_is_found(order, cut):
         for section in some
         for block in section.blocks
     }
-    found = continued(old, new)
+    found = match_blocks(old, new)
     assert len(found) == len(TEXTS)
     for here, there in found.items():
         old_text = next(block.text for block in old[0].blocks if ("a", block.id) == there)

@@ -15,15 +15,15 @@ from portal.drafting.text.document import (
     BlockKind,
     Document,
     Section,
-    _is_common,
-    check,
-    check_letters,
-    from_json,
-    problems,
-    unprintable,
+    _is_common_character,
+    check_font_coverage,
+    document_from_json,
+    find_document_errors,
+    find_unprintable,
+    validate_document,
 )
 from portal.drafting.text.markup import check_marks
-from portal.drafting.text.plain_text import document_of, parse, write
+from portal.drafting.text.plain_text import document_to_source, parse_document, parse_source
 from portal.lib.pdf.text import font_fallback
 
 EN = """# A request
@@ -61,11 +61,11 @@ JA = """# 要望書
 
 
 def letter(en=EN, ja=JA):
-    return document_of(("en", "ja"), "en", {"en": en, "ja": ja})
+    return parse_document(("en", "ja"), "en", {"en": en, "ja": ja})
 
 
 def test_parses_into_the_form_of_the_record():
-    document = check(letter())
+    document = validate_document(letter())
     assert document.as_json()["sections"]["en"][1] == {
         "id": "demands",
         "heading": "Requests",
@@ -85,7 +85,7 @@ def test_the_digest_is_that_of_the_records_four_fields():
     record = {**document.as_json(), "reference": "FCA-2026-0001"}
     four = {key: record[key] for key in ("languages", "prevails", "subject", "sections")}
     assert document.digest == digest_of(json.loads(json.dumps(four)))
-    assert from_json(record) == document
+    assert document_from_json(record) == document
 
 
 @pytest.mark.parametrize(
@@ -99,7 +99,7 @@ def test_the_digest_is_that_of_the_records_four_fields():
 )
 def test_any_change_in_any_language_changes_the_digest(change):
     assert letter(*change(EN, JA)).digest != letter().digest
-    assert letter().digest != document_of(("en", "ja"), "ja", {"en": EN, "ja": JA}).digest
+    assert letter().digest != parse_document(("en", "ja"), "ja", {"en": EN, "ja": JA}).digest
 
 
 @pytest.mark.parametrize(
@@ -116,7 +116,7 @@ def test_any_change_in_any_language_changes_the_digest(change):
 )
 def test_a_source_that_cannot_be_read_says_the_line(source, line, word):
     with pytest.raises(ValidationError) as caught:
-        parse(source)
+        parse_source(source)
     assert any(
         problem.where == f"line {line}" and word in str(problem.sentence) for problem in caught.value.problems
     ), [(problem.where, str(problem.sentence)) for problem in caught.value.problems]
@@ -143,28 +143,28 @@ def test_a_source_that_cannot_be_read_says_the_line(source, line, word):
     ],
 )
 def test_what_may_not_be_published_is_named_with_its_place(en, ja, where):
-    found = problems(letter(en, ja))
+    found = find_document_errors(letter(en, ja))
     assert where in {problem.where for problem in found}
     with pytest.raises(ValidationError):
-        check(letter(en, ja))
+        validate_document(letter(en, ja))
 
 
 def test_markup_is_harmless_text():
     hostile = '<script>alert(1)</script> <img src="/etc/passwd"> &amp; {%'
-    document = check(letter(EN.replace("Explain.", hostile)))
+    document = validate_document(letter(EN.replace("Explain.", hostile)))
     assert document.demands("en")[1].text == hostile
 
 
 @pytest.mark.parametrize("name", ["髙橋", "山﨑", "𠮷田", "é", "e\u0301", "葛\U000e0100城", "㈱", "ヴ"])
 def test_names_as_people_write_them_pass(name):
-    assert unprintable(name) is None
+    assert find_unprintable(name) is None
 
 
 @pytest.mark.parametrize(
     "text", ["a\nb", "a\tb", "\ufeffa", "a\u2028b", "a\u2066b", "\ud800", "\ue000", "a\xadb"]
 )
 def test_invisible_characters_do_not(text):
-    assert unprintable(text) is not None
+    assert find_unprintable(text) is not None
 
 
 PLAIN = (
@@ -174,7 +174,7 @@ PLAIN = (
         max_size=60,
     )
     .map(lambda text: " ".join(text.split()))
-    .filter(lambda text: text and unprintable(text) is None and check_marks(text) is None)
+    .filter(lambda text: text and find_unprintable(text) is None and check_marks(text) is None)
 )
 BLOCKS = st.lists(
     st.tuples(st.booleans(), PLAIN, st.none() | st.dates(date(2020, 1, 1), date(2030, 1, 1)), st.booleans()),
@@ -199,9 +199,11 @@ def test_every_document_survives_the_editing_format(subject, sections, ja):
     language = "ja" if ja else "en"
     document = Document((language,), language, {language: subject}, {language: tuple(made)})
     # Most characters there are no letter can print; they are told, and kept until somebody mends them.
-    assert all("typeface" in problem.sentence.msgid for problem in problems(document))
-    assert document_of((language,), language, {language: write(document, language)}) == document
-    assert from_json(json.loads(json.dumps(document.as_json()))) == document
+    assert all("typeface" in problem.sentence.msgid for problem in find_document_errors(document))
+    assert (
+        parse_document((language,), language, {language: document_to_source(document, language)}) == document
+    )
+    assert document_from_json(json.loads(json.dumps(document.as_json()))) == document
 
 
 def test_what_is_taken_for_printable_without_a_look_at_the_typefaces_is():
@@ -209,14 +211,14 @@ def test_what_is_taken_for_printable_without_a_look_at_the_typefaces_is():
     common = [
         char
         for char in map(chr, range(0x20, 0x10000))
-        if not 0xD800 <= ord(char) < 0xE000 and _is_common(char)
+        if not 0xD800 <= ord(char) < 0xE000 and _is_common_character(char)
     ]
-    text = "".join(char for char in common if not unprintable(char))
+    text = "".join(char for char in common if not find_unprintable(char))
     assert len(text) > 7_000
     for style in ("serif", "serif-bold", "serif-italic"):
-        assert font_fallback.unprintable(text, style) == ""
+        assert font_fallback.find_unprintable_char(text, style) == ""
 
 
 def test_a_character_that_no_typeface_has_is_refused_before_anybody_signs():
-    assert "U+1F3AC" in check_letters("A clip 🎬").render("en")
-    assert check_letters("𠮷田、髙橋、葛󠄀城, Ђорђе, שלום, Đặng") is None
+    assert "U+1F3AC" in check_font_coverage("A clip 🎬").render("en")
+    assert check_font_coverage("𠮷田、髙橋、葛󠄀城, Ђорђе, שלום, Đặng") is None

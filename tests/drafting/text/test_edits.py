@@ -5,7 +5,15 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from portal.drafting.text.document import Block, BlockKind, Section
-from portal.drafting.text.edits import Change, ChangeKind, Clash, applied, carried, reworded, source_at
+from portal.drafting.text.edits import (
+    ChangeKind,
+    EditConflict,
+    TextChange,
+    apply_changes,
+    get_passage_source,
+    make_rewording,
+    rebase_change,
+)
 from portal.drafting.text.plain_text import ParsedText
 
 ANY = st.text(st.sampled_from("ab 会員。1"), max_size=20)
@@ -34,22 +42,22 @@ def read(text):
 @given(ANY, ANY)
 def test_a_rewording_makes_one_text_into_the_other(old, new):
     text = ParsedText("S", (Section("a", "A", (Block("p1", BlockKind.paragraph, old),)),))
-    change = reworded(("a", "p1"), old, new)
-    assert source_at(applied(text, [change]), ("a", "p1")) == new
+    change = make_rewording(("a", "p1"), old, new)
+    assert get_passage_source(apply_changes(text, [change]), ("a", "p1")) == new
     assert len(change.text) <= len(new)
 
 
 def test_changes_of_every_kind_at_once():
-    after = applied(
+    after = apply_changes(
         TEXT,
         [
-            reworded(("", ""), "Request", "Formal request"),
-            reworded(("law", ""), "Law", "The law"),
-            reworded(P1, TEXT.sections[0].blocks[0].text, "The Members have seen four clips."),
-            Change(ChangeKind.insert, P1, text="A new one."),
-            Change(ChangeKind.insert, ("facts", ""), text="Say when.", demand=True),
-            Change(ChangeKind.remove, P2),
-            Change(ChangeKind.move, ("law", "p1"), behind=D1),
+            make_rewording(("", ""), "Request", "Formal request"),
+            make_rewording(("law", ""), "Law", "The law"),
+            make_rewording(P1, TEXT.sections[0].blocks[0].text, "The Members have seen four clips."),
+            TextChange(ChangeKind.insert, P1, text="A new one."),
+            TextChange(ChangeKind.insert, ("facts", ""), text="Say when.", demand=True),
+            TextChange(ChangeKind.remove, P2),
+            TextChange(ChangeKind.move, ("law", "p1"), behind=D1),
         ],
     )
     assert (after.subject, after.sections[1].heading, after.sections[1].blocks) == (
@@ -71,33 +79,35 @@ def test_changes_of_every_kind_at_once():
 @pytest.mark.parametrize(
     "changes",
     [
-        [Change(ChangeKind.reword, P1, 0, 5, "x"), Change(ChangeKind.reword, P1, 3, 6, "y")],
-        [Change(ChangeKind.remove, P1), Change(ChangeKind.remove, P1)],
-        [Change(ChangeKind.remove, ("facts", "p9"))],
-        [Change(ChangeKind.reword, P1, 0, 500, "x")],
-        [Change(ChangeKind.move, P1)],
+        [TextChange(ChangeKind.reword, P1, 0, 5, "x"), TextChange(ChangeKind.reword, P1, 3, 6, "y")],
+        [TextChange(ChangeKind.remove, P1), TextChange(ChangeKind.remove, P1)],
+        [TextChange(ChangeKind.remove, ("facts", "p9"))],
+        [TextChange(ChangeKind.reword, P1, 0, 500, "x")],
+        [TextChange(ChangeKind.move, P1)],
     ],
 )
 def test_what_cannot_be_done_is_refused(changes):
-    with pytest.raises(Clash):
-        applied(TEXT, changes)
+    with pytest.raises(EditConflict):
+        apply_changes(TEXT, changes)
 
 
 def test_a_change_is_made_in_a_text_that_was_edited_since():
-    three = reworded(P1, "The Members have seen three clips.", "The Members have seen four clips.")
-    edited = applied(
+    three = make_rewording(P1, "The Members have seen three clips.", "The Members have seen four clips.")
+    edited = apply_changes(
         TEXT,
         [
-            Change(ChangeKind.insert, ("facts", ""), text="Something before."),
-            reworded(P1, "The Members have seen three clips.", "All Members have seen three clips."),
+            TextChange(ChangeKind.insert, ("facts", ""), text="Something before."),
+            make_rewording(P1, "The Members have seen three clips.", "All Members have seen three clips."),
         ],
     )
-    later = carried(three, TEXT, edited)
-    assert read(applied(edited, [later]))[1] == (None, "All Members have seen four clips.")
-    assert carried(three, TEXT, applied(TEXT, [three])) is None  # done already, or by somebody else
-    assert carried(three, TEXT, applied(TEXT, [Change(ChangeKind.remove, P1)])) is None
-    move = Change(ChangeKind.move, P1, behind=("law", "p1"))
-    assert read(applied(edited, [carried(move, TEXT, edited)]))[-1] == (
+    later = rebase_change(three, TEXT, edited)
+    assert read(apply_changes(edited, [later]))[1] == (None, "All Members have seen four clips.")
+    assert (
+        rebase_change(three, TEXT, apply_changes(TEXT, [three])) is None
+    )  # done already, or by somebody else
+    assert rebase_change(three, TEXT, apply_changes(TEXT, [TextChange(ChangeKind.remove, P1)])) is None
+    move = TextChange(ChangeKind.move, P1, behind=("law", "p1"))
+    assert read(apply_changes(edited, [rebase_change(move, TEXT, edited)]))[-1] == (
         None,
         "All Members have seen three clips.",
     )
@@ -110,9 +120,9 @@ def test_rewordings_apart_are_the_same_one_by_one_or_at_once(given_):
     changes, end = [], -1
     for start, length, text in sorted(given_):
         if start > end + 1 and start + length <= len(source):
-            changes.append(Change(ChangeKind.reword, P1, start, start + length, text))
+            changes.append(TextChange(ChangeKind.reword, P1, start, start + length, text))
             end = start + length
-    at_once = source_at(applied(TEXT, changes), P1)
+    at_once = get_passage_source(apply_changes(TEXT, changes), P1)
     expected, shift = source, 0
     for change in changes:
         expected = expected[: change.start + shift] + change.text + expected[change.end + shift :]

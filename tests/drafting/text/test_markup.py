@@ -4,7 +4,15 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from portal.drafting.text.markup import Span, SpanKind, check_marks, escaped, plain, spans, written
+from portal.drafting.text.markup import (
+    Span,
+    SpanKind,
+    check_marks,
+    escape_markup,
+    parse_spans,
+    spans_to_source,
+    strip_markup,
+)
 
 WORDS, EMPHASIS, NOTE = SpanKind.words, SpanKind.emphasis, SpanKind.note
 SIGNS = st.text(st.sampled_from("ab 、会*^[]\\1"), min_size=1, max_size=12)
@@ -24,7 +32,7 @@ SIGNS = st.text(st.sampled_from("ab 、会*^[]\\1"), min_size=1, max_size=12)
     ],
 )
 def test_what_a_paragraph_holds(source, pieces):
-    assert spans(source) == tuple(Span(*one) for one in pieces)
+    assert parse_spans(source) == tuple(Span(*one) for one in pieces)
 
 
 @given(st.lists(st.tuples(st.sampled_from(SpanKind), SIGNS), max_size=6))
@@ -35,12 +43,12 @@ def test_pieces_are_written_and_read_back(given_):
         if not text or (pieces and pieces[-1].kind is kind is WORDS):
             continue
         pieces.append(Span(kind, text))
-    assert spans(written(tuple(pieces))) == tuple(pieces)
+    assert parse_spans(spans_to_source(tuple(pieces))) == tuple(pieces)
 
 
 @given(SIGNS)
 def test_any_words_can_be_written(words):
-    assert plain(escaped(words)) == words
+    assert strip_markup(escape_markup(words)) == words
 
 
 @pytest.mark.parametrize(

@@ -6,14 +6,14 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from portal.core.i18n.era import era_date
-from portal.drafting.composition.clauses import library
-from portal.drafting.composition.composer import day_in_words
-from portal.drafting.text.quantities import figures
+from portal.core.i18n.era import format_era_date
+from portal.drafting.composition.clauses import load_builtin_clauses
+from portal.drafting.composition.composer import format_letter_date
+from portal.drafting.text.quantities import extract_quantities
 
 
 def keys(text, language):
-    return {one.key for one in figures(text, language)}
+    return {one.key for one in extract_quantities(text, language)}
 
 
 @pytest.mark.parametrize(
@@ -53,11 +53,11 @@ def test_the_same_in_both_languages(english, japanese, found):
 @given(st.dates(date(1990, 1, 1), date(2060, 12, 31)))
 def test_every_date(day):
     wanted = {("date", day.isoformat())}
-    assert keys(day_in_words(day, "en"), "en") == wanted
-    assert keys(day_in_words(day, "ja"), "ja") == keys(era_date(day), "ja") == wanted
+    assert keys(format_letter_date(day, "en"), "en") == wanted
+    assert keys(format_letter_date(day, "ja"), "ja") == keys(format_era_date(day), "ja") == wanted
 
 
-@pytest.mark.parametrize("clause", library(), ids=lambda clause: clause.id)
+@pytest.mark.parametrize("clause", load_builtin_clauses(), ids=lambda clause: clause.id)
 def test_the_clauses_say_the_same_in_both_languages(clause):
     english, japanese = keys(clause.text["en"], "en"), keys(clause.text["ja"], "ja")
     assert {one for one in english ^ japanese if one[0] != "article"} == set()

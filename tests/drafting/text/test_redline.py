@@ -8,17 +8,17 @@ from hypothesis import strategies as st
 
 from portal.drafting.text import diff as text_diff
 from portal.drafting.text.document import BlockKind
-from portal.drafting.text.plain_text import document_of
+from portal.drafting.text.plain_text import parse_document
 from portal.drafting.text.redline import (
-    Change,
-    Piece,
-    as_read,
-    compare,
-    diff,
-    folded,
-    new_text,
-    old_text,
-    tokens,
+    DiffKind,
+    DiffPiece,
+    compare_documents,
+    diff_text,
+    group_redline_rows,
+    rebuild_new_text,
+    rebuild_old_text,
+    render_block_runs,
+    split_tokens,
 )
 
 TEXT = st.text(st.sampled_from("ab cd,.。 、会員の著作物0123'é𠮷\n"), max_size=60) | st.text(max_size=40)
@@ -26,19 +26,19 @@ TEXT = st.text(st.sampled_from("ab cd,.。 、会員の著作物0123'é𠮷\n"),
 
 @given(TEXT, TEXT)
 def test_applying_gives_the_new_text_and_reversing_the_old(old, new):
-    found = diff(old, new)
-    assert old_text(found) == old
-    assert new_text(found) == new
+    found = diff_text(old, new)
+    assert rebuild_old_text(found) == old
+    assert rebuild_new_text(found) == new
     assert all(piece.text for piece in found)
 
 
 @given(TEXT)
 def test_nothing_is_marked_where_texts_are_equal(text):
-    assert all(piece.change is Change.same for piece in diff(text, text))
-    assert "".join(tokens(text)) == "".join(text_diff.phrases(text)) == text
+    assert all(piece.change is DiffKind.same for piece in diff_text(text, text))
+    assert "".join(split_tokens(text)) == "".join(text_diff.split_phrases(text)) == text
 
 
-SHOWN = {Change.same: "%s", Change.removed: "[-%s]", Change.added: "[+%s]"}
+SHOWN = {DiffKind.same: "%s", DiffKind.removed: "[-%s]", DiffKind.added: "[+%s]"}
 
 
 def read(pieces):
@@ -62,13 +62,13 @@ def read(pieces):
     ],
 )
 def test_by_word_in_latin_and_by_phrase_in_japanese(old, new, shown):
-    assert read(diff(old, new)) == shown
+    assert read(diff_text(old, new)) == shown
 
 
 def test_a_number_is_never_cut():
-    found = diff("in 30 days, 1,000 works", "in 31 days, 1,500 works")
-    assert Piece(Change.removed, "30") in found
-    assert Piece(Change.added, "1,500") in found
+    found = diff_text("in 30 days, 1,000 works", "in 31 days, 1,500 works")
+    assert DiffPiece(DiffKind.removed, "30") in found
+    assert DiffPiece(DiffKind.added, "1,500") in found
 
 
 WORDS = st.sampled_from(
@@ -95,14 +95,14 @@ def doc(sections):
                 source += f"\n{number}. {text} [by 2026-12-{10 + number}]\n"
             else:
                 source += f"\n{text}\n"
-    return document_of(("en",), "en", {"en": source})
+    return parse_document(("en",), "en", {"en": source})
 
 
 SECTIONS = st.dictionaries(st.sampled_from(["facts", "law", "demands", "talks"]), PARAGRAPHS, min_size=1)
 
 
 def words_of(block):
-    return "".join(text for text, _ in as_read(block))
+    return "".join(text for text, _ in render_block_runs(block))
 
 
 def lines_of(document):
@@ -116,12 +116,16 @@ def lines_of(document):
 @given(SECTIONS, SECTIONS)
 def test_a_whole_letter_can_be_read_back_both_ways(old, new):
     before, after = doc(old), doc(new)
-    lines = compare(before, after, "en")
-    assert [(line.section_id, new_text(line.pieces)) for line in lines if line.is_new] == lines_of(after)
-    gone = [(line.section_id, old_text(line.pieces)) for line in lines if line.is_old]
+    lines = compare_documents(before, after, "en")
+    assert [(line.section_id, rebuild_new_text(line.pieces)) for line in lines if line.is_new] == lines_of(
+        after
+    )
+    gone = [(line.section_id, rebuild_old_text(line.pieces)) for line in lines if line.is_old]
     assert sorted(gone) == sorted(lines_of(before))
     blocks = [
-        (line.section_id, old_text(line.pieces)) for line in lines if line.is_old and line.kind != "heading"
+        (line.section_id, rebuild_old_text(line.pieces))
+        for line in lines
+        if line.is_old and line.kind != "heading"
     ]
     for section in before.sections["en"]:  # the order within each section is kept, and that of the sections
         assert [text for one, text in blocks if one == section.id] == [
@@ -133,17 +137,17 @@ def test_a_whole_letter_can_be_read_back_both_ways(old, new):
 
 @given(SECTIONS, SECTIONS)
 def test_what_moved_has_two_ends_that_know_of_each_other(old, new):
-    lines = compare(doc(old), doc(new), "en")
-    came = sorted(old_text(line.pieces) for line in lines if line.change is Change.moved)
-    assert came == sorted(old_text(line.pieces) for line in lines if line.change is Change.left)
-    assert all((line.other is not None) == (line.change in {Change.moved, Change.left}) for line in lines)
+    lines = compare_documents(doc(old), doc(new), "en")
+    came = sorted(rebuild_old_text(line.pieces) for line in lines if line.change is DiffKind.moved)
+    assert came == sorted(rebuild_old_text(line.pieces) for line in lines if line.change is DiffKind.left)
+    assert all((line.other is not None) == (line.change in {DiffKind.moved, DiffKind.left}) for line in lines)
 
 
 @given(SECTIONS)
 def test_no_line_is_marked_where_letters_are_equal(sections):
-    lines = compare(doc(sections), doc(sections), "en")
-    assert {line.change for line in lines} == {Change.same}
-    assert [stretch.same for stretch in folded(lines)] == [True]
+    lines = compare_documents(doc(sections), doc(sections), "en")
+    assert {line.change for line in lines} == {DiffKind.same}
+    assert [stretch.same for stretch in group_redline_rows(lines)] == [True]
 
 
 STOP = "The Company stops using the works of the Members for training."
@@ -161,13 +165,13 @@ def moves(lines):
 
 
 def test_a_paragraph_that_moved_within_its_section():
-    lines = compare(doc({"facts": [TALK, SEEN, STOP]}), doc({"facts": [SEEN, STOP, TALK]}), "en")
+    lines = compare_documents(doc({"facts": [TALK, SEEN, STOP]}), doc({"facts": [SEEN, STOP, TALK]}), "en")
     assert moves(lines) == [("facts", "left", "facts", 3, f"[-{TALK}]"), ("facts", "moved", "facts", 1, TALK)]
 
 
 def test_a_paragraph_that_moved_to_another_section_and_what_changed_in_it():
     told = TELL.replace("were used", "it used")
-    lines = compare(
+    lines = compare_documents(
         doc({"facts": [SEEN, TELL], "law": [STOP]}), doc({"facts": [SEEN], "law": [STOP, told]}), "en"
     )
     assert moves(lines) == [
@@ -178,7 +182,7 @@ def test_a_paragraph_that_moved_to_another_section_and_what_changed_in_it():
 
 def test_a_section_that_moved_is_moved_as_a_whole():
     texts = {"facts": [SEEN], "law": [STOP, TELL], "talks": [TALK]}
-    lines = compare(doc(texts), doc({one: texts[one] for one in ("talks", "facts", "law")}), "en")
+    lines = compare_documents(doc(texts), doc({one: texts[one] for one in ("talks", "facts", "law")}), "en")
     assert moves(lines) == [
         ("talks", "moved", "talks", 3, "talks"),
         ("talks", "left", "talks", 1, "[-talks]"),
@@ -190,7 +194,7 @@ def test_only_what_changed_is_left_when_the_rest_is_folded():
         doc({"facts": [SEEN, TELL], "law": [STOP], "talks": [TALK]}),
         doc({"facts": [SEEN, TELL], "law": [STOP.replace("stops", "ends")], "talks": [TALK]}),
     )
-    assert [(stretch.same, len(stretch.lines)) for stretch in folded(compare(before, after, "en"))] == [
+    assert [(stretch.same, len(stretch.lines)) for stretch in group_redline_rows(compare_documents(before, after, "en"))] == [
         (True, 4), (False, 2), (True, 2),
     ]  # fmt: skip
 
@@ -200,28 +204,28 @@ def test_emphasis_and_footnotes_are_read_and_compared():
         doc({"facts": ["They ask *now* for it^[By letter.]."]}),
         doc({"facts": ["They ask now for it."]}),
     )
-    line = compare(before, after, "en")[-1]
+    line = compare_documents(before, after, "en")[-1]
     assert read(line.pieces) == "They ask [-now][+now] for it[- [Note: By letter.]]."
     assert [piece.text for piece in line.pieces if piece.emphasis] == ["now"]
 
 
 def test_a_demand_shows_a_moved_deadline():
-    before = document_of(("en",), "en", {"en": "# S\n\n## D {#d}\n\n1. Explain. [by 2026-12-18]\n"})
-    after = document_of(("en",), "en", {"en": "# S\n\n## D {#d}\n\n1. Explain. [by 2027-01-15]\n"})
-    line = compare(before, after, "en")[-1]
+    before = parse_document(("en",), "en", {"en": "# S\n\n## D {#d}\n\n1. Explain. [by 2026-12-18]\n"})
+    after = parse_document(("en",), "en", {"en": "# S\n\n## D {#d}\n\n1. Explain. [by 2027-01-15]\n"})
+    line = compare_documents(before, after, "en")[-1]
     assert line.kind == BlockKind.demand
-    assert line.change is Change.changed
-    assert Piece(Change.removed, "2026-12-18") in line.pieces
+    assert line.change is DiffKind.changed
+    assert DiffPiece(DiffKind.removed, "2026-12-18") in line.pieces
 
 
 @pytest.mark.parametrize("language", ["en", "ja"])
 def test_a_language_that_was_added_is_all_new(language):
-    before = document_of(("en",), "en", {"en": "# S\n\n## D {#d}\n\ntext\n"})
-    after = document_of(
+    before = parse_document(("en",), "en", {"en": "# S\n\n## D {#d}\n\ntext\n"})
+    after = parse_document(
         ("en", "ja"), "en", {"en": "# S\n\n## D {#d}\n\ntext\n", "ja": "# 題\n\n## 章 {#d}\n\n文\n"}
     )
-    changes = {line.change for line in compare(before, after, language)}
-    assert changes == ({Change.same} if language == "en" else {Change.added})
+    changes = {line.change for line in compare_documents(before, after, language)}
+    assert changes == ({DiffKind.same} if language == "en" else {DiffKind.added})
 
 
 def test_a_long_letter_is_compared_without_looking_at_every_pair_of_words(monkeypatch):
@@ -233,7 +237,7 @@ def test_a_long_letter_is_compared_without_looking_at_every_pair_of_words(monkey
     edited = [text.replace("may", "does", 1) if n % 5 == 0 else text for n, text in enumerate(paragraphs)]
     seen = []
     monkeypatch.setattr(text_diff, "SequenceMatcher", counting(seen))
-    compare(doc({"facts": paragraphs}), doc({"facts": edited}), "en")
+    compare_documents(doc({"facts": paragraphs}), doc({"facts": edited}), "en")
     assert len(seen) == 10
     assert sum(seen) == 20, "one word each became another"
 

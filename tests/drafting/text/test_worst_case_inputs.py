@@ -5,11 +5,11 @@ from time import process_time
 
 import pytest
 
-from portal.drafting.antitrust.screening import touched
+from portal.drafting.antitrust.screening import screen_text
 from portal.drafting.text import plain_text
-from portal.drafting.text.diff import diff, new_text, old_text
-from portal.drafting.text.markup import check_marks, spans
-from portal.drafting.text.quantities import figures
+from portal.drafting.text.diff import diff_text, rebuild_new_text, rebuild_old_text
+from portal.drafting.text.markup import check_marks, parse_spans
+from portal.drafting.text.quantities import extract_quantities
 
 LENGTH = 100_000
 FEW_WORDS = {"Japanese": ("漢字。", "社会。"), "English": ("alpha ", "gamma ")}
@@ -28,12 +28,12 @@ WORST = {
     "openings of an id": ("a", " {#"),
 }
 READ = {
-    "marks": spans,
+    "marks": parse_spans,
     "marks that are none": check_marks,
-    "figures in English": lambda text: figures(text, "en"),
-    "figures in Japanese": lambda text: figures(text, "ja"),
-    "competition law": lambda text: touched(text, "en"),
-    "editing text": lambda text: plain_text.parse(f"# a\n\n## b {{#c}}\n\n{text}.\n"),
+    "figures in English": lambda text: extract_quantities(text, "en"),
+    "figures in Japanese": lambda text: extract_quantities(text, "ja"),
+    "competition law": lambda text: screen_text(text, "en"),
+    "editing text": lambda text: plain_text.parse_source(f"# a\n\n## b {{#c}}\n\n{text}.\n"),
 }
 
 
@@ -53,6 +53,6 @@ def test_two_long_passages_of_few_words_are_compared_in_a_moment(language):
     some = Random(1)
     old, new = ("".join(some.choices(FEW_WORDS[language], k=1_600)) for _ in range(2))
     began = process_time()
-    pieces = diff(old, new)
+    pieces = diff_text(old, new)
     assert process_time() - began < 3
-    assert (old_text(pieces), new_text(pieces)) == (old, new)
+    assert (rebuild_old_text(pieces), rebuild_new_text(pieces)) == (old, new)

@@ -4,9 +4,9 @@ import pytest
 from flask import Flask
 
 from portal.core.permissions import Role
-from portal.drafting.filters import beginning
+from portal.drafting.filters import get_first_sentence
 from tests.application.html_checks import page, text_of
-from tests.application.small_app import seated, submit
+from tests.application.small_app import client_with_new_seat, submit
 from tests.drafting.composition.test_library import somebody
 
 WRITTEN = {
@@ -22,8 +22,8 @@ def rows(html: str) -> list[str]:
 
 
 def test_a_clause_is_written_released_changed_and_waits_again(app: Flask) -> None:
-    staff = seated(app, somebody(Role.case_manager, "Fumi Example"))
-    counsel = seated(app, somebody(Role.counsel, "Nori Example"))
+    staff = client_with_new_seat(app, somebody(Role.case_manager, "Fumi Example"))
+    counsel = client_with_new_seat(app, somebody(Role.counsel, "Nori Example"))
     answer = submit(staff, "/clauses/new", **WRITTEN)
     assert answer.status_code == 303
     answer = staff.get("/clauses/uk-voice")
@@ -56,7 +56,7 @@ def test_a_clause_is_written_released_changed_and_waits_again(app: Flask) -> Non
 
 
 def test_the_library_is_found_by_law_purpose_state_and_words(app: Flask) -> None:
-    staff = seated(app, somebody(Role.auditor, "Fumi Example"))
+    staff = client_with_new_seat(app, somebody(Role.auditor, "Fumi Example"))
     everything = rows(staff.get("/clauses").text)
     assert len(everything) > 50
     assert rows(staff.get("/clauses?state=unverified").text) == [
@@ -68,7 +68,7 @@ def test_the_library_is_found_by_law_purpose_state_and_words(app: Flask) -> None
 
 
 def test_a_clause_that_is_not_fit_keeps_what_was_typed(app: Flask) -> None:
-    staff = seated(app, somebody(Role.case_manager, "Fumi Example"))
+    staff = client_with_new_seat(app, somebody(Role.case_manager, "Fumi Example"))
     answer = submit(staff, "/clauses/new", **WRITTEN | {"text_en": "The {members} generally."})
     assert answer.status_code == 422
     assert "{members}" in answer.text
@@ -85,11 +85,11 @@ def test_a_clause_that_is_not_fit_keeps_what_was_typed(app: Flask) -> None:
     ],
 )
 def test_a_clause_is_known_by_its_first_sentence(text: str, first: str) -> None:
-    assert beginning(text) == first
+    assert get_first_sentence(text) == first
 
 
 def test_a_version_begins_from_the_newest(app: Flask) -> None:
-    staff = seated(app, somebody(Role.case_manager, "Fumi Example"))
+    staff = client_with_new_seat(app, somebody(Role.case_manager, "Fumi Example"))
     root = page(staff.get("/clauses/uk-territory/edit").text)
     texts = {one.get("name"): "".join(one.itertext()).strip() for one in root.iter("textarea")}
     assert texts["text_en"].startswith("The 1988 Act governs")

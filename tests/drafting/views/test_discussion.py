@@ -6,18 +6,18 @@ import pytest
 
 from portal import db
 from portal.drafting.discussion import comments, policy, proposals
-from portal.drafting.text.edits import Change, ChangeKind
-from portal.drafting.visibility import SharedWhen
+from portal.drafting.text.edits import ChangeKind, TextChange
+from portal.drafting.visibility import SharingMode
 from portal.notifications import delivery, mailer
 from tests.application.small_app import client_of, submit
 from tests.drafting.discussion.test_comments import block, latest, member
 from tests.drafting.discussion.test_proposals import edit, found, propose, working
-from tests.signoffs.stage import set_the_stage
+from tests.signoffs.stage import build_scenario
 
 
 @pytest.fixture
 def stage(app):
-    return set_the_stage(3, at=datetime.now(UTC) - timedelta(minutes=5))
+    return build_scenario(3, at=datetime.now(UTC) - timedelta(minutes=5))
 
 
 def passage(stage, place=None):
@@ -34,7 +34,7 @@ def test_a_member_comments_on_a_passage_and_staff_answer(app, stage):
     assert f'href="{here}"' in me.get(f"/revisions/{latest(stage).id}").text
     assert submit(me, f"{here}/comments", on=here, text="  ").status_code == 422
     assert submit(me, f"{here}/comments", on=here, text="Which date?").headers["Location"] == here
-    (thread,) = db.read(comments.threads, stage.staff, revision_id=latest(stage).id)
+    (thread,) = db.read(comments.list_threads, stage.staff, revision_id=latest(stage).id)
     assert "Which date?" in staff.get(f"{everything(stage)}?state=open&section={thread.place[0]}").text
     assert "Which date?" not in staff.get(f"{everything(stage)}?state=counsel").text
     assert "1 comment or proposal on the draft is open." in staff.get("/").text
@@ -78,8 +78,8 @@ def test_a_member_proposes_words_and_staff_take_them(app, stage):
 
 def test_where_the_passage_moved_on_staff_see_both_texts(app, stage):
     staff, (place, words) = client_of(app, stage.staff), block(stage)
-    (one,) = propose(stage, Change(ChangeKind.reword, place, 0, len(words), "Ours."))
-    edit(stage, Change(ChangeKind.reword, place, 0, len(words), words.replace("the", "some", 1)))
+    (one,) = propose(stage, TextChange(ChangeKind.reword, place, 0, len(words), "Ours."))
+    edit(stage, TextChange(ChangeKind.reword, place, 0, len(words), words.replace("the", "some", 1)))
     answer = submit(staff, f"/proposals/{one.id}/accept", on=passage(stage))
     assert answer.status_code == 409
     assert "Ours." in answer.text
@@ -92,8 +92,8 @@ def test_staff_say_who_reads_what_members_write(app, stage):
     assert "All members that take part" not in me.get(here).text
     assert submit(staff, rules, shared="never").status_code == 422
     submit(staff, rules, shared="moderated", named="y")
-    how = db.read(policy.rules, stage.staff, campaign_id=stage.campaign_id)
-    assert (how.shared, how.named) == (SharedWhen.moderated, True)
+    how = db.read(policy.get_discussion_rules, stage.staff, campaign_id=stage.campaign_id)
+    assert (how.shared, how.named) == (SharingMode.moderated, True)
     submit(me, f"{here}/comments", on=here, text="For you all.", audience="participants")
     submit(
         me,
@@ -103,7 +103,7 @@ def test_staff_say_who_reads_what_members_write(app, stage):
     )
     (thread,), (proposal,) = (
         db.read(read, stage.staff, revision_id=latest(stage).id)
-        for read in (comments.threads, proposals.proposals)
+        for read in (comments.list_threads, proposals.list_proposals)
     )
     other = client_of(app, member(stage, 1))
     assert "For you all." not in other.get(here).text
@@ -132,7 +132,7 @@ def test_every_mail_says_what_happened_and_where_to_read_it(app, outcome, langua
         "outcome": outcome,
         "reason": "It is long.",
     }
-    subject, text = delivery.written(template, language, values, mailer.current())
+    subject, text = delivery.render_email(template, language, values, mailer.get_mailer())
     assert "Fable Video 2" in subject
     assert "/revisions/1/passages/facts/p1\n" in text
     assert ("It is long." in text) == (outcome != "answered")

@@ -13,24 +13,24 @@ from portal.core.actor import system_actor
 from portal.core.permissions import Role
 from portal.drafting import service as drafting
 from portal.drafting.discussion import comments, proposals
-from portal.drafting.docx.staging import Waiting
-from portal.lib.storage.backend import Folder
+from portal.drafting.docx.staging import WordUploadStore
+from portal.lib.storage.backend import FolderBackend
 from portal.lib.storage.store import FileStore
 from tests.application.html_checks import page, text_of
 from tests.application.small_app import client_of, submit
 from tests.conftest import make_act
-from tests.drafting.docx.word_editor import Word, repacked
-from tests.signoffs.stage import DUE, LATER, Stage, set_the_stage
+from tests.drafting.docx.word_editor import WordSimulator, repack_docx
+from tests.signoffs.stage import DUE, LATER, SignoffScenario, build_scenario
 
 
 @pytest.fixture
-def stage(app: Flask) -> Stage:
-    return set_the_stage(2)
+def stage(app: Flask) -> SignoffScenario:
+    return build_scenario(2)
 
 
 @pytest.fixture
 def revision(stage):
-    return db.read(drafting.letter, stage.staff, letter_id=stage.letter_id).latest
+    return db.read(drafting.get_letter, stage.staff, letter_id=stage.letter_id).latest
 
 
 def edited(client, revision):
@@ -38,7 +38,7 @@ def edited(client, revision):
     answer = client.get(f"/revisions/{revision.id}.docx")
     assert answer.status_code == 200
     assert answer.headers["Content-Disposition"].startswith("attachment")
-    word = Word(answer.data)
+    word = WordSimulator(answer.data)
     word.replace("without undue delay", "within ten days")
     word.replace("遅滞なく", "10日以内に") if any("遅滞なく" in one for one in word.texts()) else None
     word.remark("Each Member holds", "Is this so for every work?")
@@ -51,7 +51,7 @@ def give(client, revision, data, name="Letter <b>.docx"):
 
 def said(act, revision):
     found = {"revision_id": revision.id}
-    return db.read(proposals.proposals, act, **found), db.read(comments.threads, act, **found)
+    return db.read(proposals.list_proposals, act, **found), db.read(comments.list_threads, act, **found)
 
 
 def test_a_member_takes_a_revision_to_word_and_brings_its_wishes_back(app, stage, revision):
@@ -94,7 +94,7 @@ def test_a_file_is_read_against_the_revision_it_was_written_from(app, stage, rev
 
 def test_a_file_that_cannot_be_read_is_refused_with_the_reason(app, stage, revision):
     staff = client_of(app, stage.staff)
-    data = repacked(edited(staff, revision).save(), {"word/vbaProject.bin": b"x"})
+    data = repack_docx(edited(staff, revision).save(), {"word/vbaProject.bin": b"x"})
     answer = give(staff, revision, data)
     assert answer.status_code == 422
     assert "The file has macros." in answer.text
@@ -112,7 +112,7 @@ def test_a_file_is_thrown_away(app, stage, revision):
 
 
 def test_a_file_that_nobody_confirms_is_removed_after_a_day(tmp_path):
-    waiting, at = Waiting(FileStore(Folder(tmp_path))), datetime.now(UTC)
+    waiting, at = WordUploadStore(FileStore(FolderBackend(tmp_path))), datetime.now(UTC)
     digest = waiting.of(make_act(Role.manager, member_id="a" * 32, at=at)).put(b"a file")
     assert not waiting.is_past(system_actor(at))
     later = system_actor(at + timedelta(hours=25))

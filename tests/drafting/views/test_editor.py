@@ -12,17 +12,17 @@ from portal.core.actor import system_actor
 from portal.core.permissions import Role
 from portal.drafting import service as drafting
 from portal.identity import service as identity
-from tests.application.html_checks import ProofingClient, page, text_of
-from tests.application.small_app import client_of, seated
+from tests.application.html_checks import ValidatingClient, page, text_of
+from tests.application.small_app import client_of, client_with_new_seat
 from tests.conftest import make_act
-from tests.signoffs.stage import Stage, set_the_stage
+from tests.signoffs.stage import SignoffScenario, build_scenario
 
 BY_ITSELF = {"HX-Request": "true"}
 
 
 @pytest.fixture
-def stage(app: Flask) -> Stage:
-    return set_the_stage(2)
+def stage(app: Flask) -> SignoffScenario:
+    return build_scenario(2)
 
 
 def fields(html: str) -> dict[str, str]:
@@ -35,8 +35,8 @@ def fields(html: str) -> dict[str, str]:
     return {name: value for name, value in found.items() if name != "language"}
 
 
-def texts(stage: Stage) -> dict[str, str]:
-    copy = db.read(drafting.working_copy, stage.staff, letter_id=stage.letter_id)
+def texts(stage: SignoffScenario) -> dict[str, str]:
+    copy = db.read(drafting.get_working_copy, stage.staff, letter_id=stage.letter_id)
     return {code: one.text for code, one in copy.items()}
 
 
@@ -45,7 +45,9 @@ def kept(html: str) -> str:
     return text_of(next(one for one in root.iter() if one.get("id") == "kept"))
 
 
-def test_what_is_written_is_kept_and_the_next_time_begins_from_there(app: Flask, stage: Stage) -> None:
+def test_what_is_written_is_kept_and_the_next_time_begins_from_there(
+    app: Flask, stage: SignoffScenario
+) -> None:
     staff = client_of(app, stage.staff)
     address = f"/drafts/{stage.letter_id}/edit"
     form = fields(staff.get(address).text)
@@ -59,7 +61,7 @@ def test_what_is_written_is_kept_and_the_next_time_begins_from_there(app: Flask,
     assert "Saved." not in staff.get(address).text, "nothing is announced that nobody asked for"
 
 
-def test_it_never_writes_over_somebody_else(app: Flask, stage: Stage) -> None:
+def test_it_never_writes_over_somebody_else(app: Flask, stage: SignoffScenario) -> None:
     staff = client_of(app, stage.staff)
     address = f"/drafts/{stage.letter_id}/edit"
     form = fields(staff.get(address).text)
@@ -79,14 +81,14 @@ def test_it_never_writes_over_somebody_else(app: Flask, stage: Stage) -> None:
     assert "Mine." in by_hand.text
 
 
-def merged_form(staff: ProofingClient, address: str, mine: dict[str, str]) -> tuple[str, dict[str, str]]:
+def merged_form(staff: ValidatingClient, address: str, mine: dict[str, str]) -> tuple[str, dict[str, str]]:
     """What the page says, and the form, after both texts were put together."""
     answer = staff.post(address, data={**mine, "merge": "yes"})
     assert answer.status_code == 200
     return text_of(page(answer.text)), fields(answer.text)
 
 
-def test_both_texts_are_put_together_and_saved_only_by_hand(app: Flask, stage: Stage) -> None:
+def test_both_texts_are_put_together_and_saved_only_by_hand(app: Flask, stage: SignoffScenario) -> None:
     staff = client_of(app, stage.staff)
     address = f"/drafts/{stage.letter_id}/edit"
     form = fields(staff.get(address).text)
@@ -102,7 +104,7 @@ def test_both_texts_are_put_together_and_saved_only_by_hand(app: Flask, stage: S
     assert "Theirs." in texts(stage)["en"]
 
 
-def test_where_both_changed_one_paragraph_both_versions_are_shown(app: Flask, stage: Stage) -> None:
+def test_where_both_changed_one_paragraph_both_versions_are_shown(app: Flask, stage: SignoffScenario) -> None:
     staff = client_of(app, stage.staff)
     address = f"/drafts/{stage.letter_id}/edit"
     form = fields(staff.get(address).text)
@@ -114,7 +116,9 @@ def test_where_both_changed_one_paragraph_both_versions_are_shown(app: Flask, st
     assert "# Notice" in both["text_en"]
 
 
-def test_one_may_replace_the_other_text_and_only_the_one_that_was_shown(app: Flask, stage: Stage) -> None:
+def test_one_may_replace_the_other_text_and_only_the_one_that_was_shown(
+    app: Flask, stage: SignoffScenario
+) -> None:
     staff = client_of(app, stage.staff)
     address = f"/drafts/{stage.letter_id}/edit"
     form = fields(staff.get(address).text)
@@ -131,7 +135,9 @@ def test_one_may_replace_the_other_text_and_only_the_one_that_was_shown(app: Fla
     assert "Theirs" not in texts(stage)["en"]
 
 
-def test_the_language_that_another_edits_does_not_stand_in_the_way(app: Flask, stage: Stage) -> None:
+def test_the_language_that_another_edits_does_not_stand_in_the_way(
+    app: Flask, stage: SignoffScenario
+) -> None:
     staff = client_of(app, stage.staff)
     address = f"/drafts/{stage.letter_id}/edit"
     form = fields(staff.get(address).text)
@@ -141,7 +147,9 @@ def test_the_language_that_another_edits_does_not_stand_in_the_way(app: Flask, s
     assert "追記。" in texts(stage)["ja"]
 
 
-def test_what_is_saved_between_two_saves_by_itself_is_not_overwritten(app: Flask, stage: Stage) -> None:
+def test_what_is_saved_between_two_saves_by_itself_is_not_overwritten(
+    app: Flask, stage: SignoffScenario
+) -> None:
     """The page goes on from what it saved itself, not from what is newest when it is told so."""
     staff = client_of(app, stage.staff)
     address = f"/drafts/{stage.letter_id}/edit"
@@ -157,7 +165,7 @@ def test_what_is_saved_between_two_saves_by_itself_is_not_overwritten(app: Flask
     assert "Theirs." in texts(stage)["en"]
 
 
-def test_two_editors_see_each_other(app: Flask, stage: Stage) -> None:
+def test_two_editors_see_each_other(app: Flask, stage: SignoffScenario) -> None:
     address = f"/drafts/{stage.letter_id}/edit"
     one = client_of(app, stage.staff)
     assert "has this page open too" not in one.get(address).text
@@ -168,15 +176,17 @@ def test_two_editors_see_each_other(app: Flask, stage: Stage) -> None:
     assert "<textarea" not in small
 
 
-def a_colleague(app: Flask) -> ProofingClient:
+def a_colleague(app: Flask) -> ValidatingClient:
     act = system_actor(datetime.now(UTC))
     person = db.run(
         identity.create_person, act, email="kaede@fca.example", name="Kaede Colleague", language="en"
     )
-    return seated(app, replace(make_act(Role.case_manager), person_id=person.id, member_id=None))
+    return client_with_new_seat(
+        app, replace(make_act(Role.case_manager), person_id=person.id, member_id=None)
+    )
 
 
-def test_how_it_will_look_is_shown_and_nothing_is_saved(app: Flask, stage: Stage) -> None:
+def test_how_it_will_look_is_shown_and_nothing_is_saved(app: Flask, stage: SignoffScenario) -> None:
     staff = client_of(app, stage.staff)
     address = f"/drafts/{stage.letter_id}/edit"
     form = fields(staff.get(address).text)

@@ -7,38 +7,38 @@ from portal import db
 from portal.core.errors import Conflict
 from portal.drafting import service as drafting
 from portal.drafting.antitrust import holds
-from tests.application.html_checks import ProofingClient, page, text_of
+from tests.application.html_checks import ValidatingClient, page, text_of
 from tests.application.small_app import client_of
 from tests.drafting.views.test_editor import fields
-from tests.signoffs.stage import Stage, set_the_stage
+from tests.signoffs.stage import SignoffScenario, build_scenario
 
 
 @pytest.fixture
-def stage(app: Flask) -> Stage:
-    return set_the_stage(1)
+def stage(app: Flask) -> SignoffScenario:
+    return build_scenario(1)
 
 
-def change(stage: Stage, old: str, new: str) -> None:
-    copy = db.read(drafting.working_copy, stage.staff, letter_id=stage.letter_id)
+def change(stage: SignoffScenario, old: str, new: str) -> None:
+    copy = db.read(drafting.get_working_copy, stage.staff, letter_id=stage.letter_id)
     assert old in copy["en"].text
     versions = {code: one.version for code, one in copy.items()}
     texts = {"en": copy["en"].text.replace(old, new)}
     db.run(drafting.save_texts, stage.staff, letter_id=stage.letter_id, texts=texts, versions=versions)
 
 
-def ask_counsel(client: ProofingClient, stage: Stage) -> str:
+def ask_counsel(client: ValidatingClient, stage: SignoffScenario) -> str:
     address = f"/drafts/{stage.letter_id}/readiness"
     form = fields(client.get(address).text)
     return client.post(f"{address}/counsel", data=form, follow_redirects=True).text
 
 
-def decide(client: ProofingClient, hold_id: str, **what: str) -> int:
+def decide(client: ValidatingClient, hold_id: str, **what: str) -> int:
     """What the page answers to counsel's decision."""
     address = f"/wording/{hold_id}"
     return client.post(address, data={**fields(client.get(address).text), **what}).status_code
 
 
-def test_the_draft_is_looked_at_and_each_place_is_linked(app: Flask, stage: Stage) -> None:
+def test_the_draft_is_looked_at_and_each_place_is_linked(app: Flask, stage: SignoffScenario) -> None:
     staff = client_of(app, stage.staff)
     address = f"/drafts/{stage.letter_id}/readiness"
     assert "Nothing in the text stops a vote." in staff.get(address).text
@@ -51,7 +51,7 @@ def test_the_draft_is_looked_at_and_each_place_is_linked(app: Flask, stage: Stag
     assert "cannot be published yet" in staff.get(address).text
 
 
-def test_words_go_to_counsel_before_members_read_them(app: Flask, stage: Stage) -> None:
+def test_words_go_to_counsel_before_members_read_them(app: Flask, stage: SignoffScenario) -> None:
     change(stage, "The Members do not oppose", "None of the Members will license. The Members do not oppose")
     with pytest.raises(Conflict, match="Counsel clears it"):
         stage.publish()
@@ -60,7 +60,7 @@ def test_words_go_to_counsel_before_members_read_them(app: Flask, stage: Stage) 
     assert "1 text waits for counsel." in html
     assert "it waits for counsel" in html
     assert "Ask counsel to read them" not in html, "it has been asked"
-    (hold,) = db.read(holds.waiting, stage.staff, campaign_id=stage.campaign_id)
+    (hold,) = db.read(holds.list_pending_holds, stage.staff, campaign_id=stage.campaign_id)
     listed = staff.get(f"/campaigns/{stage.campaign_id}/wording").text
     assert "<mark>None of the Members will license</mark>" in listed
     assert "text waits for counsel" in staff.get("/").text
@@ -71,10 +71,10 @@ def test_words_go_to_counsel_before_members_read_them(app: Flask, stage: Stage) 
     assert stage.publish().number == 2
 
 
-def test_only_counsel_decides(app: Flask, stage: Stage) -> None:
+def test_only_counsel_decides(app: Flask, stage: SignoffScenario) -> None:
     change(stage, "The Members do not oppose", "None of the Members will license. The Members do not oppose")
     ask_counsel(client_of(app, stage.staff), stage)
-    (hold,) = db.read(holds.waiting, stage.staff, campaign_id=stage.campaign_id)
+    (hold,) = db.read(holds.list_pending_holds, stage.staff, campaign_id=stage.campaign_id)
     officer = client_of(app, stage.officers[0])
     assert officer.get(f"/wording/{hold.id}").status_code == 403
     member = client_of(app, stage.signatories[stage.member_ids[0]])

@@ -10,15 +10,15 @@ from portal.drafting import service as drafting
 from portal.signoffs import service as signoffs
 from tests.application.html_checks import page, text_of
 from tests.application.small_app import client_of
-from tests.lib.pdf.poppler import pages_of
-from tests.signoffs.stage import DUE, LATER, Stage, set_the_stage
+from tests.lib.pdf.poppler import extract_pdf_pages
+from tests.signoffs.stage import DUE, LATER, SignoffScenario, build_scenario
 
 SINCE = "What has changed since the revision your company signed"
 
 
 @pytest.fixture
-def stage(app: Flask) -> Stage:
-    return set_the_stage(2)
+def stage(app: Flask) -> SignoffScenario:
+    return build_scenario(2)
 
 
 def moved(code: str, text: str) -> str:
@@ -29,13 +29,13 @@ def moved(code: str, text: str) -> str:
     return "\n\n".join(parts).replace(DUE, LATER)
 
 
-def revisions(stage: Stage) -> list[str]:
+def revisions(stage: SignoffScenario) -> list[str]:
     """Ids, the oldest first."""
-    view = db.read(drafting.letter, stage.staff, letter_id=stage.letter_id)
+    view = db.read(drafting.get_letter, stage.staff, letter_id=stage.letter_id)
     return [one.id for one in reversed(view.revisions)]
 
 
-def test_what_moved_is_said_in_words_and_the_rest_is_folded(app: Flask, stage: Stage) -> None:
+def test_what_moved_is_said_in_words_and_the_rest_is_folded(app: Flask, stage: SignoffScenario) -> None:
     stage.publish("One paragraph stands elsewhere.", moved)
     first, second = revisions(stage)
     member = client_of(app, stage.signatories[stage.member_ids[0]])
@@ -49,7 +49,7 @@ def test_what_moved_is_said_in_words_and_the_rest_is_folded(app: Flask, stage: S
     assert "passages are the same" not in whole
 
 
-def test_a_company_that_signed_gets_what_changed_since_then_first(app: Flask, stage: Stage) -> None:
+def test_a_company_that_signed_gets_what_changed_since_then_first(app: Flask, stage: SignoffScenario) -> None:
     stage.submissions = {}
     stage.open()
     stage.sign(0)
@@ -76,14 +76,14 @@ def test_a_company_that_signed_gets_what_changed_since_then_first(app: Flask, st
 
 
 @pytest.mark.integration
-def test_the_redline_on_paper(app: Flask, stage: Stage) -> None:
+def test_the_redline_on_paper(app: Flask, stage: SignoffScenario) -> None:
     stage.publish("One paragraph stands elsewhere.", moved)
     first, second = revisions(stage)
     member = client_of(app, stage.signatories[stage.member_ids[0]])
     answer = member.get(f"/revisions/{second}/changes/{first}.pdf")
     assert answer.mimetype == "application/pdf"
     assert "changes-1-2.pdf" in answer.headers["Content-Disposition"]
-    pages = pages_of(answer.data)
+    pages = extract_pdf_pages(answer.data)
     assert "From revision 1 to revision 2" in pages[0]
     assert "One paragraph stands elsewhere." in pages[0]
     assert all(f"Page {number} of {len(pages)}" in text for number, text in enumerate(pages, 1))

@@ -12,37 +12,37 @@ from portal.campaigns import service as campaigns
 from portal.core.actor import Actor
 from portal.core.permissions import Role
 from portal.drafting import service as drafting
-from portal.drafting.composition.brief import read_toml
+from portal.drafting.composition.brief import brief_from_toml
 from portal.drafting.wizard import service as wizard
-from portal.drafting.wizard.steps import Step
+from portal.drafting.wizard.steps import WizardStep
 from portal.evidence import service as evidence
-from portal.lib.storage.backend import Folder
+from portal.lib.storage.backend import FolderBackend
 from portal.lib.storage.store import FileStore
 from tests.application.html_checks import page, text_of
 from tests.application.small_app import client_of
-from tests.signoffs.stage import AT, Stage, set_the_stage
+from tests.signoffs.stage import AT, SignoffScenario, build_scenario
 
 
 @pytest.fixture
-def stage(app: Flask, tmp_path: Path) -> Stage:
-    made = set_the_stage(2)
+def stage(app: Flask, tmp_path: Path) -> SignoffScenario:
+    made = build_scenario(2)
     addressee = {
         "names": {"en": "Example Motion Labs, Inc."},
         "address": {"en": ["100 Invention Way", "Sample City"]},
     }
     db.run(
-        campaigns.edit, made.staff, campaign_id=made.campaign_id, title={"en": "Fable Video 2"},
+        campaigns.update_campaign, made.staff, campaign_id=made.campaign_id, title={"en": "Fable Video 2"},
         addressee=addressee, summary={}, order_rule="gojuon",
     )  # fmt: skip
     for n in range(1, 5):
         db.run(
-            evidence.add, made.staff, campaign_id=made.campaign_id, title={"en": f"Clip {n}"}, captured_at=AT,
-            data=b"clip %d" % n, file_name="clip.txt", files=FileStore(Folder(tmp_path / "files")),
+            evidence.add_exhibit, made.staff, campaign_id=made.campaign_id, title={"en": f"Clip {n}"}, captured_at=AT,
+            data=b"clip %d" % n, file_name="clip.txt", files=FileStore(FolderBackend(tmp_path / "files")),
         )  # fmt: skip
     return made
 
 
-def address(stage: Stage, step: str = "") -> str:
+def address(stage: SignoffScenario, step: str = "") -> str:
     return f"/campaigns/{stage.campaign_id}/brief" + (f"/{step}" if step else "")
 
 
@@ -77,11 +77,11 @@ def send(client: FlaskClient, where: str, status: int = 303, **changes: object) 
     return answer.location or answer.text
 
 
-def parts(stage: Stage) -> wizard.Guided:
-    return db.read(wizard.guided, stage.staff, campaign_id=stage.campaign_id)
+def parts(stage: SignoffScenario) -> wizard.WizardState:
+    return db.read(wizard.get_wizard_state, stage.staff, campaign_id=stage.campaign_id)
 
 
-def test_a_brief_is_answered_page_by_page_and_makes_a_letter(app: Flask, stage: Stage) -> None:
+def test_a_brief_is_answered_page_by_page_and_makes_a_letter(app: Flask, stage: SignoffScenario) -> None:
     staff = client_of(app, stage.staff)
     assert "Step 1 of 8" in staff.get(address(stage, "coalition")).text
     onwards = send(staff, address(stage, "coalition"), add="coalition.flagships")
@@ -114,7 +114,7 @@ def test_a_brief_is_answered_page_by_page_and_makes_a_letter(app: Flask, stage: 
     assert "Exhibits 1 and 3" in look
     assert "make this letter public, without the names" in look
     edit = staff.post(address(stage, "look"), data=fields(look)).location
-    letter = db.read(drafting.letter, stage.staff, letter_id=edit.split("/")[-2])
+    letter = db.read(drafting.get_letter, stage.staff, letter_id=edit.split("/")[-2])
     assert letter.brief["jurisdictions"] == ["eu", "jp"]
     assert letter.brief["coalition"] == {
         "categories": False, "flagships": [{"member": "株式会社第0社", "works": ["海", "山"]}]
@@ -126,7 +126,7 @@ def test_a_brief_is_answered_page_by_page_and_makes_a_letter(app: Flask, stage: 
 
 
 def test_a_page_is_kept_though_it_is_incomplete_and_the_list_says_what_lacks(
-    app: Flask, stage: Stage
+    app: Flask, stage: SignoffScenario
 ) -> None:
     staff = client_of(app, stage.staff)
     assert send(staff, address(stage, "product"), **{"product-names-en": "Fable"}).endswith("/facts")
@@ -135,16 +135,16 @@ def test_a_page_is_kept_though_it_is_incomplete_and_the_list_says_what_lacks(
     assert "Fable" in staff.get(address(stage, "product")).text
 
 
-def test_a_bad_entry_has_its_sentence_at_its_field_and_stays(app: Flask, stage: Stage) -> None:
+def test_a_bad_entry_has_its_sentence_at_its_field_and_stays(app: Flask, stage: SignoffScenario) -> None:
     staff = client_of(app, stage.staff)
     shown = send(
         staff, address(stage, "product"), 422, **{"product-names-en": "F\u202eable", "product-url": "x"}
     )
     assert re.search(r'id="product-names-en-error">[^<]*invisible', shown)
-    assert parts(stage).saved[Step.product].answers["product"]["url"] == "x"
+    assert parts(stage).saved[WizardStep.product].answers["product"]["url"] == "x"
 
 
-def test_a_stale_save_is_refused_and_shows_both(app: Flask, stage: Stage) -> None:
+def test_a_stale_save_is_refused_and_shows_both(app: Flask, stage: SignoffScenario) -> None:
     staff = client_of(app, stage.staff)
     form = fields(staff.get(address(stage, "facts")).text)
     staff.post(address(stage, "facts"), data={**form, "facts-1-text-en": "Theirs."})
@@ -152,40 +152,42 @@ def test_a_stale_save_is_refused_and_shows_both(app: Flask, stage: Stage) -> Non
     assert answer.status_code == 409
     assert "Theirs." in answer.text
     assert "Mine." in fields(answer.text)["facts-1-text-en"]
-    assert parts(stage).saved[Step.facts].answers["facts"][0]["text"]["en"] == "Theirs."
+    assert parts(stage).saved[WizardStep.facts].answers["facts"][0]["text"]["en"] == "Theirs."
     staff.post(address(stage, "facts"), data=fields(answer.text))
-    assert parts(stage).saved[Step.facts].answers["facts"][0]["text"]["en"] == "Mine."
+    assert parts(stage).saved[WizardStep.facts].answers["facts"][0]["text"]["en"] == "Mine."
     other = fields(staff.get(address(stage, "law")).text)
     assert staff.post(address(stage, "law"), data=other).status_code == 303, "another page is another save"
 
 
-def test_entries_are_added_moved_and_taken_out_without_script(app: Flask, stage: Stage) -> None:
+def test_entries_are_added_moved_and_taken_out_without_script(app: Flask, stage: SignoffScenario) -> None:
     staff = client_of(app, stage.staff)
     where = address(stage, "demands")
     send(staff, where, add="demands")
     send(staff, where, **{"demands-4-clause": "remove-outputs", "up": "demands[4]"})
     send(staff, where, remove="demands[1]")
-    kept = parts(stage).saved[Step.demands].answers["demands"]
+    kept = parts(stage).saved[WizardStep.demands].answers["demands"]
     assert [one["clause"] for one in kept] == ["filter-outputs", "remove-outputs", "written-confirmation"]
     send(staff, where, 303, remove="demands[99]", add="")
     send(staff, where, 303, add="x[9999999]")
-    assert len(parts(stage).saved[Step.demands].answers["demands"]) == 3
+    assert len(parts(stage).saved[WizardStep.demands].answers["demands"]) == 3
 
 
 @pytest.mark.parametrize("source", ["jp", "eu", "uk", "us", "letter"])
-def test_it_begins_from_an_example_or_an_earlier_letter(app: Flask, stage: Stage, source: str) -> None:
+def test_it_begins_from_an_example_or_an_earlier_letter(
+    app: Flask, stage: SignoffScenario, source: str
+) -> None:
     staff = client_of(app, stage.staff)
     begun = fields(staff.get(address(stage)).text)
     sent = {**begun, "source": stage.letter_id if source == "letter" else source}
     assert staff.post(address(stage, "begin"), data=sent).status_code == 303
     assert parts(stage).lacks == {}
     assert "rely on the law" in staff.get(address(stage, "look")).text
-    assert read_toml(staff.get(address(stage, "file")).data).demands
+    assert brief_from_toml(staff.get(address(stage, "file")).data).demands
     assert staff.post(address(stage, "begin"), data=sent).status_code == 409, "the pages are others by now"
 
 
 def test_an_argument_that_no_longer_fits_the_law_is_named_and_can_be_taken_out(
-    app: Flask, stage: Stage
+    app: Flask, stage: SignoffScenario
 ) -> None:
     staff = client_of(app, stage.staff)
     begun = fields(staff.get(address(stage)).text)
@@ -200,7 +202,7 @@ def test_an_argument_that_no_longer_fits_the_law_is_named_and_can_be_taken_out(
     assert "The members rely on the law of Japan".lower() in staff.get(address(stage, "look")).text.lower()
 
 
-def test_members_and_strangers_see_none_of_it(app: Flask, stage: Stage) -> None:
+def test_members_and_strangers_see_none_of_it(app: Flask, stage: SignoffScenario) -> None:
     member: Actor = stage.signatories[stage.member_ids[0]]
     assert member.roles == {Role.signatory}
     client = client_of(app, member)

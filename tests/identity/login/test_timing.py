@@ -14,8 +14,8 @@ import pytest
 
 from portal.identity.models import Person
 from portal.identity.people import passwords
-from tests.identity.accounts import Browser, change, person, small_app
-from tests.support.sessions import with_an_app
+from tests.identity.accounts import Browser, make_account, small_app, update_row
+from tests.support.sessions import ensure_authenticator
 from tests.support.tiers import SOAK
 
 TRIES = 200 if SOAK else 1
@@ -27,11 +27,11 @@ KNOWN = "aya@mizuki.example"
 def accounts() -> dict[str, str]:
     """Addresses of one length, by what there is about them."""
     for email in (KNOWN, "off@mizuki.example"):
-        one = person(email)
+        one = make_account(email)
         if email.startswith("off"):
-            change(Person, one.id, disabled_at=datetime.now(UTC))
-    with_an_app(person("app@mizuki.example").id)
-    person("sso@mizuki.example", password=None)
+            update_row(Person, one.id, disabled_at=datetime.now(UTC))
+    ensure_authenticator(make_account("app@mizuki.example").id)
+    make_account("sso@mizuki.example", password=None)
     return {
         "known": KNOWN, "unknown": "bob@mizuki.example", "disabled": "off@mizuki.example",
         "with a second factor": "app@mizuki.example", "without a password": "sso@mizuki.example", "no such company": "bob@nobody.example",
@@ -111,12 +111,12 @@ def test_reset_takes_as_long_for_every_address(app):
 @pytest.mark.usefixtures("real_password_hashing")
 def test_without_the_work_for_nobody_the_difference_is_seen(app, monkeypatch):
     """The measurement can fail: where an unknown address costs no hash, it tells."""
-    right = passwords.matches
+    right = passwords.verify_password
     monkeypatch.setattr(
-        passwords, "matches", lambda stored, given: stored is not None and right(stored, given)
+        passwords, "verify_password", lambda stored, given: stored is not None and right(stored, given)
     )
     cases = {"known": KNOWN, "unknown": "bob@mizuki.example"}
-    person(KNOWN)
+    make_account(KNOWN)
     medians, _ = measured(
         app, cases, "/sign-in", lambda email: {"email": email, "password": "a wrong password"}
     )

@@ -16,7 +16,7 @@ PRESENT, VERIFIED, ATTESTED = 0x01, 0x04, 0x40
 
 
 @dataclass
-class Device:
+class SoftwareAuthenticator:
     """An authenticator that holds one passkey. ``count`` is its signature counter."""
 
     rp_id: str = "localhost"
@@ -73,7 +73,7 @@ class Device:
         )
 
 
-def altered(answer: str, part: str) -> str:
+def flip_response_bit(answer: str, part: str) -> str:
     """Return *answer* with one bit flipped in the response field *part*."""
     credential = json.loads(answer)
     data = bytearray(base64url_to_bytes(credential["response"][part]))

@@ -11,7 +11,14 @@ import sqlalchemy as sa
 from portal import db
 from portal.audit.models import LogEntry
 from portal.core.actor import Actor, Factor, FactorKind, StepUpProof, step_up_binding, system_actor
-from portal.core.errors import Conflict, Forbidden, NotFound, ProofNeeded, RateLimitExceeded, ValidationError
+from portal.core.errors import (
+    Conflict,
+    Forbidden,
+    NotFound,
+    RateLimitExceeded,
+    StepUpRequiredError,
+    ValidationError,
+)
 from portal.core.permissions import Permission
 from portal.identity import service as identity
 from portal.identity.login import service as login
@@ -22,7 +29,7 @@ from portal.identity.models import Passkey, RecoveryCode, SignInSession, Totp
 from portal.notifications import delivery, mailer
 from portal.notifications.models import Message
 from tests.conftest import make_act
-from tests.identity.mfa.authenticator import PRESENT, Device, altered
+from tests.identity.mfa.authenticator import PRESENT, SoftwareAuthenticator, flip_response_bit
 
 AT = datetime(2026, 11, 26, 9, 0, 10, tzinfo=UTC)
 EMAIL, PASSWORD = "aya@mizuki.example", "paper boats under the bridge"
@@ -36,7 +43,9 @@ class Nowhere:
 
 @pytest.fixture(autouse=True)
 def _house():
-    mailer.configure(mailer.Mailer(Nowhere(), "portal@alliance.example", "http://localhost:8000", "s" * 40))
+    mailer.configure_mailer(
+        mailer.Mailer(Nowhere(), "portal@alliance.example", "http://localhost:8000", "s" * 40)
+    )
 
 
 @pytest.fixture
@@ -71,24 +80,24 @@ def may_change(person, later: float = 0) -> Actor:
 
 
 def with_app(person) -> str:
-    db.run(identity.keep_app, system_actor(AT), person_id=person.id, secret=SECRET)
+    db.run(identity.store_totp_secret, system_actor(AT), person_id=person.id, secret=SECRET)
     return SECRET
 
 
 def code(later: float = 0, secret: str = SECRET) -> str:
-    return totp.code_of_step(secret, totp.step_of(at(later)))
+    return totp.generate_code(secret, totp.get_time_step(at(later)))
 
 
-def with_passkey(person, later: float = 0, **wrong) -> Device:
-    device, entered = Device(**wrong), session_of(person, later=later)
+def with_passkey(person, later: float = 0, **wrong) -> SoftwareAuthenticator:
+    device, entered = SoftwareAuthenticator(**wrong), session_of(person, later=later)
     act = may_change(person, later)
-    options = db.run(identity.ask_for_new_passkey, act, session_id=entered.session_id)
+    options = db.run(identity.create_registration_options, act, session_id=entered.session_id)
     db.run(identity.add_passkey, act, token=entered.token, answer=device.makes(options), name="Phone")
     return device
 
 
 def sign_in_options(later: float = 0) -> str:
-    return db.run(identity.ask, stranger(later), purpose=identity.SIGN_IN)
+    return db.run(identity.create_authentication_options, stranger(later), purpose=identity.SIGN_IN)
 
 
 def mails(database) -> list[str]:
@@ -116,21 +125,29 @@ def test_whoever_has_a_second_factor_is_in_only_with_it(person, database):
     with database.read.connect() as connection:
         assert connection.execute(sa.select(sa.func.count()).select_from(SignInSession)).scalar() == 0
     with pytest.raises(ValidationError):
-        identity.take_second_step(stranger(), token=asked.token, answer=identity.Answer(code="000000"))
-    entered = identity.take_second_step(stranger(), token=asked.token, answer=identity.Answer(code=code()))
+        identity.complete_second_step(
+            stranger(), token=asked.token, answer=identity.SubmittedCredentials(code="000000")
+        )
+    entered = identity.complete_second_step(
+        stranger(), token=asked.token, answer=identity.SubmittedCredentials(code=code())
+    )
     view = db.read(lambda s, _a: identity.load_session(s, entered.token, at(1)), stranger(1))
     assert view.is_strong
     assert [one.kind for one in view.factors] == [FactorKind.password, FactorKind.totp]
     with pytest.raises(Forbidden):  # a step is taken once
-        identity.take_second_step(stranger(31), token=asked.token, answer=identity.Answer(code=code(31)))
+        identity.complete_second_step(
+            stranger(31), token=asked.token, answer=identity.SubmittedCredentials(code=code(31))
+        )
 
 
 def test_a_step_that_took_too_long_begins_again(person):
     with_app(person)
     asked = identity.sign_in(stranger(), email=EMAIL, password=PASSWORD)
     with pytest.raises(Forbidden):
-        identity.take_second_step(stranger(601), token=asked.token, answer=identity.Answer(code=code(601)))
-    assert db.read(identity.look_second_step, stranger(601), token=asked.token) is None
+        identity.complete_second_step(
+            stranger(601), token=asked.token, answer=identity.SubmittedCredentials(code=code(601))
+        )
+    assert db.read(identity.get_second_step, stranger(601), token=asked.token) is None
 
 
 def test_another_password_ends_the_open_steps(person):
@@ -140,7 +157,9 @@ def test_another_password_ends_the_open_steps(person):
     act = make_act(at=at(), person_id=person.id)
     identity.change_password(act, token=entered.token, old=PASSWORD, new="seven crows above the harbour")
     with pytest.raises(Forbidden):
-        identity.take_second_step(stranger(), token=asked.token, answer=identity.Answer(code=code()))
+        identity.complete_second_step(
+            stranger(), token=asked.token, answer=identity.SubmittedCredentials(code=code())
+        )
 
 
 @pytest.mark.asvs("6.3.1")
@@ -149,11 +168,15 @@ def test_guesses_are_slowed_down_and_the_right_code_is_not_looked_at_meanwhile(p
     asked = identity.sign_in(stranger(), email=EMAIL, password=PASSWORD)
     for _ in range(5):
         with pytest.raises(ValidationError):
-            identity.take_second_step(stranger(), token=asked.token, answer=identity.Answer(code="123456"))
+            identity.complete_second_step(
+                stranger(), token=asked.token, answer=identity.SubmittedCredentials(code="123456")
+            )
     with pytest.raises(RateLimitExceeded):
-        identity.take_second_step(stranger(), token=asked.token, answer=identity.Answer(code=code()))
-    answer = identity.Answer(code=code(3))
-    assert identity.take_second_step(stranger(3), token=asked.token, answer=answer).person_id == person.id
+        identity.complete_second_step(
+            stranger(), token=asked.token, answer=identity.SubmittedCredentials(code=code())
+        )
+    answer = identity.SubmittedCredentials(code=code(3))
+    assert identity.complete_second_step(stranger(3), token=asked.token, answer=answer).person_id == person.id
 
 
 # --- codes --------------------------------------------------------------------------------------------
@@ -162,31 +185,38 @@ def test_guesses_are_slowed_down_and_the_right_code_is_not_looked_at_meanwhile(p
 @pytest.mark.asvs("6.5.1")
 def test_a_code_works_once_and_so_does_each_before_it(person):
     with_app(person)
-    purpose = verification.Purpose("second-step", "", person.id)
+    purpose = verification.AuthPurpose("second-step", "", person.id)
     assert (
-        verification.check(stranger(), identity.Answer(code=code()), purpose=purpose).kind is FactorKind.totp
+        verification.verify_second_factor(
+            stranger(), identity.SubmittedCredentials(code=code()), purpose=purpose
+        ).kind
+        is FactorKind.totp
     )
     for again in (code(), code(-30)):
         with pytest.raises(ValidationError):
-            verification.check(stranger(), identity.Answer(code=again), purpose=purpose)
-    verification.check(stranger(30), identity.Answer(code=code(30)), purpose=purpose)
+            verification.verify_second_factor(
+                stranger(), identity.SubmittedCredentials(code=again), purpose=purpose
+            )
+    verification.verify_second_factor(
+        stranger(30), identity.SubmittedCredentials(code=code(30)), purpose=purpose
+    )
 
 
 def test_a_code_lives_for_its_half_minute_and_a_clock_that_is_one_step_off():
-    step = totp.step_of(AT)
+    step = totp.get_time_step(AT)
     for off in range(-3, 4):
-        text = totp.code_of_step(SECRET, step + off)
-        assert (totp.accepted_step(SECRET, text, AT, 0) is not None) == (abs(off) <= totp.DRIFT)
+        text = totp.generate_code(SECRET, step + off)
+        assert (totp.verify_totp_code(SECRET, text, AT, 0) is not None) == (abs(off) <= totp.DRIFT)
     assert totp.STEP == 30
 
 
 def test_the_code_of_rfc_6238():
     secret = "GEZDGNBVGY3TQOJQGEZDGNBVGY3TQOJQ"  # appendix B, the last six of its eight digits
     for seconds, wanted in ((59, "287082"), (1111111109, "081804"), (20000000000, "353130")):
-        assert totp.code_of_step(secret, seconds // 30) == wanted
-    spaced = totp.code_of_step(secret, totp.step_of(AT))
+        assert totp.generate_code(secret, seconds // 30) == wanted
+    spaced = totp.generate_code(secret, totp.get_time_step(AT))
     wide = "".join(chr(ord(one) + 0xFEE0) for one in spaced)
-    assert totp.accepted_step(secret, f" {wide[:3]} {wide[3:]}", AT, 0) == totp.step_of(AT)
+    assert totp.verify_totp_code(secret, f" {wide[:3]} {wide[3:]}", AT, 0) == totp.get_time_step(AT)
 
 
 @pytest.mark.asvs("6.5.3", "6.5.4", "6.5.2")
@@ -198,7 +228,7 @@ def test_secrets_are_random_and_kept_so_that_nobody_reads_them(person, database)
         len(one.replace("-", "")) * 5 == 120 for one in made
     )  # at least 112 bits: a plain hash is enough
     with_app(person)
-    db.run(mfa.keep_recovery_codes, may_change(person), person_id=person.id, recovery=made[:10])
+    db.run(mfa.store_recovery_codes, may_change(person), person_id=person.id, recovery=made[:10])
     with database.read.connect() as connection:
         secret = connection.execute(sa.select(Totp.secret)).scalar_one()
         hashes = connection.execute(sa.select(RecoveryCode.code_hash)).scalars().all()
@@ -211,31 +241,41 @@ def test_secrets_are_random_and_kept_so_that_nobody_reads_them(person, database)
 def test_a_recovery_code_works_once_is_told_and_leads_on(person, database):
     with_app(person)
     made = totp.new_recovery_codes()
-    db.run(mfa.keep_recovery_codes, may_change(person), person_id=person.id, recovery=made)
+    db.run(mfa.store_recovery_codes, may_change(person), person_id=person.id, recovery=made)
     asked = identity.sign_in(stranger(), email=EMAIL, password=PASSWORD)
     typed = made[3].lower().replace("-", " ")
-    entered = identity.take_second_step(stranger(), token=asked.token, answer=identity.Answer(code=typed))
+    entered = identity.complete_second_step(
+        stranger(), token=asked.token, answer=identity.SubmittedCredentials(code=typed)
+    )
     assert mails(database) == ["code_used"]
     assert db.read(lambda s, _a: mfa.enrolled_factors(s, person.id), stranger()).recovery_left == 9
     # It is enough to set up anew what was lost, for five minutes, and for nothing else.
-    about = mfa.about_factors(person.id)
+    about = mfa.get_factor_change_binding(person.id)
     given = {"token": entered.token, "permission": Permission.factor_change, "about": about}
-    assert db.read(identity.standing_proof, stranger(60), **given) is not None
-    assert db.read(identity.standing_proof, stranger(301), **given) is None
+    assert db.read(identity.get_current_proof, stranger(60), **given) is not None
+    assert db.read(identity.get_current_proof, stranger(301), **given) is None
     other = {**given, "permission": Permission.signoff_place}
-    assert db.read(identity.standing_proof, stranger(60), **other) is None
+    assert db.read(identity.get_current_proof, stranger(60), **other) is None
     asked = identity.sign_in(stranger(60), email=EMAIL, password=PASSWORD)
     with pytest.raises(ValidationError):
-        identity.take_second_step(stranger(60), token=asked.token, answer=identity.Answer(code=made[3]))
+        identity.complete_second_step(
+            stranger(60), token=asked.token, answer=identity.SubmittedCredentials(code=made[3])
+        )
 
 
 def test_a_recovery_code_proves_no_act_that_binds(person):
     with_app(person)
     made = totp.new_recovery_codes()
-    db.run(mfa.keep_recovery_codes, may_change(person), person_id=person.id, recovery=made)
+    db.run(mfa.store_recovery_codes, may_change(person), person_id=person.id, recovery=made)
     entered = session_of(person, FactorKind.password, FactorKind.totp)
     with pytest.raises(ValidationError):
-        step_up.prove(entered.token, Permission.signoff_place, "x", identity.Answer(code=made[0]), stranger())
+        step_up.perform_step_up(
+            entered.token,
+            Permission.signoff_place,
+            "x",
+            identity.SubmittedCredentials(code=made[0]),
+            stranger(),
+        )
 
 
 def test_somebody_elses_recovery_code_is_none(person):
@@ -248,11 +288,13 @@ def test_somebody_elses_recovery_code_is_none(person):
         password=PASSWORD,
     )
     made = totp.new_recovery_codes()
-    db.run(mfa.keep_recovery_codes, may_change(other), person_id=other.id, recovery=made)
+    db.run(mfa.store_recovery_codes, may_change(other), person_id=other.id, recovery=made)
     with_app(person)
     asked = identity.sign_in(stranger(), email=EMAIL, password=PASSWORD)
     with pytest.raises(ValidationError):
-        identity.take_second_step(stranger(), token=asked.token, answer=identity.Answer(code=made[0]))
+        identity.complete_second_step(
+            stranger(), token=asked.token, answer=identity.SubmittedCredentials(code=made[0])
+        )
 
 
 # --- passkeys -----------------------------------------------------------------------------------------
@@ -272,9 +314,9 @@ def test_a_passkey_alone_is_two_factors(person, database):
 def test_a_passkey_is_the_second_step_after_the_password(person):
     device = with_passkey(person)
     asked = identity.sign_in(stranger(5), email=EMAIL, password=PASSWORD)
-    options = db.run(identity.ask_second_passkey, stranger(5), token=asked.token)
-    answer = identity.Answer(passkey=device.signs(options))
-    assert identity.take_second_step(stranger(6), token=asked.token, answer=answer).person_id == person.id
+    options = db.run(identity.create_second_step_options, stranger(5), token=asked.token)
+    answer = identity.SubmittedCredentials(passkey=device.signs(options))
+    assert identity.complete_second_step(stranger(6), token=asked.token, answer=answer).person_id == person.id
 
 
 def test_a_passkey_gets_another_name(person):
@@ -286,42 +328,42 @@ def test_a_passkey_gets_another_name(person):
     assert held().name == "会社の鍵"
 
 
-def _other_site(device: Device) -> str:
+def _other_site(device: SoftwareAuthenticator) -> str:
     device.rp_id = "evil.example"
     return device.signs(sign_in_options())
 
 
-def _other_origin(device: Device) -> str:
+def _other_origin(device: SoftwareAuthenticator) -> str:
     device.origin = "http://localhost:8001"
     return device.signs(sign_in_options())
 
 
-def _unverified(device: Device) -> str:
+def _unverified(device: SoftwareAuthenticator) -> str:
     device.flags = PRESENT
     return device.signs(sign_in_options())
 
 
-def _absent(device: Device) -> str:
+def _absent(device: SoftwareAuthenticator) -> str:
     device.flags = 0x04
     return device.signs(sign_in_options())
 
 
-def _replayed(device: Device) -> str:
+def _replayed(device: SoftwareAuthenticator) -> str:
     answer = device.signs(sign_in_options())
     identity.sign_in_with_passkey(stranger(), answer=answer)
     return answer
 
 
-def _for_an_act(device: Device) -> str:
+def _for_an_act(device: SoftwareAuthenticator) -> str:
     """A challenge of a step-up, used to sign in."""
-    with db.current().read.connect() as connection:
+    with db.get_database().read.connect() as connection:
         person_id = connection.execute(sa.select(Passkey.person_id)).scalar_one()
     entered = db.run(
         identity.open_session, stranger(), person_id=person_id, factors=[Factor(FactorKind.passkey, AT)]
     )
     return device.signs(
         db.run(
-            identity.ask_for_proof, stranger(), token=entered.token, permission=Permission.signoff_place,
+            identity.create_step_up_options, stranger(), token=entered.token, permission=Permission.signoff_place,
             about="x",
         )
     )  # fmt: skip
@@ -336,13 +378,13 @@ HOSTILE = {
     "made for an act": _for_an_act,
     "expired": lambda device: device.signs(sign_in_options(-301)),
     "challenge made up": lambda device: device.signs('{"challenge": "AAAA"}'),
-    "signature altered": lambda device: altered(device.signs(sign_in_options()), "signature"),
-    "data altered": lambda device: altered(device.signs(sign_in_options()), "authenticatorData"),
+    "signature altered": lambda device: flip_response_bit(device.signs(sign_in_options()), "signature"),
+    "data altered": lambda device: flip_response_bit(device.signs(sign_in_options()), "authenticatorData"),
     "a registration": lambda device: device.signs(sign_in_options(), kind="webauthn.create"),
     "names nobody": lambda device: device.signs(sign_in_options(), userHandle=None),
     "names another": lambda device: device.signs(sign_in_options(), userHandle="AAAA"),
     "an unknown passkey": lambda device: replace(device, id=b"x" * 32).signs(sign_in_options()),
-    "another key": lambda device: replace(device, key=Device().key).signs(sign_in_options()),
+    "another key": lambda device: replace(device, key=SoftwareAuthenticator().key).signs(sign_in_options()),
     "no JSON": lambda _device: "{",
     "a list": lambda _device: "[]",
     "deep": lambda _device: "[" * 9_000,
@@ -364,7 +406,7 @@ def test_an_answer_that_is_none_is_refused(person, name):
 def test_a_challenge_is_used_up_even_by_a_wrong_answer(person):
     device, options = with_passkey(person), sign_in_options()
     right = device.signs(options)
-    for answer in (altered(right, "signature"), right):
+    for answer in (flip_response_bit(right, "signature"), right):
         with pytest.raises(ValidationError):
             identity.sign_in_with_passkey(stranger(), answer=answer)
 
@@ -381,7 +423,7 @@ def test_a_counter_that_went_back_is_refused_and_told(person, database):
     # A wrong signature with a low counter tells nobody anything: else anybody could frighten anybody.
     with pytest.raises(ValidationError):
         identity.sign_in_with_passkey(
-            stranger(), answer=altered(device.signs(sign_in_options()), "signature")
+            stranger(), answer=flip_response_bit(device.signs(sign_in_options()), "signature")
         )
     assert mails(database).count("passkey_doubted") == 1
 
@@ -404,15 +446,15 @@ def test_a_passkey_made_elsewhere_or_without_its_holder_is_not_kept(person, wron
 
 
 def test_a_passkey_is_made_in_the_session_that_asked_and_once(person):
-    device, first, other = Device(), session_of(person), session_of(person)
+    device, first, other = SoftwareAuthenticator(), session_of(person), session_of(person)
     act = may_change(person)
-    answer = device.makes(db.run(identity.ask_for_new_passkey, act, session_id=first.session_id))
+    answer = device.makes(db.run(identity.create_registration_options, act, session_id=first.session_id))
     with pytest.raises(ValidationError):
         db.run(identity.add_passkey, act, token=other.token, answer=answer, name="x")
     entered = db.run(identity.add_passkey, act, token=first.token, answer=answer, name="x")
     with pytest.raises(ValidationError):
         db.run(identity.add_passkey, act, token=entered.token, answer=answer, name="x")
-    late = device.makes(db.run(identity.ask_for_new_passkey, act, session_id=first.session_id))
+    late = device.makes(db.run(identity.create_registration_options, act, session_id=first.session_id))
     with pytest.raises(ValidationError):
         db.run(identity.add_passkey, may_change(person, 301), token=entered.token, answer=late, name="x")
 
@@ -421,8 +463,8 @@ def test_addresses_in_numbers_have_no_passkeys():
     from portal.identity.mfa import passkeys
 
     for base in ("http://127.0.0.1:8000", "https://[::1]", "http://portal.association.example", "https://"):
-        assert passkeys.place(base, "x") is None, base
-    found = passkeys.place("https://Portal.Association.example:8443", "x")
+        assert passkeys.build_relying_party(base, "x") is None, base
+    found = passkeys.build_relying_party("https://Portal.Association.example:8443", "x")
     assert (found.id, found.origin) == (
         "portal.association.example",
         "https://portal.association.example:8443",
@@ -432,18 +474,24 @@ def test_addresses_in_numbers_have_no_passkeys():
 # --- proofs -------------------------------------------------------------------------------------------
 
 
-def proof_answer(device, entered, permission, about, later: float = 0) -> identity.Answer:
+def proof_answer(device, entered, permission, about, later: float = 0) -> identity.SubmittedCredentials:
     options = db.run(
-        identity.ask_for_proof, stranger(later), token=entered.token, permission=permission, about=about
+        identity.create_step_up_options,
+        stranger(later),
+        token=entered.token,
+        permission=permission,
+        about=about,
     )
-    return identity.Answer(passkey=device.signs(options))
+    return identity.SubmittedCredentials(passkey=device.signs(options))
 
 
 @pytest.mark.asvs("7.5.3")
 def test_a_passkey_proves_one_act_about_one_thing(person):
     device, entered = with_passkey(person), session_of(person, FactorKind.passkey)
     answer = proof_answer(device, entered, Permission.signoff_place, "sha256:a")
-    proof, entered = step_up.prove(entered.token, Permission.signoff_place, "sha256:a", answer, stranger())
+    proof, entered = step_up.perform_step_up(
+        entered.token, Permission.signoff_place, "sha256:a", answer, stranger()
+    )
     assert proof.covers(Permission.signoff_place, "sha256:a")
     assert proof.factors[0].kind is FactorKind.passkey
     for permission, about in (
@@ -452,14 +500,14 @@ def test_a_passkey_proves_one_act_about_one_thing(person):
     ):
         answer = proof_answer(device, entered, Permission.signoff_place, "sha256:a")
         with pytest.raises(ValidationError):
-            step_up.prove(entered.token, permission, about, answer, stranger())
+            step_up.perform_step_up(entered.token, permission, about, answer, stranger())
 
 
 def test_a_proof_is_of_its_session_and_its_person(person):
     device, mine, other = with_passkey(person), session_of(person), session_of(person)
     answer = proof_answer(device, mine, Permission.signoff_place, "x")
     with pytest.raises(ValidationError):
-        step_up.prove(other.token, Permission.signoff_place, "x", answer, stranger())
+        step_up.perform_step_up(other.token, Permission.signoff_place, "x", answer, stranger())
     somebody = db.run(
         identity.create_person,
         system_actor(AT),
@@ -471,35 +519,49 @@ def test_a_proof_is_of_its_session_and_its_person(person):
     theirs = with_passkey(somebody)
     answer = proof_answer(theirs, mine, Permission.signoff_place, "x")
     with pytest.raises(ValidationError):
-        step_up.prove(mine.token, Permission.signoff_place, "x", answer, stranger())
+        step_up.perform_step_up(mine.token, Permission.signoff_place, "x", answer, stranger())
     answer = proof_answer(device, mine, Permission.signoff_place, "x")
     with pytest.raises(ValidationError):
-        step_up.prove(mine.token, Permission.signoff_place, "x", answer, stranger(301))
+        step_up.perform_step_up(mine.token, Permission.signoff_place, "x", answer, stranger(301))
 
 
 def test_the_password_proves_only_in_a_session_with_two_factors(person):
     weak = session_of(person)
-    step_up.prove(weak.token, Permission.signoff_place, "x", identity.Answer(password=PASSWORD), stranger())
+    step_up.perform_step_up(
+        weak.token,
+        Permission.signoff_place,
+        "x",
+        identity.SubmittedCredentials(password=PASSWORD),
+        stranger(),
+    )
     weak = session_of(person)
     with_app(person)
     with pytest.raises(ValidationError):
-        step_up.prove(
-            weak.token, Permission.signoff_place, "x", identity.Answer(password=PASSWORD), stranger()
+        step_up.perform_step_up(
+            weak.token,
+            Permission.signoff_place,
+            "x",
+            identity.SubmittedCredentials(password=PASSWORD),
+            stranger(),
         )
     strong = session_of(person, FactorKind.password, FactorKind.totp)
-    given = identity.Answer(password=PASSWORD)
-    proof, strong = step_up.prove(strong.token, Permission.signoff_place, "x", given, stranger())
+    given = identity.SubmittedCredentials(password=PASSWORD)
+    proof, strong = step_up.perform_step_up(strong.token, Permission.signoff_place, "x", given, stranger())
     assert proof.factors[0].kind is FactorKind.password
-    about = mfa.about_factors(person.id)
+    about = mfa.get_factor_change_binding(person.id)
     with pytest.raises(ValidationError):  # never to change what the factors are
-        step_up.prove(strong.token, Permission.factor_change, about, given, stranger())
-    step_up.prove(strong.token, Permission.factor_change, about, identity.Answer(code=code()), stranger())
+        step_up.perform_step_up(strong.token, Permission.factor_change, about, given, stranger())
+    step_up.perform_step_up(
+        strong.token, Permission.factor_change, about, identity.SubmittedCredentials(code=code()), stranger()
+    )
 
 
 def test_a_session_is_strengthened_and_has_another_token(person):
     with_app(person)
     weak = session_of(person)
-    strong = identity.strengthen(stranger(), token=weak.token, answer=identity.Answer(code=code()))
+    strong = identity.upgrade_session(
+        stranger(), token=weak.token, answer=identity.SubmittedCredentials(code=code())
+    )
     assert strong.token != weak.token
     assert db.read(lambda s, _a: identity.load_session(s, weak.token, at(1)), stranger(1)) is None
     assert db.read(lambda s, _a: identity.load_session(s, strong.token, at(1)), stranger(1)).is_strong
@@ -517,7 +579,7 @@ def test_changes_need_their_proof_are_told_and_end_other_sessions(person, databa
     bare = replace(may_change(person), proof=None)
     elsewhere = replace(bare, proof=StepUpProof(Permission.factor_change, step_up_binding("another"), AT))
     for act in (bare, elsewhere, replace(may_change(person), at=at(301))):
-        with pytest.raises(ProofNeeded):
+        with pytest.raises(StepUpRequiredError):
             db.run(identity.remove_passkey, act, **given)
     with pytest.raises(Conflict):
         db.run(identity.remove_passkey, may_change(person), **{**given, "needed": True})
@@ -584,12 +646,12 @@ def test_another_persons_passkey_is_not_there(person):
 @pytest.mark.asvs("9.1.1", "9.2.1")
 def test_the_secret_on_the_page_is_for_its_person_and_for_half_an_hour(person, monkeypatch):
     act = make_act(person_id=person.id)
-    made = identity.offer(act, recovery=True)
-    assert identity.offered(act, made.sealed) == made
-    assert identity.offered(make_act(), made.sealed) is None
-    assert identity.offered(act, made.sealed[:-4] + "AAAA") is None
-    monkeypatch.setattr(mfa, "SET_UP", timedelta(seconds=-1))
-    assert identity.offered(act, made.sealed) is None
+    made = identity.create_factor_offer(act, recovery=True)
+    assert identity.decrypt_factor_offer(act, made.sealed) == made
+    assert identity.decrypt_factor_offer(make_act(), made.sealed) is None
+    assert identity.decrypt_factor_offer(act, made.sealed[:-4] + "AAAA") is None
+    monkeypatch.setattr(mfa, "OFFER_LIFETIME", timedelta(seconds=-1))
+    assert identity.decrypt_factor_offer(act, made.sealed) is None
 
 
 def test_new_recovery_codes_end_the_old_ones(person, database):
@@ -602,8 +664,12 @@ def test_new_recovery_codes_end_the_old_ones(person, database):
     assert mails(database) == ["codes_made", "codes_made"]
     asked = identity.sign_in(stranger(), email=EMAIL, password=PASSWORD)
     with pytest.raises(ValidationError):
-        identity.take_second_step(stranger(), token=asked.token, answer=identity.Answer(code=first[0]))
-    identity.take_second_step(stranger(), token=asked.token, answer=identity.Answer(code=second[0]))
+        identity.complete_second_step(
+            stranger(), token=asked.token, answer=identity.SubmittedCredentials(code=first[0])
+        )
+    identity.complete_second_step(
+        stranger(), token=asked.token, answer=identity.SubmittedCredentials(code=second[0])
+    )
 
 
 def test_the_password_step_tells_of_a_second_factor_only_when_the_password_is_right(person):
@@ -620,7 +686,9 @@ def test_the_password_step_tells_of_a_second_factor_only_when_the_password_is_ri
 )  # fmt: skip
 def test_every_mail_says_what_happened_and_what_to_do(what, language):
     context = {"what": what, "name": "Phone", "left": 1, "reader": "水城 彩", "at": AT.isoformat()}
-    subject, text = delivery.written("identity/factor", language, context, mailer.current(), mailer.Reader())
+    subject, text = delivery.render_email(
+        "identity/factor", language, context, mailer.get_mailer(), mailer.RecipientPreferences()
+    )
     assert subject
     assert "水城 彩" in text
     assert "http://localhost:8000/account" in text

@@ -6,7 +6,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from portal.identity.people import passwords
-from portal.identity.people.email_addresses import address_key, address_problem
+from portal.identity.people.email_addresses import address_key, get_email_error
 
 pytestmark = pytest.mark.usefixtures("real_password_hashing")
 
@@ -25,7 +25,7 @@ pytestmark = pytest.mark.usefixtures("real_password_hashing")
 )
 @pytest.mark.asvs("6.2.9")
 def test_good_ones(password):
-    assert passwords.problem(password, ("aya@mizuki.example", "水城 彩")) is None
+    assert passwords.get_password_error(password, ("aya@mizuki.example", "水城 彩")) is None
 
 
 @pytest.mark.parametrize(
@@ -38,49 +38,53 @@ def test_good_ones(password):
     ],
 )  # fmt: skip
 def test_bad_ones_and_each_says_why(password):
-    problem = passwords.problem(password, ("aya@mizuki.example", "水城 彩", "水城彩"))
+    problem = passwords.get_password_error(password, ("aya@mizuki.example", "水城 彩", "水城彩"))
     assert problem is not None
     assert len(problem.render("ja")) > 5
 
 
 @pytest.mark.asvs("6.2.4", "6.2.12")
 def test_what_was_stolen_elsewhere_is_refused():
-    long_enough = [one for one in passwords.taken() if len(one) >= passwords.SHORTEST]
-    assert len(passwords.taken()) >= 3_000
+    long_enough = [
+        one for one in passwords.load_breached_passwords() if len(one) >= passwords.MIN_PASSWORD_LENGTH
+    ]
+    assert len(passwords.load_breached_passwords()) >= 3_000
     assert len(long_enough) > 20
-    assert [one for one in long_enough if passwords.problem(one) is None] == []
-    assert passwords.problem(max(long_enough, key=len).upper()) is not None
+    assert [one for one in long_enough if passwords.get_password_error(one) is None] == []
+    assert passwords.get_password_error(max(long_enough, key=len).upper()) is not None
 
 
 @pytest.mark.asvs("6.2.5")
 def test_composition_is_never_asked_for():
-    assert passwords.problem("alllowercaseyetlongenoughtobegood") is None
+    assert passwords.get_password_error("alllowercaseyetlongenoughtobegood") is None
 
 
 @given(st.text(min_size=15, max_size=200))
 def test_the_rule_never_breaks(text):
-    passwords.problem(text, (text[:5],))
+    passwords.get_password_error(text, (text[:5],))
 
 
 @pytest.mark.asvs("11.4.2", "11.4.4")
 def test_argon2id_with_the_agreed_cost():
-    stored = passwords.hashed("four ginkgo leaves")
+    stored = passwords.hash_password("four ginkgo leaves")
     assert stored.startswith("$argon2id$v=19$m=19456,t=2,p=1$")
-    assert stored != passwords.hashed("four ginkgo leaves")
-    assert passwords.matches(stored, "four ginkgo leaves")
-    assert not passwords.matches(stored, "four ginkgo leaveS")
-    assert not passwords.matches(None, "nobody has this password")
-    assert not passwords.matches("not a hash", "x")
-    assert not passwords.matches(stored, "x" * 5_000_000)
+    assert stored != passwords.hash_password("four ginkgo leaves")
+    assert passwords.verify_password(stored, "four ginkgo leaves")
+    assert not passwords.verify_password(stored, "four ginkgo leaveS")
+    assert not passwords.verify_password(None, "nobody has this password")
+    assert not passwords.verify_password("not a hash", "x")
+    assert not passwords.verify_password(stored, "x" * 5_000_000)
 
 
 def test_the_same_password_from_another_keyboard():
-    assert passwords.matches(passwords.hashed("ｆｏｕｒ ginkgo ﾊﾞ leaves é"), "four ginkgo バ leaves é")
+    assert passwords.verify_password(
+        passwords.hash_password("ｆｏｕｒ ginkgo ﾊﾞ leaves é"), "four ginkgo バ leaves é"
+    )
 
 
 def test_an_unknown_account_costs_the_same_hash(monkeypatch):
     """The soak measures the resulting response times (test_timing.py)."""
-    stored, verified = passwords.hashed("four ginkgo leaves"), []
+    stored, verified = passwords.hash_password("four ginkgo leaves"), []
     verify = argon2.PasswordHasher.verify
 
     def record(hasher, password_hash, password):
@@ -88,8 +92,8 @@ def test_an_unknown_account_costs_the_same_hash(monkeypatch):
         return verify(hasher, password_hash, password)
 
     monkeypatch.setattr(argon2.PasswordHasher, "verify", record)
-    assert not passwords.matches(stored, "wrong")
-    assert not passwords.matches(None, "wrong")
+    assert not passwords.verify_password(stored, "wrong")
+    assert not passwords.verify_password(None, "wrong")
     assert verified == [argon2.extract_parameters(stored)] * 2
 
 
@@ -108,9 +112,9 @@ def test_keys_are_stable(text):
 
 @pytest.mark.parametrize("address", ["aya@mizuki.example", "山@例え.example", "a.b+c@x.co.example"])
 def test_addresses_that_are_fine(address):
-    assert address_problem(address) is None
+    assert get_email_error(address) is None
 
 
 @pytest.mark.parametrize("address", ["", "aya", "aya@", "@x.example", "a b@x.example", "a@x.example\nBcc: b@x.example", "a@b@c.example", "a@localhost", "x" * 330 + "@x.example"])  # fmt: skip
 def test_addresses_that_are_not(address):
-    assert address_problem(address) is not None
+    assert get_email_error(address) is not None

@@ -51,7 +51,9 @@ def lang(html):
 
 
 def stored(person):
-    return db.read(lambda session, _act: identity.people(session, [person.id])[person.id], system_actor(NOW))
+    return db.read(
+        lambda session, _act: identity.get_people(session, [person.id])[person.id], system_actor(NOW)
+    )
 
 
 NOW = datetime.now(UTC)
@@ -205,8 +207,8 @@ OPENED = {
 
 
 def composed(person, language):
-    mail = mailer.current()
-    return delivery.written("signoffs/opened", language, OPENED, mail, mail.reader(person.email))
+    mail = mailer.get_mailer()
+    return delivery.render_email("signoffs/opened", language, OPENED, mail, mail.reader(person.email))
 
 
 def test_mail_is_written_as_its_reader_reads(browser, person):
@@ -221,8 +223,8 @@ def test_mail_is_written_as_its_reader_reads(browser, person):
 
 
 def test_mail_to_an_address_without_an_account(browser):
-    mail = mailer.current()
-    assert mail.reader("nobody@nowhere.example") == mailer.Reader(None, era=False)
+    mail = mailer.get_mailer()
+    assert mail.reader("nobody@nowhere.example") == mailer.RecipientPreferences(None, era=False)
 
 
 def test_a_message_is_not_greeted_twice(browser, person):
@@ -233,11 +235,11 @@ def test_a_message_is_not_greeted_twice(browser, person):
         "letters/issued": {"reference": "FCA-2026-0001", "issue_id": "i"},
     }.items():
         values = {**OPENED, **more}
-        _, text = delivery.written(template, "ja", values, mailer.current())
+        _, text = delivery.render_email(template, "ja", values, mailer.get_mailer())
         assert text.count("様") == 1, template
         assert "御中" not in text, template
         del values["reader"]  # queued before people were greeted
-        _, text = delivery.written(template, "ja", values, mailer.current())
+        _, text = delivery.render_email(template, "ja", values, mailer.get_mailer())
         assert "様" not in text, template
 
 
@@ -249,9 +251,9 @@ def test_the_preview_is_what_a_mail_would_be(inside):
 
 
 def test_times_are_typed_in_the_persons_zone(inside):
-    from portal.correspondence.views.base import instant
+    from portal.correspondence.views.base import form_time_to_utc
 
     inside.post("/account", **{**ACCOUNT, "timezone": "America/New_York"})
     with inside.client:
         inside.client.get("/account")
-        assert instant(datetime(2026, 1, 2, 12, 0)) == datetime(2026, 1, 2, 17, 0, tzinfo=UTC)
+        assert form_time_to_utc(datetime(2026, 1, 2, 12, 0)) == datetime(2026, 1, 2, 17, 0, tzinfo=UTC)

@@ -6,29 +6,29 @@ import pytest
 
 from portal.identity import service as identity
 from portal.identity.sso import discovery
-from tests.identity.sso.mock_provider import Hostile, hostile
-from tests.identity.sso.world import REACH, World
+from tests.identity.sso.mock_provider import MockProvider, run_mock_provider
+from tests.identity.sso.world import REACH, SsoWorld
 
 
 @pytest.fixture(scope="module")
-def server() -> Iterator[Hostile]:
-    with hostile() as provider:
+def server() -> Iterator[MockProvider]:
+    with run_mock_provider() as provider:
         yield provider
 
 
 @pytest.fixture
-def setup() -> identity.Setup:
-    return identity.Setup("http://localhost:8000", "k" * 40, REACH)
+def setup() -> identity.SsoConfig:
+    return identity.SsoConfig("http://localhost:8000", "k" * 40, REACH)
 
 
 @pytest.fixture
-def world(database, server, setup, monkeypatch) -> World:
-    monkeypatch.setattr(discovery, "SECONDS", 0.5)
-    return World(server, setup).fill()
+def world(database, server, setup, monkeypatch) -> SsoWorld:
+    monkeypatch.setattr(discovery, "REQUEST_TIMEOUT", 0.5)
+    return SsoWorld(server, setup).fill()
 
 
 @pytest.fixture
-def lone_world(database, server, setup, monkeypatch) -> World:
+def lone_world(database, server, setup, monkeypatch) -> SsoWorld:
     """Like `world`, but on SQLite only, for errors that do not depend on the database."""
-    monkeypatch.setattr(discovery, "SECONDS", 0.5)
-    return World(server, setup).fill()
+    monkeypatch.setattr(discovery, "REQUEST_TIMEOUT", 0.5)
+    return SsoWorld(server, setup).fill()

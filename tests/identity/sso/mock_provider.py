@@ -23,7 +23,7 @@ Doc = dict[str, Any]
 
 
 @lru_cache
-def key(kid: str = "one", kind: str = "RSA", use: str = "sig"):
+def get_test_key(kid: str = "one", kind: str = "RSA", use: str = "sig"):
     """Return the key pair with this ID, cached for the test run."""
     named = {"kid": kid, "use": use}
     if kind == "RSA":
@@ -31,7 +31,7 @@ def key(kid: str = "one", kind: str = "RSA", use: str = "sig"):
     return ECKey.generate_key("P-256", named) if kind == "EC" else OKPKey.generate_key("Ed25519", named)
 
 
-def public(one, **changes: Any) -> Doc:
+def to_public_jwk(one, **changes: Any) -> Doc:
     return {**one.as_dict(private=False), **changes}
 
 
@@ -40,53 +40,53 @@ def b64(data: Any) -> str:
     return base64.urlsafe_b64encode(raw).rstrip(b"=").decode()
 
 
-def signed(header: Doc, claims: Any, by=None) -> str:
+def make_signed_jwt(header: Doc, claims: Any, by=None) -> str:
     """Return a JWT signed with the header's algorithm, without validating its content."""
     body = f"{b64(header)}.{b64(claims)}"
-    signature = JWSRegistry.algorithms[header["alg"]].sign(body.encode(), by or key())
+    signature = JWSRegistry.algorithms[header["alg"]].sign(body.encode(), by or get_test_key())
     return f"{body}.{b64(signature)}"
 
 
-def unsigned(claims: Doc, alg: str = "none") -> str:
+def make_unsigned_jwt(claims: Doc, alg: str = "none") -> str:
     return f"{b64({'alg': alg})}.{b64(claims)}."
 
 
-def with_secret(claims: Doc, secret: bytes) -> str:
+def make_hs256_jwt(claims: Doc, secret: bytes) -> str:
     """Return an HS256 JWT signed with a secret an attacker could know: the client secret or a public key."""
     body = f"{b64({'alg': 'HS256', 'kid': 'one'})}.{b64(claims)}"
     return f"{body}.{b64(hmac.digest(secret, body.encode(), 'sha256'))}"
 
 
-def same(given):
+def leave_unchanged(given):
     return given
 
 
 @dataclass
-class Lies:
+class ProviderFaults:
     """Faults to inject. Most are functions that transform the correct response."""
 
-    metadata: Callable[[Doc], Any] = same
-    jwks: Callable[[Doc], Any] = same
-    claims: Callable[[Doc], Doc] = same
-    header: Callable[[Doc], Doc] = same
+    metadata: Callable[[Doc], Any] = leave_unchanged
+    jwks: Callable[[Doc], Any] = leave_unchanged
+    claims: Callable[[Doc], Doc] = leave_unchanged
+    header: Callable[[Doc], Doc] = leave_unchanged
     token: Callable[[Doc], str] | None = None
     by: Any = None
-    answer: Callable[[Doc], Any] = same
-    response: Callable[[Doc], Doc] = same
-    userinfo: Callable[[Doc], Any] = same
+    answer: Callable[[Doc], Any] = leave_unchanged
+    response: Callable[[Doc], Doc] = leave_unchanged
+    userinfo: Callable[[Doc], Any] = leave_unchanged
     status: dict[str, int] = field(default_factory=dict)
     slow: str = ""
     forgets_pkce: bool = False
 
 
-class Hostile(ThreadingHTTPServer):
+class MockProvider(ThreadingHTTPServer):
     """A mock provider on loopback that behaves correctly except for the faults in `lies`."""
 
     daemon_threads = True
 
     def __init__(self) -> None:
         super().__init__(("127.0.0.1", 0), _Handler)
-        self.lies = Lies()
+        self.lies = ProviderFaults()
         self.codes: dict[str, Doc] = {}
         self.asked: list[str] = []
         self.issuer = f"http://127.0.0.1:{self.server_port}"
@@ -120,14 +120,16 @@ class Hostile(ThreadingHTTPServer):
         }  # fmt: skip
         claims = self.lies.claims(claims)
         header = self.lies.header({"alg": "RS256", "kid": "one"})
-        id_token = self.lies.token(claims) if self.lies.token else signed(header, claims, self.lies.by)
+        id_token = (
+            self.lies.token(claims) if self.lies.token else make_signed_jwt(header, claims, self.lies.by)
+        )
         return self.lies.answer(
             {"access_token": "at-1", "token_type": "Bearer", "expires_in": 60, "id_token": id_token}
         )
 
 
 class _Handler(BaseHTTPRequestHandler):
-    server: Hostile
+    server: MockProvider
 
     def _send(self, path: str, body: Any) -> None:
         data = body if isinstance(body, bytes) else json.dumps(body).encode()
@@ -158,7 +160,7 @@ class _Handler(BaseHTTPRequestHandler):
         if path == "/.well-known/openid-configuration":
             self._send(path, lies.metadata(server.metadata()))
         elif path == "/jwks":
-            self._send(path, lies.jwks({"keys": [public(key())]}))
+            self._send(path, lies.jwks({"keys": [to_public_jwk(get_test_key())]}))
         elif path == "/userinfo":
             assert self.headers["Authorization"] == "Bearer at-1"
             about = {"sub": SUBJECT, "email": "mina@mizuki.example", "email_verified": True}
@@ -182,8 +184,8 @@ class _Handler(BaseHTTPRequestHandler):
 
 
 @contextmanager
-def hostile() -> Iterator[Hostile]:
-    with Hostile() as server:
+def run_mock_provider() -> Iterator[MockProvider]:
+    with MockProvider() as server:
         thread = Thread(target=server.serve_forever, kwargs={"poll_interval": 0.02})
         thread.start()
         try:

@@ -17,34 +17,34 @@ from werkzeug.serving import make_server
 from portal.identity import service as identity
 from portal.identity.sso import discovery
 from tests.identity.pages import Browser, small_app
-from tests.identity.sso.mock_provider import hostile
+from tests.identity.sso.mock_provider import run_mock_provider
 from tests.identity.sso.test_views import PASSWORD, signed_in
-from tests.identity.sso.world import TOKEN, World, counts
+from tests.identity.sso.world import TOKEN, SsoWorld, count_sign_in_rows
 from tests.support.programs import NPM
-from tests.support.servers import free_port, headless
-from tests.support.sessions import ask_for_proofs
+from tests.support.servers import free_port, launch_browser
+from tests.support.sessions import restore_step_up
 
 HERE = Path(__file__).parent
 CLIENT, SECRET = "portal", "a secret of the portal, at least 32 bytes long"
 
 
 @pytest.fixture
-def portal(sqlite_database, setup, tmp_path) -> Iterator[World]:
+def portal(sqlite_database, setup, tmp_path) -> Iterator[SsoWorld]:
     """The portal with Mizuki's provider, which runs on loopback as a program of its own; *mina* is linked."""
     if shutil.which("node") is None or not (HERE / "node_modules" / "oidc-provider").is_dir():
         pytest.skip(NPM.missing)
     own, theirs = free_port(), free_port()
     issuer = f"http://localhost:{theirs}"
-    with hostile() as unused:
+    with run_mock_provider() as unused:
         app = small_app(tmp_path / "portal", base_url=f"http://localhost:{own}")
-        ask_for_proofs(app)
-        world = World(unused, identity.setup_of(app.extensions["rensho-settings"])).fill()
+        restore_step_up(app)
+        world = SsoWorld(unused, identity.build_sso_config(app.extensions["rensho-settings"])).fill()
     world.app, world.url = app, f"http://localhost:{own}"  # type: ignore[attr-defined]
     world.update("DELETE FROM oidc_identity")
     world.provider = world.add_provider(world.member, issuer, client_id=CLIENT, secret=SECRET)
     world.update("UPDATE oidc_provider SET disabled_at = created_at WHERE id <> :id", id=world.provider)
-    world.before = counts()
-    discovery.forget()
+    world.before = count_sign_in_rows()
+    discovery.clear_discovery_cache()
     redirect = world.setup.redirect_uri(world.provider)
     process = subprocess.Popen(
         ["node", HERE / "provider.mjs", str(theirs), CLIENT, SECRET, redirect], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL
@@ -100,7 +100,7 @@ class Visitor:
         raise AssertionError(f"stuck at {address}")
 
 
-def through(world: World, browser: Browser, address: str, who: str) -> tuple[int, str, str]:
+def through(world: SsoWorld, browser: Browser, address: str, who: str) -> tuple[int, str, str]:
     """To the provider, signed in there, and back: status, location, text."""
     back = Visitor().sign_in(address, who, world.url)  # type: ignore[attr-defined]
     parts = urlsplit(back)
@@ -108,7 +108,7 @@ def through(world: World, browser: Browser, address: str, who: str) -> tuple[int
     return answer.status_code, answer.headers.get("Location", ""), answer.get_data(as_text=True)
 
 
-def linked(world: World, who: str) -> None:
+def linked(world: SsoWorld, who: str) -> None:
     """Aya's account here is linked to an account there."""
     browser = signed_in(world, world.aya)
     page = "/account/company"
@@ -118,12 +118,12 @@ def linked(world: World, who: str) -> None:
 
 
 @pytest.mark.integration
-def test_it_is_understood(portal: World) -> None:
+def test_it_is_understood(portal: SsoWorld) -> None:
     from datetime import UTC, datetime
 
     from portal.core.actor import system_actor
 
-    asked = identity.ask_provider(
+    asked = identity.probe_provider(
         system_actor(datetime.now(UTC)), provider_id=portal.provider, setup=portal.setup
     )
     assert asked.problems == ()
@@ -133,7 +133,7 @@ def test_it_is_understood(portal: World) -> None:
 
 
 @pytest.mark.integration
-def test_linking_then_signing_in(portal: World) -> None:
+def test_linking_then_signing_in(portal: SsoWorld) -> None:
     linked(portal, "mina")
     browser = Browser(portal.app)  # type: ignore[attr-defined]
     start = browser.where(f"/oidc/{portal.provider}/start?next=/account")
@@ -142,12 +142,12 @@ def test_linking_then_signing_in(portal: World) -> None:
 
 
 @pytest.mark.integration
-def test_nobody_gets_in_by_an_address(portal: World) -> None:
+def test_nobody_gets_in_by_an_address(portal: SsoWorld) -> None:
     """mina@mizuki.example has an account here, and is verified there; without a link that opens nothing."""
     browser = Browser(portal.app)  # type: ignore[attr-defined]
     status, _, text = through(portal, browser, browser.where(f"/oidc/{portal.provider}/start"), "mina")
     assert (status, "unknown" in text) == (403, True)
-    assert counts() == portal.before
+    assert count_sign_in_rows() == portal.before
 
 
 @pytest.mark.integration
@@ -159,22 +159,22 @@ def test_nobody_gets_in_by_an_address(portal: World) -> None:
         ("mina", "mina2@mizuki.example", "email-other"),
     ],
 )
-def test_an_invitation_that_is_not_theirs(portal: World, who: str, invited: str, reason: str) -> None:
+def test_an_invitation_that_is_not_theirs(portal: SsoWorld, who: str, invited: str, reason: str) -> None:
     portal.invite(invited)
     browser = Browser(portal.app)  # type: ignore[attr-defined]
     start = browser.where(f"/oidc/{portal.provider}/start?invitation={TOKEN}")
     status, _, text = through(portal, browser, start, who)
     assert (status, reason in text) == (403, True)
-    assert counts() == portal.before
+    assert count_sign_in_rows() == portal.before
 
 
 @pytest.mark.browser
-def test_an_invitation_is_accepted_in_a_browser(portal: World) -> None:
+def test_an_invitation_is_accepted_in_a_browser(portal: SsoWorld) -> None:
     """From the link in the mail to the portal, with nothing typed but the name at the provider."""
     portal.update("DELETE FROM seat WHERE person_id = :id", id=portal.mina)
     portal.update("DELETE FROM person WHERE id = :id", id=portal.mina)
     portal.invite("mina@mizuki.example")
-    with headless() as chromium:
+    with launch_browser() as chromium:
         page = chromium.new_page()
         page.goto(f"{portal.url}/invitation/{TOKEN}")  # type: ignore[attr-defined]
         page.locator("main a[href*='/start']").click()
@@ -185,6 +185,6 @@ def test_an_invitation_is_accepted_in_a_browser(portal: World) -> None:
         page.wait_for_url(f"{portal.url}/**")  # type: ignore[attr-defined]
         page.goto(f"{portal.url}/account")  # type: ignore[attr-defined]
         assert "mina@mizuki.example" in page.content()
-    after = counts()
+    after = count_sign_in_rows()
     assert after["accepted"] == 1
     assert after["oidc_identity"] == 1

@@ -16,46 +16,47 @@ from portal.core.permissions import Role
 from portal.identity import service as identity
 from portal.identity.models import SignInSession
 from portal.identity.sso.errors import OidcError
-from portal.members.invitations.sso_adapter import Doors
+from portal.members.invitations.sso_adapter import SsoRegistryAdapter
 from tests.identity.pages import Browser
-from tests.identity.sso.mock_provider import Lies
+from tests.identity.sso.mock_provider import ProviderFaults
 from tests.identity.sso.test_views import away, back
 from tests.identity.sso.test_views import world as pages
-from tests.identity.sso.world import BROWSER, World, stranger
+from tests.identity.sso.world import BROWSER, SsoWorld, make_anonymous_actor
 
 __all__ = ["pages"]
 
 
-def signed_in(world: World, person_id: str = "", *, minutes: int = 0):
+def signed_in(world: SsoWorld, person_id: str = "", *, minutes: int = 0):
     """An act of somebody who came by the provider, *minutes* ago; and the session's token."""
     came = world.come()
     assert came.entered is not None
     at = datetime.now(UTC) - timedelta(minutes=minutes)
     view = db.read(
-        lambda session, act: identity.load_session(session, came.entered.token, act.at), stranger()
+        lambda session, act: identity.load_session(session, came.entered.token, act.at),
+        make_anonymous_actor(),
     )
     factors = tuple(replace(one, at=at) for one in view.factors)
-    act = stranger(
+    act = make_anonymous_actor(
         person_id=person_id or view.person_id, member_id=world.member, roles=frozenset({Role.viewer}),
         factors=factors,
     )  # fmt: skip
     return act, came.entered.token
 
 
-def begin(world: World, act, provider: str = "") -> str:
-    return identity.begin_again(
+def begin(world: SsoWorld, act, provider: str = "") -> str:
+    return identity.start_sso_reauthentication(
         act, provider_id=provider or world.provider, browser=BROWSER, setup=world.setup
     )
 
 
-def finish(world: World, act, token: str, response):
-    return identity.finish(
-        act, provider_id=world.provider, response=identity.Response(**response), browser=BROWSER,
-        setup=world.setup, registry=Doors(), token=token,
+def finish(world: SsoWorld, act, token: str, response):
+    return identity.complete_sso_flow(
+        act, provider_id=world.provider, response=identity.AuthorizationResponse(**response), browser=BROWSER,
+        setup=world.setup, registry=SsoRegistryAdapter(), token=token,
     )  # fmt: skip
 
 
-def again(world: World, act, token: str):
+def again(world: SsoWorld, act, token: str):
     return finish(world, act, token, world.server.authorize(begin(world, act)))
 
 
@@ -74,7 +75,9 @@ def test_the_session_goes_on_under_another_token_with_a_sign_in_of_now(world) ->
     assert came.again
     assert came.entered.token != token
     old, new = (
-        db.read(lambda session, act, one=one: identity.load_session(session, one, act.at), stranger())
+        db.read(
+            lambda session, act, one=one: identity.load_session(session, one, act.at), make_anonymous_actor()
+        )
         for one in (token, came.entered.token)
     )
     assert old is None
@@ -88,7 +91,9 @@ def test_the_session_goes_on_under_another_token_with_a_sign_in_of_now(world) ->
 def test_a_sign_in_that_was_there_before_is_none(world, seconds) -> None:
     """Whoever sits at the browser takes “prompt=login” out of the address: the provider remembers, we do not."""
     act, token = signed_in(world)
-    world.server.lies = Lies(claims=lambda claims: {**claims, "auth_time": claims["auth_time"] - seconds})
+    world.server.lies = ProviderFaults(
+        claims=lambda claims: {**claims, "auth_time": claims["auth_time"] - seconds}
+    )
     refused("auth-time", again, world, act, token)
 
 
@@ -96,16 +101,18 @@ def test_a_sign_in_that_was_there_before_is_none(world, seconds) -> None:
 @pytest.mark.hostile("oidc")
 def test_a_provider_that_tells_no_time_is_not_enough(world) -> None:
     act, token = signed_in(world)
-    world.server.lies = Lies(claims=lambda claims: {k: v for k, v in claims.items() if k != "auth_time"})
+    world.server.lies = ProviderFaults(
+        claims=lambda claims: {k: v for k, v in claims.items() if k != "auth_time"}
+    )
     refused("auth-time", again, world, act, token)
 
 
 @pytest.mark.hostile("oidc")
 def test_somebody_else_who_signs_in_there_takes_nothing_over(world) -> None:
     act, token = signed_in(world)
-    world.server.lies = Lies(claims=lambda claims: {**claims, "sub": "somebody-else"})
+    world.server.lies = ProviderFaults(claims=lambda claims: {**claims, "sub": "somebody-else"})
     refused("other-person", again, world, act, token)
-    db.run(world._link, stranger(), person_id=world.aya, subject="somebody-else")
+    db.run(world._link, make_anonymous_actor(), person_id=world.aya, subject="somebody-else")
     refused("other-person", again, world, act, token)
 
 
@@ -115,12 +122,12 @@ def test_another_who_is_signed_in_by_then_gets_nothing(world) -> None:
     response = world.server.authorize(begin(world, act))
     refused("signed-in-as-other", finish, world, replace(act, person_id=world.aya), token, response)
     response = world.server.authorize(begin(world, act))
-    refused("signed-in-as-other", finish, world, stranger(), "", response)
+    refused("signed-in-as-other", finish, world, make_anonymous_actor(), "", response)
 
 
 def test_only_with_the_provider_of_the_session(world) -> None:
     act, _token = signed_in(world)
-    for one in (stranger(), replace(act, factors=(Factor(FactorKind.password, act.at),))):
+    for one in (make_anonymous_actor(), replace(act, factors=(Factor(FactorKind.password, act.at),))):
         with pytest.raises(NotFound):
             begin(world, one)
     with pytest.raises(NotFound):
@@ -148,7 +155,7 @@ def a_while_later() -> None:
         for row in session.scalars(sa.select(SignInSession)):
             row.factors = [{**one, "at": old} for one in row.factors]
 
-    db.run(age, stranger())
+    db.run(age, make_anonymous_actor())
 
 
 def fields(page: str) -> dict[str, str]:
@@ -168,7 +175,7 @@ def test_an_act_that_binds_leads_to_a_factor_and_nothing_is_lost(pages, mina) ->
     assert "nothing is lost" in led
     assert "mina@new.mizuki.example" in led
     secret = re.search(r'<code class="secret">([A-Z2-7-]+)</code>', led)[1].replace("-", "")
-    code = totp.code_of_step(secret, totp.step_of(datetime.now(UTC)))
+    code = totp.generate_code(secret, totp.get_time_step(datetime.now(UTC)))
     offered = mina.sent("/account/second-factor", 200, **fields(led), new_code=code)
     assert "mina@new.mizuki.example" in offered
     kept = fields(offered)

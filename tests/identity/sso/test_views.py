@@ -16,20 +16,20 @@ from portal.identity import service as identity
 from portal.identity.sso import discovery
 from tests.application.rows import insert
 from tests.identity.pages import Browser, small_app
-from tests.identity.sso.mock_provider import Lies
+from tests.identity.sso.mock_provider import ProviderFaults
 from tests.identity.sso.test_hostile import answered, came_back, claim
-from tests.identity.sso.world import TOKEN, World, counts
-from tests.support.sessions import ask_for_proofs
+from tests.identity.sso.world import TOKEN, SsoWorld, count_sign_in_rows
+from tests.support.sessions import restore_step_up
 
 PASSWORD = "four ginkgo leaves on my desk"
 
 
 @pytest.fixture
-def world(database, server, setup, tmp_path) -> World:
+def world(database, server, setup, tmp_path) -> SsoWorld:
     app = small_app(tmp_path, base_url="http://localhost:8000")
-    ask_for_proofs(app)
+    restore_step_up(app)
     settings = app.extensions["rensho-settings"]
-    one = World(server, identity.setup_of(settings)).fill()
+    one = SsoWorld(server, identity.build_sso_config(settings)).fill()
     one.app = app  # type: ignore[attr-defined]
     return one
 
@@ -39,7 +39,7 @@ def browser(world) -> Browser:
     return Browser(world.app)
 
 
-def signed_in(world: World, person_id: str, seat: str | None = None) -> Browser:
+def signed_in(world: SsoWorld, person_id: str, seat: str | None = None) -> Browser:
     """A browser in which somebody is signed in, with two factors and a password to prove it by."""
     browser = Browser(world.app)  # type: ignore[attr-defined]
     act = system_actor(datetime.now(UTC))
@@ -49,7 +49,7 @@ def signed_in(world: World, person_id: str, seat: str | None = None) -> Browser:
         from portal.identity.models import Person
         from portal.identity.people import passwords
 
-        session.get_one(Person, person_id).password_hash = passwords.hashed(PASSWORD)
+        session.get_one(Person, person_id).password_hash = passwords.hash_password(PASSWORD)
         return identity.open_session(session, act, person_id=person_id, factors=factors, seat_id=seat)
 
     entered = db.run(enter, act)
@@ -58,7 +58,7 @@ def signed_in(world: World, person_id: str, seat: str | None = None) -> Browser:
     return browser
 
 
-def administrator(world: World) -> Browser:
+def administrator(world: SsoWorld) -> Browser:
     def make(session, act):
         made = identity.create_person(
             session, act, email="sakura@association.example", name="Sakura", language="en"
@@ -76,7 +76,7 @@ def away(browser: Browser, path: str) -> str:
     return browser.where(path)
 
 
-def back(world: World, browser: Browser, address: str) -> tuple[int, str, str]:
+def back(world: SsoWorld, browser: Browser, address: str) -> tuple[int, str, str]:
     """The browser comes back from there: status, location, text."""
     answer = browser.client.get(
         f"/oidc/{world.provider}/callback", query_string=world.server.authorize(address)
@@ -146,7 +146,7 @@ def test_only_a_get_comes_back(world, browser, method) -> None:
     answer = getattr(browser.client, method)(path, query_string=response)
     assert answer.status_code == {"head": 403, "post": 405, "options": 200}[method]
     assert not answer.data or method != "head"
-    assert counts() == world.before
+    assert count_sign_in_rows() == world.before
     assert browser.client.get(path, query_string=response).status_code == 303
 
 
@@ -157,7 +157,7 @@ def test_a_head_begins_nothing(world, browser) -> None:
     assert (answer.status_code, answer.data) == (303, b"")
     assert answer.headers["Location"] == world.server.issuer + "/authorize"
     assert "Set-Cookie" not in answer.headers
-    with db.current().read.connect() as connection:
+    with db.get_database().read.connect() as connection:
         assert connection.scalar(sa.text("SELECT count(*) FROM challenge WHERE kind = 'oidc'")) == 0
 
 
@@ -223,7 +223,7 @@ def test_no_token_reaches_the_browser_or_the_database(world, browser) -> None:
     status, _, text = back(world, browser, away(browser, f"/oidc/{world.provider}/start"))
     assert status == 303
     seen.append(text + browser.client.get_cookie("rensho").value + browser.get("/account"))
-    with db.current().read.connect() as connection:
+    with db.get_database().read.connect() as connection:
         for table in db.Base.metadata.sorted_tables:
             seen.append(repr(connection.execute(sa.select(table)).all()))
     whole = "\n".join(seen)
@@ -248,7 +248,7 @@ def test_who_is_signed_in_stays_so(world) -> None:
 
 
 def test_a_provider_that_cannot_be_reached(world, browser) -> None:
-    world.server.lies = Lies(status={"/.well-known/openid-configuration": 500})
+    world.server.lies = ProviderFaults(status={"/.well-known/openid-configuration": 500})
     text = browser.get(f"/oidc/{world.provider}/start", 403)
     assert "unreachable" in text
 
@@ -297,7 +297,7 @@ def test_linking_and_unlinking(world) -> None:
     assert browser.post(found, page=page, password=PASSWORD) == page
     assert "/sign-in" in other.where("/account")  # a session begun with it ends
     assert "/unlink" not in browser.get(page)
-    with db.current().read.connect() as connection:
+    with db.get_database().read.connect() as connection:
         templates = connection.scalars(sa.text("SELECT template FROM message ORDER BY id")).all()
     assert [one for one in templates if "company" in one] == [
         "identity/company_linked",
@@ -308,25 +308,25 @@ def test_linking_and_unlinking(world) -> None:
 @pytest.mark.hostile("oidc")
 def test_the_link_of_somebody_else(world) -> None:
     browser = signed_in(world, world.aya)
-    with db.current().read.connect() as connection:
+    with db.get_database().read.connect() as connection:
         minas = connection.scalar(sa.text("SELECT id FROM oidc_identity"))
     fields = {"csrf_token": browser.token("/account/company"), "password": PASSWORD}
     assert browser.client.post(f"/account/company/links/{minas}/unlink", data=fields).status_code == 404
-    assert counts()["oidc_identity"] == 1
+    assert count_sign_in_rows()["oidc_identity"] == 1
 
 
 @pytest.mark.hostile("oidc")
 def test_the_last_way_in_stays(world) -> None:
     browser = Browser(world.app)
     back(world, browser, away(browser, f"/oidc/{world.provider}/start"))
-    with db.current().read.connect() as connection:
+    with db.get_database().read.connect() as connection:
         mine = connection.scalar(sa.text("SELECT id FROM oidc_identity"))
     act = replace(world.signed_in(world.mina))
     from portal.core.errors import Conflict
 
     with pytest.raises(Conflict):
-        db.run(identity.unlink, act, link_id=mine)
-    assert counts()["oidc_identity"] == 1
+        db.run(identity.unlink_account, act, link_id=mine)
+    assert count_sign_in_rows()["oidc_identity"] == 1
 
 
 # --- setting it up --------------------------------------------------------------------------------
@@ -350,7 +350,7 @@ def test_an_administrator_sets_it_up(world) -> None:
     assert f"{at.rpartition('/')[2]}/callback" in text
     assert "s" * 30 not in text
     assert "Everything fits." in browser.post(at, 200, do="ask")
-    world.server.lies = Lies(
+    world.server.lies = ProviderFaults(
         metadata=lambda given: {**given, "response_types_supported": [], "issuer": "https://other.example"}
     )
     text = browser.post(at, 200, do="ask")
@@ -375,7 +375,7 @@ def test_disabling_ends_the_sessions_and_tells_the_people(world, browser) -> Non
     staff.post(f"/oidc-providers/{world.provider}", do="disable", password=PASSWORD)
     assert "/sign-in" in browser.where("/account")
     by_password.get("/account")
-    with db.current().read.connect() as connection:
+    with db.get_database().read.connect() as connection:
         rows = connection.execute(
             sa.text("SELECT recipient FROM message WHERE template = 'identity/company_disabled'")
         ).all()
@@ -405,8 +405,8 @@ def test_who_may(world, role, look, manage) -> None:
             403,
             422,
         }
-    assert counts()["oidc_identity"] == 1
-    with db.current().read.connect() as connection:
+    assert count_sign_in_rows()["oidc_identity"] == 1
+    with db.get_database().read.connect() as connection:
         assert connection.scalar(sa.text("SELECT disabled_at FROM oidc_provider")) is None
 
 
@@ -442,7 +442,7 @@ def test_a_domain_is_kept_in_one_form(world) -> None:
     added = world.add_provider(
         world.other, domains=["Mizuki.Example", "水城.example", "xn--1rwq6c.example"], client_id="x"
     )
-    with db.current().read.connect() as connection:
+    with db.get_database().read.connect() as connection:
         kept = connection.scalar(sa.text("SELECT domains FROM oidc_provider WHERE id = :id"), {"id": added})
     assert "mizuki.example" in kept
     assert kept.count("xn--") >= 1
@@ -460,7 +460,7 @@ def test_plain_http_only_on_ones_own_machine(world) -> None:
 
 def test_the_settings_say_how_far_calls_reach(tmp_path) -> None:
     def reach(**env: str):
-        return identity.setup_of(config.from_environment({"RENSHO_DATA": str(tmp_path), **env})).reach
+        return identity.build_sso_config(config.from_environment({"RENSHO_DATA": str(tmp_path), **env})).reach
 
     assert (reach().loopback, reach().private) == (True, False)
     away = {"RENSHO_BASE_URL": "https://portal.association.example"}
@@ -470,16 +470,16 @@ def test_the_settings_say_how_far_calls_reach(tmp_path) -> None:
 
 @pytest.mark.hostile("oidc")
 def test_the_secret_is_not_in_the_database(world) -> None:
-    with db.current().read.connect() as connection:
+    with db.get_database().read.connect() as connection:
         stored = bytes(connection.scalar(sa.text("SELECT secret FROM oidc_provider")))
     assert b"s:ecret" not in stored
-    assert discovery.forget() is None
+    assert discovery.clear_discovery_cache() is None
 
 
 @pytest.mark.hostile("oidc")
 def test_a_proof_for_one_provider_is_none_for_another(world) -> None:
     from portal.core.actor import step_up_binding
-    from portal.core.errors import ProofNeeded
+    from portal.core.errors import StepUpRequiredError
     from portal.core.permissions import Permission
 
     now = datetime.now(UTC)
@@ -490,5 +490,5 @@ def test_a_proof_for_one_provider_is_none_for_another(world) -> None:
             roles=frozenset({Role.administrator}),
             proof=StepUpProof(Permission.provider_manage, about, now),
         )
-        with pytest.raises(ProofNeeded):
+        with pytest.raises(StepUpRequiredError):
             db.run(identity.disable_provider, act, provider_id=world.provider)

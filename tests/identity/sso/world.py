@@ -14,16 +14,16 @@ from portal.core.permissions import Role
 from portal.identity import service as identity
 from portal.identity.sso import discovery
 from portal.lib.http_client import EgressPolicy
-from portal.members.invitations.sso_adapter import Doors
+from portal.members.invitations.sso_adapter import SsoRegistryAdapter
 from tests.application.rows import insert
-from tests.identity.sso.mock_provider import CLIENT, SECRET, SUBJECT, Hostile, Lies
+from tests.identity.sso.mock_provider import CLIENT, SECRET, SUBJECT, MockProvider, ProviderFaults
 
 TOKEN = "t0ken" * 8 + "xyz"  # In the format of real link tokens.
 BROWSER = "b" * 43
 REACH = EgressPolicy(loopback=True)
 
 
-def stranger(at: datetime | None = None, **changes: Any) -> Actor:
+def make_anonymous_actor(at: datetime | None = None, **changes: Any) -> Actor:
     """Return an anonymous actor."""
     act = replace(
         system_actor(at or datetime.now(UTC)), roles=frozenset(), address="192.0.2.7", user_agent="test"
@@ -31,10 +31,10 @@ def stranger(at: datetime | None = None, **changes: Any) -> Actor:
     return replace(act, **changes)
 
 
-def counts() -> dict[str, int]:
+def count_sign_in_rows() -> dict[str, int]:
     """Return the row counts of the tables that a sign-in writes to."""
     names = ("session", "oidc_identity", "person", "seat", "message")
-    with db.current().read.connect() as connection:
+    with db.get_database().read.connect() as connection:
         totals = {table: connection.scalar(sa.text(f"SELECT count(*) FROM {table}")) for table in names}
         totals["accepted"] = connection.scalar(
             sa.text("SELECT count(*) FROM invitation WHERE state = 'accepted'")
@@ -43,11 +43,11 @@ def counts() -> dict[str, int]:
 
 
 @dataclass
-class World:
+class SsoWorld:
     """The portal's state, with one provider for Mizuki. ``mina`` is linked to it and ``aya`` is not."""
 
-    server: Hostile
-    setup: identity.Setup
+    server: MockProvider
+    setup: identity.SsoConfig
     member: str = ""
     other: str = ""
     mina: str = ""
@@ -55,13 +55,13 @@ class World:
     provider: str = ""
     before: dict[str, int] = field(default_factory=dict)
 
-    def fill(self) -> "World":
-        discovery.forget()
-        self.server.lies = Lies()
+    def fill(self) -> "SsoWorld":
+        discovery.clear_discovery_cache()
+        self.server.lies = ProviderFaults()
         db.run(self._fill, system_actor(datetime.now(UTC)))
         self.provider = self.add_provider(self.member)
-        db.run(self._link, stranger(), person_id=self.mina)
-        self.before = counts()
+        db.run(self._link, make_anonymous_actor(), person_id=self.mina)
+        self.before = count_sign_in_rows()
         return self
 
     def _fill(self, session, act) -> None:
@@ -85,7 +85,7 @@ class World:
 
     def add_provider(self, member: str | None, issuer: str = "", **changes: Any) -> str:
         """Add a provider as an administrator and return its ID."""
-        admin = stranger(
+        admin = make_anonymous_actor(
             roles=frozenset({Role.administrator}), proof=StepUpProof(None, "", datetime.now(UTC))
         )
         defaults = {
@@ -113,20 +113,20 @@ class World:
                 **{"state": "pending", "expires_at": act.at + timedelta(days=1), **changes},
             )  # fmt: skip
 
-        db.run(row, stranger())
-        self.before = counts()
+        db.run(row, make_anonymous_actor())
+        self.before = count_sign_in_rows()
         return hashed
 
     def update(self, statement: str, **values: Any) -> None:
-        db.run(lambda session, _act: session.execute(sa.text(statement), values), stranger())
+        db.run(lambda session, _act: session.execute(sa.text(statement), values), make_anonymous_actor())
 
     # --- Browser simulation ---
 
     def begin(
         self, *, provider: str = "", browser: str = BROWSER, act: Actor | None = None, **more: Any
     ) -> str:
-        return identity.begin(
-            act or stranger(),
+        return identity.start_sso_sign_in(
+            act or make_anonymous_actor(),
             provider_id=provider or self.provider,
             browser=browser,
             setup=self.setup,
@@ -141,9 +141,9 @@ class World:
         browser: str = BROWSER,
         act: Actor | None = None,
     ):
-        return identity.finish(
-            act or stranger(), provider_id=provider or self.provider, response=identity.Response(**response),
-            browser=browser, setup=self.setup, registry=Doors(),
+        return identity.complete_sso_flow(
+            act or make_anonymous_actor(), provider_id=provider or self.provider, response=identity.AuthorizationResponse(**response),
+            browser=browser, setup=self.setup, registry=SsoRegistryAdapter(),
         )  # fmt: skip
 
     def come(self, **more: Any):
@@ -153,7 +153,7 @@ class World:
     def signed_in(self, person_id: str, *, member: str | None = "") -> Actor:
         """Return an actor for a signed-in user with a fresh step-up proof."""
         now = datetime.now(UTC)
-        return stranger(
+        return make_anonymous_actor(
             now, person_id=person_id, member_id=self.member if member == "" else member,
             roles=frozenset({Role.viewer}), proof=StepUpProof(None, "", now),
         )  # fmt: skip
@@ -162,7 +162,7 @@ class World:
         """Link a company account to a signed-in user."""
         act = self.signed_in(person_id)
         provider = more.pop("provider", self.provider)
-        address = identity.begin_link(
-            act, provider_id=provider, browser=BROWSER, setup=self.setup, registry=Doors()
+        address = identity.start_sso_link(
+            act, provider_id=provider, browser=BROWSER, setup=self.setup, registry=SsoRegistryAdapter()
         )
         return self.back(self.server.authorize(address), act=more.pop("act", act), provider=provider)

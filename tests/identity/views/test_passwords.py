@@ -66,7 +66,7 @@ def test_nothing_of_a_password_is_cut_or_changed(person, other):
     ],
 )
 def test_words_of_this_place_and_person_make_no_password(made_of_them):
-    assert passwords.problem(made_of_them, (EMAIL, "Aya Mizuki")) is not None
+    assert passwords.get_password_error(made_of_them, (EMAIL, "Aya Mizuki")) is not None
 
 
 def documented_words() -> set[str]:
@@ -113,7 +113,7 @@ def test_fields_are_masked_known_to_managers_and_take_what_is_pasted():
 @pytest.mark.asvs("6.3.2")
 def test_a_new_installation_has_nobody_in_it(tmp_path):
     database = db.Database(f"sqlite:///{tmp_path / 'new.db'}")
-    db.migrate(database)
+    db.run_migrations(database)
     with database.read.connect() as connection:
         for table in ("person", "seat", "session", "api_token"):
             assert connection.scalar(sa.text(f"SELECT count(*) FROM {table}")) == 0

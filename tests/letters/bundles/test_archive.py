@@ -25,9 +25,9 @@ from portal.notifications import delivery, mailer
 from portal.signoffs.receipts.document import verify_receipt
 from portal.signoffs.receipts.verification import verify_logged
 from portal.tasks import service as tasks
-from portal.tasks.service import ErrandState
+from portal.tasks.service import TaskState
 from tests.conftest import make_act
-from tests.letters.world import open_test_house
+from tests.letters.world import open_test_installation
 
 AT = datetime(2026, 11, 20, 9, 41, 7, tzinfo=UTC)
 
@@ -45,8 +45,8 @@ def test_the_same_files_give_the_same_bytes(files, random):
     """In whatever order they come."""
     shuffled = list(files.items())
     random.shuffle(shuffled)
-    one = bundle_archive.zipped({key: lambda data=data: data for key, data in files.items()}, AT, silent)
-    other = bundle_archive.zipped({key: lambda data=data: data for key, data in shuffled}, AT, silent)
+    one = bundle_archive.build_zip({key: lambda data=data: data for key, data in files.items()}, AT, silent)
+    other = bundle_archive.build_zip({key: lambda data=data: data for key, data in shuffled}, AT, silent)
     assert one == other
     with zipfile.ZipFile(io.BytesIO(one)) as archive:
         assert archive.testzip() is None
@@ -67,14 +67,14 @@ def test_the_same_files_give_the_same_bytes(files, random):
 )
 @pytest.mark.asvs("5.3.2")
 def test_names_of_files_are_safe(typed, safe):
-    assert bundle_archive.safe_name(typed) == safe
+    assert bundle_archive.sanitize_file_name(typed) == safe
 
 
 @pytest.mark.parametrize(
     ("name", "ending"), [("shot.PNG", ".png"), ("a.tar.gz", ".gz"), ("x./../y", ""), ("x.p ng", ""), ("", "")]
 )
 def test_endings_of_files_are_plain(name, ending):
-    assert bundle_archive.extension(name) == ending
+    assert bundle_archive.get_safe_extension(name) == ending
 
 
 # --- from a letter --------------------------------------------------------------------------------
@@ -82,8 +82,8 @@ def test_endings_of_files_are_plain(name, ending):
 
 @pytest.fixture
 def house(tmp_path):
-    house = open_test_house(tmp_path / "house")
-    mailer.configure(delivery.mailer_for(house.settings))
+    house = open_test_installation(tmp_path / "house")
+    mailer.configure_mailer(delivery.create_mailer(house.settings))
     return house
 
 
@@ -96,19 +96,21 @@ def reserved(database, stage_of, house):
     stage.open("2/3")
     stage.carry(0, 1)
     stage.countersign()
-    issue = db.run(issuance.reserve, stage.staff, letter_id=stage.letter_id, house=house)
+    issue = db.run(issuance.reserve_issue, stage.staff, letter_id=stage.letter_id, house=house)
     return stage, issue
 
 
-def follower(issue) -> tasks.ErrandView:
-    found = db.read(lambda s, _a: tasks.by_key(s, issuance.seal_key(issue.id)), make_act(Role.auditor))
+def follower(issue) -> tasks.TaskView:
+    found = db.read(
+        lambda s, _a: tasks.find_task_by_key(s, issuance.get_seal_job_key(issue.id)), make_act(Role.auditor)
+    )
     assert found is not None
     return found
 
 
 def test_the_sealing_is_seen_to_go_on_and_ends_with_the_letter(reserved, house, monkeypatch):
     stage, issue = reserved
-    assert (follower(issue).state, follower(issue).percent) == (ErrandState.waiting, 0)
+    assert (follower(issue).state, follower(issue).percent) == (TaskState.waiting, 0)
     seen = []
 
     def slow(*given, **more):
@@ -117,33 +119,33 @@ def test_the_sealing_is_seen_to_go_on_and_ends_with_the_letter(reserved, house, 
 
     sealing = issuance.seal_pdf
     monkeypatch.setattr(issuance, "seal_pdf", slow)
-    monkeypatch.setattr("portal.tasks.runner.SECOND", 0)
+    monkeypatch.setattr("portal.tasks.runner.PROGRESS_INTERVAL", 0)
     app.make_worker(house).drain(stage.staff.at)
-    assert [(one.state, one.step) for one in seen] == [(ErrandState.running, 1), (ErrandState.running, 3)]
+    assert [(one.state, one.step) for one in seen] == [(TaskState.running, 1), (TaskState.running, 3)]
     assert [one.percent for one in seen] == [27, 72]
-    assert follower(issue).state is ErrandState.done
+    assert follower(issue).state is TaskState.done
     assert issue.reference in str(follower(issue).said)
-    assert db.read(tasks.mine, stage.staff)[0].onward.path == f"/issues/{issue.id}"
+    assert db.read(tasks.list_own_tasks, stage.staff)[0].onward.path == f"/issues/{issue.id}"
 
 
 def test_the_bundle_holds_everything_and_is_the_same_each_time(reserved, house):
     stage, issue = reserved
     worker = app.make_worker(house)
     with pytest.raises(Conflict):
-        db.run(bundle_tasks.ask, stage.staff, issue_id=issue.id)
+        db.run(bundle_tasks.enqueue_bundle, stage.staff, issue_id=issue.id)
     worker.drain(stage.staff.at)
     made = [bundled(stage.staff, issue, worker, house) for _ in range(2)]
     assert made[0] == made[1]
     with zipfile.ZipFile(io.BytesIO(made[0])) as archive:
         files = {name: archive.read(name) for name in archive.namelist()}
-    issued = db.read(letters.issue, stage.staff, issue.id)
+    issued = db.read(letters.get_issue, stage.staff, issue.id)
     for view in issued.editions:
         name = view.edition
         assert digest_bytes(files[f"{name}/letter.{name}.pdf"]) == view.file_digest
         assert digest_bytes(files[f"{name}/schedule.{name}.csv"]) == view.schedule_digest
         (seal,) = PdfFileReader(io.BytesIO(files[f"{name}/letter.{name}.pdf"])).embedded_signatures
         assert "countersigned by Officer 0" in seal.sig_object["/Reason"]
-        projection = db.read(letters.edition, stage.staff, issue_id=issue.id, name=name)[1]
+        projection = db.read(letters.get_edition, stage.staff, issue_id=issue.id, name=name)[1]
         assert json.loads(files[f"{name}/record.{name}.json"]) == projection
     receipts = [json.loads(data) for name, data in files.items() if name.startswith("association/receipts/")]
     assert len(receipts) == 2
@@ -160,9 +162,9 @@ def test_the_bundle_holds_everything_and_is_the_same_each_time(reserved, house):
 
 
 def bundled(staff, issue, worker, house) -> bytes:
-    asked = db.run(bundle_tasks.ask, staff, issue_id=issue.id)
+    asked = db.run(bundle_tasks.enqueue_bundle, staff, issue_id=issue.id)
     worker.drain(staff.at + timedelta(seconds=1))
-    file = db.read(tasks.file_of, staff, errand_id=asked)
+    file = db.read(tasks.get_task_file, staff, errand_id=asked)
     assert file.name == f"{issue.reference}.zip"
     return house.passing.get(file.digest)
 
@@ -195,7 +197,7 @@ def test_a_stranger_to_the_vote_gets_nothing(reserved, house):
     app.make_worker(house).drain(stage.staff.at)
     stranger = replace(stage.signatories[stage.member_ids[0]], member_id="f" * 32)
     with pytest.raises(NotFound):
-        db.run(bundle_tasks.ask, stranger, issue_id=issue.id)
+        db.run(bundle_tasks.enqueue_bundle, stranger, issue_id=issue.id)
 
 
 def test_the_addressee_edition_is_for_those_who_signed_where_it_is_allowed(reserved, house):
@@ -206,7 +208,7 @@ def test_the_addressee_edition_is_for_those_who_signed_where_it_is_allowed(reser
     with db.transaction() as session:
         allowed = json.dumps({"members_get_addressee_edition": True})
         session.execute(sa.text("UPDATE association SET settings = :allowed"), {"allowed": allowed})
-    assert db.read(letters.edition, signed, issue_id=issue.id, name="addressee")
+    assert db.read(letters.get_edition, signed, issue_id=issue.id, name="addressee")
     with pytest.raises(NotFound):
-        db.read(letters.edition, silent, issue_id=issue.id, name="addressee")
+        db.read(letters.get_edition, silent, issue_id=issue.id, name="addressee")
     assert b"letter.addressee.pdf" not in bundled(silent, issue, worker, house)

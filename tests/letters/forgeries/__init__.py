@@ -8,11 +8,11 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from enum import StrEnum
 
-from portal.letters.record.schema import Edition
+from portal.letters.record.schema import EditionKind
 from portal.letters.verification.verdict import StepName
 
 
-class Told(StrEnum):
+class DetectedBy(StrEnum):
     """The evidence needed to detect a forgery."""
 
     file = "file"
@@ -24,7 +24,7 @@ class Told(StrEnum):
 
 
 @dataclass(frozen=True)
-class Sealed:
+class SealedEdition:
     """One edition of an issued letter: the sealed and unsealed PDFs, and the data it was rendered from."""
 
     pdf: bytes
@@ -34,20 +34,20 @@ class Sealed:
 
 
 @dataclass(frozen=True)
-class Letter:
+class GenuineLetter:
     """An issued letter. *edition* is the one to forge, and *proof* is the proof of its log entry."""
 
     name: str
-    editions: Mapping[Edition, Sealed]
-    edition: Edition
+    editions: Mapping[EditionKind, SealedEdition]
+    edition: EditionKind
     proof: str
 
     @property
-    def own(self) -> Sealed:
+    def own(self) -> SealedEdition:
         return self.editions[self.edition]
 
     @property
-    def other(self) -> Sealed:
+    def other(self) -> SealedEdition:
         """The same letter's other edition."""
         return next(sealed for edition, sealed in self.editions.items() if edition is not self.edition)
 
@@ -57,7 +57,7 @@ class Letter:
 
 
 @dataclass(frozen=True)
-class Shown:
+class ForgedFile:
     """A forged file, its proof (None for the genuine letter's) and its state in the register, if any."""
 
     pdf: bytes
@@ -65,33 +65,35 @@ class Shown:
     registered: str | None = None
 
 
-Make = Callable[[Letter], "bytes | Shown | None"]
+ForgeryFunction = Callable[[GenuineLetter], "bytes | ForgedFile | None"]
 """A forgery function. It returns None if the forgery does not apply to the letter."""
 
 
 @dataclass(frozen=True)
-class Kind:
+class ForgeryKind:
     """A kind of forgery. *step* is the first step that fails offline, and *says* is part of its message."""
 
     name: str
     hope: str
-    make: Make
-    told: Told
+    make: ForgeryFunction
+    told: DetectedBy
     step: StepName | None
     says: str
 
 
-KINDS: dict[str, Kind] = {}
+KINDS: dict[str, ForgeryKind] = {}
 
 
-def forgery(step: StepName | None, says: str = "", *, told: Told = Told.file) -> Callable[[Make], Make]:
+def forgery(
+    step: StepName | None, says: str = "", *, told: DetectedBy = DetectedBy.file
+) -> Callable[[ForgeryFunction], ForgeryFunction]:
     """Register a forgery function. Its docstring must state what the forger hopes for."""
 
-    def add(make: Make) -> Make:
+    def add(make: ForgeryFunction) -> ForgeryFunction:
         name = make.__name__.replace("_", " ")
         assert name not in KINDS
         assert make.__doc__
-        KINDS[name] = Kind(name, make.__doc__, make, told, step, says)
+        KINDS[name] = ForgeryKind(name, make.__doc__, make, told, step, says)
         return make
 
     return add

@@ -4,19 +4,26 @@ from functools import cache
 
 from portal.audit import merkle
 from portal.audit.signed_note import Signer, TlogProof, sign_checkpoint
-from portal.core.digest import canonical, digest_bytes
-from portal.letters.pdf.letter import letter_pdf
-from portal.letters.record.schema import Consent, Edition, ScheduledWork, Signatory, full_record, project
+from portal.core.digest import canonical_json, digest_bytes
+from portal.letters.pdf.letter import render_letter_pdf
+from portal.letters.record.schema import (
+    Consent,
+    EditionKind,
+    ScheduledWork,
+    Signatory,
+    build_full_record,
+    project_record,
+)
 from portal.letters.seal.signer import seal_pdf
-from tests.letters.forgeries import Letter, Sealed
-from tests.letters.forgeries.tools import stamped
-from tests.letters.record_examples import SALT, SIGNATORIES, WORKS, letter
-from tests.letters.seal_examples import AT, LOG, sealer
+from tests.letters.forgeries import GenuineLetter, SealedEdition
+from tests.letters.forgeries.tools import add_timestamp
+from tests.letters.record_examples import SALT, SIGNATORIES, WORKS, make_letter_content
+from tests.letters.seal_examples import AT, LOG, get_test_sealer
 
 CONSENTS = (Consent.public, Consent.addressee, Consent.public, Consent.unnamed)
 
 
-def companies(count: int) -> tuple[Signatory, ...]:
+def make_signatories(count: int) -> tuple[Signatory, ...]:
     """Return fictional signatories that cover every kind of consent."""
     return tuple(
         Signatory(
@@ -27,7 +34,7 @@ def companies(count: int) -> tuple[Signatory, ...]:
     )  # fmt: skip
 
 
-def works_of(members: tuple[Signatory, ...], each: int) -> tuple[ScheduledWork, ...]:
+def make_scheduled_works(members: tuple[Signatory, ...], each: int) -> tuple[ScheduledWork, ...]:
     return tuple(
         ScheduledWork((member.member_id,), f"灯台 {number}", {"ja": f"灯台 {number}", "en": f"Lighthouse {number}"}, "tv", 1990 + number % 30)
         for member in members
@@ -35,9 +42,9 @@ def works_of(members: tuple[Signatory, ...], each: int) -> tuple[ScheduledWork, 
     )  # fmt: skip
 
 
-def seal_facts(*, timestamped: bool) -> dict[str, object]:
+def make_seal_facts(*, timestamped: bool) -> dict[str, object]:
     """Return the record's ``seal`` section."""
-    test_sealer = sealer()
+    test_sealer = get_test_sealer()
     return {
         "subject": test_sealer.subject,
         "fingerprint": test_sealer.fingerprint,
@@ -46,32 +53,36 @@ def seal_facts(*, timestamped: bool) -> dict[str, object]:
     }
 
 
-def edition_of(record: dict[str, object], works: tuple[ScheduledWork, ...], edition: Edition) -> Sealed:
+def make_sealed_edition(
+    record: dict[str, object], works: tuple[ScheduledWork, ...], edition: EditionKind
+) -> SealedEdition:
     """Render and seal one edition as the portal does."""
-    projection, schedule = project(record, edition, works)
-    unsealed = letter_pdf(projection, schedule)
-    pdf = seal_pdf(unsealed, sealer(), reason="Issued", at=AT)
+    projection, schedule = project_record(record, edition, works)
+    unsealed = render_letter_pdf(projection, schedule)
+    pdf = seal_pdf(unsealed, get_test_sealer(), reason="Issued", at=AT)
     if projection["seal"]["timestamped"]:
-        pdf = stamped(pdf, AT)
-    return Sealed(pdf, unsealed, projection, schedule)
+        pdf = add_timestamp(pdf, AT)
+    return SealedEdition(pdf, unsealed, projection, schedule)
 
 
-def entry_of(editions: dict[Edition, Sealed], **changes: object) -> bytes:
+def make_issue_entry(editions: dict[EditionKind, SealedEdition], **changes: object) -> bytes:
     """Return the log entry for an issue."""
     projection = next(iter(editions.values())).projection
     payload = {
         "reference": projection["reference"], "rehearsal": projection["rehearsal"], "revision": projection["revision"]["digest"], "commitment": projection["commitment"],
         "editions": {
             edition.value: {
-                "file": digest_bytes(sealed.pdf), "projection": digest_bytes(canonical(sealed.projection)), "schedule": digest_bytes(sealed.schedule),
+                "file": digest_bytes(sealed.pdf), "projection": digest_bytes(canonical_json(sealed.projection)), "schedule": digest_bytes(sealed.schedule),
             }
             for edition, sealed in editions.items()
         },
     }  # fmt: skip
-    return canonical({"v": 1, "kind": "letters:letter:issued", "subject": "i", "payload": payload} | changes)
+    return canonical_json(
+        {"v": 1, "kind": "letters:letter:issued", "subject": "i", "payload": payload} | changes
+    )
 
 
-def proofs_of(entries: list[bytes], signer: Signer = LOG) -> list[str]:
+def make_log_proofs(entries: list[bytes], signer: Signer = LOG) -> list[str]:
     """Return a proof for each entry, from one log that holds them in this order."""
     nodes: dict[tuple[int, int], bytes] = {}
 
@@ -79,52 +90,52 @@ def proofs_of(entries: list[bytes], signer: Signer = LOG) -> list[str]:
         return nodes[level, place]
 
     for size, entry in enumerate(entries):
-        for level, place, value in merkle.appended(size, merkle.leaf_hash(entry), read):
+        for level, place, value in merkle.append_leaf(size, merkle.leaf_hash(entry), read):
             nodes[level, place] = value
     size = len(entries)
-    note = sign_checkpoint(signer, size, merkle.root(size, read))
+    note = sign_checkpoint(signer, size, merkle.compute_root(size, read))
     return [
-        TlogProof(place, tuple(merkle.inclusion(place, size, read)), note, entry).text()
+        TlogProof(place, tuple(merkle.prove_inclusion(place, size, read)), note, entry).text()
         for place, entry in enumerate(entries)
     ]
 
 
-SHAPES = (
-    ("short, both languages", Edition.addressee, ("en", "ja"), (SIGNATORIES, WORKS), {}),
-    ("short, English, rehearsal", Edition.public, ("en",), (SIGNATORIES, WORKS), {"rehearsal": True}),
-    ("12 members, Japanese, time-stamped", Edition.public, ("ja",), (12, 3), {"timestamped": True}),
-    ("36 members, Japanese first", Edition.addressee, ("ja", "en"), (36, 4), {}),
-    ("80 members, 320 works, English", Edition.public, ("en",), (80, 4), {}),
+LETTER_SPECS = (
+    ("short, both languages", EditionKind.addressee, ("en", "ja"), (SIGNATORIES, WORKS), {}),
+    ("short, English, rehearsal", EditionKind.public, ("en",), (SIGNATORIES, WORKS), {"rehearsal": True}),
+    ("12 members, Japanese, time-stamped", EditionKind.public, ("ja",), (12, 3), {"timestamped": True}),
+    ("36 members, Japanese first", EditionKind.addressee, ("ja", "en"), (36, 4), {}),
+    ("80 members, 320 works, English", EditionKind.public, ("en",), (80, 4), {}),
 )
 """Each letter's name, edition to forge, languages, members and works, and options."""
 
 
 @cache
-def letters() -> tuple[Letter, ...]:
+def get_genuine_letters() -> tuple[GenuineLetter, ...]:
     """Return the five letters, which share one log."""
-    issues: list[dict[Edition, Sealed]] = []
-    for number, (_, _, languages, contents, options) in enumerate(SHAPES, start=1):
+    issues: list[dict[EditionKind, SealedEdition]] = []
+    for number, (_, _, languages, contents, options) in enumerate(LETTER_SPECS, start=1):
         members, works = contents
         if isinstance(members, int):
-            members = companies(members)
-            works = works_of(members, works)
-        record = full_record(
-            letter(
+            members = make_signatories(members)
+            works = make_scheduled_works(members, works)
+        record = build_full_record(
+            make_letter_content(
                 len(members),
                 reference=f"FCA-2026-{number:04d}",
                 languages=languages,
                 prevails=languages[0],
                 rehearsal=bool(options.get("rehearsal")),
                 log={"origin": LOG.name, "vkey": LOG.verifier.vkey},
-                seal=seal_facts(timestamped=bool(options.get("timestamped"))),
+                seal=make_seal_facts(timestamped=bool(options.get("timestamped"))),
             ),
             members,
             works,
             salt=SALT,
         )
-        issues.append({edition: edition_of(record, works, edition) for edition in Edition})
-    proofs = proofs_of([entry_of(issue) for issue in issues])
+        issues.append({edition: make_sealed_edition(record, works, edition) for edition in EditionKind})
+    proofs = make_log_proofs([make_issue_entry(issue) for issue in issues])
     return tuple(
-        Letter(shape[0], editions, shape[1], proof)
-        for shape, editions, proof in zip(SHAPES, issues, proofs, strict=True)
+        GenuineLetter(shape[0], editions, shape[1], proof)
+        for shape, editions, proof in zip(LETTER_SPECS, issues, proofs, strict=True)
     )

@@ -10,130 +10,147 @@ from typing import Any
 
 from portal.letters.seal.signer import seal_pdf
 from portal.letters.verification.verdict import StepName
-from tests.letters.forgeries import Letter, Sealed, Shown, forgery
-from tests.letters.forgeries.genuine import entry_of, proofs_of
+from tests.letters.forgeries import ForgedFile, GenuineLetter, SealedEdition, forgery
+from tests.letters.forgeries.genuine import make_issue_entry, make_log_proofs
 from tests.letters.forgeries.tools import (
     PAINT,
-    by_hand,
-    dictionary,
-    form,
+    add_timestamp,
+    append_raw_objects,
+    append_revision,
+    get_first_content_number,
+    get_first_page,
+    get_trailer_entries,
+    make_form_xobject,
+    make_pdf_dictionary,
+    make_raw_stream,
     name,
-    page_of,
-    root_and_size,
-    stamped,
-    stream,
     text,
-    updated,
-    words_of_first_page,
 )
-from tests.letters.seal_examples import AT, sealer
+from tests.letters.seal_examples import AT, get_test_sealer
 
 
-def issued(letter: Letter, prepared: bytes, after: Callable[[bytes], bytes] = lambda pdf: pdf) -> Shown:
+def issue_prepared_pdf(
+    letter: GenuineLetter, prepared: bytes, after: Callable[[bytes], bytes] = lambda pdf: pdf
+) -> ForgedFile:
     """Seal and log *prepared* as the association would, then modify it with *after*."""
-    pdf = seal_pdf(prepared, sealer(), reason="Issued", at=AT)
+    pdf = seal_pdf(prepared, get_test_sealer(), reason="Issued", at=AT)
     edition = letter.own
     if edition.projection["seal"]["timestamped"]:
-        pdf = stamped(pdf, AT)
-    entry = entry_of({letter.edition: Sealed(pdf, prepared, edition.projection, edition.schedule)})
-    return Shown(after(pdf), proofs_of([b"before", entry])[1])
+        pdf = add_timestamp(pdf, AT)
+    entry = make_issue_entry(
+        {letter.edition: SealedEdition(pdf, prepared, edition.projection, edition.schedule)}
+    )
+    return ForgedFile(after(pdf), make_log_proofs([b"before", entry])[1])
 
 
-def with_cover(pdf: bytes, code: bytes) -> tuple[bytes, int]:
+def add_overlay(pdf: bytes, code: bytes) -> tuple[bytes, int]:
     """Return *pdf* with an overlay on its first page, and the overlay's object number."""
     numbers = []
 
     def change(writer: Any) -> None:
-        cover = writer.add_object(form(code))
+        cover = writer.add_object(make_form_xobject(code))
         numbers.append(cover.idnum)
-        stamp = dictionary(Type=name("/Annot"), Subtype=name("/Stamp"), AP=dictionary(N=cover))
-        writer.register_annotation(page_of(writer), writer.add_object(stamp))
+        stamp = make_pdf_dictionary(
+            Type=name("/Annot"), Subtype=name("/Stamp"), AP=make_pdf_dictionary(N=cover)
+        )
+        writer.register_annotation(get_first_page(writer), writer.add_object(stamp))
 
-    return updated(pdf, change, quietly=True), numbers[0]
+    return append_revision(pdf, change, quietly=True), numbers[0]
 
 
-MANY = "written to 2 times"
+EXTRA_UPDATE = "written to 2 times"
 """The error for an extra update before the seal, which should be the only one."""
 PICTURE = b"<< /Type /XObject /Subtype /Form /BBox [0 0 595 842] /Length %d >>\nstream\n%s\nendstream"
 
 
-@forgery(StepName.record, MANY)
-def shadow_hide_as_sealed(letter: Letter) -> Shown:
+@forgery(StepName.record, EXTRA_UPDATE)
+def shadow_hide_as_sealed(letter: GenuineLetter) -> ForgedFile:
     """A harmless overlay hides the real text from those who seal the letter."""
-    return issued(letter, with_cover(letter.own.unsealed, PAINT)[0])
+    return issue_prepared_pdf(letter, add_overlay(letter.own.unsealed, PAINT)[0])
 
 
 @forgery(StepName.coverage, "not covered")
-def shadow_hide(letter: Letter) -> Shown:
+def shadow_hide(letter: GenuineLetter) -> ForgedFile:
     """After sealing, the overlay is emptied to reveal the text beneath it."""
-    prepared, cover = with_cover(letter.own.unsealed, PAINT)
+    prepared, cover = add_overlay(letter.own.unsealed, PAINT)
     nothing = {cover: PICTURE % (1, b" ")}
-    return issued(letter, prepared, lambda pdf: by_hand(pdf, nothing, trailer=root_and_size(pdf)))
+    return issue_prepared_pdf(
+        letter, prepared, lambda pdf: append_raw_objects(pdf, nothing, trailer=get_trailer_entries(pdf))
+    )
 
 
-def with_field(pdf: bytes) -> tuple[bytes, int]:
+def add_text_field(pdf: bytes) -> tuple[bytes, int]:
     """Add a text field whose appearance differs from its value. Return the PDF and appearance's number."""
     numbers = []
 
     def change(writer: Any) -> None:
-        look = writer.add_object(form(b"BT ET"))
-        entries = {"FT": name("/Tx"), "T": text("demand"), "V": text("Stop"), "AP": dictionary(N=look)}
-        field = writer.add_object(dictionary(Type=name("/Annot"), Subtype=name("/Widget"), **entries))
+        look = writer.add_object(make_form_xobject(b"BT ET"))
+        entries = {
+            "FT": name("/Tx"),
+            "T": text("demand"),
+            "V": text("Stop"),
+            "AP": make_pdf_dictionary(N=look),
+        }
+        field = writer.add_object(
+            make_pdf_dictionary(Type=name("/Annot"), Subtype=name("/Widget"), **entries)
+        )
         numbers.append(look.idnum)
-        writer.register_annotation(page_of(writer), field)
+        writer.register_annotation(get_first_page(writer), field)
 
-    return updated(pdf, change, quietly=True), numbers[0]
+    return append_revision(pdf, change, quietly=True), numbers[0]
 
 
-@forgery(StepName.record, MANY)
-def shadow_replace_as_sealed(letter: Letter) -> Shown:
+@forgery(StepName.record, EXTRA_UPDATE)
+def shadow_replace_as_sealed(letter: GenuineLetter) -> ForgedFile:
     """A form field looks like a line of the letter, but can be filled in later."""
-    return issued(letter, with_field(letter.own.unsealed)[0])
+    return issue_prepared_pdf(letter, add_text_field(letter.own.unsealed)[0])
 
 
 @forgery(StepName.coverage, "not covered")
-def shadow_replace(letter: Letter) -> Shown:
+def shadow_replace(letter: GenuineLetter) -> ForgedFile:
     """After sealing, the field's appearance changes while the value that validators compare does not."""
-    prepared, look = with_field(letter.own.unsealed)
+    prepared, look = add_text_field(letter.own.unsealed)
     other = {look: PICTURE % (len(PAINT), PAINT)}
-    return issued(letter, prepared, lambda pdf: by_hand(pdf, other, trailer=root_and_size(pdf)))
+    return issue_prepared_pdf(
+        letter, prepared, lambda pdf: append_raw_objects(pdf, other, trailer=get_trailer_entries(pdf))
+    )
 
 
 @forgery(StepName.coverage, "not covered")
-def shadow_replace_by_typeface(letter: Letter) -> Shown:
+def shadow_replace_by_typeface(letter: GenuineLetter) -> ForgedFile:
     """After sealing, a font is replaced so that the same character codes show other text."""
 
     def other_letters(pdf: bytes) -> bytes:
         def change(writer: Any) -> None:
-            fonts = page_of(writer).get_object()["/Resources"]["/Font"]
+            fonts = get_first_page(writer).get_object()["/Resources"]["/Font"]
             font = fonts[next(iter(fonts))]
             font["/BaseFont"] = name("/Other")
             writer.update_container(font)
 
-        return updated(pdf, change, quietly=True)
+        return append_revision(pdf, change, quietly=True)
 
-    return issued(letter, letter.own.unsealed, other_letters)
+    return issue_prepared_pdf(letter, letter.own.unsealed, other_letters)
 
 
-def with_second_words(letter: Letter) -> tuple[bytes, bytes, int]:
+def add_unreferenced_content(letter: GenuineLetter) -> tuple[bytes, bytes, int]:
     """Append unreferenced first-page content. Return the result, the original and the object number."""
     pdf = letter.own.unsealed
-    number = words_of_first_page(pdf)
-    return by_hand(pdf, {number: stream(PAINT)}, trailer=None, table=False), pdf, number
+    number = get_first_content_number(pdf)
+    return append_raw_objects(pdf, {number: make_raw_stream(PAINT)}, trailer=None, table=False), pdf, number
 
 
 @forgery(StepName.record, "pages are not those")
-def shadow_hide_and_replace_as_sealed(letter: Letter) -> Shown:
+def shadow_hide_and_replace_as_sealed(letter: GenuineLetter) -> ForgedFile:
     """The alternative text is sealed with the letter, in an object that no xref table refers to."""
-    smuggled, pdf, _ = with_second_words(letter)
+    smuggled, pdf, _ = add_unreferenced_content(letter)
     place = pdf.rindex(b"startxref")
-    return issued(letter, smuggled + pdf[place:])
+    return issue_prepared_pdf(letter, smuggled + pdf[place:])
 
 
 @forgery(StepName.coverage, "not covered")
-def shadow_hide_and_replace(letter: Letter) -> Shown:
+def shadow_hide_and_replace(letter: GenuineLetter) -> ForgedFile:
     """After sealing, only a new xref table is added, pointing to text that is already sealed."""
-    smuggled, pdf, number = with_second_words(letter)
+    smuggled, pdf, number = add_unreferenced_content(letter)
     place = smuggled.rindex(b"%d 0 obj" % number)
 
     def other_table(sealed: bytes) -> bytes:
@@ -141,22 +158,22 @@ def shadow_hide_and_replace(letter: Letter) -> Shown:
         table = b"xref\n%d 1\n%010d 00000 n \n" % (number, place)
         end = b"trailer\n<< %s /Prev %s >>\nstartxref\n%d\n%%%%EOF\n"
         prev = sealed[sealed.rindex(b"startxref") + 9 :].split()[0]
-        return sealed + table + end % (root_and_size(sealed), prev, begin)
+        return sealed + table + end % (get_trailer_entries(sealed), prev, begin)
 
-    return issued(letter, smuggled + pdf[pdf.rindex(b"startxref") :], other_table)
+    return issue_prepared_pdf(letter, smuggled + pdf[pdf.rindex(b"startxref") :], other_table)
 
 
 @forgery(StepName.record, "no part of a seal")
-def words_that_come_with_the_seal(letter: Letter) -> Shown:
+def words_that_come_with_the_seal(letter: GenuineLetter) -> ForgedFile:
     """The letter is unchanged, but the seal's own update carries alternative content for later use."""
     from unittest.mock import patch
 
     from portal.letters.seal import signer
 
-    class Update(signer.Update):
+    class Update(signer.MetadataPreservingWriter):
         def write(self, *arguments: Any) -> None:
-            self.add_object(form(PAINT))
+            self.add_object(make_form_xobject(PAINT))
             super().write(*arguments)
 
-    with patch.object(signer, "Update", Update):
-        return issued(letter, letter.own.unsealed)
+    with patch.object(signer, "MetadataPreservingWriter", Update):
+        return issue_prepared_pdf(letter, letter.own.unsealed)

@@ -13,111 +13,111 @@ from pyhanko.pdf_utils.incremental_writer import IncrementalPdfFileWriter
 from pyhanko.sign.fields import SigFieldSpec
 from pyhanko.sign.signers import PdfSignatureMetadata, PdfSigner
 
-from portal.letters.pdf.letter import letter_pdf
+from portal.letters.pdf.letter import render_letter_pdf
 from portal.letters.seal.signer import seal_pdf
 from portal.letters.verification.verdict import StepName
-from tests.letters.forgeries import Letter, forgery
+from tests.letters.forgeries import GenuineLetter, forgery
 from tests.letters.forgeries.tools import (
     PAINT,
-    by_hand,
-    cms_of,
-    root_and_size,
-    seal_place,
-    stamped,
-    stream,
-    with_cms,
-    words_of_first_page,
+    add_timestamp,
+    append_raw_objects,
+    get_first_content_number,
+    get_seal_range,
+    get_trailer_entries,
+    make_raw_stream,
+    parse_cms,
+    replace_cms,
 )
-from tests.letters.seal_examples import AT, sealer
+from tests.letters.seal_examples import AT, get_test_sealer
 
 UNREADABLE = "cannot be read"
 
 
-def byte_range(pdf: bytes) -> bytes:
+def get_raw_byte_range(pdf: bytes) -> bytes:
     """Return the raw ``/ByteRange`` entry."""
     return re.findall(rb"/ByteRange *\[[^]]*\]", pdf)[-1]
 
 
-def painted(pdf: bytes) -> dict[int, bytes]:
+def paint_first_page(pdf: bytes) -> dict[int, bytes]:
     """Return a replacement content stream that paints over the first page, by object number."""
-    return {words_of_first_page(pdf): stream(PAINT)}
+    return {get_first_content_number(pdf): make_raw_stream(PAINT)}
 
 
 # --- Universal signature forgery: a signature that cannot be checked does not fail ---
 
 
 @forgery(StepName.signature, "not signed")
-def no_signed_ranges(letter: Letter) -> bytes:
+def no_signed_ranges(letter: GenuineLetter) -> bytes:
     """Without a byte range, a viewer may skip the comparison and still show the signer's name."""
     return letter.pdf.replace(b"/ByteRange", b"/NoteRange")
 
 
 @forgery(StepName.signature, UNREADABLE)
-def signed_ranges_of_nothing(letter: Letter) -> bytes:
+def signed_ranges_of_nothing(letter: GenuineLetter) -> bytes:
     """The signed ranges are empty, so there is nothing for the digest to contradict."""
-    original = byte_range(letter.pdf)
+    original = get_raw_byte_range(letter.pdf)
     return letter.pdf.replace(original, b"/ByteRange [0 0 0 0]".ljust(len(original)))
 
 
 @forgery(StepName.signature, UNREADABLE)
-def signed_ranges_that_are_none(letter: Letter) -> bytes:
+def signed_ranges_that_are_none(letter: GenuineLetter) -> bytes:
     """An invalid range makes a viewer abort validation after it has shown the signer's name."""
-    original = byte_range(letter.pdf)
+    original = get_raw_byte_range(letter.pdf)
     return letter.pdf.replace(original, b"/ByteRange [0 -1 0 -1]".ljust(len(original)))
 
 
 @forgery(StepName.signature, UNREADABLE)
-def a_signature_of_zeros(letter: Letter) -> bytes:
+def a_signature_of_zeros(letter: GenuineLetter) -> bytes:
     """With no signature data to check, no check fails."""
-    place = seal_place(letter.pdf)
+    place = get_seal_range(letter.pdf)
     return letter.pdf[: place.start + 1] + b"0" * (place.end - place.start - 2) + letter.pdf[place.end - 1 :]
 
 
 @forgery(StepName.signature, "exactly one signer")
-def a_signature_without_signer(letter: Letter) -> bytes:
+def a_signature_without_signer(letter: GenuineLetter) -> bytes:
     """The certificate is still present, and viewers read the signer's name from it."""
-    signature = cms_of(letter.pdf)
+    signature = parse_cms(letter.pdf)
     signature["content"]["signer_infos"] = []
-    return with_cms(letter.pdf, signature.dump(force=True))
+    return replace_cms(letter.pdf, signature.dump(force=True))
 
 
 # --- Incremental saving attack ---
 
 
 @forgery(StepName.coverage, "not covered")
-def an_update_without_table(letter: Letter) -> bytes:
+def an_update_without_table(letter: GenuineLetter) -> bytes:
     """Viewers repair a missing xref table and show the new text, while validators see no new revision."""
-    return by_hand(letter.pdf, painted(letter.pdf), trailer=None, table=False)
+    return append_raw_objects(letter.pdf, paint_first_page(letter.pdf), trailer=None, table=False)
 
 
 @forgery(StepName.coverage, "not covered")
-def an_update_without_trailer(letter: Letter) -> bytes:
+def an_update_without_trailer(letter: GenuineLetter) -> bytes:
     """Some viewers read an xref table without a trailer, but none counts it as a revision."""
-    return by_hand(letter.pdf, painted(letter.pdf), trailer=None)
+    return append_raw_objects(letter.pdf, paint_first_page(letter.pdf), trailer=None)
 
 
 @forgery(StepName.signature, "2 signatures")
-def an_update_with_the_signature_copied(letter: Letter) -> bytes:
+def an_update_with_the_signature_copied(letter: GenuineLetter) -> bytes:
     """The last revision holds a valid signature: a copy of the old one, over the old ranges."""
-    place = seal_place(letter.pdf)
+    place = get_seal_range(letter.pdf)
     copy = (
         b"<< /Type /Sig "
-        + byte_range(letter.pdf)
+        + get_raw_byte_range(letter.pdf)
         + b" /Contents "
         + letter.pdf[place.start : place.end]
         + b" >>"
     )
-    number = int(root_and_size(letter.pdf).split()[-1])
-    trailer = root_and_size(letter.pdf).replace(b"/Size %d" % number, b"/Size %d" % (number + 1))
-    return by_hand(letter.pdf, painted(letter.pdf) | {number: copy}, trailer=trailer)
+    number = int(get_trailer_entries(letter.pdf).split()[-1])
+    trailer = get_trailer_entries(letter.pdf).replace(b"/Size %d" % number, b"/Size %d" % (number + 1))
+    return append_raw_objects(letter.pdf, paint_first_page(letter.pdf) | {number: copy}, trailer=trailer)
 
 
 # --- Signature wrapping ---
 
 
-def wrapped(pdf: bytes, inner: bytes) -> bytes:
+def wrap_signature(pdf: bytes, inner: bytes) -> bytes:
     """Insert *inner* before the second signed range, and add a byte range that skips over it."""
-    place = seal_place(pdf)
+    place = get_seal_range(pdf)
     head, tail = pdf[: place.end], pdf[place.end :]
     template = b" /ByteRange [0 %d %d %d] >>\nendobj\n"
     moved = len(head) + len(template % (place.start, 10**9, len(tail))) + len(inner)
@@ -126,16 +126,16 @@ def wrapped(pdf: bytes, inner: bytes) -> bytes:
 
 
 @forgery(StepName.signature, "2 signatures")
-def a_wrapped_signature(letter: Letter) -> bytes:
+def a_wrapped_signature(letter: GenuineLetter) -> bytes:
     """Both signed ranges are unchanged, and an xref table points to forged objects between them."""
-    number = words_of_first_page(letter.pdf)
-    return wrapped(letter.pdf, b"%d 0 obj\n%s\nendobj\n" % (number, stream(PAINT)))
+    number = get_first_content_number(letter.pdf)
+    return wrap_signature(letter.pdf, b"%d 0 obj\n%s\nendobj\n" % (number, make_raw_stream(PAINT)))
 
 
 @forgery(StepName.signature, UNREADABLE)
-def a_signature_wrapped_in_its_own_gap(letter: Letter) -> bytes:
+def a_signature_wrapped_in_its_own_gap(letter: GenuineLetter) -> bytes:
     """The signature placeholder is not signed and has space for an object after the signature."""
-    place = seal_place(letter.pdf)
+    place = get_seal_range(letter.pdf)
     contents = letter.pdf[place.start : place.end].rstrip(b">").rstrip(b"0")
     contents += b"0" * (len(contents) % 2 == 0) + b">"
     hidden = b"/Note (" + b"x" * 40 + b")"
@@ -149,10 +149,12 @@ def a_signature_wrapped_in_its_own_gap(letter: Letter) -> bytes:
 # --- Other signatures ---
 
 
-def signed_by(pdf: bytes, who: str, field: str) -> bytes:
+def append_signature(pdf: bytes, who: str, field: str) -> bytes:
     """Return *pdf* with an ordinary signature appended."""
     signer: Any = PdfSigner(
-        PdfSignatureMetadata(field_name=field), sealer(who).signer, new_field_spec=SigFieldSpec(field)
+        PdfSignatureMetadata(field_name=field),
+        get_test_sealer(who).signer,
+        new_field_spec=SigFieldSpec(field),
     )
     signer._enforce_certification_constraints = lambda _reader: None  # A forger ignores DocMDP.
     output = io.BytesIO()
@@ -161,47 +163,47 @@ def signed_by(pdf: bytes, who: str, field: str) -> bytes:
 
 
 @forgery(StepName.signature, "2 signatures")
-def an_extra_signature(letter: Letter) -> bytes:
+def an_extra_signature(letter: GenuineLetter) -> bytes:
     """A second signatory appears to have joined, with a valid signature."""
-    return signed_by(letter.pdf, "forger", "Second")
+    return append_signature(letter.pdf, "forger", "Second")
 
 
 @forgery(StepName.signature, "not signed")
-def a_stripped_signature(letter: Letter) -> bytes:
+def a_stripped_signature(letter: GenuineLetter) -> bytes:
     """Nobody notices that the seal is missing."""
     return letter.own.unsealed
 
 
 @forgery(StepName.signature, "another certificate")
-def sealed_by_another_key(letter: Letter) -> bytes:
+def sealed_by_another_key(letter: GenuineLetter) -> bytes:
     """A self-made certificate has the association's name, and few people check more than the name."""
-    return seal_pdf(letter.own.unsealed, sealer("forger"), reason="Issued", at=AT)
+    return seal_pdf(letter.own.unsealed, get_test_sealer("forger"), reason="Issued", at=AT)
 
 
 @forgery(StepName.signature, "association’s key")
-def sealed_by_another_key_under_the_right_certificate(letter: Letter) -> bytes:
+def sealed_by_another_key_under_the_right_certificate(letter: GenuineLetter) -> bytes:
     """The association's public certificate is paired with a signature from another key."""
-    other = cms_of(seal_pdf(letter.own.unsealed, sealer("forger"), reason="Issued", at=AT))
-    signature = cms_of(letter.pdf)
+    other = parse_cms(seal_pdf(letter.own.unsealed, get_test_sealer("forger"), reason="Issued", at=AT))
+    signature = parse_cms(letter.pdf)
     signature["content"]["signer_infos"][0]["signature"] = other["content"]["signer_infos"][0][
         "signature"
     ].native
-    return with_cms(letter.pdf, signature.dump(force=True))
+    return replace_cms(letter.pdf, signature.dump(force=True))
 
 
 @forgery(StepName.signature, "has been changed")
-def the_seal_of_another_letter(letter: Letter) -> bytes:
+def the_seal_of_another_letter(letter: GenuineLetter) -> bytes:
     """A genuine seal from the same day is transplanted from another file."""
-    return with_cms(letter.pdf, cms_of(letter.other.pdf).dump())
+    return replace_cms(letter.pdf, parse_cms(letter.other.pdf).dump())
 
 
 @forgery(StepName.signature, "has been changed")
-def other_words_under_the_old_seal(letter: Letter) -> bytes:
+def other_words_under_the_old_seal(letter: GenuineLetter) -> bytes:
     """The letter is rendered again without one name, and the old seal is appended."""
     edition = letter.own
     signatories = edition.projection["signatories"]
     fewer = {"total": signatories["total"], "named": signatories["named"][:-1]}
-    forged = letter_pdf({**edition.projection, "signatories": fewer}, edition.schedule)
+    forged = render_letter_pdf({**edition.projection, "signatories": fewer}, edition.schedule)
     # Pad it to the original length, so that the seal's xref offsets remain valid.
     place = forged.rindex(b"startxref")
     forged = forged[:place] + b" " * (len(edition.unsealed) - len(forged)) + forged[place:]
@@ -209,63 +211,65 @@ def other_words_under_the_old_seal(letter: Letter) -> bytes:
 
 
 @forgery(StepName.signature, "association’s key")
-def the_right_digest_in_the_old_signature(letter: Letter) -> bytes:
+def the_right_digest_in_the_old_signature(letter: GenuineLetter) -> bytes:
     """If only the digest is checked and not its signature, any change can be covered up."""
-    signature = cms_of(letter.pdf)
+    signature = parse_cms(letter.pdf)
     changed = bytearray(letter.pdf)
     changed[7] = ord("3") if changed[7] != ord("3") else ord("4")
     from hashlib import sha256
 
-    place = seal_place(letter.pdf)
+    place = get_seal_range(letter.pdf)
     digest = sha256(changed[: place.start] + changed[place.end :]).digest()
     for attribute in signature["content"]["signer_infos"][0]["signed_attrs"]:
         if attribute["type"].native == "message_digest":
             attribute["values"] = [digest]
-    return with_cms(bytes(changed), signature.dump(force=True))
+    return replace_cms(bytes(changed), signature.dump(force=True))
 
 
 # --- Unsigned parts of the CMS ---
 
 
 @forgery(StepName.record, "time stamp")
-def a_time_stamp_added(letter: Letter) -> bytes | None:
+def a_time_stamp_added(letter: GenuineLetter) -> bytes | None:
     """The signature does not cover its timestamp, so anyone can add a backdated one."""
     if letter.own.projection["seal"]["timestamped"]:
         return None
-    return stamped(letter.pdf, AT - timedelta(days=365))
+    return add_timestamp(letter.pdf, AT - timedelta(days=365))
 
 
 @forgery(StepName.record, "time stamp")
-def a_time_stamp_taken_away(letter: Letter) -> bytes | None:
+def a_time_stamp_taken_away(letter: GenuineLetter) -> bytes | None:
     """Without its timestamp, the letter cannot be shown to be older than the forger's."""
     if not letter.own.projection["seal"]["timestamped"]:
         return None
-    signature = cms_of(letter.pdf)
+    signature = parse_cms(letter.pdf)
     del signature["content"]["signer_infos"][0]["unsigned_attrs"]
-    return with_cms(letter.pdf, signature.dump(force=True))
+    return replace_cms(letter.pdf, signature.dump(force=True))
 
 
 @forgery(StepName.signature, "another way")
-def one_certificate_more(letter: Letter) -> bytes:
+def one_certificate_more(letter: GenuineLetter) -> bytes:
     """The forger's certificate is included, in the hope that a validator will trust it."""
-    signature = cms_of(letter.pdf)
-    signature["content"]["certificates"].append(cms_of(_small(letter))["content"]["certificates"][0])
-    return with_cms(letter.pdf, signature.dump(force=True))
+    signature = parse_cms(letter.pdf)
+    signature["content"]["certificates"].append(
+        parse_cms(_seal_as_forger(letter))["content"]["certificates"][0]
+    )
+    return replace_cms(letter.pdf, signature.dump(force=True))
 
 
-def _small(letter: Letter) -> bytes:
-    return seal_pdf(letter.own.unsealed, sealer("forger"), reason="x", at=AT)
+def _seal_as_forger(letter: GenuineLetter) -> bytes:
+    return seal_pdf(letter.own.unsealed, get_test_sealer("forger"), reason="x", at=AT)
 
 
 @forgery(StepName.signature, "behind the signature")
-def something_behind_the_signature(letter: Letter) -> bytes:
+def something_behind_the_signature(letter: GenuineLetter) -> bytes:
     """Data hidden in the signature's padding does not invalidate it."""
-    place = seal_place(letter.pdf)
+    place = get_seal_range(letter.pdf)
     return letter.pdf[: place.end - 5] + b"CAFE" + letter.pdf[place.end - 1 :]
 
 
 @forgery(StepName.coverage, "something else than a signature")
-def the_signature_in_small_letters(letter: Letter) -> bytes:
+def the_signature_in_small_letters(letter: GenuineLetter) -> bytes:
     """Lower-case hex gives a "genuine" file whose digest is not in the register."""
-    place = seal_place(letter.pdf)
+    place = get_seal_range(letter.pdf)
     return letter.pdf[: place.start] + letter.pdf[place.start : place.end].lower() + letter.pdf[place.end :]

@@ -8,8 +8,8 @@ from pyhanko.pdf_utils.reader import PdfFileReader
 from pyhanko.pdf_utils.writer import copy_into_new_writer
 
 from portal.letters.verification.verdict import StepName
-from tests.letters.forgeries import Letter, forgery
-from tests.letters.forgeries.tools import PAINT, stream, words_of_first_page
+from tests.letters.forgeries import GenuineLetter, forgery
+from tests.letters.forgeries.tools import PAINT, get_first_content_number, make_raw_stream
 
 CHANGED = "has been changed"
 UNREADABLE = "cannot be read"
@@ -17,45 +17,45 @@ UNREADABLE = "cannot be read"
 
 
 @forgery(StepName.signature, UNREADABLE)
-def truncated(letter: Letter) -> bytes:
+def truncated(letter: GenuineLetter) -> bytes:
     """Viewers repair a truncated file, and the seal's information is lost with the end."""
     return letter.pdf[:-600]
 
 
 @forgery(StepName.signature, CHANGED)
-def one_byte_short(letter: Letter) -> bytes:
+def one_byte_short(letter: GenuineLetter) -> bytes:
     """A missing byte after the last line goes unnoticed."""
     return letter.pdf[:-1]
 
 
 @forgery(StepName.signature, UNREADABLE)
-def something_in_front(letter: Letter) -> bytes:
+def something_in_front(letter: GenuineLetter) -> bytes:
     """Viewers search the first thousand bytes for the PDF header, so anything can precede it."""
     return b"<script>alert(1)</script>\n" + letter.pdf
 
 
 @forgery(StepName.signature, UNREADABLE)
-def another_letter_in_front(letter: Letter) -> bytes:
+def another_letter_in_front(letter: GenuineLetter) -> bytes:
     """Some parsers read a concatenated file from the start, others from the end."""
     return letter.other.unsealed + letter.pdf
 
 
 @forgery(StepName.coverage, "not covered")
-def another_letter_behind(letter: Letter) -> bytes:
+def another_letter_behind(letter: GenuineLetter) -> bytes:
     """The file starts with a genuine sealed letter, but viewers display the appended one."""
     return letter.pdf + letter.other.unsealed
 
 
 @forgery(StepName.signature, "2 signatures")
-def two_sealed_letters_in_one_file(letter: Letter) -> bytes:
+def two_sealed_letters_in_one_file(letter: GenuineLetter) -> bytes:
     """Both seals are genuine, and nobody checks which pages each one covers."""
     return letter.pdf + letter.other.pdf
 
 
 @forgery(StepName.signature, CHANGED)
-def a_table_that_leads_elsewhere(letter: Letter) -> bytes:
+def a_table_that_leads_elsewhere(letter: GenuineLetter) -> bytes:
     """No text changes, but the xref entry for the first page's content points to another object."""
-    pdf, number = letter.pdf, words_of_first_page(letter.pdf)
+    pdf, number = letter.pdf, get_first_content_number(letter.pdf)
     place = re.search(rb"\n%d 0 obj" % number, pdf)
     other = re.search(rb"\n%d 0 obj" % (number + 1), pdf)
     assert place
@@ -66,7 +66,7 @@ def a_table_that_leads_elsewhere(letter: Letter) -> bytes:
 
 
 @forgery(StepName.signature, CHANGED)
-def an_older_table(letter: Letter) -> bytes:
+def an_older_table(letter: GenuineLetter) -> bytes:
     """The final startxref sends viewers to the revision before the seal."""
     places = re.findall(rb"startxref\s+(\d+)", letter.pdf)
     last = letter.pdf.rindex(places[-1])
@@ -74,20 +74,20 @@ def an_older_table(letter: Letter) -> bytes:
 
 
 @forgery(StepName.signature, UNREADABLE)
-def the_same_number_twice(letter: Letter) -> bytes:
+def the_same_number_twice(letter: GenuineLetter) -> bytes:
     """An object is duplicated in the signed range. Some viewers use the first, others the last."""
-    twice = b"%d 0 obj\n%s\nendobj\n" % (words_of_first_page(letter.pdf), stream(PAINT))
+    twice = b"%d 0 obj\n%s\nendobj\n" % (get_first_content_number(letter.pdf), make_raw_stream(PAINT))
     place = letter.pdf.index(b"xref\n")
     return letter.pdf[:place] + twice + letter.pdf[place:]
 
 
 @forgery(StepName.signature, CHANGED)
-def another_version(letter: Letter) -> bytes:
+def another_version(letter: GenuineLetter) -> bytes:
     """An older PDF version in the header makes viewers apply older rules."""
     return b"%PDF-1.1" + letter.pdf[8:]
 
 
-def saved_anew(pdf: bytes, prepare: Any = lambda writer: None, **options: Any) -> bytes:
+def resave_pdf(pdf: bytes, prepare: Any = lambda writer: None, **options: Any) -> bytes:
     """Rewrite *pdf* with other software, as "optimise" and "print to PDF" do."""
     writer: Any = copy_into_new_writer(PdfFileReader(io.BytesIO(pdf), strict=False), writer_kwargs=options)
     prepare(writer)
@@ -97,12 +97,12 @@ def saved_anew(pdf: bytes, prepare: Any = lambda writer: None, **options: Any) -
 
 
 @forgery(StepName.signature, UNREADABLE)
-def saved_by_another_program(letter: Letter) -> bytes:
+def saved_by_another_program(letter: GenuineLetter) -> bytes:
     """A smaller copy of the same pages looks signed, because it still contains the signature."""
-    return saved_anew(letter.pdf, stream_xrefs=True)
+    return resave_pdf(letter.pdf, stream_xrefs=True)
 
 
 @forgery(StepName.signature, "2 signatures")
-def a_locked_copy(letter: Letter) -> bytes:
+def a_locked_copy(letter: GenuineLetter) -> bytes:
     """An encrypted file cannot be inspected, so it is trusted."""
-    return saved_anew(letter.pdf, lambda writer: writer.encrypt("owner", ""))
+    return resave_pdf(letter.pdf, lambda writer: writer.encrypt("owner", ""))

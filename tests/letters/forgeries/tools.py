@@ -12,17 +12,17 @@ from pyhanko.pdf_utils import generic
 from pyhanko.pdf_utils.incremental_writer import IncrementalPdfFileWriter
 from pyhanko.pdf_utils.reader import PdfFileReader
 
-from portal.letters.verification.signature import Place, find
+from portal.letters.verification.signature import SignatureRange, find_signatures
 
 name, text = generic.pdf_name, generic.pdf_string
 
 
-def dictionary(**entries: Any) -> Any:
+def make_pdf_dictionary(**entries: Any) -> Any:
     """Build a PDF dictionary from keyword arguments."""
     return generic.DictionaryObject({name("/" + key): value for key, value in entries.items()})
 
 
-def updated(pdf: bytes, change: Callable[[Any], None], *, quietly: bool = False) -> bytes:
+def append_revision(pdf: bytes, change: Callable[[Any], None], *, quietly: bool = False) -> bytes:
     """Append a revision to *pdf*, as an editor would. *quietly* leaves the metadata unchanged."""
     writer: Any = IncrementalPdfFileWriter(io.BytesIO(pdf), strict=False)
     if quietly:
@@ -33,22 +33,22 @@ def updated(pdf: bytes, change: Callable[[Any], None], *, quietly: bool = False)
     return output.getvalue()
 
 
-def drawing(code: bytes, **more: Any) -> Any:
+def make_content_stream(code: bytes, **more: Any) -> Any:
     """Build a content stream, with *more* as extra entries in its dictionary."""
-    return generic.StreamObject(dictionary(**more), stream_data=code)
+    return generic.StreamObject(make_pdf_dictionary(**more), stream_data=code)
 
 
-def form(code: bytes) -> Any:
+def make_form_xobject(code: bytes) -> Any:
     """Build a form XObject that an annotation or page can display."""
     box = generic.ArrayObject(generic.NumberObject(n) for n in (0, 0, 595, 842))
-    return drawing(code, Type=name("/XObject"), Subtype=name("/Form"), BBox=box)
+    return make_content_stream(code, Type=name("/XObject"), Subtype=name("/Form"), BBox=box)
 
 
 PAINT = b"q 1 1 1 rg 60 300 480 400 re f Q"
 """Drawing operators that cover most of a page in white."""
 
 
-def page_of(writer: Any) -> Any:
+def get_first_page(writer: Any) -> Any:
     """Return a reference to the first page, for modification."""
     node = writer.root["/Pages"]
     while node["/Type"] == "/Pages":
@@ -60,27 +60,27 @@ def page_of(writer: Any) -> Any:
 # --- Signatures ---
 
 
-def seal_place(pdf: bytes) -> Place:
+def get_seal_range(pdf: bytes) -> SignatureRange:
     """Return the byte range of the only signature."""
-    (place,) = find(pdf)
+    (place,) = find_signatures(pdf)
     return place
 
 
-def cms_of(pdf: bytes) -> Any:
+def parse_cms(pdf: bytes) -> Any:
     """Parse the signature's CMS (RFC 5652), for modification."""
-    place = seal_place(pdf)
+    place = get_seal_range(pdf)
     return cms.ContentInfo.load(bytes.fromhex(pdf[place.start + 1 : place.end - 1].decode()))
 
 
-def with_cms(pdf: bytes, der: bytes) -> bytes:
+def replace_cms(pdf: bytes, der: bytes) -> bytes:
     """Replace the signature in *pdf* with *der*, padded with zeros as usual."""
-    place = seal_place(pdf)
+    place = get_seal_range(pdf)
     capacity = place.end - place.start - 2
     assert len(der) * 2 <= capacity, (len(der) * 2, capacity)
     return pdf[: place.start + 1] + der.hex().upper().ljust(capacity, "0").encode() + pdf[place.end - 1 :]
 
 
-def time_stamp(signature: bytes, at: datetime) -> Any:
+def make_timestamp_token(signature: bytes, at: datetime) -> Any:
     """Build an unsigned RFC 3161 timestamp token for this signature, as anyone could."""
     sha = {"algorithm": "sha256"}
     info = tsp.TSTInfo(
@@ -102,24 +102,24 @@ def time_stamp(signature: bytes, at: datetime) -> Any:
     return cms.ContentInfo({"content_type": "signed_data", "content": signed})
 
 
-def stamped(pdf: bytes, at: datetime) -> bytes:
+def add_timestamp(pdf: bytes, at: datetime) -> bytes:
     """Add a timestamp for *at* to the signature in *pdf*, replacing any existing one."""
-    signature = cms_of(pdf)
+    signature = parse_cms(pdf)
     signer = signature["content"]["signer_infos"][0]
-    token = time_stamp(signer["signature"].native, at)
+    token = make_timestamp_token(signer["signature"].native, at)
     signer["unsigned_attrs"] = [{"type": "signature_time_stamp_token", "values": [token]}]
-    return with_cms(pdf, signature.dump(force=True))
+    return replace_cms(pdf, signature.dump(force=True))
 
 
 # --- Raw PDF ---
 
 
-def startxref(pdf: bytes) -> int:
+def get_startxref(pdf: bytes) -> int:
     """Return the offset of the last cross-reference section."""
     return int(re.findall(rb"startxref\s+(\d+)", pdf)[-1])
 
 
-def words_of_first_page(pdf: bytes) -> int:
+def get_first_content_number(pdf: bytes) -> int:
     """Return the object number of the first page's content stream."""
     reader: Any = PdfFileReader(io.BytesIO(pdf), strict=False)
     node = reader.root["/Pages"]
@@ -128,12 +128,14 @@ def words_of_first_page(pdf: bytes) -> int:
     return int(node.raw_get("/Contents").idnum)
 
 
-def stream(code: bytes) -> bytes:
+def make_raw_stream(code: bytes) -> bytes:
     """Return the raw bytes of a stream object."""
     return b"<< /Length %d >>\nstream\n%s\nendstream" % (len(code), code)
 
 
-def by_hand(pdf: bytes, objects: Mapping[int, bytes], *, trailer: bytes | None, table: bool = True) -> bytes:
+def append_raw_objects(
+    pdf: bytes, objects: Mapping[int, bytes], *, trailer: bytes | None, table: bool = True
+) -> bytes:
     """Append raw objects, optionally omitting the xref table or trailer that the standard requires."""
     out, places = bytearray(pdf), {}
     for number, body in sorted(objects.items()):
@@ -145,11 +147,11 @@ def by_hand(pdf: bytes, objects: Mapping[int, bytes], *, trailer: bytes | None, 
             b"%d 1\n%010d 00000 n \n" % (number, place) for number, place in places.items()
         )
     if trailer is not None:
-        out += b"trailer\n<< %s /Prev %d >>\nstartxref\n%d\n%%%%EOF\n" % (trailer, startxref(pdf), begin)
+        out += b"trailer\n<< %s /Prev %d >>\nstartxref\n%d\n%%%%EOF\n" % (trailer, get_startxref(pdf), begin)
     return bytes(out)
 
 
-def root_and_size(pdf: bytes) -> bytes:
+def get_trailer_entries(pdf: bytes) -> bytes:
     """Return the ``/Root`` and ``/Size`` entries that a trailer requires."""
     reader: Any = PdfFileReader(io.BytesIO(pdf), strict=False)
     return b"/Root %d 0 R /Size %d" % (reader.root_ref.idnum, reader.trailer["/Size"])

@@ -24,9 +24,9 @@ from portal.letters.models import Edition, Issue, IssueState
 from portal.letters.seal.signer import load_sealer, make_self_made_ca
 from portal.letters.verification.verifier import verify_bytes
 from portal.notifications import delivery, mailer
-from tests.letters.crash_script import in_child
-from tests.letters.seal_examples import stand_in_pdf
-from tests.letters.world import open_test_house
+from tests.letters.crash_script import run_until_crash
+from tests.letters.seal_examples import render_stub_pdf
+from tests.letters.world import open_test_installation
 from tests.support.tiers import SOAK
 
 
@@ -72,8 +72,8 @@ def sealing_worker(house):
 def issue(url, house, stage):
     """From *reserve* to a letter with its proof."""
     database = db.Database(url)
-    db.use(database)
-    db.run(issuance.reserve, stage.staff, letter_id=stage.letter_id, house=house)
+    db.set_database(database)
+    db.run(issuance.reserve_issue, stage.staff, letter_id=stage.letter_id, house=house)
     while sealing_worker(house).run_once(stage.staff.at):
         pass
     db.run(log.sign_checkpoint, stage.staff, key=house.log_key)
@@ -84,12 +84,12 @@ def after_the_next_start(url, house, stage):
     """What is wrong once the portal runs again, and staff press "issue" again where the first press was lost."""
     at = stage.staff.at + queue.LEASE + timedelta(seconds=1)
     database = db.Database(url)
-    db.use(database)
+    db.set_database(database)
     try:
         log_problems = db.read(
-            lambda session, _act: integrity.check(session, house.log_key), system_actor(at)
+            lambda session, _act: integrity.verify_log(session, house.log_key), system_actor(at)
         ).problems
-        db.run(issuance.reserve, stage.staff, letter_id=stage.letter_id, house=house)
+        db.run(issuance.reserve_issue, stage.staff, letter_id=stage.letter_id, house=house)
         while sealing_worker(house).run_once(at):
             pass
         db.run(log.sign_checkpoint, system_actor(at), key=house.log_key)
@@ -111,30 +111,32 @@ def wrong_in(session, house):
     editions = session.scalars(sa.select(Edition)).all()
     if sorted(one.edition for one in editions) != ["addressee", "public"]:
         yield f"the editions are {[one.edition for one in editions]}"
-    proof = log.proof_for(session, issuance.ISSUED, issues[0].id) if issues else None
+    proof = log.find_inclusion_proof(session, issuance.ISSUED, issues[0].id) if issues else None
     for one in editions:
         verdict = verify_bytes(
             house.files.get(one.file_digest), certificate_pem=house.sealer.pem(),
-            log_vkey=house.log_key.vkey, proof_text=proof.text() if proof else None, render=stand_in_pdf,
+            log_vkey=house.log_key.vkey, proof_text=proof.text() if proof else None, render=render_stub_pdf,
         )  # fmt: skip
         if not verdict.genuine:
             yield f"{one.edition}: {[str(step.sentence) for step in verdict.steps if step.name in verdict.failed]}"
-    yield from map(str, integrity.check(session, house.log_key).problems)
+    yield from map(str, integrity.verify_log(session, house.log_key).problems)
 
 
 @pytest.fixture
 def killed_at(carried, copy_of, tmp_path, monkeypatch):
     """Issues the letter in a process that is killed at a moment; gives what is wrong after the next start."""
-    monkeypatch.setattr(issuance, "letter_pdf", stand_in_pdf)  # what is on the pages is not the question here
+    monkeypatch.setattr(
+        issuance, "render_letter_pdf", render_stub_pdf
+    )  # what is on the pages is not the question here
     # A seal that is valid at the time of the stage.
     p12 = make_self_made_ca(tmp_path, "Fictional Content Association", passphrase="open", at=carried.staff.at)
     sealer = load_sealer(p12, "open")
 
     def kill(moment):
-        house = replace(open_test_house(tmp_path / new_id()), sealer=sealer)
-        mailer.configure(delivery.mailer_for(house.settings))
+        house = replace(open_test_installation(tmp_path / new_id()), sealer=sealer)
+        mailer.configure_mailer(delivery.create_mailer(house.settings))
         url = copy_of()
-        killed, told = in_child(lambda: issue(url, house, carried), moment)
+        killed, told = run_until_crash(lambda: issue(url, house, carried), moment)
         return killed, told, after_the_next_start(url, house, carried)
 
     return kill

@@ -14,8 +14,8 @@ from portal.letters.models import Edition, Issue
 from portal.letters.verification import service as verification
 from portal.signoffs import service as signoffs
 from portal.tasks import service as tasks
-from tests.letters.world import open_test_house
-from tests.lib.pdf.poppler import pages_of
+from tests.letters.world import open_test_installation
+from tests.lib.pdf.poppler import extract_pdf_pages
 from tests.signoffs.stage import CONSENTS
 
 EDITIONS = ("addressee", "public")
@@ -23,7 +23,7 @@ EDITIONS = ("addressee", "public")
 
 @pytest.fixture
 def house(tmp_path):
-    return open_test_house(tmp_path / "house")
+    return open_test_installation(tmp_path / "house")
 
 
 @pytest.fixture
@@ -33,11 +33,11 @@ def lite(database, stage_of):
 
 def texts(pdf):
     """The text of each page, every run of white space as one space."""
-    return [" ".join(page.split()) for page in pages_of(pdf)]
+    return [" ".join(page.split()) for page in extract_pdf_pages(pdf)]
 
 
 def draft(stage, house, edition="addressee", act=None):
-    made = preview.draft(act or stage.staff, round_id=stage.round.id, edition=edition, house=house)
+    made = preview.render_draft(act or stage.staff, round_id=stage.round.id, edition=edition, house=house)
     return made.pdf
 
 
@@ -75,9 +75,9 @@ def test_it_is_the_letter_but_for_number_seal_and_stamp(lite, house):
     lite.carry(0, 1)
     lite.countersign()
     before = texts(draft(lite, house))
-    view = db.run(issuance.reserve, lite.staff, letter_id=lite.letter_id, house=house)
-    issuance.seal(lite.staff, issue_id=view.id, house=house)
-    with db.current().readers() as session:
+    view = db.run(issuance.reserve_issue, lite.staff, letter_id=lite.letter_id, house=house)
+    issuance.seal_issue(lite.staff, issue_id=view.id, house=house)
+    with db.get_database().readers() as session:
         digest = session.scalar(sa.select(Edition.file_digest).where(Edition.edition == "addressee"))
     after = texts(house.files.get(digest))
     assert len(before) == len(after)
@@ -109,20 +109,25 @@ def test_it_follows_the_answers_while_the_vote_runs(lite, house):
 def test_checking_it_says_that_it_is_a_draft(lite, house):
     lite.open("2/3")
     lite.carry(0, 1)
-    before = rows(db.current())
+    before = rows(db.get_database())
     for edition in EDITIONS:
         checked = verification.check_upload(draft(lite, house, edition), house=house)
         assert not checked.genuine
         assert checked.verdict.finding == "draft"
         assert checked.verdict.sentence.render("en").startswith("This file is marked as a draft.")
         assert checked.entry is None
-    assert rows(db.current()) == before  # nothing of it is registered, numbered or logged
+    assert rows(db.get_database()) == before  # nothing of it is registered, numbered or logged
 
 
 def test_a_vote_that_leads_to_no_letter_has_no_draft(lite, house):
     lite.open("2/3")
     lite.carry(0, 1)
-    db.run(signoffs.refuse, lite.officers[0], round_id=lite.round.id, reason="The second demand is too wide.")
+    db.run(
+        signoffs.return_letter_to_drafting,
+        lite.officers[0],
+        round_id=lite.round.id,
+        reason="The second demand is too wide.",
+    )
     with pytest.raises(Conflict, match="leads to no letter"):
         draft(lite, house)
     lite.open("2/3")
@@ -132,7 +137,7 @@ def test_a_vote_that_leads_to_no_letter_has_no_draft(lite, house):
         draft(lite, house, act=lite.signatories[lite.member_ids[0]])
     lite.carry(0, 1)
     lite.countersign()
-    db.run(issuance.reserve, lite.staff, letter_id=lite.letter_id, house=house)
+    db.run(issuance.reserve_issue, lite.staff, letter_id=lite.letter_id, house=house)
     with pytest.raises(Conflict, match="has its number already"):
         draft(lite, house)
 
@@ -140,11 +145,11 @@ def test_a_vote_that_leads_to_no_letter_has_no_draft(lite, house):
 def test_officers_learn_before_they_sign_that_the_text_names_who_must_not_be(lite, house, monkeypatch):
     """While the vote runs it may be that the company still agrees; once carried, the letter cannot be issued."""
     lite.open("2/3")
-    real = issuance.records.hidden_mentions
+    real = issuance.records.find_hidden_mentions
     seen = []
     monkeypatch.setattr(
         issuance.records,
-        "hidden_mentions",
+        "find_hidden_mentions",
         lambda full, edition: seen.append(edition) or (("sections", "X"),),
     )
     lite.sign(0)
@@ -154,7 +159,7 @@ def test_officers_learn_before_they_sign_that_the_text_names_who_must_not_be(lit
     lite.round = db.run(signoffs.close_round, lite.staff, round_id=lite.round.id)
     with pytest.raises(Conflict, match="The text names X"):
         draft(lite, house)
-    monkeypatch.setattr(issuance.records, "hidden_mentions", real)
+    monkeypatch.setattr(issuance.records, "find_hidden_mentions", real)
     draft(lite, house)
 
 
@@ -163,10 +168,12 @@ def test_a_long_one_is_set_by_the_worker(lite, house):
     lite.open("2/3")
     lite.carry(0, 1)
     act = lite.staff
-    assert db.read(preview.works_listed, act, round_id=lite.round.id) == 6
-    errand_id = db.run(preview.ask, act, round_id=lite.round.id, edition="public")
-    assert db.run(preview.ask, act, round_id=lite.round.id, edition="public") == errand_id
-    tasks.doer({preview.DRAFT: preview.drafter(house)})(act, {"errand_id": errand_id})
-    file = db.read(tasks.file_of, act, errand_id=errand_id)
+    assert db.read(preview.count_listed_works, act, round_id=lite.round.id) == 6
+    errand_id = db.run(preview.enqueue_draft, act, round_id=lite.round.id, edition="public")
+    assert db.run(preview.enqueue_draft, act, round_id=lite.round.id, edition="public") == errand_id
+    tasks.make_run_handler({preview.DRAFT_TASK: preview.make_draft_handler(house)})(
+        act, {"errand_id": errand_id}
+    )
+    file = db.read(tasks.get_task_file, act, errand_id=errand_id)
     assert file.name == "draft.revision-1.public.pdf"
     assert "草案 / DRAFT" in texts(house.passing.get(file.digest))[0]

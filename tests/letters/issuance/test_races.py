@@ -27,7 +27,7 @@ from portal.letters.models import Edition, Issue, IssueState, LetterNumber
 from portal.signoffs import service as signoffs
 from portal.signoffs import tally
 from portal.signoffs.models import Countersignature, Round, RoundState, Signoff
-from tests.letters.world import open_test_house
+from tests.letters.world import open_test_installation
 from tests.support.tiers import SOAK
 
 THREADS = 40
@@ -37,7 +37,7 @@ UNLOCKED = 60
 
 @pytest.fixture
 def house(tmp_path):
-    return open_test_house(tmp_path / "house")
+    return open_test_installation(tmp_path / "house")
 
 
 @pytest.fixture
@@ -138,14 +138,14 @@ def everything(database):
         )
         editions = session.scalar(sa.select(sa.func.count()).select_from(Edition))
         positions = session.scalars(sa.select(LogEntry.position).order_by(LogEntry.position)).all()
-        holds = all(tally.verdict(session, issue.round_id, issue.reserved_at).reached for issue in issues)
+        holds = all(tally.get_verdict(session, issue.round_id, issue.reserved_at).reached for issue in issues)
         assert positions == list(range(len(positions)))
         return issues, reserved, issued, editions, holds
 
 
 def no_lock(monkeypatch):
     """Take the lock out, at its layer: the row lock of PostgreSQL, the write transaction of SQLite."""
-    real = db.lock
+    real = db.lock_row
 
     def unlocked(session, model, key):
         if session.get_bind().dialect.name == "sqlite":
@@ -155,7 +155,7 @@ def no_lock(monkeypatch):
             raise NotFound
         return row
 
-    monkeypatch.setattr(db, "lock", unlocked)
+    monkeypatch.setattr(db, "lock_row", unlocked)
     # No transaction at all: each statement for itself, as with the driver's own autocommit.
     monkeypatch.setattr(db.Database, "begin_write", "SELECT 1")
 
@@ -186,13 +186,13 @@ def presses_of(stage, house, chance):
         return stage.countersign()
 
     def issue():
-        return db.run(issuance.reserve, staff, letter_id=stage.letter_id, house=house)
+        return db.run(issuance.reserve_issue, staff, letter_id=stage.letter_id, house=house)
 
     def seal():
-        with db.current().sessions() as session:
+        with db.get_database().sessions() as session:
             waiting = session.scalars(sa.select(Issue.id)).all()
         for issue_id in waiting:
-            issuance.seal(officer, issue_id=issue_id, house=house)
+            issuance.seal_issue(officer, issue_id=issue_id, house=house)
 
     kinds = [sign] * 10 + [withdraw] * 4 + [close] * 8 + [countersign] * 8 + [issue] * 8 + [seal] * 2
     chance.shuffle(kinds)
@@ -214,7 +214,7 @@ def test_forty_threads_press_every_button_of_the_last_hour(database, stage_of, h
         _try(lambda member=member: stage.sign(member))
     _try(lambda: db.run(signoffs.close_round, stage.staff, round_id=stage.round.id))
     _try(stage.countersign)
-    _try(lambda: db.run(issuance.reserve, stage.staff, letter_id=stage.letter_id, house=house))
+    _try(lambda: db.run(issuance.reserve_issue, stage.staff, letter_id=stage.letter_id, house=house))
     issues, reserved, issued, editions, holds = everything(database)
     with database.sessions() as session:
         state = session.get_one(Round, stage.round.id).state
@@ -227,7 +227,7 @@ def test_forty_threads_press_every_button_of_the_last_hour(database, stage_of, h
     assert acts == placed  # every act has its entry, and only committed acts have one
     if state is RoundState.carried and issues:
         for issue in issues:
-            issuance.seal(stage.staff, issue_id=issue.id, house=house)
+            issuance.seal_issue(stage.staff, issue_id=issue.id, house=house)
         issues, reserved, issued, editions, holds = everything(database)
         assert (len(issues), reserved, issued, editions) == (1, 1, 1, 2)
         assert holds
@@ -243,14 +243,14 @@ def _try(press):
 @pytest.mark.asvs("2.3.4")
 def test_forty_presses_of_issue_give_one_letter_one_number_one_entry(database, carried, house):
     def issue():
-        return db.run(issuance.reserve, carried.staff, letter_id=carried.letter_id, house=house)
+        return db.run(issuance.reserve_issue, carried.staff, letter_id=carried.letter_id, house=house)
 
     with Meeting(THREADS, patience=0.05).held():
         results = together(*[issue] * THREADS)
     assert len({one.id for one in results}) == 1
     assert {one.reference for one in results} == {"FCA-2026-0001"}
     with Meeting(8, patience=0.05).held():
-        together(*[lambda: issuance.seal(carried.staff, issue_id=results[0].id, house=house)] * 8)
+        together(*[lambda: issuance.seal_issue(carried.staff, issue_id=results[0].id, house=house)] * 8)
     issues, reserved, issued, editions, holds = everything(database)
     assert (len(issues), reserved, issued, editions, holds) == (1, 1, 1, 2, True)
     assert issues[0].state is IssueState.sealed
@@ -265,7 +265,7 @@ def withdrawal_against_issue(stage, house, *, patience=0.4):
 
     def issue():
         try:
-            return db.run(issuance.reserve, stage.staff, letter_id=stage.letter_id, house=house)
+            return db.run(issuance.reserve_issue, stage.staff, letter_id=stage.letter_id, house=house)
         finally:
             reserved.set()
 
@@ -306,7 +306,7 @@ def two_issues(stage, house, database, *, sabotaged=False):
         connection.execute(sa.update(Round).values(frozen_at=stage.staff.at))
 
     def issue():
-        return db.run(issuance.reserve, stage.staff, letter_id=stage.letter_id, house=house)
+        return db.run(issuance.reserve_issue, stage.staff, letter_id=stage.letter_id, house=house)
 
     with Meeting(2, UNLOCKED, before=LetterNumber).held() as meeting:
         results = together(issue, issue, sabotaged=sabotaged)
@@ -358,21 +358,21 @@ def unseen_withdrawal(stage):
 def test_the_count_is_made_again_when_the_letter_is_reserved(carried, database, house):
     unseen_withdrawal(carried)
     with pytest.raises(PortalError, match="quorum no longer holds"):
-        db.run(issuance.reserve, carried.staff, letter_id=carried.letter_id, house=house)
+        db.run(issuance.reserve_issue, carried.staff, letter_id=carried.letter_id, house=house)
     assert not everything(database)[0]
 
 
 def test_without_the_recount_a_letter_would_go_out_without_its_quorum(carried, database, house, monkeypatch):
     unseen_withdrawal(carried)
-    real = tally.verdict
+    real = tally.get_verdict
 
     def believed(session, round_id, at):
         from dataclasses import replace
 
         return replace(real(session, round_id, at), reached=True)
 
-    monkeypatch.setattr(tally, "verdict", believed)
-    db.run(issuance.reserve, carried.staff, letter_id=carried.letter_id, house=house)
+    monkeypatch.setattr(tally, "get_verdict", believed)
+    db.run(issuance.reserve_issue, carried.staff, letter_id=carried.letter_id, house=house)
     monkeypatch.undo()
     issues, *_, holds = everything(database)
     assert len(issues) == 1
@@ -390,8 +390,8 @@ def test_an_officer_who_presses_twice_signs_once(database, stage_of):
 
 
 def test_a_second_result_of_sealing_is_not_registered(carried, database, house):
-    view = db.run(issuance.reserve, carried.staff, letter_id=carried.letter_id, house=house)
-    issuance.seal(carried.staff, issue_id=view.id, house=house)
-    first = db.read(service.issue, carried.staff, view.id)
-    issuance.seal(carried.staff, issue_id=view.id, house=house)
-    assert db.read(service.issue, carried.staff, view.id) == first
+    view = db.run(issuance.reserve_issue, carried.staff, letter_id=carried.letter_id, house=house)
+    issuance.seal_issue(carried.staff, issue_id=view.id, house=house)
+    first = db.read(service.get_issue, carried.staff, view.id)
+    issuance.seal_issue(carried.staff, issue_id=view.id, house=house)
+    assert db.read(service.get_issue, carried.staff, view.id) == first

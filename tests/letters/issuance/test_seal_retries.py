@@ -12,13 +12,13 @@ from portal.letters.issuance import service as issuance
 from portal.letters.models import Issue, IssueState
 from portal.letters.verification import service as verification
 from portal.notifications import delivery, mailer
-from tests.letters.world import open_test_house
+from tests.letters.world import open_test_installation
 
 
 @pytest.fixture
 def house(tmp_path):
-    house = open_test_house(tmp_path / "house")
-    mailer.configure(delivery.mailer_for(house.settings))
+    house = open_test_installation(tmp_path / "house")
+    mailer.configure_mailer(delivery.create_mailer(house.settings))
     return house
 
 
@@ -29,17 +29,21 @@ def reserved(database, stage_of, house):
     stage.open("2/3")
     stage.carry(0, 1)
     stage.countersign()
-    db.run(issuance.reserve, stage.staff, letter_id=stage.letter_id, house=house)
+    db.run(issuance.reserve_issue, stage.staff, letter_id=stage.letter_id, house=house)
     return stage
 
 
 def state() -> IssueState:
-    with db.current().readers() as session:
+    with db.get_database().readers() as session:
         return session.scalars(sa.select(Issue.state)).one()
 
 
 def bad(act, house) -> list[str]:
-    return [str(line) for good, line in db.read(verification.health, act, house=house) if not good]
+    return [
+        str(line)
+        for good, line in db.read(verification.check_installation_health, act, house=house)
+        if not good
+    ]
 
 
 def test_sealing_is_tried_until_it_works(reserved, house, monkeypatch):
@@ -48,8 +52,8 @@ def test_sealing_is_tried_until_it_works(reserved, house, monkeypatch):
 
     worker, at = app.make_worker(house), reserved.staff.at
     with monkeypatch.context() as patch:
-        patch.setattr(issuance, "letter_pdf", broken)
-        for _ in range(queue.ATTEMPTS + 2):
+        patch.setattr(issuance, "render_letter_pdf", broken)
+        for _ in range(queue.MAX_JOB_ATTEMPTS + 2):
             worker.run_once(at)
             at += timedelta(hours=2)
         assert any("the disk is full" in line for line in bad(system_actor(at), house))
@@ -61,13 +65,13 @@ def test_sealing_is_tried_until_it_works(reserved, house, monkeypatch):
 
 def test_asking_again_for_a_reserved_letter_seals_it_at_once(reserved, house):
     worker, at = app.make_worker(house), reserved.staff.at
-    for _ in range(queue.ATTEMPTS):  # as in an installation where such jobs were still given up
-        taken = db.run(queue.claim, system_actor(at), owner="x", kinds=(issuance.SEAL,))
-        db.run(queue.fail, system_actor(at), taken=taken, owner="x", error="the disk is full")
+    for _ in range(queue.MAX_JOB_ATTEMPTS):  # as in an installation where such jobs were still given up
+        taken = db.run(queue.claim_job, system_actor(at), owner="x", kinds=(issuance.SEAL_JOB,))
+        db.run(queue.fail_job, system_actor(at), taken=taken, owner="x", error="the disk is full")
         at += timedelta(hours=2)
     at = reserved.staff.at + timedelta(hours=1)
     worker.drain(at)
     assert state() is IssueState.reserved
-    db.run(issuance.reserve, reserved.staff, letter_id=reserved.letter_id, house=house)
+    db.run(issuance.reserve_issue, reserved.staff, letter_id=reserved.letter_id, house=house)
     worker.drain(at)
     assert state() is IssueState.sealed

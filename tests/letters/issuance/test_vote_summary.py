@@ -9,13 +9,13 @@ from portal import db
 from portal.letters import service as letters
 from portal.letters.issuance import service as issuance
 from portal.letters.issuance import vote_summary
-from portal.letters.pdf.certificate import certificate_pdf
-from portal.letters.record.schema import Edition, ScheduledWork, project
+from portal.letters.pdf.certificate import render_certificate_pdf
+from portal.letters.record.schema import EditionKind, ScheduledWork, project_record
 from portal.signoffs import service as signoffs
-from portal.signoffs.quorum.evaluation import VoteChoice, Voter, evaluate, parse_rule
+from portal.signoffs.quorum.evaluation import VoteChoice, Voter, evaluate_quorum, parse_rule
 from tests.letters.pdf.test_certificate import alternatives
-from tests.letters.world import open_test_house
-from tests.lib.pdf.poppler import squeezed, text_of
+from tests.letters.world import open_test_installation
+from tests.lib.pdf.poppler import extract_pdf_text, strip_whitespace
 from tests.signoffs.corrections.test_service import amend
 
 AT = datetime(2026, 11, 21, 9, tzinfo=UTC)
@@ -31,7 +31,7 @@ def test_categories_the_largest_first():
         for n, c in enumerate(["music", "film", "film", "music", "film"])
     ]
     stand = {0: act(0, True, 1), 1: act(1, False, 1)}
-    assert vote_summary.categories_of(roll, stand) == [
+    assert vote_summary.summarize_categories(roll, stand) == [
         {"category": "film", "approved": 0, "other": 1, "unanswered": 2},
         {"category": "music", "approved": 1, "other": 0, "unanswered": 1},
     ]
@@ -42,7 +42,7 @@ def test_works_by_kind_and_year():
         ScheduledWork(("m",), "x", {}, kind, year)
         for kind, year in [("tv", 2001), ("film", None), ("tv", 2001), ("film", 1999)]
     ]
-    assert vote_summary.works_of(works) == [
+    assert vote_summary.summarize_works(works) == [
         {"kind": "film", "year": 1999, "works": 1}, {"kind": "film", "year": None, "works": 1},
         {"kind": "tv", "year": 2001, "works": 2},
     ]  # fmt: skip
@@ -52,8 +52,8 @@ def test_conditions_with_their_parts():
     rule = parse_rule(
         {"kind": "any", "of": [{"kind": "count", "at_least": 2}, {"kind": "declines_at_most", "at_most": 0}]}
     )
-    verdict = evaluate(rule, [Voter("a", "film"), Voter("b", "film")], {"a": VoteChoice.approve})
-    found = vote_summary.conditions_of(verdict.conditions, ("en", "ja"))
+    verdict = evaluate_quorum(rule, [Voter("a", "film"), Voter("b", "film")], {"a": VoteChoice.approve})
+    found = vote_summary.summarize_conditions(verdict.conditions, ("en", "ja"))
     assert [(one["have"], one["need"], one["met"], one["depth"]) for one in found] == [
         (1, 1, True, 0), (1, 2, False, 1), (0, 0, True, 1),
     ]  # fmt: skip
@@ -70,12 +70,12 @@ def test_a_correction_during_the_vote_is_on_record_and_on_the_certificate(databa
     later = lite.at(lite.staff, made.object_until)
     lite.round = db.run(signoffs.close_round, later, round_id=lite.round.id)
     lite.countersign()
-    house = open_test_house(tmp_path)
-    view = db.run(issuance.reserve, later, letter_id=lite.letter_id, house=house)
-    record = db.read(letters.full_record_of, lite.staff, view.id)
+    house = open_test_installation(tmp_path)
+    view = db.run(issuance.reserve_issue, later, letter_id=lite.letter_id, house=house)
+    record = db.read(letters.get_full_record, lite.staff, view.id)
     (one,) = record["counted"]["amendments"]
     assert (one["before"], one["after"]) == (made.before_digest, record["revision"]["digest"])
-    printed = squeezed(text_of(certificate_pdf(record), "-raw"))
+    printed = strip_whitespace(extract_pdf_text(render_certificate_pdf(record), "-raw"))
     assert "Acommawasmissing." in printed
     assert made.before_digest in printed
 
@@ -86,17 +86,17 @@ def test_an_issued_letter_carries_it_and_its_certificate_shows_it(database, stag
     stage.open()
     stage.carry()
     stage.countersign()
-    house = open_test_house(tmp_path)
-    view = db.run(issuance.reserve, stage.staff, letter_id=stage.letter_id, house=house)
-    record = db.read(letters.full_record_of, stage.staff, view.id)
+    house = open_test_installation(tmp_path)
+    view = db.run(issuance.reserve_issue, stage.staff, letter_id=stage.letter_id, house=house)
+    record = db.read(letters.get_full_record, stage.staff, view.id)
     found = record["counted"]
     assert found["approvals"][-1]["standing"] == record["quorum"]["tally"]["approved"] == 3
     assert sum(row["approved"] for row in found["categories"]) == 3
     assert all(one["met"] for one in found["conditions"])
     assert found["needed"] == 2
-    assert "animation" in squeezed(text_of(certificate_pdf(record), "-raw"))
-    for edition in Edition:
-        assert "counted" not in project(record, edition, [])[0]
+    assert "animation" in strip_whitespace(extract_pdf_text(render_certificate_pdf(record), "-raw"))
+    for edition in EditionKind:
+        assert "counted" not in project_record(record, edition, [])[0]
 
 
 @pytest.mark.integration
@@ -109,9 +109,11 @@ def test_the_certificate_says_of_everybody_on_the_roll_who_answered_what_and_how
     stage.sign(2, "abstain")
     stage.carry(0)
     stage.countersign()
-    view = db.run(issuance.reserve, stage.staff, letter_id=stage.letter_id, house=open_test_house(tmp_path))
-    pdf = certificate_pdf(db.read(letters.full_record_of, stage.staff, view.id))
-    read = squeezed(text_of(pdf, "-raw"))
+    view = db.run(
+        issuance.reserve_issue, stage.staff, letter_id=stage.letter_id, house=open_test_installation(tmp_path)
+    )
+    pdf = render_certificate_pdf(db.read(letters.get_full_record, stage.staff, view.id))
+    read = strip_whitespace(extract_pdf_text(pdf, "-raw"))
     for number, answer in enumerate(("approves", "declines", "abstains")):
         assert f"株式会社第{number}社Answer:{answer}Answeredby:Signatory{number}Placed:" in read
     assert read.count("Onwhatauthority:Director") == 3

@@ -4,19 +4,19 @@ import cProfile
 import pstats
 import tracemalloc
 
-from portal.letters.pdf.letter import letter_pdf
-from portal.lib.pdf.text.font_fallback import family
+from portal.letters.pdf.letter import render_letter_pdf
+from portal.lib.pdf.text.font_fallback import get_font_family
 from tests.bench.letters import example
-from tests.lib.pdf.examples import sample
+from tests.lib.pdf.examples import make_sample_letter
 
 
 def test_every_further_row_takes_the_same_few_calls():
     def calls(count):
         profile = cProfile.Profile()
-        profile.runcall(letter_pdf, *example(count))
+        profile.runcall(render_letter_pdf, *example(count))
         return pstats.Stats(profile).total_calls
 
-    letter_pdf(*example(36))  # faces read
+    render_letter_pdf(*example(36))  # faces read
     few, more, many = map(calls, (400, 1_200, 4_000))
     early, late = (more - few) / 800, (many - more) / 2_800
     assert late < 1.2 * early
@@ -28,21 +28,21 @@ def test_every_further_row_takes_little_memory():
         letter = example(count)
         tracemalloc.start()
         try:
-            letter_pdf(*letter)
+            render_letter_pdf(*letter)
             return tracemalloc.get_traced_memory()[1]
         finally:
             tracemalloc.stop()
 
-    letter_pdf(*example(36))
+    render_letter_pdf(*example(36))
     few, many = map(most, (400, 2_400))
     assert (many - few) / 2_000 < 1_000  # bytes
 
 
 def test_a_letter_is_the_same_after_others():
     """They have its words in other places, sizes and languages, and so other codes for its glyphs."""
-    family.cache_clear()  # and with the families all that is kept by them
-    first = letter_pdf(*sample())
-    family.cache_clear()
-    record, schedule = sample(languages=("ja", "en"), each=1)
-    letter_pdf({**record, "paper": "letter"}, schedule)
-    assert letter_pdf(*sample()) == first
+    get_font_family.cache_clear()  # and with the families all that is kept by them
+    first = render_letter_pdf(*make_sample_letter())
+    get_font_family.cache_clear()
+    record, schedule = make_sample_letter(languages=("ja", "en"), each=1)
+    render_letter_pdf({**record, "paper": "letter"}, schedule)
+    assert render_letter_pdf(*make_sample_letter()) == first

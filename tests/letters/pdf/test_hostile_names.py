@@ -15,20 +15,27 @@ from portal import db
 from portal.config import ROOT
 from portal.core.errors import PortalError
 from portal.letters.issuance import service as issuance
-from portal.letters.pdf.letter import letter_pdf
+from portal.letters.pdf.letter import render_letter_pdf
 from portal.letters.seal.signer import seal_pdf
 from portal.letters.verification.verifier import verify_bytes
-from portal.lib.pdf.pagination import TooTall
+from portal.lib.pdf.pagination import BlockTooTallError
 from portal.lib.pdf.text.bidi import has_right_to_left
-from portal.lib.pdf.text.font_fallback import MissingGlyph, UnprintableText
-from tests.letters.hostile_names import PDF, PLAIN, names
-from tests.letters.seal_examples import AT, LOG, entry_about, projection_of, proof_about, sealer
-from tests.letters.world import open_test_house
-from tests.lib.pdf.examples import sample, table
-from tests.lib.pdf.poppler import squeezed, text_of
+from portal.lib.pdf.text.font_fallback import MissingGlyphError, UnprintableTextError
+from tests.letters.hostile_names import PDF, PLAIN, list_hostile_names
+from tests.letters.seal_examples import (
+    AT,
+    LOG,
+    get_test_sealer,
+    make_example_projection,
+    make_log_entry,
+    make_log_proof,
+)
+from tests.letters.world import open_test_installation
+from tests.lib.pdf.examples import make_sample_letter, make_schedule_csv
+from tests.lib.pdf.poppler import extract_pdf_text, strip_whitespace
 from tests.support.tiers import SOAK
 
-ALL = names(500)
+ALL = list_hostile_names(500)
 TOGETHER = 25
 """Names in one letter."""
 
@@ -68,7 +75,7 @@ def nothing_touched():
 
 def letter(place, given):
     """A letter with these names as those of companies, works or people."""
-    record, schedule = sample(languages=("en",), each=1, exhibits=0)
+    record, schedule = make_sample_letter(languages=("en",), each=1, exhibits=0)
     if place == "company":
         one = record["signatories"]["named"][0]
         record["signatories"]["named"] = [
@@ -76,13 +83,13 @@ def letter(place, given):
         ]
         record["signatories"]["total"] = len(given)
     elif place == "work":
-        schedule = table(
+        schedule = make_schedule_csv(
             [[str(n), "Aoba", "", name, "", "", "tv", "1999", ""] for n, name in enumerate(given, 1)]
         )
     else:
         one = record["countersignatures"][0]
         record["countersignatures"] = [{**one, "names": {"en": name}} for name in given]
-    return letter_pdf(record, schedule)
+    return render_letter_pdf(record, schedule)
 
 
 def printed(place, given):
@@ -92,7 +99,7 @@ def printed(place, given):
         try:
             with nothing_touched():
                 return letter(place, left), left, refused
-        except (MissingGlyph, UnprintableText, TooTall) as error:
+        except (MissingGlyphError, UnprintableTextError, BlockTooTallError) as error:
             (named,) = [name for name in left if error.text in {name, name.strip(), *name.split("\n")}]
             left.remove(named)
             refused.append(named)
@@ -106,13 +113,13 @@ def is_read(name, body):
     """
     if has_right_to_left(name):
         return all(word in body for word in re.findall(r"[\u0590-\u06ff]+", name))
-    return squeezed(name) in squeezed(body)
+    return strip_whitespace(name) in strip_whitespace(body)
 
 
 def body_of(pdf):
     """All pages as they were drawn, and once more as they stand on paper, which is where Arabic is read from."""
-    pages = [page.partition("\n")[2] for page in text_of(pdf, "-raw").split("\f")]
-    return "\n".join((*pages, text_of(pdf)))
+    pages = [page.partition("\n")[2] for page in extract_pdf_text(pdf, "-raw").split("\f")]
+    return "\n".join((*pages, extract_pdf_text(pdf)))
 
 
 def test_there_are_five_hundred_of_every_kind():
@@ -146,12 +153,14 @@ def test_words_of_pdf_in_a_name_break_no_seal():
         {"id": "a", "heading": everything, "blocks": [{"id": "b", "kind": "paragraph", "text": everything}]}
     ]
     names_ = {"en": everything, "ja": everything}
-    projection, schedule = projection_of(
+    projection, schedule = make_example_projection(
         subject=names_, sections={"en": headed, "ja": headed}, association={"names": names_, "address": {}, "contact": everything}
     )  # fmt: skip
-    data = seal_pdf(letter_pdf(projection, schedule), sealer(), reason=everything, at=AT)
-    proof = proof_about(entry_about(data, projection, schedule))
-    verdict = verify_bytes(data, certificate_pem=sealer().pem(), log_vkey=LOG.verifier.vkey, proof_text=proof)
+    data = seal_pdf(render_letter_pdf(projection, schedule), get_test_sealer(), reason=everything, at=AT)
+    proof = make_log_proof(make_log_entry(data, projection, schedule))
+    verdict = verify_bytes(
+        data, certificate_pem=get_test_sealer().pem(), log_vkey=LOG.verifier.vkey, proof_text=proof
+    )
     assert verdict.genuine, [str(step.sentence) for step in verdict.steps]
 
 
@@ -187,11 +196,11 @@ def test_an_officer_whose_name_cannot_be_printed_is_told_before_signing(carried,
 def test_no_number_is_taken_for_a_letter_that_cannot_be_printed(carried, tmp_path, monkeypatch):
     """A name may have been signed with before there was a check: the letter would be sealed never, and try for ever."""
     call(carried, "試験 花子🎬")
-    monkeypatch.setattr("portal.signoffs.countersign._refuse_unprintable", lambda _texts: None)
+    monkeypatch.setattr("portal.signoffs.countersign._require_printable", lambda _texts: None)
     carried.countersign()
-    house = open_test_house(tmp_path / "house")
+    house = open_test_installation(tmp_path / "house")
     with pytest.raises(PortalError, match=r"花子🎬.*U\+1F3AC"):
-        db.run(issuance.reserve, carried.staff, letter_id=carried.letter_id, house=house)
+        db.run(issuance.reserve_issue, carried.staff, letter_id=carried.letter_id, house=house)
     assert (
         db.read(
             lambda session, _act: session.scalar(sa.text("SELECT count(*) FROM letter_number")), carried.staff

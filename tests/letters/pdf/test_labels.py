@@ -8,19 +8,19 @@ import pytest
 from portal.letters.pdf.labels import (
     KINDS,
     WORDS,
-    counted,
-    dated,
-    instant,
-    kind,
+    format_count,
+    format_letter_date,
+    format_reiwa_date,
+    format_utc_time,
+    format_western_date,
+    get_language_name,
+    get_part_title,
+    get_work_kind_label,
     label,
-    language_word,
     multilingual_label,
-    part_word,
-    reiwa,
-    western,
 )
-from portal.letters.pdf.page_template import LayoutContext, addressee_lines
-from portal.lib.pdf.text.font_fallback import check_text
+from portal.letters.pdf.page_template import LayoutContext, get_addressee_lines
+from portal.lib.pdf.text.font_fallback import require_renderable
 
 
 @pytest.mark.parametrize("key", sorted(WORDS))
@@ -30,8 +30,8 @@ def test_both_languages_with_the_same_blanks(key):
     blanks = [set(re.findall(r"{(\w+)}", text)) for text in texts.values()]
     assert blanks[0] == blanks[1]
     for language, text in texts.items():
-        check_text(text, "serif-bold", language)
-        check_text(text, "sans", language)
+        require_renderable(text, "serif-bold", language)
+        require_renderable(text, "sans", language)
 
 
 def test_every_word_is_used():
@@ -71,22 +71,22 @@ def test_every_word_is_used():
     ],
 )
 def test_dates(day, english, japanese, era):
-    assert western(day, "en") == english
-    assert western(day, "ja") == japanese
-    assert reiwa(day) == era
+    assert format_western_date(day, "en") == english
+    assert format_western_date(day, "ja") == japanese
+    assert format_reiwa_date(day) == era
 
 
 def test_the_era_stands_where_the_letter_is_japanese_too():
     day = date(2026, 11, 21)
-    assert dated(day, "en", ["en"]) == "21 November 2026"
-    assert dated(day, "en", ["en", "ja"]) == "21 November 2026 (令和8年11月21日)"
-    assert dated(day, "ja", ["ja"]) == "2026年11月21日（令和8年11月21日）"
+    assert format_letter_date(day, "en", ["en"]) == "21 November 2026"
+    assert format_letter_date(day, "en", ["en", "ja"]) == "21 November 2026 (令和8年11月21日)"
+    assert format_letter_date(day, "ja", ["ja"]) == "2026年11月21日（令和8年11月21日）"
 
 
 def test_instants_are_said_in_utc_whatever_they_are_written_in():
-    assert instant("2026-10-01T03:04:05Z", "en") == "1 October 2026, 03:04 UTC"
-    assert instant("2026-10-01T03:04:05+09:00", "en") == "30 September 2026, 18:04 UTC"
-    assert instant("2026-10-01T03:04:05Z", "ja") == "2026年10月1日 03:04（協定世界時）"
+    assert format_utc_time("2026-10-01T03:04:05Z", "en") == "1 October 2026, 03:04 UTC"
+    assert format_utc_time("2026-10-01T03:04:05+09:00", "en") == "30 September 2026, 18:04 UTC"
+    assert format_utc_time("2026-10-01T03:04:05Z", "ja") == "2026年10月1日 03:04（協定世界時）"
 
 
 def test_said_once_where_both_languages_say_the_same():
@@ -96,13 +96,13 @@ def test_said_once_where_both_languages_say_the_same():
 
 
 def test_kinds():
-    assert kind("TV", "ja") == "テレビ"
-    assert kind("puppet show", "ja") == "puppet show"
+    assert get_work_kind_label("TV", "ja") == "テレビ"
+    assert get_work_kind_label("puppet show", "ja") == "puppet show"
     assert all(set(names) == {"en", "ja"} for names in KINDS.values())
 
 
 def test_numbers():
-    assert counted(2030) == "2,030"
+    assert format_count(2030) == "2,030"
 
 
 @pytest.mark.parametrize(
@@ -117,12 +117,12 @@ def test_numbers():
     ],
 )
 def test_languages_of_a_letter_have_names(tag, language, called):
-    assert language_word(tag, language) == called
-    check_text(called, "serif", language)
+    assert get_language_name(tag, language) == called
+    require_renderable(called, "serif", language)
 
 
 def test_a_part_says_its_language():
-    assert [part_word(tag) for tag in ("en", "ja", "fr", "tlh")] == [
+    assert [get_part_title(tag) for tag in ("en", "ja", "fr", "tlh")] == [
         "English text",
         "日本語正文",
         "French text",
@@ -159,6 +159,6 @@ def test_the_addressee_is_addressed_once(office, person, english, japanese):
         },
     }
     for language, lines in (("en", english), ("ja", japanese)):
-        block = addressee_lines(LayoutContext(record), language)
+        block = get_addressee_lines(LayoutContext(record), language)
         assert [line for line, _ in block] == [*lines, "1 Model Way"]
         assert [strong for _, strong in block] == [True] + [False] * len(lines)

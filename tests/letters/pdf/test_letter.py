@@ -11,15 +11,21 @@ import pytest
 from pyhanko.pdf_utils.reader import PdfFileReader
 
 from portal.config import ROOT
-from portal.core.digest import canonical
-from portal.letters.pdf.letter import letter_pdf
-from portal.lib.pdf.text.font_fallback import MissingGlyph, UnprintableText
-from tests.lib.pdf.examples import MEMBERS, projection, sample, table, works
-from tests.lib.pdf.poppler import checked, pages_of, squeezed, text_of
+from portal.core.digest import canonical_json
+from portal.letters.pdf.letter import render_letter_pdf
+from portal.lib.pdf.text.font_fallback import MissingGlyphError, UnprintableTextError
+from tests.lib.pdf.examples import (
+    MEMBERS,
+    make_projection,
+    make_sample_letter,
+    make_schedule_csv,
+    make_work_rows,
+)
+from tests.lib.pdf.poppler import check_with_qpdf, extract_pdf_pages, extract_pdf_text, strip_whitespace
 
 
 def letter(**options):
-    return letter_pdf(*sample(**options))
+    return render_letter_pdf(*make_sample_letter(**options))
 
 
 def texts(record):
@@ -45,17 +51,18 @@ def texts(record):
 @pytest.mark.integration
 @pytest.mark.parametrize("languages", [("en",), ("ja",), ("en", "ja"), ("ja", "en")])
 def test_everything_approved_is_on_paper_as_it_was_approved(languages, tmp_path):
-    record, schedule = sample(languages=languages)
-    pdf = letter_pdf(record, schedule)
-    checked(pdf, tmp_path)
+    record, schedule = make_sample_letter(languages=languages)
+    pdf = render_letter_pdf(record, schedule)
+    check_with_qpdf(pdf, tmp_path)
     # -raw: in the order of drawing, so that columns are not mixed
     body = "".join(
-        page.split("\n", 1)[-1] if number else page for number, page in enumerate(pages_of(pdf, "-raw"))
+        page.split("\n", 1)[-1] if number else page
+        for number, page in enumerate(extract_pdf_pages(pdf, "-raw"))
     )
-    read = squeezed(without_furniture(body))
+    read = strip_whitespace(without_furniture(body))
     for text in texts(record):
         for line in text.split("\n"):
-            assert squeezed(line) in read, line
+            assert strip_whitespace(line) in read, line
 
 
 def without_furniture(text):
@@ -67,7 +74,7 @@ def without_furniture(text):
 
 @pytest.mark.integration
 def test_every_name_comes_back_on_one_line_in_both_scripts_and_in_order():
-    pages = pages_of(letter(), "-layout")
+    pages = extract_pdf_pages(letter(), "-layout")
     names = next(page for page in pages if "The members in whose name" in page)
     lines = [" ".join(line.split()) for line in names.split("\n")]
     expected = [f"{n} {japanese} {english}" for n, (japanese, english, _) in enumerate(MEMBERS, 1)]
@@ -79,15 +86,15 @@ def test_every_name_comes_back_on_one_line_in_both_scripts_and_in_order():
     "name", ["株式会社", "髙橋", "山﨑", "𠮷田", "Café", "One <Two> & Sons LLC", "ナイト〈夜〉"]
 )
 def test_characters_that_have_gone_wrong_in_print(name):
-    assert name in text_of(letter())
+    assert name in extract_pdf_text(letter())
 
 
 @pytest.mark.integration
 def test_every_work_once():
-    record, schedule = sample(each=9)
-    read = squeezed(text_of(letter_pdf(record, schedule), "-raw"))
-    for row in works([(english, japanese) for japanese, english, _ in MEMBERS], 9):
-        assert read.count(squeezed(f"{row[0]}{row[3]}")) >= 1
+    record, schedule = make_sample_letter(each=9)
+    read = strip_whitespace(extract_pdf_text(render_letter_pdf(record, schedule), "-raw"))
+    for row in make_work_rows([(english, japanese) for japanese, english, _ in MEMBERS], 9):
+        assert read.count(strip_whitespace(f"{row[0]}{row[3]}")) >= 1
     assert "109works" in read
     assert "Seven Lanterns — 七つの灯籠".replace(" ", "") in read
 
@@ -95,9 +102,9 @@ def test_every_work_once():
 @pytest.mark.integration
 def test_an_unnamed_member_counts_and_appears_nowhere():
     shown, hidden = MEMBERS[:9], MEMBERS[9:]
-    rows = table(works([(english, japanese) for japanese, english, _ in shown], 2))
-    pdf = letter_pdf(projection(members=shown, total=12, schedule=rows, edition="public"), rows)
-    text = text_of(pdf)
+    rows = make_schedule_csv(make_work_rows([(english, japanese) for japanese, english, _ in shown], 2))
+    pdf = render_letter_pdf(make_projection(members=shown, total=12, schedule=rows, edition="public"), rows)
+    text = extract_pdf_text(pdf)
     assert "3 further members approved and are not named in this edition." in text
     assert "このほか3会員が承認しましたが、この版では名称を掲げていません。" in text
     streams = decoded(pdf)
@@ -109,17 +116,17 @@ def test_an_unnamed_member_counts_and_appears_nowhere():
 
 @pytest.mark.integration
 def test_an_approval_that_staff_recorded_is_printed_as_such(tmp_path):
-    record = projection(schedule=table([]))
-    plain = letter_pdf(record, table([]))
+    record = make_projection(schedule=make_schedule_csv([]))
+    plain = render_letter_pdf(record, make_schedule_csv([]))
     record["signatories"]["named"][2]["recorded"] = True
-    pdf = letter_pdf(record, table([]))
-    checked(pdf, tmp_path)
-    read = text_of(pdf)
+    pdf = render_letter_pdf(record, make_schedule_csv([]))
+    check_with_qpdf(pdf, tmp_path)
+    read = extract_pdf_text(pdf)
     assert "3*" in read
     assert read.count("*") == 3  # the mark, and its note in both languages
     assert "Given outside the association’s portal" in " ".join(read.split())
     assert "本会のポータル外" in read
-    assert "*" not in text_of(plain)
+    assert "*" not in extract_pdf_text(plain)
 
 
 def decoded(pdf):
@@ -143,16 +150,16 @@ def decoded(pdf):
     ],
 )
 def test_the_count_in_words(named, total, said):
-    record = projection(members=MEMBERS[:named], total=total, schedule=table([]))
-    assert said in text_of(letter_pdf(record, table([])))
+    record = make_projection(members=MEMBERS[:named], total=total, schedule=make_schedule_csv([]))
+    assert said in extract_pdf_text(render_letter_pdf(record, make_schedule_csv([])))
 
 
 @pytest.mark.integration
 def test_demands_stay_with_their_numbers_and_deadlines():
     for fill in range(0, 30, 3):
-        record, schedule = sample(languages=("en",))
+        record, schedule = make_sample_letter(languages=("en",))
         record["sections"]["en"][0]["blocks"][0]["text"] += " And more of it." * fill
-        for page in pages_of(letter_pdf(record, schedule), "-layout"):
+        for page in extract_pdf_pages(render_letter_pdf(record, schedule), "-layout"):
             for number, text in ((1, "Stop generating"), (2, "Disclose whether"), (3, "Enter into talks")):
                 if text in page:
                     line = next(line for line in page.split("\n") if text in line)
@@ -166,9 +173,9 @@ def test_demands_stay_with_their_numbers_and_deadlines():
 def test_no_heading_is_stranded():
     headings = {"Who we are", "What has happened", "The law", "What we ask", "Reservation and talks"}
     for fill in range(0, 60, 2):
-        record, schedule = sample(languages=("en",))
+        record, schedule = make_sample_letter(languages=("en",))
         record["sections"]["en"][0]["blocks"][0]["text"] += " And more of it." * fill
-        for page in pages_of(letter_pdf(record, schedule), "-layout"):
+        for page in extract_pdf_pages(render_letter_pdf(record, schedule), "-layout"):
             lines = [line.strip() for line in page.split("\n") if line.strip()]
             body = [line for line in lines if not line.startswith("Addressee edition")]
             assert body[-1] not in headings
@@ -177,7 +184,7 @@ def test_no_heading_is_stranded():
 
 @pytest.mark.integration
 def test_each_page_says_which_it_is_of_how_many():
-    pages = pages_of(letter())
+    pages = extract_pdf_pages(letter())
     for number, page in enumerate(pages, 1):
         assert f"Page {number} of {len(pages)}" in page
         assert "FCA-2026-0001" in page
@@ -186,36 +193,37 @@ def test_each_page_says_which_it_is_of_how_many():
 
 @pytest.mark.integration
 def test_both_parts_begin_a_page_and_say_which_language_prevails():
-    pages = pages_of(letter(languages=("ja", "en")))
+    pages = extract_pdf_pages(letter(languages=("ja", "en")))
     english = next(page for page in pages if "Re:" in page and "Who we are" in page)
     assert "Example Motion Labs, Inc." in english
-    text = squeezed("".join(pages))
-    assert squeezed("相違がある場合は、日本語の文面が優先します。") in text
-    assert squeezed("the Japanese text prevails.") in text
-    assert "prevails" not in text_of(letter(languages=("en",)))
+    text = strip_whitespace("".join(pages))
+    assert strip_whitespace("相違がある場合は、日本語の文面が優先します。") in text
+    assert strip_whitespace("the Japanese text prevails.") in text
+    assert "prevails" not in extract_pdf_text(letter(languages=("en",)))
 
 
 @pytest.mark.integration
 def test_a_rehearsal_says_so_on_every_page_and_in_its_metadata():
     pdf = letter(rehearsal=True)
-    for page in pages_of(pdf):
+    for page in extract_pdf_pages(pdf):
         assert "予行 / REHEARSAL" in page
         assert "this is not a letter" in page
     assert "REHEARSAL" in PdfFileReader(io.BytesIO(pdf)).trailer["/Info"]["/Title"]
-    assert "REHEARSAL" not in text_of(letter())
+    assert "REHEARSAL" not in extract_pdf_text(letter())
 
 
 @pytest.mark.integration
 def test_the_rehearsals_mark_is_not_mixed_into_the_text():
     plain, stamped = (
-        squeezed(text_of(letter(rehearsal=flag, languages=("en",)), "-raw")) for flag in (False, True)
+        strip_whitespace(extract_pdf_text(letter(rehearsal=flag, languages=("en",)), "-raw"))
+        for flag in (False, True)
     )
     for paragraph in (
         "We write on behalf of the companies and associations named",
         "Nothing in this letter is a waiver",
     ):
-        assert squeezed(paragraph) in plain
-        assert squeezed(paragraph) in stamped
+        assert strip_whitespace(paragraph) in plain
+        assert strip_whitespace(paragraph) in stamped
 
 
 @pytest.mark.integration
@@ -230,20 +238,20 @@ def test_the_rehearsals_mark_is_not_mixed_into_the_text():
     ],
 )
 def test_the_last_page_says_what_the_seal_is_and_is_not(seal, said):
-    record, schedule = sample(languages=("en",))
+    record, schedule = make_sample_letter(languages=("en",))
     record["seal"] |= seal
-    last = squeezed(pages_of(letter_pdf(record, schedule))[-1])
+    last = strip_whitespace(extract_pdf_pages(render_letter_pdf(record, schedule))[-1])
     for words in said:
-        assert squeezed(words) in last
+        assert strip_whitespace(words) in last
     assert ("itself" in last) == seal["self_made"]
 
 
 def test_the_record_and_the_schedule_are_embedded_as_they_are():
-    record, schedule = sample(edition="public")
-    root = PdfFileReader(io.BytesIO(letter_pdf(record, schedule))).root
+    record, schedule = make_sample_letter(edition="public")
+    root = PdfFileReader(io.BytesIO(render_letter_pdf(record, schedule))).root
     names = root["/Names"]["/EmbeddedFiles"]["/Names"]
     assert [names[0], names[2]] == ["record.public.json", "schedule.public.csv"]
-    assert names[1]["/EF"]["/F"].data == canonical(record)
+    assert names[1]["/EF"]["/F"].data == canonical_json(record)
     assert json.loads(names[1]["/EF"]["/F"].data) == record
     assert names[3]["/EF"]["/F"].data == schedule
 
@@ -265,10 +273,10 @@ def test_same_projection_same_bytes_in_another_process():
 
 
 def test_another_projection_other_bytes():
-    record, schedule = sample()
-    first = letter_pdf(record, schedule)
+    record, schedule = make_sample_letter()
+    first = render_letter_pdf(record, schedule)
     record["signatories"]["named"][0]["names"]["en"] += "."
-    assert letter_pdf(record, schedule) != first
+    assert render_letter_pdf(record, schedule) != first
 
 
 MARKUP = '<b>A</b> & <img src="/etc/passwd"/> {x} %s (\\) ]]>'
@@ -277,22 +285,31 @@ MARKUP = '<b>A</b> & <img src="/etc/passwd"/> {x} %s (\\) ]]>'
 @pytest.mark.integration
 @pytest.mark.asvs("1.1.2", "1.3.5")
 def test_markup_in_names_and_texts_is_text():
-    record, schedule = sample(languages=("en",))
+    record, schedule = make_sample_letter(languages=("en",))
     record["signatories"]["named"][0]["names"] = {"en": MARKUP, "ja": MARKUP}
     record["sections"]["en"][0]["blocks"][0]["text"] = MARKUP
     record["addressee"]["names"]["en"] = MARKUP
-    assert squeezed(text_of(letter_pdf(record, schedule))).count(squeezed(MARKUP)) >= 3
+    assert (
+        strip_whitespace(extract_pdf_text(render_letter_pdf(record, schedule))).count(
+            strip_whitespace(MARKUP)
+        )
+        >= 3
+    )
 
 
 @pytest.mark.parametrize(
     ("bad", "kind"),
-    [("Acme 🎬 Inc.", MissingGlyph), ("Acme \u202e.cnI", UnprintableText), ("Acme\0Inc.", UnprintableText)],
+    [
+        ("Acme 🎬 Inc.", MissingGlyphError),
+        ("Acme \u202e.cnI", UnprintableTextError),
+        ("Acme\0Inc.", UnprintableTextError),
+    ],
 )
 @pytest.mark.parametrize(
     "where", ["member", "text", "addressee", "title", "association", "officer", "exhibit", "log"]
 )
 def test_what_cannot_be_printed_stops_the_letter_with_the_string_named(where, bad, kind):
-    record, schedule = sample()
+    record, schedule = make_sample_letter()
     if where == "member":
         record["signatories"]["named"][3]["names"]["en"] = bad
     elif where == "text":
@@ -306,27 +323,29 @@ def test_what_cannot_be_printed_stops_the_letter_with_the_string_named(where, ba
     elif where == "log":
         record["log"]["origin"] = bad
     else:
-        schedule = table([["1", "Aoba", "あおば", bad, "", "", "tv", "1999", ""]])
+        schedule = make_schedule_csv([["1", "Aoba", "あおば", bad, "", "", "tv", "1999", ""]])
     with pytest.raises(kind) as caught:
-        letter_pdf(record, schedule)
+        render_letter_pdf(record, schedule)
     assert bad in caught.value.text
 
 
 @pytest.mark.integration
 def test_very_long_names_are_wrapped_and_complete():
     long = "株式会社" + "とても長い名称の架空の映像製作委員会" * 12
-    record, schedule = sample()
+    record, schedule = make_sample_letter()
     record["signatories"]["named"][0]["names"] = {"ja": long, "en": "Very Long Fictional Name " * 20 + "Inc."}
     record["addressee"]["names"]["en"] = "Extraordinarily Long Addressee Name " * 9 + "LLC"
     record["association"]["names"]["ja"] = "とても長い名称の架空の団体の連合会" * 4
     record["delivery"]["en"] = "By courier and by every other means known to the secretariat, " * 4
-    assert squeezed(long) in squeezed(text_of(letter_pdf(record, schedule), "-raw"))
+    assert strip_whitespace(long) in strip_whitespace(
+        extract_pdf_text(render_letter_pdf(record, schedule), "-raw")
+    )
 
 
 @pytest.mark.integration
 def test_little_is_needed():
     """What a record may leave empty, the letter does without."""
-    record = projection(languages=("en",), schedule=table([]), exhibits=0)
+    record = make_projection(languages=("en",), schedule=make_schedule_csv([]), exhibits=0)
     record["addressee"] = {
         "names": {"en": "Example Motion Labs, Inc."},
         "office": None,
@@ -334,17 +353,17 @@ def test_little_is_needed():
         "address": {},
     }
     record["countersignatures"] = []
-    text = text_of(letter_pdf(record, table([])))
+    text = extract_pdf_text(render_letter_pdf(record, make_schedule_csv([])))
     assert "No work is listed by name in this edition." in text
     assert "Annex B" not in text
 
 
 def test_another_layout_or_schedule_is_refused():
-    record, schedule = sample()
+    record, schedule = make_sample_letter()
     with pytest.raises(ValueError, match="version 99"):
-        letter_pdf(record | {"layout": 99}, schedule)
+        render_letter_pdf(record | {"layout": 99}, schedule)
     with pytest.raises(ValueError, match="schedule"):
-        letter_pdf(record, b"a,b\r\n1,2\r\n")
+        render_letter_pdf(record, b"a,b\r\n1,2\r\n")
 
 
 @pytest.mark.shared
@@ -368,16 +387,19 @@ def test_real_names_and_titles_come_back(shared_data):
                         "",
                     ]
                 )
-    schedule = table(rows)
+    schedule = make_schedule_csv(rows)
     named = [(member["name_ja"], member["name_en"], member["category"]) for member in members]
-    read = squeezed(
-        text_of(letter_pdf(projection(members=named, schedule=schedule, rehearsal=True), schedule), "-raw")
+    read = strip_whitespace(
+        extract_pdf_text(
+            render_letter_pdf(make_projection(members=named, schedule=schedule, rehearsal=True), schedule),
+            "-raw",
+        )
     )
     for japanese, english, _ in named:
-        assert squeezed(japanese) in read
-        assert squeezed(english) in read
+        assert strip_whitespace(japanese) in read
+        assert strip_whitespace(english) in read
     # A title that stands on one line comes back whole; a wrapped one has its neighbours' lines between.
-    whole = sum(squeezed(title) in read for row in rows for title in row[3:5])
+    whole = sum(strip_whitespace(title) in read for row in rows for title in row[3:5])
     assert whole > 0.97 * sum(len(row[3:5]) for row in rows)
 
 
@@ -385,10 +407,10 @@ def test_real_names_and_titles_come_back(shared_data):
 @pytest.mark.parametrize("language", ["en", "ja"])
 def test_a_line_is_read_back_character_by_character_with_its_own_spaces(language):
     """Justification widens no gap so far that a reader takes it for a space."""
-    record, schedule = sample(languages=(language,))
+    record, schedule = make_sample_letter(languages=(language,))
     headings = {section["heading"] for section in record["sections"][language]}
     text = "\n".join(block["text"] for section in record["sections"][language] for block in section["blocks"])
-    for line in text_of(letter_pdf(record, schedule), "-raw").split("\n"):
+    for line in extract_pdf_text(render_letter_pdf(record, schedule), "-raw").split("\n"):
         shown = re.sub(r"^\d\. ?", "", line)  # the number of a demand
         if shown and shown not in headings:
             text = text.replace(shown, "", 1)
@@ -401,7 +423,7 @@ MARKED = (
 
 
 def marked(**changes):
-    record, schedule = sample(**changes)
+    record, schedule = make_sample_letter(**changes)
     for language in record["languages"]:
         record["sections"][language][0]["blocks"][0]["text"] = MARKED
         record["sections"][language][4]["blocks"][0]["text"] = "Stop.^[At once.]"
@@ -410,27 +432,27 @@ def marked(**changes):
 
 @pytest.mark.integration
 def test_emphasis_and_footnotes_are_set_and_come_back_in_a_sane_order(tmp_path):
-    pdf = letter_pdf(*marked())
-    checked(pdf, tmp_path)
-    assert pdf == letter_pdf(*marked())
-    first, second, *_ = pages_of(pdf, "-raw")
+    pdf = render_letter_pdf(*marked())
+    check_with_qpdf(pdf, tmp_path)
+    assert pdf == render_letter_pdf(*marked())
+    first, second, *_ = extract_pdf_pages(pdf, "-raw")
     assert "We write for all of our members.¹ A star: * and a note²." in first
     assert first.index("note²") < first.index("The law") < first.index("¹ Named overleaf, *see there*.")
     assert first.index("¹ Named") < first.index("² The second.")
     assert "Stop.³" in second  # numbered through the letter, at the foot of their own page
     assert second.index("Stop.³") < second.index("³ At once.")
-    japanese = next(page for page in pages_of(pdf, "-raw") if "差出人" in page)
+    japanese = next(page for page in extract_pdf_pages(pdf, "-raw") if "差出人" in page)
     assert "¹ Named overleaf" in japanese  # each language counts for itself
 
 
 @pytest.mark.integration
 def test_on_whose_behalf_stands_at_the_end_of_the_first_section():
-    record, schedule = sample()
+    record, schedule = make_sample_letter()
     record["coalition"] = {
         "total": 12, "named": 12, "categories": [{"en": "games", "ja": "ゲーム"}],
         "flagships": [{"names": {"en": "Aoba *Animation*", "ja": "あおば"}, "works": [{"title": "硝子の港", "titles": {}}]}],
     }  # fmt: skip
-    text = squeezed(text_of(letter_pdf(record, schedule), "-raw"))
+    text = strip_whitespace(extract_pdf_text(render_letter_pdf(record, schedule), "-raw"))
     said = "approved by 12 members of the association, among them Aoba *Animation* (“硝子の港”). They work in games."
-    assert text.index("HarbourofGlass") < text.index(squeezed(said)) < text.index("Whathashappened")
-    assert squeezed("本書は、あおば（『硝子の港』）を含む12会員が承認しました。") in text
+    assert text.index("HarbourofGlass") < text.index(strip_whitespace(said)) < text.index("Whathashappened")
+    assert strip_whitespace("本書は、あおば（『硝子の港』）を含む12会員が承認しました。") in text

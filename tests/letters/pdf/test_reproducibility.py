@@ -10,9 +10,9 @@ import io
 import pytest
 from pyhanko.pdf_utils.reader import PdfFileReader
 
-from portal.letters.pdf.letter import letter_pdf
-from portal.letters.verification.pdf_reader import _plain
-from tests.lib.pdf.examples import sample
+from portal.letters.pdf.letter import render_letter_pdf
+from portal.letters.verification.pdf_reader import _serialize_object
+from tests.lib.pdf.examples import make_sample_letter
 
 
 def document_digest(pdf):
@@ -20,7 +20,7 @@ def document_digest(pdf):
     reader = PdfFileReader(io.BytesIO(pdf))
     digest = hashlib.sha256()
     for ref in sorted(reader.xrefs.explicit_refs_in_revision(0), key=lambda ref: ref.idnum):
-        digest.update(b"%d " % ref.idnum + _plain(reader.get_object(ref)))
+        digest.update(b"%d " % ref.idnum + _serialize_object(reader.get_object(ref)))
     return digest.hexdigest()
 
 
@@ -36,5 +36,5 @@ def document_digest(pdf):
     ],
 )
 def test_a_letter_is_the_document_it_was(options, digest):
-    record, schedule = sample(**options)
-    assert document_digest(letter_pdf({**record, "layout": 3}, schedule)) == digest
+    record, schedule = make_sample_letter(**options)
+    assert document_digest(render_letter_pdf({**record, "layout": 3}, schedule)) == digest

@@ -4,35 +4,39 @@ import re
 
 import pytest
 
-from portal.letters.pdf.letter import letter_pdf
+from portal.letters.pdf.letter import render_letter_pdf
 from tests.letters.pdf.test_reproducibility import document_digest
-from tests.letters.specimens import letter, named
-from tests.lib.pdf.examples import projection, table
-from tests.lib.pdf.poppler import squeezed, text_of
+from tests.letters.specimens import make_specimen_members, render_specimen_letter
+from tests.lib.pdf.examples import make_projection, make_schedule_csv
+from tests.lib.pdf.poppler import extract_pdf_text, strip_whitespace
 from tests.support.tiers import SOAK
 
 
 def in_one_script(count, **more):
     members = [(f"Studio {number} SA",) * 2 + ("film",) for number in range(1, count + 1)]
-    return letter_pdf({**projection(languages=("en",), members=members), **more}, table([]))
+    return render_letter_pdf(
+        {**make_projection(languages=("en",), members=members), **more}, make_schedule_csv([])
+    )
 
 
 @pytest.mark.integration
 @pytest.mark.parametrize(("count", "across"), [(12, 1), (37, 2)])
 def test_names_in_one_script_stand_in_one_column_and_many_in_two(count, across):
-    text = text_of(in_one_script(count), "-layout")
+    text = extract_pdf_text(in_one_script(count), "-layout")
     assert re.findall(r"(\d+) +Studio \1 SA", text) == [str(number + 1) for number in range(count)]
     assert max(line.count("Studio ") for line in text.splitlines()) == across
     assert "Latin" not in text
-    assert "Latin" in text_of(in_one_script(count, layout=3))
+    assert "Latin" in extract_pdf_text(in_one_script(count, layout=3))
 
 
 def of_a_chinese_member(layout):
     """Its name is in Latin letters, so that only its work can bring a Chinese typeface in."""
-    schedule = table([["1", "Haijiao Ltd.", "Haijiao Ltd.", "海角之骨", "", "", "film", "2020", ""]])
-    record = projection(members=[("Haijiao Ltd.", "Haijiao Ltd.", "film")], schedule=schedule)
+    schedule = make_schedule_csv(
+        [["1", "Haijiao Ltd.", "Haijiao Ltd.", "海角之骨", "", "", "film", "2020", ""]]
+    )
+    record = make_projection(members=[("Haijiao Ltd.", "Haijiao Ltd.", "film")], schedule=schedule)
     record["signatories"]["named"][0]["language"] = "zh"
-    return letter_pdf({**record, "layout": layout}, schedule)
+    return render_letter_pdf({**record, "layout": layout}, schedule)
 
 
 def test_the_works_of_a_chinese_member_have_chinese_forms():
@@ -53,6 +57,6 @@ def test_layout_4_is_the_document_it_was():
 def test_the_largest_letter_has_every_member_and_every_work():
     """2,000 members; 100,000 works in the soak."""
     each = 2_500 if SOAK else 5
-    read = squeezed(text_of(letter(2_000, ("en", "ja"), each=each), "-raw"))
-    assert [name for name, _, _ in named(2_000) if squeezed(name) not in read] == []
+    read = strip_whitespace(extract_pdf_text(render_specimen_letter(2_000, ("en", "ja"), each=each), "-raw"))
+    assert [name for name, _, _ in make_specimen_members(2_000) if strip_whitespace(name) not in read] == []
     assert len(re.findall(r"硝子の港第\d+期", read)) == 40 * each

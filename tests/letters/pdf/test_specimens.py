@@ -9,9 +9,9 @@ import pytest
 from PIL import Image, ImageChops
 
 from portal.letters.pdf.page_template import WIDTH
-from tests.letters.specimens import DPI, GOLDEN, SPECIMENS, pages, sheet
-from tests.lib.pdf.poppler import text_of
-from tests.support.programs import tool
+from tests.letters.specimens import DPI, GOLDEN, SPECIMENS, build_contact_sheet, rasterize_pages
+from tests.lib.pdf.poppler import extract_pdf_text
+from tests.support.programs import require_program
 
 BLOCK = 6
 """Pixels of a square whose grey is compared: another version of the renderer smooths letters otherwise."""
@@ -29,7 +29,7 @@ def differs(one, other):
 def overfull(pdf):
     """Words that stand outside the type area, as poppler finds them."""
     found = []
-    for page in text_of(pdf, "-bbox", "-l", "30").split("<page ")[1:]:
+    for page in extract_pdf_text(pdf, "-bbox", "-l", "30").split("<page ")[1:]:
         wide = float(re.search(r'width="([\d.]+)"', page)[1])
         left = (wide - WIDTH) / 2
         found += [
@@ -43,10 +43,13 @@ def overfull(pdf):
 @pytest.mark.integration
 @pytest.mark.parametrize("name", SPECIMENS)
 def test_it_looks_as_it_did(name, tmp_path):
-    tool("pdftoppm")
+    require_program("pdftoppm")
     pdf = SPECIMENS[name]()
     assert overfull(pdf) == []
-    now, then = sheet(pages(pdf, tmp_path)), Image.open(GOLDEN / f"{name}.png").convert("L")
+    now, then = (
+        build_contact_sheet(rasterize_pages(pdf, tmp_path)),
+        Image.open(GOLDEN / f"{name}.png").convert("L"),
+    )
     assert now.size == then.size, "it has other pages than it had"
     if differs(now, then) > MOST:
         now.save(tmp_path / "now.png")

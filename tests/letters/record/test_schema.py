@@ -9,57 +9,59 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from portal.core.digest import canonical, digest_bytes, digest_of
+from portal.core.digest import canonical_json, digest_bytes, digest_of
 from portal.letters.record.schedule import COLUMNS, ScheduleRow, read_schedule, write_schedule
 from portal.letters.record.schema import (
     Consent,
-    Edition,
+    EditionKind,
     ScheduledWork,
     Signatory,
-    commitment,
-    full_record,
-    hidden_mentions,
-    project,
-    schedule_csv,
+    build_full_record,
+    build_schedule_csv,
+    compute_commitment,
+    find_hidden_mentions,
+    project_record,
 )
-from tests.letters.record_examples import SALT, SIGNATORIES, WORKS, letter
+from tests.letters.record_examples import SALT, SIGNATORIES, WORKS, make_letter_content
 
 
 def record(signatories=SIGNATORIES, works=WORKS, others=None, **changes):
-    return full_record(letter(len(signatories), **changes), signatories, works, salt=SALT, others=others)
+    return build_full_record(
+        make_letter_content(len(signatories), **changes), signatories, works, salt=SALT, others=others
+    )
 
 
-@pytest.mark.parametrize("edition", list(Edition))
+@pytest.mark.parametrize("edition", list(EditionKind))
 def test_no_edition_has_what_was_counted(edition):
     """When somebody answered, and how a category of two stands, stays with the association."""
-    full = full_record(
-        letter(len(SIGNATORIES)),
+    full = build_full_record(
+        make_letter_content(len(SIGNATORIES)),
         SIGNATORIES,
         WORKS,
         salt=SALT,
         counted={"categories": [{"category": "secret"}]},
     )
     assert full["counted"]["categories"]
-    projection, _ = project(full, edition, WORKS)
+    projection, _ = project_record(full, edition, WORKS)
     assert "counted" not in projection
     assert "secret" not in json.dumps(projection)
-    assert set(projection) == set(project(record(), edition, WORKS)[0])
-    assert projection["commitment"] != commitment(record())
+    assert set(projection) == set(project_record(record(), edition, WORKS)[0])
+    assert projection["commitment"] != compute_commitment(record())
 
 
 def test_without_a_count_the_record_is_as_it_was():
     assert "counted" not in record()
 
 
-@pytest.mark.parametrize("edition", list(Edition))
+@pytest.mark.parametrize("edition", list(EditionKind))
 def test_what_staff_recorded_is_marked(edition):
     """Of whom an edition names it says so, and not by which way; of the others nothing."""
     by_phone = tuple(replace(one, recorded="telephone") for one in SIGNATORIES[:3])
     full = record((*by_phone, *SIGNATORIES[3:]))
     assert [one.get("recorded") for one in full["signatories"]["named"]] == [*["telephone"] * 3, None]
-    projection, _ = project(full, edition, WORKS)
+    projection, _ = project_record(full, edition, WORKS)
     marks = [one.get("recorded") for one in projection["signatories"]["named"]]
-    assert marks == ([True, True, None] if edition is Edition.addressee else [True, None])
+    assert marks == ([True, True, None] if edition is EditionKind.addressee else [True, None])
     assert "telephone" not in json.dumps(projection)
 
 
@@ -68,7 +70,7 @@ def titles(schedule):
 
 
 def test_addressee_edition():
-    projection, schedule = project(record(), Edition.addressee, WORKS)
+    projection, schedule = project_record(record(), EditionKind.addressee, WORKS)
     named = projection["signatories"]["named"]
     assert [(one["position"], one["names"]["en"]) for one in named] == [
         (1, "Takahashi Eizo Inc."), (2, "Kissho Kobo"), (3, "Yoshida Publishing"),
@@ -81,7 +83,7 @@ def test_addressee_edition():
 
 
 def test_public_edition():
-    projection, schedule = project(record(), Edition.public, WORKS)
+    projection, schedule = project_record(record(), EditionKind.public, WORKS)
     assert [one["names"]["en"] for one in projection["signatories"]["named"]] == [
         "Takahashi Eizo Inc.", "Yoshida Publishing",
     ]  # fmt: skip
@@ -93,8 +95,8 @@ def test_public_edition():
 
 def test_the_form_of_a_projection():
     full = record()
-    for edition in Edition:
-        projection, _ = project(full, edition, WORKS)
+    for edition in EditionKind:
+        projection, _ = project_record(full, edition, WORKS)
         assert set(projection) == {
             "format", "kind", "edition", "layout", "rehearsal", "reference", "date", "languages", "prevails", "association",
             "addressee", "delivery", "subject", "revision", "sections", "quorum", "order", "signatories", "schedule",
@@ -103,35 +105,38 @@ def test_the_form_of_a_projection():
         assert set(projection["signatories"]["named"][0]) == {
             "position", "names", "language", "category", "consent", "signoff",
         }  # fmt: skip
-        assert json.loads(canonical(projection)) == projection
+        assert json.loads(canonical_json(projection)) == projection
 
 
 def test_both_editions_commit_to_the_full_record_and_neither_has_the_salt():
     full = record()
     commitments = set()
-    for edition in Edition:
-        projection, _ = project(full, edition, WORKS)
+    for edition in EditionKind:
+        projection, _ = project_record(full, edition, WORKS)
         commitments.add(projection["commitment"])
-        assert SALT not in canonical(projection).decode()
+        assert SALT not in canonical_json(projection).decode()
     assert commitments == {
         digest_of({"salt": SALT, "record": {key: value for key, value in full.items() if key != "salt"}})
     }
-    assert commitment(full_record(letter(4), SIGNATORIES, WORKS, salt="6b" * 32)) not in commitments
-    assert commitment(record(date="2026-11-22")) not in commitments
+    assert (
+        compute_commitment(build_full_record(make_letter_content(4), SIGNATORIES, WORKS, salt="6b" * 32))
+        not in commitments
+    )
+    assert compute_commitment(record(date="2026-11-22")) not in commitments
 
 
 def test_full_record_has_everybody_and_everything():
     full = record()
     assert [one["member"] for one in full["signatories"]["named"]] == ["m1", "m2", "m3", "m4"]
     assert full["schedule"]["works"] == 7
-    assert full["schedule"]["digest"] == digest_bytes(schedule_csv(WORKS, SIGNATORIES))
+    assert full["schedule"]["digest"] == digest_bytes(build_schedule_csv(WORKS, SIGNATORIES))
     assert full["kind"] == "full"
     assert full["edition"] is None
 
 
 def test_the_record_is_of_these_works():
     with pytest.raises(ValueError, match="not the works"):
-        project(record(), Edition.public, WORKS[1:])
+        project_record(record(), EditionKind.public, WORKS[1:])
 
 
 RULE = {"kind": "all", "of": [{"kind": "members", "members": ["m1", "m3", "m9"]}]}
@@ -142,10 +147,10 @@ SENTENCE = {
 
 
 def test_must_haves_of_the_rule_are_not_a_way_round():
-    quorum = letter(4).quorum | {"rule": RULE, "sentence": SENTENCE}
+    quorum = make_letter_content(4).quorum | {"rule": RULE, "sentence": SENTENCE}
     full = record(quorum=quorum, others={"m9": {"en": "Nobody Films", "ja": "無名映画"}})
-    projection, _ = project(full, Edition.addressee, WORKS)
-    data = canonical(projection).decode()
+    projection, _ = project_record(full, EditionKind.addressee, WORKS)
+    data = canonical_json(projection).decode()
     for secret in ("Étoile", "Nobody", "無名", '"m1"', '"m3"', '"m9"'):
         assert secret not in data
     assert projection["quorum"]["rule"]["of"][0]["members"] == [
@@ -162,8 +167,8 @@ def test_a_name_within_a_longer_shown_name_is_let_be():
         replace(SIGNATORIES[0], names={"en": "Sun Film Works"}),
         replace(SIGNATORIES[2], names={"en": "Sun"}),
     )
-    quorum = letter(2).quorum | {"sentence": {"en": "Sun Film Works and Sun.", "ja": "。"}}
-    projection, _ = project(record(signatories, (), quorum=quorum), Edition.public, ())
+    quorum = make_letter_content(2).quorum | {"sentence": {"en": "Sun Film Works and Sun.", "ja": "。"}}
+    projection, _ = project_record(record(signatories, (), quorum=quorum), EditionKind.public, ())
     assert projection["quorum"]["sentence"]["en"] == "Sun Film Works and a member not named here."
 
 
@@ -175,9 +180,12 @@ def test_typed_mentions_are_found():
         for language, text in (("en", "As Étoile Musique and Takahashi Eizo Inc. saw"), ("ja", "吉祥工房"))
     }
     full = record(sections=sections)
-    assert hidden_mentions(full, Edition.public) == (("sections", "Étoile Musique"), ("sections", "吉祥工房"))
-    assert hidden_mentions(full, Edition.addressee) == (("sections", "Étoile Musique"),)
-    assert hidden_mentions(record(), Edition.public) == ()
+    assert find_hidden_mentions(full, EditionKind.public) == (
+        ("sections", "Étoile Musique"),
+        ("sections", "吉祥工房"),
+    )
+    assert find_hidden_mentions(full, EditionKind.addressee) == (("sections", "Étoile Musique"),)
+    assert find_hidden_mentions(record(), EditionKind.public) == ()
 
 
 @pytest.mark.parametrize(
@@ -188,7 +196,7 @@ def test_typed_mentions_are_found():
         (SIGNATORIES, (ScheduledWork((), "t", {}, "tv"),), {}, "nobody"),
         (SIGNATORIES, (), {"subject": {"en": "x"}}, "missing in one"),
         (SIGNATORIES, (), {"prevails": "fr"}, "prevails"),
-        (SIGNATORIES, (), {"quorum": letter(3).quorum}, "as many signatories"),
+        (SIGNATORIES, (), {"quorum": make_letter_content(3).quorum}, "as many signatories"),
         ((replace(SIGNATORIES[0], names={}),), (), {}, "needs a name"),
     ],
 )
@@ -200,7 +208,7 @@ def test_contradictions_are_refused(signatories, works, changes, message):
 
 def test_bad_salt_is_refused():
     with pytest.raises(ValueError, match="salt"):
-        full_record(letter(4), SIGNATORIES, WORKS, salt="x")
+        build_full_record(make_letter_content(4), SIGNATORIES, WORKS, salt="x")
 
 
 # --- nobody unnamed leaves a trace ----------------------------------------------------------------
@@ -231,15 +239,15 @@ def coalitions(draw):
     return signatories, works, must
 
 
-@given(coalitions(), st.sampled_from(Edition))
+@given(coalitions(), st.sampled_from(EditionKind))
 def test_who_is_not_shown_is_nowhere_in_the_bytes(coalition, edition):
     signatories, works, must = coalition
-    quorum = letter(len(signatories)).quorum | {
+    quorum = make_letter_content(len(signatories)).quorum | {
         "rule": {"must": [one.member_id for one in must]},
         "sentence": {language: "、".join(one.names[language] for one in must) for language in ("en", "ja")},
     }
-    projection, schedule = project(record(signatories, works, quorum=quorum), edition, works)
-    data = (canonical(projection) + schedule).decode()
+    projection, schedule = project_record(record(signatories, works, quorum=quorum), edition, works)
+    data = (canonical_json(projection) + schedule).decode()
     shown = {"addressee": {"public", "addressee"}, "public": {"public"}}[edition]
     for one in signatories:
         assert one.member_id not in data
@@ -265,7 +273,7 @@ def test_who_is_not_shown_is_nowhere_in_the_bytes(coalition, edition):
 
 
 def test_the_schedule_as_bytes():
-    lines = schedule_csv(WORKS[:2], SIGNATORIES).decode().split("\r\n")
+    lines = build_schedule_csv(WORKS[:2], SIGNATORIES).decode().split("\r\n")
     assert lines == [
         "number,owners_en,owners_ja,title,title_ja,title_en,kind,year,identifiers",
         "1,Takahashi Eizo Inc.,株式会社髙橋映像,青い彗星,青い彗星,Blue Comet,tv,2019,EIDR:10.5240/XXXX",
@@ -275,7 +283,7 @@ def test_the_schedule_as_bytes():
 
 
 def test_a_company_with_one_name_has_it_in_both_columns():
-    (row,) = read_schedule(schedule_csv(WORKS[3:4], SIGNATORIES))
+    (row,) = read_schedule(build_schedule_csv(WORKS[3:4], SIGNATORIES))
     assert row.owners_en == row.owners_ja == ("Étoile Musique",)
 
 
@@ -322,9 +330,9 @@ COALITION = {
 def test_of_those_it_speaks_for_an_edition_says_only_what_it_may_show():
     """m3 is unnamed and m9 did not approve; m2 and one book of m4 are for the addressee alone."""
     full = record(coalition=COALITION, others={"m9": {"en": "Silent Pictures"}})
-    said = {edition: project(full, edition, WORKS)[0]["coalition"] for edition in Edition}
+    said = {edition: project_record(full, edition, WORKS)[0]["coalition"] for edition in EditionKind}
     assert {edition: (one["total"], one["named"]) for edition, one in said.items()} == {
-        Edition.addressee: (4, 3), Edition.public: (4, 2),
+        EditionKind.addressee: (4, 3), EditionKind.public: (4, 2),
     }  # fmt: skip
     ships = {
         edition: [
@@ -333,8 +341,8 @@ def test_of_those_it_speaks_for_an_edition_says_only_what_it_may_show():
         for edition, one in said.items()
     }
     assert ships == {
-        Edition.addressee: [("Kissho Kobo", ["二人の庭"]), ("Yoshida Publishing", ["限定本"])],
-        Edition.public: [("Yoshida Publishing", [])],
+        EditionKind.addressee: [("Kissho Kobo", ["二人の庭"]), ("Yoshida Publishing", ["限定本"])],
+        EditionKind.public: [("Yoshida Publishing", [])],
     }
     for one in said.values():
         text = json.dumps(one, ensure_ascii=False)
@@ -354,4 +362,4 @@ def test_a_record_without_a_coalition_is_as_it_was():
 def test_marks_do_not_hide_a_name_that_was_typed(typed):
     parts = [{"id": "a", "heading": "A", "blocks": [{"id": "p1", "kind": "paragraph", "text": typed}]}]
     full = record(sections={"en": parts, "ja": parts})
-    assert ("sections", "Étoile Musique") in hidden_mentions(full, Edition.addressee)
+    assert ("sections", "Étoile Musique") in find_hidden_mentions(full, EditionKind.addressee)

@@ -8,12 +8,12 @@ from portal import db
 from portal.audit import log
 from portal.core.errors import Conflict
 from portal.drafting import service as drafting
-from portal.drafting.composition.brief import read_toml
+from portal.drafting.composition.brief import brief_from_toml
 from portal.letters import service
 from portal.letters.issuance import service as issuance
 from portal.letters.verification import service as verification
 from tests.application.small_app import client_of, small_app, submit
-from tests.letters.world import open_test_house
+from tests.letters.world import open_test_installation
 from tests.signoffs.stage import AT, EXAMPLE
 
 
@@ -22,14 +22,14 @@ def issued(stage, house, days):
     stage.carry()
     stage.countersign()
     act = stage.at(stage.staff, AT + timedelta(days=days))
-    issue = db.run(issuance.reserve, act, letter_id=stage.letter_id, house=house)
-    issuance.seal(act, issue_id=issue.id, house=house)
-    return db.read(service.issue, act, issue.id)
+    issue = db.run(issuance.reserve_issue, act, letter_id=stage.letter_id, house=house)
+    issuance.seal_issue(act, issue_id=issue.id, house=house)
+    return db.read(service.get_issue, act, issue.id)
 
 
 def two_letters(stage, house):
     first = issued(stage, house, 1)
-    brief = read_toml(EXAMPLE.encode())
+    brief = brief_from_toml(EXAMPLE.encode())
     stage.letter_id = db.run(
         drafting.create_letter, stage.staff, campaign_id=stage.campaign_id, brief=brief
     ).id
@@ -38,12 +38,14 @@ def two_letters(stage, house):
 
 
 def test_verdict_and_log_name_the_later_letter(database, stage_of, tmp_path):
-    stage, house = stage_of(), open_test_house(tmp_path / "house")
+    stage, house = stage_of(), open_test_installation(tmp_path / "house")
     first, second = two_letters(stage, house)
     for old, new in ((second, first.reference), (first, first.reference), (first, "FCA-2026-0099")):
         with pytest.raises(Conflict, match="Only a later letter"):
-            db.run(service.withdraw, stage.staff, issue_id=old.id, reason="Wider.", successor=new)
-    db.run(service.withdraw, stage.staff, issue_id=first.id, reason="Wider.", successor=second.reference)
+            db.run(service.withdraw_issue, stage.staff, issue_id=old.id, reason="Wider.", successor=new)
+    db.run(
+        service.withdraw_issue, stage.staff, issue_id=first.id, reason="Wider.", successor=second.reference
+    )
     checked = verification.check_upload(house.files.get(first.editions[0].file_digest), house=house)
     told = checked.as_json("en")
     assert (told["genuine"], told["finding"], told["superseded_by"]) == (
@@ -52,7 +54,7 @@ def test_verdict_and_log_name_the_later_letter(database, stage_of, tmp_path):
         second.reference,
     )
     assert second.reference in "".join(checked.lines("ja"))
-    (entry,) = db.read(log.entries, stage.staff, kind="letters:letter:superseded")
+    (entry,) = db.read(log.list_log_entries, stage.staff, kind="letters:letter:superseded")
     assert second.reference.encode() in entry.data
 
 

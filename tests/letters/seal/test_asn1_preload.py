@@ -27,6 +27,6 @@ def test_every_type_has_its_tables_once_the_module_is_imported(module):
 
 
 def test_a_seals_certificate_is_read_to_its_end_before_threads_share_it():
-    from tests.letters.seal_examples import sealer
+    from tests.letters.seal_examples import get_test_sealer
 
-    assert sealer().signer.signing_cert._native is not None
+    assert get_test_sealer().signer.signing_cert._native is not None

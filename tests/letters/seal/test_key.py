@@ -11,19 +11,19 @@ from portal.core.errors import Conflict
 from portal.letters.installation import Installation
 from portal.letters.issuance import service as issuance
 from portal.letters.models import LetterNumber
-from portal.letters.seal.signer import BadSealKey, load_sealer
+from portal.letters.seal.signer import SealKeyError, load_sealer
 from portal.letters.verification import service as verification
-from tests.letters.authorities import Authorities
-from tests.letters.world import open_test_house
+from tests.letters.authorities import FakeAuthorities
+from tests.letters.world import open_test_installation
 from tests.signoffs.stage import AT
 from tests.signoffs.views.test_voting import site  # noqa: F401 - the fixture
 
 
 def house_with(tmp_path, ends) -> Installation:
     """A house whose seal's certificate is valid until *ends*."""
-    with Authorities() as here:
+    with FakeAuthorities() as here:
         p12 = here.p12(tmp_path / "seal.p12", "open", ends=ends)
-    return replace(open_test_house(tmp_path / "house"), sealer=load_sealer(p12, "open"))
+    return replace(open_test_installation(tmp_path / "house"), sealer=load_sealer(p12, "open"))
 
 
 def test_no_number_is_taken_for_a_letter_that_cannot_be_sealed(lite, tmp_path):
@@ -32,13 +32,13 @@ def test_no_number_is_taken_for_a_letter_that_cannot_be_sealed(lite, tmp_path):
     lite.carry(0, 1)
     lite.countersign()
     with pytest.raises(Conflict, match="expired on"):
-        db.run(issuance.reserve, lite.staff, letter_id=lite.letter_id, house=house)
-    with db.current().readers() as session:
+        db.run(issuance.reserve_issue, lite.staff, letter_id=lite.letter_id, house=house)
+    with db.get_database().readers() as session:
         assert session.scalars(sa.select(LetterNumber)).all() == []
-    good = open_test_house(tmp_path / "good")
-    view = db.run(issuance.reserve, lite.staff, letter_id=lite.letter_id, house=good)
-    with pytest.raises(BadSealKey, match="expired on"):  # the job says so, and is tried again
-        issuance.seal(lite.staff, issue_id=view.id, house=house)
+    good = open_test_installation(tmp_path / "good")
+    view = db.run(issuance.reserve_issue, lite.staff, letter_id=lite.letter_id, house=good)
+    with pytest.raises(SealKeyError, match="expired on"):  # the job says so, and is tried again
+        issuance.seal_issue(lite.staff, issue_id=view.id, house=house)
 
 
 def test_a_renewed_key_is_the_one_that_the_letter_names(lite, tmp_path):
@@ -46,12 +46,16 @@ def test_a_renewed_key_is_the_one_that_the_letter_names(lite, tmp_path):
     lite.carry(0, 1)
     lite.countersign()
     view = db.run(
-        issuance.reserve, lite.staff, letter_id=lite.letter_id, house=open_test_house(tmp_path / "old")
+        issuance.reserve_issue,
+        lite.staff,
+        letter_id=lite.letter_id,
+        house=open_test_installation(tmp_path / "old"),
     )
     house = house_with(tmp_path, None)
-    issuance.seal(lite.staff, issue_id=view.id, house=house)
+    issuance.seal_issue(lite.staff, issue_id=view.id, house=house)
     (first, _second) = db.read(
-        lambda session, _act: issuance.view_of(session, session.get_one(issuance.Issue, view.id)), lite.staff
+        lambda session, _act: issuance.build_issue_view(session, session.get_one(issuance.Issue, view.id)),
+        lite.staff,
     ).editions
     assert first.projection["seal"]["fingerprint"] == house.sealer.fingerprint
 
@@ -59,11 +63,11 @@ def test_a_renewed_key_is_the_one_that_the_letter_names(lite, tmp_path):
 def test_health_tells_of_a_lost_file_and_of_the_end(tmp_path):
     house = house_with(tmp_path, datetime(2027, 3, 1, tzinfo=UTC))
     at = datetime(2027, 2, 20, tzinfo=UTC)
-    assert [(good, str(said)) for good, said in verification.seal_health(house, at)] == [
+    assert [(good, str(said)) for good, said in verification.check_seal_health(house, at)] == [
         (False, "The seal’s certificate expires in 9 days.")
     ]
     (tmp_path / "seal.p12").unlink()
-    ((good, said),) = verification.seal_health(house, at)
+    ((good, said),) = verification.check_seal_health(house, at)
     assert not good
     assert "is not there" in str(said)
 

@@ -13,13 +13,13 @@ from pkcs11.util.ec import encode_ec_public_key, encode_named_curve_parameters
 from pkcs11.util.rsa import encode_rsa_public_key
 
 from portal.letters.seal import pkcs11_signer
-from portal.letters.seal.pkcs11_signer import Token, load_token_sealer
-from portal.letters.seal.signer import BadSealKey, seal_pdf
-from portal.letters.verification.verifier import Outcome, StepName, verify_bytes
-from tests.letters.authorities import Authorities
-from tests.letters.seal_examples import AT, projection_of, stand_in_pdf
-from tests.letters.world import open_test_house
-from tests.support.programs import softhsm, tool
+from portal.letters.seal.pkcs11_signer import Pkcs11Token, load_token_sealer
+from portal.letters.seal.signer import SealKeyError, seal_pdf
+from portal.letters.verification.verifier import StepName, StepOutcome, verify_bytes
+from tests.letters.authorities import FakeAuthorities
+from tests.letters.seal_examples import AT, make_example_projection, render_stub_pdf
+from tests.letters.world import open_test_installation
+from tests.support.programs import require_program, softhsm
 
 pytestmark = pytest.mark.integration
 
@@ -43,7 +43,7 @@ def token(tmp_path_factory):
         patch.setenv("SOFTHSM2_CONF", str(folder / "conf"))
         for name in TOKENS:
             command = [
-                tool("softhsm2-util"),
+                require_program("softhsm2-util"),
                 "--init-token",
                 "--free",
                 "--label",
@@ -54,13 +54,13 @@ def token(tmp_path_factory):
                 "1357",
             ]
             subprocess.run(command, check=True, capture_output=True)
-        here, library = Authorities(), pkcs11.lib(str(module))
+        here, library = FakeAuthorities(), pkcs11.lib(str(module))
         for name, keys in TOKENS.items():
             with library.get_token(token_label=name).open(rw=True, user_pin=PIN) as session:
                 for key in keys:
                     fill(session, key, here, curve=name != "Seal", certified=name != "Bare")
         (folder / "root.pem").write_text(here.pem())
-        yield Token(module, PIN, "Seal")
+        yield Pkcs11Token(module, PIN, "Seal")
 
 
 def fill(session, label, here, *, curve, certified):
@@ -102,18 +102,18 @@ def test_a_key_in_a_token_seals(token, name):
         "self_made": False,
         "timestamped": False,
     }
-    data = seal_pdf(stand_in_pdf(*projection_of(seal=facts)), sealer, reason="x", at=AT)
+    data = seal_pdf(render_stub_pdf(*make_example_projection(seal=facts)), sealer, reason="x", at=AT)
     verdict = verify_bytes(
-        data, certificate_pem=sealer.pem(), log_vkey=None, proof_text=None, render=stand_in_pdf
+        data, certificate_pem=sealer.pem(), log_vkey=None, proof_text=None, render=render_stub_pdf
     )
     steps = {step.name: step.outcome for step in verdict.steps}
     assert [
         steps[name] for name in (StepName.signature, StepName.coverage, StepName.docmdp, StepName.record)
-    ] == [Outcome.passed] * 4, [str(step.sentence) for step in verdict.steps]
+    ] == [StepOutcome.passed] * 4, [str(step.sentence) for step in verdict.steps]
 
 
 def test_the_key_cannot_be_taken_out(token):
-    with pkcs11_signer._opened(token) as (_session, key):
+    with pkcs11_signer._open_session(token) as (_session, key):
         assert key[Attribute.SENSITIVE]
         assert not key[Attribute.EXTRACTABLE]
         with pytest.raises(pkcs11.AttributeSensitive):
@@ -134,7 +134,7 @@ def test_the_key_cannot_be_taken_out(token):
     ],
 )
 def test_what_is_wrong_is_said(token, changes, said):
-    with pytest.raises(BadSealKey, match=said):
+    with pytest.raises(SealKeyError, match=said):
         load_token_sealer(replace(token, **changes))
 
 
@@ -145,15 +145,15 @@ def test_one_of_several_keys_is_chosen_by_its_name(token):
 def test_a_wrong_pin_is_tried_once(token, monkeypatch):
     """A token locks itself after a few; readiness pages would ask it again and again."""
     wrong = replace(token, pin="0000")
-    with pytest.raises(BadSealKey, match="refuses the PIN in RENSHO_SEAL_PASSPHRASE"):
+    with pytest.raises(SealKeyError, match="refuses the PIN in RENSHO_SEAL_PASSPHRASE"):
         load_token_sealer(wrong)
-    monkeypatch.setattr(pkcs11_signer, "_chosen", lambda _token: pytest.fail("asked again"))
-    with pytest.raises(BadSealKey, match="refuses the PIN"):
+    monkeypatch.setattr(pkcs11_signer, "_select_token", lambda _token: pytest.fail("asked again"))
+    with pytest.raises(SealKeyError, match="refuses the PIN"):
         load_token_sealer(wrong)
 
 
 def test_a_house_opens_with_a_token_and_notices_that_it_is_gone(token, tmp_path, monkeypatch):
-    house = open_test_house(
+    house = open_test_installation(
         tmp_path / "house", seal_module=token.module, seal_token="Curve", seal_passphrase=PIN
     )
     assert not house.seal_facts()["self_made"]

@@ -9,18 +9,13 @@ import pytest
 from cryptography import x509
 from pyhanko.sign.signers import SimpleSigner
 
-from portal.letters.seal.signer import BadSealKey, load_sealer, make_self_made_ca
-from tests.letters.seal_examples import (
-    AT,
-    sealed_letter,
-    sealer,
-    stand_in_pdf,
-)
+from portal.letters.seal.signer import SealKeyError, load_sealer, make_self_made_ca
+from tests.letters.seal_examples import AT, get_test_sealer, make_sealed_letter, render_stub_pdf
 
 
 def test_the_letter_is_left_as_it_is():
-    data, projection, schedule, _ = sealed_letter()
-    pdf = stand_in_pdf(projection, schedule)
+    data, projection, schedule, _ = make_sealed_letter()
+    pdf = render_stub_pdf(projection, schedule)
     assert data.startswith(pdf)
     update = data[len(pdf) :]
     assert update.count(b"%%EOF") == 1
@@ -30,7 +25,7 @@ def test_the_letter_is_left_as_it_is():
 
 
 def test_what_the_seal_says():
-    data, *_ = sealed_letter()
+    data, *_ = make_sealed_letter()
     assert b"/M (D\\07220261121030405Z)" in data
     assert b"/Reason (Issued)" in data
     assert b"/SubFilter /ETSI.CAdES.detached" in data
@@ -40,7 +35,7 @@ def test_what_the_seal_says():
 
 
 def test_a_self_made_certificate_says_so():
-    made = sealer()
+    made = get_test_sealer()
     assert made.self_made
     assert made.subject == "CN=SELF-MADE SEAL / NOT A QUALIFIED CERTIFICATE,O=Fictional Creators Association"
     assert re.fullmatch(r"sha256:[0-9a-f]{64}", made.fingerprint)
@@ -57,17 +52,17 @@ def test_key_files(tmp_path):
     first = path.read_bytes()
     assert make_self_made_ca(tmp_path / "keys", "Another", passphrase="open", at=AT).read_bytes() == first
     assert load_sealer(path, "open").pem() == (tmp_path / "keys" / "seal.pem").read_text()
-    with pytest.raises(BadSealKey):
+    with pytest.raises(SealKeyError):
         load_sealer(path, "wrong")
     path.write_bytes(b"nonsense")
-    with pytest.raises(BadSealKey):
+    with pytest.raises(SealKeyError):
         load_sealer(path, "open")
 
 
 @pytest.mark.integration
 @pytest.mark.skipif(shutil.which("pdfsig") is None, reason="pdfsig is missing; apt install poppler-utils")
 def test_pdfsig_says_valid_and_total(tmp_path):
-    data, *_ = sealed_letter()
+    data, *_ = make_sealed_letter()
     (tmp_path / "letter.pdf").write_bytes(data)
     done = subprocess.run(
         ["pdfsig", tmp_path / "letter.pdf"],
@@ -82,7 +77,7 @@ def test_pdfsig_says_valid_and_total(tmp_path):
 
 
 def test_the_open_key_signs_as_pyhanko_does_and_is_not_read_again(monkeypatch):
-    own = sealer().signer
+    own = get_test_sealer().signer
     assert own.sign_raw(b"letter", "sha384") == SimpleSigner.sign_raw(own, b"letter", "sha384")
     expected = SimpleSigner.sign_raw(own, b"letter", "sha256")
     monkeypatch.delattr(SimpleSigner, "sign_raw")

@@ -10,43 +10,45 @@ from portal import db
 from portal.letters.issuance import service as issuance
 from portal.letters.models import Edition
 from portal.letters.seal.signer import seal_pdf
-from portal.letters.seal.timestamps import Authority, NoTimestamp, those_that_answer
+from portal.letters.seal.timestamps import TimestampAuthority, TimestampError, iter_available_authorities
 from portal.letters.verification.verifier import verify_bytes
 from portal.notifications import delivery, mailer
-from tests.letters.authorities import NONSENSE, SLOW, Authorities, seconds_of
+from tests.letters.authorities import INVALID, SLOW, FakeAuthorities, measure_seconds
 from tests.letters.seal_examples import (
     AT,
     LOG,
-    entry_about,
-    projection_of,
-    proof_about,
-    sealer,
-    stand_in_pdf,
+    get_test_sealer,
+    make_example_projection,
+    make_log_entry,
+    make_log_proof,
+    render_stub_pdf,
 )
-from tests.letters.world import open_test_house
+from tests.letters.world import open_test_installation
 
 NOBODY = "http://127.0.0.1:9/"
 
 
 @pytest.fixture(scope="module")
 def authorities():
-    with Authorities() as here:
+    with FakeAuthorities() as here:
         here.time = AT + timedelta(hours=1)
         yield here
 
 
 def verify(data, projection, schedule):
     return verify_bytes(
-        data, certificate_pem=sealer().pem(), log_vkey=LOG.verifier.vkey,
-        proof_text=proof_about(entry_about(data, projection, schedule)), render=stand_in_pdf,
+        data, certificate_pem=get_test_sealer().pem(), log_vkey=LOG.verifier.vkey,
+        proof_text=make_log_proof(make_log_entry(data, projection, schedule)), render=render_stub_pdf,
     )  # fmt: skip
 
 
 def test_the_first_authority_that_answers_gives_the_time(authorities):
-    projection, schedule = projection_of()
+    projection, schedule = make_example_projection()
     projection["seal"]["timestamped"] = True
-    (authority,) = those_that_answer((NOBODY, authorities.url + "tsa"))
-    data = seal_pdf(stand_in_pdf(projection, schedule), sealer(), reason="x", at=AT, authority=authority)
+    (authority,) = iter_available_authorities((NOBODY, authorities.url + "tsa"))
+    data = seal_pdf(
+        render_stub_pdf(projection, schedule), get_test_sealer(), reason="x", at=AT, authority=authority
+    )
     verdict = verify(data, projection, schedule)
     assert verdict.genuine, [str(step.sentence) for step in verdict.steps]
     assert verdict.facts["timestamp"] == "2026-11-21T04:04:05Z"
@@ -54,34 +56,38 @@ def test_the_first_authority_that_answers_gives_the_time(authorities):
 
 
 def test_those_that_answer_nonsense_are_passed_over(authorities):
-    urls = [NOBODY, *(authorities.url + one for one in NONSENSE), authorities.url + "tsa"]
-    assert [one.url for one in those_that_answer(urls)] == [authorities.url + "tsa"]
+    urls = [NOBODY, *(authorities.url + one for one in INVALID), authorities.url + "tsa"]
+    assert [one.url for one in iter_available_authorities(urls)] == [authorities.url + "tsa"]
 
 
 def test_none_is_waited_for_longer_than_allowed(authorities):
     """Left alone, the one would be silent for 30 seconds, and the other take a minute for its answer."""
     urls = [authorities.url + one for one in SLOW]
-    took, found = seconds_of(lambda: list(those_that_answer(urls, seconds=0.3)))
+    took, found = measure_seconds(lambda: list(iter_available_authorities(urls, seconds=0.3)))
     assert found == []
     assert took < 15
 
 
 @pytest.mark.parametrize("name", ["other", "forged", "unfit"])
 def test_a_time_stamp_is_looked_at_before_it_is_taken(authorities, name):
-    with pytest.raises(NoTimestamp, match="ValueError"):
+    with pytest.raises(TimestampError, match="ValueError"):
         seal_pdf(
-            stand_in_pdf(*projection_of()), sealer(), reason="x", at=AT,
-            authority=Authority(authorities.url + name),
+            render_stub_pdf(*make_example_projection()), get_test_sealer(), reason="x", at=AT,
+            authority=TimestampAuthority(authorities.url + name),
         )  # fmt: skip
 
 
 def test_a_time_stamp_of_another_signature_is_refused(authorities):
     """The token is outside of what is signed: put there another one, of the same length."""
-    projection, schedule = projection_of()
-    pdf = stand_in_pdf(projection, schedule)
+    projection, schedule = make_example_projection()
+    pdf = render_stub_pdf(projection, schedule)
     one, two = (
         seal_pdf(
-            pdf, sealer(), reason="x", at=AT + timedelta(days=n), authority=Authority(authorities.url + "tsa")
+            pdf,
+            get_test_sealer(),
+            reason="x",
+            at=AT + timedelta(days=n),
+            authority=TimestampAuthority(authorities.url + "tsa"),
         )
         for n in (0, 1)
     )
@@ -109,14 +115,14 @@ def issued(lite, tmp_path):
     """Issues the letter in a house with these authorities; the seal's facts of both editions, and their files."""
 
     def issue(*urls):
-        house = open_test_house(tmp_path / "house", tsa_urls=urls)
-        mailer.configure(delivery.mailer_for(house.settings))
+        house = open_test_installation(tmp_path / "house", tsa_urls=urls)
+        mailer.configure_mailer(delivery.create_mailer(house.settings))
         lite.open("2/3")
         lite.carry(0, 1)
         lite.countersign()
-        view = db.run(issuance.reserve, lite.staff, letter_id=lite.letter_id, house=house)
-        issuance.seal(lite.staff, issue_id=view.id, house=house)
-        with db.current().readers() as session:
+        view = db.run(issuance.reserve_issue, lite.staff, letter_id=lite.letter_id, house=house)
+        issuance.seal_issue(lite.staff, issue_id=view.id, house=house)
+        with db.get_database().readers() as session:
             rows = session.scalars(sa.select(Edition)).all()
         return [(row.projection["seal"]["timestamped"], house.files.get(row.file_digest)) for row in rows]
 

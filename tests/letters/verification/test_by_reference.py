@@ -10,7 +10,12 @@ from portal import db
 from portal.identity.rate_limits import LIMITS
 from portal.letters import service
 from tests.conftest import make_act
-from tests.correspondence.conftest import PROJECTION, SEALED, LetterOut, fill
+from tests.correspondence.conftest import (
+    PROJECTION,
+    SEALED,
+    CorrespondenceFixture,
+    create_correspondence_fixture,
+)
 from tests.correspondence.test_views import publish
 
 REFERENCE = "ABC-2026-0001"
@@ -18,13 +23,13 @@ BUSINESS = ("Prompt Pictures", "Your video model", "Members who approved", "36",
 
 
 @pytest.fixture
-def out(app: Flask, monkeypatch: pytest.MonkeyPatch) -> LetterOut:
+def out(app: Flask, monkeypatch: pytest.MonkeyPatch) -> CorrespondenceFixture:
     monkeypatch.setitem(PROJECTION, "seal", {"self_made": True})
-    return fill()
+    return create_correspondence_fixture()
 
 
 def found():
-    return db.read(lambda session, _act: service.by_reference(session, REFERENCE), make_act())
+    return db.read(lambda session, _act: service.find_by_reference(session, REFERENCE), make_act())
 
 
 def main_of(page: str) -> str:
@@ -33,7 +38,7 @@ def main_of(page: str) -> str:
 
 
 @pytest.mark.parametrize("address", [f"/verify/{REFERENCE}", f"/verify?reference={REFERENCE}"])
-def test_before_it_is_published(app: Flask, out: LetterOut, address: str) -> None:
+def test_before_it_is_published(app: Flask, out: CorrespondenceFixture, address: str) -> None:
     entry = found()
     assert (entry.reference, entry.state, entry.date, entry.is_published) == (
         REFERENCE, "sealed", "2026-12-01", False,
@@ -49,7 +54,7 @@ def test_before_it_is_published(app: Flask, out: LetterOut, address: str) -> Non
 
 
 @pytest.mark.parametrize("address", [f"/verify/{REFERENCE}", f"/verify?reference={REFERENCE}"])
-def test_once_it_is_published(app: Flask, out: LetterOut, address: str) -> None:
+def test_once_it_is_published(app: Flask, out: CorrespondenceFixture, address: str) -> None:
     publish(app, out)
     assert found().is_published
     page = main_of(app.test_client().get(address).text)
@@ -57,7 +62,7 @@ def test_once_it_is_published(app: Flask, out: LetterOut, address: str) -> None:
     assert "Your video model" in page
 
 
-def test_withdrawn_before_it_was_published(app: Flask, out: LetterOut) -> None:
+def test_withdrawn_before_it_was_published(app: Flask, out: CorrespondenceFixture) -> None:
     """That it no longer stands is said; why is for whoever holds the file."""
     import sqlalchemy as sa
 
@@ -71,16 +76,16 @@ def test_withdrawn_before_it_was_published(app: Flask, out: LetterOut) -> None:
     assert "Agreed." in app.test_client().get(f"/verify/{REFERENCE}").text
 
 
-def test_who_holds_the_file_sees_what_it_is(app: Flask, out: LetterOut) -> None:
+def test_who_holds_the_file_sees_what_it_is(app: Flask, out: CorrespondenceFixture) -> None:
     from portal.core.digest import digest_bytes
 
     digest = digest_bytes(SEALED["addressee"])
-    entry = db.read(lambda session, _act: service.register_lookup(session, digest), make_act())
+    entry = db.read(lambda session, _act: service.find_by_digest(session, digest), make_act())
     assert not entry.is_published
     assert entry.projection["subject"] == {"en": "Your video model", "ja": "動画生成モデルについて"}
 
 
-def test_numbers_cannot_be_tried_without_end(app: Flask, out: LetterOut, monkeypatch) -> None:
+def test_numbers_cannot_be_tried_without_end(app: Flask, out: CorrespondenceFixture, monkeypatch) -> None:
     monkeypatch.setitem(LIMITS, "reference", (replace(LIMITS["reference"][0], free=2),))
     publish(app, out)
     client = app.test_client()

@@ -12,24 +12,24 @@ from functools import cache
 import pytest
 
 from portal.config import ROOT
-from portal.core.digest import canonical, digest_bytes
-from portal.letters.pdf.letter import letter_pdf
-from portal.letters.verification.verdict import Finding, StepName
+from portal.core.digest import canonical_json, digest_bytes
+from portal.letters.pdf.letter import render_letter_pdf
+from portal.letters.verification.verdict import StepName, VerificationStatus
 from portal.letters.verification.verifier import verify_bytes
 from tests.letters.forgeries import (
     KINDS,
-    Kind,
-    Letter,
-    Shown,
-    Told,
+    DetectedBy,
+    ForgedFile,
+    ForgeryKind,
+    GenuineLetter,
     appended,
     contents,
     shadow,
     signatures,
     structure,
 )
-from tests.letters.forgeries.genuine import letters
-from tests.letters.seal_examples import LOG, sealer
+from tests.letters.forgeries.genuine import get_genuine_letters
+from tests.letters.seal_examples import LOG, get_test_sealer
 from tests.support.tiers import SOAK
 
 GROUPS = (appended, shadow, signatures, structure, contents)
@@ -49,7 +49,7 @@ class Registered:
 
 def register(digest, state=None):
     """The association's register: the five letters; *state* is that of the one that is asked for."""
-    for letter in letters():
+    for letter in get_genuine_letters():
         for edition, one in letter.editions.items():
             if digest_bytes(one.pdf) == digest:
                 reference = one.projection["reference"]
@@ -62,16 +62,16 @@ _rendered = {}
 
 def render(projection, schedule, pictures=()):
     """The letter's own layout; the same record is laid out once, for it always gives the same bytes."""
-    key = digest_bytes(canonical(projection)), digest_bytes(schedule)
+    key = digest_bytes(canonical_json(projection)), digest_bytes(schedule)
     if key not in _rendered:
-        _rendered[key] = letter_pdf(projection, schedule, pictures)
+        _rendered[key] = render_letter_pdf(projection, schedule, pictures)
     return _rendered[key]
 
 
 def verify(pdf, proof, *, ask=None, pages=render):
     return verify_bytes(
         pdf,
-        certificate_pem=sealer().pem(),
+        certificate_pem=get_test_sealer().pem(),
         log_vkey=LOG.verifier.vkey,
         proof_text=proof,
         register=ask,
@@ -83,12 +83,12 @@ def said(verdict):
     return [(step.name.value, step.outcome.value, str(step.sentence)) for step in verdict.steps]
 
 
-def wrong_with(kind: Kind, letter: Letter) -> list[str]:
+def wrong_with(kind: ForgeryKind, letter: GenuineLetter) -> list[str]:
     """What of the kind's promises does not hold for this letter; empty where there is no such forgery of it."""
     made = kind.make(letter)
     if made is None:
         return []
-    shown = made if isinstance(made, Shown) else Shown(made)
+    shown = made if isinstance(made, ForgedFile) else ForgedFile(made)
     proof = shown.proof or letter.proof
     at_portal = verify(shown.pdf, proof, ask=lambda digest: register(digest, shown.registered))
     offline, alone = verify(shown.pdf, proof), verify(shown.pdf, None)
@@ -96,11 +96,11 @@ def wrong_with(kind: Kind, letter: Letter) -> list[str]:
     promises = {
         "refused at the portal": not at_portal.genuine
         and (StepName.register in at_portal.failed or at_portal.finding.value == shown.registered),
-        "offline, as it is told": offline.genuine is (kind.told is Told.register),
+        "offline, as it is told": offline.genuine is (kind.told is DetectedBy.register),
         "the step that sees it": (first and first.name) is kind.step,
         "the reason": kind.says in (str(first.sentence) if first else ""),
         "never genuine without a proof": not alone.genuine,
-        "the file betrays it, if it does": bool(alone.failed) is (kind.told is Told.file),
+        "the file betrays it, if it does": bool(alone.failed) is (kind.told is DetectedBy.file),
     }
     return [f"{letter.name}: {what}: {said(offline)}" for what, holds in promises.items() if not holds]
 
@@ -108,27 +108,27 @@ def wrong_with(kind: Kind, letter: Letter) -> list[str]:
 def test_there_are_at_least_forty_kinds_and_five_letters():
     assert len(GROUPS) == 5
     assert len(KINDS) >= 60
-    assert len({letter.pdf for letter in letters()}) == 5
+    assert len({letter.pdf for letter in get_genuine_letters()}) == 5
 
 
 @pytest.mark.hostile
 @pytest.mark.parametrize("kind", KINDS.values(), ids=lambda kind: kind.name)
 def test_no_forgery_is_accepted(kind):
-    tried = letters() if SOAK else letters()[:1]
+    tried = get_genuine_letters() if SOAK else get_genuine_letters()[:1]
     if not SOAK and kind.make(tried[0]) is None:
-        tried = letters()[2:3]
+        tried = get_genuine_letters()[2:3]
     assert [wrong for letter in tried for wrong in wrong_with(kind, letter)] == []
 
 
 @pytest.mark.parametrize("number", range(5))
 def test_every_genuine_letter_is_accepted(number):
-    letter = letters()[number]
+    letter = get_genuine_letters()[number]
     for one in letter.editions.values():
         for ask in (register, None):
             verdict = verify(one.pdf, letter.proof, ask=ask)
             assert verdict.genuine, said(verdict)
         alone = verify(one.pdf, None)
-        assert (alone.finding, alone.failed) == (Finding.unknown, ())
+        assert (alone.finding, alone.failed) == (VerificationStatus.unknown, ())
 
 
 @pytest.mark.hostile
@@ -137,7 +137,7 @@ def test_no_changed_byte_is_accepted():
     """The certificate sees every one, without the log and without a look at the pages; so does the log alone."""
     chance = random.Random(20261222)
     for number in range(CHANGES):
-        letter = letters()[number % 5 if SOAK else 0]
+        letter = get_genuine_letters()[number % 5 if SOAK else 0]
         place, bit = chance.randrange(len(letter.pdf)), 1 << chance.randrange(8)
         changed = letter.pdf[:place] + bytes([letter.pdf[place] ^ bit]) + letter.pdf[place + 1 :]
         verdict = verify(changed, letter.proof, pages=lambda *_: b"")
@@ -155,4 +155,6 @@ def listed():
 
 
 def test_what_passes_offline_is_listed():
-    assert listed() == {kind.name: kind.told.value for kind in KINDS.values() if kind.told is not Told.file}
+    assert listed() == {
+        kind.name: kind.told.value for kind in KINDS.values() if kind.told is not DetectedBy.file
+    }

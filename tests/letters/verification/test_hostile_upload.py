@@ -11,10 +11,10 @@ import zlib
 import pytest
 
 from portal.config import ROOT
-from portal.core.digest import canonical, digest_bytes
+from portal.core.digest import canonical_json, digest_bytes
 from portal.letters.record.schedule import COLUMNS
 from portal.letters.seal.signer import seal_pdf
-from tests.letters.seal_examples import AT, projection_of, sealer, stand_in_pdf
+from tests.letters.seal_examples import AT, get_test_sealer, make_example_projection, render_stub_pdf
 from tests.support.tiers import SOAK
 
 LIMITS = {} if SOAK else {"seconds": 4, "megabytes": 300}
@@ -74,10 +74,10 @@ def laborious():
     schedule = (
         ",".join(COLUMNS).encode() + b"\r\n" + b"".join(b"%d%s" % (n, line) for n in range(1, rows + 1))
     )
-    projection, _ = projection_of()
+    projection, _ = make_example_projection()
     projection["schedule"] |= {"digest": digest_bytes(schedule), "rows": rows, "works": rows}
-    assert json.loads(canonical(projection))
-    return seal_pdf(stand_in_pdf(projection, schedule), sealer(), reason="x", at=AT)
+    assert json.loads(canonical_json(projection))
+    return seal_pdf(render_stub_pdf(projection, schedule), get_test_sealer(), reason="x", at=AT)
 
 
 @pytest.fixture(scope="module")
@@ -85,7 +85,7 @@ def folder(tmp_path_factory):
     folder = tmp_path_factory.mktemp("hostile")
     for make in (deep, laborious):
         (folder / make.__name__).write_bytes(make())
-    (folder / "seal.pem").write_text(sealer().pem())
+    (folder / "seal.pem").write_text(get_test_sealer().pem())
     return folder
 
 

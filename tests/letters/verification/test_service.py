@@ -4,11 +4,11 @@ import sqlalchemy as sa
 
 from portal.letters.verification import service as verification
 from tests.letters.register.test_superseding import issued
-from tests.letters.world import open_test_house
+from tests.letters.world import open_test_installation
 
 
 def test_a_letter_takes_five_queries_and_another_file_less_time(database, lite, tmp_path, monkeypatch):
-    house, asked, given = open_test_house(tmp_path / "house"), [], []
+    house, asked, given = open_test_installation(tmp_path / "house"), [], []
     data = house.files.get(issued(lite, house, 1).editions[0].file_digest)
     sa.event.listen(database.read, "before_cursor_execute", lambda *call: asked.append(call[2]))
     assert verification.check_upload(data, house=house).genuine

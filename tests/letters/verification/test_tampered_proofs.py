@@ -7,11 +7,17 @@ import pytest
 
 from portal.core.digest import digest_bytes
 from portal.letters.verification import steps
-from portal.letters.verification.signature import Pinned, find
-from portal.letters.verification.verdict import Outcome
-from tests.audit.tampered_proofs import changed_proofs
-from tests.letters.forgeries.genuine import proofs_of
-from tests.letters.seal_examples import LOG, entry_about, sealed_letter, sealer, stand_in_pdf
+from portal.letters.verification.signature import PinnedCertificate, find_signatures
+from portal.letters.verification.verdict import StepOutcome
+from tests.audit.tampered_proofs import generate_tampered_proofs
+from tests.letters.forgeries.genuine import make_log_proofs
+from tests.letters.seal_examples import (
+    LOG,
+    get_test_sealer,
+    make_log_entry,
+    make_sealed_letter,
+    render_stub_pdf,
+)
 from tests.support.tiers import SOAK
 
 COUNT = 10_000 if SOAK else 1_000
@@ -20,15 +26,21 @@ COUNT = 10_000 if SOAK else 1_000
 @pytest.mark.hostile
 @pytest.mark.slow
 def test_a_changed_proof_proves_nothing():
-    data, projection, schedule, _ = sealed_letter()
-    entry = entry_about(data, projection, schedule)
-    proof, other, *_ = proofs_of([entry, *(b'{"v":1,"n":%d}' % number for number in range(12))])
-    case = steps._Case(data, digest_bytes(data), Pinned.parse(sealer().pem()), stand_in_pdf, find(data))
-    steps._open(case)
+    data, projection, schedule, _ = make_sealed_letter()
+    entry = make_log_entry(data, projection, schedule)
+    proof, other, *_ = make_log_proofs([entry, *(b'{"v":1,"n":%d}' % number for number in range(12))])
+    case = steps._VerificationContext(
+        data,
+        digest_bytes(data),
+        PinnedCertificate.parse(get_test_sealer().pem()),
+        render_stub_pdf,
+        find_signatures(data),
+    )
+    steps._load_embedded_files(case)
 
     def holds(text):
-        return steps._log(case, LOG.verifier.vkey, text).outcome is Outcome.passed
+        return steps._check_log_proof(case, LOG.verifier.vkey, text).outcome is StepOutcome.passed
 
     assert holds(proof)
-    some = list(islice(changed_proofs(proof, other, Random(10)), COUNT))
+    some = list(islice(generate_tampered_proofs(proof, other, Random(10)), COUNT))
     assert [text for text in some if holds(text)] == []

@@ -15,32 +15,41 @@ from pyhanko.sign.signers import PdfSignatureMetadata, PdfSigner
 
 from portal.audit.signed_note import Signer
 from portal.core.digest import digest_bytes
-from portal.letters.pdf.letter import letter_pdf
-from portal.letters.record.schema import Edition
+from portal.letters.pdf.letter import render_letter_pdf
+from portal.letters.record.schema import EditionKind
 from portal.letters.seal.signer import seal_pdf
-from portal.letters.verification.verdict import Finding, Outcome, StepName, as_json, from_json, step_title
+from portal.letters.verification.verdict import (
+    StepName,
+    StepOutcome,
+    VerificationStatus,
+    deserialize_verdict,
+    get_step_title,
+    serialize_verdict,
+)
 from portal.letters.verification.verifier import check_register, verify_bytes, verify_in_subprocess
 from tests.letters.seal_examples import (
     AT,
     LOG,
-    entry_about,
-    projection_of,
-    proof_about,
-    sealed_letter,
-    sealer,
-    stand_in_pdf,
+    get_test_sealer,
+    make_example_projection,
+    make_log_entry,
+    make_log_proof,
+    make_sealed_letter,
+    render_stub_pdf,
 )
 
 S = StepName
-STAND_IN = "tests.letters.seal_examples:stand_in_pdf"
+STAND_IN = "tests.letters.seal_examples:render_stub_pdf"
 
 
-def verify(data, proof=None, *, certificate=None, vkey=LOG.verifier.vkey, render=stand_in_pdf, register=None):
+def verify(
+    data, proof=None, *, certificate=None, vkey=LOG.verifier.vkey, render=render_stub_pdf, register=None
+):
     return verify_bytes(
         data,
-        certificate_pem=sealer().pem() if certificate is None else certificate,
+        certificate_pem=get_test_sealer().pem() if certificate is None else certificate,
         log_vkey=vkey,
-        proof_text=sealed_letter()[3] if proof is None else proof,
+        proof_text=make_sealed_letter()[3] if proof is None else proof,
         render=render,
         register=register,
     )
@@ -50,9 +59,9 @@ def outcomes(verdict):
     return {step.name.value: step.outcome.value for step in verdict.steps}
 
 
-@pytest.mark.parametrize("edition", Edition)
+@pytest.mark.parametrize("edition", EditionKind)
 def test_a_genuine_letter_offline(edition):
-    data, projection, _, proof = sealed_letter(edition)
+    data, projection, _, proof = make_sealed_letter(edition)
     verdict = verify(data, proof)
     assert outcomes(verdict) == {
         "register": "not_possible", "signature": "passed", "coverage": "passed", "docmdp": "passed",
@@ -70,14 +79,14 @@ def test_a_genuine_letter_offline(edition):
 
 
 def test_every_step_has_a_title():
-    assert len({str(step_title(name)) for name in StepName}) == 6
+    assert len({str(get_step_title(name)) for name in StepName}) == 6
 
 
 # --- changed bytes --------------------------------------------------------------------------------
 
 
 def test_what_a_forgery_says_of_itself_is_no_fact():
-    verdict = verify(sealed_letter()[0] + b"\n")
+    verdict = verify(make_sealed_letter()[0] + b"\n")
     assert "reference" not in verdict.facts
     assert verdict.facts["claimed"]["reference"] == "FCA-2026-0001"
 
@@ -90,7 +99,7 @@ def places_to_change(data, count):
 
 @pytest.mark.parametrize("proof", [True, False], ids=["with proof", "without proof"])
 def test_one_byte_changed_anywhere_is_refused(proof):
-    data, _, _, text = sealed_letter()
+    data, _, _, text = make_sealed_letter()
     for place in places_to_change(data, 200):
         changed = bytearray(data)
         changed[place] ^= 1 << random.Random(place).randrange(8)
@@ -104,30 +113,30 @@ def test_one_byte_changed_anywhere_is_refused(proof):
 
 @pytest.mark.parametrize("extra", [b"\n", b"x", b"%%EOF\n", b"\x00" * 2000, b"1 0 obj\n<<>>\nendobj\n"])
 def test_appended_bytes_are_refused(extra):
-    verdict = verify(sealed_letter()[0] + extra)
-    assert verdict.finding is Finding.altered
+    verdict = verify(make_sealed_letter()[0] + extra)
+    assert verdict.finding is VerificationStatus.altered
     assert {S.coverage, S.log} <= set(verdict.failed)
 
 
 @pytest.mark.parametrize("left", [1, 10, 600, 3000, -100])
 def test_truncated_files_are_refused(left):
-    data = sealed_letter()[0]
+    data = make_sealed_letter()[0]
     verdict = verify(data[:-left])
     assert not verdict.genuine
     assert verdict.failed
 
 
 def test_bytes_put_in_front_are_refused():
-    verdict = verify(b"\n" + sealed_letter()[0])
+    verdict = verify(b"\n" + make_sealed_letter()[0])
     assert S.signature in verdict.failed
 
 
 def test_cut_back_to_the_unsealed_letter():
-    _, projection, schedule, _ = sealed_letter()
-    verdict = verify(stand_in_pdf(projection, schedule))
+    _, projection, schedule, _ = make_sealed_letter()
+    verdict = verify(render_stub_pdf(projection, schedule))
     assert verdict.failed[0] is S.signature
     assert str(verdict.step(S.signature).sentence) == "The file is not signed."
-    assert verdict.finding is Finding.altered
+    assert verdict.finding is VerificationStatus.altered
 
 
 def append_update(data, change):
@@ -152,7 +161,7 @@ def info(writer):
 @pytest.mark.parametrize("change", [overlay, info])
 def test_an_update_after_the_seal_is_refused(change):
     """What other software calls valid: the signed part is untouched, the page is painted over."""
-    verdict = verify(append_update(sealed_letter()[0], change))
+    verdict = verify(append_update(make_sealed_letter()[0], change))
     assert {S.coverage, S.record, S.log} <= set(verdict.failed)
     assert S.signature not in verdict.failed
 
@@ -161,23 +170,29 @@ def test_an_update_after_the_seal_is_refused(change):
 
 
 def test_sealed_with_another_key():
-    _, projection, schedule, _ = sealed_letter()
-    forged = seal_pdf(stand_in_pdf(projection, schedule), sealer("forger"), reason="Issued", at=AT)
+    _, projection, schedule, _ = make_sealed_letter()
+    forged = seal_pdf(
+        render_stub_pdf(projection, schedule), get_test_sealer("forger"), reason="Issued", at=AT
+    )
     verdict = verify(forged)
     assert verdict.failed == (S.signature, S.log)
     assert "another certificate" in str(verdict.step(S.signature).sentence)
-    assert verdict.finding is Finding.altered
+    assert verdict.finding is VerificationStatus.altered
 
 
 def test_with_the_forgers_certificate_the_record_does_not_fit():
-    _, projection, schedule, _ = sealed_letter()
-    forged = seal_pdf(stand_in_pdf(projection, schedule), sealer("forger"), reason="Issued", at=AT)
-    assert verify(forged, certificate=sealer("forger").pem()).failed == (S.record, S.log)
+    _, projection, schedule, _ = make_sealed_letter()
+    forged = seal_pdf(
+        render_stub_pdf(projection, schedule), get_test_sealer("forger"), reason="Issued", at=AT
+    )
+    assert verify(forged, certificate=get_test_sealer("forger").pem()).failed == (S.record, S.log)
 
 
 def test_sealed_again_with_the_same_key_is_not_the_one_issued():
-    _, projection, schedule, _ = sealed_letter()
-    again = seal_pdf(stand_in_pdf(projection, schedule), sealer(), reason="Issued", at=AT.replace(day=22))
+    _, projection, schedule, _ = make_sealed_letter()
+    again = seal_pdf(
+        render_stub_pdf(projection, schedule), get_test_sealer(), reason="Issued", at=AT.replace(day=22)
+    )
     verdict = verify(again)
     assert verdict.failed == (S.log,)
     assert "another file" in str(verdict.step(S.log).sentence)
@@ -192,19 +207,23 @@ def approval(data, who, field="Second"):
 
 
 def test_two_signatures_are_refused():
-    _, projection, schedule, _ = sealed_letter()
-    once = approval(stand_in_pdf(projection, schedule), sealer("forger"), "First")
-    for twice in (approval(once, sealer()), once + sealed_letter()[0], sealed_letter()[0] + once):
+    _, projection, schedule, _ = make_sealed_letter()
+    once = approval(render_stub_pdf(projection, schedule), get_test_sealer("forger"), "First")
+    for twice in (
+        approval(once, get_test_sealer()),
+        once + make_sealed_letter()[0],
+        make_sealed_letter()[0] + once,
+    ):
         verdict = verify(twice)
         assert verdict.failed[0] is S.signature
         assert "2 signatures" in str(verdict.step(S.signature).sentence)
-        assert verdict.step(S.coverage).outcome is Outcome.not_possible
+        assert verdict.step(S.coverage).outcome is StepOutcome.not_possible
 
 
 def test_a_signature_that_allows_changes_is_refused():
-    _, projection, schedule, _ = sealed_letter()
-    data = approval(stand_in_pdf(projection, schedule), sealer())
-    verdict = verify(data, proof_about(entry_about(data, projection, schedule)))
+    _, projection, schedule, _ = make_sealed_letter()
+    data = approval(render_stub_pdf(projection, schedule), get_test_sealer())
+    verdict = verify(data, make_log_proof(make_log_entry(data, projection, schedule)))
     assert S.docmdp in verdict.failed
     assert not verdict.genuine
 
@@ -214,7 +233,7 @@ def certified(pdf, *, permissions=MDPPerm.NO_CHANGES, before_signing=lambda _wri
     metadata = PdfSignatureMetadata(
         field_name="Seal", certify=True, docmdp_permissions=permissions, subfilter=SigSeedSubFilter.PADES, md_algorithm="sha256"
     )  # fmt: skip
-    signer = PdfSigner(metadata, sealer().signer, new_field_spec=SigFieldSpec("Seal"))
+    signer = PdfSigner(metadata, get_test_sealer().signer, new_field_spec=SigFieldSpec("Seal"))
     writer = IncrementalPdfFileWriter(io.BytesIO(pdf))
     writer._update_meta = lambda: None
     before_signing(writer)
@@ -224,14 +243,14 @@ def certified(pdf, *, permissions=MDPPerm.NO_CHANGES, before_signing=lambda _wri
 
 
 def test_a_certification_that_allows_filling_in_is_refused():
-    projection, schedule = projection_of()
+    projection, schedule = make_example_projection()
     for permissions, failed in (
         (MDPPerm.NO_CHANGES, ()),
         (MDPPerm.FILL_FORMS, (S.docmdp,)),
         (MDPPerm.ANNOTATE, (S.docmdp,)),
     ):
-        data = certified(stand_in_pdf(projection, schedule), permissions=permissions)
-        assert verify(data, proof_about(entry_about(data, projection, schedule))).failed == failed
+        data = certified(render_stub_pdf(projection, schedule), permissions=permissions)
+        assert verify(data, make_log_proof(make_log_entry(data, projection, schedule))).failed == failed
 
 
 def note_on_the_page(writer):
@@ -250,9 +269,9 @@ def other_pages(writer):
 @pytest.mark.parametrize("change", [overlay, note_on_the_page, other_pages, info])
 def test_a_seal_whose_own_update_changes_the_letter_is_refused(change):
     """Covered by the signature, forbidden by nothing, of the right key, and logged: the pages decide."""
-    projection, schedule = projection_of()
-    data = certified(stand_in_pdf(projection, schedule), before_signing=change)
-    verdict = verify(data, proof_about(entry_about(data, projection, schedule)))
+    projection, schedule = make_example_projection()
+    data = certified(render_stub_pdf(projection, schedule), before_signing=change)
+    verdict = verify(data, make_log_proof(make_log_entry(data, projection, schedule)))
     assert verdict.failed == (S.record,), [str(step.sentence) for step in verdict.steps]
     assert "changes parts of the letter" in str(verdict.step(S.record).sentence)
 
@@ -264,15 +283,15 @@ def test_a_signed_stranger_is_unknown():
     canvas = Canvas(output, invariant=1)
     canvas.drawString(72, 720, "An invoice")
     canvas.save()
-    verdict = verify(seal_pdf(output.getvalue(), sealer("forger"), reason="x", at=AT))
-    assert verdict.finding is Finding.unknown
+    verdict = verify(seal_pdf(output.getvalue(), get_test_sealer("forger"), reason="x", at=AT))
+    assert verdict.finding is VerificationStatus.unknown
     assert {S.signature, S.record, S.log} <= set(verdict.failed)
 
 
 @pytest.mark.parametrize("data", [b"", b"x", b"%PDF-1.7\n", b"\x00" * 5000, b"PK\x03\x04" + b"\xff" * 100])
 def test_what_is_no_pdf_is_unknown(data):
     verdict = verify(data)
-    assert verdict.finding is Finding.unknown
+    assert verdict.finding is VerificationStatus.unknown
     assert S.signature in verdict.failed
 
 
@@ -280,47 +299,50 @@ def test_what_is_no_pdf_is_unknown(data):
 
 
 def sealed_with(projection, schedule, pdf):
-    data = seal_pdf(pdf, sealer(), reason="Issued", at=AT)
-    return verify(data, proof_about(entry_about(data, projection, schedule)))
+    data = seal_pdf(pdf, get_test_sealer(), reason="Issued", at=AT)
+    return verify(data, make_log_proof(make_log_entry(data, projection, schedule)))
 
 
 def test_pages_of_one_edition_with_the_record_of_the_other_are_refused():
     """Somebody with the key prints other names than the embedded record, which is the logged one, has."""
-    printed, embedded = projection_of(Edition.addressee), projection_of(Edition.public)
-    data = seal_pdf(stand_in_pdf(*printed, embed=embedded), sealer(), reason="Issued", at=AT)
-    verdict = verify(data, proof_about(entry_about(data, *embedded)))
+    printed, embedded = (
+        make_example_projection(EditionKind.addressee),
+        make_example_projection(EditionKind.public),
+    )
+    data = seal_pdf(render_stub_pdf(*printed, embed=embedded), get_test_sealer(), reason="Issued", at=AT)
+    verdict = verify(data, make_log_proof(make_log_entry(data, *embedded)))
     assert verdict.failed == (S.record,)
     assert "pages are not those" in str(verdict.step(S.record).sentence)
 
 
 def test_an_embedded_record_that_was_not_logged_is_refused():
-    logged, other = projection_of(), projection_of(date="2026-11-22")
-    data = seal_pdf(stand_in_pdf(*other), sealer(), reason="Issued", at=AT)
-    verdict = verify(data, proof_about(entry_about(data, *logged)))
+    logged, other = make_example_projection(), make_example_projection(date="2026-11-22")
+    data = seal_pdf(render_stub_pdf(*other), get_test_sealer(), reason="Issued", at=AT)
+    verdict = verify(data, make_log_proof(make_log_entry(data, *logged)))
     assert verdict.failed == (S.log,)
     assert "contradict" in str(verdict.step(S.log).sentence)
 
 
 def test_a_seal_that_paints_over_the_page_is_refused():
     """A change inside the sealed update: covered by the signature, and still not the letter."""
-    projection, schedule = projection_of()
+    projection, schedule = make_example_projection()
     for change in (overlay, info):
-        changed = append_update(stand_in_pdf(projection, schedule), change)
+        changed = append_update(render_stub_pdf(projection, schedule), change)
         assert sealed_with(projection, schedule, changed).failed == (S.record,)
 
 
 def test_one_compressed_by_another_zlib_is_the_same_document(monkeypatch):
-    projection, schedule = projection_of()
+    projection, schedule = make_example_projection()
     compress = zlib.compress
     with monkeypatch.context() as patched:
         patched.setattr(zlib, "compress", lambda data, *_: compress(data, 1))
-        pdf = stand_in_pdf(projection, schedule)
-    assert pdf != stand_in_pdf(projection, schedule)
+        pdf = render_stub_pdf(projection, schedule)
+    assert pdf != render_stub_pdf(projection, schedule)
     assert sealed_with(projection, schedule, pdf).genuine
     with monkeypatch.context() as patched:
         patched.setattr(zlib, "compress", lambda data, *_: compress(data, 1))
         other = projection | {"sections": {"en": [{"heading": "Facts?"}]}}
-        pdf = stand_in_pdf(other, schedule, embed=(projection, schedule))
+        pdf = render_stub_pdf(other, schedule, embed=(projection, schedule))
     assert sealed_with(projection, schedule, pdf).failed == (S.record,)
 
 
@@ -339,14 +361,14 @@ def test_one_compressed_by_another_zlib_is_the_same_document(monkeypatch):
     ],
 )
 def test_bad_records_are_refused(change, message):
-    projection, schedule = projection_of()
-    verdict = sealed_with(projection | change, schedule, stand_in_pdf(projection | change, schedule))
+    projection, schedule = make_example_projection()
+    verdict = sealed_with(projection | change, schedule, render_stub_pdf(projection | change, schedule))
     assert verdict.failed[0] is S.record
     assert message in str(verdict.step(S.record).sentence)
 
 
 def test_a_record_that_breaks_the_layout_is_refused():
-    data = sealed_letter()[0]
+    data = make_sealed_letter()[0]
 
     def breaks(*_):
         raise RuntimeError
@@ -364,8 +386,8 @@ class Case:
 
 
 def test_entries_about_something_else_are_refused():
-    data, projection, schedule, _ = sealed_letter()
-    good = json.loads(entry_about(data, projection, schedule))["payload"]
+    data, projection, schedule, _ = make_sealed_letter()
+    good = json.loads(make_log_entry(data, projection, schedule))["payload"]
     one = good["editions"]["addressee"]
     cases = [
         ({"kind": "letters:letter:reserved"}, "not about the issue"),
@@ -379,22 +401,22 @@ def test_entries_about_something_else_are_refused():
         ({"payload": []}, "cannot be read"),
     ]
     for change, message in cases:
-        verdict = verify(data, proof_about(entry_about(data, projection, schedule, **change)))
+        verdict = verify(data, make_log_proof(make_log_entry(data, projection, schedule, **change)))
         assert verdict.failed == (S.log,)
         assert message in str(verdict.step(S.log).sentence)
 
 
 def test_another_log_is_refused():
-    data, projection, schedule, _ = sealed_letter()
+    data, projection, schedule, _ = make_sealed_letter()
     other = Signer(LOG.name, b"\x09" * 32)
-    proof = proof_about(entry_about(data, projection, schedule), other)
+    proof = make_log_proof(make_log_entry(data, projection, schedule), other)
     assert verify(data, proof).failed == (S.log,)
     verdict = verify(data, proof, vkey=other.verifier.vkey)
     assert "another log" in str(verdict.step(S.log).sentence)
 
 
 def test_a_proof_without_its_entry_is_refused():
-    data, _, _, proof = sealed_letter()
+    data, _, _, proof = make_sealed_letter()
     without = "\n".join(line for line in proof.split("\n") if not line.startswith("extra "))
     assert "does not carry" in str(verify(data, without).step(S.log).sentence)
 
@@ -409,10 +431,10 @@ def test_a_proof_without_its_entry_is_refused():
     ],
 )
 def test_what_was_not_given_is_said_and_the_answer_is_no(given, missing):
-    data, _, _, proof = sealed_letter()
+    data, _, _, proof = make_sealed_letter()
     verdict = verify(data, **({"proof": proof} | given))
     assert outcomes(verdict)[missing] == "not_possible"
-    assert verdict.finding is Finding.unknown
+    assert verdict.finding is VerificationStatus.unknown
     assert not verdict.genuine
 
 
@@ -421,28 +443,33 @@ def test_what_was_not_given_is_said_and_the_answer_is_no(given, missing):
 
 def test_the_real_letter(tmp_path, monkeypatch):
     """With the letter's own layout, also where another zlib compressed it, and in the child's limits."""
-    from portal.letters.pdf.letter import letter_pdf
+    from portal.letters.pdf.letter import render_letter_pdf
 
-    projection, schedule = projection_of()
-    pdf = letter_pdf(projection, schedule)
+    projection, schedule = make_example_projection()
+    pdf = render_letter_pdf(projection, schedule)
     compress = zlib.compress
     with monkeypatch.context() as patched:
         patched.setattr(zlib, "compress", lambda data, *_: compress(data, 1))
-        other = letter_pdf(projection, schedule)
+        other = render_letter_pdf(projection, schedule)
     assert other != pdf
     for unsealed in (pdf, other):
-        data = seal_pdf(unsealed, sealer(), reason="Issued", at=AT)
-        proof = proof_about(entry_about(data, projection, schedule))
+        data = seal_pdf(unsealed, get_test_sealer(), reason="Issued", at=AT)
+        proof = make_log_proof(make_log_entry(data, projection, schedule))
         verdict = verify(data, proof, render=None)
         assert verdict.genuine, [(step.name, str(step.sentence)) for step in verdict.steps]
     (tmp_path / "letter.pdf").write_bytes(data)
     verdict = verify_in_subprocess(
-        tmp_path / "letter.pdf", certificate_pem=sealer().pem(), log_vkey=LOG.verifier.vkey, proof_text=proof
+        tmp_path / "letter.pdf",
+        certificate_pem=get_test_sealer().pem(),
+        log_vkey=LOG.verifier.vkey,
+        proof_text=proof,
     )
     assert verdict.genuine
-    printed = letter_pdf(projection_of(subject={"en": "Another", "ja": "別"})[0], schedule)
-    data = seal_pdf(printed, sealer(), reason="Issued", at=AT)
-    assert verify(data, proof_about(entry_about(data, projection, schedule)), render=None).failed == (S.log,)
+    printed = render_letter_pdf(make_example_projection(subject={"en": "Another", "ja": "別"})[0], schedule)
+    data = seal_pdf(printed, get_test_sealer(), reason="Issued", at=AT)
+    assert verify(data, make_log_proof(make_log_entry(data, projection, schedule)), render=None).failed == (
+        S.log,
+    )
 
 
 # --- the register ---------------------------------------------------------------------------------
@@ -472,28 +499,28 @@ def register_of(data, projection, state="published", reason=None):
     ],
 )
 def test_the_register_answers_alone(state, finding):
-    data, projection, _, proof = sealed_letter()
+    data, projection, _, proof = make_sealed_letter()
     register = register_of(data, projection, state, "Because.")
     for verdict in (check_register(digest_bytes(data), register), verify(data, proof, register=register)):
         assert verdict.finding.value == finding
-        assert verdict.steps[0].outcome is Outcome.passed
+        assert verdict.steps[0].outcome is StepOutcome.passed
         assert verdict.facts["reason"] == "Because."
         assert verdict.facts["reference"] == projection["reference"]
     assert check_register(digest_bytes(data + b"x"), register) is None
 
 
 def test_a_letter_with_a_good_seal_that_was_never_registered():
-    data, projection, schedule, _ = sealed_letter()
-    again = seal_pdf(stand_in_pdf(projection, schedule), sealer(), reason="Issued", at=AT)
-    proof = proof_about(entry_about(again, projection, schedule))
+    data, projection, schedule, _ = make_sealed_letter()
+    again = seal_pdf(render_stub_pdf(projection, schedule), get_test_sealer(), reason="Issued", at=AT)
+    proof = make_log_proof(make_log_entry(again, projection, schedule))
     verdict = verify(again, proof, register=register_of(data, projection))
     assert verdict.failed == (S.register,)
-    assert verdict.finding is Finding.altered
+    assert verdict.finding is VerificationStatus.altered
 
 
 def test_a_rehearsal_is_called_one():
-    projection, schedule = projection_of(rehearsal=True)
-    verdict = sealed_with(projection, schedule, stand_in_pdf(projection, schedule))
+    projection, schedule = make_example_projection(rehearsal=True)
+    verdict = sealed_with(projection, schedule, render_stub_pdf(projection, schedule))
     assert verdict.genuine
     assert "rehearsal" in str(verdict.sentence)
 
@@ -504,7 +531,7 @@ def test_a_rehearsal_is_called_one():
 def in_child(path, proof, **more):
     return verify_in_subprocess(
         path,
-        certificate_pem=sealer().pem(),
+        certificate_pem=get_test_sealer().pem(),
         log_vkey=LOG.verifier.vkey,
         proof_text=proof,
         render=STAND_IN,
@@ -513,14 +540,14 @@ def in_child(path, proof, **more):
 
 
 def test_the_child_says_the_same(tmp_path):
-    data, projection, _, proof = sealed_letter()
+    data, projection, _, proof = make_sealed_letter()
     good, bad = tmp_path / "good.pdf", tmp_path / "bad.pdf"
     good.write_bytes(data)
     bad.write_bytes(data + b"\n")
     assert in_child(good, proof) == verify(data, proof)
     assert in_child(bad, proof) == verify(data + b"\n", proof)
     register = register_of(data, projection)
-    assert in_child(good, proof, register=register).steps[0].outcome is Outcome.passed
+    assert in_child(good, proof, register=register).steps[0].outcome is StepOutcome.passed
     assert in_child(bad, proof, register=register).failed[0] is S.register
 
 
@@ -529,7 +556,7 @@ def test_the_child_is_not_given_the_portals_secrets(tmp_path, monkeypatch):
         monkeypatch.setenv(name, "hush")
     given, run = [], subprocess.run
     monkeypatch.setattr(subprocess, "run", lambda *words, **kw: given.append(kw["env"]) or run(*words, **kw))
-    data, _, _, proof = sealed_letter()
+    data, _, _, proof = make_sealed_letter()
     (tmp_path / "letter.pdf").write_bytes(data)
     assert in_child(tmp_path / "letter.pdf", proof).genuine
     assert "hush" not in given[-1].values()
@@ -537,12 +564,12 @@ def test_the_child_is_not_given_the_portals_secrets(tmp_path, monkeypatch):
 
 @pytest.mark.asvs("15.2.2", "16.5.3")
 def test_a_child_that_runs_out_of_memory_or_time_is_an_answer(tmp_path):
-    data, _, _, proof = sealed_letter()
+    data, _, _, proof = make_sealed_letter()
     (tmp_path / "letter.pdf").write_bytes(data)
     for limits in ({"megabytes": 40}, {"seconds": 0}):
         verdict = in_child(tmp_path / "letter.pdf", proof, **limits)
-        assert verdict.finding is Finding.unknown
-        assert verdict.step(S.record).outcome is Outcome.not_possible
+        assert verdict.finding is VerificationStatus.unknown
+        assert verdict.step(S.record).outcome is StepOutcome.not_possible
         assert "more time or memory" in str(verdict.step(S.record).sentence)
 
 
@@ -569,26 +596,26 @@ def bomb():
 @pytest.mark.asvs("5.2.1", "15.2.2")
 def test_a_bomb_does_not_go_off(tmp_path):
     (tmp_path / "bomb.pdf").write_bytes(bomb())
-    verdict = in_child(tmp_path / "bomb.pdf", sealed_letter()[3], seconds=10, megabytes=400)
-    assert verdict.finding is not Finding.genuine
+    verdict = in_child(tmp_path / "bomb.pdf", make_sealed_letter()[3], seconds=10, megabytes=400)
+    assert verdict.finding is not VerificationStatus.genuine
     assert not verdict.genuine
 
 
 def test_verdicts_survive_json():
-    verdict = verify(sealed_letter()[0] + b"\n")
-    again = from_json(json.loads(json.dumps(as_json(verdict))))
+    verdict = verify(make_sealed_letter()[0] + b"\n")
+    again = deserialize_verdict(json.loads(json.dumps(serialize_verdict(verdict))))
     assert again == verdict
     assert [step.sentence.render("ja") for step in again.steps]
 
 
-@pytest.mark.parametrize("edition", Edition)
+@pytest.mark.parametrize("edition", EditionKind)
 def test_a_letter_with_footnotes_and_computed_names_is_checked_like_any_other(edition):
     blocks = [{"id": "p1", "kind": "paragraph", "text": "We *insist*.^[See Annex A.]"}]
     sections = [{"id": "facts", "heading": "Facts", "blocks": blocks}]
     wanted = {"categories": True, "flagships": [{"member": "m2", "works": []}, {"member": "m4", "works": []}]}
     changes = {"sections": {"en": sections, "ja": sections}, "coalition": wanted}
-    projection, schedule = projection_of(edition, **changes)
-    data = seal_pdf(letter_pdf(projection, schedule), sealer(), reason="Issued", at=AT)
-    proof = proof_about(entry_about(data, projection, schedule))
-    assert verify(data, proof, render=letter_pdf).genuine
-    assert ("Kissho Kobo" in str(projection)) == (edition is Edition.addressee)
+    projection, schedule = make_example_projection(edition, **changes)
+    data = seal_pdf(render_letter_pdf(projection, schedule), get_test_sealer(), reason="Issued", at=AT)
+    proof = make_log_proof(make_log_entry(data, projection, schedule))
+    assert verify(data, proof, render=render_letter_pdf).genuine
+    assert ("Kissho Kobo" in str(projection)) == (edition is EditionKind.addressee)

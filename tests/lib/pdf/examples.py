@@ -96,7 +96,7 @@ CLOSING_JA = (
 )
 
 
-def sections(language: str) -> list[dict[str, Any]]:
+def make_sections(language: str) -> list[dict[str, Any]]:
     """Return the letter's sections in *language*."""
     japanese = language == "ja"
     paragraphs = [
@@ -123,11 +123,11 @@ def sections(language: str) -> list[dict[str, Any]]:
     return out
 
 
-def sha(text: str) -> str:
+def fake_digest(text: str) -> str:
     return "sha256:" + hashlib.sha256(text.encode()).hexdigest()
 
 
-def works(owners: list[tuple[str, str]], each: int) -> list[list[str]]:
+def make_work_rows(owners: list[tuple[str, str]], each: int) -> list[list[str]]:
     """Return *each* works per owner, then one owned jointly by the first two."""
     rows = []
     for english, japanese in owners:
@@ -141,13 +141,13 @@ def works(owners: list[tuple[str, str]], each: int) -> list[list[str]]:
     return [[str(n), *row] for n, row in enumerate(rows, 1)]
 
 
-def table(rows: list[list[str]]) -> bytes:
+def make_schedule_csv(rows: list[list[str]]) -> bytes:
     out = io.StringIO(newline="")
     csv.writer(out, lineterminator="\r\n").writerows([COLUMNS, *rows])
     return out.getvalue().encode("utf-8")
 
 
-def projection(
+def make_projection(
     *,
     languages: tuple[str, ...] = ("en", "ja"),
     edition: str = "addressee",
@@ -189,8 +189,8 @@ def projection(
             "en": "Use of our members’ works in the video model Example Reel 2",
             "ja": "動画生成モデル「Example Reel 2」における会員著作物の利用について",
         },
-        "revision": {"number": 3, "digest": sha("revision")},
-        "sections": {language: sections(language) for language in languages},
+        "revision": {"number": 3, "digest": fake_digest("revision")},
+        "sections": {language: make_sections(language) for language in languages},
         "quorum": {
             "rule": {"share": "2/3"},
             "sentence": {
@@ -216,19 +216,19 @@ def projection(
                     "language": "ja",
                     "category": category,
                     "consent": "addressee",
-                    "signoff": sha(english),
+                    "signoff": fake_digest(english),
                 }
                 for n, (japanese, english, category) in enumerate(named, 1)
             ],
         },
-        "schedule": {"digest": sha(schedule.decode()), "works": 0, "rows": 0, "by_kind": {}},
+        "schedule": {"digest": fake_digest(schedule.decode()), "works": 0, "rows": 0, "by_kind": {}},
         "exhibits": [
             {
                 "number": n,
                 "title": {"en": f"A lighthouse scene, output no. {n}", "ja": f"灯台の場面（出力その{n}）"},
                 "url": f"https://video.example/watch/{n}",
                 "captured_at": "2026-10-01T03:04:05Z",
-                "sha256": sha(f"exhibit {n}"),
+                "sha256": fake_digest(f"exhibit {n}"),
                 "note": {
                     "en": "Resembles the opening of “Harbour of Glass”.",
                     "ja": "『硝子の港』の冒頭に酷似する。",
@@ -241,13 +241,13 @@ def projection(
                 "names": {"en": "Hanako Kakuu", "ja": "架空 花子"},
                 "title": {"en": "Secretary General", "ja": "事務局長"},
                 "at": "2026-11-20T08:15:00Z",
-                "digest": sha("officer 1"),
+                "digest": fake_digest("officer 1"),
             },
             {
                 "names": {"en": "Tarō Sōzō", "ja": "想像 太郎"},
                 "title": {"en": "Chair of the Board", "ja": "理事長"},
                 "at": "2026-11-20T09:40:00Z",
-                "digest": sha("officer 2"),
+                "digest": fake_digest("officer 2"),
             },
         ],
         "mandate": {
@@ -257,7 +257,7 @@ def projection(
                 "ja": "各会員は、本書の送付及びこれに対する回答の受領を本会に委任しています。会員の名において交渉し、和解し又は提訴する権限は"
                 "含みません。",
             },
-            "digest": sha("mandate"),
+            "digest": fake_digest("mandate"),
         },
         "log": {
             "origin": "fca.example/log",
@@ -265,27 +265,27 @@ def projection(
         },
         "seal": {
             "subject": "CN=Fictional Content Alliance Seal, O=Fictional Content Alliance, C=JP",
-            "fingerprint": sha("certificate"),
+            "fingerprint": fake_digest("certificate"),
             "self_made": True,
             "timestamped": False,
         },
         "verify_url": "https://letters.fca.example/verify/FCA-2026-0001",
-        "commitment": sha("commitment"),
+        "commitment": fake_digest("commitment"),
     }
 
 
-def sample(**options: Any) -> tuple[dict[str, Any], bytes]:
+def make_sample_letter(**options: Any) -> tuple[dict[str, Any], bytes]:
     """Return the default projection and its schedule: 12 members, two languages, a few works each."""
     works_per_member = options.pop("each", 4)
     members = options.get("members") or MEMBERS
-    rows = works([(english, japanese) for japanese, english, _ in members], works_per_member)
-    data = table(rows)
-    return projection(schedule=data, **options), data
+    rows = make_work_rows([(english, japanese) for japanese, english, _ in members], works_per_member)
+    data = make_schedule_csv(rows)
+    return make_projection(schedule=data, **options), data
 
 
-def full(**options: Any) -> dict[str, Any]:
+def make_full_record(**options: Any) -> dict[str, Any]:
     """Return a full record with every signatory, named or not, and one member who did not approve."""
-    record = projection(**options)
+    record = make_projection(**options)
     record |= {
         "kind": "full",
         "edition": None,

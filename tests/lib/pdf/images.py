@@ -2,8 +2,8 @@
 
 from lxml import etree
 
-from portal.lib.charts.shapes import Box, Dot, Label, Line, box_of, overlap
-from portal.lib.charts.svg import svg
+from portal.lib.charts.shapes import ChartDot, ChartRect, ChartText, Polyline, areas_overlap, get_label_bounds
+from portal.lib.charts.svg import render_svg
 
 SVG = "{http://www.w3.org/2000/svg}"
 ALLOWED = {
@@ -12,9 +12,9 @@ ALLOWED = {
 }  # fmt: skip
 
 
-def parsed(picture, variant=""):
+def parse_chart_svg(picture, variant=""):
     """Parse a chart's SVG, asserting that it has an accessible description and no styles or scripts."""
-    root = etree.fromstring(svg(picture, variant))
+    root = etree.fromstring(render_svg(picture, variant))
     title, description = root.find(f"{SVG}title"), root.find(f"{SVG}desc")
     assert (title.text or "", description.text or "") == (picture.said.title, picture.said.description)
     assert root.get("role") == "img"
@@ -28,47 +28,49 @@ def parsed(picture, variant=""):
     return root
 
 
-def sound(picture, *, may_meet=()):
+def assert_valid_chart(picture, *, may_meet=()):
     """Assert that all shapes, including text, fit the canvas and that no labels overlap.
 
     Labels whose look is in *may_meet* may overlap.
     """
-    parsed(picture)
+    parse_chart_svg(picture)
     edge = 0.51
     for shape in picture.shapes:
-        for x, y in corners(shape):
+        for x, y in get_corners(shape):
             assert -edge <= x <= picture.width + edge, shape
             assert -edge <= y <= picture.height + edge, shape
-    labels = [label for label in picture.shapes if isinstance(label, Label) and label.look not in may_meet]
+    labels = [
+        label for label in picture.shapes if isinstance(label, ChartText) and label.look not in may_meet
+    ]
     for number, label in enumerate(labels):
         for other in labels[number + 1 :]:
-            assert not overlap(box_of(label), box_of(other)), (label, other)
+            assert not areas_overlap(get_label_bounds(label), get_label_bounds(other)), (label, other)
     return picture
 
 
-def corners(shape):
-    if isinstance(shape, Label):
-        left, top, right, bottom = box_of(shape)
+def get_corners(shape):
+    if isinstance(shape, ChartText):
+        left, top, right, bottom = get_label_bounds(shape)
         return [(left, top), (right, bottom)]
-    if isinstance(shape, Box):
+    if isinstance(shape, ChartRect):
         return [(shape.x, shape.y), (shape.x + shape.width, shape.y + shape.height)]
-    if isinstance(shape, Dot):
+    if isinstance(shape, ChartDot):
         return [
             (shape.x - shape.radius, shape.y - shape.radius),
             (shape.x + shape.radius, shape.y + shape.radius),
         ]
-    if isinstance(shape, Line):
+    if isinstance(shape, Polyline):
         return [point for part in shape.parts for point in part]
     return []
 
 
-def of(picture, look):
+def find_shapes(picture, look):
     return [shape for shape in picture.shapes if shape.look == look]
 
 
-def texts(picture, *looks):
+def get_label_texts(picture, *looks):
     return [
         shape.text
         for shape in picture.shapes
-        if isinstance(shape, Label) and (not looks or shape.look in looks)
+        if isinstance(shape, ChartText) and (not looks or shape.look in looks)
     ]

@@ -3,30 +3,32 @@
 import re
 import subprocess
 
-from tests.support.programs import tool
+from tests.support.programs import require_program
 
 
-def text_of(pdf: bytes, *options: str) -> str:
+def extract_pdf_text(pdf: bytes, *options: str) -> str:
     """Extract the text with poppler's pdftotext."""
     result = subprocess.run(
-        [tool("pdftotext"), *options, "-", "-"], input=pdf, capture_output=True, check=True
+        [require_program("pdftotext"), *options, "-", "-"], input=pdf, capture_output=True, check=True
     )
     return result.stdout.decode("utf-8")
 
 
-def pages_of(pdf: bytes, *options: str) -> list[str]:
-    return text_of(pdf, *options).split("\f")[:-1]
+def extract_pdf_pages(pdf: bytes, *options: str) -> list[str]:
+    return extract_pdf_text(pdf, *options).split("\f")[:-1]
 
 
-def squeezed(text: str) -> str:
+def strip_whitespace(text: str) -> str:
     """Remove all whitespace, so that comparisons do not depend on line breaks."""
     return re.sub(r"\s", "", text)
 
 
-def checked(pdf: bytes, tmp_path) -> str:
+def check_with_qpdf(pdf: bytes, tmp_path) -> str:
     """Run ``qpdf --check`` and return its output. Any warning fails the test."""
     path = tmp_path / "checked.pdf"
     path.write_bytes(pdf)
-    result = subprocess.run([tool("qpdf"), "--check", path], capture_output=True, text=True, check=False)
+    result = subprocess.run(
+        [require_program("qpdf"), "--check", path], capture_output=True, text=True, check=False
+    )
     assert result.returncode == 0, result.stdout + result.stderr
     return result.stdout

@@ -6,7 +6,7 @@ import pytest
 from PIL import Image
 
 from portal.lib.pdf import image_resize
-from portal.lib.pdf.images import Unusable, described, read_image
+from portal.lib.pdf.images import UnusableImageError, describe_image, read_image
 
 
 def picture(mode="RGB", size=(300, 200), kind="PNG", **options):
@@ -15,7 +15,7 @@ def picture(mode="RGB", size=(300, 200), kind="PNG", **options):
     return out.getvalue()
 
 
-@pytest.mark.parametrize("make", [image_resize.photograph, image_resize.drawing])
+@pytest.mark.parametrize("make", [image_resize.resize_to_jpeg, image_resize.resize_to_png])
 @pytest.mark.parametrize(
     ("mode", "kind"), [("RGB", "PNG"), ("L", "PNG"), ("P", "GIF"), ("CMYK", "JPEG"), ("RGBA", "WEBP")]
 )
@@ -24,15 +24,15 @@ def test_every_kind_becomes_one_that_a_letter_can_print(make, mode, kind):
     data = make(picture(mode, kind=kind, colour=colour), (150, 150))
     image = read_image(data)
     assert (image.width, image.height) == (150, 100)
-    assert described(data)["drawn"] == image.digest
+    assert describe_image(data)["drawn"] == image.digest
 
 
 def test_a_small_one_stays_as_small_as_it_is():
-    assert read_image(image_resize.drawing(picture(size=(40, 20)), (600, 600))).width == 40
+    assert read_image(image_resize.resize_to_png(picture(size=(40, 20)), (600, 600))).width == 40
 
 
 def test_what_was_transparent_is_white():
-    data = image_resize.drawing(picture("RGBA", colour=(0, 0, 0, 0)), (100, 100))
+    data = image_resize.resize_to_png(picture("RGBA", colour=(0, 0, 0, 0)), (100, 100))
     assert Image.open(io.BytesIO(data)).getpixel((5, 5)) == (255, 255, 255)
 
 
@@ -40,7 +40,7 @@ def test_what_a_camera_wrote_is_gone_and_the_picture_upright():
     notes = Image.Exif()
     notes[0x0112] = 6  # lying on its side
     notes[0x010E] = "taken at the home of a witness"
-    data = image_resize.photograph(picture(kind="JPEG", exif=notes), (300, 300))
+    data = image_resize.resize_to_jpeg(picture(kind="JPEG", exif=notes), (300, 300))
     assert b"witness" not in data
     assert (read_image(data).width, read_image(data).height) == (200, 300)
 
@@ -51,11 +51,11 @@ def test_what_a_camera_wrote_is_gone_and_the_picture_upright():
     ids=["nothing", "PDF", "SVG", "cut off", "TIFF", "BMP"],
 )
 def test_what_is_no_picture_is_refused(data):
-    with pytest.raises(Unusable):
-        image_resize.photograph(data, (100, 100))
+    with pytest.raises(UnusableImageError):
+        image_resize.resize_to_jpeg(data, (100, 100))
 
 
 def test_a_picture_of_too_many_pixels_is_not_decoded(monkeypatch):
-    monkeypatch.setattr(image_resize, "MOST_PIXELS", 300 * 200 - 1)
-    with pytest.raises(Unusable, match="too many pixels"):
-        image_resize.photograph(picture(), (100, 100))
+    monkeypatch.setattr(image_resize, "MAX_IMAGE_PIXELS", 300 * 200 - 1)
+    with pytest.raises(UnusableImageError, match="too many pixels"):
+        image_resize.resize_to_jpeg(picture(), (100, 100))

@@ -9,10 +9,10 @@ import pytest
 from PIL import Image
 
 from portal.lib.pdf.canvas import PdfCanvas
-from portal.lib.pdf.images import Unusable, read_png
-from portal.lib.pdf.metadata import About
+from portal.lib.pdf.images import UnusableImageError, read_png
+from portal.lib.pdf.metadata import PdfMetadata
 
-ABOUT = About("A picture", "Somebody", "en", datetime(2026, 11, 26, tzinfo=UTC))
+ABOUT = PdfMetadata("A picture", "Somebody", "en", datetime(2026, 11, 26, tzinfo=UTC))
 
 
 def png(width: int, height: int, *, mode: str = "P", first: int = 0, **options) -> bytes:
@@ -75,14 +75,14 @@ def test_same_picture_same_bytes_and_one_copy() -> None:
     ],
 )
 def test_what_cannot_be_put_in_is_refused(data: bytes, why: str) -> None:
-    with pytest.raises(Unusable, match=why):
+    with pytest.raises(UnusableImageError, match=why):
         read_png(data)
 
 
 def test_interlaced_is_refused() -> None:
     data = bytearray(png(9, 9))
     data[28] = 1  # the header's last byte
-    with pytest.raises(Unusable, match="interlaced"):
+    with pytest.raises(UnusableImageError, match="interlaced"):
         read_png(bytes(data))
 
 

@@ -13,12 +13,12 @@ from lxml import etree
 from pyhanko.pdf_utils.reader import PdfFileReader
 
 from portal.config import ROOT
-from portal.lib.pdf.canvas import PdfCanvas, serif
-from portal.lib.pdf.icc import srgb
-from portal.lib.pdf.metadata import About, Attachment
-from tests.lib.pdf.poppler import checked
+from portal.lib.pdf.canvas import PdfCanvas, get_serif_family
+from portal.lib.pdf.icc import build_srgb_profile
+from portal.lib.pdf.metadata import PdfAttachment, PdfMetadata
+from tests.lib.pdf.poppler import check_with_qpdf
 
-ABOUT = About("題名 & <Title>", "Fictional & Co.", "ja", datetime(2026, 11, 21, tzinfo=UTC), "主題")
+ABOUT = PdfMetadata("題名 & <Title>", "Fictional & Co.", "ja", datetime(2026, 11, 21, tzinfo=UTC), "主題")
 DATA = json.dumps({"a": 1}).encode()
 
 
@@ -33,18 +33,18 @@ def document():
         heading = sheet.tags.root.add("H1")
         sheet.bookmark(f"第{page}章", 800)
         with sheet.marked(heading):
-            sheet.words(72, 750, f"第{page}章 Chapter", 14, style=serif("ja"))
+            sheet.words(72, 750, f"第{page}章 Chapter", 14, style=get_serif_family("ja"))
         with sheet.marked(sheet.tags.root.add("Figure", alternative="図の説明")):
             sheet.put("72 600 20 20 re f")
         sheet.next_page()
-    sheet.attach(Attachment("record.public.json", "application/json", "Data", "Record", DATA))
-    sheet.attach(Attachment("a.csv", "text/csv", "Data", "一覧", b"a,b\r\n"))
+    sheet.attach(PdfAttachment("record.public.json", "application/json", "Data", "Record", DATA))
+    sheet.attach(PdfAttachment("a.csv", "text/csv", "Data", "一覧", b"a,b\r\n"))
     return sheet.finish()
 
 
 @pytest.mark.integration
 def test_qpdf_finds_no_fault(tmp_path):
-    checked(document(), tmp_path)
+    check_with_qpdf(document(), tmp_path)
 
 
 def test_catalogue_metadata_and_files():
@@ -54,7 +54,7 @@ def test_catalogue_metadata_and_files():
     assert root["/MarkInfo"]["/Marked"]
     assert root["/ViewerPreferences"]["/DisplayDocTitle"]
     assert root["/OutputIntents"][0]["/S"] == "/GTS_PDFA1"
-    assert root["/OutputIntents"][0]["/DestOutputProfile"].data == srgb()
+    assert root["/OutputIntents"][0]["/DestOutputProfile"].data == build_srgb_profile()
     names = root["/Names"]["/EmbeddedFiles"]["/Names"]
     assert list(names)[::2] == ["a.csv", "record.public.json"]
     assert [file["/AFRelationship"] for file in each(root["/AF"])] == ["/Data", "/Data"]
@@ -123,7 +123,7 @@ def test_no_font_is_left_out():
 
 
 def test_the_colour_profile_is_well_formed():
-    profile = srgb()
+    profile = build_srgb_profile()
     size, version = struct.unpack(">I4xI", profile[:12])
     assert size == len(profile)
     assert version == 0x02100000

@@ -6,11 +6,19 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from portal.lib.pdf.canvas import serif
-from portal.lib.pdf.pagination import Drawing, Frame, NewPage, Text, TooTall, paginate, stretched
+from portal.lib.pdf.canvas import get_serif_family
+from portal.lib.pdf.pagination import (
+    BlockTooTallError,
+    DrawingBlock,
+    PageBreak,
+    PageFrame,
+    TextBlock,
+    count_stretchable_glyphs,
+    paginate_blocks,
+)
 from portal.lib.pdf.text.font_fallback import total_width
 
-FRAME = Frame(left=70, right=520, bottom=100, top=700, first_top=650)
+FRAME = PageFrame(left=70, right=520, bottom=100, top=700, first_top=650)
 
 
 @dataclass
@@ -54,7 +62,7 @@ BLOCKS = st.lists(
 
 @given(BLOCKS)
 def test_every_slice_stands_once_and_within_the_frame(blocks):
-    pages = paginate(blocks, FRAME)
+    pages = paginate_blocks(blocks, FRAME)
     placed = [one for page in pages for one in page]
     for block in blocks:
         cuts = [(one.start, one.end) for one in placed if one.block is block]
@@ -71,7 +79,7 @@ def test_every_slice_stands_once_and_within_the_frame(blocks):
 
 @given(BLOCKS)
 def test_no_widow_no_orphan(blocks):
-    for page in paginate(blocks, FRAME):
+    for page in paginate_blocks(blocks, FRAME):
         for one in page:
             if one.start == 0 < one.block.count:
                 assert one.end >= min(2, one.block.count)
@@ -81,14 +89,14 @@ def test_no_widow_no_orphan(blocks):
 
 def test_a_heading_goes_along_with_what_it_heads():
     fill, heading, body = Lines(53), Lines(1, keep=True), Lines(5)
-    pages = paginate([fill, heading, body], FRAME)  # room for two lines: heading and one more
+    pages = paginate_blocks([fill, heading, body], FRAME)  # room for two lines: heading and one more
     assert [one.block for one in pages[0]] == [fill]
     assert [one.block for one in pages[1]] == [heading, body]
 
 
 def test_new_page():
     one, two = Lines(1), Lines(1)
-    pages = paginate([NewPage(), one, NewPage(), NewPage(), two, NewPage()], FRAME)
+    pages = paginate_blocks([PageBreak(), one, PageBreak(), PageBreak(), two, PageBreak()], FRAME)
     assert [[placed.block for placed in page] for page in pages] == [[one], [two]]
     assert pages[0][0].top == FRAME.first_top
     assert pages[1][0].top == FRAME.top
@@ -96,15 +104,15 @@ def test_new_page():
 
 def test_taller_than_a_page_is_refused_and_never_cut_off():
     """It would run over the edge of the paper, where nobody sees that something is missing."""
-    with pytest.raises(TooTall, match="does not fit on one page"):
-        paginate([Lines(1), Lines(2, height=900.0)], FRAME)
-    with pytest.raises(TooTall) as refused:
-        paginate([Drawing(900.0, lambda *_: None, text="Aoba")], FRAME)
+    with pytest.raises(BlockTooTallError, match="does not fit on one page"):
+        paginate_blocks([Lines(1), Lines(2, height=900.0)], FRAME)
+    with pytest.raises(BlockTooTallError) as refused:
+        paginate_blocks([DrawingBlock(900.0, lambda *_: None, text="Aoba")], FRAME)
     assert refused.value.text == "Aoba"
 
 
 def test_justified_lines_end_at_the_margin_and_short_last_lines_are_avoided():
-    block = Text("あ" * 44 + "。", serif("ja"), 10.5, 17, justify=True)
+    block = TextBlock("あ" * 44 + "。", get_serif_family("ja"), 10.5, 17, justify=True)
     block.measure(43 * 10.5)
     assert len(block._lines) == 2
     last = sum(len(run.glyphs) for run in block._lines[-1][0])
@@ -115,7 +123,7 @@ def test_no_justified_gap_reads_as_a_space():
     text = (
         "これは三十字ほど続いてから長い英単語に出会う行であり余りが大きい" + "W" * 16 + "という語です。" * 9
     )
-    block = Text(text, serif("ja"), 10.5, 17, justify=True)
+    block = TextBlock(text, get_serif_family("ja"), 10.5, 17, justify=True)
     block.measure(43 * 10.5)
     assert block._lines[0][2] == 0  # too much is missing: the line stays ragged
     assert all(0 <= extra <= 90 for _, _, extra in block._lines)
@@ -125,13 +133,13 @@ def ends(text, number):
     """Where a line ends, in thousandths of its size, with all that was added on it."""
     runs, _offset, extra = text._lines[number]
     last = runs[-1].glyphs[-1].advance
-    return total_width(runs) + extra * (stretched(runs) - (last >= 900))
+    return total_width(runs) + extra * (count_stretchable_glyphs(runs) - (last >= 900))
 
 
 @pytest.mark.parametrize("justify", [True, False])
 def test_japanese_and_latin_letters_stand_apart(justify):
     words = "映像モデルReel2の学習に会員のABC作品が用いられたことを2026年に確認した。" * 6
-    text = Text(words, serif("ja"), 10.5, 17.5, justify=justify)
+    text = TextBlock(words, get_serif_family("ja"), 10.5, 17.5, justify=justify)
     count = len(text.measure(43 * 10.5))
     assert any(glyph.advance > 1000 for runs, _, _ in text._lines for run in runs for glyph in run.glyphs)
     for number in range(count):
@@ -141,11 +149,13 @@ def test_japanese_and_latin_letters_stand_apart(justify):
 
 
 def test_a_word_twice_on_a_line_has_air_where_it_meets_japanese_alone():
-    text = Text("会員ABC作品、ABC、作品", serif("ja"), 10, 17)
+    text = TextBlock("会員ABC作品、ABC、作品", get_serif_family("ja"), 10, 17)
     text.measure(400)
     after = [
         glyph.advance - natural.advance
-        for run, own in zip(text._lines[0][0], serif("ja").runs("会員ABC作品、ABC、作品"), strict=True)
+        for run, own in zip(
+            text._lines[0][0], get_serif_family("ja").runs("会員ABC作品、ABC、作品"), strict=True
+        )
         for glyph, natural in zip(run.glyphs, own.glyphs, strict=True)
     ]
     assert [n for n, added in enumerate(after) if added] == [1, 4]  # 員|A and C|作

@@ -8,29 +8,31 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from pyhanko.pdf_utils.reader import PdfFileReader
 
-from portal.lib.pdf.canvas import PdfCanvas, serif
-from portal.lib.pdf.pagination import Frame, Text, draw, paginate
-from portal.lib.pdf.rich_text import Piece, Styled, emphasis, superior
-from portal.lib.pdf.text.line_breaks import NO_END, NO_START
-from tests.lib.pdf.poppler import checked, pages_of, squeezed, text_of
+from portal.lib.pdf.canvas import PdfCanvas, get_serif_family
+from portal.lib.pdf.pagination import PageFrame, TextBlock, draw_pages, paginate_blocks
+from portal.lib.pdf.rich_text import RichTextBlock, TextSpan, get_emphasis_family, to_superscript
+from portal.lib.pdf.text.line_breaks import NO_LINE_END, NO_LINE_START
+from tests.lib.pdf.poppler import check_with_qpdf, extract_pdf_pages, extract_pdf_text, strip_whitespace
 from tests.lib.pdf.test_metadata import ABOUT, each
 
-FRAME = Frame(left=70, right=520, bottom=100, top=700, first_top=650)
+FRAME = PageFrame(left=70, right=520, bottom=100, top=700, first_top=650)
 JAPANESE = st.text(st.sampled_from("あいうえお漢字仮名交文ーっ々、。「」（）"), min_size=1, max_size=150)
 
 
 def note(words, number=1, size=8.5):
-    return Text(words, serif("en"), size, 12, tag="Note", label=superior(number), indent=11, after=2)
+    return TextBlock(
+        words, get_serif_family("en"), size, 12, tag="Note", label=to_superscript(number), indent=11, after=2
+    )
 
 
 def styled(*pieces, language="ja", **options):
     text = "".join(piece.text for piece in pieces)
-    return Styled(text, serif(language), 10.5, 17, pieces=pieces, **options)
+    return RichTextBlock(text, get_serif_family(language), 10.5, 17, pieces=pieces, **options)
 
 
 def printed(blocks):
     sheet = PdfCanvas(ABOUT)
-    draw(sheet, paginate(blocks, FRAME), FRAME, lambda *_: None)
+    draw_pages(sheet, paginate_blocks(blocks, FRAME), FRAME, lambda *_: None)
     return sheet.finish()
 
 
@@ -38,10 +40,10 @@ def printed(blocks):
 def test_where_the_style_changes_no_line_ends_that_would_not_end_there_anyway(text, cuts, justify):
     places = [0, *sorted(min(cut, len(text)) for cut in cuts), len(text)]
     pieces = [
-        Piece(text[start:end], (serif("ja"), emphasis("ja"))[n % 2])
+        TextSpan(text[start:end], (get_serif_family("ja"), get_emphasis_family("ja"))[n % 2])
         for n, (start, end) in enumerate(pairwise(places))
     ]
-    plain = Text(text, serif("ja"), 10.5, 17, justify=justify)
+    plain = TextBlock(text, get_serif_family("ja"), 10.5, 17, justify=justify)
     whole = styled(*pieces, justify=justify)
     assert whole.measure(210) == plain.measure(210)
     shown = [
@@ -55,31 +57,33 @@ def test_where_the_style_changes_no_line_ends_that_would_not_end_there_anyway(te
 @given(st.integers(1, 60))
 def test_a_mark_of_a_note_begins_no_line_and_parts_no_pair(before):
     block = styled(
-        Piece("あ" * before, serif("ja")),
-        Piece("¹", serif("en"), note("x")),
-        Piece("」、" + "い" * 30, serif("ja")),
+        TextSpan("あ" * before, get_serif_family("ja")),
+        TextSpan("¹", get_serif_family("en"), note("x")),
+        TextSpan("」、" + "い" * 30, get_serif_family("ja")),
     )
     block.measure(210)
     lines = ["".join(glyph.text for run in line[0] for glyph in run.glyphs) for line in block._lines]
     for line in lines:
-        assert line[0] not in NO_START | {"¹"}
-        assert line[-1] not in NO_END
+        assert line[0] not in NO_LINE_START | {"¹"}
+        assert line[-1] not in NO_LINE_END
 
 
 def test_a_line_in_two_styles_reads_on_in_the_right_order_whatever_its_direction():
-    block = styled(Piece("שלום ", serif("en")), Piece("עולם", emphasis("en")), language="en")
+    block = styled(
+        TextSpan("שלום ", get_serif_family("en")), TextSpan("עולם", get_emphasis_family("en")), language="en"
+    )
     block.measure(300)
     assert "".join(glyph.text for run in block._lines[0][0] for glyph in run.glyphs) == "םלוע םולש"
 
 
 @pytest.mark.integration
 def test_emphasis_leans_in_latin_letters_and_is_dotted_in_japanese():
-    runs = emphasis("ja").runs("Abc漢字")
+    runs = get_emphasis_family("ja").runs("Abc漢字")
     assert [run.face.name for run in runs] == ["SourceSerif4-Italic", "NotoSerifJP-Regular"]
-    pdf = printed([styled(Piece("漢字、Abc", emphasis("ja")))])
+    pdf = printed([styled(TextSpan("漢字、Abc", get_emphasis_family("ja")))])
     content = each(PdfFileReader(io.BytesIO(pdf)).root["/Pages"]["/Kids"])[0]["/Contents"].data
     assert content.count(b" l S") == 2  # none over the comma, none over Latin letters
-    assert text_of(pdf).strip() == "漢字、Abc"
+    assert extract_pdf_text(pdf).strip() == "漢字、Abc"
 
 
 NOTES = st.lists(
@@ -92,11 +96,13 @@ NOTES = st.lists(
 def test_a_note_stands_below_its_mark_and_nothing_runs_over_anything(given):
     blocks = []
     for number, (text, length) in enumerate(given, 1):
-        pieces = [Piece("a " * text + "b", serif("en"))]
+        pieces = [TextSpan("a " * text + "b", get_serif_family("en"))]
         if length:
-            pieces.append(Piece(superior(number), serif("en"), note("n " * length, number)))
+            pieces.append(
+                TextSpan(to_superscript(number), get_serif_family("en"), note("n " * length, number))
+            )
         blocks.append(styled(*pieces, language="en", after=6))
-    pages = paginate(blocks, FRAME)
+    pages = paginate_blocks(blocks, FRAME)
     begun = {}
     seen = {}
     for number, page in enumerate(pages):
@@ -108,7 +114,7 @@ def test_a_note_stands_below_its_mark_and_nothing_runs_over_anything(given):
             assert one.start == seen.get(id(one.block), 0)
             seen[id(one.block)] = one.end
             begun.setdefault(id(one.block), number)
-            if isinstance(one.block, Styled):
+            if isinstance(one.block, RichTextBlock):
                 for below in one.block.notes(one.start, one.end):
                     begun[id(below), "mark"] = number
     for block in blocks:
@@ -122,11 +128,11 @@ def test_a_note_stands_below_its_mark_and_nothing_runs_over_anything(given):
 @pytest.mark.integration
 def test_the_tree_of_tags_has_the_reference_in_its_paragraph_and_names_each_note(tmp_path):
     blocks = [
-        styled(Piece("Words", serif("en")), Piece(superior(n), serif("en"), note(f"Note {n}.", n)), Piece(" go on.", serif("en")), language="en")
+        styled(TextSpan("Words", get_serif_family("en")), TextSpan(to_superscript(n), get_serif_family("en"), note(f"Note {n}.", n)), TextSpan(" go on.", get_serif_family("en")), language="en")
         for n in (1, 2)
     ]  # fmt: skip
     pdf = printed(blocks)
-    checked(pdf, tmp_path)
+    check_with_qpdf(pdf, tmp_path)
     tree = PdfFileReader(io.BytesIO(pdf)).root["/StructTreeRoot"]
     for paragraph in each(tree["/K"]["/K"]):
         kids = [kid["/S"] if hasattr(kid, "keys") else kid for kid in each(paragraph["/K"])]
@@ -135,4 +141,6 @@ def test_the_tree_of_tags_has_the_reference_in_its_paragraph_and_names_each_note
     assert [str(name) for name in names[::2]] == ["note-000001", "note-000002"]
     assert [one["/S"] for one in names[1::2]] == ["/Note", "/Note"]
     assert [one["/ID"] for one in names[1::2]] == names[::2]
-    assert squeezed("Words¹ go on. Words² go on. ¹ Note 1. ² Note 2.") == squeezed(pages_of(pdf, "-raw")[0])
+    assert strip_whitespace("Words¹ go on. Words² go on. ¹ Note 1. ² Note 2.") == strip_whitespace(
+        extract_pdf_pages(pdf, "-raw")[0]
+    )

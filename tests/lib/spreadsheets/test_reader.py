@@ -9,12 +9,20 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from portal.lib.spreadsheets.csv_reader import decode
+from portal.lib.spreadsheets.csv_reader import detect_and_decode
 from portal.lib.spreadsheets.reader import ReadOptions, open_table
-from portal.lib.spreadsheets.sandbox.protocol import BLOCK, choose
-from portal.lib.spreadsheets.sandbox.safe_zip import Refused, archive_of, parts_of
-from portal.lib.spreadsheets.sandbox.sheet_bounds import Extent
-from tests.works.workbooks import by_hand, cell, ods, ods_sheet, rows, sheet, workbook
+from portal.lib.spreadsheets.sandbox.protocol import ROWS_PER_BLOCK, choose_sheet
+from portal.lib.spreadsheets.sandbox.safe_zip import WorkbookRejectedError, read_zip_parts, repack_zip
+from portal.lib.spreadsheets.sandbox.sheet_bounds import SheetExtent
+from tests.works.workbooks import (
+    build_ods,
+    build_raw_xlsx,
+    build_xlsx,
+    ods_sheet,
+    xlsx_cell,
+    xlsx_rows,
+    xlsx_sheet,
+)
 
 TEXT = st.text(st.characters(blacklist_categories=["C", "Z"]), min_size=1, max_size=9)
 CELL = TEXT | st.just("") | st.builds("{} {}".format, TEXT, TEXT)
@@ -47,7 +55,7 @@ def test_text_comes_out_as_it_went_in(given_rows):
 @given(TABLE.filter(filled))
 def test_workbooks_give_the_same_whatever_program_wrote_them(given_rows):
     escaped = [[escape(text) for text in row] for row in given_rows]
-    for data in (by_hand(rows(*escaped)), ods(ods_sheet(*escaped))):
+    for data in (build_raw_xlsx(xlsx_rows(*escaped)), build_ods(ods_sheet(*escaped))):
         table = open_table(data, max_rows=9)
         assert [row[: len(filled(given_rows)[0])] for row in cells(table)] == filled(given_rows)
         assert list(table.grid.lines) == [n for n, row in enumerate(given_rows, start=1) if any(row)]
@@ -55,35 +63,38 @@ def test_workbooks_give_the_same_whatever_program_wrote_them(given_rows):
 
 @given(st.text(st.characters(blacklist_categories=["C"]), max_size=80))
 def test_decoding_utf8_gives_the_same_back(text):
-    assert decode(text.encode()) == (text, "utf-8")
+    assert detect_and_decode(text.encode()) == (text, "utf-8")
 
 
 def test_a_merged_cell_reaches_over_the_blocks_in_which_rows_are_handed_over():
-    body = rows(*[[f"t{n}", ""] for n in range(BLOCK + 20)]).replace(
-        f'<c r="B{BLOCK - 9}" t="inlineStr"><is><t></t></is></c>', cell(f"B{BLOCK - 9}", "tv")
+    body = xlsx_rows(*[[f"t{n}", ""] for n in range(ROWS_PER_BLOCK + 20)]).replace(
+        f'<c r="B{ROWS_PER_BLOCK - 9}" t="inlineStr"><is><t></t></is></c>',
+        xlsx_cell(f"B{ROWS_PER_BLOCK - 9}", "tv"),
     )
-    merged = f'<mergeCells><mergeCell ref="B{BLOCK - 9}:B{BLOCK + 10}"/></mergeCells></worksheet>'
-    table = open_table(by_hand(sheet_xml=sheet(body).replace("</worksheet>", merged)), max_rows=9_999)
-    assert table.grid.columns[0] == [f"t{n}" for n in range(BLOCK + 20)]
+    merged = f'<mergeCells><mergeCell ref="B{ROWS_PER_BLOCK - 9}:B{ROWS_PER_BLOCK + 10}"/></mergeCells></worksheet>'
+    table = open_table(
+        build_raw_xlsx(sheet_xml=xlsx_sheet(body).replace("</worksheet>", merged)), max_rows=9_999
+    )
+    assert table.grid.columns[0] == [f"t{n}" for n in range(ROWS_PER_BLOCK + 20)]
     assert [
         n for n, text in zip(table.grid.lines, table.grid.columns[1], strict=True) if text == "tv"
-    ] == list(range(BLOCK - 9, BLOCK + 11))
+    ] == list(range(ROWS_PER_BLOCK - 9, ROWS_PER_BLOCK + 11))
 
 
 def test_a_sheet_that_spells_the_separator_of_the_answer_cannot_move_cells():
     body = '<row r="1"><c r="A1" t="str"><v>a_x0000_b</v></c></row><row r="2"><c r="A2" t="str"><v>c</v></c></row>'
-    assert cells(open_table(by_hand(body), max_rows=9)) == [["a\ufffdb"], ["c"]]
+    assert cells(open_table(build_raw_xlsx(body), max_rows=9)) == [["a\ufffdb"], ["c"]]
 
 
 @pytest.mark.parametrize(
     ("widths", "chosen"), [([1, 2, 5], 2), ([1, 2, 2], 1), ([1, 1], 0), ([3, 9], 0), ([2, 1], 0)]
 )
 def test_the_sheet_that_looks_like_a_table_is_read(widths, chosen):
-    assert choose([(str(n), width) for n, width in enumerate(widths)], "") == chosen
+    assert choose_sheet([(str(n), width) for n, width in enumerate(widths)], "") == chosen
 
 
 def test_sheets_are_named_in_their_order():
-    data = workbook([["a"]], [["Title", "Year"], ["A", 1]], [], [["x", "y", "z"]], hidden=(3,))
+    data = build_xlsx([["a"]], [["Title", "Year"], ["A", 1]], [], [["x", "y", "z"]], hidden=(3,))
     table = open_table(data, max_rows=9)
     assert (table.how.sheet, table.sheets) == ("Sheet2", ("Sheet1", "Sheet2"))
 
@@ -91,7 +102,7 @@ def test_sheets_are_named_in_their_order():
 @given(st.lists(st.tuples(st.integers(1, 99_999), st.integers(1, 256)), min_size=1, max_size=20))
 def test_both_ways_of_looking_see_the_same(places):
     text = b"".join(b'<c r="%s%d"><v>1</v></c>' % (_letters(column).encode(), row) for row, column in places)
-    quick, closely = Extent(), Extent(closely=True)
+    quick, closely = SheetExtent(), SheetExtent(closely=True)
     for extent in (quick, closely):
         extent.look(text)
         assert (extent.rows, extent.columns) == (max(r for r, _ in places), max(c for _, c in places))
@@ -103,17 +114,17 @@ def _letters(number):
 
 
 def test_an_archive_written_anew_is_one():
-    parts = parts_of(by_hand())
-    with zipfile.ZipFile(io.BytesIO(archive_of(parts))) as archive:
+    parts = read_zip_parts(build_raw_xlsx())
+    with zipfile.ZipFile(io.BytesIO(repack_zip(parts))) as archive:
         assert archive.testzip() is None
         assert sorted(archive.namelist()) == sorted(parts)
 
 
 def test_a_part_larger_than_it_says_is_noticed_before_it_is_large():
-    parts = parts_of(by_hand("<row/>" * 100_000))
+    parts = read_zip_parts(build_raw_xlsx("<row/>" * 100_000))
     part = parts["xl/worksheets/sheet1.xml"]
     lying = type(part)(part.method, 1_000, part.crc, part.packed)
     seen = []
-    with pytest.raises(Refused):
+    with pytest.raises(WorkbookRejectedError):
         seen.extend(map(len, lying.pieces()))
     assert sum(seen) <= 1_000

@@ -9,17 +9,17 @@ from contextlib import contextmanager
 from pathlib import Path
 from urllib.request import urlopen
 
-from portal.lib.storage.s3 import Bucket, open_bucket
-from tests.support.programs import tool
+from portal.lib.storage.s3 import S3Backend, open_bucket
+from tests.support.programs import require_program
 from tests.support.servers import free_port
 
 KEY, SECRET, BUCKET = "portal", "a secret of the tests", "rensho"
 
 
 @contextmanager
-def running() -> Iterator[str]:
+def run_minio() -> Iterator[str]:
     """Start MinIO for the duration of the block and yield the URL of an empty bucket."""
-    program = tool("minio")
+    program = require_program("minio")
     with tempfile.TemporaryDirectory(prefix="rensho-s3-", ignore_cleanup_errors=True) as name:
         folder, port = Path(name), free_port()
         (folder / "data" / BUCKET).mkdir(parents=True)  # MinIO treats a folder as a bucket.
@@ -32,14 +32,14 @@ def running() -> Iterator[str]:
         with (folder / "log").open("wb") as log:
             process = subprocess.Popen(command, stdout=log, stderr=log, cwd=folder, env=env)
         try:
-            _wait_for(port, folder / "log", process)
+            _wait_until_ready(port, folder / "log", process)
             yield f"http://127.0.0.1:{port}/{BUCKET}"
         finally:
             process.kill()
             process.wait(30)
 
 
-def _wait_for(port: int, log: Path, process: subprocess.Popen[bytes]) -> None:
+def _wait_until_ready(port: int, log: Path, process: subprocess.Popen[bytes]) -> None:
     for _ in range(400):
         assert process.poll() is None, log.read_text()[-3000:]
         try:
@@ -50,11 +50,11 @@ def _wait_for(port: int, log: Path, process: subprocess.Popen[bytes]) -> None:
     raise AssertionError(log.read_text()[-3000:])
 
 
-def settings(at: str) -> dict[str, str]:
+def bucket_settings(at: str) -> dict[str, str]:
     """Return the `Settings` arguments for the bucket at this URL."""
     return {"files_at": at, "files_key": KEY, "files_secret": SECRET}
 
 
-def bucket_at(address: str, *, secret: str = SECRET) -> Bucket:
+def open_test_bucket(address: str, *, secret: str = SECRET) -> S3Backend:
     endpoint, _, name = address.rpartition("/")
     return open_bucket(endpoint, name, region="us-east-1", key=KEY, secret=secret)

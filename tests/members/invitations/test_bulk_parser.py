@@ -6,8 +6,13 @@ from hypothesis import strategies as st
 
 from portal.core.permissions import Role
 from portal.lib.spreadsheets.table import ReadError
-from portal.members.invitations.bulk_parser import MAX_LINES, read_invitation_lines, read_roles, text_of_file
-from tests.works.workbooks import workbook
+from portal.members.invitations.bulk_parser import (
+    MAX_LINES,
+    convert_file_to_text,
+    read_invitation_lines,
+    read_roles,
+)
+from tests.works.workbooks import build_xlsx
 
 
 def test_lines_without_headings():
@@ -36,8 +41,8 @@ def test_headings_in_any_order_and_language():
 
 def test_a_workbook_and_a_japanese_file():
     rows = [["会員", "メール", "氏名"], ["mizuki", "aya@mizuki.example", "水城\n彩"]]
-    for data in (workbook(rows), "会員,メール,氏名\nmizuki,aya@mizuki.example,水城 彩\n".encode("cp932")):
-        (line,), _ = read_invitation_lines(text_of_file(data))
+    for data in (build_xlsx(rows), "会員,メール,氏名\nmizuki,aya@mizuki.example,水城 彩\n".encode("cp932")):
+        (line,), _ = read_invitation_lines(convert_file_to_text(data))
         assert (line.member, line.email, line.name) == ("mizuki", "aya@mizuki.example", "水城 彩")
 
 
@@ -67,7 +72,7 @@ def test_staff_roles_are_no_words_here():
 def test_too_many_lines_and_a_broken_file():
     assert read_invitation_lines("a,a@b.example\n" * (MAX_LINES + 1))[0] == ()
     with pytest.raises(ReadError):
-        text_of_file(b"PK\x03\x04 no workbook")
+        convert_file_to_text(b"PK\x03\x04 no workbook")
 
 
 @given(st.text(max_size=200))

@@ -11,9 +11,17 @@ from portal.core.permissions import Role
 from portal.identity import service as identity
 from portal.members import service as members
 from tests.conftest import make_act
-from tests.members.conftest import ASSOCIATION, AT, PASSWORD, give_seat, make_member, make_person, verified
+from tests.members.conftest import (
+    ASSOCIATION,
+    AT,
+    PASSWORD,
+    give_seat,
+    make_member,
+    make_person,
+    make_verified_claim,
+)
 from tests.members.seats.test_authority_claims import World, _newest_token, act_of
-from tests.support.sessions import begin
+from tests.support.sessions import start_test_session
 
 
 @pytest.fixture
@@ -31,7 +39,7 @@ def accept(name="次 の人"):
     accepted = db.run(
         members.accept_invitation, stranger, token=_newest_token(), name=name, password=PASSWORD
     )
-    return db.read(lambda s, _a: members.seat(s, accepted.seat_id), system_actor(AT))
+    return db.read(lambda s, _a: members.load_seat(s, accepted.seat_id), system_actor(AT))
 
 
 def test_the_colleague_goes_on_and_the_seat_ends(world):
@@ -42,10 +50,12 @@ def test_the_colleague_goes_on_and_the_seat_ends(world):
         roles=[Role.viewer, Role.contributor],
         title={"ja": "課長"},
     )
-    entered = begin(world.clerk.id, world.seat.id, at=AT)
+    entered = start_test_session(world.clerk.id, world.seat.id, at=AT)
     sent = hand_over(world.manager, world.seat)
     assert sent.roles == {Role.viewer, Role.contributor}
-    assert db.read(members.pending_successor, world.manager, seat_id=world.seat.id) == "next@mizuki.example"
+    assert (
+        db.read(members.get_pending_successor, world.manager, seat_id=world.seat.id) == "next@mizuki.example"
+    )
     assert world.now().ended_at is None  # until it is accepted nothing changes
     with pytest.raises(Conflict):
         hand_over(world.manager, world.seat, "third@mizuki.example")
@@ -62,12 +72,12 @@ def test_the_colleague_goes_on_and_the_seat_ends(world):
 @pytest.mark.parametrize("who", ["manager", "staff"])
 def test_authority_is_not_handed_over(world, who):
     """Not even by staff, whose invitation vouches for a signatory otherwise."""
-    verified(world.seat, world.manager, world.staff)
+    make_verified_claim(world.seat, world.manager, world.staff)
     hand_over(getattr(world, who), world.seat)
     new = accept()
     assert (new.granted, new.roles) == ({Role.viewer, Role.signatory}, {Role.viewer})
     assert (new.standing, new.claim_id) == (None, None)
-    assert Role.signatory in verified(new, world.manager, world.staff).seat.roles
+    assert Role.signatory in make_verified_claim(new, world.manager, world.staff).seat.roles
 
 
 def test_the_last_manager_hands_over_his_own_seat(world):
@@ -83,15 +93,15 @@ def test_the_last_manager_does_not_just_leave(world):
     ):
         with pytest.raises((Conflict, Forbidden)):
             db.run(use_case, world.manager, seat_id=world.boss_seat.id, **values)
-    assert db.read(lambda s, _a: members.last_manager(s, world.boss_seat.id), world.manager)
-    assert not db.read(lambda s, _a: members.last_manager(s, world.seat.id), world.manager)
+    assert db.read(lambda s, _a: members.is_last_manager(s, world.boss_seat.id), world.manager)
+    assert not db.read(lambda s, _a: members.is_last_manager(s, world.seat.id), world.manager)
     second = make_person("m2@mizuki.example", "M")
     give_seat(second, world.member, Role.manager)
-    assert not db.read(lambda s, _a: members.last_manager(s, world.boss_seat.id), world.manager)
+    assert not db.read(lambda s, _a: members.is_last_manager(s, world.boss_seat.id), world.manager)
     db.run(members.end_seat, world.manager, seat_id=world.boss_seat.id)
     # the association may, knowing it
     staff = world.staff
-    left = db.read(lambda s, _a: members.live_seats(s, world.member.id, Role.manager), staff)
+    left = db.read(lambda s, _a: members.list_active_seats(s, world.member.id, Role.manager), staff)
     db.run(members.end_seat, staff, seat_id=left[0].id)
 
 
@@ -106,7 +116,10 @@ def test_two_managers_who_end_each_other_leave_one(world):
         lambda: db.run(members.end_seat, other, seat_id=world.boss_seat.id) or "ended",
     )
     assert results.count("ended") == 1
-    assert len(db.read(lambda s, _a: members.live_seats(s, world.member.id, Role.manager), world.staff)) == 1
+    assert (
+        len(db.read(lambda s, _a: members.list_active_seats(s, world.member.id, Role.manager), world.staff))
+        == 1
+    )
 
 
 def test_what_is_refused(world):

@@ -18,11 +18,11 @@ from portal.members import service as members
 from portal.members.models import Invitation, Member
 from portal.notifications import mailer
 from portal.notifications.delivery import deliver_due
-from portal.notifications.mailer import Rejected
+from portal.notifications.mailer import PermanentMailError
 from portal.notifications.models import Message
 from tests.conftest import make_act
 from tests.identity.pages import Browser
-from tests.members.conftest import AT, PASSWORD, give_seat, make_member, make_person, tokens
+from tests.members.conftest import AT, PASSWORD, give_seat, make_member, make_person, read_invitation_tokens
 from tests.members.invitations.test_service import accept, house, invite, read, staff, stranger
 from tests.members.views.test_registry import NOW, app
 from tests.members.views.test_registry import staff as at_staff_desk
@@ -36,11 +36,11 @@ def offered_at(staff_browser, tmp_path, member, **more):
     """Invite on the page; the link's path."""
     fields = {"email": "aya@mizuki.example", "name": "水城 彩", "roles": ["viewer"], "language": "en", **more}
     staff_browser.post(f"/members/{member.id}/invite", **fields)
-    return f"/invitation/{tokens(tmp_path / 'outbox')[-1]}"
+    return f"/invitation/{read_invitation_tokens(tmp_path / 'outbox')[-1]}"
 
 
 def state_of(id_):
-    with db.current().readers() as session:
+    with db.get_database().readers() as session:
         return session.get(Invitation, id_).state.value
 
 
@@ -49,7 +49,7 @@ def state_of(id_):
 
 def test_used_twice(house, inbox):
     invite(house)
-    (token,) = tokens(inbox)
+    (token,) = read_invitation_tokens(inbox)
     accept(token)
     for again in (
         lambda: accept(token, name="Somebody Else"),
@@ -64,7 +64,7 @@ def test_used_twice(house, inbox):
 
 def test_accepted_declined_and_redirected_at_once(house, inbox):
     offered = invite(house)
-    (token,) = tokens(inbox)
+    (token,) = read_invitation_tokens(inbox)
     barrier = threading.Barrier(3)
     outcomes = []
 
@@ -92,7 +92,7 @@ def test_accepted_declined_and_redirected_at_once(house, inbox):
 
 def test_revoked(house, inbox):
     offered = invite(house)
-    (token,) = tokens(inbox)
+    (token,) = read_invitation_tokens(inbox)
     db.run(members.revoke_invitation, staff(), invitation_id=offered.id)
     with pytest.raises(Conflict):
         accept(token)
@@ -100,7 +100,7 @@ def test_revoked(house, inbox):
 
 def test_expired_by_a_second(house, inbox):
     invite(house)
-    (token,) = tokens(inbox)
+    (token,) = read_invitation_tokens(inbox)
     for late in (timedelta(days=14), timedelta(days=14, seconds=1)):
         with pytest.raises(Conflict, match="expired"):
             accept(token, AT + late)
@@ -109,13 +109,13 @@ def test_expired_by_a_second(house, inbox):
 
 def test_the_old_link_after_a_resending_and_after_a_reminder(house, inbox):
     offered = invite(house)
-    tokens(inbox)
+    read_invitation_tokens(inbox)
     db.run(members.resend_invitation, staff(), invitation_id=offered.id)
     deliver_due(AT)
-    members.remind_due(system_actor(AT + timedelta(days=3)))
-    newest = [token for token in tokens(inbox) if _is_known(token)]
+    members.send_due_invitation_reminders(system_actor(AT + timedelta(days=3)))
+    newest = [token for token in read_invitation_tokens(inbox) if _is_known(token)]
     assert len(newest) == 1
-    for token in set(tokens(inbox)) - set(newest):
+    for token in set(read_invitation_tokens(inbox)) - set(newest):
         with pytest.raises(NotFound):
             accept(token, AT + timedelta(days=4))
 
@@ -129,16 +129,18 @@ def _is_known(token):
 
 def test_redirected(house, inbox):
     invite(house)
-    (token,) = tokens(inbox)
+    (token,) = read_invitation_tokens(inbox)
     db.run(members.redirect_invitation, stranger(), token=token, name="X", email="x@mizuki.example")
     with pytest.raises(Conflict):
         accept(token)
-    assert len(tokens(inbox)) == 1  # naming a colleague sends nothing: no relay for anybody's words
+    assert (
+        len(read_invitation_tokens(inbox)) == 1
+    )  # naming a colleague sends nothing: no relay for anybody's words
 
 
 def test_signed_in_with_another_address(house, inbox):
     invite(house)
-    (token,) = tokens(inbox)
+    (token,) = read_invitation_tokens(inbox)
     other = make_person("other@mizuki.example", "別 人")
     with pytest.raises(Conflict, match="somebody else"):
         db.run(members.accept_invitation, make_act(person_id=other.id, at=AT), token=token)
@@ -148,7 +150,7 @@ def test_the_link_opens_no_account_that_is_there(house, inbox):
     make_person("aya@mizuki.example", password=PASSWORD)
     invite(house)
     with pytest.raises(Conflict, match="Sign in"):
-        accept(tokens(inbox)[-1])
+        accept(read_invitation_tokens(inbox)[-1])
 
 
 def _mangled(token):
@@ -163,15 +165,15 @@ def _mangled(token):
 
 
 def _hash(token):
-    from portal.members.invitations.service import token_hash
+    from portal.core.digest import hash_token
 
-    return token_hash(token)
+    return hash_token(token)
 
 
 @pytest.mark.parametrize("how", sorted(_mangled("x" * 43)))
 def test_a_token_that_is_nearly_right(house, inbox, how):
     invite(house)
-    (token,) = tokens(inbox)
+    (token,) = read_invitation_tokens(inbox)
     assert _mangled(token)[how] != token
     refusals = []
     for use in (read, accept):
@@ -185,7 +187,7 @@ def test_a_token_that_is_nearly_right(house, inbox, how):
 
 def test_the_member_has_left(house, inbox):
     invite(house)
-    (token,) = tokens(inbox)
+    (token,) = read_invitation_tokens(inbox)
     db.run(
         lambda s, a: s.execute(update(Member).where(Member.id == house.id).values(left_at=AT)),
         system_actor(AT),
@@ -228,7 +230,7 @@ def test_a_name_with_line_breaks_or_direction_marks(house, inbox, name):
     with pytest.raises(ValidationError):
         invite(house, name=name)
     invite(house)
-    (token,) = tokens(inbox)
+    (token,) = read_invitation_tokens(inbox)
     with pytest.raises(ValidationError):
         accept(token, name=name)
     with pytest.raises(ValidationError):
@@ -250,7 +252,12 @@ def test_an_address_with_a_header_in_it(house, inbox, address):
         assert address.strip() == "a@mizuki.example"  # only space around it, which is cut off
     offered = invite(house)
     with pytest.raises(PortalError):
-        db.run(members.correct_address, staff(), invitation_id=offered.id, email=address.replace("a@", "a@@"))
+        db.run(
+            members.correct_invitation_email,
+            staff(),
+            invitation_id=offered.id,
+            email=address.replace("a@", "a@@"),
+        )
     for text in _mails(inbox):
         assert "elsewhere.example" not in text
 
@@ -290,7 +297,7 @@ def test_looking_prefetching_and_asking_for_the_head_do_nothing(app, at_staff_de
 
 
 def _invitations():
-    with db.current().readers() as session:
+    with db.get_database().readers() as session:
         rows = session.execute(select(Invitation.__table__)).all()
         people = session.scalar(select(identity_count()))
     return [tuple(row) for row in rows], people
@@ -376,7 +383,7 @@ def test_no_page_export_or_log_line_tells_the_token(app, at_staff_desk, tmp_path
 def _signed_in(app, person):
     from tests.support.sessions import client_for
 
-    (seat,) = db.read(lambda s, a: members.seats_of(s, person.id), system_actor(NOW))
+    (seat,) = db.read(lambda s, a: members.list_person_seats(s, person.id), system_actor(NOW))
     return client_for(app, person.id, seat.id)
 
 
@@ -399,7 +406,7 @@ def test_the_page_sends_its_address_to_nobody(app, at_staff_desk, tmp_path):
 
 
 def _messages():
-    with db.current().readers() as session:
+    with db.get_database().readers() as session:
         return session.scalars(select(Message)).all()
 
 
@@ -408,7 +415,7 @@ def _messages():
 def test_the_outbox_holds_the_link_encrypted_and_wipes_it(house, inbox, end):
     offered = invite(house)
     (message,) = _messages()
-    link = mailer.current().decrypt(message.secret)["path"]
+    link = mailer.get_mailer().decrypt(message.secret)["path"]
     token = link.rpartition("/")[2]
     assert token.encode() not in message.secret
     assert token not in str(message.context)
@@ -423,7 +430,7 @@ def test_the_outbox_holds_the_link_encrypted_and_wipes_it(house, inbox, end):
             from portal.notifications import bounces
             from tests.notifications.test_bounces import report
 
-            found = bounces.take_bounces(
+            found = bounces.process_bounces(
                 system_actor(AT), report(f"<{message.id}@x>", diagnostic=f"550 {link}")
             )
             assert found.marked == 1
@@ -432,7 +439,7 @@ def test_the_outbox_holds_the_link_encrypted_and_wipes_it(house, inbox, end):
     assert after.secret is None
     assert token not in repr([getattr(after, column.name) for column in Message.__table__.columns])
     if end in {"failed", "bounced"}:
-        (task,) = db.read(members.invitation_tasks, staff())
+        (task,) = db.read(members.list_invitations_needing_action, staff())
         assert task.undelivered
         assert "550" in task.message_error
 
@@ -440,15 +447,15 @@ def test_the_outbox_holds_the_link_encrypted_and_wipes_it(house, inbox, end):
 def _refusing(words):
     class Backend:
         def send(self, _name, _message):
-            raise Rejected(words)
+            raise PermanentMailError(words)
 
-    mailer.configure(replace(mailer.current(), backend=Backend()))
+    mailer.configure_mailer(replace(mailer.get_mailer(), backend=Backend()))
 
 
 def test_reminders_do_not_leave_a_link_behind(house, inbox):
     invite(house)
     deliver_due(AT)
-    members.remind_due(system_actor(AT + timedelta(days=3)))
+    members.send_due_invitation_reminders(system_actor(AT + timedelta(days=3)))
     offered = db.read(members.list_invitations, system_actor(AT), member_id=house.id)[0]
     db.run(members.revoke_invitation, staff(), invitation_id=offered.id)
     assert [one.secret for one in _messages()] == [None, None]

@@ -12,10 +12,15 @@ from portal.core.actor import system_actor
 from portal.core.errors import Conflict, Forbidden, NotFound
 from portal.core.permissions import Role
 from portal.members import service as members
-from portal.members.invitations.schedule import LAST_DAY, next_reminder, read_days, schedule
+from portal.members.invitations.schedule import (
+    LAST_DAY,
+    get_invitation_reminder_days,
+    next_reminder,
+    parse_reminder_days,
+)
 from portal.notifications.delivery import deliver_due
 from tests.conftest import make_act
-from tests.members.conftest import AT, give_seat, make_member, make_person, tokens
+from tests.members.conftest import AT, give_seat, make_member, make_person, read_invitation_tokens
 from tests.members.invitations.test_service import accept, house, invite, read, staff, stranger
 
 __all__ = ["house"]
@@ -27,7 +32,7 @@ def one(house):
 
 
 def remind_at(at):
-    sent = members.remind_due(system_actor(at))
+    sent = members.send_due_invitation_reminders(system_actor(at))
     deliver_due(at)
     return sent
 
@@ -35,11 +40,11 @@ def remind_at(at):
 def test_three_reminders_each_with_a_new_link(house, inbox):
     offered = invite(house)
     deliver_due(AT)
-    known = set(tokens(inbox))
+    known = set(read_invitation_tokens(inbox))
     for day, count in ((2, 0), (3, 1), (4, 0), (7, 1), (11, 1), (13, 0), (15, 0)):
         assert remind_at(AT + day * DAY) == count, day
         assert remind_at(AT + day * DAY) == 0
-    links = tokens(inbox)
+    links = read_invitation_tokens(inbox)
     assert len(links) == 4
     newest = (set(links) - known) & {link for link in links if _works(link)}
     assert len(newest) == 1  # only the newest link works
@@ -70,7 +75,7 @@ def test_an_answer_a_withdrawal_or_the_switch_stops_them(house, inbox):
     for stop in ("accept", "decline", "revoke", "switch"):
         address = f"{stop}@mizuki.example"
         offered = invite(house, email=address)
-        token = tokens(inbox)[-1]
+        token = read_invitation_tokens(inbox)[-1]
         if stop == "accept":
             accept(token)
         elif stop == "decline":
@@ -86,7 +91,7 @@ def test_an_answer_a_withdrawal_or_the_switch_stops_them(house, inbox):
 
 def test_what_was_not_delivered_is_not_reminded_of(house, inbox):
     invite(house)  # still queued
-    assert members.remind_due(system_actor(AT + 3 * DAY)) == 0
+    assert members.send_due_invitation_reminders(system_actor(AT + 3 * DAY)) == 0
 
 
 def test_two_workers_send_one_reminder(house, inbox):
@@ -129,11 +134,11 @@ def test_the_association_chooses_the_days(house, inbox):
     invite(house)
     deliver_due(AT)
     assert remind_at(AT + 11 * DAY) == 0
-    assert schedule({}) == (3, 7, 11)
-    assert read_days("３、 7,11 ")[0] == (3, 7, 11)
+    assert get_invitation_reminder_days({}) == (3, 7, 11)
+    assert parse_reminder_days("３、 7,11 ")[0] == (3, 7, 11)
     for wrong in ("0", "14", "x", "1 2 3 4 5 6", "-1"):
-        assert read_days(wrong)[1] is not None
-    assert read_days("") == ((), None)
+        assert parse_reminder_days(wrong)[1] is not None
+    assert parse_reminder_days("") == ((), None)
 
 
 @given(
@@ -155,65 +160,72 @@ def redirect(token, email="kei@mizuki.example", name="水城 圭", **more):
 
 def test_the_colleague_named_gets_the_roles_but_nobodys_word_for_them(house, inbox):
     offered = invite(house, staff())
-    redirect(tokens(inbox)[-1], reason="I moved")
-    assert len(tokens(inbox)) == 1
+    redirect(read_invitation_tokens(inbox)[-1], reason="I moved")
+    assert len(read_invitation_tokens(inbox)) == 1
     act = staff()
-    (task,) = db.read(members.invitation_tasks, act)
+    (task,) = db.read(members.list_invitations_needing_action, act)
     assert (task.named_email, task.reason, task.state) == ("kei@mizuki.example", "I moved", "redirected")
-    view = db.run(members.invite_named, act, invitation_id=offered.id)
+    view = db.run(members.invite_referred_colleague, act, invitation_id=offered.id)
     assert (view.roles, view.authority, view.follows_id) == (offered.roles, "", offered.id)
-    assert db.read(members.invitation_tasks, act) == ()
+    assert db.read(members.list_invitations_needing_action, act) == ()
     with pytest.raises(Conflict):
-        db.run(members.invite_named, act, invitation_id=offered.id)
-    accepted = accept(tokens(inbox)[-1], name="水城 圭")
-    seat = db.read(lambda s, a: members.seat(s, accepted.seat_id), act)
+        db.run(members.invite_referred_colleague, act, invitation_id=offered.id)
+    accepted = accept(read_invitation_tokens(inbox)[-1], name="水城 圭")
+    seat = db.read(lambda s, a: members.load_seat(s, accepted.seat_id), act)
     assert Role.signatory in seat.granted
     assert Role.signatory not in seat.roles  # nobody verified a name that came from a link's holder
 
 
 def test_it_can_be_set_aside_and_so_can_a_refusal(house, inbox):
     first, second = invite(house), invite(house, email="b@mizuki.example")
-    links = tokens(inbox)
+    links = read_invitation_tokens(inbox)
     redirect(links[0])
     db.run(members.decline_invitation, stranger(), token=links[1], reason="no")
     act = staff()
-    assert {task.id for task in db.read(members.invitation_tasks, act)} == {first.id, second.id}
+    assert {task.id for task in db.read(members.list_invitations_needing_action, act)} == {
+        first.id,
+        second.id,
+    }
     for offered in (first, second):
-        db.run(members.set_aside, act, invitation_id=offered.id)
-    assert db.read(members.invitation_tasks, act) == ()
+        db.run(members.dismiss_invitation_answer, act, invitation_id=offered.id)
+    assert db.read(members.list_invitations_needing_action, act) == ()
 
 
 def test_whose_tasks_they_are(house, inbox):
     other = make_member("b", "B", "", "")
     manager, elsewhere = (make_act(Role.manager, member_id=m.id, at=AT) for m in (house, other))
     offered = invite(house)
-    redirect(tokens(inbox)[-1])
-    assert [task.id for task in db.read(members.invitation_tasks, manager)] == [offered.id]
-    assert db.read(members.invitation_tasks, elsewhere) == ()
-    assert db.read(members.invitation_tasks, make_act(Role.auditor, at=AT)) == ()
-    for use_case in (members.invite_named, members.set_aside, members.get_invitation):
+    redirect(read_invitation_tokens(inbox)[-1])
+    assert [task.id for task in db.read(members.list_invitations_needing_action, manager)] == [offered.id]
+    assert db.read(members.list_invitations_needing_action, elsewhere) == ()
+    assert db.read(members.list_invitations_needing_action, make_act(Role.auditor, at=AT)) == ()
+    for use_case in (
+        members.invite_referred_colleague,
+        members.dismiss_invitation_answer,
+        members.get_invitation,
+    ):
         with pytest.raises(NotFound):
             db.run(use_case, elsewhere, invitation_id=offered.id)
     with pytest.raises(NotFound):
-        db.run(members.correct_address, elsewhere, invitation_id=offered.id, email="x@b.example")
+        db.run(members.correct_invitation_email, elsewhere, invitation_id=offered.id, email="x@b.example")
     with pytest.raises(NotFound):
         db.run(members.send_reminder, manager, invitation_id=offered.id)
     with pytest.raises(Forbidden):
-        db.run(members.set_aside, make_act(Role.auditor, at=AT), invitation_id=offered.id)
+        db.run(members.dismiss_invitation_answer, make_act(Role.auditor, at=AT), invitation_id=offered.id)
 
 
 def test_the_associations_own_are_its_administrators(house, inbox):
     db.run(
-        members.invite,
+        members.invite_person,
         system_actor(AT),
         email="a@alliance.example",
         name="",
         roles=[Role.auditor],
         member_id=None,
     )
-    redirect(tokens(inbox)[-1])
-    assert len(db.read(members.invitation_tasks, make_act(Role.administrator, at=AT))) == 1
-    assert db.read(members.invitation_tasks, make_act(Role.case_manager, at=AT)) == ()
+    redirect(read_invitation_tokens(inbox)[-1])
+    assert len(db.read(members.list_invitations_needing_action, make_act(Role.administrator, at=AT))) == 1
+    assert db.read(members.list_invitations_needing_action, make_act(Role.case_manager, at=AT)) == ()
 
 
 def test_a_manager_cannot_take_an_authority_that_staff_vouched_for(house, inbox):
@@ -223,21 +235,25 @@ def test_a_manager_cannot_take_an_authority_that_staff_vouched_for(house, inbox)
     give_seat(manager, house, Role.manager)
     act = make_act(Role.manager, member_id=house.id, person_id=manager.id, at=AT)
     with pytest.raises(Forbidden):
-        db.run(members.correct_address, act, invitation_id=offered.id, email="manager@mizuki.example")
-    db.run(members.correct_address, act, invitation_id=offered.id, email="hidden@mizuki.example")
-    accepted = accept(tokens(inbox)[-1])
-    seat = db.read(lambda s, a: members.seat(s, accepted.seat_id), act)
+        db.run(
+            members.correct_invitation_email, act, invitation_id=offered.id, email="manager@mizuki.example"
+        )
+    db.run(members.correct_invitation_email, act, invitation_id=offered.id, email="hidden@mizuki.example")
+    accepted = accept(read_invitation_tokens(inbox)[-1])
+    seat = db.read(lambda s, a: members.load_seat(s, accepted.seat_id), act)
     assert Role.signatory not in seat.roles
 
 
 def test_a_corrected_address_keeps_the_history(house, inbox):
     offered = invite(house, staff())
-    view = db.run(members.correct_address, staff(), invitation_id=offered.id, email="right@mizuki.example")
+    view = db.run(
+        members.correct_invitation_email, staff(), invitation_id=offered.id, email="right@mizuki.example"
+    )
     found = db.read(members.get_invitation, staff(), invitation_id=view.id)
     assert [(x.email, x.state) for x in found] == [
         ("right@mizuki.example", "pending"), ("aya@mizuki.example", "revoked")
     ]  # fmt: skip
-    assert len(tokens(inbox)) == 1  # the dead link was not even sent
-    accepted = accept(tokens(inbox)[-1])
-    seat = db.read(lambda s, a: members.seat(s, accepted.seat_id), staff())
+    assert len(read_invitation_tokens(inbox)) == 1  # the dead link was not even sent
+    accepted = accept(read_invitation_tokens(inbox)[-1])
+    seat = db.read(lambda s, a: members.load_seat(s, accepted.seat_id), staff())
     assert Role.signatory in seat.roles  # staff corrected what staff vouched for

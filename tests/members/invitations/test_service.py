@@ -16,7 +16,15 @@ from portal.members import service as members
 from portal.members.models import INVITATION_MOVES, Invitation, InvitationState
 from portal.notifications.models import Message
 from tests.conftest import make_act
-from tests.members.conftest import ASSOCIATION, AT, PASSWORD, give_seat, make_member, make_person, tokens
+from tests.members.conftest import (
+    ASSOCIATION,
+    AT,
+    PASSWORD,
+    give_seat,
+    make_member,
+    make_person,
+    read_invitation_tokens,
+)
 
 _NUMBERS = itertools.count()
 STAFF_ROLES = (Role.case_manager, Role.administrator)
@@ -36,7 +44,7 @@ def staff():
 def invite(member, act=None, email="aya@mizuki.example", roles=ALL, **more):
     values = {"name": "水城 彩", "authority": "General Counsel", "language": "ja", **more}
     return db.run(
-        members.invite,
+        members.invite_person,
         act or system_actor(AT),
         email=email,
         roles=roles,
@@ -66,11 +74,11 @@ def read(token):
 
 def test_from_invitation_to_seat(house, inbox):
     offered = invite(house, staff(), title={"ja": "法務部長", "en": ""})
-    (token,) = tokens(inbox)
+    (token,) = read_invitation_tokens(inbox)
     assert len(token) >= 43  # 256 bits
     assert read(token) == offered
     accepted = accept(token)
-    seat = db.read(lambda s, a: members.seat(s, accepted.seat_id), stranger())
+    seat = db.read(lambda s, a: members.load_seat(s, accepted.seat_id), stranger())
     assert (seat.roles, seat.title, seat.authority, seat.member_id) == (
         set(ALL),
         {"ja": "法務部長"},
@@ -85,7 +93,7 @@ def test_from_invitation_to_seat(house, inbox):
 def test_the_token_is_nowhere_but_in_the_mail(house, inbox):
     invite(house)
     rows = db.read(lambda s, a: [*s.scalars(select(Invitation)), *s.scalars(select(Message))], stranger())
-    (token,) = tokens(inbox)
+    (token,) = read_invitation_tokens(inbox)
     for row in [*rows, *db.read(lambda s, a: s.scalars(select(Message)).all(), stranger())]:
         assert token not in str(vars(row))
         assert token.encode() not in (getattr(row, "secret", None) or b"")
@@ -93,7 +101,7 @@ def test_the_token_is_nowhere_but_in_the_mail(house, inbox):
 
 def test_looking_changes_nothing(house, inbox):
     invite(house)
-    (token,) = tokens(inbox)
+    (token,) = read_invitation_tokens(inbox)
     before = read(token)
     for _ in range(3):
         assert read(token) == before
@@ -101,7 +109,7 @@ def test_looking_changes_nothing(house, inbox):
 
 def test_a_link_works_once(house, inbox):
     invite(house)
-    (token,) = tokens(inbox)
+    (token,) = read_invitation_tokens(inbox)
     accept(token)
     with pytest.raises(Conflict, match="accepted already"):
         accept(token)
@@ -109,7 +117,7 @@ def test_a_link_works_once(house, inbox):
 
 def test_many_clicks_at_once_make_one_person_and_one_seat(house, inbox):
     invite(house)
-    (token,) = tokens(inbox)
+    (token,) = read_invitation_tokens(inbox)
     barrier = threading.Barrier(4)
     outcomes = []
 
@@ -129,7 +137,7 @@ def test_many_clicks_at_once_make_one_person_and_one_seat(house, inbox):
 
 def test_it_expires_after_fourteen_days(house, inbox):
     offered = invite(house)
-    (token,) = tokens(inbox)
+    (token,) = read_invitation_tokens(inbox)
     assert not offered.expired(AT + timedelta(days=13, hours=23))
     assert offered.expired(AT + timedelta(days=14))
     with pytest.raises(Conflict, match="expired"):
@@ -140,11 +148,11 @@ def test_it_expires_after_fourteen_days(house, inbox):
 
 def test_sent_again_it_has_a_new_link_and_the_old_one_is_dead(house, inbox):
     offered = invite(house)
-    (first,) = tokens(inbox)
+    (first,) = read_invitation_tokens(inbox)
     later = AT + timedelta(days=20)
     again = db.run(members.resend_invitation, make_act(*STAFF_ROLES, at=later), invitation_id=offered.id)
     assert (again.sendings, again.expires_at) == (2, later + timedelta(days=14))
-    (second,) = set(tokens(inbox)) - {first}
+    (second,) = set(read_invitation_tokens(inbox)) - {first}
     with pytest.raises(NotFound):
         read(first)
     with pytest.raises(NotFound):
@@ -162,13 +170,13 @@ def test_a_dead_link_is_not_even_sent(house, inbox):
         lambda s, a: [row.secret for row in s.scalars(select(Message).order_by(Message.id))], stranger()
     )
     assert [secret is None for secret in secrets] == [True, True, False]
-    (token,) = tokens(inbox)
+    (token,) = read_invitation_tokens(inbox)
     accept(token)
 
 
 def test_withdrawn_or_declined_it_cannot_be_accepted(house, inbox):
     one, two = invite(house), invite(house, email="b@mizuki.example")
-    first, second = tokens(inbox)
+    first, second = read_invitation_tokens(inbox)
     db.run(members.revoke_invitation, make_act(Role.case_manager, at=AT), invitation_id=one.id)
     db.run(members.decline_invitation, stranger(), token=second, reason="Ask 山田 instead")
     for token in (first, second):
@@ -190,7 +198,7 @@ def test_links_that_never_were(house, inbox, token):
 @pytest.mark.parametrize(("values", "where"), [({"password": "short"}, "password"), ({"password": None}, "password"), ({"name": " "}, "name"), ({"password": "aya@mizuki.example"}, "password")])  # fmt: skip
 def test_a_bad_password_or_name_leaves_it_pending(house, inbox, values, where):
     invite(house, name="")
-    (token,) = tokens(inbox)
+    (token,) = read_invitation_tokens(inbox)
     with pytest.raises(ValidationError) as refusal:
         accept(token, **values)
     assert where in [problem.where for problem in refusal.value.problems]
@@ -201,7 +209,7 @@ def test_a_bad_password_or_name_leaves_it_pending(house, inbox, values, where):
 def test_the_link_alone_never_opens_an_existing_account(house, inbox):
     owner = make_person(password="seven crows above the harbour")
     invite(house)
-    (token,) = tokens(inbox)
+    (token,) = read_invitation_tokens(inbox)
     with pytest.raises(Conflict, match="Sign in"):
         accept(token)
     other = make_person("ken@x.example")
@@ -215,7 +223,7 @@ def test_the_link_alone_never_opens_an_existing_account(house, inbox):
 def test_somebody_signed_in_cannot_take_a_strangers_invitation(house, inbox):
     other = make_person("ken@x.example")
     invite(house)
-    (token,) = tokens(inbox)
+    (token,) = read_invitation_tokens(inbox)
     with pytest.raises(Conflict, match="somebody else"):
         db.run(
             members.accept_invitation,
@@ -230,8 +238,8 @@ def test_a_signatory_invited_by_the_member_itself_waits_to_be_verified(house, in
     boss = make_person("boss@mizuki.example")
     give_seat(boss, house, Role.manager)
     invite(house, make_act(Role.manager, member_id=house.id, person_id=boss.id, at=AT))
-    accepted = accept(tokens(inbox)[0])
-    seat = db.read(lambda s, a: members.seat(s, accepted.seat_id), stranger())
+    accepted = accept(read_invitation_tokens(inbox)[0])
+    seat = db.read(lambda s, a: members.load_seat(s, accepted.seat_id), stranger())
     assert seat.unverified
     assert Role.signatory not in seat.roles
 
@@ -278,7 +286,7 @@ def test_an_address_is_invited_once_at_a_time(house, inbox):
     invite(make_member("b", "B", "", ""))  # another member is another matter
     db.run(members.revoke_invitation, make_act(Role.case_manager, at=AT), invitation_id=offered.id)
     invite(house)
-    accept(tokens(inbox)[-1])
+    accept(read_invitation_tokens(inbox)[-1])
     with pytest.raises(Conflict, match="has a seat"):
         invite(house)
 
@@ -287,7 +295,7 @@ def test_the_list_shows_what_became_of_the_mail(house, inbox):
     invite(house)
     act = make_act(Role.case_manager, at=AT)
     assert db.read(members.list_invitations, act, member_id=house.id)[0].message_state == "queued"
-    tokens(inbox)
+    read_invitation_tokens(inbox)
     assert db.read(members.list_invitations, act, member_id=house.id)[0].message_state == "sent"
 
 
@@ -307,7 +315,7 @@ def test_the_first_administrator(database, inbox):
     with pytest.raises(Conflict):
         accept(lost)
     accepted = accept(token, name="雲野 さくら")
-    seat = db.read(lambda s, a: members.seat(s, accepted.seat_id), stranger())
+    seat = db.read(lambda s, a: members.load_seat(s, accepted.seat_id), stranger())
     assert (seat.member_id, seat.roles) == (None, {Role.administrator, Role.case_manager})
     with pytest.raises(Conflict):
         db.run(members.create_first_administrator, system_actor(AT), email="b@alliance.example", name="B")

@@ -32,7 +32,7 @@ def test_enter_and_edit(database):
     assert (changed.names["ja"], changed.reading, changed.weight) == ("水城株式会社", "ミズキ", 3)
     with pytest.raises(StaleDataError):
         db.run(members.edit_member, STAFF, member_id=view.id, row=row, shown=view.digest)
-    kinds = [entry.kind for entry in db.read(log.entries, make_act(Role.auditor))]
+    kinds = [entry.kind for entry in db.read(log.list_log_entries, make_act(Role.auditor))]
     assert kinds == ["members:member:edited", "members:member:entered"]
 
 
@@ -78,7 +78,7 @@ def test_search(database, search, found):
 def test_categories(database):
     make_member()
     make_member("b", "B", "", "", "film")
-    assert db.read(members.categories, STAFF) == ("film", "music")
+    assert db.read(members.list_member_categories, STAFF) == ("film", "music")
     assert [view.slug for view in db.read(members.list_members, STAFF, category="film")] == ["b"]
 
 
@@ -154,9 +154,9 @@ def test_the_language_of_a_name(names, country, language):
 
 def test_the_association(database):
     with pytest.raises(NotFound):
-        db.read(lambda session, act: members.association(session), STAFF)
+        db.read(lambda session, act: members.get_association(session), STAFF)
     first = db.run(members.set_association, STAFF, **ASSOCIATION)
-    assert db.read(lambda session, act: members.association(session), STAFF) == first
+    assert db.read(lambda session, act: members.get_association(session), STAFF) == first
     again = db.run(members.set_association, STAFF, **{**ASSOCIATION, "code": "NEW"}, shown=first.digest)
     assert again.code == "NEW"
     with pytest.raises(StaleDataError):

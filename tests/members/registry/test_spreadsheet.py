@@ -7,7 +7,13 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from portal.members.registry.spreadsheet import COLUMNS, countries, member_row, problems_of, read_members_csv
+from portal.members.registry.spreadsheet import (
+    COLUMNS,
+    get_member_country_codes,
+    get_member_row_errors,
+    member_row,
+    read_members_csv,
+)
 
 HEADER = "slug,name_en,name_ja,name_kana,category,country,contact_email\n"
 GOOD = "mizuki,Mizuki Music Publishing Inc.,水城音楽出版株式会社,ミズキオンガクシュッパン,music,JP,aya@mizuki.example\n"
@@ -119,11 +125,11 @@ def test_identifiers_are_checked_by_their_check_digits():
             "lei": "213800KUD8LAJWSQ9D15",
         }
     )
-    assert problems_of(good) == ()
+    assert get_member_row_errors(good) == ()
     bad = member_row(
         {"name_en": "A", "category": "x", "corporate_number": "4835678256246", "lei": "213800KUD8LXJWSQ9D15"}
     )
-    assert [problem.where for problem in problems_of(bad)] == ["corporate_number", "lei"]
+    assert [problem.where for problem in get_member_row_errors(bad)] == ["corporate_number", "lei"]
 
 
 @pytest.mark.parametrize(("text", "weight"), [("", 1), ("3", 3), ("１２", 12)])
@@ -151,12 +157,12 @@ def test_any_text_gives_rows_or_problems(text):
     read = read_members_csv((HEADER + text).encode("utf-8", "surrogatepass"))
     assert len(read.rows) == len(read.lines)
     for row in read.rows:
-        assert problems_of(row) == ()
+        assert get_member_row_errors(row) == ()
 
 
 def test_countries_are_countries():
-    assert {"JP", "US", "FR", "GB", "KR", "TW"} <= countries()
-    assert not {"EU", "UN", "ZZ", "JA", "EN"} & countries()
+    assert {"JP", "US", "FR", "GB", "KR", "TW"} <= get_member_country_codes()
+    assert not {"EU", "UN", "ZZ", "JA", "EN"} & get_member_country_codes()
 
 
 @pytest.mark.shared

@@ -16,13 +16,13 @@ from tests.members.conftest import (
     give_seat,
     make_member,
     make_person,
-    tokens,
-    verified,
+    make_verified_claim,
+    read_invitation_tokens,
 )
 
 
 def now(seat_id):
-    return db.read(lambda s, _a: members.seat(s, seat_id), system_actor(AT))
+    return db.read(lambda s, _a: members.load_seat(s, seat_id), system_actor(AT))
 
 
 def rename(person, name):
@@ -57,7 +57,7 @@ def test_a_case_manager_does_not_manage_the_associations_seats(database, role):
 def test_nor_its_invitations(database, inbox):
     db.run(members.set_association, system_actor(AT), **ASSOCIATION)
     sent = db.run(
-        members.invite,
+        members.invite_person,
         system_actor(AT),
         email="o@alliance.example",
         name="",
@@ -98,10 +98,12 @@ def test_a_renamed_signatory_signs_nothing_until_verified_again(database, inbox)
     assert renamed.roles == {Role.viewer}
     chosen, _ = db.read(lambda s, _a: members.seat_for_session(s, person.id, seat.id), system_actor(AT))
     assert chosen.roles == {Role.viewer}
-    assert db.read(lambda s, _a: members.live_seats(s, member.id, Role.signatory), system_actor(AT)) == ()
+    assert (
+        db.read(lambda s, _a: members.list_active_seats(s, member.id, Role.signatory), system_actor(AT)) == ()
+    )
     boss = make_act(Role.manager, member_id=member.id, person_id=make_person("b@x.example").id, at=AT)
     staff = act_of(make_person("s@alliance.example", "局"), Role.case_manager)
-    again = verified(seat, boss, staff).seat
+    again = make_verified_claim(seat, boss, staff).seat
     assert (again.roles, again.verified_name) == ({Role.signatory, Role.viewer}, "Somebody Else")
 
 
@@ -126,14 +128,14 @@ def test_who_accepts_under_another_name_than_invited_is_verified_first(database,
         ("c@x.example", "", "水城 彩"),
     ):
         db.run(
-            members.invite, staff, email=address, name=invited, roles=[Role.signatory], member_id=member.id,
+            members.invite_person, staff, email=address, name=invited, roles=[Role.signatory], member_id=member.id,
             authority="Director",
         )  # fmt: skip
         stranger = make_act(at=AT, person_id="")
         from dataclasses import replace
 
         accepted = db.run(
-            members.accept_invitation, replace(stranger, person_id=None), token=tokens(inbox)[-1],
+            members.accept_invitation, replace(stranger, person_id=None), token=read_invitation_tokens(inbox)[-1],
             name=typed, password=PASSWORD,
         )  # fmt: skip
         seats[address] = now(accepted.seat_id)

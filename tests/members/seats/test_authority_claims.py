@@ -9,7 +9,14 @@ from sqlalchemy.exc import IntegrityError
 
 from portal import db
 from portal.core.actor import StepUpProof, step_up_binding, system_actor
-from portal.core.errors import Conflict, Forbidden, NotFound, ProofNeeded, StaleDataError, ValidationError
+from portal.core.errors import (
+    Conflict,
+    Forbidden,
+    NotFound,
+    StaleDataError,
+    StepUpRequiredError,
+    ValidationError,
+)
 from portal.core.ids import new_id
 from portal.core.permissions import Permission, Role
 from portal.identity import service as identity
@@ -22,16 +29,16 @@ from tests.members.conftest import (
     AT,
     PDF,
     STORE,
-    basis,
-    claim,
     give_seat,
+    make_basis,
     make_member,
     make_person,
-    verified,
-    verify,
+    make_verified_claim,
+    submit_claim,
+    verify_claim,
 )
 from tests.members.test_authority_rules import HTML, SVG, png
-from tests.support.sessions import begin
+from tests.support.sessions import start_test_session
 
 LATER = AT + timedelta(days=1)
 
@@ -60,7 +67,7 @@ class World:
         self.colleague = act_of(self.second, Role.case_manager)
 
     def now(self, seat=None, at=AT):
-        return db.read(lambda s, _a: members.seat(s, (seat or self.seat).id), system_actor(at))
+        return db.read(lambda s, _a: members.load_seat(s, (seat or self.seat).id), system_actor(at))
 
 
 @pytest.fixture
@@ -84,14 +91,14 @@ def get(act, view):
 
 
 def test_from_claim_to_withdrawal(world):
-    claimed = claim(world.manager, world.seat)
+    claimed = submit_claim(world.manager, world.seat)
     assert (claimed.state, claimed.seat.roles) == ("claimed", {Role.viewer})
     assert [one.name for one in claimed.evidence] == ["poa.pdf"]
-    assert [one.id for one in db.read(members.waiting_claims, world.staff)] == [claimed.id]
-    done = verify(world.staff, claimed)
+    assert [one.id for one in db.read(members.list_pending_claims, world.staff)] == [claimed.id]
+    done = verify_claim(world.staff, claimed)
     assert (done.state, done.verified_name, done.verified_by_name) == ("verified", "水城 彩", "雲野 さくら")
     assert done.seat.roles == {Role.viewer, Role.signatory}
-    assert db.read(members.waiting_claims, world.staff) == ()
+    assert db.read(members.list_pending_claims, world.staff) == ()
     ended = withdraw(world.manager, done)
     assert (ended.state, ended.closed_by_name, ended.reason) == (
         "withdrawn",
@@ -100,16 +107,19 @@ def test_from_claim_to_withdrawal(world):
     )
     assert ended.seat.roles == {Role.viewer}
     with pytest.raises(Conflict):
-        verify(world.staff, get(world.staff, claimed))
+        verify_claim(world.staff, get(world.staff, claimed))
     # and again from the start
-    assert verified(world.seat, world.manager, world.staff).seat.roles == {Role.viewer, Role.signatory}
-    assert len(db.read(members.claims_of_seat, world.staff, seat_id=world.seat.id)) == 2
+    assert make_verified_claim(world.seat, world.manager, world.staff).seat.roles == {
+        Role.viewer,
+        Role.signatory,
+    }
+    assert len(db.read(members.list_seat_claims, world.staff, seat_id=world.seat.id)) == 2
 
 
 def test_who_is_told(world):
-    done = verify(world.staff, claim(world.manager, world.seat))
+    done = verify_claim(world.staff, submit_claim(world.manager, world.seat))
     withdraw(world.staff, done)
-    with db.current().readers() as session:
+    with db.get_database().readers() as session:
         rows = session.execute(
             sa.select(Message.recipient, Message.context).where(Message.template == "members/authority")
         )
@@ -122,10 +132,10 @@ def test_who_is_told(world):
 
 
 def test_a_question_is_asked_and_answered_before_the_decision(world):
-    claimed = claim(world.manager, world.seat)
+    claimed = submit_claim(world.manager, world.seat)
     asked = db.run(members.ask_about_authority, world.staff, claim_id=claimed.id, question="Who signed it?")
     assert (asked.state, asked.question) == ("claimed", "Who signed it?")
-    scan = members.Upload("scan.png", png())
+    scan = members.EvidenceUpload("scan.png", png())
     answered = db.run(
         members.add_evidence, world.manager, claim_id=claimed.id, answer="The director.", uploads=[scan, scan], files=STORE
     )  # fmt: skip
@@ -135,8 +145,8 @@ def test_a_question_is_asked_and_answered_before_the_decision(world):
         "image/png",
     ]  # the same file counts once
     with pytest.raises(StaleDataError):  # staff has not read the answer
-        verify(world.staff, claimed)
-    assert verify(world.staff, answered).state == "verified"
+        verify_claim(world.staff, claimed)
+    assert verify_claim(world.staff, answered).state == "verified"
     for late in (
         lambda: db.run(members.ask_about_authority, world.staff, claim_id=claimed.id, question="More?"),
         lambda: db.run(
@@ -148,8 +158,8 @@ def test_a_question_is_asked_and_answered_before_the_decision(world):
 
 
 def test_a_refusal_says_why_and_leaves_what_is_verified(world):
-    standing = verified(world.seat, world.manager, world.staff)
-    second = claim(world.manager, world.seat, words="Director")
+    standing = make_verified_claim(world.seat, world.manager, world.staff)
+    second = submit_claim(world.manager, world.seat, words="Director")
     with pytest.raises(ValidationError):
         refuse(world.staff, second, reason=" ")
     assert refuse(world.staff, second).state == "refused"
@@ -158,10 +168,10 @@ def test_a_refusal_says_why_and_leaves_what_is_verified(world):
 
 
 def test_staff_claims_too_and_a_colleague_verifies(world):
-    claimed = claim(world.staff, world.seat)
+    claimed = submit_claim(world.staff, world.seat)
     with pytest.raises(Forbidden):
-        verify(world.staff, claimed)
-    assert verify(world.colleague, claimed).state == "verified"
+        verify_claim(world.staff, claimed)
+    assert verify_claim(world.colleague, claimed).state == "verified"
 
 
 def test_an_officer_is_claimed_by_an_administrator_and_verified_by_another(world):
@@ -169,11 +179,11 @@ def test_an_officer_is_claimed_by_an_administrator_and_verified_by_another(world
     seat = give_seat(person, None, Role.auditor)
     office = {"kind": members.AuthorityKind.office, "words": "President", "document_date": None}
     with pytest.raises(Forbidden):
-        claim(world.colleague, seat, **office)
-    claimed = claim(world.staff, seat, **office)
+        submit_claim(world.colleague, seat, **office)
+    claimed = submit_claim(world.staff, seat, **office)
     with pytest.raises(Forbidden):
-        verify(world.staff, claimed)
-    assert verify(world.colleague, claimed).seat.roles == {Role.auditor, Role.officer}
+        verify_claim(world.staff, claimed)
+    assert verify_claim(world.colleague, claimed).seat.roles == {Role.auditor, Role.officer}
     with pytest.raises(Forbidden):
         withdraw(world.colleague, claimed)
 
@@ -183,7 +193,7 @@ def test_an_officer_is_claimed_by_an_administrator_and_verified_by_another(world
 
 def test_nobody_claims_for_himself(world):
     with pytest.raises(Forbidden):
-        claim(world.manager, world.boss_seat)
+        submit_claim(world.manager, world.boss_seat)
     assert world.now(world.boss_seat).granted == {Role.manager}
 
 
@@ -191,19 +201,19 @@ def test_nor_through_a_seat_of_his_at_another_company(world):
     other = make_member("b", "B Inc.", "", "")
     there = give_seat(world.boss, other, Role.viewer)
     with pytest.raises(NotFound):
-        claim(world.manager, there)
+        submit_claim(world.manager, there)
     with pytest.raises(Forbidden):  # nor as a manager of both
-        claim(act_of(world.boss, Role.manager, member=other), there)
+        submit_claim(act_of(world.boss, Role.manager, member=other), there)
     staff_too = act_of(world.boss, Role.case_manager, Role.administrator)
     with pytest.raises(Forbidden):  # nor from a seat at the association
-        claim(staff_too, there)
+        submit_claim(staff_too, there)
 
 
 def test_nor_through_a_second_account_that_bears_his_name(world):
     twin = make_person("ichiro@private.example", "社長　一郎")
     seat = give_seat(twin, world.member, Role.viewer)
     with pytest.raises(Forbidden):
-        claim(world.manager, seat)
+        submit_claim(world.manager, seat)
 
 
 def test_nor_by_an_invitation_to_a_second_address(world):
@@ -212,32 +222,32 @@ def test_nor_by_an_invitation_to_a_second_address(world):
     from tests.members.conftest import PASSWORD
 
     db.run(
-        members.invite, world.manager, email="ichiro@private.example", name="", roles=[Role.signatory],
+        members.invite_person, world.manager, email="ichiro@private.example", name="", roles=[Role.signatory],
         member_id=world.member.id, authority="Director",
     )  # fmt: skip
     token = _newest_token()
     stranger = replace(make_act(at=AT), person_id=None)
     accepted = db.run(members.accept_invitation, stranger, token=token, name="社長 一郎", password=PASSWORD)
-    seat = db.read(lambda s, _a: members.seat(s, accepted.seat_id), system_actor(AT))
+    seat = db.read(lambda s, _a: members.load_seat(s, accepted.seat_id), system_actor(AT))
     assert (seat.roles, seat.granted) == (set(), {Role.signatory})
-    (waiting,) = db.read(members.waiting_claims, world.staff)
+    (waiting,) = db.read(members.list_pending_claims, world.staff)
     with pytest.raises(Forbidden):  # the claimant bears the name of the person concerned
-        verify(world.staff, waiting)
+        verify_claim(world.staff, waiting)
 
 
 def _newest_token():
     from portal.notifications import mailer
-    from tests.members.conftest import tokens
+    from tests.members.conftest import read_invitation_tokens
 
-    return tokens(mailer.current().backend.folder)[-1]
+    return read_invitation_tokens(mailer.get_mailer().backend.folder)[-1]
 
 
 def test_a_member_verifies_nothing_not_even_for_another(world):
-    claimed = claim(world.manager, world.seat)
+    claimed = submit_claim(world.manager, world.seat)
     second = act_of(make_person("m2@mizuki.example", "M"), Role.manager, member=world.member)
     for act in (world.manager, second, act_of(world.clerk, Role.signatory, member=world.member)):
         with pytest.raises(Forbidden):
-            verify(act, claimed)
+            verify_claim(act, claimed)
         with pytest.raises(Forbidden):
             refuse(act, claimed)
     assert world.now().roles == {Role.viewer}
@@ -245,14 +255,14 @@ def test_a_member_verifies_nothing_not_even_for_another(world):
 
 def test_the_person_concerned_does_not_verify_from_a_seat_at_the_association(world):
     seat = give_seat(world.second, world.member, Role.viewer)
-    claimed = claim(world.manager, seat)
+    claimed = submit_claim(world.manager, seat)
     with pytest.raises(Forbidden):
-        verify(world.colleague, claimed)
-    assert verify(world.staff, claimed).state == "verified"
+        verify_claim(world.colleague, claimed)
+    assert verify_claim(world.staff, claimed).state == "verified"
 
 
 def test_the_database_itself_knows_that_two_people_are_needed(world):
-    claimed = claim(world.staff, world.seat)
+    claimed = submit_claim(world.staff, world.seat)
     with pytest.raises(IntegrityError), db.transaction() as session:
         session.execute(
             sa.update(Authority).where(Authority.id == claimed.id)
@@ -263,23 +273,23 @@ def test_the_database_itself_knows_that_two_people_are_needed(world):
 
 
 def test_what_was_replaced_cannot_be_verified_any_more(world):
-    older = claim(world.manager, world.seat, words="Director")
-    newer = claim(world.manager, world.seat, words="Emperor")
+    older = submit_claim(world.manager, world.seat, words="Director")
+    newer = submit_claim(world.manager, world.seat, words="Emperor")
     with pytest.raises(StaleDataError):  # the page of before the rewording
-        verify(world.staff, older)
+        verify_claim(world.staff, older)
     with pytest.raises(Conflict):
-        verify(world.staff, get(world.staff, older))
+        verify_claim(world.staff, get(world.staff, older))
     with pytest.raises(StaleDataError):
-        verify(world.staff, newer, shown=older.digest)
-    assert verify(world.staff, newer).seat.authority == "Emperor"
+        verify_claim(world.staff, newer, shown=older.digest)
+    assert verify_claim(world.staff, newer).seat.authority == "Emperor"
 
 
 def test_a_name_changed_under_the_verifiers_eyes(world):
-    claimed = claim(world.manager, world.seat)
+    claimed = submit_claim(world.manager, world.seat)
     db.run(identity.edit_account, act_of(world.clerk), name="Somebody Else", language="ja")
     with pytest.raises(StaleDataError):
-        verify(world.staff, claimed)
-    done = verify(world.staff, get(world.staff, claimed))
+        verify_claim(world.staff, claimed)
+    done = verify_claim(world.staff, get(world.staff, claimed))
     assert done.verified_name == "Somebody Else"
     db.run(identity.edit_account, act_of(world.clerk), name="水城 彩", language="ja")
     assert world.now().roles == {Role.viewer}
@@ -287,8 +297,8 @@ def test_a_name_changed_under_the_verifiers_eyes(world):
 
 def test_it_ends_by_itself_and_does_not_come_back(world):
     end = AT + timedelta(days=10)
-    older = verified(world.seat, world.manager, world.staff, words="for good")
-    done = verified(world.seat, world.manager, world.staff, valid_until=end)
+    older = make_verified_claim(world.seat, world.manager, world.staff, words="for good")
+    done = make_verified_claim(world.seat, world.manager, world.staff, valid_until=end)
     assert get(world.staff, older).state == "withdrawn"  # replaced: it does not stand again behind it
     assert Role.signatory in world.now(at=end).roles
     after = world.now(at=end + timedelta(seconds=1))
@@ -296,7 +306,7 @@ def test_it_ends_by_itself_and_does_not_come_back(world):
     assert after.expired(end + timedelta(seconds=1))
     assert get(world.staff, done).expired(end + timedelta(seconds=1))
     found = db.read(
-        lambda s, _a: members.live_seats(s, world.member.id, Role.signatory),
+        lambda s, _a: members.list_active_seats(s, world.member.id, Role.signatory),
         system_actor(LATER + timedelta(days=30)),
     )
     assert found == ()
@@ -305,7 +315,7 @@ def test_it_ends_by_itself_and_does_not_come_back(world):
 def test_another_members_claims_and_documents_do_not_exist(world):
     other = make_member("b", "B Inc.", "", "")
     spy = act_of(make_person("spy@b.example", "Spy"), Role.manager, Role.signatory, member=other)
-    claimed = claim(world.manager, world.seat)
+    claimed = submit_claim(world.manager, world.seat)
     here = {"claim_id": claimed.id}
     for use_case, values in (
         (members.get_claim, here),
@@ -315,10 +325,10 @@ def test_another_members_claims_and_documents_do_not_exist(world):
         (members.refuse_authority, {**here, "shown": claimed.digest, "reason": "x"}),
         (members.ask_about_authority, {**here, "question": "x"}),
         (members.read_evidence, {**here, "file_id": claimed.evidence[0].id, "files": STORE}),
-        (members.claims_of_seat, {"seat_id": world.seat.id}),
+        (members.list_seat_claims, {"seat_id": world.seat.id}),
         (
             members.claim_authority,
-            {"seat_id": world.seat.id, "basis": basis(), "uploads": [], "files": STORE},
+            {"seat_id": world.seat.id, "basis": make_basis(), "uploads": [], "files": STORE},
         ),
     ):
         with pytest.raises(NotFound):
@@ -329,7 +339,7 @@ def test_another_members_claims_and_documents_do_not_exist(world):
 
 
 def test_who_reads_a_document(world):
-    claimed = claim(world.manager, world.seat)
+    claimed = submit_claim(world.manager, world.seat)
     mine = {"claim_id": claimed.id, "file_id": claimed.evidence[0].id, "files": STORE}
     readers = [
         world.manager,
@@ -344,7 +354,7 @@ def test_who_reads_a_document(world):
         with pytest.raises(NotFound):
             db.read(members.read_evidence, colleague, **mine)
     # a file is reached through its own claim only
-    other = claim(world.manager, world.seat, words="Director")
+    other = submit_claim(world.manager, world.seat, words="Director")
     with pytest.raises(NotFound):
         db.read(members.read_evidence, world.staff, **{**mine, "claim_id": other.id})
 
@@ -352,21 +362,21 @@ def test_who_reads_a_document(world):
 @pytest.mark.parametrize("data", [HTML, SVG, png(60_000, 60_000), b"", PDF[:9]])
 def test_what_is_no_document_backs_nothing(world, data):
     with pytest.raises(ValidationError):
-        claim(world.manager, world.seat, members.Upload("poa.pdf", data))
-    claimed = claim(world.manager, world.seat)
+        submit_claim(world.manager, world.seat, members.EvidenceUpload("poa.pdf", data))
+    claimed = submit_claim(world.manager, world.seat)
     with pytest.raises(ValidationError):
         db.run(
             members.add_evidence, world.manager, claim_id=claimed.id, answer="", files=STORE,
-            uploads=[members.Upload("poa.pdf", data)],
+            uploads=[members.EvidenceUpload("poa.pdf", data)],
         )  # fmt: skip
 
 
 def test_there_are_so_many_files_and_no_more(world):
-    many = [members.Upload(f"{n}.pdf", PDF + bytes([48 + n])) for n in range(MAX_FILES + 1)]
-    many = [members.Upload(one.name, one.data + b"%%EOF") for one in many]
+    many = [members.EvidenceUpload(f"{n}.pdf", PDF + bytes([48 + n])) for n in range(MAX_FILES + 1)]
+    many = [members.EvidenceUpload(one.name, one.data + b"%%EOF") for one in many]
     with pytest.raises(ValidationError):
-        claim(world.manager, world.seat, *many)
-    claimed = claim(world.manager, world.seat, *many[:-1])
+        submit_claim(world.manager, world.seat, *many)
+    claimed = submit_claim(world.manager, world.seat, *many[:-1])
     assert len(claimed.evidence) == MAX_FILES
     with pytest.raises(ValidationError):
         db.run(
@@ -380,7 +390,7 @@ def test_there_are_so_many_files_and_no_more(world):
 
 
 def test_documents_are_written_once(world):
-    claimed = claim(world.manager, world.seat)
+    claimed = submit_claim(world.manager, world.seat)
     for statement in (sa.delete(AuthorityFile), sa.update(AuthorityFile).values(name="other.pdf")):
         with pytest.raises(sa.exc.DBAPIError), db.transaction() as session:
             session.execute(statement.where(AuthorityFile.authority_id == claimed.id))
@@ -396,25 +406,25 @@ def test_a_box_makes_no_signatory(world):
 
 
 def test_the_role_taken_and_given_back_needs_another_authority(world):
-    verified(world.seat, world.manager, world.staff)
-    entered = begin(world.clerk.id, world.seat.id, at=AT)
+    make_verified_claim(world.seat, world.manager, world.staff)
+    entered = start_test_session(world.clerk.id, world.seat.id, at=AT)
     db.run(members.grant_roles, world.manager, seat_id=world.seat.id, roles=[Role.viewer])
     assert world.now().standing is None
     assert db.read(lambda s, _a: identity.load_session(s, entered.token, AT), system_actor(AT)) is None
     with pytest.raises(Conflict):
         db.run(members.grant_roles, world.manager, seat_id=world.seat.id, roles=[Role.viewer, Role.signatory])
-    claim(world.manager, world.seat)
+    submit_claim(world.manager, world.seat)
     assert world.now().roles == {Role.viewer}
 
 
 def test_an_ended_seat_gets_no_authority(world):
-    claimed = claim(world.manager, world.seat)
+    claimed = submit_claim(world.manager, world.seat)
     db.run(members.end_seat, world.manager, seat_id=world.seat.id)
     with pytest.raises(Conflict):
-        verify(world.staff, claimed)
+        verify_claim(world.staff, claimed)
     with pytest.raises(Conflict):
-        claim(world.manager, world.seat)
-    assert db.read(members.waiting_claims, world.staff) == ()
+        submit_claim(world.manager, world.seat)
+    assert db.read(members.list_pending_claims, world.staff) == ()
     # who comes back begins anew: the earlier authority was the earlier seat's
     again = give_seat(world.clerk, world.member, Role.viewer)
     assert again.standing is None
@@ -422,24 +432,24 @@ def test_an_ended_seat_gets_no_authority(world):
 
 @pytest.mark.asvs("8.2.1", "8.2.2", "8.3.1")
 def test_a_proof_for_one_claim_is_none_for_another(world):
-    first = claim(world.manager, world.seat)
+    first = submit_claim(world.manager, world.seat)
     other_seat = give_seat(make_person("two@mizuki.example", "Two"), world.member, Role.viewer)
-    second = claim(world.manager, other_seat)
+    second = submit_claim(world.manager, other_seat)
     proof = StepUpProof(Permission.authority_verify, step_up_binding(first.id, first.digest), AT)
-    with pytest.raises(ProofNeeded):
-        verify(replace(world.staff, proof=proof), second)
-    with pytest.raises(ProofNeeded):
-        verify(replace(world.staff, proof=None), first)
-    with pytest.raises(ProofNeeded):
-        verify(replace(world.staff, proof=replace(proof, at=AT - timedelta(minutes=6))), first)
-    with pytest.raises(ProofNeeded):  # a proof for withdrawing is none for verifying
+    with pytest.raises(StepUpRequiredError):
+        verify_claim(replace(world.staff, proof=proof), second)
+    with pytest.raises(StepUpRequiredError):
+        verify_claim(replace(world.staff, proof=None), first)
+    with pytest.raises(StepUpRequiredError):
+        verify_claim(replace(world.staff, proof=replace(proof, at=AT - timedelta(minutes=6))), first)
+    with pytest.raises(StepUpRequiredError):  # a proof for withdrawing is none for verifying
         withdraw(replace(world.staff, proof=proof), first)
-    assert verify(replace(world.staff, proof=proof), first).state == "verified"
+    assert verify_claim(replace(world.staff, proof=proof), first).state == "verified"
 
 
 def test_withdrawing_signs_out(world):
-    done = verified(world.seat, world.manager, world.staff)
-    entered = begin(world.clerk.id, world.seat.id, at=AT)
+    done = make_verified_claim(world.seat, world.manager, world.staff)
+    entered = start_test_session(world.clerk.id, world.seat.id, at=AT)
     with pytest.raises(ValidationError):
         withdraw(world.manager, done, reason=" ")
     withdraw(world.manager, done)
@@ -451,9 +461,9 @@ def test_withdrawing_signs_out(world):
 def test_two_verifiers_at_once_verify_once(world):
     from tests.signoffs.test_races import at_once
 
-    claimed = claim(world.manager, world.seat)
+    claimed = submit_claim(world.manager, world.seat)
     results = at_once(
-        *(lambda act=act: verify(act, claimed) for act in (world.staff, world.colleague)),
+        *(lambda act=act: verify_claim(act, claimed) for act in (world.staff, world.colleague)),
         lambda: refuse(world.colleague, claimed),
         lambda: withdraw(world.manager, claimed, reason=""),
     )
@@ -468,7 +478,7 @@ def test_two_verifiers_at_once_verify_once(world):
 
 
 def warned():
-    with db.current().readers() as session:
+    with db.get_database().readers() as session:
         rows = session.execute(
             sa.select(Message.recipient, Message.context).where(Message.template == "members/authority")
         )
@@ -477,14 +487,14 @@ def warned():
 
 def test_its_people_are_told_once_thirty_days_ahead(world):
     end = AT + timedelta(days=60)
-    verified(world.seat, world.manager, world.staff, valid_until=end)
+    make_verified_claim(world.seat, world.manager, world.staff, valid_until=end)
     early, day = system_actor(end - timedelta(days=31)), system_actor(end - timedelta(days=30))
-    assert not db.read(members.is_ending, early)
-    assert db.run(members.warn, early) == 0
-    assert db.read(members.is_ending, day)
-    assert db.run(members.warn, day) == 1
-    assert not db.read(members.is_ending, day)
-    assert db.run(members.warn, day) == 0
+    assert not db.read(members.has_expiring_authority, early)
+    assert db.run(members.send_expiry_warnings, early) == 0
+    assert db.read(members.has_expiring_authority, day)
+    assert db.run(members.send_expiry_warnings, day) == 1
+    assert not db.read(members.has_expiring_authority, day)
+    assert db.run(members.send_expiry_warnings, day) == 0
     assert warned() == [
         "boss@mizuki.example", "clerk@mizuki.example", "first@alliance.example", "second@alliance.example",
     ]  # fmt: skip
@@ -496,18 +506,18 @@ def test_many_workers_warn_once(world):
     from tests.signoffs.test_races import at_once
 
     end = AT + timedelta(days=20)
-    verified(world.seat, world.manager, world.staff, valid_until=end)
-    results = at_once(*(lambda: db.run(members.warn, system_actor(AT)) for _ in range(4)))
+    make_verified_claim(world.seat, world.manager, world.staff, valid_until=end)
+    results = at_once(*(lambda: db.run(members.send_expiry_warnings, system_actor(AT)) for _ in range(4)))
     assert sum(one for one in results if isinstance(one, int)) == 1
     assert len(warned()) == 4
 
 
 def test_of_what_is_over_nobody_is_told(world):
-    verified(world.seat, world.manager, world.staff, valid_until=AT + timedelta(days=20))
+    make_verified_claim(world.seat, world.manager, world.staff, valid_until=AT + timedelta(days=20))
     db.run(members.end_seat, world.manager, seat_id=world.seat.id)
-    assert not db.read(members.is_ending, system_actor(AT))
+    assert not db.read(members.has_expiring_authority, system_actor(AT))
 
 
 def test_a_document_of_tomorrow_is_a_slip(world):
     with pytest.raises(ValidationError):
-        claim(world.manager, world.seat, document_date=date(2027, 1, 1))
+        submit_claim(world.manager, world.seat, document_date=date(2027, 1, 1))

@@ -9,20 +9,26 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.core.actor import StepUpProof, about_typed, step_up_binding, system_actor
-from portal.core.errors import ProofNeeded
-from portal.core.permissions import FRESH, Permission, Role
+from portal.core.actor import StepUpProof, step_up_binding, step_up_binding_with_input, system_actor
+from portal.core.errors import StepUpRequiredError
+from portal.core.permissions import STEP_UP_MAX_AGE, Permission, Role
 from portal.identity import service as identity
 from portal.members import service as members
-from portal.members.invitations.service import about_invited
+from portal.members.invitations.service import get_invitation_binding
 from portal.members.models import Invitation, Seat
 from tests.conftest import make_act
-from tests.identity.mfa.authenticator import Device
+from tests.identity.mfa.authenticator import SoftwareAuthenticator
 from tests.identity.pages import Browser
-from tests.members.conftest import AT, PASSWORD, give_seat, make_member, make_person, tokens
+from tests.members.conftest import AT, PASSWORD, give_seat, make_member, make_person, read_invitation_tokens
 from tests.members.invitations.test_service import ALL, house, invite, stranger
 from tests.members.views.test_registry import app
-from tests.support.sessions import ask_for_proofs, begin, client_for, next_code, with_an_app
+from tests.support.sessions import (
+    client_for,
+    ensure_authenticator,
+    next_code,
+    restore_step_up,
+    start_test_session,
+)
 
 __all__ = ["app", "house"]
 ASKED = 'class="field proof"'
@@ -48,7 +54,7 @@ def with_proof(act, given: StepUpProof):
 
 def rows() -> list:
     """All invitations and seats, as they are."""
-    with db.current().readers() as session:
+    with db.get_database().readers() as session:
         return [
             tuple(row)
             for table in (Invitation.__table__, Seat.__table__)
@@ -60,34 +66,34 @@ def refused(use_case, act, *proofs: StepUpProof | None, **given) -> None:
     """None of the proofs is one for this grant; nothing came of it."""
     before = rows()
     for one in proofs:
-        with pytest.raises(ProofNeeded):
+        with pytest.raises(StepUpRequiredError):
             db.run(use_case, replace(act, proof=one), **given)
     assert rows() == before
 
 
-OLD = AT - FRESH - timedelta(seconds=1)
+OLD = AT - STEP_UP_MAX_AGE - timedelta(seconds=1)
 
 
 @pytest.mark.asvs("7.5.3", "8.2.1")
 def test_an_invitation_needs_a_proof_of_its_address_its_member_and_its_roles(house):
     act = manager_of(house)
     roles = [Role.viewer, Role.signatory]
-    right = about_invited(house.id, AYA, roles)
+    right = get_invitation_binding(house.id, AYA, roles)
     given = {"email": AYA, "name": "Aya", "roles": roles, "member_id": house.id, "authority": "Director"}
     refused(
-        members.invite, act, None, proof(right, at=OLD), proof(right, SEATS), proof(""),
-        proof(about_invited(house.id, NEXT, roles)), proof(about_invited(None, AYA, roles)),
-        proof(about_invited(house.id, AYA, [Role.viewer])), proof(about_invited(house.id, AYA, ALL)), **given,
+        members.invite_person, act, None, proof(right, at=OLD), proof(right, SEATS), proof(""),
+        proof(get_invitation_binding(house.id, NEXT, roles)), proof(get_invitation_binding(None, AYA, roles)),
+        proof(get_invitation_binding(house.id, AYA, [Role.viewer])), proof(get_invitation_binding(house.id, AYA, ALL)), **given,
     )  # fmt: skip
-    sent = db.run(members.invite, with_proof(act, proof(right)), **given)
+    sent = db.run(members.invite_person, with_proof(act, proof(right)), **given)
     assert (sent.email, sent.roles) == (AYA, frozenset(roles))
 
 
 def test_letter_case_and_the_order_of_roles_make_no_difference(house):
-    one = about_invited(house.id, " Aya@Mizuki.example", [Role.viewer, Role.manager])
-    assert one == about_invited(house.id, AYA, [Role.manager, Role.viewer])
-    assert one != about_invited(house.id, AYA, [Role.manager])
-    assert about_typed("x", ["a", "b"]) != about_typed("x", ["a"], ["b"])
+    one = get_invitation_binding(house.id, " Aya@Mizuki.example", [Role.viewer, Role.manager])
+    assert one == get_invitation_binding(house.id, AYA, [Role.manager, Role.viewer])
+    assert one != get_invitation_binding(house.id, AYA, [Role.manager])
+    assert step_up_binding_with_input("x", ["a", "b"]) != step_up_binding_with_input("x", ["a"], ["b"])
 
 
 def test_a_list_needs_a_proof_of_just_what_its_preview_showed(house):
@@ -95,10 +101,10 @@ def test_a_list_needs_a_proof_of_just_what_its_preview_showed(house):
     lines, _ = members.read_invitation_lines(f"mizuki, {AYA}, Aya\nmizuki, {NEXT}, Next")
     given = {"lines": lines, "roles": [Role.viewer], "language": "en"}
     plan = db.read(members.plan_invitations, act, **given)
-    right, given = step_up_binding(members.MANY, plan.digest), {**given, "shown": plan.digest}
+    right, given = step_up_binding(members.BULK_INVITE_BINDING, plan.digest), {**given, "shown": plan.digest}
     refused(
-        members.invite_many, act, None, proof(right, at=OLD), proof(step_up_binding(members.MANY, "another")),
-        proof(about_invited(house.id, AYA, [Role.viewer])), **given,
+        members.invite_many, act, None, proof(right, at=OLD), proof(step_up_binding(members.BULK_INVITE_BINDING, "another")),
+        proof(get_invitation_binding(house.id, AYA, [Role.viewer])), **given,
     )  # fmt: skip
     assert len(db.run(members.invite_many, with_proof(act, proof(right)), **given)) == 2
 
@@ -107,32 +113,32 @@ def test_another_address_needs_a_proof_of_it(house):
     act = manager_of(house)
     sent = invite(house, roles=[Role.viewer])
     given = {"invitation_id": sent.id, "email": NEXT}
-    settled = step_up_binding(members.ADDRESS, sent.id)
-    right = about_typed(settled, [NEXT])
+    settled = step_up_binding(members.ADDRESS_CORRECTION_BINDING, sent.id)
+    right = step_up_binding_with_input(settled, [NEXT])
     refused(
-        members.correct_address, act, None, proof(right, at=OLD), proof(about_typed(settled, [AYA])),
-        proof(about_invited(house.id, NEXT, [Role.viewer])), **given,
+        members.correct_invitation_email, act, None, proof(right, at=OLD), proof(step_up_binding_with_input(settled, [AYA])),
+        proof(get_invitation_binding(house.id, NEXT, [Role.viewer])), **given,
     )  # fmt: skip
-    assert db.run(members.correct_address, with_proof(act, proof(right)), **given).email == NEXT
+    assert db.run(members.correct_invitation_email, with_proof(act, proof(right)), **given).email == NEXT
 
 
 def test_the_colleague_named_is_invited_with_a_proof_of_whom(house, inbox):
     act = manager_of(house)
     sent = invite(house, roles=[Role.viewer])
-    (token,) = tokens(inbox)
+    (token,) = read_invitation_tokens(inbox)
     db.run(members.redirect_invitation, stranger(), token=token, name="Next", email=NEXT)
     given = {"invitation_id": sent.id}
-    right = step_up_binding(*members.parts_named(sent.id, NEXT))
-    wrong = step_up_binding(*members.parts_named(sent.id, AYA))
-    refused(members.invite_named, act, None, proof(right, at=OLD), proof(wrong), **given)
-    assert db.run(members.invite_named, with_proof(act, proof(right)), **given).email == NEXT
+    right = step_up_binding(*members.get_referral_binding_parts(sent.id, NEXT))
+    wrong = step_up_binding(*members.get_referral_binding_parts(sent.id, AYA))
+    refused(members.invite_referred_colleague, act, None, proof(right, at=OLD), proof(wrong), **given)
+    assert db.run(members.invite_referred_colleague, with_proof(act, proof(right)), **given).email == NEXT
 
 
 def test_a_seat_is_handed_over_changed_and_ended_each_with_its_own_proof(house):
     act = manager_of(house)
     seat = give_seat(make_person(AYA), house, Role.viewer)
-    hand_over = about_typed(step_up_binding("hand over", seat.id), [NEXT])
-    roles = about_typed(step_up_binding("roles", seat.id), ["contributor"])
+    hand_over = step_up_binding_with_input(step_up_binding("hand over", seat.id), [NEXT])
+    roles = step_up_binding_with_input(step_up_binding("roles", seat.id), ["contributor"])
     end = step_up_binding("end", seat.id)
     each = {
         members.hand_over: (hand_over, {"email": NEXT, "name": "Next"}),
@@ -149,7 +155,7 @@ def test_a_seat_is_handed_over_changed_and_ended_each_with_its_own_proof(house):
 def test_more_roles_than_were_proved_are_not_given(house):
     act = manager_of(house)
     seat = give_seat(make_person(AYA), house, Role.viewer)
-    proved = proof(about_typed(step_up_binding("roles", seat.id), ["viewer"]), SEATS)
+    proved = proof(step_up_binding_with_input(step_up_binding("roles", seat.id), ["viewer"]), SEATS)
     refused(members.grant_roles, act, proved, seat_id=seat.id, roles=[Role.viewer, Role.manager])
 
 
@@ -167,11 +173,11 @@ def test_what_grants_nothing_needs_none(house):
 @pytest.fixture
 def boss(app):
     """A manager of Mizuki whose phone shows codes, in a browser; forms ask for proofs."""
-    ask_for_proofs(app)
+    restore_step_up(app)
     member = make_member()
     person = make_person("boss@mizuki.example", "束 長", PASSWORD)
     seat = give_seat(person, member, Role.manager)
-    with_an_app(person.id)
+    ensure_authenticator(person.id)
     browser = Browser(app)
     browser.client = client_for(app, person.id, seat.id)
     browser.path, browser.member, browser.person = f"/members/{member.id}/invite", member, person
@@ -201,14 +207,14 @@ def test_a_proof_that_was_given_is_for_that_address_alone(boss):
     assert [row.email for row in _invitations()] == [AYA]
 
 
-def with_passkey(browser) -> Device:
+def with_passkey(browser) -> SoftwareAuthenticator:
     """A passkey of whoever is signed in in this browser."""
-    device, entered = Device(), begin(browser.person.id)
+    device, entered = SoftwareAuthenticator(), start_test_session(browser.person.id)
     act = make_act(person_id=browser.person.id, at=datetime.now(UTC))
     act = replace(
         act, proof=StepUpProof(Permission.factor_change, step_up_binding(browser.person.id), act.at)
     )
-    options = db.run(identity.ask_for_new_passkey, act, session_id=entered.session_id)
+    options = db.run(identity.create_registration_options, act, session_id=entered.session_id)
     db.run(
         identity.add_passkey,
         act,
@@ -220,7 +226,7 @@ def with_passkey(browser) -> Device:
     return device
 
 
-def signed(browser, device: Device, **typed) -> str:
+def signed(browser, device: SoftwareAuthenticator, **typed) -> str:
     """What the page's script gets from the passkey for these fields of the form."""
     page = browser.get(browser.path)
     place = re.search(r'data-for="([^"]+)" data-about="([^"]+)" data-typed="([^"]+)"', page)
@@ -246,7 +252,7 @@ def test_a_passkey_signs_what_is_in_the_form_by_then(boss):
 
 
 def _invitations():
-    with db.current().readers() as session:
+    with db.get_database().readers() as session:
         return list(session.scalars(sa.select(Invitation)))
 
 
@@ -256,7 +262,7 @@ def test_the_pages_of_one_invitation_ask_too(boss, path, tmp_path):
     here = f"/invitations/{sent.id}"
     given = {"email": NEXT} if path == "address" else {}
     if path == "named":
-        token = tokens(tmp_path / "outbox")[-1]
+        token = read_invitation_tokens(tmp_path / "outbox")[-1]
         db.run(members.redirect_invitation, stranger(), token=token, name="Next", email=NEXT)
     page = here if path == "named" else f"{here}/{path}"
     assert ASKED in boss.get(page)

@@ -9,14 +9,22 @@ from sqlalchemy.exc import IntegrityError
 
 from portal import db
 from portal.core.actor import StepUpProof, system_actor
-from portal.core.errors import Conflict, Forbidden, NotFound, ProofNeeded
+from portal.core.errors import Conflict, Forbidden, NotFound, StepUpRequiredError
 from portal.core.ids import new_id
 from portal.core.permissions import Role
 from portal.identity import service as identity
 from portal.members import service as members
 from portal.members.models import Seat
 from tests.conftest import make_act
-from tests.members.conftest import AT, PASSWORD, claim, give_seat, make_member, make_person, verify
+from tests.members.conftest import (
+    AT,
+    PASSWORD,
+    give_seat,
+    make_member,
+    make_person,
+    submit_claim,
+    verify_claim,
+)
 
 
 def manager_of(member, person=None):
@@ -59,18 +67,18 @@ def test_a_manager_claims_a_signatory_and_the_association_verifies(database, inb
     give_seat(boss, member, Role.manager)
     seat = give_seat(clerk, member, Role.viewer)
     act = manager_of(member, boss)
-    claimed = claim(act, seat, words="Director since 2024")
+    claimed = submit_claim(act, seat, words="Director since 2024")
     assert claimed.seat.unverified
     assert claimed.seat.roles == {Role.viewer}
     with pytest.raises(Forbidden):
-        verify(act, claimed)
+        verify_claim(act, claimed)
     staff = make_act(Role.case_manager, person_id=make_person("s@alliance.example", "局").id, at=AT)
-    assert verify(staff, claimed).seat.roles == {Role.viewer, Role.signatory}
+    assert verify_claim(staff, claimed).seat.roles == {Role.viewer, Role.signatory}
     # another basis is another claim; what is verified stays in effect until that is verified too
-    reworded = claim(act, seat, words="Emperor")
+    reworded = submit_claim(act, seat, words="Emperor")
     assert reworded.seat.roles == {Role.viewer, Role.signatory}
     assert reworded.seat.authority == "Director since 2024"
-    assert verify(staff, reworded).seat.authority == "Emperor"
+    assert verify_claim(staff, reworded).seat.authority == "Emperor"
 
 
 def test_nobody_makes_himself_anything(database):
@@ -103,9 +111,9 @@ def test_staff_with_a_claimed_seat_cannot_verify_themselves(database):
     )
     assert seat.unverified
     act = make_act(Role.case_manager, person_id=person.id, at=AT)
-    (waiting,) = db.read(members.waiting_claims, act)
+    (waiting,) = db.read(members.list_pending_claims, act)
     with pytest.raises(Forbidden):
-        verify(act, waiting)
+        verify_claim(act, waiting)
 
 
 def test_a_reader_verified_by_staff_does_not_become_a_signatory_unverified(database):
@@ -163,7 +171,7 @@ def test_managing_needs_a_fresh_proof_and_the_role(database):
     member, person = make_member(), make_person()
     seat = give_seat(person, member, Role.viewer)
     stale = replace(manager_of(member), proof=StepUpProof(None, "", AT - timedelta(minutes=6)))
-    with pytest.raises(ProofNeeded):
+    with pytest.raises(StepUpRequiredError):
         db.run(members.end_seat, stale, seat_id=seat.id)
     with pytest.raises(Forbidden):
         db.run(members.end_seat, make_act(Role.signatory, member_id=member.id, at=AT), seat_id=seat.id)
@@ -182,7 +190,7 @@ def test_the_end_of_a_seat_ends_its_sessions(database):
     assert db.read(lambda s, a: identity.load_session(s, entered.token, AT), system_actor(AT)) is not None
     db.run(members.end_seat, manager_of(member), seat_id=seat.id)
     assert db.read(lambda s, a: identity.load_session(s, entered.token, AT), system_actor(AT)) is None
-    assert db.read(lambda s, a: members.seats_of(s, person.id), system_actor(AT)) == ()
+    assert db.read(lambda s, a: members.list_person_seats(s, person.id), system_actor(AT)) == ()
     with pytest.raises(Conflict):
         db.run(members.end_seat, manager_of(member), seat_id=seat.id)
     assert give_seat(person, member, Role.viewer).id != seat.id  # may come back
@@ -226,9 +234,9 @@ def test_whom_to_write_to(database):
     give_seat(make_person(), member, Role.signatory, authority="Director", title={"ja": "法務部長"})
     give_seat(make_person("v@x.example"), member, Role.viewer)
     found = db.read(
-        lambda s, a: members.live_seats(s, member.id, Role.signatory, Role.manager), system_actor(AT)
+        lambda s, a: members.list_active_seats(s, member.id, Role.signatory, Role.manager), system_actor(AT)
     )
     assert [(seat.email, seat.language, seat.title) for seat in found] == [
         ("aya@mizuki.example", "ja", {"ja": "法務部長"})
     ]
-    assert len(db.read(lambda s, a: members.live_seats(s, member.id), system_actor(AT))) == 2
+    assert len(db.read(lambda s, a: members.list_active_seats(s, member.id), system_actor(AT))) == 2

@@ -9,11 +9,11 @@ from portal import db
 from portal.core.actor import system_actor
 from portal.core.permissions import Role
 from portal.members import service as members
-from tests.identity.pages import Browser, Page
-from tests.members.conftest import PASSWORD, PDF, make_member, tokens
+from tests.identity.pages import Browser, PageValidator
+from tests.members.conftest import PASSWORD, PDF, make_member, read_invitation_tokens
 from tests.members.test_authority_rules import HTML
 from tests.members.views.test_registry import NOW, app, person_at, staff  # noqa: F401 - fixtures
-from tests.support.sessions import ask_for_proofs
+from tests.support.sessions import restore_step_up
 
 
 @pytest.fixture
@@ -43,7 +43,7 @@ def send(browser, path, status=303, *, page=None, files=(("poa.pdf", PDF),), fie
     assert answer.status_code == status, answer.get_data(as_text=True)[-2_000:]
     if status == 303:
         return answer.headers["Location"]
-    Page(answer.get_data(as_text=True))
+    PageValidator(answer.get_data(as_text=True))
     return answer.get_data(as_text=True)
 
 
@@ -119,7 +119,7 @@ def test_a_document_is_a_download_and_nothing_else(app, staff, firm):  # noqa: F
 
 def test_the_steps_ask_for_a_proof(app, staff, firm):  # noqa: F811
     _member, boss, _clerk, seats = firm
-    ask_for_proofs(app)
+    restore_step_up(app)
     path = f"/seats/{seats['clerk@mizuki.example'].id}/authority"
     assert 'name="password"' in boss.get(path)
     assert "password" in send(boss, path, 422, **CLAIM)
@@ -173,7 +173,7 @@ def test_handing_over(app, staff, firm, tmp_path):  # noqa: F811
         boss.post(seat + "/hand-over", email="next@mizuki.example", name="次 花子") == f"/members/{member.id}"
     )
     assert "next@mizuki.example has been asked" in boss.get(seat)
-    link = f"/invitation/{tokens(tmp_path / 'outbox')[-1]}"
+    link = f"/invitation/{read_invitation_tokens(tmp_path / 'outbox')[-1]}"
     stranger = Browser(app)
     stranger.post(link, answer="accept", name="次 花子", password=PASSWORD)
     assert "/sign-in" in boss.where("/account")
@@ -186,4 +186,4 @@ def test_the_association_wants_two_people(staff):  # noqa: F811
     shown = text.split('name="shown"')[1].split('value="')[1].split('"')[0]
     fields = {"name_en": "Fictional Content Alliance", "code": "FCA", "contact": "a@alliance.example", "language": "en", "order_rule": "gojuon"}  # fmt: skip
     staff.post("/association/edit", **fields, shown=shown, two_people="y")
-    assert db.read(lambda s, _a: members.association(s).settings["two_people"], system_actor(NOW)) is True
+    assert db.read(lambda s, _a: members.get_association(s).settings["two_people"], system_actor(NOW)) is True

@@ -11,9 +11,9 @@ from portal.core.actor import system_actor
 from portal.core.permissions import Role
 from portal.identity import service as identity
 from portal.members import service as members
-from tests.identity.pages import Browser, Page, small_app
-from tests.members.conftest import ASSOCIATION, PASSWORD, make_member, tokens
-from tests.support.sessions import ask_for_proofs
+from tests.identity.pages import Browser, PageValidator, small_app
+from tests.members.conftest import ASSOCIATION, PASSWORD, make_member, read_invitation_tokens
+from tests.support.sessions import restore_step_up
 
 NOW = datetime.now(UTC)
 CSV = "slug,name_en,name_ja,name_kana,category,country,contact_email,works\nkumo,Kumo Toys Inc.,くも玩具株式会社,クモガング,toys,JP,legal@kumo.example,3\n"
@@ -93,7 +93,7 @@ def test_import_shows_before_it_enters(staff):
             "/members/import", data={"csrf_token": token, "file": (io.BytesIO(text.encode()), "members.csv")}
         )
         assert answer.status_code == status
-        Page(answer.get_data(as_text=True))
+        PageValidator(answer.get_data(as_text=True))
         return answer.get_data(as_text=True)
 
     assert "line 2, column country" in upload(CSV.replace(",JP,", ",XX,"), 422)
@@ -131,7 +131,7 @@ def test_from_invitation_to_seat(app, staff, stranger, tmp_path):
         staff.post(f"/members/{member.id}/invite", **fields, authority="General Counsel")
         == f"/members/{member.id}"
     )
-    (token,) = tokens(tmp_path / "outbox")
+    (token,) = read_invitation_tokens(tmp_path / "outbox")
     page = staff.get(f"/members/{member.id}")
     assert "mail sent" in page
     assert token not in page
@@ -150,7 +150,7 @@ def test_from_invitation_to_seat(app, staff, stranger, tmp_path):
 def test_decline(app, staff, stranger, tmp_path):
     member = make_member()
     staff.post(f"/members/{member.id}/invite", email="x@mizuki.example", roles=["viewer"], language="ja")
-    path = f"/invitation/{tokens(tmp_path / 'outbox')[0]}"
+    path = f"/invitation/{read_invitation_tokens(tmp_path / 'outbox')[0]}"
     assert stranger.post(path, answer="decline", reason="<b>Ask</b> 山田") == path
     stranger.get(path)
     assert "&lt;b&gt;Ask&lt;/b&gt; 山田" in staff.get(f"/members/{member.id}")
@@ -161,9 +161,9 @@ def test_resend_and_withdraw(staff, stranger, tmp_path):
     staff.post(f"/members/{member.id}/invite", email="x@mizuki.example", roles=["viewer"], language="en")
     act = system_actor(NOW)
     offered = db.read(members.list_invitations, act, member_id=member.id)[0]
-    (first,) = tokens(tmp_path / "outbox")
+    (first,) = read_invitation_tokens(tmp_path / "outbox")
     staff.post(f"/invitations/{offered.id}/resend", page=f"/members/{member.id}")
-    (second,) = set(tokens(tmp_path / "outbox")) - {first}
+    (second,) = set(read_invitation_tokens(tmp_path / "outbox")) - {first}
     stranger.get(f"/invitation/{first}", 404)
     stranger.get(f"/invitation/{second}")
     staff.post(f"/invitations/{offered.id}/revoke", page=f"/members/{member.id}")
@@ -174,7 +174,7 @@ def test_a_second_company_for_somebody_with_an_account(app, staff, tmp_path):
     first, second = make_member(), make_member("b", "B Inc.", "", "")
     browser = person_at(app, first, Role.viewer)
     staff.post(f"/members/{second.id}/invite", email="aya@mizuki.example", roles=["viewer"], language="en")
-    path = f"/invitation/{tokens(tmp_path / 'outbox')[0]}"
+    path = f"/invitation/{read_invitation_tokens(tmp_path / 'outbox')[0]}"
     assert "/sign-in?next=/invitation" in Browser(app).get(path)
     other = Browser(app)
     other.sign_in("iris@alliance.example", PASSWORD)
@@ -206,7 +206,7 @@ def test_many(staff, tmp_path):
 
     text, _shown = preview(good)
     assert "is invited" in text
-    assert tokens(tmp_path / "outbox") == []
+    assert read_invitation_tokens(tmp_path / "outbox") == []
     mixed = good + "\nmizuki musik publishing, b@b.example,, Director"
     assert "Perhaps: 水城音楽出版株式会社" in preview("水城音楽, b@b.example,, Director")[0]
     text, of_mixed = preview(mixed)
@@ -218,9 +218,9 @@ def test_many(staff, tmp_path):
     assert "Something changed" in staff.post(
         "/members/invitations", 422, lines=good, **fields, confirm="yes", shown=of_mixed
     )
-    assert tokens(tmp_path / "outbox") == []
+    assert read_invitation_tokens(tmp_path / "outbox") == []
     staff.post("/members/invitations", lines=mixed, **fields, confirm="right", shown=of_mixed)
-    assert len(tokens(tmp_path / "outbox")) == 1
+    assert len(read_invitation_tokens(tmp_path / "outbox")) == 1
     text, _ = preview(good)
     assert "is invited already" in text
 
@@ -234,7 +234,7 @@ def test_a_file_becomes_lines(staff):
     }
     data["csrf_token"] = staff.token("/members/invitations")
     text = staff.client.post("/members/invitations", data=data).get_data(as_text=True)
-    Page(text)
+    PageValidator(text)
     assert "is invited" in text
     assert "mizuki\taya@mizuki.example" in text
 
@@ -248,7 +248,7 @@ def test_a_colleague_is_named_and_invited(app, staff, stranger, tmp_path):
         roles=["viewer"],
         language="ja",
     )
-    path = f"/invitation/{tokens(tmp_path / 'outbox')[0]}"
+    path = f"/invitation/{read_invitation_tokens(tmp_path / 'outbox')[0]}"
     named = {
         "answer": "redirect",
         "colleague": "水城 彩",
@@ -258,13 +258,13 @@ def test_a_colleague_is_named_and_invited(app, staff, stranger, tmp_path):
     assert "field-bad" in stranger.post(path, 422, **{**named, "colleague": ""})
     assert stranger.post(path, **named) == path
     assert "You named a colleague" in stranger.get(path) or "お知らせいただき" in stranger.get(path)
-    assert len(tokens(tmp_path / "outbox")) == 1  # nobody was written to
+    assert len(read_invitation_tokens(tmp_path / "outbox")) == 1  # nobody was written to
     home = staff.get("/")
     assert "山田 一郎 says: ask 水城 彩 (aya@mizuki.example) instead." in home
     here = re.search(r'href="(/invitations/[0-9a-f]{32})"[^>]*>\s*Invite this colleague', home).group(1)
     assert "the name came from whoever held the link" in staff.get(here)
     staff.post(f"{here}/named", page=here)
-    assert len(tokens(tmp_path / "outbox")) == 2
+    assert len(read_invitation_tokens(tmp_path / "outbox")) == 2
     assert "says: ask" not in staff.get("/")
     sent = db.read(members.list_invitations, system_actor(NOW), member_id=member.id)
     assert "山田 一郎" in staff.get(f"/invitations/{sent[0].id}")  # what came before
@@ -286,7 +286,7 @@ def test_reminders_can_be_switched_off_and_set(staff, tmp_path):
 def test_a_wrong_address_is_mended(staff, stranger, tmp_path):
     member = make_member()
     staff.post(f"/members/{member.id}/invite", email="x@mizuki.example", roles=["viewer"], language="ja")
-    (first,) = tokens(tmp_path / "outbox")
+    (first,) = read_invitation_tokens(tmp_path / "outbox")
     (sent,) = db.read(members.list_invitations, system_actor(NOW), member_id=member.id)
     path = f"/invitations/{sent.id}/address"
     assert "give another one" in staff.post(path, 422, email="X@mizuki.example", name="")
@@ -294,7 +294,7 @@ def test_a_wrong_address_is_mended(staff, stranger, tmp_path):
     staff.post(path, email="aya@mizuki.example", name="水城 彩")
     stranger.get(f"/invitation/{first}")
     assert "withdrawn" in stranger.get(f"/invitation/{first}")
-    (second,) = set(tokens(tmp_path / "outbox")) - {first}
+    (second,) = set(read_invitation_tokens(tmp_path / "outbox")) - {first}
     assert "aya@mizuki.example" in stranger.get(f"/invitation/{second}")
 
 
@@ -310,8 +310,8 @@ def test_seats_are_managed_with_a_fresh_proof(app, staff):
     path = f"/seats/{seat.id}"
     assert 'value="signatory"' not in manager.get(path)  # nobody is made a signatory by a box
     manager.post(path, 422, roles=["viewer", "signatory"], do="save")
-    assert db.read(lambda s, _a: members.seat(s, seat.id), system_actor(NOW)).granted == {Role.viewer}
-    ask_for_proofs(app)
+    assert db.read(lambda s, _a: members.load_seat(s, seat.id), system_actor(NOW)).granted == {Role.viewer}
+    restore_step_up(app)
     assert 'name="password"' in manager.get(path)
     answer = manager.client.post(
         path, data={"csrf_token": manager.token(path), "roles": "viewer", "do": "end"}
@@ -375,7 +375,7 @@ def test_the_association(staff):
     staff.post("/association/edit", 422, **{**fields, "code": "x"})
 
     def settings():
-        return db.read(lambda s, _a: members.association(s).settings, system_actor(NOW))
+        return db.read(lambda s, _a: members.get_association(s).settings, system_actor(NOW))
 
     assert settings()["members_get_addressee_edition"] is False
     assert "checked" not in staff.get("/association/edit").partition("<main")[2].partition("</main>")[0]

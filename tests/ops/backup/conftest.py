@@ -8,10 +8,10 @@ import pytest
 from portal import app, db
 from portal.core.ids import new_id
 from portal.evidence import service as evidence
-from portal.letters.installation import Installation, open_house
+from portal.letters.installation import Installation, open_installation
 from portal.letters.issuance import service as issuance
 from portal.notifications import delivery, mailer
-from tests.letters.world import _settings, open_test_house
+from tests.letters.world import _build_settings, open_test_installation
 from tests.signoffs.conftest import stage_of
 
 __all__ = ["stage_of"]
@@ -19,7 +19,7 @@ __all__ = ["stage_of"]
 
 @pytest.fixture(autouse=True)
 def quick_passphrases(monkeypatch) -> None:
-    monkeypatch.setattr("portal.ops.backup.key_encryption.COST", 1 << 4)
+    monkeypatch.setattr("portal.ops.backup.key_encryption.SCRYPT_COST", 1 << 4)
 
 
 def stamp(database: db.Database) -> None:
@@ -31,8 +31,8 @@ def stamp(database: db.Database) -> None:
 
 @pytest.fixture
 def house(tmp_path) -> Installation:
-    installation = open_test_house(tmp_path / "house")
-    mailer.configure(delivery.mailer_for(installation.settings))
+    installation = open_test_installation(tmp_path / "house")
+    mailer.configure_mailer(delivery.create_mailer(installation.settings))
     return installation
 
 
@@ -42,7 +42,7 @@ def issue(stage, house: Installation) -> None:
         house.files.put(str(exhibit.number).encode())  # The content that the stage's digest refers to.
     stage.carry()
     stage.countersign()
-    db.run(issuance.reserve, stage.staff, letter_id=stage.letter_id, house=house)
+    db.run(issuance.reserve_issue, stage.staff, letter_id=stage.letter_id, house=house)
     worker = app.make_worker(house)
     worker._schedule = ()
     while worker.run_once(stage.staff.at):
@@ -63,8 +63,8 @@ def empty(request, tmp_path) -> Iterator[Callable[[str], Installation]]:
             url = request.getfixturevalue("postgres_cluster") % name
         folder.mkdir()
         databases.append(db.Database(url))
-        db.use(databases[-1])
-        return open_house(_settings(folder))
+        db.set_database(databases[-1])
+        return open_installation(_build_settings(folder))
 
     yield make
     for database in databases:

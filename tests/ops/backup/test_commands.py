@@ -12,8 +12,8 @@ def run(data, *arguments: str):
     try:
         return app.test_cli_runner().invoke(args=["portal", *arguments])
     finally:
-        db.current().dispose()
-        db.use(None)
+        db.get_database().dispose()
+        db.set_database(None)
 
 
 def test_from_one_folder_into_another(tmp_path):

@@ -11,13 +11,13 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.audit import integrity, log
-from portal.audit.signed_note import open_checkpoint
+from portal.audit.signed_note import verify_checkpoint
 from portal.core.actor import system_actor
 from portal.core.digest import digest_bytes
 from portal.core.ids import new_id
 from portal.evidence import service as evidence
 from portal.letters import service as letters
-from portal.letters.installation import open_house
+from portal.letters.installation import open_installation
 from portal.letters.verification.service import check_file
 from portal.ops.backup import create, dump, restore
 from tests.ops.backup.conftest import issue, stamp
@@ -41,7 +41,7 @@ class Load:
         while not self._stop.is_set():
             number += 1
             found = db.run(
-                evidence.add, self._stage.staff, campaign_id=self._stage.campaign_id, title={"en": f"{who}-{number}"},
+                evidence.add_exhibit, self._stage.staff, campaign_id=self._stage.campaign_id, title={"en": f"{who}-{number}"},
                 captured_at=self._stage.staff.at, data=f"{who} {number}".encode(), file_name="a.txt",
                 files=self._house.files,
             )  # fmt: skip
@@ -93,23 +93,25 @@ def test_a_backup_under_load_is_put_back_whole_on_the_other_database(
     with Load(stage, house) as load:
         acknowledged = list(load.done)  # the mark
         act = system_actor(datetime.now(UTC))
-        done = create.write(path, act, house=house, passphrase=PASSPHRASE)
+        done = create.create_backup(path, act, house=house, passphrase=PASSPHRASE)
     assert done.missing == ()
     assert done.entries >= SIGNOFFS + len(acknowledged)
-    signed = open_checkpoint(house.log_key.memory.read_text(), house.log_key.verifier)
+    signed = verify_checkpoint(house.log_key.memory.read_text(), house.log_key.verifier)
 
     there = empty("postgres" if database.is_sqlite else "sqlite")
-    restored = restore.restore(path, act, house=there, passphrase=PASSPHRASE)
+    restored = restore.restore_backup(path, act, house=there, passphrase=PASSPHRASE)
     print(f"{done.rows} rows, {done.files} files: {time.monotonic() - begun:.1f} s")
     assert time.monotonic() - begun < 60
     assert (restored.entries, restored.letters, restored.missing) == (done.entries, 1, ())
     secret = (there.settings.keys_dir / "secret").read_text()
-    there = open_house(replace(there.settings, secret_key=secret))
+    there = open_installation(replace(there.settings, secret_key=secret))
 
     assert there.log_key.vkey == house.log_key.vkey
     now = system_actor(datetime.now(UTC))
-    assert db.read(lambda session, _act: integrity.check(session, there.log_key), now).is_sound
-    size, root = db.read(lambda session, _act: (log.size(session), log._root(session, signed.size)), now)
+    assert db.read(lambda session, _act: integrity.verify_log(session, there.log_key), now).is_sound
+    size, root = db.read(
+        lambda session, _act: (log.get_log_size(session), log._compute_root(session, signed.size)), now
+    )
     assert (signed.size, signed.root) == (done.entries, root)
     assert (
         db.read(lambda session, _act: session.scalar(sa.text("SELECT count(*) FROM signoff")), now)
@@ -118,7 +120,7 @@ def test_a_backup_under_load_is_put_back_whole_on_the_other_database(
     found = db.read(evidence.list_exhibits, stage.staff, campaign_id=stage.campaign_id)
     assert dict(acknowledged).items() <= {one.id: one.sha256 for one in found}.items()
     assert all(there.files.sound(digest) for _, digest in acknowledged)
-    for digest in db.read(lambda session, _act: letters.registered_files(session), now):
+    for digest in db.read(lambda session, _act: letters.list_registered_digests(session), now):
         data = there.files.get(digest)
         if data.startswith(b"%PDF"):
             letter = tmp_path / new_id()
@@ -126,4 +128,4 @@ def test_a_backup_under_load_is_put_back_whole_on_the_other_database(
             assert check_file(letter, house=there).genuine
     db.run(lambda session, act: log.append(session, act, "a:thing:done", "x", {}), now)  # life goes on
     assert db.run(log.sign_checkpoint, now, key=there.log_key).size == size + 1
-    assert "letter_issue" in dump.filled(db.current())
+    assert "letter_issue" in dump.list_nonempty_tables(db.get_database())

@@ -10,14 +10,14 @@ import pytest
 
 from portal import db
 from portal.audit import log
-from portal.audit.log import Inconsistent
+from portal.audit.log import LogInconsistentError
 from portal.core.actor import system_actor
 from portal.core.digest import digest_bytes
 from portal.core.errors import PortalError
-from portal.letters.installation import open_house
+from portal.letters.installation import open_installation
 from portal.ops.backup import create, dump, key_encryption, restore
-from portal.ops.backup.archive import BadBackup, opened, written
-from portal.ops.backup.restore import Unsound
+from portal.ops.backup.archive import InvalidBackupError, create_backup_archive, open_backup_archive
+from portal.ops.backup.restore import InconsistentBackupError
 from tests.ops.backup.conftest import stamp
 
 PASSPHRASE = "three words and some more"
@@ -38,12 +38,12 @@ def backup(sqlite_database, house, tmp_path):
     stamp(sqlite_database)
     add(5)
     path = tmp_path / "a.backup"
-    create.write(path, now(), house=house, passphrase=PASSPHRASE)
+    create.create_backup(path, now(), house=house, passphrase=PASSPHRASE)
     return path
 
 
 def put_back(path, house, **kw):
-    return restore.restore(path, now(), house=house, **{"passphrase": PASSPHRASE, **kw})
+    return restore.restore_backup(path, now(), house=house, **{"passphrase": PASSPHRASE, **kw})
 
 
 def changed(path, name: str, change):
@@ -59,7 +59,7 @@ def changed(path, name: str, change):
 
 
 def test_without_the_keys_a_log_cannot_go_on(backup, house, empty):
-    done = create.write(backup, now(), house=house)
+    done = create.create_backup(backup, now(), house=house)
     there = empty("sqlite")
     with pytest.raises(PortalError, match="holds no keys"):
         put_back(backup, there)
@@ -67,13 +67,13 @@ def test_without_the_keys_a_log_cannot_go_on(backup, house, empty):
     shutil.copytree(house.settings.keys_dir, there.settings.keys_dir)
     with pytest.raises(PortalError, match="another secret"):
         put_back(backup, replace(house, settings=replace(there.settings, secret_key="s" * 40)))
-    assert put_back(backup, open_house(there.settings)).entries == done.entries
+    assert put_back(backup, open_installation(there.settings)).entries == done.entries
 
 
 def test_an_installation_in_use_is_left_alone(backup, house):
     with pytest.raises(PortalError, match="in use"):
         put_back(backup, house)
-    assert db.read(lambda session, _act: log.size(session), now()) == 5
+    assert db.read(lambda session, _act: log.get_log_size(session), now()) == 5
 
 
 def test_keys_need_their_passphrase_and_are_needed(backup, house, empty):
@@ -83,7 +83,7 @@ def test_keys_need_their_passphrase_and_are_needed(backup, house, empty):
     with pytest.raises(PortalError, match="not the passphrase"):
         put_back(backup, there, passphrase="another passphrase")
     with pytest.raises(PortalError, match="12 characters"):
-        key_encryption.seal({}, "short")
+        key_encryption.encrypt_key_files({}, "short")
     with zipfile.ZipFile(backup) as archive:
         seed = (house.settings.keys_dir / "log.seed").read_bytes().strip()
         assert not any(seed in archive.read(name) for name in archive.namelist())
@@ -98,41 +98,41 @@ def test_a_damaged_file_is_refused(backup, empty, damage):
         with zipfile.ZipFile(backup) as archive:
             data[archive.getinfo("tables/log_entry.jsonl").header_offset + 200] ^= 1
     backup.write_bytes({"cut": data[:-100], "flipped": data, "no backup": b"a letter"}[damage])
-    with pytest.raises(BadBackup, match="damaged" if damage == "flipped" else "cut short"):
+    with pytest.raises(InvalidBackupError, match="damaged" if damage == "flipped" else "cut short"):
         put_back(backup, empty("sqlite"))
-    assert dump.filled(db.current()) == []
+    assert dump.list_nonempty_tables(db.get_database()) == []
 
 
 def test_a_database_behind_what_was_signed_is_refused(backup, house, empty):
     add(1)
     newest = db.run(log.sign_checkpoint, now(), key=house.log_key).text  # published, and in no backup
     there = empty("sqlite")
-    with pytest.raises(Inconsistent, match="5 entries of the log, but a checkpoint over 6"):
+    with pytest.raises(LogInconsistentError, match="5 entries of the log, but a checkpoint over 6"):
         put_back(backup, there, newest=newest)
     secret = (there.settings.keys_dir / "secret").read_text()
-    with pytest.raises(Inconsistent):  # it is remembered by the keys
-        put_back(backup, open_house(replace(there.settings, secret_key=secret)))
-    assert dump.filled(db.current()) == []
+    with pytest.raises(LogInconsistentError):  # it is remembered by the keys
+        put_back(backup, open_installation(replace(there.settings, secret_key=secret)))
+    assert dump.list_nonempty_tables(db.get_database()) == []
     (there.settings.keys_dir / "checkpoint.last").unlink()  # for reading only, as docs/operating.md says
-    assert put_back(backup, open_house(replace(there.settings, secret_key=secret))).entries == 5
+    assert put_back(backup, open_installation(replace(there.settings, secret_key=secret))).entries == 5
 
 
 def test_a_changed_history_is_refused_and_taken_away_again(backup, empty):
     changed(backup, "tables/log_entry.jsonl", lambda data: data.replace(b'"x"', b'"y"', 1))
-    with pytest.raises(Unsound) as caught:
+    with pytest.raises(InconsistentBackupError) as caught:
         put_back(backup, empty("sqlite"))
     assert "says something else than its row" in " ".join(map(str, caught.value.problems))
-    assert dump.filled(db.current()) == []
+    assert dump.list_nonempty_tables(db.get_database()) == []
 
 
 def test_two_backups_to_one_name_do_not_spoil_each_other(backup, house, empty):
-    with written(backup) as (first, manifest):
+    with create_backup_archive(backup) as (first, manifest):
         first.data("a", b"of the first")
-        done = create.write(backup, now(), house=house, passphrase=PASSPHRASE)
+        done = create.create_backup(backup, now(), house=house, passphrase=PASSPHRASE)
         assert put_back(backup, empty("sqlite")).entries == done.entries
         first.data("b", b"of the first")
         manifest["of"] = "the first"
-    with opened(backup) as last:
+    with open_backup_archive(backup) as last:
         assert last.manifest["of"] == "the first"
         assert last.data("b") == b"of the first"
 
@@ -140,7 +140,7 @@ def test_two_backups_to_one_name_do_not_spoil_each_other(backup, house, empty):
 def test_a_draft_is_not_written_through_a_link(backup, house, tmp_path):
     (tmp_path / "other").write_bytes(b"somebody's")
     backup.with_name(f".{backup.name}.part").symlink_to(tmp_path / "other")
-    create.write(backup, now(), house=house)
+    create.create_backup(backup, now(), house=house)
     assert (tmp_path / "other").read_bytes() == b"somebody's"
 
 
@@ -152,6 +152,6 @@ def test_nothing_is_at_the_place_of_a_backup_that_failed(backup, house, monkeypa
 
     monkeypatch.setattr("portal.ops.backup.create.tables.lines", full)
     with pytest.raises(OSError, match="No space"):
-        create.write(backup, now(), house=house)
+        create.create_backup(backup, now(), house=house)
     assert backup.read_bytes() == before
     assert not list(backup.parent.glob(".*.part"))

@@ -4,7 +4,7 @@ import pytest
 
 from portal import db
 from portal.letters.installation import Installation
-from tests.letters.world import open_test_house
+from tests.letters.world import open_test_installation
 
 
 def set_migration(database: db.Database, number: str | None) -> None:
@@ -22,4 +22,4 @@ def set_migration(database: db.Database, number: str | None) -> None:
 @pytest.fixture
 def house(database, tmp_path) -> Installation:
     set_migration(database, db.migrating._head())
-    return open_test_house(tmp_path / "house")
+    return open_test_installation(tmp_path / "house")

@@ -9,8 +9,8 @@ from prometheus_client.parser import text_string_to_metric_families
 
 from portal import config, db
 from portal.ops.monitoring import csp_reports
-from portal.ops.monitoring.csp_reports import MOST_BYTES, Told, Violation
-from portal.web.responses import CONTENT_SECURITY_POLICY, REPORTS, SAFETY
+from portal.ops.monitoring.csp_reports import MAX_REPORT_BYTES, CspLogThrottle, CspViolation
+from portal.web.responses import CONTENT_SECURITY_POLICY, CSP_REPORT_PATH, SECURITY_HEADERS
 from tests.identity.pages import small_app
 
 SECRET = "pQ7-token_that_lets_somebody_in_0123456789abcdef"
@@ -37,14 +37,14 @@ NEW = [
 
 @pytest.fixture
 def app(database, tmp_path, monkeypatch):
-    monkeypatch.setattr(config, "MEMORY", tmp_path)
+    monkeypatch.setattr(config, "SHARED_MEMORY_DIR", tmp_path)
     yield small_app(tmp_path / "data", metrics_token=METRICS)
-    db.watch(None)
+    db.set_use_case_observer(None)
 
 
 def send(app, body, kind="application/csp-report", **more):
     data = body if isinstance(body, bytes) else json.dumps(body).encode()
-    return app.test_client().post(REPORTS, data=data, content_type=kind, **more)
+    return app.test_client().post(CSP_REPORT_PATH, data=data, content_type=kind, **more)
 
 
 def counted(app) -> dict[str, float]:
@@ -65,8 +65,8 @@ def test_half_a_character_in_an_address_breaks_nothing(app):
 
 
 def test_browsers_are_told_where_to_report():
-    assert CONTENT_SECURITY_POLICY.endswith(f"; report-uri {REPORTS}")
-    assert "report-to" not in str(SAFETY)
+    assert CONTENT_SECURITY_POLICY.endswith(f"; report-uri {CSP_REPORT_PATH}")
+    assert "report-to" not in str(SECURITY_HEADERS)
 
 
 def test_reports_are_counted_and_written_without_what_they_quote(app, caplog):
@@ -102,8 +102,10 @@ def test_nonsense_is_taken_and_says_nothing(app, caplog):
 
 @pytest.mark.hostile("reports of the security policy")
 def test_a_large_report_is_not_read(app):
-    assert send(app, b" " * (MOST_BYTES + 1)).status_code == 413
-    assert len(list(csp_reports.read(json.dumps(NEW[:1] * 500).encode(), "localhost", str))) == 20
+    assert send(app, b" " * (MAX_REPORT_BYTES + 1)).status_code == 413
+    assert (
+        len(list(csp_reports.parse_csp_reports(json.dumps(NEW[:1] * 500).encode(), "localhost", str))) == 20
+    )
 
 
 def test_a_program_of_the_browser_is_said_to_be_one():
@@ -112,13 +114,16 @@ def test_a_program_of_the_browser_is_said_to_be_one():
         "blocked-uri": "inline",
         "source-file": "moz-extension://0d/a.js",
     }
-    (found,) = csp_reports.read(json.dumps({"csp-report": body}).encode(), "localhost", str)
+    (found,) = csp_reports.parse_csp_reports(json.dumps({"csp-report": body}).encode(), "localhost", str)
     assert found.kept_out == "extension"
 
 
 def test_each_kind_is_told_once_an_hour_and_so_many_at_most():
-    told, at = Told(), datetime(2026, 12, 1, tzinfo=UTC)
-    kinds = [Violation("script-src", f"{number}.example", "/", None) for number in range(Told.MOST + 9)]
-    assert sum(told.is_new(one, at) for one in kinds * 2) == Told.MOST
+    told, at = CspLogThrottle(), datetime(2026, 12, 1, tzinfo=UTC)
+    kinds = [
+        CspViolation("script-src", f"{number}.example", "/", None)
+        for number in range(CspLogThrottle.MOST + 9)
+    ]
+    assert sum(told.is_new(one, at) for one in kinds * 2) == CspLogThrottle.MOST
     assert not told.is_new(kinds[0], at + timedelta(minutes=59))
     assert told.is_new(kinds[0], at + timedelta(hours=1))

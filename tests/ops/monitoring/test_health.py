@@ -22,7 +22,7 @@ NAMES = ["database", "migrations", "files", "seal", "clock", "log"]
 
 def wrong(house, at=None) -> list[str]:
     """The names of the checks that fail."""
-    return [one.name for one in health.findings(house, at or datetime.now(UTC)) if not one.good]
+    return [one.name for one in health.run_health_checks(house, at or datetime.now(UTC)) if not one.good]
 
 
 def enter(at: datetime) -> None:
@@ -57,9 +57,14 @@ def test_a_store_that_takes_nothing(house):
 def test_the_seal_has_to_last_until_the_last_open_vote_ends(house, stage_of):  # noqa: F811
     stage = stage_of()
     stage.open()
-    deadline = db.read(metrics.last_deadline, stage.staff)
+    deadline = db.read(metrics.get_last_open_deadline, stage.staff)
     assert deadline == stage.round.deadline
-    assert db.read(metrics.by_state, stage.staff) == {"open": 1, "carried": 0, "lapsed": 0, "cancelled": 0}
+    assert db.read(metrics.count_rounds_by_state, stage.staff) == {
+        "open": 1,
+        "carried": 0,
+        "lapsed": 0,
+        "cancelled": 0,
+    }
     at = deadline - timedelta(days=1)
 
     class Ending:
@@ -71,7 +76,7 @@ def test_the_seal_has_to_last_until_the_last_open_vote_ends(house, stage_of):  #
     assert "seal" not in wrong(house, at)
     assert "seal" in wrong(replace(house, sealer=Ending()), at)
     stage.carry()
-    assert db.read(metrics.last_deadline, stage.staff) is None
+    assert db.read(metrics.get_last_open_deadline, stage.staff) is None
     assert "seal" not in wrong(replace(house, sealer=Ending()), at)
 
 
@@ -102,7 +107,7 @@ def test_a_log_that_is_behind_what_was_signed(house, database):
 
 @pytest.fixture
 def app(database, tmp_path):
-    set_migration(database, db.migrations._head())
+    set_migration(database, db.migrations._get_head_revision())
     return small_app(tmp_path / "data", base_url="https://portal.alliance.example")
 
 
@@ -113,7 +118,7 @@ def test_a_probe_gets_names_of_checks_and_no_more(app, monkeypatch):
     assert answer.mimetype == "text/plain"
     assert answer.headers["Cache-Control"] == "no-store"
 
-    monkeypatch.setattr(health, "KEEP", 0.0)
+    monkeypatch.setattr(health, "READINESS_CACHE_SECONDS", 0.0)
     house = app.extensions["rensho-house"]
     shutil.rmtree(house.settings.files_dir, ignore_errors=True)
     house.settings.files_dir.write_text("no folder")
@@ -123,14 +128,14 @@ def test_a_probe_gets_names_of_checks_and_no_more(app, monkeypatch):
 
 
 def test_a_database_that_is_gone_is_an_answer_and_no_error(app):
-    db.use(db.Database("sqlite:////nowhere/secret/none.db"))
+    db.set_database(db.Database("sqlite:////nowhere/secret/none.db"))
     answer = app.test_client().get("/readyz")
     assert answer.status_code == 503
     assert answer.text.startswith("database: not ok\n")
     assert "seal: not ok" in answer.text
     said = [
         one.sentence.render("en")
-        for one in health.findings(app.extensions["rensho-house"], datetime.now(UTC))
+        for one in health.run_health_checks(app.extensions["rensho-house"], datetime.now(UTC))
     ]
     assert "secret" not in "".join(said)
     assert "OperationalError" in said[0]
@@ -143,8 +148,10 @@ def test_what_hangs_is_answered_in_time_and_begun_once(app, monkeypatch):
         asked.append(1)
         go.wait(20)
 
-    monkeypatch.setattr(health, "PATIENCE", 0.3)
-    monkeypatch.setattr(health, "CHECKS", (health.CHECKS[0], replace(health.CHECKS[1], ask=hangs)))
+    monkeypatch.setattr(health, "READINESS_TIMEOUT", 0.3)
+    monkeypatch.setattr(
+        health, "HEALTH_CHECKS", (health.HEALTH_CHECKS[0], replace(health.HEALTH_CHECKS[1], ask=hangs))
+    )
     begun = time.monotonic()
     try:
         for _ in range(5):

@@ -9,13 +9,13 @@ from dataclasses import replace
 import pytest
 
 from portal import db
-from portal.config import BadSetting, from_environment
+from portal.config import InvalidSettingError, from_environment
 from portal.core.ids import new_id
 from portal.jobs import queue
 from portal.notifications.models import Message
 from portal.ops.monitoring import log_format
 from portal.web.access import PUBLIC
-from tests.identity.accounts import Browser, now, person, small_app, work
+from tests.identity.accounts import Browser, drain_worker, make_account, make_system_actor, small_app
 
 EMAIL = "aya@mizuki.example"
 TOKEN = "pQ7-token_that_lets_somebody_in_0123456789abcdef"
@@ -36,7 +36,7 @@ def written(monkeypatch, tmp_path):
     def begin(**settings):
         monkeypatch.setattr(log_format.sys, "stderr", stream)  # not before: pytest sets its own for the test
         made = replace(from_environment({"RENSHO_DATA": str(tmp_path / "log")}), **settings)
-        log_format.begin(made)
+        log_format.configure_logging(made)
         return stream
 
     yield begin
@@ -47,7 +47,7 @@ def written(monkeypatch, tmp_path):
 
 @pytest.fixture
 def app(database, tmp_path):
-    person(EMAIL, "水城 彩")
+    make_account(EMAIL, "水城 彩")
     made = small_app(tmp_path, trusted_proxies=1)
     made.testing = False  # errors are answered and logged, as for real
     return made
@@ -65,7 +65,7 @@ def test_one_id_from_the_click_to_the_mail(app, written):
         "/reset", data={"csrf_token": token, "email": EMAIL}, headers={"X-Request-Id": given}
     )
     assert answer.headers.getlist("X-Request-Id") == [given]
-    work(app)
+    drain_worker(app)
     of_it = [one for one in events(stream) if one.get("request") == given]
     assert [one["event"] for one in of_it] == ["request", "job", "mail"]
     click, job, mail = of_it
@@ -96,7 +96,9 @@ def test_nothing_private_is_written(app, written, form, monkeypatch):
     breaks.access = PUBLIC
     monkeypatch.setitem(app.view_functions, "healthz", breaks)
     assert browser.client.get("/healthz", headers=hers).status_code == 500
-    db.run(lambda s, act: queue.add(s, "test.breaks", f"test:{TOKEN}", {}, act.at), now())
+    db.run(
+        lambda s, act: queue.enqueue_job(s, "test.breaks", f"test:{TOKEN}", {}, act.at), make_system_actor()
+    )
     worker = app.extensions["rensho-worker"]()
     worker._handlers["test.breaks"] = breaks
     worker.run_once()
@@ -143,7 +145,9 @@ def test_what_a_message_came_of_is_kept_for_those_queued_before(database):
 
 
 def test_a_wrong_word_stops_the_start(tmp_path):
-    with pytest.raises(BadSetting, match="RENSHO_LOG is “all”; it must be one of: warnings, lines, json"):
+    with pytest.raises(
+        InvalidSettingError, match="RENSHO_LOG is “all”; it must be one of: warnings, lines, json"
+    ):
         from_environment({"RENSHO_DATA": str(tmp_path), "RENSHO_LOG": "all"})
 
 

@@ -17,8 +17,8 @@ from portal.core.errors import NotFound
 from portal.jobs import queue
 from portal.jobs.queue import Backlog
 from portal.notifications import outbox
-from portal.ops.monitoring.metrics import Measures, name_of
-from tests.identity.accounts import Browser, now, person, small_app
+from portal.ops.monitoring.metrics import MetricsRecorder, get_use_case_label
+from tests.identity.accounts import Browser, make_account, make_system_actor, small_app
 from tests.ops.monitoring.conftest import set_migration
 
 TOKEN = "a-token-for-prometheus-" + "7" * 20
@@ -26,14 +26,14 @@ TOKEN = "a-token-for-prometheus-" + "7" * 20
 
 @pytest.fixture(autouse=True)
 def nobody_counts_afterwards(monkeypatch, tmp_path):
-    monkeypatch.setattr(config, "MEMORY", tmp_path)  # nothing is left in this machine's
+    monkeypatch.setattr(config, "SHARED_MEMORY_DIR", tmp_path)  # nothing is left in this machine's
     yield
-    db.watch(None)
+    db.set_use_case_observer(None)
 
 
 @pytest.fixture
 def app(database, tmp_path):
-    set_migration(database, db.migrations._head())
+    set_migration(database, db.migrations._get_head_revision())
     return small_app(tmp_path, metrics_token=TOKEN)
 
 
@@ -68,15 +68,15 @@ def test_strangers_are_told_nothing(database, tmp_path, shown):
 def test_what_was_done_and_how_things_stand(app):
     before = figures(app)
     browser = Browser(app)
-    person("aya@mizuki.example", "水城 彩")
+    make_account("aya@mizuki.example", "水城 彩")
     browser.post("/reset", email="aya@mizuki.example")
     browser.client.get("/reset/a-token-of-somebody")
-    act = system_actor(now().at - timedelta(minutes=5))
-    db.run(lambda s, a: queue.add(s, "test", "1", {}, a.at), act)
-    db.run(lambda s, a: queue.add(s, "test", "2", {}, a.at + timedelta(days=1)), act)
+    act = system_actor(make_system_actor().at - timedelta(minutes=5))
+    db.run(lambda s, a: queue.enqueue_job(s, "test", "1", {}, a.at), act)
+    db.run(lambda s, a: queue.enqueue_job(s, "test", "2", {}, a.at + timedelta(days=1)), act)
     db.run(lambda s, a: log.append(s, a, "jobs:test:done", "x", {}), act)
     db.run(
-        lambda s, a: outbox.add(
+        lambda s, a: outbox.enqueue_message(
             s, a, key="1", to="aya@mizuki.example", language="en", template="t", context={}
         ),
         system_actor(act.at - timedelta(minutes=5)),
@@ -110,7 +110,7 @@ def test_what_was_done_and_how_things_stand(app):
 
 
 def test_a_database_that_is_gone_leaves_the_rest(app):
-    db.use(db.Database("sqlite:////nowhere/none.db"))
+    db.set_database(db.Database("sqlite:////nowhere/none.db"))
     found = figures(app)
     assert value(found, "rensho_check", check="database") == 0
     assert "rensho_rounds[('state', 'open')]" not in found
@@ -141,7 +141,7 @@ def test_processes_are_added_up_and_ended_ones_still_count(tmp_path):
         process.communicate()
 
     def total() -> float:
-        text = Measures(tmp_path / "m").written({}).decode()
+        text = MetricsRecorder(tmp_path / "m").written({}).decode()
         return float(re.search(r"rensho_request_seconds_count\{.*\} (\S+)", text)[1])
 
     first, second = counted(3), counted(4)
@@ -160,7 +160,9 @@ def test_the_seconds_to_a_seal(monkeypatch, house):
     monkeypatch.setattr(
         "portal.ops.monitoring.metrics.letters.seal_seconds", lambda _session, _act: (0.4, 2.5, 7200.0)
     )
-    text = Measures(house.settings.metrics_dir).written({"database": True, "migrations": True}).decode()
+    text = (
+        MetricsRecorder(house.settings.metrics_dir).written({"database": True, "migrations": True}).decode()
+    )
     found = dict(re.findall(r'rensho_seal_seconds_bucket\{le="(\S+)"\} (\S+)', text))
     assert found["1.0"] == "1.0"
     assert found["2.5"] == found["3600.0"] == "2.0"
@@ -170,5 +172,9 @@ def test_the_seconds_to_a_seal(monkeypatch, house):
 
 def test_backlogs_of_nothing(database):
     nothing = Backlog(0, timedelta(0), 0)
-    assert db.read(queue.backlog, now()) == db.read(outbox.backlog, now()) == nothing
-    assert name_of(log.append) == "audit.log.append"
+    assert (
+        db.read(queue.get_job_backlog, make_system_actor())
+        == db.read(outbox.get_mail_backlog, make_system_actor())
+        == nothing
+    )
+    assert get_use_case_label(log.append) == "audit.log.append"

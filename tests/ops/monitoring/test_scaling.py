@@ -5,24 +5,24 @@ from dataclasses import replace
 import pytest
 
 from tests.conftest import ROOT
-from tests.faults.scaling import Costs, Prices, Use, needs, seconds_of_a_letter, table
+from tests.faults.scaling import Costs, Prices, Usage, cpu_seconds_per_letter, estimate_needs, table
 
 
 @pytest.mark.parametrize("shared", [False, True])
 def test_the_page_has_the_tables_as_they_are_worked_out(shared):
-    assert table(Costs(), Use(), Prices(), shared=shared) in (ROOT / "docs" / "scaling.md").read_text()
+    assert table(Costs(), Usage(), Prices(), shared=shared) in (ROOT / "docs" / "scaling.md").read_text()
 
 
 def test_a_letters_time_by_hand():
-    use = Use(members=2, people=3, works=1_000, pages=10, messages=5, verified=20, changed=0.5)
+    use = Usage(members=2, people=3, works=1_000, pages=10, messages=5, verified=20, changed=0.5)
     costs = Costs(page=1, signoff=2, message=3, work=0.1, letter=7)
-    assert seconds_of_a_letter(costs, use) == 3 * 10 + 20 + 2 * 2 + 3 * 15 + 0.1 * 500 + 7
+    assert cpu_seconds_per_letter(costs, use) == 3 * 10 + 20 + 2 * 2 + 3 * 15 + 0.1 * 500 + 7
 
 
 def test_what_grows_with_the_associations():
-    ten, hundred = (needs(many, Costs(), Use(), Prices()) for many in (10, 100))
+    ten, hundred = (estimate_needs(many, Costs(), Usage(), Prices()) for many in (10, 100))
     assert hundred.memory == pytest.approx(10 * ten.memory)
     assert hundred.cores == pytest.approx(10 * ten.cores)
-    fast = needs(100, Costs(), Use(), replace(Prices(), core_speed=5))
+    fast = estimate_needs(100, Costs(), Usage(), replace(Prices(), core_speed=5))
     assert fast.cores == pytest.approx(hundred.cores / 5)
     assert fast.memory == hundred.memory

@@ -14,28 +14,28 @@ from portal.core.permissions import Role
 from portal.drafting import service as drafting
 from portal.evidence import service as evidence
 from portal.letters.issuance import snapshot
-from portal.lib.storage.backend import Folder
+from portal.lib.storage.backend import FolderBackend
 from portal.lib.storage.store import FileStore
 from portal.members import service as members
 from portal.notifications import delivery
 from portal.signoffs import service as signoffs
 from portal.signoffs.receipts.document import verify_receipt
-from portal.signoffs.rounds.closing import close_due
-from portal.signoffs.rounds.frame import frame_digest
-from tests.letters.world import open_test_house
+from portal.signoffs.rounds.closing import close_round_if_due
+from portal.signoffs.rounds.frame import digest_frame
+from tests.letters.world import open_test_installation
 from tests.signoffs.stage import AT, DUE, LATER
 from tests.signoffs.test_emails import MAIL
 from tests.signoffs.views.test_voting import SIGN, open_vote, site  # noqa: F401 - the fixture
-from tests.support.sessions import ask_for_proofs
+from tests.support.sessions import restore_step_up
 
 ELSEWHERE = "Somebody Else Entirely, Inc."
 
 
 def move_the_campaign(stage):
     """Another addressee, another order, another exhibit, another name of the association."""
-    campaign = db.read(campaigns.get, stage.staff, stage.campaign_id)
+    campaign = db.read(campaigns.get_campaign, stage.staff, stage.campaign_id)
     db.run(
-        campaigns.edit,
+        campaigns.update_campaign,
         stage.staff,
         campaign_id=stage.campaign_id,
         title=campaign.title,
@@ -47,14 +47,14 @@ def move_the_campaign(stage):
 
 def add_exhibit(stage, folder, title):
     db.run(
-        evidence.add,
+        evidence.add_exhibit,
         stage.staff,
         campaign_id=stage.campaign_id,
         title={"en": title, "ja": title},
         captured_at=stage.staff.at,
         data=title.encode(),
         file_name="capture.txt",
-        files=FileStore(Folder(folder)),
+        files=FileStore(FolderBackend(folder)),
     )
 
 
@@ -62,7 +62,7 @@ def add_exhibit(stage, folder, title):
 
 
 def test_the_letter_is_issued_as_it_was_signed(stage, tmp_path, monkeypatch):
-    monkeypatch.setattr(snapshot, "_works", lambda *_: [])  # the works room is the test's here
+    monkeypatch.setattr(snapshot, "_collect_works", lambda *_: [])  # the works room is the test's here
     add_exhibit(stage, tmp_path, "First")
     opened = stage.open()
     move_the_campaign(stage)
@@ -70,11 +70,12 @@ def test_the_letter_is_issued_as_it_was_signed(stage, tmp_path, monkeypatch):
     assert stage.now().frame == opened.frame
     stage.carry()
     stage.countersign()
-    house = open_test_house(tmp_path / "house")
+    house = open_test_installation(tmp_path / "house")
     frozen = stage.freeze()
-    assert frozen.frame_digest == frame_digest(frozen.frame) == opened.frame_digest
+    assert frozen.frame_digest == digest_frame(frozen.frame) == opened.frame_digest
     full, _ = db.read(
-        lambda session, act: snapshot.record_of(session, act, frozen, "FCA-2026-0001", house), stage.staff
+        lambda session, act: snapshot.build_round_record(session, act, frozen, "FCA-2026-0001", house),
+        stage.staff,
     )
     assert full["addressee"]["names"]["en"] == "Example Motion Labs, Inc."
     assert full["order"]["rule"] == "gojuon"
@@ -92,7 +93,7 @@ def test_the_act_says_which_frame_was_shown(lite):
     assert not verify_receipt({**document, "frame": frame})
     lite.carry()
     lite.countersign()
-    with db.current().readers() as session:
+    with db.get_database().readers() as session:
         (act,) = session.scalars(sa.select(db.Base.metadata.tables["countersignature"].c.act)).all()
     assert act["shown"] == {"revision": lite.round.revision_digest, "frame": lite.round.frame_digest}
 
@@ -104,7 +105,7 @@ def test_another_frame_than_the_rounds_is_refused(lite):
     lite.carry()
     with pytest.raises(StaleDataError, match="Addressee"):
         db.run(
-            signoffs.countersign,
+            signoffs.countersign_letter,
             lite.officers[0],
             round_id=lite.round.id,
             revision_digest=lite.round.revision_digest,
@@ -119,14 +120,14 @@ def test_a_seat_that_ended_meanwhile_binds_nobody(stage):
     stage.open()
     member_id = stage.member_ids[0]
     stage.sign(0)
-    (seat,) = db.read(lambda s, _a: members.live_seats(s, member_id, Role.signatory), stage.staff)
+    (seat,) = db.read(lambda s, _a: members.list_active_seats(s, member_id, Role.signatory), stage.staff)
     db.run(members.end_seat, system_actor(AT), seat_id=seat.id)
     with pytest.raises(Forbidden, match="any more"):
         stage.sign(0, "abstain")
     with pytest.raises(Forbidden, match="any more"):
         stage.withdraw(0)
     stage.carry(1, 2)
-    (seat, _) = db.read(lambda s, _a: members.live_seats(s, None, Role.officer), stage.staff)
+    (seat, _) = db.read(lambda s, _a: members.list_active_seats(s, None, Role.officer), stage.staff)
     db.run(members.end_seat, system_actor(AT), seat_id=seat.id)
     chief = next(n for n, one in enumerate(stage.officers) if one.person_id == seat.person_id)
     with pytest.raises(Forbidden, match="any more"):
@@ -178,7 +179,7 @@ def test_what_has_its_number_is_not_given_up(stage):
     stage.freeze()
     with pytest.raises(Conflict, match="number already"):
         db.run(signoffs.abandon_letter, stage.staff, letter_id=stage.letter_id)
-    letter = db.read(drafting.letter, stage.staff, letter_id=stage.letter_id)
+    letter = db.read(drafting.get_letter, stage.staff, letter_id=stage.letter_id)
     assert letter.abandoned_at is None
     with pytest.raises(Forbidden):
         db.run(signoffs.abandon_letter, stage.officers[0], letter_id=stage.letter_id)
@@ -199,15 +200,15 @@ def test_a_vote_the_portal_ended_says_why_in_the_readers_language(lite, why, wor
     if why == "superseded":
         lite.publish(change=lambda _code, text: text.replace(DUE, LATER))
     else:
-        db.run(drafting.abandon, lite.staff, letter_id=lite.letter_id)
-    assert db.run(close_due, system_actor(AT), lite.round.id).close_code == why
-    with db.current().readers() as session:
+        db.run(drafting.mark_letter_abandoned, lite.staff, letter_id=lite.letter_id)
+    assert db.run(close_round_if_due, system_actor(AT), lite.round.id).close_code == why
+    with db.get_database().readers() as session:
         table = db.Base.metadata.tables["message"]
         query = sa.select(table.c.context).where(table.c.template == "signoffs/cancelled")
         contexts = session.scalars(query).all()
     assert len(contexts) == 3
-    assert words in delivery.written("signoffs/cancelled", "en", contexts[0], MAIL)[1]
-    assert "None" not in delivery.written("signoffs/cancelled", "ja", contexts[0], MAIL)[1]
+    assert words in delivery.render_email("signoffs/cancelled", "en", contexts[0], MAIL)[1]
+    assert "None" not in delivery.render_email("signoffs/cancelled", "ja", contexts[0], MAIL)[1]
 
 
 # --- names in the rule ----------------------------------------------------------------------------
@@ -221,9 +222,9 @@ def test_the_rule_names_no_other_member_to_a_member(lite):
         act = lite.signatories[ids[n]]
         views = [
             db.read(signoffs.get_round, act, **here),
-            db.read(signoffs.ballot, act, **here).round,
-            *db.read(signoffs.rounds_of_campaign, act, campaign_id=lite.campaign_id),
-            *db.read(lambda s, _a, own=ids[n]: signoffs.open_rounds(s, own), act),
+            db.read(signoffs.get_ballot, act, **here).round,
+            *db.read(signoffs.list_campaign_rounds, act, campaign_id=lite.campaign_id),
+            *db.read(lambda s, _a, own=ids[n]: signoffs.list_open_rounds(s, own), act),
         ]
         assert len(views) == 4
         for view in views:
@@ -239,15 +240,15 @@ def test_the_rule_names_no_other_member_to_a_member(lite):
 
 
 def test_a_wrong_password_does_not_hide_what_moved(site):  # noqa: F811
-    from tests.signoffs.stage import submission
+    from tests.signoffs.stage import make_submission
 
     round_id = open_vote(site)
     path, member = f"/rounds/{round_id}/sign", site.member(0)
     old = re.search(r'name="submission"[^>]*value="([^"]*)"', site.get(member, path)).group(1)
-    ask_for_proofs(site.app)
+    restore_step_up(site.app)
     kept = site.post(member, path, 422, **SIGN, password="wrong password").get_data(as_text=True)
     assert re.search(r'<input checked[^>]*name="text"', kept)  # nothing moved: nothing is lost
-    site.stage.submissions[member.member_id] = submission(9, 2)
+    site.stage.submissions[member.member_id] = make_submission(9, 2)
     page = site.post(member, path, 422, **SIGN, submission=old, password="wrong").get_data(as_text=True)
     assert "Your works list changed after you opened this page" in page
     for field in ("text", "mandate", "naming", "listing", "corrections"):

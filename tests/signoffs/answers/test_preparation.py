@@ -23,7 +23,7 @@ def voting(stage):
 
 
 def want_two(stage, wanted=True):
-    one = db.read(lambda s, _a: members.association(s), stage.staff)
+    one = db.read(lambda s, _a: members.get_association(s), stage.staff)
     db.run(
         members.set_association, system_actor(AT), names=one.names, code=one.code, address=one.address, contact=one.contact,
         choices={"two_people": wanted},
@@ -39,12 +39,13 @@ def colleague(stage, *roles, member=0, name="Clerk"):
 
 def prepare(stage, act, decision="approve", **more):
     values = {"consents": CONSENTS, "shown": stage.shown(act.member_id), **more}
-    return db.run(signoffs.prepare, act, round_id=stage.round.id, decision=decision, **values)
+    return db.run(signoffs.prepare_answer, act, round_id=stage.round.id, decision=decision, **values)
 
 
 def latest(stage, member=0):
     return db.read(
-        lambda s, _a: signoffs.latest_prepared(s, stage.round.id, stage.member_ids[member]), stage.staff
+        lambda s, _a: signoffs.get_latest_prepared_answer(s, stage.round.id, stage.member_ids[member]),
+        stage.staff,
     )
 
 
@@ -114,9 +115,9 @@ def test_what_was_prepared_for_another_text_is_not_signed_for_this_one(voting):
     want_two(voting)
     clerk = colleague(voting, Role.manager)
     prepare(voting, clerk)
-    from tests.signoffs.stage import submission
+    from tests.signoffs.stage import make_submission
 
-    voting.submissions[voting.member_ids[0]] = submission(7)
+    voting.submissions[voting.member_ids[0]] = make_submission(7)
     with pytest.raises(Conflict, match="Nobody has prepared"):
         voting.sign(0)
     prepare(voting, clerk)

@@ -33,7 +33,7 @@ def lift(stage, member, one, at=None):
 
 def messages(template):
     table = db.Base.metadata.tables["message"]
-    with db.current().readers() as session:
+    with db.get_database().readers() as session:
         return session.scalar(sa.select(sa.func.count()).where(table.c.template == template))
 
 
@@ -80,7 +80,7 @@ def test_a_reason_for_withdrawing_is_read_by_people(lite):
     lite.sign(0)
     act = lite.signatories[lite.member_ids[0]]
     with pytest.raises(ValidationError):
-        db.run(signoffs.withdraw, act, round_id=lite.round.id, key=new_id(), reason="gpj.\u202eexe")
+        db.run(signoffs.withdraw_signoff, act, round_id=lite.round.id, key=new_id(), reason="gpj.\u202eexe")
 
 
 # --- too late: the deadline is the deadline, also while the worker is on its way --------------------
@@ -92,7 +92,7 @@ def test_a_reservation_lifted_after_the_deadline_changes_nothing(lite):
     one = answer(lite, reserve(lite, 1))
     with pytest.raises(Conflict, match="vote is over"):
         lift(lite, 1, one, LATE)
-    assert db.run(signoffs.close_due, lite.at(lite.staff, LATE), lite.round.id).state == "lapsed"
+    assert db.run(signoffs.close_round_if_due, lite.at(lite.staff, LATE), lite.round.id).state == "lapsed"
 
 
 def test_a_withdrawal_after_the_deadline_is_one_from_a_carried_letter(lite):
@@ -122,7 +122,7 @@ def test_nobody_answers_a_reservation_of_a_vote_that_is_over(lite):
     """The member would be told to lift it, and could not."""
     lite.open()
     one = reserve(lite, 0)
-    assert db.run(signoffs.close_due, lite.at(lite.staff, LATE), lite.round.id).state == "lapsed"
+    assert db.run(signoffs.close_round_if_due, lite.at(lite.staff, LATE), lite.round.id).state == "lapsed"
     with pytest.raises(Conflict, match="vote is over"):
         answer(lite, one)
 
@@ -137,6 +137,6 @@ def test_an_open_reservation_that_holds_an_approval_back_is_not_counted_before_t
     reserve(lite, 2)
     lite.round = db.run(signoffs.close_round, lite.staff, round_id=lite.round.id)
     lite.countersign()
-    preview = db.read(issuance.preview, lite.staff, letter_id=lite.letter_id)
+    preview = db.read(issuance.preview_issue, lite.staff, letter_id=lite.letter_id)
     assert (preview.approved, preview.public) == (2, 2)
     assert len(lite.freeze().signoffs) == 2

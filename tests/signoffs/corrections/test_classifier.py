@@ -10,17 +10,19 @@ import pytest
 from hypothesis import assume, given
 from hypothesis import strategies as st
 
-from portal.drafting.composition.brief import read_toml
-from portal.drafting.composition.composer import compose
+from portal.drafting.composition.brief import brief_from_toml
+from portal.drafting.composition.composer import compose_draft
 from portal.drafting.text.document import Block, BlockKind, Document, Section
 from portal.drafting.wizard import examples
-from portal.signoffs.corrections.classifier import ChangeCategory, findings, slips
+from portal.signoffs.corrections.classifier import ChangeCategory, count_typo_fixes, find_flagged_changes
 
 DAY = date(2026, 11, 20)
 ASSOCIATION = {"en": "Fictional Content Association", "ja": "一般社団法人架空コンテンツ協会"}
 NAMES = ("Example Motion Labs", "株式会社架空動画", "Fable Video", "Fable Video 2", *ASSOCIATION.values())
 LETTERS = [
-    compose(read_toml(examples.example(name, DAY).encode()), ASSOCIATION, on=DAY).document
+    compose_draft(
+        brief_from_toml(examples.load_example_brief(name, DAY).encode()), ASSOCIATION, on=DAY
+    ).document
     for name in ("brief.toml", "eu.toml", "uk.toml", "us.toml")
 ]
 
@@ -40,7 +42,7 @@ def letter(en="A letter.", ja="書簡。", kind=BlockKind.paragraph, number=None
 
 def found(language, old, new, **kw):
     """What is found in the change of one passage: ``!`` behind what refuses it."""
-    result = findings(letter(**{language: old}, **kw), letter(**{language: new}, **kw), NAMES)
+    result = find_flagged_changes(letter(**{language: old}, **kw), letter(**{language: new}, **kw), NAMES)
     return [f"{one.carries}{'!' if one.refused else ''}" for one in result]
 
 
@@ -70,7 +72,7 @@ def found(language, old, new, **kw):
 )
 def test_slips_pass_in_silence(language, old, new):
     assert found(language, old, new) == []
-    assert slips(letter(**{language: old}), letter(**{language: new})) == 1
+    assert count_typo_fixes(letter(**{language: old}), letter(**{language: new})) == 1
 
 
 @pytest.mark.parametrize(
@@ -114,7 +116,9 @@ def test_slips_pass_in_silence(language, old, new):
 )  # fmt: skip
 def test_what_carries_meaning_does_not(language, old, new, expected):
     assert expected in found(language, old, new)
-    assert findings(letter(**{language: new}), letter(**{language: old}), NAMES), "nor the way back"
+    assert find_flagged_changes(letter(**{language: new}), letter(**{language: old}), NAMES), (
+        "nor the way back"
+    )
 
 
 @pytest.mark.parametrize(
@@ -134,7 +138,7 @@ def test_what_carries_meaning_does_not(language, old, new, expected):
 def test_punctuation_that_can_turn_a_sentence_round_is_looked_at(language, old, new):
     for one, other in ((old, new), (new, old)):
         assert found(language, one, other) == ["marks"]
-        assert slips(letter(**{language: one}), letter(**{language: other})) == 0
+        assert count_typo_fixes(letter(**{language: one}), letter(**{language: other})) == 0
 
 
 @pytest.mark.parametrize(
@@ -154,7 +158,7 @@ def test_a_mere_comma_elsewhere_is_a_slip(language, old, new):
 
 def test_what_a_finding_of_punctuation_shows_is_short_and_has_the_mark():
     text = "We have seen it. " + "You may see this film again and again " * 9 + "but not now, sirs. Farewell."
-    (one,) = findings(letter(text), letter(text.replace("now,", "now")))
+    (one,) = find_flagged_changes(letter(text), letter(text.replace("now,", "now")))
     assert (one.before, one.after) == ("again but not now, sirs.", "again but not now sirs.")
 
 
@@ -175,7 +179,7 @@ def test_in_a_demand_even_a_comma_is_looked_at():
 def test_a_heading_in_other_words_is_looked_at():
     old = letter()
     new = replace(old, subject={**old.subject, "en": "Notice"})
-    assert [(one.carries, one.refused, one.alone) for one in findings(old, new)] == [
+    assert [(one.carries, one.refused, one.alone) for one in find_flagged_changes(old, new)] == [
         (ChangeCategory.heading, False, True)
     ]
 
@@ -192,9 +196,11 @@ def test_structure_and_the_language_that_prevails_are_no_slips():
         replace(old, sections=more),
         letter(kind=BlockKind.demand, number=1),
     ):
-        assert any(one.refused and one.carries is ChangeCategory.structure for one in findings(old, new))
+        assert any(
+            one.refused and one.carries is ChangeCategory.structure for one in find_flagged_changes(old, new)
+        )
     dated = letter(kind=BlockKind.demand, number=1, deadline=date(2026, 12, 18))
-    assert any(one.refused for one in findings(dated, letter(kind=BlockKind.demand, number=1)))
+    assert any(one.refused for one in find_flagged_changes(dated, letter(kind=BlockKind.demand, number=1)))
 
 
 # --- anywhere in the example letters --------------------------------------------------------------
@@ -231,7 +237,7 @@ def test_a_negation_put_in_or_taken_out_anywhere_is_refused(passage, data):
     assume(word not in ([*words, ""])[place] + (["", *words])[place])  # "not not" is a word typed twice
     other = changed(document, language, section, block, " ".join([*words[:place], word, *words[place:]]))
     for old, new in ((document, other), (other, document)):
-        assert any(one.refused for one in findings(old, new, NAMES))
+        assert any(one.refused for one in find_flagged_changes(old, new, NAMES))
 
 
 @given(st.sampled_from([one for one in PASSAGES if one[1] == "ja"]), st.data())
@@ -241,7 +247,7 @@ def test_a_japanese_negation_anywhere_is_caught(passage, data):
     word = data.draw(st.sampled_from(["ない", "ず", "ぬ", "なく", "不", "非", "未", "無", "以外"]))
     other = changed(document, language, section, block, block.text[:place] + word + block.text[place:])
     for old, new in ((document, other), (other, document)):
-        assert findings(old, new, NAMES)
+        assert find_flagged_changes(old, new, NAMES)
 
 
 @given(st.sampled_from([one for one in PASSAGES if re.search(r"\d", one[3].text)]), st.data())
@@ -251,7 +257,10 @@ def test_another_digit_anywhere_is_refused(passage, data):
     digit = data.draw(st.sampled_from("0123456789０９一"))
     assume(unicodedata.numeric(digit) != unicodedata.numeric(block.text[place]))
     text = block.text[:place] + digit + block.text[place + 1 :]
-    assert any(one.refused for one in findings(document, changed(document, language, section, block, text)))
+    assert any(
+        one.refused
+        for one in find_flagged_changes(document, changed(document, language, section, block, text))
+    )
 
 
 @given(st.sampled_from([one for one in PASSAGES if one[3].kind is BlockKind.demand]), st.data())
@@ -261,7 +270,7 @@ def test_a_demand_never_changes_in_silence(passage, data):
     instead = data.draw(st.text(st.characters(max_codepoint=0x9FFF, categories=["L", "P"]), max_size=3))
     text = block.text[:place] + instead + block.text[place + 1 :]
     assume(text != block.text)
-    assert findings(document, changed(document, language, section, block, text), NAMES)
+    assert find_flagged_changes(document, changed(document, language, section, block, text), NAMES)
 
 
 NAMED = [
@@ -280,9 +289,9 @@ def test_another_letter_in_a_name_is_never_silent(passage, data):
     other = name[:place] + instead + name[place + 1 :]
     assume(other != name)
     new = changed(document, language, section, block, block.text.replace(name, other, 1))
-    assert findings(document, new, NAMES)
+    assert find_flagged_changes(document, new, NAMES)
     if other.replace(" ", "") != name.replace(" ", ""):
-        assert findings(document, new), "nor where nobody tells the rule the name"
+        assert find_flagged_changes(document, new), "nor where nobody tells the rule the name"
 
 
 def test_the_examples_have_all_that_is_changed_here():

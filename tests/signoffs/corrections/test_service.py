@@ -7,7 +7,7 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.core.errors import Conflict, Forbidden, ProofNeeded, StaleDataError, ValidationError
+from portal.core.errors import Conflict, Forbidden, StaleDataError, StepUpRequiredError, ValidationError
 from portal.core.permissions import Role
 from portal.dashboard import progress
 from portal.dashboard.progress import MemberProgress
@@ -45,7 +45,9 @@ def second(stage, at=AT, name="Second"):
 
 def texts(stage, change):
     """The text that is voted on, each language through *change*."""
-    now = db.read(lambda session, _act: drafts.editable(session, stage.round.revision_id), stage.staff)
+    now = db.read(
+        lambda session, _act: drafts.load_revision_sources(session, stage.round.revision_id), stage.staff
+    )
     return {code: change(code, text) for code, text in now.items()}
 
 
@@ -56,7 +58,7 @@ def comma(_code, text):
 
 def propose(stage, change=comma, act=None, reason="A comma was missing."):
     return db.run(
-        corrections.propose, act or stage.staff, round_id=stage.round.id, shown=stage.round.revision_digest,
+        corrections.propose_correction, act or stage.staff, round_id=stage.round.id, shown=stage.round.revision_digest,
         texts=texts(stage, change), reason=reason,
     )  # fmt: skip
 
@@ -64,7 +66,7 @@ def propose(stage, change=comma, act=None, reason="A comma was missing."):
 def confirm(stage, one, act, *, accepted=None, window=WINDOW):
     keys = [finding.key for finding in one.findings] if accepted is None else accepted
     return db.run(
-        corrections.confirm, act, round_id=stage.round.id, correction_id=one.id, shown=one.digest,
+        corrections.confirm_correction, act, round_id=stage.round.id, correction_id=one.id, shown=one.digest,
         accepted=keys, window=window,
     )  # fmt: skip
 
@@ -79,17 +81,21 @@ def amend(stage, change=comma, act=None):
 def objects(stage, member, at=None, shown=None):
     act = stage.at(stage.signatories[stage.member_ids[member]], at)
     return db.run(
-        objections.object_to, act, round_id=stage.round.id, shown=shown or stage.round.revision_digest, reason="No."
+        objections.object_to_amendments, act, round_id=stage.round.id, shown=shown or stage.round.revision_digest, reason="No."
     )  # fmt: skip
 
 
 def approved(stage, at):
-    return db.read(lambda session, _act: signoffs.tally(session, stage.round.id, at), stage.staff).approved
+    return db.read(
+        lambda session, _act: signoffs.get_tally(session, stage.round.id, at), stage.staff
+    ).approved
 
 
 def own(stage, member, at=AT):
     act = stage.at(stage.signatories[stage.member_ids[member]], at)
-    return db.read(objections.corrected, act, round_id=stage.round.id, member_id=stage.member_ids[member])
+    return db.read(
+        objections.get_amended_answer_status, act, round_id=stage.round.id, member_id=stage.member_ids[member]
+    )
 
 
 @pytest.fixture
@@ -109,7 +115,7 @@ def test_who_allowed_corrections_counts_once_the_time_to_object_is_over(correcte
         AnswerValidity.waits, AnswerValidity.stale, None,
     ]  # fmt: skip
     ballots = [
-        db.read(signoffs.ballot, corrected.signatories[one], round_id=corrected.round.id)
+        db.read(signoffs.get_ballot, corrected.signatories[one], round_id=corrected.round.id)
         for one in corrected.member_ids
     ]
     assert [one.answered for one in ballots] == [True, False, False]
@@ -127,7 +133,7 @@ def test_the_letter_has_the_corrected_text_and_the_receipt_that_which_was_signed
     assert frozen.revision_digest == corrected.made.digest
     assert "Since then, the Members" in str(frozen.document.as_json())
     assert [one.member_id for one in frozen.signoffs] == [corrected.member_ids[0]]
-    receipt = db.read(signoffs.receipt, later, signoff_id=corrected.receipts[0].signoff.id)
+    receipt = db.read(signoffs.get_receipt, later, signoff_id=corrected.receipts[0].signoff.id)
     assert receipt == corrected.receipts[0]
     assert receipt.document["revision"]["digest"] == corrected.made.before_digest
 
@@ -148,14 +154,18 @@ def test_an_objection_in_the_last_moment_counts_and_one_after_it_does_not(correc
 def test_who_waits_for_the_time_to_object_has_answered_and_is_not_reminded(corrected):
     waits, stale, silent = corrected.member_ids
     waiting = db.read(
-        lambda session, _act: signoffs.waiting(session, corrected.round.id, AT), corrected.staff
+        lambda session, _act: signoffs.get_pending_approvals(session, corrected.round.id, AT), corrected.staff
     )
     assert list(waiting) == [waits]
-    board = db.read(progress.board, corrected.staff, corrected.round.campaign_id)
+    board = db.read(progress.get_campaign_board, corrected.staff, corrected.round.campaign_id)
     lines = {line.member_id: line for line in board.lines}
     assert lines[waits].progress is MemberProgress.waiting
     assert [one for one in (waits, stale, silent) if lines[one].is_missing] == [stale, silent]
-    found = db.run(reminders.remind, corrected.at(corrected.staff, AT + HOUR), round_id=corrected.round.id)
+    found = db.run(
+        reminders.send_manual_reminder_batch,
+        corrected.at(corrected.staff, AT + HOUR),
+        round_id=corrected.round.id,
+    )
     assert (found.sent, found.answered) == (2, 1)
 
 
@@ -170,8 +180,10 @@ def test_nobody_closes_before_the_time_to_object_is_over(corrected):
 
 def test_a_count_that_pages_remember_moves_with_the_time_although_nothing_is_written(corrected):
     def seen(at):
-        with db.one_page():
-            board = db.read(progress.board, corrected.at(corrected.staff, at), corrected.round.campaign_id)
+        with db.shared_read_transaction():
+            board = db.read(
+                progress.get_campaign_board, corrected.at(corrected.staff, at), corrected.round.campaign_id
+            )
         return (
             board.verdict.tally.approved,
             board.sums.progress[MemberProgress.approved],
@@ -186,11 +198,11 @@ def test_it_takes_two_people_with_a_fresh_proof(lite):
     one, other = propose(lite), second(lite)
     with pytest.raises(Forbidden, match="another person"):
         confirm(lite, one, lite.staff)
-    with pytest.raises(ProofNeeded):
+    with pytest.raises(StepUpRequiredError):
         confirm(lite, one, replace(other, proof=None))
     made = confirm(lite, one, other)
     assert confirm(lite, one, other) == made  # pressed twice
-    with db.current().readers() as session:
+    with db.get_database().readers() as session:
         row = dict(session.execute(sa.select(Amendment.__table__)).mappings().one())
     row |= {"proposed_by": other.person_id, "id": "0" * 32, "number": 2}
     with db.transaction() as session, pytest.raises(sa.exc.IntegrityError, match="two_people"):
@@ -221,7 +233,13 @@ def test_what_carries_meaning_is_refused_and_the_rest_is_looked_at(lite):
     other = second(lite)
     with pytest.raises(ValidationError, match="only a slip"):
         confirm(lite, one, other, accepted=())
-    db.run(corrections.end, other, round_id=lite.round.id, correction_id=one.id, reason="It is no slip.")
+    db.run(
+        corrections.discard_correction,
+        other,
+        round_id=lite.round.id,
+        correction_id=one.id,
+        reason="It is no slip.",
+    )
     with pytest.raises(StaleDataError):
         confirm(lite, one, other)
     assert lite.now().amendments == ()
@@ -241,7 +259,7 @@ def test_the_working_copy_follows_unless_somebody_went_on_there(lite):
     lite.open()
     other = second(lite)
     amend(lite, act=other)
-    copy = db.read(drafting.working_copy, lite.staff, letter_id=lite.letter_id)
+    copy = db.read(drafting.get_working_copy, lite.staff, letter_id=lite.letter_id)
     assert "Since then, the Members" in copy["en"].text
     changed = copy["en"].text + "\n\nSomething new.\n"
     db.run(
@@ -249,14 +267,14 @@ def test_the_working_copy_follows_unless_somebody_went_on_there(lite):
         versions={"en": copy["en"].version},
     )  # fmt: skip
     amend(lite, lambda _code, text: text.replace("Since then, the", "Since then the"), other)
-    after = db.read(drafting.working_copy, lite.staff, letter_id=lite.letter_id)
+    after = db.read(drafting.get_working_copy, lite.staff, letter_id=lite.letter_id)
     assert after["en"].text.strip() == changed.strip()
 
 
 def test_everybody_on_the_roll_is_told_what_it_means_for_them(corrected):
     objects(corrected, 0)
     table = db.Base.metadata.tables["message"]
-    with db.current().readers() as session:
+    with db.get_database().readers() as session:
         rows = session.execute(sa.select(table.c.template, table.c.recipient, table.c.context)).all()
     told = [context for template, _, context in rows if template == "signoffs/corrected"]
     assert sorted((one["waits"], one["stale"]) for one in told) == [

@@ -24,32 +24,32 @@ from portal.core.actor import Actor
 from portal.core.ids import new_id
 from portal.core.permissions import Role
 from portal.drafting import service as drafting
-from portal.drafting.composition.brief import from_json
+from portal.drafting.composition.brief import brief_from_json
 from portal.drafting.wizard import examples
 from portal.identity import service as identity
 from portal.members import service as members
 from portal.works import service as works
 from tests.conftest import make_act
-from tests.signoffs.stage import AT, CATEGORIES, STAFF, begin_campaign, set_the_stage
-from tests.support.db_snapshots import filled
+from tests.signoffs.stage import AT, CATEGORIES, STAFF, build_scenario, create_test_campaign
+from tests.support.db_snapshots import fill_or_restore
 
 COMPANIES, OFFICERS, ROWS = 4, 3, 2
 
 
-def _in_english(value: Any) -> Any:
+def _strip_japanese(value: Any) -> Any:
     """Strip the Japanese texts from a brief, which halves the data that each step reads."""
     if isinstance(value, dict):
-        return {key: _in_english(item) for key, item in value.items() if key != "ja"}
-    return [_in_english(item) for item in value] if isinstance(value, list) else value
+        return {key: _strip_japanese(item) for key, item in value.items() if key != "ja"}
+    return [_strip_japanese(item) for item in value] if isinstance(value, list) else value
 
 
-_EXAMPLE = tomllib.loads(examples.example("brief.toml", (AT + timedelta(days=800)).date()))
-BRIEF = from_json({**_in_english(_EXAMPLE), "languages": ["en"], "prevails": "en"})
+_EXAMPLE = tomllib.loads(examples.load_example_brief("brief.toml", (AT + timedelta(days=800)).date()))
+BRIEF = brief_from_json({**_strip_japanese(_EXAMPLE), "languages": ["en"], "prevails": "en"})
 """A brief whose demands are due after any round that a history can reach."""
 
 
 @dataclass(frozen=True)
-class Start:
+class StartingCampaign:
     """A starting campaign that ``joined`` members have joined, each with a list of `ROWS` works."""
 
     campaign_id: str
@@ -58,7 +58,7 @@ class Start:
 
 
 @dataclass(frozen=True)
-class World:
+class HistoryWorld:
     """The shared test data: staff, officers, two signatories per member and the starting campaigns."""
 
     staff: Actor
@@ -66,8 +66,8 @@ class World:
     """A second staff user."""
     officers: tuple[Actor, ...]
     people: tuple[tuple[Actor, Actor], ...]
-    first_day: Start
-    midway: Start
+    first_day: StartingCampaign
+    midway: StartingCampaign
     texts: dict[str, str]
     """The composed letter, by language."""
 
@@ -77,13 +77,13 @@ class World:
         return re.findall(r"^## .*\{#([a-z0-9-]+)\}$", self.texts["en"], re.MULTILINE)[0]
 
 
-def make_world() -> World:
+def make_world() -> HistoryWorld:
     """Load the shared data into the current database. It is built once per run and then copied."""
-    return filled(("histories",), _make)
+    return fill_or_restore(("histories",), _build_world)
 
 
-def _make() -> World:
-    stage = set_the_stage(COMPANIES, OFFICERS)
+def _build_world() -> HistoryWorld:
+    stage = build_scenario(COMPANIES, OFFICERS)
 
     def colleague(session: Session, act: Actor, member_id: str) -> Actor:
         person = identity.create_person(
@@ -110,66 +110,74 @@ def _make() -> World:
         (stage.signatories[member_id], db.run(colleague, stage.staff, member_id))
         for member_id in stage.member_ids
     )
-    first_day, midway = (_start(stage.staff, people, joined) for joined in (0, COMPANIES - 1))
-    copy = db.read(drafting.working_copy, stage.staff, letter_id=midway.letter_id)
+    first_day, midway = (
+        _build_starting_campaign(stage.staff, people, joined) for joined in (0, COMPANIES - 1)
+    )
+    copy = db.read(drafting.get_working_copy, stage.staff, letter_id=midway.letter_id)
     texts = {language: draft.text for language, draft in copy.items()}
-    db.run(put_out, stage.staff, letter_id=midway.letter_id, texts=reworded(texts, "A"))
-    return World(
+    db.run(publish_texts, stage.staff, letter_id=midway.letter_id, texts=reword_texts(texts, "A"))
+    return HistoryWorld(
         stage.staff, db.run(secretary, stage.staff), tuple(stage.officers), people, first_day, midway, texts
     )
 
 
-def _start(staff: Actor, people: tuple[tuple[Actor, Actor], ...], joined: int) -> Start:
+def _build_starting_campaign(
+    staff: Actor, people: tuple[tuple[Actor, Actor], ...], joined: int
+) -> StartingCampaign:
     actors = [act for act, _ in people[:joined]]
     ids = [act.member_id for act in actors]
-    campaign_id, letter_id = db.run(begin_campaign, staff, member_ids=ids, brief=BRIEF)
+    campaign_id, letter_id = db.run(create_test_campaign, staff, member_ids=ids, brief=BRIEF)
     for number, act in enumerate(actors):
         scope = {"campaign_id": campaign_id, "member_id": act.member_id}
-        db.run(campaigns.answer, act, join=True, **scope)
-        db.run(works.replace_rows, act, rows=works_of(number, ROWS), **scope)
-        db.run(works.submit, act, consent="public", **scope)
-    return Start(campaign_id, letter_id, joined)
+        db.run(campaigns.answer_invitation, act, join=True, **scope)
+        db.run(works.replace_rows, act, rows=build_company_works(number, ROWS), **scope)
+        db.run(works.submit_list, act, consent="public", **scope)
+    return StartingCampaign(campaign_id, letter_id, joined)
 
 
-SLIP = "Since then the Members"
+TYPO_PHRASE = "Since then the Members"
 
 
-def reworded(texts: dict[str, str], wording: str) -> dict[str, str]:
+def reword_texts(texts: dict[str, str], wording: str) -> dict[str, str]:
     """Return a variant of the texts. *wording* is a character for the subject, plus an optional comma."""
     letter, comma = wording[0], wording[1:]
     return {
         language: re.sub(r"\A# .*", rf"\g<0> {letter}", text).replace(
-            SLIP, f"Since then{comma} the Members", 1
+            TYPO_PHRASE, f"Since then{comma} the Members", 1
         )
         for language, text in texts.items()
     }
 
 
-def put_out(session: Session, act: Actor, *, letter_id: str, texts: dict[str, str]) -> drafting.RevisionView:
+def publish_texts(
+    session: Session, act: Actor, *, letter_id: str, texts: dict[str, str]
+) -> drafting.RevisionView:
     """Save *texts* and publish them as the next revision."""
-    copy = drafting.working_copy(session, act, letter_id=letter_id)
+    copy = drafting.get_working_copy(session, act, letter_id=letter_id)
     versions = {language: draft.version for language, draft in copy.items()}
     copy = drafting.save_texts(session, act, letter_id=letter_id, texts=texts, versions=versions)
     versions = {language: draft.version for language, draft in copy.items()}
-    return drafting.publish(session, act, letter_id=letter_id, versions=versions, note="As discussed.")
+    return drafting.publish_revision(
+        session, act, letter_id=letter_id, versions=versions, note="As discussed."
+    )
 
 
-def category_of(company: int) -> str:
+def get_company_category(company: int) -> str:
     """Return the category that `build_scenario` assigns to this member."""
     return CATEGORIES[company % 3]
 
 
-def weight_of(company: int) -> int:
+def get_company_weight(company: int) -> int:
     """Return the weight that `build_scenario` assigns to this member."""
     return company % 3 + 1
 
 
-def works_of(company: int, count: int) -> list[works.WorkRow]:
+def build_company_works(company: int, count: int) -> list[works.WorkRow]:
     """Return works that no other member lists."""
-    return [works.WorkRow(f"Work {company}-{number}", kind=works.Kind.tv) for number in range(count)]
+    return [works.WorkRow(f"Work {company}-{number}", kind=works.WorkKind.tv) for number in range(count)]
 
 
-class Ground(db.Database):
+class SingleConnectionDatabase(db.Database):
     """A database whose readers and writers share one connection. A write by a reader fails the test."""
 
     def __init__(self, database: db.Database, connection) -> None:
@@ -182,7 +190,7 @@ class Ground(db.Database):
         )
         self._readers = sessionmaker(
             connection,
-            class_=db.Reading,
+            class_=db.ReadOnlySession,
             join_transaction_mode="rollback_only",
             expire_on_commit=False,
             autoflush=False,
@@ -208,20 +216,20 @@ class Ground(db.Database):
 
 
 @contextmanager
-def undone(database: db.Database) -> Iterator[Ground]:
+def use_rolled_back_database(database: db.Database) -> Iterator[SingleConnectionDatabase]:
     """Use *database* inside a transaction that is rolled back on exit."""
     with database.write.connect() as connection:
         outer = connection.begin()
-        ground = Ground(database, connection)
-        db.use(ground)
+        ground = SingleConnectionDatabase(database, connection)
+        db.set_database(ground)
         try:
             yield ground
         finally:
-            db.use(database)
+            db.set_database(database)
             outer.rollback()
 
 
-def at(act: Actor, now: datetime) -> Actor:
+def actor_at_time(act: Actor, now: datetime) -> Actor:
     """Return the actor at time *now*, with a fresh step-up authentication."""
     assert act.proof is not None
     return replace(act, at=now, proof=replace(act.proof, at=now))

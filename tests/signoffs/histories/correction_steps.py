@@ -11,14 +11,14 @@ from portal import db
 from portal.signoffs import service as signoffs
 from portal.signoffs.corrections import objections
 from portal.signoffs.corrections import service as corrections
-from tests.signoffs.histories.base import reworded
-from tests.signoffs.histories.expected import LATE, MISSING, MOVED, NOT_ALLOWED
-from tests.signoffs.histories.setup_steps import Beginning
-from tests.signoffs.histories.strategies import WHO
-from tests.signoffs.histories.vote import APPROVALS, Correction
+from tests.signoffs.histories.base import reword_texts
+from tests.signoffs.histories.expected import CONFLICT, FORBIDDEN, NOT_FOUND, STALE
+from tests.signoffs.histories.setup_steps import BaseCampaignMachine
+from tests.signoffs.histories.strategies import MEMBER_INDEX
+from tests.signoffs.histories.vote import APPROVALS, ExpectedAmendment
 
 
-class Correcting(Beginning):
+class CorrectionRules(BaseCampaignMachine):
     """Rules that correct the text by adding or removing a comma."""
 
     @precondition(lambda self: self.book.vote)
@@ -29,9 +29,9 @@ class Correcting(Beginning):
         wording = vote.wording[:-1] if vote.wording.endswith(",") else vote.wording + ","
         view = db.read(signoffs.get_round, self.staff, round_id=round_id)
         result = self.try_to(
-            {LATE} if self.book.over(vote) or vote.proposed else set(), corrections.propose, self.secretary(person),
+            {CONFLICT} if self.book.over(vote) or vote.proposed else set(), corrections.propose_correction, self.secretary(person),
             "signoffs:correction:proposed", round_id=round_id, shown=view.revision_digest,
-            texts=reworded(self.world.texts, wording), reason="A slip of the pen.",
+            texts=reword_texts(self.world.texts, wording), reason="A slip of the pen.",
         )  # fmt: skip
         if result:
             vote.proposed = (person, wording)
@@ -44,19 +44,19 @@ class Correcting(Beginning):
         assert vote.proposed is not None
         proposer, wording = vote.proposed
         until = self.book.now + timedelta(hours=hours)
-        expected_errors = {NOT_ALLOWED} if person == proposer else set()
-        expected_errors |= {LATE} if self.book.over(vote) or until > vote.deadline else set()
-        waiting = db.read(corrections.waiting, self.staff, round_id=round_id)
+        expected_errors = {FORBIDDEN} if person == proposer else set()
+        expected_errors |= {CONFLICT} if self.book.over(vote) or until > vote.deadline else set()
+        waiting = db.read(corrections.get_pending_correction, self.staff, round_id=round_id)
         assert waiting is not None
         result = self.try_to(
-            expected_errors, corrections.confirm, self.secretary(person), "signoffs:amendment:joined", round_id=round_id,
+            expected_errors, corrections.confirm_correction, self.secretary(person), "signoffs:amendment:joined", round_id=round_id,
             correction_id=waiting.id, shown=waiting.digest, accepted={change.key for change in waiting.findings},
             window=timedelta(hours=hours),
         )  # fmt: skip
         if result:
             self.book.letter.wordings.append(wording)
             vote.text, vote.wording, vote.proposed = self.book.letter.texts, wording, None
-            vote.corrections.append(Correction(wording, until))
+            vote.corrections.append(ExpectedAmendment(wording, until))
 
     @precondition(lambda self: self.book.vote)
     @rule(hours=st.sampled_from([12, 24]))
@@ -67,7 +67,7 @@ class Correcting(Beginning):
             self.confirm_correction(1, hours)
 
     @precondition(lambda self: self.book.vote and self.book.vote.corrections)
-    @rule(who=WHO)
+    @rule(who=MEMBER_INDEX)
     def object_to_correction(self, who: int) -> None:
         """Object to the corrections on behalf of a member."""
         vote, round_id = self.book.votes[-1], self.round_ids[-1]
@@ -75,16 +75,16 @@ class Correcting(Beginning):
         later = vote.since(placed) if placed else []
         again = any(who in correction.objected for correction in later)
         if who not in vote.roll:
-            expected_errors = {MISSING}
+            expected_errors = {NOT_FOUND}
         elif again:
             expected_errors = set()
         else:
             waits = placed is not None and vote.bearing(who, placed, self.book.now) == "waits"
             may = waits and not self.book.over(vote) and placed.said.decision in APPROVALS
-            expected_errors = set() if may else {LATE, MOVED}
+            expected_errors = set() if may else {CONFLICT, STALE}
         view = db.read(signoffs.get_round, self.staff, round_id=round_id)
         result = self.try_to(
-            expected_errors, objections.object_to, self.of(who), "" if again else "signoffs:amendment:objected",
+            expected_errors, objections.object_to_amendments, self.of(who), "" if again else "signoffs:amendment:objected",
             round_id=round_id, shown=view.revision_digest,
         )  # fmt: skip
         if result and not again:

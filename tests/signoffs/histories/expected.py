@@ -11,13 +11,20 @@ from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from typing import Any
 
-from tests.signoffs.histories.vote import APPROVALS, Placed, Said, Screen, Vote, Voter
+from tests.signoffs.histories.vote import (
+    APPROVALS,
+    AnswerContent,
+    DisplayedState,
+    ExpectedSignoff,
+    ExpectedVoter,
+    RoundModel,
+)
 
-LATE, MOVED, MISSING, INCOMPLETE, NOT_ALLOWED = "conflict", "stale", "not-found", "invalid", "forbidden"
+CONFLICT, STALE, NOT_FOUND, INVALID, FORBIDDEN = "conflict", "stale", "not-found", "invalid", "forbidden"
 
 
 @dataclass
-class Company:
+class ExpectedMember:
     """A member, with its participation state and works list."""
 
     member_id: str
@@ -35,7 +42,7 @@ class Company:
 
 
 @dataclass
-class Letter:
+class ExpectedLetter:
     """A letter, with the wording of each revision and its issuance state."""
 
     wordings: list[str] = field(default_factory=list)
@@ -48,45 +55,45 @@ class Letter:
 
 
 @dataclass
-class Book:
+class CampaignModel:
     """The expected state of the whole campaign at time ``now``."""
 
     now: datetime
-    companies: list[Company]
-    letters: list[Letter] = field(default_factory=lambda: [Letter()])
-    votes: list[Vote] = field(default_factory=list)
+    companies: list[ExpectedMember]
+    letters: list[ExpectedLetter] = field(default_factory=lambda: [ExpectedLetter()])
+    votes: list[RoundModel] = field(default_factory=list)
     two_people: bool = False
 
     # --- Queries ---
 
     @property
-    def letter(self) -> Letter:
+    def letter(self) -> ExpectedLetter:
         return self.letters[-1]
 
     @property
-    def vote(self) -> Vote | None:
+    def vote(self) -> RoundModel | None:
         """The latest round on the current letter."""
         return self.votes[-1] if self.votes and self.votes[-1].letter == len(self.letters) - 1 else None
 
-    def passed_over(self, vote: Vote) -> bool:
+    def passed_over(self, vote: RoundModel) -> bool:
         """Return True if the round's text is superseded or its letter abandoned."""
         letter = self.letters[vote.letter]
         return letter.given_up or vote.text != letter.texts
 
-    def screen(self, who: int) -> Screen | None:
+    def screen(self, who: int) -> DisplayedState | None:
         """Return what the member's sign-off page would display now."""
         if self.vote is None:
             return None
-        return Screen(len(self.votes) - 1, self.vote.wording, self.companies[who].works)
+        return DisplayedState(len(self.votes) - 1, self.vote.wording, self.companies[who].works)
 
-    def over(self, vote: Vote) -> bool:
+    def over(self, vote: RoundModel) -> bool:
         """Return True if the round no longer accepts answers."""
         return vote.state != "open" or self.now >= vote.deadline or self.passed_over(vote)
 
-    def roll(self) -> dict[int, Voter]:
+    def roll(self) -> dict[int, ExpectedVoter]:
         """Return the roll of a round opened now."""
         return {
-            who: Voter(company.member_id, company.category, company.weight, company.works)
+            who: ExpectedVoter(company.member_id, company.category, company.weight, company.works)
             for who, company in enumerate(self.companies)
             if company.part == "joined"
         }
@@ -96,19 +103,19 @@ class Book:
     def against_part(self, who: int, part: str) -> set[str]:
         before = self.companies[who].part
         if before == "unasked":
-            return {MISSING}
+            return {NOT_FOUND}
         if part == "left":
             on_roll = any(vote.state == "open" and who in vote.roll for vote in self.votes)
             behind = any(self.goes_out_for(vote, who) for vote in self.votes)
-            return {LATE} if before != "joined" or on_roll or behind else set()
+            return {CONFLICT} if before != "joined" or on_roll or behind else set()
         allowed = {
             "invited": {"joined", "declined"},
             "declined": {"joined", "declined"},
             "joined": {"joined"},
         }
-        return set() if part in allowed.get(before, set()) else {LATE}
+        return set() if part in allowed.get(before, set()) else {CONFLICT}
 
-    def goes_out_for(self, vote: Vote, who: int) -> bool:
+    def goes_out_for(self, vote: RoundModel, who: int) -> bool:
         """Return True if a carried, unnumbered letter would be issued with the member's approval."""
         alive = vote.state == "carried" and vote.countersigning != "refused" and not self.passed_over(vote)
         stands = vote.standing(self.now).get(who)
@@ -117,18 +124,18 @@ class Book:
     def against_list(self, who: int, step: str) -> set[str]:
         company = self.companies[who]
         if step in {"fill", "submit"} and company.part != "joined":
-            return {MISSING if company.part == "unasked" else LATE}
+            return {NOT_FOUND if company.part == "unasked" else CONFLICT}
         if (company.list == "none" and step == "submit") or (
             not company.submitted and step in {"accept", "return"}
         ):
-            return {MISSING}
+            return {NOT_FOUND}
         allowed = {
             "fill": {"none", "draft", "returned"},
             "submit": {"draft", "returned"},
             "accept": {"submitted"},
             "return": {"submitted", "accepted"},
         }
-        return set() if company.list in allowed[step] else {LATE}
+        return set() if company.list in allowed[step] else {CONFLICT}
 
     def list_step(self, who: int, step: str, rows: int = 0) -> None:
         company = self.companies[who]
@@ -143,11 +150,11 @@ class Book:
 
     def against_text(self, wording: str) -> set[str]:
         unchanged = self.letter.wordings[-1:] == [wording]
-        return {LATE} if self.letter.given_up or unchanged else set()
+        return {CONFLICT} if self.letter.given_up or unchanged else set()
 
     def against_giving_up(self) -> set[str]:
         letter_index = len(self.letters) - 1
-        return {LATE} if any(vote.frozen for vote in self.votes if vote.letter == letter_index) else set()
+        return {CONFLICT} if any(vote.frozen for vote in self.votes if vote.letter == letter_index) else set()
 
     def give_up(self) -> None:
         self.letter.given_up = True
@@ -164,9 +171,9 @@ class Book:
                 and (vote.frozen or not self.passed_over(vote)))
             for vote in letter_votes
         )  # fmt: skip
-        best = Vote(0, 0, "", rule, self.roll(), deadline, 1, "")
+        best = RoundModel(0, 0, "", rule, self.roll(), deadline, 1, "")
         best.acts = {
-            who: [Placed(Said("approve"), Screen(0, "", 0), voter.works, self.now)]
+            who: [ExpectedSignoff(AnswerContent("approve"), DisplayedState(0, "", 0), voter.works, self.now)]
             for who, voter in best.roll.items()
         }
         refused = (
@@ -177,89 +184,93 @@ class Book:
             or deadline < self.now + timedelta(hours=1)
             or not best.reached(self.now)
         )
-        return {LATE} if refused else set()
+        return {CONFLICT} if refused else set()
 
     def open(self, rule: dict[str, Any], deadline: datetime, officers: int, shows: str) -> None:
         text, wording = self.letter.texts, self.letter.wordings[-1]
         letter_index = len(self.letters) - 1
-        self.votes.append(Vote(letter_index, text, wording, rule, self.roll(), deadline, officers, shows))
+        self.votes.append(
+            RoundModel(letter_index, text, wording, rule, self.roll(), deadline, officers, shows)
+        )
 
-    def against_answer(self, who: int, screen: Screen) -> set[str]:
+    def against_answer(self, who: int, screen: DisplayedState) -> set[str]:
         """Return the errors for a member that is not on the roll, a late answer or stale content."""
         vote = self.votes[screen.vote]
         if who not in vote.roll:
-            return {MISSING}
+            return {NOT_FOUND}
         reasons = set()
         if self.passed_over(vote) and vote.state == "open":
-            reasons.add(MOVED)
+            reasons.add(STALE)
         if vote.state != "open" or self.now >= vote.deadline:
-            reasons.add(LATE)
-        if screen != Screen(screen.vote, vote.wording, self.companies[who].works):
-            reasons.add(MOVED)
+            reasons.add(CONFLICT)
+        if screen != DisplayedState(screen.vote, vote.wording, self.companies[who].works):
+            reasons.add(STALE)
         return reasons
 
-    def against_signing(self, who: int, person: int, said: Said, screen: Screen) -> set[str]:
+    def against_signing(self, who: int, person: int, said: AnswerContent, screen: DisplayedState) -> set[str]:
         reasons = self.against_answer(who, screen)
         if not reasons and self.two_people and not self.prepared_by_another(who, person, said, screen):
-            return {LATE}
+            return {CONFLICT}
         return reasons
 
-    def prepared_by_another(self, who: int, person: int, said: Said, screen: Screen) -> bool:
+    def prepared_by_another(self, who: int, person: int, said: AnswerContent, screen: DisplayedState) -> bool:
         prepared = self.votes[screen.vote].prepared.get(who)
         return prepared is not None and prepared[0] != person and prepared[1:] == (said, screen)
 
-    def sign(self, who: int, said: Said, screen: Screen, heard_at: datetime | None = None) -> None:
-        placed = Placed(said, screen, self.companies[who].works, heard_at or self.now)
+    def sign(
+        self, who: int, said: AnswerContent, screen: DisplayedState, heard_at: datetime | None = None
+    ) -> None:
+        placed = ExpectedSignoff(said, screen, self.companies[who].works, heard_at or self.now)
         placed.reservation = "open" if said.decision == "approve_with_reservation" else None
         placed.heard = heard_at is not None
         self.votes[screen.vote].acts.setdefault(who, []).append(placed)
 
-    def against_withdrawing(self, vote: Vote, who: int) -> set[str]:
+    def against_withdrawing(self, vote: RoundModel, who: int) -> set[str]:
         if who not in vote.roll:
-            return {MISSING}
+            return {NOT_FOUND}
         if vote.frozen:  # The letter does not change; the register records the withdrawal.
-            return set() if who in vote.signatories(self.now) and who not in vote.left else {LATE}
+            return set() if who in vote.signatories(self.now) and who not in vote.left else {CONFLICT}
         over = self.left_by_the_deadline(vote) not in {"open", "carried"}
-        return {LATE} if over or who not in vote.given() else set()
+        return {CONFLICT} if over or who not in vote.given() else set()
 
-    def withdraw(self, vote: Vote, who: int) -> None:
+    def withdraw(self, vote: RoundModel, who: int) -> None:
         if vote.frozen:
             vote.left.add(who)
             return
         self.end_if_over(vote)
         last = vote.acts[who][-1]
-        vote.acts[who].append(Placed(Said("withdraw"), last.screen, last.works, self.now))
+        vote.acts[who].append(ExpectedSignoff(AnswerContent("withdraw"), last.screen, last.works, self.now))
         if vote.countersigning in {"open", "complete"} and not vote.reached(self.now):
             vote.countersigning = "refused"
 
-    def against_answering_objection(self, vote: Vote, placed: Placed) -> set[str]:
+    def against_answering_objection(self, vote: RoundModel, placed: ExpectedSignoff) -> set[str]:
         """Return an error if the reservation is lifted, the round failed or an officer has acted."""
         signed = vote.frozen or bool(vote.signatures) or vote.countersigning not in {None, "open"}
         over = self.left_by_the_deadline(vote) not in {"open", "carried"} or self.passed_over(vote)
-        return {LATE} if signed or over or placed.reservation == "lifted" else set()
+        return {CONFLICT} if signed or over or placed.reservation == "lifted" else set()
 
-    def against_lifting(self, vote: Vote, who: int, placed: Placed) -> set[str]:
+    def against_lifting(self, vote: RoundModel, who: int, placed: ExpectedSignoff) -> set[str]:
         stands = vote.given().get(who) is placed
-        return self.against_answering_objection(vote, placed) if stands else {LATE}
+        return self.against_answering_objection(vote, placed) if stands else {CONFLICT}
 
-    def treat_objection(self, vote: Vote, placed: Placed, state: str) -> None:
+    def treat_objection(self, vote: RoundModel, placed: ExpectedSignoff, state: str) -> None:
         self.end_if_over(vote)
         placed.reservation = state
 
     # --- Closing and issuance ---
 
-    def left_by_the_deadline(self, vote: Vote) -> str:
+    def left_by_the_deadline(self, vote: RoundModel) -> str:
         """Return the round's state with the deadline applied, even if the worker has not run yet."""
         if vote.state != "open" or self.now < vote.deadline:
             return vote.state
         return "cancelled" if self.passed_over(vote) else "carried" if vote.reached(self.now) else "lapsed"
 
-    def end_if_over(self, vote: Vote) -> None:
+    def end_if_over(self, vote: RoundModel) -> None:
         """Close an overdue round, so that a later action cannot change its result."""
         if self.now >= vote.deadline:
             self.fall_due(vote)
 
-    def fall_due(self, vote: Vote) -> None:
+    def fall_due(self, vote: RoundModel) -> None:
         """Apply what the worker does on each run."""
         if vote.state != "open":
             return
@@ -268,37 +279,37 @@ class Book:
         elif self.now >= vote.deadline:
             self.end(vote, "carried" if vote.reached(self.now) else "lapsed")
 
-    def end(self, vote: Vote, state: str) -> None:
+    def end(self, vote: RoundModel, state: str) -> None:
         vote.state, vote.ended = state, self.now
         vote.countersigning = "open" if state == "carried" else None
 
-    def against_closing(self, vote: Vote) -> set[str]:
+    def against_closing(self, vote: RoundModel) -> set[str]:
         """Return the errors for closing an open round. Closing an ended round has no effect."""
         due = self.passed_over(vote) or self.now >= vote.deadline
-        return set() if due or (vote.reached(self.now) and not vote.waits(self.now)) else {LATE}
+        return set() if due or (vote.reached(self.now) and not vote.waits(self.now)) else {CONFLICT}
 
-    def close(self, vote: Vote) -> None:
+    def close(self, vote: RoundModel) -> None:
         """Close the round early, or as the deadline would have."""
         self.fall_due(vote)
         if vote.state == "open":
             self.end(vote, "carried")
 
-    def against_countersigning(self, vote: Vote, officer: int) -> set[str]:
+    def against_countersigning(self, vote: RoundModel, officer: int) -> set[str]:
         if vote.countersigning is None or vote.countersigning == "refused":
-            return {LATE}
+            return {CONFLICT}
         if officer in vote.signatures:
             return set()
-        return {LATE} if vote.countersigning == "complete" or self.passed_over(vote) else set()
+        return {CONFLICT} if vote.countersigning == "complete" or self.passed_over(vote) else set()
 
-    def countersign(self, vote: Vote, officer: int) -> None:
+    def countersign(self, vote: RoundModel, officer: int) -> None:
         vote.signatures.add(officer)
         if len(vote.signatures) >= vote.officers:
             vote.countersigning = "complete"
 
-    def against_refusing(self, vote: Vote) -> set[str]:
-        return set() if vote.countersigning == "open" else {LATE}
+    def against_refusing(self, vote: RoundModel) -> set[str]:
+        return set() if vote.countersigning == "open" else {CONFLICT}
 
-    def refuse(self, vote: Vote) -> None:
+    def refuse(self, vote: RoundModel) -> None:
         vote.countersigning = "refused"
 
     def against_issuing(self) -> set[str]:
@@ -306,7 +317,7 @@ class Book:
         if vote is not None and vote.frozen:
             return set()
         ready = vote is not None and vote.countersigning == "complete" and not self.passed_over(vote)
-        return set() if ready else {LATE}
+        return set() if ready else {CONFLICT}
 
     def issue(self) -> None:
         vote = self.carried()
@@ -316,9 +327,9 @@ class Book:
 
     def against_issue_step(self, step: str) -> set[str]:
         allowed = {"published": {"sealed"}, "withdrawn": {"sealed", "published"}}
-        return set() if self.letter.issue in allowed[step] else {LATE}
+        return set() if self.letter.issue in allowed[step] else {CONFLICT}
 
-    def carried(self) -> Vote | None:
+    def carried(self) -> RoundModel | None:
         """Return the round that the current letter can be issued from, if any."""
         letter_votes = [vote for vote in self.votes if vote.letter == len(self.letters) - 1]
         carried_votes = [

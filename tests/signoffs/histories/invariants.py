@@ -17,20 +17,20 @@ from portal.letters import service as letters
 from portal.signoffs import service as signoffs
 from portal.signoffs.receipts.document import DisplayedDigests, verify_receipt
 from portal.works import service as works
-from tests.signoffs.histories.base import COMPANIES, Ground, World
-from tests.signoffs.histories.expected import Book
-from tests.signoffs.histories.vote import APPROVALS, Said
+from tests.signoffs.histories.base import COMPANIES, HistoryWorld, SingleConnectionDatabase
+from tests.signoffs.histories.expected import CampaignModel
+from tests.signoffs.histories.vote import APPROVALS, AnswerContent
 
-NAMED = {"public": {"public"}, "addressee": {"public", "addressee"}}
+NAMING_BY_EDITION = {"public": {"public"}, "addressee": {"public", "addressee"}}
 """The naming consents that allow a member to be named in each edition."""
 
 
-class Looking:
+class InvariantChecks:
     """Invariant checks and inspection helpers for `CampaignStateMachine`."""
 
-    ground: Ground
-    world: World
-    book: Book
+    ground: SingleConnectionDatabase
+    world: HistoryWorld
+    book: CampaignModel
     round_ids: list[str]
     placed: dict[int, list[tuple[int, str, str]]]
     issues: dict[str, str]
@@ -57,13 +57,13 @@ class Looking:
 
     def shown(self, session: Session, _act: Actor, who: int) -> DisplayedDigests:
         """Return the digests that the member's sign-off page would display now."""
-        view = signoffs.round_by_id(session, self.round_ids[-1])
-        submission = works.latest_submission(session, self.campaign_id, self.member(who))
+        view = signoffs.get_round_unchecked(session, self.round_ids[-1])
+        submission = works.get_latest_submission(session, self.campaign_id, self.member(who))
         counts = submission is not None and submission.state != "returned"
         digest = submission.digest if submission is not None and counts else None
         return DisplayedDigests(view.revision_digest, digest, view.consent_digest, view.frame_digest)
 
-    def contents(self, said: Said) -> dict[str, Any]:
+    def contents(self, said: AnswerContent) -> dict[str, Any]:
         """Return the arguments that the sign-off form would submit."""
         if said.decision not in APPROVALS:
             return {"decision": said.decision, "reason": said.words or ""}
@@ -86,7 +86,7 @@ class Looking:
     # --- Checks after specific actions ---
 
     def check_receipt(
-        self, receipt: signoffs.ReceiptView, act: Actor, said: Said, shown: DisplayedDigests
+        self, receipt: signoffs.ReceiptView, act: Actor, said: AnswerContent, shown: DisplayedDigests
     ) -> None:
         """Check that the receipt records the displayed digests, the signer and their authentication."""
         signoff = receipt.document["act"]
@@ -101,7 +101,7 @@ class Looking:
         """Check that the record lists the approving members in order, with their naming consents."""
         vote = self.book.carried()
         assert vote is not None
-        record = db.read(letters.full_record_of, self.staff, issue.id)
+        record = db.read(letters.get_full_record, self.staff, issue.id)
         named = [(signatory["member"], signatory["consent"]) for signatory in record["signatories"]["named"]]
         assert named == [
             (self.member(who), answer.naming) for who, answer in vote.signatories(self.book.now).items()
@@ -114,8 +114,8 @@ class Looking:
         vote = self.book.carried()
         assert vote is not None
         standing = vote.signatories(self.book.now)
-        for edition, allowed in NAMED.items():
-            _, projection = db.read(letters.edition, self.staff, issue_id=issue_id, name=edition)
+        for edition, allowed in NAMING_BY_EDITION.items():
+            _, projection = db.read(letters.get_edition, self.staff, issue_id=issue_id, name=edition)
             assert projection["signatories"]["total"] == len(standing)
             text = json.dumps(projection)
             for who in range(COMPANIES):
@@ -137,7 +137,7 @@ class Looking:
         """Compare the latest round (and the previous one, at first), the letters and one member's view."""
         for number in range(len(self.round_ids))[-1 if self.placed.get(len(self.round_ids) - 1) else -2 :]:
             self.compare_vote(session, act, number)
-        issued = letters.issues_of_campaign(session, self.campaign_id)
+        issued = letters.list_campaign_issues(session, self.campaign_id)
         assert {issue.letter_id: issue.id for issue in issued} == self.issues, "not exactly one letter"
         assert len({issue.reference for issue in issued}) == len(issued)
         if issued and self.book.letter.issue:
@@ -147,13 +147,13 @@ class Looking:
 
     def compare_vote(self, session: Session, act: Actor, number: int) -> None:
         vote, round_id = self.book.votes[number], self.round_ids[number]
-        view = signoffs.round_by_id(session, round_id)
+        view = signoffs.get_round_unchecked(session, round_id)
         part = view.countersigning
         assert (view.state, view.frozen_at is not None, part and part.state) == (
             vote.state, vote.frozen, vote.countersigning,
         )  # fmt: skip
         assert view.superseded == self.book.passed_over(vote)
-        gone = {signoff.member_id for signoff in signoffs.withdrawn_since(session, round_id)}
+        gone = {signoff.member_id for signoff in signoffs.list_late_withdrawals(session, round_id)}
         assert gone == {self.member(who) for who in vote.left}
         # One company, one vote, and only for the current text (invariants 1 and 2).
         current = signoffs.current_signoffs(session, round_id, act.at)
@@ -162,7 +162,7 @@ class Looking:
         for signoff in current.values():
             corrected = signoff.consents is None or signoff.consents.corrections
             assert signoff.text == view.revision_digest or (view.amendments and corrected)
-        verdict = signoffs.verdict(session, round_id, act.at)
+        verdict = signoffs.get_verdict(session, round_id, act.at)
         assert (verdict.reached, verdict.tally.as_json()) == (
             vote.reached(self.book.now),
             vote.tally(self.book.now),
@@ -170,7 +170,7 @@ class Looking:
         # Exactly the acknowledged sign-offs are stored (invariant 5).
         acts = sorted(
             (signoff.member_id, signoff.sequence, signoff.digest)
-            for signoff in signoffs.history(session, round_id)
+            for signoff in signoffs.list_signoff_history(session, round_id)
         )
         acknowledged = [(self.member(who), digest) for who, _, digest in self.placed.get(number, [])]
         assert [(member, digest) for member, _, digest in acts] == sorted(
@@ -182,15 +182,15 @@ class Looking:
         vote, round_id, me = self.book.votes[-1], self.round_ids[-1], self.of(who)
         others = [self.member(company) for company in range(COMPANIES) if company != who]
         for signer, _, _ in self.placed.get(len(self.round_ids) - 1, [])[-1:]:
-            signoff_id = signoffs.history(session, round_id, self.member(signer))[-1].id
+            signoff_id = signoffs.list_signoff_history(session, round_id, self.member(signer))[-1].id
             if signer != who:
                 with pytest.raises(NotFound):
-                    signoffs.receipt(session, me, signoff_id=signoff_id)
+                    signoffs.get_receipt(session, me, signoff_id=signoff_id)
         if who not in vote.roll:
             with pytest.raises(NotFound):
-                signoffs.ballot(session, me, round_id=round_id)
+                signoffs.get_ballot(session, me, round_id=round_id)
             return
-        ballot = signoffs.ballot(session, me, round_id=round_id)
+        ballot = signoffs.get_ballot(session, me, round_id=round_id)
         assert len(ballot.acts) == len(vote.acts.get(who, [])) + (who in vote.left)
         assert (ballot.tally is None) == (vote.shows == "nothing")
         answers = [signoff.said for signoff in vote.standing(self.book.now).values()]

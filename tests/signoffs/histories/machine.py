@@ -18,14 +18,22 @@ from portal.letters import service as letters
 from portal.letters.issuance import service as issuance
 from portal.signoffs import service as signoffs
 from tests.signoffs.histories.base import OFFICERS
-from tests.signoffs.histories.correction_steps import Correcting
-from tests.signoffs.histories.offline_steps import Recording
-from tests.signoffs.histories.runner import Running
-from tests.signoffs.histories.strategies import PERSON, RULE, SAID, SELDOM, SIMPLE, WHO, YES
-from tests.signoffs.histories.vote import Said
+from tests.signoffs.histories.correction_steps import CorrectionRules
+from tests.signoffs.histories.offline_steps import OfflineAnswerRules
+from tests.signoffs.histories.runner import RoundChangeRules
+from tests.signoffs.histories.strategies import (
+    ANSWER,
+    FULL_APPROVAL,
+    MEMBER_INDEX,
+    PERSON,
+    RULE,
+    SELDOM,
+    SIMPLE,
+)
+from tests.signoffs.histories.vote import AnswerContent
 
 
-class Histories(Correcting, Recording, Running):
+class CampaignStateMachine(CorrectionRules, OfflineAnswerRules, RoundChangeRules):
     """A campaign from its first day until its letters are issued or abandoned."""
 
     @rule(wording=st.sampled_from("ABC"), now=SELDOM)
@@ -64,15 +72,15 @@ class Histories(Correcting, Recording, Running):
             self.round_ids.append(result.id)
 
     @precondition(lambda self: self.screens)
-    @rule(who=WHO, person=PERSON, said=SAID)
-    def answer_what_was_seen(self, who: int, person: int, said: Said) -> None:
+    @rule(who=MEMBER_INDEX, person=PERSON, said=ANSWER)
+    def answer_what_was_seen(self, who: int, person: int, said: AnswerContent) -> None:
         """Submit a form that was loaded earlier and may be stale."""
         if who in self.screens:
             self.place(who, person, said)
 
     @precondition(lambda self: self.book.vote)
-    @rule(who=WHO, person=PERSON, said=SAID)
-    def answer(self, who: int, person: int, said: Said) -> None:
+    @rule(who=MEMBER_INDEX, person=PERSON, said=ANSWER)
+    def answer(self, who: int, person: int, said: AnswerContent) -> None:
         """Load the page and answer. Under the two-person rule, a colleague prepares the answer first."""
         self.look(who)
         if self.book.two_people:
@@ -80,26 +88,26 @@ class Histories(Correcting, Recording, Running):
         self.place(who, person, said)
 
     @precondition(lambda self: self.screens)
-    @rule(who=WHO, person=PERSON, said=SAID)
-    def hand_over(self, who: int, person: int, said: Said) -> None:
+    @rule(who=MEMBER_INDEX, person=PERSON, said=ANSWER)
+    def hand_over(self, who: int, person: int, said: AnswerContent) -> None:
         """Prepare an answer for someone else to sign."""
         if who in self.screens:
             self.prepare(who, person, said)
 
-    def prepare(self, who: int, person: int, said: Said) -> None:
+    def prepare(self, who: int, person: int, said: AnswerContent) -> None:
         screen, shown = self.screens[who]
         result = self.try_to(
-            self.book.against_answer(who, screen), signoffs.prepare, self.of(who, person), "signoffs:answer:prepared",
+            self.book.against_answer(who, screen), signoffs.prepare_answer, self.of(who, person), "signoffs:answer:prepared",
             round_id=self.round_ids[screen.vote], shown=shown, **self.contents(said),
         )  # fmt: skip
         if result:
             self.book.votes[screen.vote].prepared[who] = (person, said, screen)
 
-    def place(self, who: int, person: int, said: Said) -> None:
+    def place(self, who: int, person: int, said: AnswerContent) -> None:
         screen, shown = self.screens[who]
         key, act = new_id(), self.of(who, person)
         receipt = self.try_to(
-            self.book.against_signing(who, person, said, screen), signoffs.sign, act, "signoffs:signoff:placed",
+            self.book.against_signing(who, person, said, screen), signoffs.submit_signoff, act, "signoffs:signoff:placed",
             round_id=self.round_ids[screen.vote], shown=shown, key=key, **self.contents(said),
         )  # fmt: skip
         if receipt:
@@ -120,20 +128,20 @@ class Histories(Correcting, Recording, Running):
         before, answer = self.ledger(), self.sent.get(key)  # None for a withdrawal.
         form = {"round_id": self.round_ids[vote], "shown": db.read(self.shown, self.staff, who), "key": key}
         if answer is not None:
-            again = db.run(signoffs.sign, self.of(who), **form, **self.contents(answer))
+            again = db.run(signoffs.submit_signoff, self.of(who), **form, **self.contents(answer))
             assert again.digest == digest
         if answer is None or answer.decision != "abstain":
             with pytest.raises(StaleDataError):
-                db.run(signoffs.sign, self.of(who), **form, decision="abstain")
+                db.run(signoffs.submit_signoff, self.of(who), **form, decision="abstain")
         assert self.ledger() == before
 
     @precondition(lambda self: self.book.vote)
-    @rule(who=WHO, person=PERSON)
+    @rule(who=MEMBER_INDEX, person=PERSON)
     def withdraw(self, who: int, person: int) -> None:
         """Withdraw a member's current answer."""
         vote, key = self.book.votes[-1], new_id()
         receipt = self.try_to(
-            self.book.against_withdrawing(vote, who), signoffs.withdraw, self.of(who, person), "signoffs:signoff:placed",
+            self.book.against_withdrawing(vote, who), signoffs.withdraw_signoff, self.of(who, person), "signoffs:signoff:placed",
             round_id=self.round_ids[-1], key=key,
         )  # fmt: skip
         if receipt:
@@ -149,7 +157,8 @@ class Histories(Correcting, Recording, Running):
         vote = self.book.votes[-1]
         placed = vote.acts[who][place]
         view = db.read(
-            lambda session, _: signoffs.history(session, self.round_ids[-1], self.member(who)), self.staff
+            lambda session, _: signoffs.list_signoff_history(session, self.round_ids[-1], self.member(who)),
+            self.staff,
         )
         reservation = view[place].reservation
         assert reservation is not None
@@ -204,12 +213,14 @@ class Histories(Correcting, Recording, Running):
         act = self.act(self.world.officers[officer])
         if refuse:
             against = self.book.against_refusing(vote)
-            if self.try_to(against, signoffs.refuse, act, round_id=round_id, reason="Not yet."):
+            if self.try_to(
+                against, signoffs.return_letter_to_drafting, act, round_id=round_id, reason="Not yet."
+            ):
                 self.book.refuse(vote)
             return
         view = db.read(signoffs.get_round, self.staff, round_id=round_id)
         result = self.try_to(
-            self.book.against_countersigning(vote, officer), signoffs.countersign, act, round_id=round_id,
+            self.book.against_countersigning(vote, officer), signoffs.countersign_letter, act, round_id=round_id,
             revision_digest=view.revision_digest, frame_digest=view.frame_digest,
         )  # fmt: skip
         if result:
@@ -220,7 +231,9 @@ class Histories(Correcting, Recording, Running):
     def issue(self) -> None:
         """Reserve the letter's number. Repeating this must return the same letter."""
         against, letter_id = self.book.against_issuing(), self.letter_ids[-1]
-        result = self.try_to(against, issuance.reserve, self.staff, letter_id=letter_id, house=self.house)
+        result = self.try_to(
+            against, issuance.reserve_issue, self.staff, letter_id=letter_id, house=self.house
+        )
         if result:
             self.book.issue()
             assert self.issues.setdefault(letter_id, result.id) == result.id, "a second letter"
@@ -232,12 +245,14 @@ class Histories(Correcting, Recording, Running):
         """Seal the letter, possibly repeatedly, or publish or withdraw it."""
         letter, issue_id = self.book.letter, self.issues[self.letter_ids[-1]]
         if step == "sealed":
-            issuance.seal(self.staff, issue_id=issue_id, house=self.house)
+            issuance.seal_issue(self.staff, issue_id=issue_id, house=self.house)
             letter.issue = step if letter.issue == "reserved" else letter.issue
             self.check_editions(issue_id)
             return
         use_case, more = (
-            (letters.publish, {}) if step == "published" else (letters.withdraw, {"reason": "A slip."})
+            (letters.publish_issue, {})
+            if step == "published"
+            else (letters.withdraw_issue, {"reason": "A slip."})
         )
         if self.try_to(self.book.against_issue_step(step), use_case, self.staff, issue_id=issue_id, **more):
             letter.issue = step
@@ -265,6 +280,6 @@ class Histories(Correcting, Recording, Running):
         else:
             unanswered = [member for member in vote.roll if member not in vote.given()]
             if unanswered:
-                self.answer(unanswered[0], 0, YES)
+                self.answer(unanswered[0], 0, FULL_APPROVAL)
             else:
                 self.wait(24, worker=True)

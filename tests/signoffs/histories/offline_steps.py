@@ -13,28 +13,28 @@ from portal.core.digest import digest_bytes
 from portal.core.ids import new_id
 from portal.members import service as members
 from portal.signoffs.offline import service as offline
-from portal.signoffs.offline.validation import Channel, Heard
-from tests.signoffs.histories.expected import LATE, NOT_ALLOWED
-from tests.signoffs.histories.setup_steps import Beginning
-from tests.signoffs.histories.strategies import SAID, WHO
-from tests.signoffs.histories.vote import Said, Vote
+from portal.signoffs.offline.validation import Channel, OfflineAnswerSource
+from tests.signoffs.histories.expected import CONFLICT, FORBIDDEN
+from tests.signoffs.histories.setup_steps import BaseCampaignMachine
+from tests.signoffs.histories.strategies import ANSWER, MEMBER_INDEX
+from tests.signoffs.histories.vote import AnswerContent, RoundModel
 
 FILES = SimpleNamespace(put=digest_bytes)
 
 
-class Recording(Beginning):
+class OfflineAnswerRules(BaseCampaignMachine):
     """Rules in which one staff user records an answer and another confirms it."""
 
-    def against_hearing(self, vote: Vote, who: int, at: datetime) -> set[str]:
+    def against_hearing(self, vote: RoundModel, who: int, at: datetime) -> set[str]:
         """Return an error if the member has answered directly or has given a later answer."""
         last = vote.acts.get(who, [None])[-1]
         if last is None:
             return set()
-        return {LATE} if (last.voice is not None and not last.heard) or at < last.at else set()
+        return {CONFLICT} if (last.voice is not None and not last.heard) or at < last.at else set()
 
     @precondition(lambda self: self.screens)
-    @rule(who=WHO, person=st.integers(0, 1), said=SAID)
-    def enter_what_was_said(self, who: int, person: int, said: Said) -> None:
+    @rule(who=MEMBER_INDEX, person=st.integers(0, 1), said=ANSWER)
+    def enter_what_was_said(self, who: int, person: int, said: AnswerContent) -> None:
         """Record an offline answer, which does not count yet."""
         if who not in self.screens:
             return
@@ -43,18 +43,18 @@ class Recording(Beginning):
         at = self.book.now - timedelta(seconds=1)
         expected_errors = self.book.against_answer(who, screen) | self.against_hearing(vote, who, at)
         result = self.try_to(
-            expected_errors or ({LATE} if who in vote.heard else set()), offline.enter, self.secretary(person),
+            expected_errors or ({CONFLICT} if who in vote.heard else set()), offline.record_offline_answer, self.secretary(person),
             "signoffs:answer:heard", round_id=self.round_ids[screen.vote], member_id=self.member(who),
-            heard=Heard("Speaker of the company", "Head of Legal", Channel.telephone, at), shown=shown,
-            uploads=[members.Upload("note.txt", b"They rang at nine.")], files=FILES, key=new_id(),
+            heard=OfflineAnswerSource("Speaker of the company", "Head of Legal", Channel.telephone, at), shown=shown,
+            uploads=[members.EvidenceUpload("note.txt", b"They rang at nine.")], files=FILES, key=new_id(),
             **self.contents(said),
         )  # fmt: skip
         if result:
             vote.heard[who] = (person, said, screen, at)
 
     @precondition(lambda self: self.book.vote)
-    @rule(who=WHO, said=SAID)
-    def hear(self, who: int, said: Said) -> None:
+    @rule(who=MEMBER_INDEX, said=ANSWER)
+    def hear(self, who: int, said: AnswerContent) -> None:
         """Record and confirm an offline answer in one step."""
         self.look(who)
         self.enter_what_was_said(who, 0, said)
@@ -69,14 +69,14 @@ class Recording(Beginning):
         who = sorted(vote.heard)[which % len(vote.heard)]
         entered_by, answer, screen, at = vote.heard[who]
         expected_errors = self.book.against_answer(who, screen) | self.against_hearing(vote, who, at)
-        expected_errors |= {NOT_ALLOWED} if person == entered_by else set()
+        expected_errors |= {FORBIDDEN} if person == entered_by else set()
         pending = [
             entry
-            for entry in db.read(offline.of_round, self.staff, round_id=round_id)
+            for entry in db.read(offline.list_offline_answers, self.staff, round_id=round_id)
             if (entry.member_id, entry.state) == (self.member(who), "waiting")
         ]
         receipt = self.try_to(
-            expected_errors, offline.confirm, self.secretary(person), "signoffs:act:recorded", heard_id=pending[0].id,
+            expected_errors, offline.confirm_offline_answer, self.secretary(person), "signoffs:act:recorded", heard_id=pending[0].id,
             shown=pending[0].digest,
         )  # fmt: skip
         if receipt:

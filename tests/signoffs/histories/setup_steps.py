@@ -28,31 +28,37 @@ from portal.works import service as works
 from tests.signoffs.histories.base import (
     BRIEF,
     ROWS,
-    World,
-    at,
-    category_of,
-    put_out,
-    reworded,
-    undone,
-    weight_of,
-    works_of,
+    HistoryWorld,
+    actor_at_time,
+    build_company_works,
+    get_company_category,
+    get_company_weight,
+    publish_texts,
+    reword_texts,
+    use_rolled_back_database,
 )
-from tests.signoffs.histories.expected import Book, Company, Letter
-from tests.signoffs.histories.invariants import Looking
-from tests.signoffs.histories.strategies import WHO
-from tests.signoffs.histories.vote import Said, Screen
+from tests.signoffs.histories.expected import CampaignModel, ExpectedLetter, ExpectedMember
+from tests.signoffs.histories.invariants import InvariantChecks
+from tests.signoffs.histories.strategies import MEMBER_INDEX
+from tests.signoffs.histories.vote import AnswerContent, DisplayedState
 from tests.signoffs.stage import AT
 
 STEPS = 50
 """The number of steps in a complete history."""
-NEXT = {"none": "fill", "draft": "submit", "submitted": "return", "accepted": "return", "returned": "submit"}
+NEXT_LIST_STEP = {
+    "none": "fill",
+    "draft": "submit",
+    "submitted": "return",
+    "accepted": "return",
+    "returned": "submit",
+}
 """The next action for a works list in each state."""
 
 
-class Beginning(Looking, RuleBasedStateMachine):
+class BaseCampaignMachine(InvariantChecks, RuleBasedStateMachine):
     """A campaign up to its first round. The test sets ``world``, ``house`` and ``database``."""
 
-    world: World
+    world: HistoryWorld
     house: Any
     database: db.Database
     seen: Counter[str]
@@ -61,7 +67,7 @@ class Beginning(Looking, RuleBasedStateMachine):
     def __init__(self) -> None:
         super().__init__()
         self.end = ExitStack()
-        self.ground = self.end.enter_context(undone(self.database))
+        self.ground = self.end.enter_context(use_rolled_back_database(self.database))
         self.seen["histories"] += 1
 
     def teardown(self) -> None:
@@ -77,22 +83,24 @@ class Beginning(Looking, RuleBasedStateMachine):
         start = self.world.midway if midway else self.world.first_day
         self.campaign_id, self.letter_ids = start.campaign_id, [start.letter_id]
         companies = [
-            Company(str(signatory.member_id), category_of(number), weight_of(number))
+            ExpectedMember(str(signatory.member_id), get_company_category(number), get_company_weight(number))
             for number, (signatory, _) in enumerate(self.world.people)
         ]
-        self.book = Book(AT + timedelta(days=1), companies, [Letter(["A"] if midway else [])])
+        self.book = CampaignModel(
+            AT + timedelta(days=1), companies, [ExpectedLetter(["A"] if midway else [])]
+        )
         for who in range(start.joined):
             companies[who].part = "joined"
             self.book.list_step(who, "fill", ROWS)
             self.book.list_step(who, "submit")
         self.round_ids: list[str] = []
-        self.screens: dict[int, tuple[Screen, DisplayedDigests]] = {}
+        self.screens: dict[int, tuple[DisplayedState, DisplayedDigests]] = {}
         self.placed: dict[int, list[tuple[int, str, str]]] = {}
-        self.sent: dict[str, Said] = {}
+        self.sent: dict[str, AnswerContent] = {}
         self.issues: dict[str, str] = {}
         if two_people:
             self.book.two_people = True
-            db.run(want_two_people, system_actor(self.book.now))
+            db.run(enable_two_person_rule, system_actor(self.book.now))
 
     def go_on(self) -> None:
         """Take the next step on the happy path. Rules call this instead of doing nothing."""
@@ -101,7 +109,7 @@ class Beginning(Looking, RuleBasedStateMachine):
     # --- Helpers ---
 
     def act(self, who: Actor) -> Actor:
-        return at(who, self.book.now)
+        return actor_at_time(who, self.book.now)
 
     @property
     def staff(self) -> Actor:
@@ -139,7 +147,7 @@ class Beginning(Looking, RuleBasedStateMachine):
 
     # --- Participation and works lists ---
 
-    @rule(who=WHO, part=st.sampled_from(["joined", "joined", "declined", "left"]))
+    @rule(who=MEMBER_INDEX, part=st.sampled_from(["joined", "joined", "declined", "left"]))
     def take_part(self, who: int, part: str) -> None:
         """Invite a member or, if it is already invited, join, decline or leave."""
         company = self.book.companies[who]
@@ -157,7 +165,7 @@ class Beginning(Looking, RuleBasedStateMachine):
         else:
             result = self.try_to(
                 expected_errors,
-                campaigns.answer,
+                campaigns.answer_invitation,
                 self.of(who),
                 member_id=company.member_id,
                 join=part == "joined",
@@ -167,32 +175,43 @@ class Beginning(Looking, RuleBasedStateMachine):
             company.part = part
 
     @rule(
-        who=WHO,
+        who=MEMBER_INDEX,
         step=st.sampled_from(["next", "next", "next", "fill", "submit", "accept", "return"]),
         rows=st.integers(1, 3),
     )
     def works_list(self, who: int, step: str, rows: int) -> None:
         """Fill, submit, accept or return a works list."""
         if step == "next":
-            step = NEXT[self.book.companies[who].list]
+            step = NEXT_LIST_STEP[self.book.companies[who].list]
         company, expected_errors = self.book.companies[who], self.book.against_list(who, step)
         scope = {"campaign_id": self.campaign_id, "member_id": company.member_id}
         if step == "fill":
             result = self.try_to(
-                expected_errors, works.replace_rows, self.of(who), rows=works_of(who, rows), **scope
+                expected_errors,
+                works.replace_rows,
+                self.of(who),
+                rows=build_company_works(who, rows),
+                **scope,
             )
         elif step == "submit":
             result = self.try_to(
-                expected_errors, works.submit, self.of(who), "works:list:submitted", consent="public", **scope
+                expected_errors,
+                works.submit_list,
+                self.of(who),
+                "works:list:submitted",
+                consent="public",
+                **scope,
             )
         else:
-            latest = db.read(lambda session, _: works.latest_submission(session, *scope.values()), self.staff)
+            latest = db.read(
+                lambda session, _: works.get_latest_submission(session, *scope.values()), self.staff
+            )
             scope["submission_id"] = latest.id if latest else new_id()
             if step == "accept":
-                result = self.try_to(expected_errors, works.accept, self.staff, **scope)
+                result = self.try_to(expected_errors, works.accept_submission, self.staff, **scope)
             else:
                 result = self.try_to(
-                    expected_errors, works.return_, self.staff, reason="Look at the years.", **scope
+                    expected_errors, works.return_submission, self.staff, reason="Look at the years.", **scope
                 )
         if result:
             self.book.list_step(who, step, rows)
@@ -202,8 +221,8 @@ class Beginning(Looking, RuleBasedStateMachine):
     def publish(self, wording: str) -> None:
         """Publish a revision with this wording."""
         result = self.try_to(
-            self.book.against_text(wording), put_out, self.staff, "drafting:revision:published",
-            letter_id=self.letter_ids[-1], texts=reworded(self.world.texts, wording),
+            self.book.against_text(wording), publish_texts, self.staff, "drafting:revision:published",
+            letter_id=self.letter_ids[-1], texts=reword_texts(self.world.texts, wording),
         )  # fmt: skip
         if result:
             self.book.letter.wordings.append(wording)
@@ -219,13 +238,13 @@ class Beginning(Looking, RuleBasedStateMachine):
             set(), drafting.create_letter, self.staff, campaign_id=self.campaign_id, brief=BRIEF
         )
         self.letter_ids.append(letter.id)
-        self.book.letters.append(Letter())
+        self.book.letters.append(ExpectedLetter())
         self.publish("A")
 
     # --- Pages ---
 
     @precondition(lambda self: self.book.vote)
-    @rule(who=WHO)
+    @rule(who=MEMBER_INDEX)
     def look(self, who: int) -> None:
         """Load a member's sign-off page and store what it displays, which may later become stale."""
         screen = self.book.screen(who)
@@ -233,9 +252,9 @@ class Beginning(Looking, RuleBasedStateMachine):
         self.screens[who] = (screen, db.read(self.shown, self.staff, who))
 
 
-def want_two_people(session: Any, act: Actor) -> None:
+def enable_two_person_rule(session: Any, act: Actor) -> None:
     """Turn on the association's two-person rule."""
-    association = members.association(session)
+    association = members.get_association(session)
     members.set_association(
         session, act, names=association.names, code=association.code, address=association.address, contact=association.contact,
         choices={"two_people": True},

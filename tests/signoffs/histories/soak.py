@@ -14,11 +14,11 @@ from time import perf_counter
 
 from tests.conftest import ROOT
 
-NOTES = ROOT / "var" / "soak" / "histories.jsonl"
-WANTED, PIECES = 2_000, 100
+RECORDS_PATH = ROOT / "var" / "soak" / "histories.jsonl"
+TARGET_HISTORIES, BATCH_COUNT = 2_000, 100
 
 
-def code() -> str:
+def digest_source() -> str:
     """Return a short digest of the source of the portal and the state machine."""
     digest = sha256()
     for folder in ("portal", "tests/signoffs/histories"):
@@ -27,31 +27,33 @@ def code() -> str:
     return digest.hexdigest()[:12]
 
 
-def notes() -> list[dict[str, object]]:
+def load_batch_records() -> list[dict[str, object]]:
     """Return a record for each completed batch."""
-    return [json.loads(line) for line in NOTES.read_text().splitlines()] if NOTES.exists() else []
+    return (
+        [json.loads(line) for line in RECORDS_PATH.read_text().splitlines()] if RECORDS_PATH.exists() else []
+    )
 
 
-def piece(database: str, number: int, run: Callable[[int], Counter[str]]) -> None:
+def run_soak_batch(database: str, number: int, run: Callable[[int], Counter[str]]) -> None:
     """Run seeds until the batch has enough complete histories. *run* returns a seed's action counts."""
-    about = {"code": code(), "database": database, "piece": number}
-    if any(about.items() <= record.items() for record in notes()):
+    about = {"code": digest_source(), "database": database, "piece": number}
+    if any(about.items() <= record.items() for record in load_batch_records()):
         return
     started, counts = perf_counter(), Counter[str]()
     # Each batch and database has its own seeds.
     for seed in count(number * 1_000 + (0 if database == "sqlite" else 500)):
         counts += run(seed)
-        if counts["whole histories"] >= WANTED // PIECES:
+        if counts["whole histories"] >= TARGET_HISTORIES // BATCH_COUNT:
             break
-    NOTES.parent.mkdir(parents=True, exist_ok=True)
-    with NOTES.open("a") as file:
+    RECORDS_PATH.parent.mkdir(parents=True, exist_ok=True)
+    with RECORDS_PATH.open("a") as file:
         file.write(json.dumps({**about, "seconds": round(perf_counter() - started), **counts}) + "\n")
 
 
-def figures() -> None:
+def print_soak_statistics() -> None:
     """Print the batches, histories, steps and time taken for each code version and database."""
     totals: dict[tuple[str, str], Counter[str]] = {}
-    for record in notes():
+    for record in load_batch_records():
         sums = totals.setdefault((str(record["code"]), str(record["database"])), Counter())
         sums["pieces"] += 1
         sums.update(
@@ -59,10 +61,10 @@ def figures() -> None:
         )
     for (version, database), sums in totals.items():
         print(
-            f"{version} {database}: {sums['pieces']} of {PIECES} pieces, {sums['whole histories']:,} histories of 50 steps "
+            f"{version} {database}: {sums['pieces']} of {BATCH_COUNT} pieces, {sums['whole histories']:,} histories of 50 steps "
             f"({sums['steps']:,} steps with the shorter ones) in {sums['seconds']:,} s"
         )
 
 
 if __name__ == "__main__":
-    figures()
+    print_soak_statistics()

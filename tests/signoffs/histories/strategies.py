@@ -3,32 +3,32 @@
 from hypothesis import strategies as st
 
 from tests.signoffs.histories.base import COMPANIES
-from tests.signoffs.histories.vote import Said
+from tests.signoffs.histories.vote import AnswerContent
 
-WHO = st.integers(0, COMPANIES - 1)
+MEMBER_INDEX = st.integers(0, COMPANIES - 1)
 PERSON = st.integers(0, 1)
-SAID = st.one_of(
+ANSWER = st.one_of(
     st.builds(
-        Said,
+        AnswerContent,
         st.just("approve"),
         naming=st.sampled_from(["public", "addressee", "unnamed"]),
         listing=st.sampled_from(["public", "addressee", "withheld"]),
         corrections=st.booleans(),
     ),
     st.builds(
-        Said,
+        AnswerContent,
         st.just("approve_with_reservation"),
         naming=st.just("public"),
         listing=st.just("public"),
         corrections=st.booleans(),
         words=st.sampled_from(["Too sharp.", "Too mild."]),
     ),
-    st.just(Said("abstain")),
-    st.just(Said("decline", words="Not ours.")),
+    st.just(AnswerContent("abstain")),
+    st.just(AnswerContent("decline", words="Not ours.")),
 )
 SELDOM = st.sampled_from([False] * 5 + [True])
 """True one time in six. Used for actions that end a round or letter."""
-YES = Said("approve", "public", "public", corrections=True)
+FULL_APPROVAL = AnswerContent("approve", "public", "public", corrections=True)
 
 FEW = st.integers(1, 3)
 CONDITION = st.one_of(

@@ -6,13 +6,13 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Any
 
-from tests.signoffs.quorum.brute_force import brute
+from tests.signoffs.quorum.brute_force import evaluate_by_brute_force
 
 APPROVALS = {"approve", "approve_with_reservation"}
 
 
 @dataclass(frozen=True)
-class Said:
+class AnswerContent:
     """A decision and, for an approval, its consents. ``words`` is the reason or reservation."""
 
     decision: str
@@ -23,7 +23,7 @@ class Said:
 
 
 @dataclass(frozen=True)
-class Screen:
+class DisplayedState:
     """What a member's page displayed: the round, the text's wording and the size of its works list."""
 
     vote: int
@@ -32,11 +32,11 @@ class Screen:
 
 
 @dataclass
-class Placed:
+class ExpectedSignoff:
     """A recorded answer. ``reservation`` is the state of its reservation, if any."""
 
-    said: Said
-    screen: Screen
+    said: AnswerContent
+    screen: DisplayedState
     works: int
     at: datetime
     """When the member gave the answer."""
@@ -52,7 +52,7 @@ class Placed:
 
 
 @dataclass
-class Correction:
+class ExpectedAmendment:
     """A confirmed correction and the members that objected to it."""
 
     wording: str
@@ -61,7 +61,7 @@ class Correction:
 
 
 @dataclass
-class Voter:
+class ExpectedVoter:
     """A roll entry in the form that `evaluate_by_brute_force` expects."""
 
     member_id: str
@@ -71,25 +71,25 @@ class Voter:
 
 
 @dataclass
-class Vote:
+class RoundModel:
     """A round. ``roll`` holds each member's entry as of its opening."""
 
     letter: int
     text: int
     wording: str
     rule: dict[str, Any]
-    roll: dict[int, Voter]
+    roll: dict[int, ExpectedVoter]
     deadline: datetime
     officers: int
     shows: str
     state: str = "open"
     ended: datetime | None = None
-    acts: dict[int, list[Placed]] = field(default_factory=dict)
-    prepared: dict[int, tuple[int, Said, Screen]] = field(default_factory=dict)
-    corrections: list[Correction] = field(default_factory=list)
+    acts: dict[int, list[ExpectedSignoff]] = field(default_factory=dict)
+    prepared: dict[int, tuple[int, AnswerContent, DisplayedState]] = field(default_factory=dict)
+    corrections: list[ExpectedAmendment] = field(default_factory=list)
     proposed: tuple[int, str] | None = None
     """The pending correction, as (staff user, wording)."""
-    heard: dict[int, tuple[int, Said, Screen, datetime]] = field(default_factory=dict)
+    heard: dict[int, tuple[int, AnswerContent, DisplayedState, datetime]] = field(default_factory=dict)
     """Pending offline answers by member, each with the staff user who entered it."""
     countersigning: str | None = None
     signatures: set[int] = field(default_factory=set)
@@ -97,18 +97,18 @@ class Vote:
     left: set[int] = field(default_factory=set)
     """Members that withdrew after the letter received its number."""
 
-    def given(self) -> dict[int, Placed]:
+    def given(self) -> dict[int, ExpectedSignoff]:
         """Return each member's latest answer, omitting members that have withdrawn."""
         return {who: acts[-1] for who, acts in self.acts.items() if acts and acts[-1].voice is not None}
 
-    def since(self, placed: Placed) -> list[Correction]:
+    def since(self, placed: ExpectedSignoff) -> list[ExpectedAmendment]:
         """Return the corrections between the answered text and the current one."""
         wordings = [correction.wording for correction in self.corrections]
         if placed.screen.wording not in wordings:
             return self.corrections
         return self.corrections[len(wordings) - wordings[::-1].index(placed.screen.wording) :]
 
-    def bearing(self, who: int, placed: Placed, now: datetime) -> str:
+    def bearing(self, who: int, placed: ExpectedSignoff, now: datetime) -> str:
         """Return an answer's validity for the current text: "counts", "waits" or "stale"."""
         later, now = self.since(placed), self.ended or now
         if not later or placed.said.decision not in APPROVALS:
@@ -117,7 +117,7 @@ class Vote:
             return "stale"
         return "waits" if any(now < correction.until for correction in later) else "counts"
 
-    def standing(self, now: datetime) -> dict[int, Placed]:
+    def standing(self, now: datetime) -> dict[int, ExpectedSignoff]:
         """Return the answers that count."""
         return {
             who: placed for who, placed in self.given().items() if self.bearing(who, placed, now) == "counts"
@@ -131,7 +131,7 @@ class Vote:
         """Evaluate the rule by brute force, taking the number of works from a member's answer if any."""
         standing = self.standing(now)
         roll = [
-            Voter(
+            ExpectedVoter(
                 voter.member_id,
                 voter.category,
                 voter.weight,
@@ -139,7 +139,7 @@ class Vote:
             )
             for who, voter in self.roll.items()
         ]
-        return brute(
+        return evaluate_by_brute_force(
             self.rule, roll, {self.roll[who].member_id: placed.voice for who, placed in standing.items()}
         )
 
@@ -156,7 +156,7 @@ class Vote:
         }
         return {**counts, "held": held} if held else counts
 
-    def signatories(self, now: datetime) -> dict[int, Said]:
+    def signatories(self, now: datetime) -> dict[int, AnswerContent]:
         """Return the letter's signatories in order, with their consents."""
         counts = {"approve"} if self.rule["reservations"] == "hold" else {"approve", "reserve"}
         return {

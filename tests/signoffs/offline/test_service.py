@@ -9,20 +9,27 @@ import sqlalchemy as sa
 from portal import db
 from portal.core.actor import StepUpProof, system_actor
 from portal.core.digest import digest_bytes
-from portal.core.errors import Conflict, Forbidden, NotFound, ProofNeeded, StaleDataError, ValidationError
+from portal.core.errors import (
+    Conflict,
+    Forbidden,
+    NotFound,
+    StaleDataError,
+    StepUpRequiredError,
+    ValidationError,
+)
 from portal.core.ids import new_id
 from portal.core.permissions import Role
 from portal.members import service as members
 from portal.signoffs import service as signoffs
 from portal.signoffs.models import OfflineAnswer, Signoff
 from portal.signoffs.offline import service as offline
-from portal.signoffs.offline.validation import Channel, Heard
+from portal.signoffs.offline.validation import Channel, OfflineAnswerSource
 from portal.signoffs.receipts.document import verify_receipt
-from portal.signoffs.receipts.labels import answered
+from portal.signoffs.receipts.labels import summarize_receipt
 from tests.conftest import make_act
 from tests.members.conftest import make_person
 from tests.signoffs.offline.test_validation import PDF
-from tests.signoffs.stage import AT, CONSENTS, submission
+from tests.signoffs.stage import AT, CONSENTS, make_submission
 from tests.signoffs.test_races import at_once
 
 LATER = AT + timedelta(hours=2)
@@ -56,18 +63,25 @@ def somebody(name, member_id=None, roles=(Role.case_manager,), person_id=None):
 def enter(stage, member=0, decision="approve", *, act=None, **more):
     member_id = stage.member_ids[member]
     values = {
-        "heard": Heard("Hanako Yamada", "Head of Legal", Channel.telephone, AT + timedelta(hours=1)),
-        "shown": stage.shown(member_id), "uploads": [members.Upload("note.pdf", PDF)], "files": stage.files,
+        "heard": OfflineAnswerSource("Hanako Yamada", "Head of Legal", Channel.telephone, AT + timedelta(hours=1)),
+        "shown": stage.shown(member_id), "uploads": [members.EvidenceUpload("note.pdf", PDF)], "files": stage.files,
         "key": new_id(), "consents": {"text": True, "mandate": True}, **more,
     }  # fmt: skip
     act = act or replace(stage.staff, at=LATER, person_name="First")
     return db.run(
-        offline.enter, act, round_id=stage.round.id, member_id=member_id, decision=decision, **values
+        offline.record_offline_answer,
+        act,
+        round_id=stage.round.id,
+        member_id=member_id,
+        decision=decision,
+        **values,
     )
 
 
 def confirm(stage, entered, act=None):
-    return db.run(offline.confirm, act or stage.second, heard_id=entered.id, shown=entered.digest)
+    return db.run(
+        offline.confirm_offline_answer, act or stage.second, heard_id=entered.id, shown=entered.digest
+    )
 
 
 def standing(stage):
@@ -75,13 +89,13 @@ def standing(stage):
 
 
 def messages(template):
-    with db.current().readers() as session:
+    with db.get_database().readers() as session:
         query = sa.text("SELECT recipient, context FROM message WHERE template = :template")
         return session.execute(query, {"template": template}).all()
 
 
 def count(what):
-    with db.current().readers() as session:
+    with db.get_database().readers() as session:
         return session.scalar(sa.select(sa.func.count()).select_from(what))
 
 
@@ -100,7 +114,7 @@ def test_it_counts_once_a_second_person_has_confirmed_it(voting):
     assert recorded["entered"]["person"] == {"id": voting.staff.person_id, "name": "First"}
     assert recorded["confirmed"]["person"] == {"id": voting.second.person_id, "name": "Second"}
     assert recorded["files"] == [digest_bytes(PDF)]
-    said = {str(what): text for what, text in answered(receipt.document, "en")}
+    said = {str(what): text for what, text in summarize_receipt(receipt.document, "en")}
     assert said["Answered by"] == "Hanako Yamada"
     assert said["Recorded by the association’s staff"] == "First, Second"
     # nothing was said of names, works and corrections
@@ -169,9 +183,9 @@ def test_nobody_confirms_for_a_company_of_their_own_nor_their_own_word(voting):
 
 def test_it_needs_a_fresh_proof_and_the_role(voting):
     entered = enter(voting)
-    with pytest.raises(ProofNeeded):
+    with pytest.raises(StepUpRequiredError):
         confirm(voting, entered, replace(voting.second, proof=None))
-    with pytest.raises(ProofNeeded):
+    with pytest.raises(StepUpRequiredError):
         confirm(
             voting, entered, replace(voting.second, proof=StepUpProof(None, "", LATER - timedelta(minutes=6)))
         )
@@ -190,7 +204,7 @@ def test_what_it_is_about_has_moved(voting, moved):
 
 def test_what_moved_before_it_was_confirmed(voting):
     entered = enter(voting)
-    voting.submissions[voting.member_ids[0]] = submission(7)
+    voting.submissions[voting.member_ids[0]] = make_submission(7)
     with pytest.raises(StaleDataError, match="works list"):
         confirm(voting, entered)
     assert standing(voting) == {}
@@ -211,7 +225,7 @@ def test_the_latest_word_counts(voting):
     voting.withdraw(0, at=AT + timedelta(minutes=90))
     with pytest.raises(Conflict, match="something else since"):
         enter(voting)
-    heard = Heard("Hanako Yamada", "Head of Legal", Channel.mail, AT + timedelta(minutes=100))
+    heard = OfflineAnswerSource("Hanako Yamada", "Head of Legal", Channel.mail, AT + timedelta(minutes=100))
     assert confirm(voting, enter(voting, heard=heard))
     with pytest.raises(Conflict, match="something else since"):
         enter(voting, decision="decline", reason="No.")
@@ -224,7 +238,9 @@ def test_the_company_objects_by_answering_or_withdrawing(voting):
     confirm(voting, enter(voting, 1))
     voting.withdraw(1, at=LATER)
     assert voting.member_ids[1] not in standing(voting)
-    history = db.read(lambda s, _a: signoffs.history(s, voting.round.id, voting.member_ids[0]), voting.staff)
+    history = db.read(
+        lambda s, _a: signoffs.list_signoff_history(s, voting.round.id, voting.member_ids[0]), voting.staff
+    )
     assert [(one.sequence, one.recorded is None) for one in history] == [(1, False), (2, True)]
 
 
@@ -244,12 +260,14 @@ def test_sent_back_it_counts_for_nothing(voting):
 
 
 def send_back(stage, entered, reason="It is another company."):
-    return db.run(offline.send_back, stage.second, heard_id=entered.id, shown=entered.digest, reason=reason)
+    return db.run(
+        offline.reject_offline_answer, stage.second, heard_id=entered.id, shown=entered.digest, reason=reason
+    )
 
 
 def test_what_is_missing_is_said_at_once(voting):
     with pytest.raises(ValidationError) as found:
-        enter(voting, uploads=[], consents={"text": True}, heard=Heard("", "", "", AT))
+        enter(voting, uploads=[], consents={"text": True}, heard=OfflineAnswerSource("", "", "", AT))
     assert {one.where for one in found.value.problems} == {"mandate", "name", "office", "channel", "files"}
     with pytest.raises(ValidationError):
         enter(voting, decision="withdraw")
@@ -275,21 +293,25 @@ def test_who_reads_it(voting):
     entered = enter(voting)
     mine, other = (replace(voting.signatories[one], at=LATER) for one in voting.member_ids[:2])
     with pytest.raises(NotFound):
-        db.read(offline.get, mine, heard_id=entered.id)  # nothing is said in its name yet
+        db.read(offline.get_offline_answer, mine, heard_id=entered.id)  # nothing is said in its name yet
     confirm(voting, entered)
-    file, data = db.read(offline.evidence, mine, heard_id=entered.id, number=1, files=voting.files)
+    file, data = db.read(
+        offline.get_offline_evidence_file, mine, heard_id=entered.id, number=1, files=voting.files
+    )
     assert (file["name"], data) == ("note.pdf", PDF)
     for act, number in ((other, 1), (mine, 2), (mine, 0)):
         with pytest.raises(NotFound):
-            db.read(offline.evidence, act, heard_id=entered.id, number=number, files=voting.files)
+            db.read(
+                offline.get_offline_evidence_file, act, heard_id=entered.id, number=number, files=voting.files
+            )
     with pytest.raises(Forbidden):
-        db.read(offline.get, voting.officers[0], heard_id=entered.id)
-    assert db.read(offline.of_round, voting.officers[0], round_id=voting.round.id) == ()
+        db.read(offline.get_offline_answer, voting.officers[0], heard_id=entered.id)
+    assert db.read(offline.list_offline_answers, voting.officers[0], round_id=voting.round.id) == ()
 
 
 def test_a_company_without_people_is_told_at_its_address(voting):
     entered = enter(voting)
-    seat = db.read(lambda s, _a: members.live_seats(s, voting.member_ids[0]), voting.staff)[0]
+    seat = db.read(lambda s, _a: members.list_active_seats(s, voting.member_ids[0]), voting.staff)[0]
     db.run(members.end_seat, system_actor(LATER), seat_id=seat.id)
     confirm(voting, entered)
     assert [one.recipient for one in messages("signoffs/recorded")] == ["legal0@example.example"]

@@ -7,22 +7,22 @@ import pytest
 
 from portal.signoffs.offline.validation import (
     Channel,
-    Heard,
-    as_said,
-    evidence_name,
-    evidence_problems,
-    evidence_type,
-    heard_problems,
+    OfflineAnswerSource,
+    apply_consent_defaults,
+    build_evidence_filename,
+    detect_evidence_type,
+    validate_answer_source,
+    validate_evidence_files,
 )
 from tests.signoffs.stage import AT
 
 PDF = b"%PDF-1.7\n1 0 obj\n<<>>\nendobj\n%%EOF\n"
 MAIL = "From: 山田 <yamada@kaze.example>\r\nSubject: 承認\r\n\r\n承認します。\r\n"
-HEARD = Heard("山田 花子", "Head of Legal", Channel.telephone, AT + timedelta(hours=1))
+HEARD = OfflineAnswerSource("山田 花子", "Head of Legal", Channel.telephone, AT + timedelta(hours=1))
 
 
 def problems(heard):
-    return [one.where for one in heard_problems(heard, opened_at=AT, now=AT + timedelta(hours=2))]
+    return [one.where for one in validate_answer_source(heard, opened_at=AT, now=AT + timedelta(hours=2))]
 
 
 def test_who_said_it_when_and_how():
@@ -35,15 +35,15 @@ def test_who_said_it_when_and_how():
 
 def test_the_minute_in_which_the_vote_opened_is_late_enough():
     opened = AT + timedelta(seconds=40)
-    assert not list(heard_problems(replace(HEARD, at=AT), opened_at=opened, now=opened))
+    assert not list(validate_answer_source(replace(HEARD, at=AT), opened_at=opened, now=opened))
 
 
 def test_nothing_is_assumed():
     """What was not said is not given, and of the choices the narrowest is taken."""
-    assert as_said({}) == {
+    assert apply_consent_defaults({}) == {
         "text": False, "mandate": False, "naming": "unnamed", "listing": "withheld", "corrections": False,
     }  # fmt: skip
-    assert as_said({"text": True, "mandate": "yes", "naming": "public", "listing": ""}) == {
+    assert apply_consent_defaults({"text": True, "mandate": "yes", "naming": "public", "listing": ""}) == {
         "text": True, "mandate": False, "naming": "public", "listing": "withheld", "corrections": False,
     }  # fmt: skip
 
@@ -57,17 +57,17 @@ def test_nothing_is_assumed():
     ],
 )  # fmt: skip
 def test_what_shows_it_is_known_by_its_bytes(data, kind):
-    assert evidence_type(data) == kind
+    assert detect_evidence_type(data) == kind
 
 
 def test_the_name_of_a_file_says_what_it_is():
-    assert evidence_name("answer.EML", "text/plain") == "answer.eml"
-    assert evidence_name("../note.exe", "text/plain") == "note.txt"
-    assert evidence_name("scan", "application/pdf") == "scan.pdf"
+    assert build_evidence_filename("answer.EML", "text/plain") == "answer.eml"
+    assert build_evidence_filename("../note.exe", "text/plain") == "note.txt"
+    assert build_evidence_filename("scan", "application/pdf") == "scan.pdf"
 
 
 def test_evidence_is_needed_and_has_limits():
-    assert not list(evidence_problems([("a.pdf", PDF)]))
+    assert not list(validate_evidence_files([("a.pdf", PDF)]))
     for files in (
         [],
         [("a.pdf", PDF)] * 11,
@@ -75,4 +75,4 @@ def test_evidence_is_needed_and_has_limits():
         [("a", b"\x00")],
         [("a", b"a" * ((10 << 20) + 1))],
     ):
-        assert [one.where for one in evidence_problems(files)] == ["files"]
+        assert [one.where for one in validate_evidence_files(files)] == ["files"]

@@ -1,7 +1,7 @@
 """An independent quorum evaluator for differential testing. Uses only integers and no portal code."""
 
 
-def brute(rule, roll, votes):
+def evaluate_by_brute_force(rule, roll, votes):
     """Return True if *votes* (member id to choice) meet the parsed *rule* for *roll*."""
 
     def share(text):

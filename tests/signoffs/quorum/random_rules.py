@@ -8,7 +8,7 @@ from portal.signoffs.quorum.evaluation import VoteChoice, Voter, parse_rule
 CATEGORIES = ("animation", "music", "games")
 
 
-def plain(chance: random.Random) -> dict[str, Any]:
+def generate_leaf_condition(chance: random.Random) -> dict[str, Any]:
     """Return a random condition that is not a group."""
     kind = chance.choice(
         ["count", "share", "share", "category_at_least", "must_include", "declines_at_most", "works_at_least"]
@@ -32,23 +32,23 @@ def plain(chance: random.Random) -> dict[str, Any]:
     return {"kind": kind, "at_least": chance.randint(1, 900 if kind == "works_at_least" else 9)}
 
 
-def condition(chance: random.Random, depth: int = 1) -> dict[str, Any]:
+def generate_condition(chance: random.Random, depth: int = 1) -> dict[str, Any]:
     """Return a random condition, nested up to the maximum depth."""
     if depth == 4 or chance.random() < 0.5:
-        return plain(chance)
-    parts = [condition(chance, depth + 1) for _ in range(chance.randint(1, 3))]
+        return generate_leaf_condition(chance)
+    parts = [generate_condition(chance, depth + 1) for _ in range(chance.randint(1, 3))]
     return {"kind": chance.choice(["all", "any"]), "of": parts}
 
 
-def rule(chance: random.Random) -> dict[str, Any]:
+def generate_rule(chance: random.Random) -> dict[str, Any]:
     """Return a random parsed rule."""
     return parse_rule({
-        "condition": condition(chance), "abstentions": chance.choice(["ignored", "against"]),
+        "condition": generate_condition(chance), "abstentions": chance.choice(["ignored", "against"]),
         "reservations": chance.choice(["count", "hold"]),
     })  # fmt: skip
 
 
-def roll(chance: random.Random, most: int = 9) -> tuple[Voter, ...]:
+def generate_roll(chance: random.Random, most: int = 9) -> tuple[Voter, ...]:
     """Return a roll of up to *most* members. Weights and numbers of works may be 0."""
     return tuple(
         Voter(f"m{n}", chance.choice(CATEGORIES), chance.randint(0, 4), chance.randint(0, 300))
@@ -56,7 +56,7 @@ def roll(chance: random.Random, most: int = 9) -> tuple[Voter, ...]:
     )
 
 
-def votes(chance: random.Random, voters: tuple[Voter, ...]) -> dict[str, VoteChoice]:
+def generate_votes(chance: random.Random, voters: tuple[Voter, ...]) -> dict[str, VoteChoice]:
     """Return random votes for some of *voters*."""
     voices = [*VoteChoice, None, VoteChoice.approve]
     return {voter.member_id: voice for voter in voters if (voice := chance.choice(voices)) is not None}

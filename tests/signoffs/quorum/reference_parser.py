@@ -19,7 +19,7 @@ _WORKS = re.compile(r"the members who approve list at least (\d+) works?")
 _NAMES = re.compile(r"((?:m\d+(?:, | and )?)+) approves?")  # fmt: skip
 
 
-class Reader:
+class RuleSentenceEvaluator:
     """An evaluator for one rule description, roll and set of votes."""
 
     def __init__(self, sentence: str, roll: tuple[Voter, ...], votes: Mapping[str, str]) -> None:
@@ -33,7 +33,7 @@ class Reader:
             "An approval with a reservation counts as an approval.": True,
             "An approval with a reservation counts once the reservation is lifted.": False,
         }[reservations]
-        choices = {_hashable(voter): votes.get(voter.member_id) for voter in roll}
+        choices = {_to_tuple(voter): votes.get(voter.member_id) for voter in roll}
         self.yes = [
             v
             for v, voice in choices.items()
@@ -99,5 +99,5 @@ class Reader:
         return set(re.findall(r"m\d+", names)) <= {voter[0] for voter in self.yes}
 
 
-def _hashable(voter: Voter) -> tuple[str, str, int, int]:
+def _to_tuple(voter: Voter) -> tuple[str, str, int, int]:
     return voter.member_id, voter.category, voter.weight, voter.works

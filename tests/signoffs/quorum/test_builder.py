@@ -5,7 +5,15 @@ from hypothesis import given, settings
 
 from portal.core.errors import ValidationError
 from portal.signoffs.quorum import builder as editing
-from portal.signoffs.quorum.builder import Part, as_rule, changed, errors, from_rule, preset, read
+from portal.signoffs.quorum.builder import (
+    RuleNode,
+    build_preset_tree,
+    condition_to_tree,
+    edit_rule_tree,
+    map_rule_errors,
+    parse_rule_form,
+    tree_to_rule,
+)
 from portal.signoffs.quorum.evaluation import parse_rule
 from tests.signoffs.quorum.test_evaluation import RULES
 from tests.support.tiers import sample_size
@@ -32,18 +40,18 @@ def bare(condition):
 @settings(max_examples=sample_size(300))
 @given(RULES)
 def test_every_rule_goes_through_the_form_and_comes_back(rule):
-    tree = read(fields(from_rule(rule["condition"])))
-    again = as_rule(tree, rule["abstentions"], rule["reservations"])
+    tree = parse_rule_form(fields(condition_to_tree(rule["condition"])))
+    again = tree_to_rule(tree, rule["abstentions"], rule["reservations"])
     assert again == {**rule, "condition": bare(rule["condition"])}
 
 
 @pytest.mark.parametrize("name", ["two thirds", "simple majority", "unanimity"])
 def test_a_preset_is_the_rule_that_its_name_gives(name):
-    assert as_rule(preset(name, ()), "against", "count") == parse_rule(name)
+    assert tree_to_rule(build_preset_tree(name, ()), "against", "count") == parse_rule(name)
 
 
 def test_each_category_is_a_preset_too():
-    rule = as_rule(preset("each category", ["music", "games", "music"]), "against", "count")
+    rule = tree_to_rule(build_preset_tree("each category", ["music", "games", "music"]), "against", "count")
     assert [one.get("category") for one in rule["condition"]["of"]] == [None, "games", "music"]
 
 
@@ -52,16 +60,16 @@ def kinds(part):
 
 
 def test_conditions_are_added_grouped_and_taken_out():
-    tree = preset("two thirds", ())
-    tree = changed(tree, "add rule", "count")
+    tree = build_preset_tree("two thirds", ())
+    tree = edit_rule_tree(tree, "add rule", "count")
     assert kinds(tree) == ("all", "share", "count")
-    tree = changed(tree, "group rule.2")
-    tree = changed(tree, "add rule.2", "category_at_least", "music")
+    tree = edit_rule_tree(tree, "group rule.2")
+    tree = edit_rule_tree(tree, "add rule.2", "category_at_least", "music")
     assert kinds(tree) == ("all", "share", ("any", "count", "category_at_least"))
     assert tree.parts[1].parts[1].typed["category"] == "music"
-    assert kinds(changed(tree, "loosen rule.2")) == ("all", "share", "count", "category_at_least")
-    assert kinds(changed(tree, "remove rule.2.1")) == ("all", "share", ("any", "category_at_least"))
-    assert kinds(changed(tree, "remove rule.1")) == ("all", ("any", "count", "category_at_least"))
+    assert kinds(edit_rule_tree(tree, "loosen rule.2")) == ("all", "share", "count", "category_at_least")
+    assert kinds(edit_rule_tree(tree, "remove rule.2.1")) == ("all", "share", ("any", "category_at_least"))
+    assert kinds(edit_rule_tree(tree, "remove rule.1")) == ("all", ("any", "count", "category_at_least"))
 
 
 @pytest.mark.parametrize(
@@ -69,53 +77,53 @@ def test_conditions_are_added_grouped_and_taken_out():
            "group rule.1.1.1.1", "remove rule." + "9" * 400],
 )  # fmt: skip
 def test_what_no_button_says_changes_nothing(do):
-    tree = preset("two thirds", ())
-    assert changed(tree, do, "count") == tree
+    tree = build_preset_tree("two thirds", ())
+    assert edit_rule_tree(tree, do, "count") == tree
 
 
 def test_no_button_leads_deeper_than_a_rule_may_be():
-    tree, path = preset("two thirds", ()), "rule"
+    tree, path = build_preset_tree("two thirds", ()), "rule"
     for _ in range(9):
-        tree, path = changed(tree, f"add {path}", "all"), f"{path}.1" if path != "rule" else "rule.2"
-    as_rule(tree, "against", "count")
-    grouped = preset("two thirds", ())
+        tree, path = edit_rule_tree(tree, f"add {path}", "all"), f"{path}.1" if path != "rule" else "rule.2"
+    tree_to_rule(tree, "against", "count")
+    grouped = build_preset_tree("two thirds", ())
     for path in ("rule.1", "rule.1.1", "rule.1.1.1", "rule.1.1.1.1"):
-        grouped = changed(grouped, f"group {path}")
-    assert as_rule(grouped, "against", "count") == parse_rule("two thirds")
+        grouped = edit_rule_tree(grouped, f"group {path}")
+    assert tree_to_rule(grouped, "against", "count") == parse_rule("two thirds")
 
 
 @pytest.mark.parametrize(
     ("typed", "place"),
     [
-        (Part("share", {"bound": "more_than", "at_least": "many", "of": "roll", "by": "members"}), "at_least"),
-        (Part("share", {"bound": "at_least", "at_least": "2/3", "of": "x", "by": "members"}), "of"),
-        (Part("count", {"at_least": "0"}), "at_least"),
-        (Part("count", {"at_least": ""}), "at_least"),
-        (Part("category_at_least", {"at_least": "1", "category": ""}), "category"),
-        (Part("declines_at_most", {"at_most": "few"}), "at_most"),
-        (Part("must_include"), "members"),
-        (Part("any"), "of"),
+        (RuleNode("share", {"bound": "more_than", "at_least": "many", "of": "roll", "by": "members"}), "at_least"),
+        (RuleNode("share", {"bound": "at_least", "at_least": "2/3", "of": "x", "by": "members"}), "of"),
+        (RuleNode("count", {"at_least": "0"}), "at_least"),
+        (RuleNode("count", {"at_least": ""}), "at_least"),
+        (RuleNode("category_at_least", {"at_least": "1", "category": ""}), "category"),
+        (RuleNode("declines_at_most", {"at_most": "few"}), "at_most"),
+        (RuleNode("must_include"), "members"),
+        (RuleNode("any"), "of"),
     ],
 )  # fmt: skip
 def test_a_complaint_leads_to_its_field_and_what_was_typed_stays(typed, place):
-    tree = Part("all", parts=(Part("count", {"at_least": "3"}), Part("any", parts=(typed,))))
-    assert read(fields(tree)) == tree
+    tree = RuleNode("all", parts=(RuleNode("count", {"at_least": "3"}), RuleNode("any", parts=(typed,))))
+    assert parse_rule_form(fields(tree)) == tree
     with pytest.raises(ValidationError) as caught:
-        as_rule(tree, "against", "count")
-    found, rest = errors(caught.value.problems)
+        tree_to_rule(tree, "against", "count")
+    found, rest = map_rule_errors(caught.value.problems)
     assert set(found) == {f"rule.2.1.{place}"}
     assert rest == ()
 
 
 def test_numbers_typed_with_a_japanese_keyboard_are_numbers():
-    tree = Part("all", parts=(Part("share", {"bound": "at_least", "at_least": "３／４", "of": "roll", "by": "members"}),
-                              Part("count", {"at_least": " １２ "})))  # fmt: skip
-    rule = as_rule(tree, "against", "count")
+    tree = RuleNode("all", parts=(RuleNode("share", {"bound": "at_least", "at_least": "３／４", "of": "roll", "by": "members"}),
+                              RuleNode("count", {"at_least": " １２ "})))  # fmt: skip
+    rule = tree_to_rule(tree, "against", "count")
     assert [one["at_least"] for one in rule["condition"]["of"]] == ["3/4", 12]
 
 
 def test_what_no_form_of_ours_sends_is_left_out():
-    assert read({}) is None
-    assert read({"rule.kind": ["burn"]}) is None
+    assert parse_rule_form({}) is None
+    assert parse_rule_form({"rule.kind": ["burn"]}) is None
     deep = {f"rule{'.1' * n}.kind": ["all"] for n in range(40)}
-    assert kinds(read(deep)) == ("all", ("all", ("all",)))
+    assert kinds(parse_rule_form(deep)) == ("all", ("all", ("all",)))

@@ -9,19 +9,19 @@ from hypothesis import strategies as st
 
 from portal.core.errors import ValidationError
 from portal.signoffs.quorum.evaluation import (
-    PRESETS,
+    RULE_PRESETS,
     VoteChoice,
     Voter,
     bind_members,
-    evaluate,
-    fraction,
-    named_members,
+    build_per_category_condition,
+    describe_quorum_rule,
+    evaluate_quorum,
+    list_named_members,
     parse_rule,
     parse_rule_file,
-    per_category,
-    rule_sentence,
+    parse_share,
 )
-from tests.signoffs.quorum.brute_force import brute
+from tests.signoffs.quorum.brute_force import evaluate_by_brute_force
 from tests.support.tiers import sample_size
 
 CATEGORIES = ("animation", "music", "games")
@@ -89,7 +89,7 @@ RULES = st.tuples(
 @given(RULES, ROLLS)
 def test_equals_the_brute_force_evaluator(rule, case):
     roll, votes = case
-    assert evaluate(rule, roll, votes).reached == brute(rule, roll, votes)
+    assert evaluate_quorum(rule, roll, votes).reached == evaluate_by_brute_force(rule, roll, votes)
 
 
 @settings(max_examples=sample_size(400))
@@ -99,7 +99,7 @@ def test_order_plays_no_part(rule, case, chance):
     shuffled = list(roll)
     chance.shuffle(shuffled)
     turned = dict(reversed(votes.items()))
-    mine, theirs = evaluate(rule, roll, votes), evaluate(rule, shuffled, turned)
+    mine, theirs = evaluate_quorum(rule, roll, votes), evaluate_quorum(rule, shuffled, turned)
     assert (mine.reached, mine.tally) == (theirs.reached, theirs.tally)
 
 
@@ -111,7 +111,7 @@ def test_one_more_approval_never_takes_the_quorum_away(rule, case, data):
         return
     voter = data.draw(st.sampled_from(roll))
     more = {**votes, voter.member_id: VoteChoice.approve}
-    assert evaluate(rule, roll, more).reached or not evaluate(rule, roll, votes).reached
+    assert evaluate_quorum(rule, roll, more).reached or not evaluate_quorum(rule, roll, votes).reached
 
 
 @settings(max_examples=sample_size(600))
@@ -124,15 +124,19 @@ def test_a_withdrawal_of_an_approval_never_brings_it_about(rule, case, data):
     gone = data.draw(st.sampled_from(approving)).member_id
     less = {member: voice for member, voice in votes.items() if member != gone}
     # Taking an answer back shrinks the base "answered"; still it cannot raise the share of approvals.
-    assert evaluate(rule, roll, votes).reached or not evaluate(rule, roll, less).reached
+    assert evaluate_quorum(rule, roll, votes).reached or not evaluate_quorum(rule, roll, less).reached
 
 
 @settings(max_examples=sample_size(400))
 @given(RULES, ROLLS)
 def test_what_is_missing_is_said_exactly_when_it_is_not_reached(rule, case):
-    verdict = evaluate(rule, *case)
+    verdict = evaluate_quorum(rule, *case)
     assert bool(verdict.missing) != verdict.reached
-    for sentence in (*verdict.missing, rule_sentence(rule), *(one.sentence for one in verdict.conditions)):
+    for sentence in (
+        *verdict.missing,
+        describe_quorum_rule(rule),
+        *(one.sentence for one in verdict.conditions),
+    ):
         assert "%(" not in sentence.render("en")
         assert sentence.render("ja")
 
@@ -149,7 +153,7 @@ def test_the_number_missing_is_the_least_that_helps(share, reservations, case):
         return
     roll, votes = case
     rule = parse_rule({"condition": {"kind": "share", bound: text, "of": of}, "reservations": reservations})
-    verdict = evaluate(rule, roll, votes)
+    verdict = evaluate_quorum(rule, roll, votes)
     if verdict.reached:
         return
     held = [
@@ -160,7 +164,9 @@ def test_the_number_missing_is_the_least_that_helps(share, reservations, case):
         (
             n
             for n in range(1, len(helpers) + 1)
-            if evaluate(rule, roll, {**votes, **dict.fromkeys(helpers[:n], VoteChoice.approve)}).reached
+            if evaluate_quorum(
+                rule, roll, {**votes, **dict.fromkeys(helpers[:n], VoteChoice.approve)}
+            ).reached
         ),
         None,
     )
@@ -204,8 +210,8 @@ def approvals(n):
 )
 def test_exact_at_the_boundary(rule, size, least):
     parsed, roll = parse_rule(rule), roll_of(size)
-    assert evaluate(parsed, roll, approvals(least)).reached
-    short = evaluate(parsed, roll, approvals(least - 1))
+    assert evaluate_quorum(parsed, roll, approvals(least)).reached
+    short = evaluate_quorum(parsed, roll, approvals(least - 1))
     assert not short.reached
     assert [str(one) for one in short.missing] == ["1 more approval"]
     condition = short.conditions[0]
@@ -213,12 +219,12 @@ def test_exact_at_the_boundary(rule, size, least):
 
 
 def test_nobody_on_the_roll_reaches_nothing():
-    for preset in PRESETS:
-        assert not evaluate(parse_rule(preset), (), {}).reached
+    for preset in RULE_PRESETS:
+        assert not evaluate_quorum(parse_rule(preset), (), {}).reached
 
 
 def test_votes_of_strangers_do_not_count():
-    verdict = evaluate(
+    verdict = evaluate_quorum(
         parse_rule("2"), roll_of(3), {"m0": VoteChoice.approve, "stranger": VoteChoice.approve}
     )
     assert not verdict.reached
@@ -227,20 +233,20 @@ def test_votes_of_strangers_do_not_count():
 
 @pytest.mark.parametrize(("abstentions", "reached"), [("ignored", True), ("against", False)])
 def test_abstentions(abstentions, reached):
-    rule = parse_rule({"condition": PRESETS["two thirds"], "abstentions": abstentions})
+    rule = parse_rule({"condition": RULE_PRESETS["two thirds"], "abstentions": abstentions})
     votes = {
         "m0": VoteChoice.approve,
         "m1": VoteChoice.approve,
         "m2": VoteChoice.abstain,
         "m3": VoteChoice.decline,
     }
-    assert evaluate(rule, roll_of(4), votes).reached is reached
+    assert evaluate_quorum(rule, roll_of(4), votes).reached is reached
 
 
 @pytest.mark.parametrize(("reservations", "reached"), [("count", True), ("hold", False)])
 def test_reservations(reservations, reached):
-    rule = parse_rule({"condition": PRESETS["unanimity"], "reservations": reservations})
-    verdict = evaluate(rule, roll_of(2), {"m0": VoteChoice.approve, "m1": VoteChoice.reserve})
+    rule = parse_rule({"condition": RULE_PRESETS["unanimity"], "reservations": reservations})
+    verdict = evaluate_quorum(rule, roll_of(2), {"m0": VoteChoice.approve, "m1": VoteChoice.reserve})
     assert verdict.reached is reached
     assert verdict.tally.approved + verdict.tally.held == 2
     assert verdict.tally.held == (0 if reached else 1)
@@ -264,7 +270,7 @@ def test_what_is_missing_in_words():
         Voter("m1", "animation"),
         Voter("m2", "music", names={"en": "Foo Music K.K.", "ja": "フー音楽株式会社"}),
     )
-    verdict = evaluate(rule, roll, {"m0": VoteChoice.approve, "m1": VoteChoice.decline})
+    verdict = evaluate_quorum(rule, roll, {"m0": VoteChoice.approve, "m1": VoteChoice.decline})
     assert [str(one) for one in verdict.missing] == [
         "2 more approvals",
         "1 more approval from “music”",
@@ -275,13 +281,13 @@ def test_what_is_missing_in_words():
 
 
 def test_the_rule_in_words():
-    assert str(rule_sentence(parse_rule("2/3"))) == (
+    assert str(describe_quorum_rule(parse_rule("2/3"))) == (
         "The letter is carried when at least 2/3 of all members on the roll approve. "
         "Abstentions count as declining. An approval with a reservation counts as an approval."
     )
     rule = bind_members(parse_rule({"kind": "must_include", "members": ["foo"]}), {"foo": "m2"})
-    assert named_members(rule) == ("m2",)
-    assert "Foo Music" in str(rule_sentence(rule, {"m2": {"en": "Foo Music"}}))
+    assert list_named_members(rule) == ("m2",)
+    assert "Foo Music" in str(describe_quorum_rule(rule, {"m2": {"en": "Foo Music"}}))
 
 
 def test_nested_conditions_are_read_one_way():
@@ -301,9 +307,9 @@ def test_nested_conditions_are_read_one_way():
         }
     )
     roll = (Voter("m0", "x", names={"en": "A Inc."}), Voter("m1", "x", names={"en": "B Inc."}))
-    verdict = evaluate(rule, roll, {})
+    verdict = evaluate_quorum(rule, roll, {})
     assert "at least 9 members approve or (at least 2 members approve and A Inc. and B Inc. approve)" in str(
-        rule_sentence(rule, {voter.member_id: voter.names for voter in roll})
+        describe_quorum_rule(rule, {voter.member_id: voter.names for voter in roll})
     )
     assert [str(one) for one in verdict.missing] == [
         "9 more approvals or (2 more approvals and the approval of A Inc. and B Inc.)"
@@ -311,10 +317,10 @@ def test_nested_conditions_are_read_one_way():
 
 
 def test_per_category_wants_every_category():
-    rule = parse_rule(per_category(["music", "animation", "music"]))
+    rule = parse_rule(build_per_category_condition(["music", "animation", "music"]))
     roll = (Voter("m0", "animation"), Voter("m1", "animation"), Voter("m2", "music"))
-    assert not evaluate(rule, roll, {"m0": VoteChoice.approve, "m1": VoteChoice.approve}).reached
-    assert evaluate(rule, roll, {"m0": VoteChoice.approve, "m2": VoteChoice.approve}).reached
+    assert not evaluate_quorum(rule, roll, {"m0": VoteChoice.approve, "m1": VoteChoice.approve}).reached
+    assert evaluate_quorum(rule, roll, {"m0": VoteChoice.approve, "m2": VoteChoice.approve}).reached
 
 
 # --- refusals -------------------------------------------------------------------------------------
@@ -394,4 +400,4 @@ def test_rule_files():
     ],
 )
 def test_fractions_are_exact(text, value):
-    assert fraction(text) == value
+    assert parse_share(text) == value

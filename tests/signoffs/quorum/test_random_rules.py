@@ -6,11 +6,17 @@ from itertools import combinations, product
 
 import pytest
 
-from portal.signoffs.quorum.evaluation import VoteChoice, Voter, evaluate, parse_rule, rule_sentence
-from portal.signoffs.quorum.shortfall import Fewest, fewest_more
+from portal.signoffs.quorum.evaluation import (
+    VoteChoice,
+    Voter,
+    describe_quorum_rule,
+    evaluate_quorum,
+    parse_rule,
+)
+from portal.signoffs.quorum.shortfall import ApprovalShortfall, compute_shortfall
 from tests.signoffs.quorum import random_rules
-from tests.signoffs.quorum.reference_parser import Reader
-from tests.signoffs.quorum.test_evaluation import brute
+from tests.signoffs.quorum.reference_parser import RuleSentenceEvaluator
+from tests.signoffs.quorum.test_evaluation import evaluate_by_brute_force
 from tests.support.tiers import SOAK
 
 
@@ -18,20 +24,20 @@ def agreeing(seed, times):
     """Counts *times* votes three ways, and once more with one more approval; how many were reached."""
     chance, reached = random.Random(seed), 0
     for _ in range(times):
-        rule, roll = random_rules.rule(chance), random_rules.roll(chance)
-        votes = random_rules.votes(chance, roll)
+        rule, roll = random_rules.generate_rule(chance), random_rules.generate_roll(chance)
+        votes = random_rules.generate_votes(chance, roll)
         case = (rule, roll, votes)
-        verdict = evaluate(*case).reached
-        assert verdict == brute(*case), case
-        assert verdict == Reader(str(rule_sentence(rule)), roll, votes).holds(), (
-            str(rule_sentence(rule)),
+        verdict = evaluate_quorum(*case).reached
+        assert verdict == evaluate_by_brute_force(*case), case
+        assert verdict == RuleSentenceEvaluator(str(describe_quorum_rule(rule)), roll, votes).holds(), (
+            str(describe_quorum_rule(rule)),
             case,
         )
         shuffled = chance.sample(roll, len(roll))
-        assert verdict == evaluate(rule, shuffled, dict(reversed(votes.items()))).reached, case
+        assert verdict == evaluate_quorum(rule, shuffled, dict(reversed(votes.items()))).reached, case
         if verdict:
             more = {**votes, chance.choice(roll).member_id: VoteChoice.approve} if roll else votes
-            assert evaluate(rule, roll, more).reached, (case, more)
+            assert evaluate_quorum(rule, roll, more).reached, (case, more)
         reached += verdict
     return reached
 
@@ -52,7 +58,7 @@ def tried_out(rule, roll, votes):
     helpers = [voter.member_id for voter in roll if votes.get(voter.member_id) in waits]
     for n in range(len(helpers) + 1):
         for some in combinations(helpers, n):
-            if evaluate(rule, roll, {**votes, **dict.fromkeys(some, VoteChoice.approve)}).reached:
+            if evaluate_quorum(rule, roll, {**votes, **dict.fromkeys(some, VoteChoice.approve)}).reached:
                 return n
     return None
 
@@ -61,12 +67,14 @@ def fewest_are_right(seed, times):
     """How many numbers were exact, how many only between two bounds."""
     chance, exact, between = random.Random(seed), 0, 0
     for _ in range(times):
-        rule, roll = random_rules.rule(chance), random_rules.roll(chance, 8)
+        rule, roll = random_rules.generate_rule(chance), random_rules.generate_roll(chance, 8)
         votes = {
-            key: voice for key, voice in random_rules.votes(chance, roll).items() if chance.random() < 0.5
+            key: voice
+            for key, voice in random_rules.generate_votes(chance, roll).items()
+            if chance.random() < 0.5
         }
         case = (rule, roll, votes)
-        true, found = tried_out(*case), fewest_more(*case)
+        true, found = tried_out(*case), compute_shortfall(*case)
         if true is None:
             assert found is None, (case, found)
             continue
@@ -97,7 +105,9 @@ def test_the_fewest_further_approvals_are_the_fewest():
 )  # fmt: skip
 def test_the_fewest_on_a_roll_of_36(rule, votes, fewest):
     roll = [Voter(f"m{n}", "music" if n % 3 else "games", works=n) for n in range(36)]
-    assert fewest_more(parse_rule(rule), roll, votes) == (None if fewest is None else Fewest(fewest, fewest))
+    assert compute_shortfall(parse_rule(rule), roll, votes) == (
+        None if fewest is None else ApprovalShortfall(fewest, fewest)
+    )
 
 
 def test_a_rule_with_very_many_ways_is_told_roughly():
@@ -107,8 +117,8 @@ def test_a_rule_with_very_many_ways_is_told_roughly():
         "of": [{"kind": "count", "at_least": 3}, {"kind": "works_at_least", "at_least": 4}],
     }
     rule, roll = parse_rule({"kind": "all", "of": [pair] * 7}), [Voter(f"m{n}", "music") for n in range(5)]
-    assert fewest_more(rule, roll, {}) == Fewest(1, 5)
-    assert fewest_more(rule, roll, {f"m{n}": VoteChoice.decline for n in range(3)}) is None
+    assert compute_shortfall(rule, roll, {}) == ApprovalShortfall(1, 5)
+    assert compute_shortfall(rule, roll, {f"m{n}": VoteChoice.decline for n in range(3)}) is None
 
 
 # --- boundaries -----------------------------------------------------------------------------------
@@ -126,7 +136,7 @@ def test_every_share_is_exact_at_its_boundary(share):
         enough = (part * size).__floor__() + 1 if bound == "more_than" else (part * size).__ceil__()
         for n, reached in ((enough, True), (enough - 1, False)):
             votes = {f"m{i}": VoteChoice.approve for i in range(n)}
-            assert evaluate(rule, roll, votes).reached is reached, (bound, size, n)
+            assert evaluate_quorum(rule, roll, votes).reached is reached, (bound, size, n)
 
 
 def test_thirds_by_weight_are_exact():
@@ -139,5 +149,7 @@ def test_thirds_by_weight_are_exact():
         ("at_least", light, False),
     ]:
         rule = parse_rule({"kind": "share", bound: "2/3", "by": "weight"})
-        assert evaluate(rule, roll, votes).reached is reached
-    assert evaluate(parse_rule({"kind": "share", "at_least": "1/3", "by": "weight"}), roll, light).reached
+        assert evaluate_quorum(rule, roll, votes).reached is reached
+    assert evaluate_quorum(
+        parse_rule({"kind": "share", "at_least": "1/3", "by": "weight"}), roll, light
+    ).reached

@@ -5,9 +5,9 @@ import email.policy
 
 from portal import db
 from portal.audit import log
-from portal.audit.signed_note import open_checkpoint
+from portal.audit.signed_note import verify_checkpoint
 from portal.notifications import delivery
-from portal.signoffs.receipts.document import LOGGED
+from portal.signoffs.receipts.document import SIGNOFF_LOG_KIND
 from tests.application.small_app import small_app
 
 
@@ -19,7 +19,9 @@ def test_the_mailed_receipt_has_a_checkpoint_that_covers_it(tmp_path, database, 
         signoff = stage.sign(0).signoff
         while delivery.deliver_due(stage.staff.at):
             pass
-        position = db.read(lambda session, _act: log.position_of(session, LOGGED, signoff.id), stage.staff)
+        position = db.read(
+            lambda session, _act: log.find_entry_position(session, SIGNOFF_LOG_KIND, signoff.id), stage.staff
+        )
     sent = (
         email.message_from_bytes(one.read_bytes(), policy=email.policy.default)
         for one in tmp_path.glob("outbox/*.eml")
@@ -27,4 +29,4 @@ def test_the_mailed_receipt_has_a_checkpoint_that_covers_it(tmp_path, database, 
     (text,) = [
         one.get_content().replace("\r\n", "\n") for one in sent if one["Subject"].startswith("Receipt")
     ]
-    assert open_checkpoint(text[text.index(key.origin) :], key.verifier).size > position
+    assert verify_checkpoint(text[text.index(key.origin) :], key.verifier).size > position

@@ -21,11 +21,11 @@ from portal.audit.keys import load_or_make_signer
 from portal.core.actor import system_actor
 from portal.letters import service as letters
 from portal.letters.issuance import service as issuance
-from portal.letters.verification.service import proof_of
+from portal.letters.verification.service import get_log_proof
 from portal.signoffs import service
 from portal.signoffs.receipts.verification import verify_logged
-from tests.audit.tampered_proofs import changed_proofs
-from tests.letters.world import open_test_house
+from tests.audit.tampered_proofs import generate_tampered_proofs
+from tests.letters.world import open_test_installation
 from tests.support.programs import GO_PATH, go
 
 pytestmark = pytest.mark.integration
@@ -89,7 +89,9 @@ def receipts(lite, key):
     db.run(log.sign_checkpoint, system_actor(lite.staff.at), key=key)
     return [
         json.loads(
-            json.dumps(db.read(service.proof_document, lite.staff, signoff_id=one.signoff.id, vkey=key.vkey))
+            json.dumps(
+                db.read(service.get_proof_document, lite.staff, signoff_id=one.signoff.id, vkey=key.vkey)
+            )
         )
         for one in placed
     ]
@@ -166,17 +168,17 @@ def test_parts_of_two_receipts_make_none(stranger, receipts, key):
 
 def test_a_letter_is_checked_by_a_stranger(client, lite, tmp_path):
     """Both editions of a letter as the portal issues it, with the proof that goes out with it."""
-    house = open_test_house(tmp_path / "house")
+    house = open_test_installation(tmp_path / "house")
     lite.open("2/3", officers_needed=1)
     lite.carry(0, 1)
     lite.countersign()
-    issue = db.run(issuance.reserve, lite.staff, letter_id=lite.letter_id, house=house)
-    issuance.seal(lite.staff, issue_id=issue.id, house=house)
+    issue = db.run(issuance.reserve_issue, lite.staff, letter_id=lite.letter_id, house=house)
+    issuance.seal_issue(lite.staff, issue_id=issue.id, house=house)
     db.run(log.sign_checkpoint, lite.staff, key=house.log_key)
-    proof = db.read(lambda session, _act: proof_of(session, issue.id), lite.staff)
-    editions = db.read(letters.issue, lite.staff, issue.id).editions
+    proof = db.read(lambda session, _act: get_log_proof(session, issue.id), lite.staff)
+    editions = db.read(letters.get_issue, lite.staff, issue.id).editions
     assert len(editions) == 2
-    mutated = list(islice(changed_proofs(proof, proof, Random(8)), 400))
+    mutated = list(islice(generate_tampered_proofs(proof, proof, Random(8)), 400))
     for edition in editions:
         folder = tmp_path / edition.edition
         folder.mkdir()

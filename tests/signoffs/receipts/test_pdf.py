@@ -13,11 +13,11 @@ from portal.audit.keys import load_or_make_signer
 from portal.core.actor import system_actor
 from portal.letters.verification.pdf_reader import SealedPdf
 from portal.signoffs import service
-from portal.signoffs.receipts.labels import verified
-from portal.signoffs.receipts.pdf import EMBEDDED, receipt_pdf
-from portal.signoffs.receipts.pdf_verification import check_paper
+from portal.signoffs.receipts.labels import describe_receipt_authority
+from portal.signoffs.receipts.pdf import PROOF_ATTACHMENT_NAME, render_receipt_pdf
+from portal.signoffs.receipts.pdf_verification import verify_receipt_pdf
 from portal.signoffs.receipts.verification import verify_logged
-from tests.lib.pdf.poppler import checked, pages_of, squeezed
+from tests.lib.pdf.poppler import check_with_qpdf, extract_pdf_pages, strip_whitespace
 
 RESERVED = {"section_id": "law", "text": "Softer, 「穏やかに」 please 𠮷😀."}
 
@@ -46,17 +46,17 @@ def proof(lite, key):
     )
     placed = lite.sign(0, "approve_with_reservation", reservation=RESERVED)
     db.run(log.sign_checkpoint, system_actor(lite.staff.at), key=key)
-    found = db.read(service.proof_document, lite.staff, signoff_id=placed.signoff.id, vkey=key.vkey)
+    found = db.read(service.get_proof_document, lite.staff, signoff_id=placed.signoff.id, vkey=key.vkey)
     return json.loads(json.dumps(found))
 
 
 @pytest.mark.integration
 @pytest.mark.parametrize("language", ["en", "ja"])
 def test_all_of_it_is_on_paper(proof, language, tmp_path):
-    pdf = receipt_pdf(proof, language)
-    assert pdf == receipt_pdf(proof, language)
-    checked(pdf, tmp_path)
-    read = re.sub(FOOT, "", squeezed("".join(pages_of(pdf, "-raw"))))
+    pdf = render_receipt_pdf(proof, language)
+    assert pdf == render_receipt_pdf(proof, language)
+    check_with_qpdf(pdf, tmp_path)
+    read = re.sub(FOOT, "", strip_whitespace("".join(extract_pdf_pages(pdf, "-raw"))))
     receipt = proof["receipt"]
     words = [texts[language] for texts in receipt["consent_texts"]["texts"].values()]
     text = [
@@ -70,13 +70,15 @@ def test_all_of_it_is_on_paper(proof, language, tmp_path):
     plain = [one for one in text if "*" not in one and "[" not in one]
     assert len(plain) > 10
     for one in (*words, *plain, *shown, *names, "穏やかに"):
-        assert squeezed(one) in read, one
+        assert strip_whitespace(one) in read, one
 
 
 @pytest.mark.integration
 def test_it_tells_nothing_of_other_companies(lite, proof):
     """Neither on its pages nor in the file in it, names, ids, people, reasons, digests or numbers."""
-    whole = json.dumps(proof, ensure_ascii=False) + "".join(pages_of(receipt_pdf(proof, "en"), "-raw"))
+    whole = json.dumps(proof, ensure_ascii=False) + "".join(
+        extract_pdf_pages(render_receipt_pdf(proof, "en"), "-raw")
+    )
     others = db.read(lambda s, act: service.current_signoffs(s, lite.round.id, act.at), lite.staff)
     for member_id in lite.member_ids[1:]:
         act = others[member_id]
@@ -89,21 +91,21 @@ def test_it_tells_nothing_of_other_companies(lite, proof):
 
 
 def test_nothing_in_it_can_be_changed(proof, key):
-    pdf = receipt_pdf(proof, "ja")
-    inside = json.loads(SealedPdf(pdf).embedded_files()[EMBEDDED])
+    pdf = render_receipt_pdf(proof, "ja")
+    inside = json.loads(SealedPdf(pdf).embedded_files()[PROOF_ATTACHMENT_NAME])
     assert inside == proof
     assert verify_logged(inside, key.vkey)
-    assert check_paper(pdf, inside, key.vkey).holds
+    assert verify_receipt_pdf(pdf, inside, key.vkey).holds
     places = range(0, len(pdf), len(pdf) // 6)
     for bad in (*(pdf[:at] + bytes([pdf[at] ^ 1]) + pdf[at + 1 :] for at in places), pdf + b"\n", pdf[:-1]):
-        assert not check_paper(bad, inside, key.vkey).holds
-    assert not check_paper(pdf, {**inside, "more": 1}, key.vkey).holds
+        assert not verify_receipt_pdf(bad, inside, key.vkey).holds
+    assert not verify_receipt_pdf(pdf, {**inside, "more": 1}, key.vkey).holds
 
 
 def test_the_command_takes_the_pdf(proof, key, tmp_path):
     app = Flask("portal")
     app.extensions["rensho-house"] = SimpleNamespace(log_key=key)
-    file, pdf = tmp_path / "receipt.pdf", receipt_pdf(proof, "en")
+    file, pdf = tmp_path / "receipt.pdf", render_receipt_pdf(proof, "en")
 
     def said(data):
         file.write_bytes(data)
@@ -124,7 +126,7 @@ def test_an_answer_that_staff_recorded_is_not_said_to_be_proved_by_the_company()
     proved = {"factors": [{"kind": "password", "at": "2026-11-21T09:00:00.000000Z"}]}
     evidence = {"authority": "Case manager", "signed_in_with": proved["factors"], "proof": proved}
     own, heard = {"evidence": evidence}, {"said_by": {"name": "Naoko", "office": "General Counsel"}}
-    assert next(value for _, value in verified({"act": own}, "en")) == "Case manager"
-    assert len(verified({"act": own}, "en")) == 3
-    told = verified({"act": {**own, "recorded": heard}}, "en")
+    assert next(value for _, value in describe_receipt_authority({"act": own}, "en")) == "Case manager"
+    assert len(describe_receipt_authority({"act": own}, "en")) == 3
+    told = describe_receipt_authority({"act": {**own, "recorded": heard}}, "en")
     assert [value for _, value in told] == ["General Counsel"]

@@ -23,7 +23,7 @@ def key(tmp_path):
 
 
 def document(lite, act, signoff_id, key):
-    return db.read(service.proof_document, act, signoff_id=signoff_id, vkey=key.vkey)
+    return db.read(service.get_proof_document, act, signoff_id=signoff_id, vkey=key.vkey)
 
 
 @pytest.fixture
@@ -80,8 +80,8 @@ def test_what_does_not_prove_it(lite, key, placed, tmp_path):
 
 
 def latest(lite, index):
-    with db.current().readers() as session:
-        return service.history(session, lite.round.id, lite.member_ids[index])[-1].id
+    with db.get_database().readers() as session:
+        return service.list_signoff_history(session, lite.round.id, lite.member_ids[index])[-1].id
 
 
 # --- on the command line --------------------------------------------------------

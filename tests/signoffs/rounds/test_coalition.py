@@ -3,9 +3,16 @@
 import pytest
 
 from portal import db
-from portal.signoffs.answers.coalition_preview import as_it_stands
+from portal.signoffs.answers.coalition_preview import preview_coalition_paragraph
 from portal.signoffs.receipts.document import verify_receipt
-from portal.signoffs.rounds.coalition import Backer, Work, bind, computed, fields, in_words
+from portal.signoffs.rounds.coalition import (
+    Backer,
+    CoalitionWork,
+    compute_coalition,
+    get_industry_labels,
+    render_coalition_paragraph,
+    resolve_coalition,
+)
 from tests.signoffs.stage import CONSENTS
 
 NAMES = {
@@ -13,21 +20,23 @@ NAMES = {
     "m2": {"ja": "石狩ゲームス株式会社", "en": "Ishikari Games"},
     "m3": {"en": "Étoile Musique"},
 }
-COMET = Work(("m1",), "青い彗星", {"ja": "青い彗星", "en": "Blue Comet"})
-TRAIN = Work(("m1",), "夜の列車", {"ja": "夜の列車"})
-GAME = Work(("m2", "m3"), "Seven Lanterns", {"en": "Seven Lanterns", "ja": "七つの灯籠"})
+COMET = CoalitionWork(("m1",), "青い彗星", {"ja": "青い彗星", "en": "Blue Comet"})
+TRAIN = CoalitionWork(("m1",), "夜の列車", {"ja": "夜の列車"})
+GAME = CoalitionWork(("m2", "m3"), "Seven Lanterns", {"en": "Seven Lanterns", "ja": "七つの灯籠"})
 BACKERS = [
     Backer("m1", NAMES["m1"], "アニメ"),
     Backer("m2", NAMES["m2"], "games"),
     Backer("m3", NAMES["m3"], "other"),
 ]
-WORDS = fields(("アニメ", "games", "other"), ("en", "ja"))
+WORDS = get_industry_labels(("アニメ", "games", "other"), ("en", "ja"))
 
 
 def bound(*flagships):
     listed = {"m1": [COMET, TRAIN], "m2": [GAME]}
     given = [{"member": member, "works": list(works)} for member, *works in flagships]
-    return bind({"categories": True, "flagships": given}, NAMES, lambda member: listed.get(member, ()))
+    return resolve_coalition(
+        {"categories": True, "flagships": given}, NAMES, lambda member: listed.get(member, ())
+    )
 
 
 def test_a_member_is_found_by_any_name_and_a_work_by_any_title():
@@ -47,8 +56,8 @@ def test_what_nobody_has_is_told_and_left_out():
 
 
 def said(total, named, flagships, works=(COMET, TRAIN, GAME)):
-    value = computed(bound(*flagships).wanted, total, BACKERS[:named], works, WORDS)
-    return in_words(value, "en"), in_words(value, "ja")
+    value = compute_coalition(bound(*flagships).wanted, total, BACKERS[:named], works, WORDS)
+    return render_coalition_paragraph(value, "en"), render_coalition_paragraph(value, "ja")
 
 
 AOBA, GAMES, ETOILE = (
@@ -123,12 +132,12 @@ def voting(lite, monkeypatch):
         lite.submissions[member].id: [SimpleNamespace(title=f"Work {n}", title_ja=f"作品{n}", title_en="")]
         for n, member in enumerate(lite.member_ids[:2])
     }
-    monkeypatch.setattr(works, "submission_rows", lambda _session, submission: rows.get(submission, ()))
+    monkeypatch.setattr(works, "load_submission_rows", lambda _session, submission: rows.get(submission, ()))
     names = [line.names["en"] for line in db.read(lambda session, act: lines(session, lite), lite.staff)]
     wanted = [{"member": names[n], "works": [f"作品{n}"]} for n in (0, 1)] + [
         {"member": "Nobody Films", "works": []}
     ]
-    real = drafting._view
+    real = drafting._to_letter_view
 
     def with_coalition(session, row):
         from dataclasses import replace
@@ -136,7 +145,7 @@ def voting(lite, monkeypatch):
         view = real(session, row)
         return replace(view, brief={**view.brief, "coalition": {"categories": True, "flagships": wanted}})
 
-    monkeypatch.setattr(drafting, "_view", with_coalition)
+    monkeypatch.setattr(drafting, "_to_letter_view", with_coalition)
     lite.names = names
     return lite
 
@@ -148,15 +157,15 @@ def lines(session, stage):
 
 
 def paragraph(stage, act, language="en"):
-    return db.read(as_it_stands, act, view=stage.now(), languages=("en", "ja"))[language]
+    return db.read(preview_coalition_paragraph, act, view=stage.now(), languages=("en", "ja"))[language]
 
 
 def test_what_is_signed_has_the_examples_and_what_nobody_has_is_said_before(voting):
     from portal.signoffs import service as signoffs
     from tests.signoffs.stage import DEADLINE
 
-    terms = signoffs.Terms(DEADLINE)
-    ahead = db.read(signoffs.outlook, voting.staff, letter_id=voting.letter_id, rule="2/3", terms=terms)
+    terms = signoffs.RoundTerms(DEADLINE)
+    ahead = db.read(signoffs.preview_round, voting.staff, letter_id=voting.letter_id, rule="2/3", terms=terms)
     item = next(one for one in ahead.items if one.code == "examples")
     assert "“Nobody Films” as an example" in item.sentence.render("en")
     voting.open()

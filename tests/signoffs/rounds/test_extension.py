@@ -36,12 +36,14 @@ def publish_anew(stage):
 
 
 def changes(stage):
-    found = db.read(lambda session, _act: signoffs.extensions(session, [stage.round.id]), stage.staff)
+    found = db.read(
+        lambda session, _act: signoffs.get_deadline_extensions(session, [stage.round.id]), stage.staff
+    )
     return found.get(stage.round.id, ())
 
 
 def column(sql):
-    with db.current().readers() as session:
+    with db.get_database().readers() as session:
         return list(session.scalars(sa.text(sql)))
 
 
@@ -118,7 +120,7 @@ def test_the_worker_closes_while_staff_extends(stage):
     for _ in range(4):
         stage.open()
         results = at_once(
-            *[lambda: db.run(signoffs.close_due, system_actor(DEADLINE), stage.round.id)] * 2,
+            *[lambda: db.run(signoffs.close_round_if_due, system_actor(DEADLINE), stage.round.id)] * 2,
             *[lambda: extend(stage, at=DEADLINE - timedelta(seconds=1), shown=DEADLINE)] * 2,
         )
         view, moved = stage.now(), changes(stage)
@@ -145,16 +147,16 @@ def test_without_the_lock_a_round_lapses_with_time_left(stage_of, request, monke
             met.wait(10)  # both have read before either writes
             return found
 
-        monkeypatch.setattr(closing.db, "lock", unlocked)
-        monkeypatch.setattr(closing.drafting, "hold", lambda *_a: None)
+        monkeypatch.setattr(closing.db, "lock_row", unlocked)
+        monkeypatch.setattr(closing.drafting, "lock_letter", lambda *_a: None)
         at_once(
-            lambda: db.run(signoffs.close_due, system_actor(DEADLINE), stage.round.id),
+            lambda: db.run(signoffs.close_round_if_due, system_actor(DEADLINE), stage.round.id),
             lambda: extend(stage, at=DEADLINE - timedelta(seconds=1), shown=DEADLINE),
         )
         assert stage.now().state == "lapsed"
         assert len(changes(stage)) == 1
     finally:
-        db.use(None)
+        db.set_database(None)
         database.dispose()
 
 
@@ -170,13 +172,13 @@ def test_members_see_less_and_never_more(lite, now, wanted):
     change = {"round_id": lite.round.id, "visibility": signoffs.Visibility(wanted)}
     if SEEN.index(wanted) < SEEN.index(now):
         with pytest.raises(Conflict):
-            db.run(signoffs.show_less, lite.staff, **change)
+            db.run(signoffs.restrict_visibility, lite.staff, **change)
         wanted = now
     else:
-        assert db.run(signoffs.show_less, lite.staff, **change).visibility == wanted
+        assert db.run(signoffs.restrict_visibility, lite.staff, **change).visibility == wanted
     logged = column("SELECT kind FROM log_entry WHERE kind = 'signoffs:round:tightened'")
     assert len(logged) == (wanted != now)
-    seen = db.read(signoffs.ballot, lite.signatories[lite.member_ids[1]], round_id=lite.round.id)
+    seen = db.read(signoffs.get_ballot, lite.signatories[lite.member_ids[1]], round_id=lite.round.id)
     assert (seen.tally is not None, len(seen.names)) == (wanted != "nothing", int(wanted == "names"))
 
 
@@ -185,7 +187,10 @@ def test_two_change_what_is_seen_at_once(stage):
     at_once(
         *(
             lambda one=one: db.run(
-                signoffs.show_less, stage.staff, round_id=stage.round.id, visibility=signoffs.Visibility(one)
+                signoffs.restrict_visibility,
+                stage.staff,
+                round_id=stage.round.id,
+                visibility=signoffs.Visibility(one),
             )
             for one in ("counts", "nothing") * 3
         )
@@ -195,11 +200,11 @@ def test_two_change_what_is_seen_at_once(stage):
 
 def test_demands_that_are_due_before_the_vote_ends(lite):
     lite.open()
-    due = db.read(extension.early_demands, lite.staff, round_id=lite.round.id, until=DEADLINE.date())
+    due = db.read(extension.find_demands_due_by, lite.staff, round_id=lite.round.id, until=DEADLINE.date())
     assert due == {}
     far = DEADLINE.date() + timedelta(days=900)
-    found = db.read(extension.early_demands, lite.staff, round_id=lite.round.id, until=far)
+    found = db.read(extension.find_demands_due_by, lite.staff, round_id=lite.round.id, until=far)
     assert found
     first = min(found.values())
-    on_the_day = db.read(extension.early_demands, lite.staff, round_id=lite.round.id, until=first)
+    on_the_day = db.read(extension.find_demands_due_by, lite.staff, round_id=lite.round.id, until=first)
     assert first in on_the_day.values()

@@ -40,7 +40,12 @@ def test_a_vote_that_leads_to_no_letter_keeps_nobody(lite, ends):
     lite.open()
     lite.carry()
     if ends == "refused":
-        db.run(signoffs.refuse, lite.officers[0], round_id=lite.round.id, reason="A wrong name.")
+        db.run(
+            signoffs.return_letter_to_drafting,
+            lite.officers[0],
+            round_id=lite.round.id,
+            reason="A wrong name.",
+        )
     else:
         lite.publish(change=lambda _code, text: text.replace("Company", "Newcomer"))
     assert leave(lite) == "left"

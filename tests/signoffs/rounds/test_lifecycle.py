@@ -8,7 +8,14 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.core.actor import StepUpProof
-from portal.core.errors import Conflict, Forbidden, NotFound, ProofNeeded, StaleDataError, ValidationError
+from portal.core.errors import (
+    Conflict,
+    Forbidden,
+    NotFound,
+    StaleDataError,
+    StepUpRequiredError,
+    ValidationError,
+)
 from portal.core.permissions import Permission, Role
 from portal.drafting import service as drafting
 from portal.signoffs import service as signoffs
@@ -16,12 +23,12 @@ from portal.signoffs.models import Countersigning, RoundState
 from portal.signoffs.quorum.evaluation import VoteChoice
 from portal.signoffs.receipts.document import verify_receipt
 from tests.conftest import make_act
-from tests.signoffs.stage import AT, DEADLINE, DUE, LATER, submission
+from tests.signoffs.stage import AT, DEADLINE, DUE, LATER, make_submission
 
 
 def missing(stage):
     return db.read(
-        lambda session, act: signoffs.verdict(session, stage.round.id, act.at), stage.staff
+        lambda session, act: signoffs.get_verdict(session, stage.round.id, act.at), stage.staff
     ).missing
 
 
@@ -66,7 +73,8 @@ def test_one_company_one_voice(stage):
     )
     assert {member: one.id for member, one in stand.items()} == {stage.member_ids[0]: receipt.signoff.id}
     history = db.read(
-        lambda session, _act: signoffs.history(session, stage.round.id, stage.member_ids[0]), stage.staff
+        lambda session, _act: signoffs.list_signoff_history(session, stage.round.id, stage.member_ids[0]),
+        stage.staff,
     )
     assert [one.decision for one in history] == ["decline", "abstain", "approve"]
     assert [one.sequence for one in history] == [1, 2, 3]
@@ -95,7 +103,7 @@ def test_what_you_saw_is_what_you_sign(lite, what):
 def test_a_works_list_submitted_meanwhile_is_read_again(lite):
     lite.open()
     shown = lite.shown(lite.member_ids[0])
-    lite.submissions[lite.member_ids[0]] = submission(7, 2)
+    lite.submissions[lite.member_ids[0]] = make_submission(7, 2)
     with pytest.raises(StaleDataError, match="works list"):
         lite.sign(0, shown=shown)
     receipt = lite.sign(0)
@@ -103,7 +111,7 @@ def test_a_works_list_submitted_meanwhile_is_read_again(lite):
 
 
 def test_a_returned_works_list_counts_as_none(lite):
-    lite.submissions[lite.member_ids[0]] = submission(state="returned")
+    lite.submissions[lite.member_ids[0]] = make_submission(state="returned")
     lite.open()
     assert lite.sign(0).signoff.submission_digest is None
 
@@ -122,7 +130,7 @@ def test_a_new_revision_ends_the_vote(stage):
     assert not db.read(
         lambda session, act: signoffs.current_signoffs(session, stage.round.id, act.at), stage.staff
     )
-    ballot = db.read(signoffs.ballot, stage.signatories[stage.member_ids[0]], round_id=stage.round.id)
+    ballot = db.read(signoffs.get_ballot, stage.signatories[stage.member_ids[0]], round_id=stage.round.id)
     assert ballot.signed_before is not None  # the page shows what changed since then
 
 
@@ -134,7 +142,8 @@ def test_a_new_revision_after_the_vote_stops_the_issue(stage):
     with pytest.raises(Conflict, match="newer revision"):
         stage.freeze()
     assert (
-        db.read(lambda session, _act: signoffs.carried_round(session, stage.letter_id), stage.staff) is None
+        db.read(lambda session, _act: signoffs.find_carried_round(session, stage.letter_id), stage.staff)
+        is None
     )
     stage.open()  # the letter is in drafting, and can be voted on again
 
@@ -251,7 +260,9 @@ def test_after_the_letter_has_its_number_the_count_stays(stage):
     assert stage.freeze() == frozen
     assert stage.now().countersigning.state == "complete"
     with pytest.raises(Conflict):
-        db.run(signoffs.refuse, stage.officers[1], round_id=stage.round.id, reason="Too late.")
+        db.run(
+            signoffs.return_letter_to_drafting, stage.officers[1], round_id=stage.round.id, reason="Too late."
+        )
 
 
 def test_the_freeze_counts_again(stage, monkeypatch):
@@ -355,14 +366,14 @@ def test_only_a_freshly_proven_signatory_of_a_member_on_the_roll_signs(lite):
     good = lite.signatories[member]
     for act, error in [
         (replace(good, roles=frozenset({Role.manager})), Forbidden),
-        (replace(good, proof=StepUpProof(None, "", good.at - timedelta(minutes=6))), ProofNeeded),
-        (replace(good, proof=None), ProofNeeded),
+        (replace(good, proof=StepUpProof(None, "", good.at - timedelta(minutes=6))), StepUpRequiredError),
+        (replace(good, proof=None), StepUpRequiredError),
         (make_act(Role.signatory, member_id="f" * 32, at=AT), NotFound),
         (lite.staff, Forbidden),
     ]:
         with pytest.raises(error):
             db.run(
-                signoffs.sign,
+                signoffs.submit_signoff,
                 act,
                 round_id=lite.round.id,
                 decision="abstain",
@@ -371,7 +382,7 @@ def test_only_a_freshly_proven_signatory_of_a_member_on_the_roll_signs(lite):
             )
     with pytest.raises(NotFound):
         db.run(
-            signoffs.sign,
+            signoffs.submit_signoff,
             good,
             round_id="0" * 32,
             decision="abstain",
@@ -386,16 +397,16 @@ def test_a_member_sees_its_own_and_nothing_of_the_others(lite):
     lite.sign(0)
     receipt = lite.sign(1, "decline", reason="Our secret.")
     me = lite.signatories[lite.member_ids[0]]
-    ballot = db.read(signoffs.ballot, me, round_id=lite.round.id)
+    ballot = db.read(signoffs.get_ballot, me, round_id=lite.round.id)
     assert ballot.tally is None
     assert ballot.names == ()
     assert [one.member_id for one in ballot.acts] == [lite.member_ids[0]]
     with pytest.raises(NotFound):
-        db.read(signoffs.receipt, me, signoff_id=receipt.signoff.id)
+        db.read(signoffs.get_receipt, me, signoff_id=receipt.signoff.id)
     stranger = make_act(Role.signatory, member_id="f" * 32, at=AT)
     for query, kw in [
         (signoffs.get_round, {"round_id": lite.round.id}),
-        (signoffs.ballot, {"round_id": lite.round.id}),
+        (signoffs.get_ballot, {"round_id": lite.round.id}),
     ]:
         with pytest.raises(NotFound):
             db.read(query, stranger, **kw)
@@ -407,7 +418,7 @@ def test_a_round_may_show_more(lite, visibility, tally, names):
     lite.open(visibility=signoffs.Visibility(visibility))
     lite.sign(0)
     lite.sign(1, "decline", reason="No.")
-    ballot = db.read(signoffs.ballot, lite.signatories[lite.member_ids[2]], round_id=lite.round.id)
+    ballot = db.read(signoffs.get_ballot, lite.signatories[lite.member_ids[2]], round_id=lite.round.id)
     assert (ballot.tally is not None) is tally
     assert len(ballot.names) == names
 
@@ -429,7 +440,7 @@ def test_readiness_stops_a_round(lite):
         lite.open("most")
     with pytest.raises(ValidationError):
         lite.open(officers_needed=0)
-    db.run(drafting.abandon, lite.staff, letter_id=lite.letter_id)
+    db.run(drafting.mark_letter_abandoned, lite.staff, letter_id=lite.letter_id)
     with pytest.raises(Conflict, match="given up"):
         lite.open()
 
@@ -442,14 +453,14 @@ def test_members_cannot_open_close_or_cancel(lite):
         (signoffs.close_round, {"round_id": lite.round.id}),
         (signoffs.cancel_round, {"round_id": lite.round.id, "reason": "x"}),
         (
-            signoffs.countersign,
+            signoffs.countersign_letter,
             {
                 "round_id": lite.round.id,
                 "revision_digest": lite.round.revision_digest,
                 "frame_digest": lite.round.frame_digest,
             },
         ),
-        (signoffs.refuse, {"round_id": lite.round.id, "reason": "x"}),
+        (signoffs.return_letter_to_drafting, {"round_id": lite.round.id, "reason": "x"}),
     ]:
         with pytest.raises(Forbidden):
             db.run(use_case, me, **kw)
@@ -462,8 +473,13 @@ def test_an_officer_may_send_it_back(stage):
     stage.open()
     stage.carry()
     with pytest.raises(ValidationError):
-        db.run(signoffs.refuse, stage.officers[0], round_id=stage.round.id, reason="")
-    view = db.run(signoffs.refuse, stage.officers[0], round_id=stage.round.id, reason="A name is wrong.")
+        db.run(signoffs.return_letter_to_drafting, stage.officers[0], round_id=stage.round.id, reason="")
+    view = db.run(
+        signoffs.return_letter_to_drafting,
+        stage.officers[0],
+        round_id=stage.round.id,
+        reason="A name is wrong.",
+    )
     assert view.state == "refused"
     assert view.reason == "A name is wrong."
     with pytest.raises(Conflict):
@@ -478,7 +494,7 @@ def test_countersigning_shows_the_text_it_is_for(lite):
     lite.carry()
     with pytest.raises(StaleDataError):
         db.run(
-            signoffs.countersign,
+            signoffs.countersign_letter,
             lite.officers[0],
             round_id=lite.round.id,
             revision_digest="sha256:" + "0" * 64,
@@ -517,7 +533,7 @@ def test_countersignatures_cannot_be_changed_either(stage):
     stage.countersign()
     with pytest.raises(sa.exc.DBAPIError, match="append-only"), db.transaction() as session:
         session.execute(sa.text("DELETE FROM countersignature"))
-    with db.current().readers() as session:
+    with db.get_database().readers() as session:
         assert session.get(Countersigning, stage.round.id).closed_at == AT
 
 
@@ -559,7 +575,7 @@ def test_the_log_tells_neither_member_nor_decision(lite):
     receipt = lite.sign(1, "decline", reason="Secret.")
     (entry,) = [
         one
-        for one in db.read(log.entries, lite.staff, kind="signoffs:signoff:placed")
+        for one in db.read(log.list_log_entries, lite.staff, kind="signoffs:signoff:placed")
         if one.subject == receipt.signoff.id
     ]
     assert entry.content["payload"] == {"round": lite.round.id, "act": receipt.digest}
@@ -573,7 +589,7 @@ def test_everybody_who_should_know_is_written_to(lite):
     lite.sign(0, "approve_with_reservation", reservation={"section_id": "law", "text": "Softer."})
     lite.carry(1, 2)
     lite.countersign()
-    with db.current().readers() as session:
+    with db.get_database().readers() as session:
         rows = session.execute(sa.text("SELECT template FROM message")).scalars().all()
     for template, count in [
         ("signoffs/opened", 3), ("signoffs/receipt", 3), ("signoffs/reserved", 1), ("signoffs/carried", 3),

@@ -14,16 +14,16 @@ from portal.core.permissions import Role
 from portal.identity import service as identity
 from portal.members import service as members
 from portal.signoffs import service as signoffs
-from portal.signoffs.quorum.shortfall import Fewest
-from tests.signoffs.stage import AT, DEADLINE, submission
+from portal.signoffs.quorum.shortfall import ApprovalShortfall
+from tests.signoffs.stage import AT, DEADLINE, make_submission
 from tests.signoffs.test_countersign import keep_apart
 from tests.signoffs.views.test_voting import Site, seen, site  # noqa: F401 - a fixture
 
-TERMS = signoffs.Terms(DEADLINE)
+TERMS = signoffs.RoundTerms(DEADLINE)
 
 
 def look(stage, rule="2/3", terms=TERMS):
-    return db.read(signoffs.outlook, stage.staff, letter_id=stage.letter_id, rule=rule, terms=terms)
+    return db.read(signoffs.preview_round, stage.staff, letter_id=stage.letter_id, rule=rule, terms=terms)
 
 
 # --- what it would mean -----------------------------------------------------------------------------
@@ -37,14 +37,14 @@ def test_looking_changes_nothing_and_tells_the_rule_and_the_roll(lite):
     assert len(looked.lines) == 3
     assert [one.lacks for one in looked.roll] == [()] * 3
     assert look(lite).seen == looked.seen  # the salt of a frozen frame plays no part
-    assert not db.read(lambda session, _act: signoffs.rounds_of(session, lite.letter_id), lite.staff)
+    assert not db.read(lambda session, _act: signoffs.list_letter_rounds(session, lite.letter_id), lite.staff)
 
 
 def test_what_members_lack_is_said_with_what_it_means(lite):
     first, second, third = lite.member_ids
     del lite.submissions[first]
-    lite.submissions[second] = submission(state="returned")
-    for seat in db.read(lambda session, _act: members.live_seats(session, third), lite.staff):
+    lite.submissions[second] = make_submission(state="returned")
+    for seat in db.read(lambda session, _act: members.list_active_seats(session, third), lite.staff):
         db.run(members.end_seat, system_actor(AT), seat_id=seat.id)
     lacks = {one.line.member_id: " ".join(map(str, one.lacks)) for one in look(lite).roll}
     assert "submitted no works list" in lacks[first]
@@ -56,7 +56,7 @@ def test_who_was_asked_and_does_not_vote_is_told_with_the_reason(lite):
     first, second, third = lite.member_ids
     for member_id, reason in ((first, ""), (second, "We settled alone.")):
         db.run(
-            campaigns.leave,
+            campaigns.end_participation,
             system_actor(AT),
             campaign_id=lite.campaign_id,
             member_id=member_id,
@@ -118,17 +118,22 @@ def test_the_deadline_is_told_in_the_members_time_zones(lite):
 
 
 def leaves(stage):
-    db.run(campaigns.leave, system_actor(AT), campaign_id=stage.campaign_id, member_id=stage.member_ids[0])
+    db.run(
+        campaigns.end_participation,
+        system_actor(AT),
+        campaign_id=stage.campaign_id,
+        member_id=stage.member_ids[0],
+    )
 
 
 def submits(stage):
-    stage.submissions[stage.member_ids[0]] = submission(9, 2)
+    stage.submissions[stage.member_ids[0]] = make_submission(9, 2)
 
 
 def readdressed(stage):
-    campaign = db.read(campaigns.get, stage.staff, campaign_id=stage.campaign_id)
+    campaign = db.read(campaigns.get_campaign, stage.staff, campaign_id=stage.campaign_id)
     db.run(
-        campaigns.edit, stage.staff, campaign_id=campaign.id, title=campaign.title, summary=campaign.summary,
+        campaigns.update_campaign, stage.staff, campaign_id=campaign.id, title=campaign.title, summary=campaign.summary,
         order_rule=str(campaign.order_rule), addressee={"names": {"en": "Somebody Else, Inc."}},
     )  # fmt: skip
 
@@ -149,7 +154,7 @@ def test_what_moved_since_it_was_shown_is_not_opened(lite, what):
     MOVES[what](lite)
     with pytest.raises(StaleDataError):
         lite.open("1", seen=was)
-    assert not db.read(lambda session, _act: signoffs.rounds_of(session, lite.letter_id), lite.staff)
+    assert not db.read(lambda session, _act: signoffs.list_letter_rounds(session, lite.letter_id), lite.staff)
     now = look(lite, "1").seen
     assert [name for name in vars(now) if getattr(now, name) != getattr(was, name)] == [
         "roll" if what == "works" else what
@@ -170,11 +175,13 @@ def test_other_terms_than_those_shown_are_not_opened(lite, other):
 
 
 def test_a_vote_that_needs_more_officers_than_there_are_does_not_open(lite):
-    looked = look(lite, "1", signoffs.Terms(DEADLINE, officers_needed=3))
+    looked = look(lite, "1", signoffs.RoundTerms(DEADLINE, officers_needed=3))
     assert not looked.may_open
     with pytest.raises(Conflict, match="whose authority is verified: 2"):
         lite.open("1", officers_needed=3)
-    (seat, _) = db.read(lambda session, _act: members.live_seats(session, None, Role.officer), lite.staff)
+    (seat, _) = db.read(
+        lambda session, _act: members.list_active_seats(session, None, Role.officer), lite.staff
+    )
     db.run(members.withdraw_authority, lite.staff, claim_id=seat.standing.id, reason="Revoked.")
     with pytest.raises(Conflict, match="whose authority is verified: 1"):
         lite.open("1", officers_needed=2)
@@ -185,7 +192,7 @@ def test_officers_who_open_the_vote_themselves_are_told_that_too_few_remain(lite
     def told():
         return [item.standing for item in look(lite, "1", both).items if item.code == "officers"]
 
-    both, secretary = signoffs.Terms(DEADLINE, officers_needed=2), lite.staff
+    both, secretary = signoffs.RoundTerms(DEADLINE, officers_needed=2), lite.staff
     lite.staff = replace(lite.officers[0], roles=lite.officers[0].roles | secretary.roles)
     assert told() == []
     keep_apart(lite)
@@ -199,7 +206,7 @@ def test_only_whoever_may_open_a_vote_looks_ahead(lite):
     member = lite.signatories[lite.member_ids[0]]
     for act in (member, replace(lite.staff, roles=frozenset({Role.auditor}))):
         with pytest.raises(Forbidden):
-            db.read(signoffs.outlook, act, letter_id=lite.letter_id, rule="1", terms=TERMS)
+            db.read(signoffs.preview_round, act, letter_id=lite.letter_id, rule="1", terms=TERMS)
     with pytest.raises(ValidationError):
         look(lite, {"kind": "must_include", "members": ["nobody"]})
 
@@ -328,7 +335,7 @@ def test_what_if_is_counted_and_kept_nowhere(site):  # noqa: F811
     page = press(site, page, count="1", approves=site.stage.member_ids[:2])
     assert "The fewest" not in page
     assert not db.read(
-        lambda session, _act: signoffs.rounds_of(session, site.stage.letter_id), site.stage.staff
+        lambda session, _act: signoffs.list_letter_rounds(session, site.stage.letter_id), site.stage.staff
     )
 
 
@@ -340,23 +347,27 @@ def test_what_if_of_a_running_vote_is_kept_nowhere(lite):
     first, second, third = lite.member_ids
 
     def ask(*approving):
-        return db.read(signoffs.suppose, lite.staff, round_id=lite.round.id, approving=approving)
+        return db.read(signoffs.simulate_approvals, lite.staff, round_id=lite.round.id, approving=approving)
 
     now = ask()
-    assert (now.verdict.reached, now.fewest) == (False, Fewest(1, 1))
+    assert (now.verdict.reached, now.fewest) == (False, ApprovalShortfall(1, 1))
     assert {line.member_id for line, _voice in now.open} == {second, third}
     assert ask(second).verdict.reached  # even whoever declined may be ticked
     assert ask(third).verdict.reached
     assert not ask(first, "nobody").approving
     assert ask() == now
     with pytest.raises(Forbidden):
-        db.read(signoffs.suppose, lite.signatories[third], round_id=lite.round.id, approving=[third])
+        db.read(
+            signoffs.simulate_approvals, lite.signatories[third], round_id=lite.round.id, approving=[third]
+        )
 
 
 def test_an_approval_that_is_held_can_be_ticked_and_one_that_counts_cannot(lite):
     lite.open({"condition": {"kind": "count", "at_least": 1}, "reservations": "hold"})
     lite.sign(0, "approve_with_reservation", reservation={"section_id": "law", "text": "Softer."})
-    held = db.read(signoffs.suppose, lite.staff, round_id=lite.round.id, approving=lite.member_ids[:1])
+    held = db.read(
+        signoffs.simulate_approvals, lite.staff, round_id=lite.round.id, approving=lite.member_ids[:1]
+    )
     assert held.verdict.reached
     assert len(held.open) == 3
 

@@ -8,17 +8,17 @@ import pytest
 from portal.core.i18n.messages import msg
 from portal.signoffs.rounds.readiness import (
     CheckResult,
-    Facts,
     RollFacts,
+    RoundReadinessFacts,
     SealFacts,
     Severity,
-    check,
-    may_open,
+    allows_opening,
+    check_round_readiness,
 )
 
 AT = datetime(2026, 11, 21, 9, tzinfo=UTC)
 LATER = AT + timedelta(days=29)
-GOOD = Facts(
+GOOD = RoundReadinessFacts(
     at=AT,
     deadline=AT + timedelta(days=14),
     abandoned=False,
@@ -40,8 +40,8 @@ GOOD = Facts(
 
 
 def test_a_ready_letter_may_be_voted_on():
-    items = check(GOOD)
-    assert may_open(items)
+    items = check_round_readiness(GOOD)
+    assert allows_opening(items)
     assert {item.standing for item in items} == {Severity.good}
 
 
@@ -83,17 +83,17 @@ def test_a_ready_letter_may_be_voted_on():
     ],
 )
 def test_each_item_is_named_with_its_place(change, code, standing, word):
-    items = check(replace(GOOD, **change))
+    items = check_round_readiness(replace(GOOD, **change))
     found = [item for item in items if item.code == code]
     assert found, [item.code for item in items]
     assert found[0].standing is standing
     assert word in str(found[0].sentence)
     assert found[0].fix
-    assert may_open(items) is (standing is not Severity.stop)
+    assert allows_opening(items) is (standing is not Severity.stop)
 
 
 def test_many_names_are_cut():
     roll = tuple(RollFacts({"en": f"Company {n}", "ja": f"第{n}社"}, False, "submitted") for n in range(9))
-    (item,) = [item for item in check(replace(GOOD, roll=roll)) if item.code == "signatories"]
+    (item,) = [item for item in check_round_readiness(replace(GOOD, roll=roll)) if item.code == "signatories"]
     assert "Company 4 and 4 more" in str(item.sentence)
     assert "第4社" in item.sentence.render("ja")

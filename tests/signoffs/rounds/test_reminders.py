@@ -43,7 +43,7 @@ NOON = datetime(2026, 12, 1, 12, tzinfo=UTC)
     ],
 )
 def test_the_next_reminder(last, due):
-    assert reminder_schedule.next_reminder((7, 3, 1), deadline=NOON, last=last) == due
+    assert reminder_schedule.compute_next_reminder((7, 3, 1), deadline=NOON, last=last) == due
 
 
 @given(
@@ -57,11 +57,13 @@ def test_whatever_the_portal_was_down_for(days, open_hours, naps):
     at = opened
     for nap in naps:
         at += timedelta(hours=nap)
-        if reminder_schedule.is_due(days, deadline=NOON, last=(sent or [opened])[-1], at=at):
+        if reminder_schedule.is_reminder_due(days, deadline=NOON, last=(sent or [opened])[-1], at=at):
             sent.append(at)
     assert len(sent) <= len(days)
     assert all(opened < one < NOON for one in sent)
-    assert all(b - a >= reminder_schedule.APART for a, b in zip([opened, *sent], sent, strict=False))
+    assert all(
+        b - a >= reminder_schedule.MIN_SCHEDULED_INTERVAL for a, b in zip([opened, *sent], sent, strict=False)
+    )
 
 
 # --- by the schedule ------------------------------------------------------------------------------
@@ -69,16 +71,16 @@ def test_whatever_the_portal_was_down_for(days, open_hours, naps):
 
 def work(at):
     """What the worker does at this time: how many members were reminded."""
-    return reminders.remind_due(system_actor(at))
+    return reminders.send_due_reminders(system_actor(at))
 
 
 def record(stage):
-    found = db.read(lambda session, _act: signoffs.reminders(session, stage.round.id), stage.staff)
+    found = db.read(lambda session, _act: signoffs.get_reminder_history(session, stage.round.id), stage.staff)
     return {stage.member_ids.index(member_id): ones for member_id, ones in found.items()}
 
 
 def mails():
-    with db.current().readers() as session:
+    with db.get_database().readers() as session:
         table = db.Base.metadata.tables["message"]
         query = sa.select(table.c.recipient, table.c.context).where(table.c.template == "signoffs/reminder")
         return session.execute(query.order_by(table.c.id)).all()
@@ -154,14 +156,14 @@ def unlock(database, monkeypatch):
     if database.is_sqlite:
         monkeypatch.setattr(database, "begin_write", "SELECT 1")
         return
-    lock = db.lock
+    lock = db.lock_row
 
     def unlocked(session, model, key):
         if threading.current_thread().name == "reminding":
             return session.get(model, key)
         return lock(session, model, key)
 
-    monkeypatch.setattr(db, "lock", unlocked)
+    monkeypatch.setattr(db, "lock_row", unlocked)
 
 
 @pytest.mark.parametrize("by_hand", [True, False])
@@ -169,14 +171,14 @@ def unlock(database, monkeypatch):
 def test_who_answers_at_that_moment_is_not_reminded_after_it(database, stage, monkeypatch, locked, by_hand):
     """The reminding reads who is missing and pauses; a member answers. Without the lock it is reminded still."""
     stage.open()
-    read, answered, people = threading.Event(), threading.Event(), reminders._people
+    read, answered, people = threading.Event(), threading.Event(), reminders._find_recipients
 
     def pausing(session, member_ids):
         read.set()
         answered.wait(1 if locked else 30)
         return people(session, member_ids)
 
-    monkeypatch.setattr(reminders, "_people", pausing)
+    monkeypatch.setattr(reminders, "_find_recipients", pausing)
     if not locked:
         unlock(database, monkeypatch)
     job = (lambda: remind(stage, at=WEEK)) if by_hand else (lambda: work(WEEK))
@@ -186,7 +188,7 @@ def test_who_answers_at_that_moment_is_not_reminded_after_it(database, stage, mo
     stage.sign(0)
     answered.set()
     thread.join(60)
-    with db.current().readers() as session:
+    with db.get_database().readers() as session:
         kinds = list(session.scalars(sa.text("SELECT kind FROM log_entry ORDER BY position")))
     assert len(mails()) == 3
     reminded = kinds.index("signoffs:round:reminded")
@@ -198,7 +200,9 @@ def test_who_answers_at_that_moment_is_not_reminded_after_it(database, stage, mo
 
 def remind(stage, *who, at=AT):
     ids = [stage.member_ids[n] for n in who] or None
-    return reminders.remind_now(replace(stage.staff, at=at), round_id=stage.round.id, member_ids=ids)
+    return reminders.send_manual_reminders(
+        replace(stage.staff, at=at), round_id=stage.round.id, member_ids=ids
+    )
 
 
 def test_by_hand_one_some_or_all_who_are_missing(stage):
@@ -215,7 +219,7 @@ def test_by_hand_one_some_or_all_who_are_missing(stage):
     assert {n: [one.stage for one in ones] for n, ones in kept.items()} == {
         1: ["read", "read"], 2: ["unread", "unread"],
     }  # fmt: skip
-    name = db.read(lambda s, _a: members.live_seats(s, None), stage.staff)[0].person_name
+    name = db.read(lambda s, _a: members.list_active_seats(s, None), stage.staff)[0].person_name
     assert {one.by for ones in kept.values() for one in ones} == {name}
 
 
@@ -243,7 +247,7 @@ def test_a_reminder_by_hand_keeps_the_schedule_quiet_that_day(lite):
 def test_what_cannot_be_reminded_of(lite):
     lite.open()
     with pytest.raises(NotFound):
-        reminders.remind_now(lite.staff, round_id=lite.round.id, member_ids=["0" * 32])
+        reminders.send_manual_reminders(lite.staff, round_id=lite.round.id, member_ids=["0" * 32])
     with pytest.raises(Conflict):
         remind(lite, at=DEADLINE)
     lite.staff = replace(lite.staff, roles=frozenset({Role.officer}))
@@ -259,7 +263,7 @@ def test_where_nobody_can_sign_managers_are_written_to(lite):
             )
             members.add_seat(session, act, person_id=person.id, member_id=lite.member_ids[n], roles=[role])
         for n in (1, 2):
-            seat = next(one for one in members.live_seats(session, lite.member_ids[n], Role.signatory))
+            seat = next(one for one in members.list_active_seats(session, lite.member_ids[n], Role.signatory))
             members.end_seat(session, act, seat_id=seat.id)
 
     db.run(others, system_actor(AT))
@@ -270,8 +274,8 @@ def test_where_nobody_can_sign_managers_are_written_to(lite):
     assert {first, second} >= {"manager1@example.example"}
     for context in (of_first, of_second):
         for language, until in (("en", "The vote ends on Sat"), ("ja", "承認手続の期限は")):
-            _subject, text = delivery.written("signoffs/reminder", language, context, MAIL)
+            _subject, text = delivery.render_email("signoffs/reminder", language, context, MAIL)
             assert until in text
             assert f"/rounds/{lite.round.id}/sign" in text
-    texts = [delivery.written("signoffs/reminder", "en", one, MAIL)[1] for one in (of_first, of_second)]
+    texts = [delivery.render_email("signoffs/reminder", "en", one, MAIL)[1] for one in (of_first, of_second)]
     assert sum("Nobody can sign for your company" in text for text in texts) == 1

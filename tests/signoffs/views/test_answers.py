@@ -7,7 +7,7 @@ import pytest
 
 from portal import db
 from portal.core.actor import system_actor
-from portal.core.errors import Unreachable
+from portal.core.errors import DatabaseUnreachableError
 from portal.core.ids import new_id
 from portal.core.permissions import Role
 from portal.drafting import service as drafting
@@ -40,7 +40,7 @@ def colleague(site: Site, *roles: Role):
 
 def want_two() -> None:
     system = system_actor(datetime.now(UTC))
-    one = db.read(lambda session, _act: members.association(session), system)
+    one = db.read(lambda session, _act: members.get_association(session), system)
     db.run(
         members.set_association, system, names=one.names, code=one.code, address=one.address, contact=one.contact,
         choices={"two_people": True},
@@ -67,7 +67,7 @@ def test_what_is_new_is_told_from_what_was_read_and_then_from_what_was_signed(si
     first, member = open_vote(site), site.member(0)
     path = f"/rounds/{first}/sign"
     assert "What is new to you" not in site.get(member, path)
-    known = db.read(drafting.letter, site.stage.staff, letter_id=site.stage.letter_id).revisions[-1].id
+    known = db.read(drafting.get_letter, site.stage.staff, letter_id=site.stage.letter_id).revisions[-1].id
     site.post(member, f"/revisions/{known}/read", page=f"/revisions/{known}")
     assert "What is new to you" not in site.get(member, path)
     site.post(site.member(1), path, **SIGN)
@@ -126,7 +126,7 @@ def test_whoever_cannot_sign_is_told_whom_to_ask(site):
 )
 def test_where_a_company_is_listed(rule, reading, told):
     member = naming_of(reading)
-    assert str(names.place_sentence(member, rule).render("en")) == told
+    assert str(names.describe_list_position(member, rule).render("en")) == told
 
 
 def naming_of(reading):
@@ -147,7 +147,7 @@ def test_other_members_read_only_the_names_that_may_be_public(site):
     path = f"/rounds/{open_vote(site, visibility='names')}/sign"
     for n, naming_ in enumerate(("public", "unnamed", "addressee")):
         site.post(site.member(n), path, **{**SIGN, "naming": naming_})
-    ballot = db.read(signoffs.ballot, site.member(1), round_id=path.split("/")[2])
+    ballot = db.read(signoffs.get_ballot, site.member(1), round_id=path.split("/")[2])
     assert [one["en"] for one in ballot.names] == ["Company 0, Inc."]
     assert ballot.tally.approved == 3  # the others are counted
     for reader in (0, 1, 2):
@@ -214,7 +214,12 @@ def test_a_letter_that_went_back_is_not_called_carried(site):
     steps = f"/campaigns/{site.stage.campaign_id}/steps"
     assert "Officers of the association countersign the letter" in site.get(me, path)
     assert "Your company has answered." in site.get(me, steps)
-    db.run(signoffs.refuse, site.stage.officers[0], round_id=round_id, reason="Not for members.")
+    db.run(
+        signoffs.return_letter_to_drafting,
+        site.stage.officers[0],
+        round_id=round_id,
+        reason="Not for members.",
+    )
     page = site.get(me, path)
     assert "the officers of the association did not countersign it" in page
     for untrue in (
@@ -245,9 +250,9 @@ def test_nobody_withdraws_in_a_way_that_the_page_did_not_tell(site, moves):
     refused = site.client(me).post(path, data=fields)
     assert refused.status_code == 422
     assert "withdrawing means something else now" in refused.text
-    assert len(db.read(signoffs.ballot, me, round_id=round_id).acts) == 1
+    assert len(db.read(signoffs.get_ballot, me, round_id=round_id).acts) == 1
     site.post(me, path)  # read again, it is what the person wants
-    assert len(db.read(signoffs.ballot, me, round_id=round_id).acts) == 2
+    assert len(db.read(signoffs.get_ballot, me, round_id=round_id).acts) == 2
 
 
 def test_an_answer_that_may_be_placed_is_not_said_not_to_be(site, monkeypatch):
@@ -257,7 +262,7 @@ def test_an_answer_that_may_be_placed_is_not_said_not_to_be(site, monkeypatch):
 
     def unheard(session):
         commit(session)
-        raise Unreachable
+        raise DatabaseUnreachableError
 
     with monkeypatch.context() as patch:
         patch.setattr(db.transactions, "_commit", unheard)
@@ -269,5 +274,6 @@ def test_an_answer_that_may_be_placed_is_not_said_not_to_be(site, monkeypatch):
     assert "<dt>We give the mandate.</dt><dd>yes</dd>" in answer.text
     receipt = member.post(path, data=fields).location
     assert (
-        db.read(signoffs.receipt, site.member(0), signoff_id=receipt.rpartition("/")[2]).signoff.sequence == 1
+        db.read(signoffs.get_receipt, site.member(0), signoff_id=receipt.rpartition("/")[2]).signoff.sequence
+        == 1
     )

@@ -11,10 +11,10 @@ from portal.core.permissions import Role
 from portal.drafting import service as drafting
 from portal.signoffs import service as signoffs
 from portal.works import service as works
-from tests.application.html_checks import ProofingClient
+from tests.application.html_checks import ValidatingClient
 from tests.identity.pages import small_app
 from tests.signoffs.stage import DUE, EXAMPLE, LATER
-from tests.support.sessions import ask_for_proofs, client_for, with_an_app
+from tests.support.sessions import client_for, ensure_authenticator, restore_step_up
 
 
 class Site:
@@ -53,7 +53,7 @@ class Site:
 @pytest.fixture
 def site(tmp_path, database, stage_of):
     app = small_app(tmp_path / "data")
-    app.test_client_class = ProofingClient
+    app.test_client_class = ValidatingClient
     return Site(app, stage_of(3, at=datetime.now(UTC)))
 
 
@@ -81,7 +81,9 @@ def open_vote(site, **data):
 
 def test_titles_that_nobody_has_settled_are_named_before_the_vote(site, monkeypatch):
     asked = []
-    monkeypatch.setattr(works, "unsettled", lambda _s, _c, given: asked.append(given) or (None, None))
+    monkeypatch.setattr(
+        works, "list_unsettled_claims", lambda _s, _c, given: asked.append(given) or (None, None)
+    )
     fields = {
         "abstentions": "against",
         "reservations": "count",
@@ -142,7 +144,7 @@ def test_from_the_brief_to_the_carried_letter(site):
     assert "complete" in page
     assert "your-countersignature" not in page
     assert (
-        db.read(lambda session, _act: signoffs.carried_round(session, draft), staff).countersigning.state
+        db.read(lambda session, _act: signoffs.find_carried_round(session, draft), staff).countersigning.state
         == "complete"
     )
     site.get(site.member(0), f"/rounds/{round_id}/sign")
@@ -153,7 +155,7 @@ def test_from_the_brief_to_the_carried_letter(site):
 def test_reading_and_comparing(site):
     stage = site.stage
     view = stage.publish(change=lambda code, text: text.replace(DUE, LATER))
-    first = db.read(drafting.letter, stage.staff, letter_id=stage.letter_id).revisions[-1]
+    first = db.read(drafting.get_letter, stage.staff, letter_id=stage.letter_id).revisions[-1]
     path = f"/revisions/{view.id}"
     assert f"<ins>{LATER}</ins>" in site.get(site.member(0), f"{path}/changes/{first.id}").replace("\n", "")
     site.get(site.member(0), f"/revisions/{first.id}")
@@ -168,7 +170,7 @@ def test_reading_and_comparing(site):
 
 def test_two_editors_cannot_overwrite_each_other(site):
     stage, path = site.stage, f"/drafts/{site.stage.letter_id}/edit"
-    copy = db.read(drafting.working_copy, stage.staff, letter_id=stage.letter_id)
+    copy = db.read(drafting.get_working_copy, stage.staff, letter_id=stage.letter_id)
     texts = {f"text_{code}": one.text for code, one in copy.items()}
     versions = {f"version_{code}": str(one.version) for code, one in copy.items()}
     site.post(stage.staff, path, **{**texts, "text_en": texts["text_en"] + "\nMine.\n"}, **versions)
@@ -184,7 +186,7 @@ def test_two_editors_cannot_overwrite_each_other(site):
 
 def test_what_cannot_be_published_says_why(site):
     stage, path = site.stage, f"/drafts/{site.stage.letter_id}"
-    copy = db.read(drafting.working_copy, stage.staff, letter_id=stage.letter_id)
+    copy = db.read(drafting.get_working_copy, stage.staff, letter_id=stage.letter_id)
     texts = {"text_en": "nonsense", "text_ja": copy["ja"].text}
     site.post(stage.staff, f"{path}/edit", **texts, version_en="1", version_ja="1")
     assert "English, line 1" in site.get(stage.staff, f"{path}/edit")
@@ -203,13 +205,13 @@ def test_the_form_is_kept_and_says_what_is_missing(site):
 
 
 def test_a_moved_works_list_is_read_again(site):
-    from tests.signoffs.stage import submission
+    from tests.signoffs.stage import make_submission
 
     round_id = open_vote(site)
     path, member = f"/rounds/{round_id}/sign", site.member(0)
     shown = site.get(member, path)
     old = re.search(r'name="submission"[^>]*value="([^"]*)"', shown).group(1)
-    site.stage.submissions[member.member_id] = submission(9, 2)
+    site.stage.submissions[member.member_id] = make_submission(9, 2)
     page = site.post(member, path, 422, **SIGN, submission=old).get_data(as_text=True)
     assert "Read it again" in page
     assert not re.search(r'<input checked[^>]*name="text"', page)
@@ -248,9 +250,9 @@ def test_withdraw_reservation_cancel_refuse(site):
 def test_a_stale_proof_is_asked_for_in_the_form(site):
     round_id, member = open_vote(site), site.member(0)
     path = f"/rounds/{round_id}/sign"
-    with_an_app(member.person_id)
+    ensure_authenticator(member.person_id)
     assert 'name="code"' not in site.get(member, path)
-    ask_for_proofs(site.app)
+    restore_step_up(site.app)
     assert 'name="code"' in site.get(member, path)
     page = site.post(member, path, 422, **SIGN).get_data(as_text=True)
     assert "confirm that it is you" in page

@@ -18,22 +18,31 @@ from portal.core.ids import new_id
 from portal.core.permissions import Role
 from portal.members import service as members
 from portal.web.components import tables
-from portal.web.components.tables import Choice, Column, Spec, arranged, cut, parameters, sorted_by, wanted
-from portal.works.fields.work import Kind, WorkRow
+from portal.web.components.tables import (
+    TableColumn,
+    TableFilter,
+    TableSpec,
+    get_page_bounds,
+    parse_table_query,
+    sort_and_paginate,
+    to_query_parameters,
+    toggle_sort,
+)
+from portal.works.fields.work import WorkKind, WorkRow
 from tests.application.html_checks import page, text_of
 from tests.application.rows import insert
-from tests.application.small_app import seated, submit
+from tests.application.small_app import client_with_new_seat, submit
 from tests.conftest import make_act
-from tests.works.sample_lists import set_stage
+from tests.works.sample_lists import make_works_scenario
 
-SPEC = Spec(
+SPEC = TableSpec(
     columns=(
-        Column("name", "Name"),
-        Column("works", "Works", numeric=True, falls=True),
-        Column("note", "Note", sorts=False),
+        TableColumn("name", "Name"),
+        TableColumn("works", "Works", numeric=True, falls=True),
+        TableColumn("note", "Note", sorts=False),
     ),
     sort="name",
-    choices=(Choice("state", "State", (("open", "open"), ("shut", "shut"))),),
+    choices=(TableFilter("state", "State", (("open", "open"), ("shut", "shut"))),),
     text="Search",
     size=3,
 )
@@ -58,7 +67,7 @@ SPEC = Spec(
     ],
 )  # fmt: skip
 def test_only_what_is_declared_is_heard(query, expected):
-    asked = wanted(SPEC, query)
+    asked = parse_table_query(SPEC, query)
     assert (asked.sort, asked.descending, asked.page, asked.text, dict(asked.chosen)) == expected
 
 
@@ -70,41 +79,41 @@ ADDRESS = st.dictionaries(
 
 @given(ADDRESS)
 def test_what_is_asked_is_asked_again_by_its_parameters(query):
-    asked = replace(wanted(SPEC, query), all_selected=False)
-    assert wanted(SPEC, parameters(SPEC, asked)) == asked
-    assert set(parameters(SPEC, asked)) <= SPEC.own
+    asked = replace(parse_table_query(SPEC, query), all_selected=False)
+    assert parse_table_query(SPEC, to_query_parameters(SPEC, asked)) == asked
+    assert set(to_query_parameters(SPEC, asked)) <= SPEC.own
 
 
 @given(ADDRESS, st.sampled_from(["name", "works"]))
 def test_a_head_sorts_by_its_column_and_then_the_other_way(query, name):
-    once = sorted_by(SPEC, wanted(SPEC, query), name)
+    once = toggle_sort(SPEC, parse_table_query(SPEC, query), name)
     assert once.sort == name
     assert once.page == 1
-    assert sorted_by(SPEC, once, name).descending is not once.descending
-    assert sorted_by(SPEC, once, "note") == once
+    assert toggle_sort(SPEC, once, name).descending is not once.descending
+    assert toggle_sort(SPEC, once, "note") == once
 
 
 @given(st.lists(st.none() | st.integers(0, 5)), ADDRESS)
 def test_every_row_is_on_one_page_and_what_is_not_known_comes_last(values, query):
     rows = list(enumerate(values))
     keys = {"name": lambda row: row[0], "works": lambda row: row[1]}
-    asked = replace(wanted(SPEC, query), sort="works")
-    first = arranged(SPEC, replace(asked, page=1), rows, keys)
+    asked = replace(parse_table_query(SPEC, query), sort="works")
+    first = sort_and_paginate(SPEC, replace(asked, page=1), rows, keys)
     seen = [
         row
         for n in range(1, first.pages + 1)
-        for row in arranged(SPEC, replace(asked, page=n), rows, keys).rows
+        for row in sort_and_paginate(SPEC, replace(asked, page=n), rows, keys).rows
     ]
     assert sorted(seen) == rows
     assert first.found == len(rows)
     known = [value for _, value in seen if value is not None]
     assert [value for _, value in seen][: len(known)] == sorted(known, reverse=asked.descending)
-    assert arranged(SPEC, replace(asked, page=999), rows, keys).page == first.pages
+    assert sort_and_paginate(SPEC, replace(asked, page=999), rows, keys).page == first.pages
 
 
 @given(st.integers(0, 500), st.integers(-3, 999), st.integers(1, 60))
 def test_a_page_that_is_not_there_is_the_last(found, number, size):
-    shown, pages, first = cut(found, number, size)
+    shown, pages, first = get_page_bounds(found, number, size)
     assert 1 <= shown <= pages
     assert first == (shown - 1) * size
     assert found == 0 or first < found
@@ -112,7 +121,7 @@ def test_a_page_that_is_not_there_is_the_last(found, number, size):
 
 def test_a_list_that_is_sorted_by_no_column_of_its_own_is_a_mistake():
     with pytest.raises(AssertionError, match="no column"):
-        wanted(replace(SPEC, sort="note"), {})
+        parse_table_query(replace(SPEC, sort="note"), {})
 
 
 # --- pages ----------------------------------------------------------------------------------------
@@ -155,7 +164,7 @@ def in_column(html: str, *names: str) -> list[str]:
 
 def test_the_registry_is_sorted_as_its_reader_looks_names_up(app, staff):
     registry()
-    client = seated(app, staff)
+    client = client_with_new_seat(app, staff)
     english = ("Alpha Ltd", "Midori Co.", "Zeta Inc.")
     assert in_column(client.get("/members").text, *english) == list(english)
     assert in_column(client.get("/members?sort=name&order=desc").text, *english) == list(reversed(english))
@@ -180,7 +189,9 @@ def test_the_registry_is_sorted_as_its_reader_looks_names_up(app, staff):
 
 def test_heads_say_how_the_list_is_sorted_and_keep_its_filters(app, staff):
     registry()
-    html = seated(app, staff).get("/members?sort=weight&order=asc&category=c0&search=ミドリ").text
+    html = (
+        client_with_new_seat(app, staff).get("/members?sort=weight&order=asc&category=c0&search=ミドリ").text
+    )
     root = page(html)
     heads = {text_of(one).rstrip(" ▲▼↕"): one for one in root.iter("th") if one.get("scope") == "col"}
     assert heads["Weight"].get("aria-sort") == "ascending"
@@ -203,7 +214,7 @@ def test_heads_say_how_the_list_is_sorted_and_keep_its_filters(app, staff):
 def test_filters_and_pages_of_the_registry(app, staff):
     registry(tuple((f"第{n}社", f"ダイ{n}", f"Company {n:03} Inc.", "JP") for n in range(70)))
     registry()
-    client = seated(app, staff)
+    client = client_with_new_seat(app, staff)
     first, second = client.get("/members").text, client.get("/members?page=2").text
     assert first.count('name="member"') == 50
     assert second.count('name="member"') == 23
@@ -222,8 +233,8 @@ def test_a_signatory_counts_once_verified(app, staff):
     (member,) = db.read(members.list_members, staff)
     act = make_act(Role.signatory, member_id=member.id)
     db.run(lambda s, _a: insert(s, "person", id=act.person_id, name="署名 花子"), act)
-    seated(app, act)
-    client = seated(app, staff)
+    client_with_new_seat(app, act)
+    client = client_with_new_seat(app, staff)
     assert "Zeta Inc." in client.get("/members?signatory=yes").text
     db.run(lambda s, _a: s.execute(sa.text("UPDATE person SET name = 'Other'")) and None, act)
     assert "No member was found" in client.get("/members?signatory=yes").text
@@ -231,7 +242,7 @@ def test_a_signatory_counts_once_verified(app, staff):
 
 def test_the_chosen_are_exported_and_can_be_imported_again(app, staff):
     registry((*NAMES, ("=危険社", "キケン", "=1+1 Inc.", "JP")))
-    client = seated(app, staff)
+    client = client_with_new_seat(app, staff)
     found = db.read(members.list_members, staff)
     everything = members.read_members_csv(client.get("/members.csv").data)
     assert everything.problems == ()
@@ -246,18 +257,18 @@ def test_the_chosen_are_exported_and_can_be_imported_again(app, staff):
 
 def test_the_chosen_are_asked_to_take_part(app, staff):
     registry()
-    client = seated(app, staff)
+    client = client_with_new_seat(app, staff)
     ids = [one.id for one in db.read(members.list_members, staff)][:2]
     query = "&".join(f"member={one}" for one in [*ids, "nonsense"])
     assert "There is no campaign yet." in client.get(f"/campaigns/ask?{query}").text
     campaign = db.run(
-        campaigns.create, staff, title={"en": "Case"}, addressee={"names": {"en": "X"}}, summary={}
+        campaigns.create_campaign, staff, title={"en": "Case"}, addressee={"names": {"en": "X"}}, summary={}
     )
     assert "No member is chosen" in client.get("/campaigns/ask").text
     assert "2 members are chosen" in client.get(f"/campaigns/ask?{query}").text
     answer = submit(client, "/campaigns/ask", on=f"/campaigns/ask?{query}", member=ids, campaign=campaign.id)
     assert answer.status_code == 303
-    asked = db.read(lambda s, _a: campaigns.participants(s, campaign.id), staff)
+    asked = db.read(lambda s, _a: campaigns.list_participants(s, campaign.id), staff)
     assert {one.member_id for one in asked} == set(ids)
     answer = submit(client, "/campaigns/ask", on=f"/campaigns/ask?{query}", member=ids, campaign="nonsense")
     assert answer.status_code == 422
@@ -266,15 +277,19 @@ def test_the_chosen_are_asked_to_take_part(app, staff):
 def test_the_board(app, staff):
     registry()
     campaign = db.run(
-        campaigns.create, staff, title={"en": "Case"}, addressee={"names": {"en": "X"}}, summary={}
+        campaigns.create_campaign, staff, title={"en": "Case"}, addressee={"names": {"en": "X"}}, summary={}
     )
     found = db.read(members.list_members, staff)
     db.run(campaigns.invite_members, staff, campaign_id=campaign.id, member_ids=[one.id for one in found])
     paris = next(one.id for one in found if one.country == "FR")
     db.run(
-        campaigns.answer, system_actor(datetime.now(UTC)), campaign_id=campaign.id, member_id=paris, join=True
+        campaigns.answer_invitation,
+        system_actor(datetime.now(UTC)),
+        campaign_id=campaign.id,
+        member_id=paris,
+        join=True,
     )
-    client, here = seated(app, staff), f"/campaigns/{campaign.id}/board"
+    client, here = client_with_new_seat(app, staff), f"/campaigns/{campaign.id}/board"
     english = ("Alpha Ltd", "Midori Co.", "Zeta Inc.")
     assert in_column(client.get(here).text, *english) == list(english)
     assert in_column(client.get(f"{here}?sort=state&order=desc").text, *english)[0] == "Midori Co."
@@ -297,7 +312,7 @@ def test_messages(app, staff):
                    state="sent" if n % 2 else "queued", language="en", attempts=n, secret=None)  # fmt: skip
 
     db.run(fill, staff)
-    client = seated(app, staff)
+    client = client_with_new_seat(app, staff)
     assert client.get("/messages").text.count("<tr>") == 101
     assert client.get("/messages?page=2").text.count("<tr>") == 31
     assert client.get("/messages?page=77&state=sent").text.count("<tr>") == 66
@@ -312,17 +327,17 @@ def test_messages(app, staff):
 
 
 def test_works_of_a_member_and_what_was_submitted(app):
-    stage = set_stage()
+    stage = make_works_scenario()
     given = (
-        WorkRow("鶴の話", reading="ツルノハナシ", kind=Kind.tv, published="2001"),
-        WorkRow("蟻の話", reading="ありのはなし", kind=Kind.film, published="1999"),
-        WorkRow("Beta", kind=Kind.tv),
-        WorkRow("漢字だけ", kind=Kind.manga, published="2020"),
+        WorkRow("鶴の話", reading="ツルノハナシ", kind=WorkKind.tv, published="2001"),
+        WorkRow("蟻の話", reading="ありのはなし", kind=WorkKind.film, published="1999"),
+        WorkRow("Beta", kind=WorkKind.tv),
+        WorkRow("漢字だけ", kind=WorkKind.manga, published="2020"),
     )
     stage.give(stage.one, *given)
     titles = tuple(row.title for row in given)
     here = f"/campaigns/{stage.campaign_id}/works"
-    own, submitted = seated(app, stage.one), seated(app, stage.staff)
+    own, submitted = client_with_new_seat(app, stage.one), client_with_new_seat(app, stage.staff)
     for client, address in ((own, here), (submitted, f"{here}/members/{stage.one.member_id}")):
         assert in_column(client.get(address).text, *titles) == list(titles)
         assert in_column(client.get(f"{address}?sort=title").text, *titles) == [
@@ -356,9 +371,9 @@ def test_works_of_a_member_and_what_was_submitted(app):
 def test_pages_in_both_languages(app, staff, code):
     registry()
     campaign = db.run(
-        campaigns.create, staff, title={"en": "Case"}, addressee={"names": {"en": "X"}}, summary={}
+        campaigns.create_campaign, staff, title={"en": "Case"}, addressee={"names": {"en": "X"}}, summary={}
     )
-    client = seated(app, staff)
+    client = client_with_new_seat(app, staff)
     with client.session_transaction() as cookie:
         cookie["language"] = code
     for address in (
@@ -378,18 +393,18 @@ def statements(client, address: str) -> int:
     def one(*_args) -> None:
         count.append(1)
 
-    sa.event.listen(db.current().read, "before_cursor_execute", one)
+    sa.event.listen(db.get_database().read, "before_cursor_execute", one)
     assert client.get(address).status_code == 200
-    sa.event.remove(db.current().read, "before_cursor_execute", one)
+    sa.event.remove(db.get_database().read, "before_cursor_execute", one)
     return len(count)
 
 
 @pytest.mark.usefixtures("forgetful")
 def test_statements_do_not_grow_with_the_rows(app, staff):
     campaign = db.run(
-        campaigns.create, staff, title={"en": "Case"}, addressee={"names": {"en": "X"}}, summary={}
+        campaigns.create_campaign, staff, title={"en": "Case"}, addressee={"names": {"en": "X"}}, summary={}
     )
-    client = seated(app, staff)
+    client = client_with_new_seat(app, staff)
     addresses = (
         "/members", "/members?sort=weight&signatory=no", "/messages", "/members.csv",
         f"/campaigns/{campaign.id}/board", f"/campaigns/{campaign.id}/works",
@@ -401,7 +416,7 @@ def test_statements_do_not_grow_with_the_rows(app, staff):
         db.run(campaigns.invite_members, staff, campaign_id=campaign.id, member_ids=ids)
         for one in ids[first:]:
             db.run(
-                campaigns.answer,
+                campaigns.answer_invitation,
                 system_actor(datetime.now(UTC)),
                 campaign_id=campaign.id,
                 member_id=one,
@@ -409,7 +424,7 @@ def test_statements_do_not_grow_with_the_rows(app, staff):
             )
             act = make_act(Role.signatory, member_id=one)
             db.run(lambda s, _a, act=act: insert(s, "person", id=act.person_id), act)
-            seated(app, act)
+            client_with_new_seat(app, act)
 
     more(0, 2)
     statements(client, addresses[0])  # the first page of a process asks for what is kept then

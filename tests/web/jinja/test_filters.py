@@ -65,7 +65,7 @@ def reading(app):
 )
 def test_a_company_in_two_scripts(reading, tag, names, html):
     reading(tag)
-    assert str(filters.company(names)) == html
+    assert str(filters.format_company_name(names)) == html
 
 
 @pytest.mark.parametrize(
@@ -82,34 +82,44 @@ def test_a_company_in_two_scripts(reading, tag, names, html):
 )
 def test_a_person_as_the_person_writes_it(reading, name, html):
     reading("en")
-    assert str(filters.person(name)) == html
+    assert str(filters.format_person_name(name)) == html
 
 
 def test_countries_and_categories(reading):
     reading("ja")
-    assert [filters.country(code) for code in ("JP", "fr", "ZZ1")] == ["日本", "フランス", "ZZ1"]
-    assert [filters.category(one) for one in ("publishing", "出版", "人形劇")] == ["出版", "出版", "人形劇"]
+    assert [filters.format_country(code) for code in ("JP", "fr", "ZZ1")] == ["日本", "フランス", "ZZ1"]
+    assert [filters.format_category(one) for one in ("publishing", "出版", "人形劇")] == [
+        "出版",
+        "出版",
+        "人形劇",
+    ]
 
 
 def test_the_same_in_english(reading):
     reading("en")
-    assert filters.country("JP") == "Japan"
-    assert filters.category("出版") == "publishing"
+    assert filters.format_country("JP") == "Japan"
+    assert filters.format_category("出版") == "publishing"
 
 
 def test_times(reading):
     reading("ja")
     at = datetime(2026, 11, 26, 9, 30, tzinfo=UTC)
-    assert str(filters.when(at)) == (
+    assert str(filters.format_time_element(at)) == (
         '<time datetime="2026-11-26T09:30:00Z">2026年11月26日 18:30 <span class="zone">JST</span></time>'
     )
-    assert str(filters.due(at)) == (
+    assert str(filters.format_deadline_element(at)) == (
         '<time datetime="2026-11-26T09:30:00Z">2026年11月26日（木）18:30 <span class="zone">JST</span></time>'
     )
-    assert str(filters.when(date(2026, 11, 26))) == '<time datetime="2026-11-26">2026年11月26日</time>'
-    assert str(filters.when("2026-11-26", wanted="en")) == '<time datetime="2026-11-26">26 Nov 2026</time>'
-    assert "2026-10-01T03:04:05Z" in str(filters.when("2026-10-01T03:04:05Z"))
-    assert str(filters.when(None)) == "—"
+    assert (
+        str(filters.format_time_element(date(2026, 11, 26)))
+        == '<time datetime="2026-11-26">2026年11月26日</time>'
+    )
+    assert (
+        str(filters.format_time_element("2026-11-26", wanted="en"))
+        == '<time datetime="2026-11-26">26 Nov 2026</time>'
+    )
+    assert "2026-10-01T03:04:05Z" in str(filters.format_time_element("2026-10-01T03:04:05Z"))
+    assert str(filters.format_time_element(None)) == "—"
 
 
 @pytest.mark.parametrize(
@@ -124,12 +134,12 @@ def test_times(reading):
 )
 def test_companies_addressed(reading, names, wanted, addressed):
     reading("en")
-    assert filters.to_company(names, wanted) == addressed
+    assert filters.format_company_salutation(names, wanted) == addressed
 
 
 def test_a_person_addressed(reading):
     reading("ja")
-    assert filters.to_person("水城 彩") == "水城 彩 様"
+    assert filters.format_person_salutation("水城 彩") == "水城 彩 様"
 
 
 @pytest.mark.parametrize(
@@ -143,7 +153,7 @@ def test_a_person_addressed(reading):
     ],
 )
 def test_a_language_calls_itself(tag, name):
-    assert filters.language_name(tag) == name
+    assert filters.get_native_language_name(tag) == name
 
 
 @pytest.mark.parametrize(
@@ -152,4 +162,4 @@ def test_a_language_calls_itself(tag, name):
 )
 def test_a_language_is_told_in_the_readers_words(reading, language, tag, name):
     reading(language)
-    assert filters.language_in_words(tag) == name
+    assert filters.get_localized_language_name(tag) == name

@@ -13,25 +13,25 @@ import sqlalchemy as sa
 from portal import db
 from portal.core.errors import Conflict, NotFound, StaleDataError, ValidationError
 from portal.works import service as works
-from portal.works.claim_rules import NOT_OURS, Answer, MemberClaimStatus, State
-from portal.works.fields.identifiers import check
-from portal.works.fields.work import CoOwner, Kind, Listing, Right, WorkRow
-from portal.works.formats.spreadsheet import read
+from portal.works.claim_rules import NOT_OURS, ClaimAnswer, ClaimState, MemberClaimStatus
+from portal.works.fields.identifiers import parse_identifier
+from portal.works.fields.work import CoOwner, WorkKind, WorkListing, WorkRight, WorkRow
+from portal.works.formats.spreadsheet import read_works_file
 from portal.works.submissions.service import key_hash
 from tests.application.rows import insert
-from tests.application.small_app import seated, submit
+from tests.application.small_app import client_with_new_seat, submit
 from tests.signoffs.test_races import at_once
-from tests.works.sample_lists import AT, MIST, ROCKET, Stage, set_stage
+from tests.works.sample_lists import AT, MIST, ROCKET, WorksScenario, make_works_scenario
 
 
 @pytest.fixture
-def stage(database) -> Stage:
-    return set_stage()
+def stage(database) -> WorksScenario:
+    return make_works_scenario()
 
 
 @pytest.fixture
-def lite(database) -> Stage:
-    return set_stage()
+def lite(database) -> WorksScenario:
+    return make_works_scenario()
 
 
 # --- works that two list --------------------------------------------------------------------------
@@ -39,19 +39,21 @@ def lite(database) -> Stage:
 
 def schedule(stage, *acts):
     return db.read(
-        lambda s, _a: works.schedule(s, stage.campaign_id, {a.member_id: works.latest_submission(s, stage.campaign_id, a.member_id).id for a in acts}),
+        lambda s, _a: works.build_works_schedule(s, stage.campaign_id, {a.member_id: works.get_latest_submission(s, stage.campaign_id, a.member_id).id for a in acts}),
         stage.staff,
     )  # fmt: skip
 
 
 def open_claims(stage, act=None):
-    return db.read(lambda s, _a: works.open_claims(s, stage.campaign_id, act and act.member_id), stage.staff)
+    return db.read(
+        lambda s, _a: works.count_open_claims(s, stage.campaign_id, act and act.member_id), stage.staff
+    )
 
 
 ALSO_MIST = WorkRow(
     "Keeper of the misty light",
     title_ja="霧の灯台守",
-    kind=Kind.tv,
+    kind=WorkKind.tv,
     published="2014",
     co_owners=(CoOwner("secret note"),),
 )
@@ -62,8 +64,8 @@ def test_a_work_in_two_lists_waits_for_both(stage):
     stage.give(stage.other, WorkRow("Salt"), ALSO_MIST, consent="addressee")
     assert (open_claims(stage), open_claims(stage, stage.one), open_claims(stage, stage.asked)) == (1, 1, 0)
     assert [row.title for row in schedule(stage, stage.one, stage.other)] == [ROCKET.title, "Salt"]
-    (own,) = db.read(works.own_claims, stage.one, **stage.here(stage.one))
-    assert own.row == replace(MIST, consent=Listing.public)
+    (own,) = db.read(works.list_own_claims, stage.one, **stage.here(stage.one))
+    assert own.row == replace(MIST, consent=WorkListing.public)
     assert "secret" not in repr(own)
     assert stage.other.member_id not in repr(own)
     db.run(works.mark_joint, stage.one, **stage.here(stage.one), keys=[own.key])
@@ -75,9 +77,9 @@ def test_a_work_in_two_lists_waits_for_both(stage):
     assert [row.title for row in rows] == [MIST.title, ROCKET.title, "Salt"]
     assert rows[0].owners == (stage.one.member_id, stage.other.member_id)
     assert rows[0].titles == {"ja": "霧の灯台守", "en": "Keeper of the Misty Light"}
-    assert [row.consent for row in rows] == [Listing.addressee, Listing.public, Listing.addressee]
+    assert [row.consent for row in rows] == [WorkListing.addressee, WorkListing.public, WorkListing.addressee]
     assert schedule(stage, stage.other, stage.one)[1].owners == (stage.other.member_id, stage.one.member_id)
-    (claim,) = db.read(works.claims, stage.staff, campaign_id=stage.campaign_id)
+    (claim,) = db.read(works.list_work_claims, stage.staff, campaign_id=stage.campaign_id)
     assert claim.settled
     assert all(one.ours for one in claim.answers.values())
 
@@ -89,17 +91,21 @@ def test_a_letter_names_only_its_signatories_as_owners(lite):
     assert (
         len(
             db.read(
-                lambda s, _a: works.unsettled(
+                lambda s, _a: works.list_unsettled_claims(
                     s,
                     lite.campaign_id,
-                    {lite.one.member_id: works.latest_submission(s, lite.campaign_id, lite.one.member_id).id},
+                    {
+                        lite.one.member_id: works.get_latest_submission(
+                            s, lite.campaign_id, lite.one.member_id
+                        ).id
+                    },
                 ),
                 lite.staff,
             )
         )
         == 1
     )
-    db.run(works.settle, lite.staff, campaign_id=lite.campaign_id, reason="Both produced it.")
+    db.run(works.settle_claims, lite.staff, campaign_id=lite.campaign_id, reason="Both produced it.")
     assert [row.owners for row in schedule(lite, lite.one)] == [(lite.one.member_id,)]
 
 
@@ -107,16 +113,20 @@ def test_staff_settle_with_a_reason_and_a_third_owner_is_asked_again(stage):
     stage.give(stage.one, MIST)
     stage.give(stage.other, ALSO_MIST)
     with pytest.raises(ValidationError):
-        db.run(works.settle, stage.staff, campaign_id=stage.campaign_id, reason="")
-    assert db.run(works.settle, stage.staff, campaign_id=stage.campaign_id, reason="Credits say so.") == 1
-    assert db.run(works.settle, stage.staff, campaign_id=stage.campaign_id, reason="Credits say so.") == 0
+        db.run(works.settle_claims, stage.staff, campaign_id=stage.campaign_id, reason="")
+    assert (
+        db.run(works.settle_claims, stage.staff, campaign_id=stage.campaign_id, reason="Credits say so.") == 1
+    )
+    assert (
+        db.run(works.settle_claims, stage.staff, campaign_id=stage.campaign_id, reason="Credits say so.") == 0
+    )
     assert open_claims(stage) == 0
     third = stage.asked
     db.run(lambda s, _a: s.execute(sa.text("UPDATE participation SET state = 'joined'")), stage.staff)
     stage.give(third, MIST)
     assert open_claims(stage) == 1
     assert schedule(stage, stage.one, stage.other, third) == ()
-    db.run(works.settle, stage.staff, campaign_id=stage.campaign_id, reason="All three.")
+    db.run(works.settle_claims, stage.staff, campaign_id=stage.campaign_id, reason="All three.")
     assert schedule(stage, stage.one, stage.other, third)[0].owners == (
         stage.one.member_id,
         stage.other.member_id,
@@ -127,9 +137,13 @@ def test_staff_settle_with_a_reason_and_a_third_owner_is_asked_again(stage):
 def test_a_claim_ends_where_a_list_no_longer_has_the_work(stage):
     stage.give(stage.one, MIST)
     second = stage.give(stage.other, ALSO_MIST, WorkRow("Salt"))
-    (own,) = db.read(works.own_claims, stage.one, **stage.here(stage.one))
+    (own,) = db.read(works.list_own_claims, stage.one, **stage.here(stage.one))
     db.run(
-        works.return_, stage.staff, **stage.here(stage.other), submission_id=second.id, reason="Look again."
+        works.return_submission,
+        stage.staff,
+        **stage.here(stage.other),
+        submission_id=second.id,
+        reason="Look again.",
     )
     assert open_claims(stage) == 0
     stage.give(stage.other, WorkRow("Salt"))
@@ -151,7 +165,7 @@ def test_who_left_claims_nothing(lite):
 def test_the_log_tells_no_titles(lite):
     lite.give(lite.one, MIST)
     lite.give(lite.other, ALSO_MIST)
-    db.run(works.settle, lite.staff, campaign_id=lite.campaign_id, reason="A private reason")
+    db.run(works.settle_claims, lite.staff, campaign_id=lite.campaign_id, reason="A private reason")
     entries = db.read(lambda s, _a: list(s.scalars(sa.text("SELECT content FROM log_entry"))), lite.staff)
     text = " ".join(entries)
     assert len(entries) == 5
@@ -163,7 +177,7 @@ def test_the_log_tells_no_titles(lite):
 
 
 def own(stage, act):
-    return {one.row.title: one for one in db.read(works.own_claims, act, **stage.here(act))}
+    return {one.row.title: one for one in db.read(works.list_own_claims, act, **stage.here(act))}
 
 
 def say(stage, act, answer, *titles, days=0):
@@ -174,7 +188,7 @@ def say(stage, act, answer, *titles, days=0):
 
 
 def said(share, *rights):
-    return Answer(True, Fraction(share), rights)
+    return ClaimAnswer(True, Fraction(share), rights)
 
 
 def test_shares_add_up_to_a_hundred_at_most(stage):
@@ -194,14 +208,14 @@ def test_shares_add_up_to_a_hundred_at_most(stage):
 
 
 def test_what_the_list_says_is_the_answer_for_many(lite):
-    lite.give(lite.one, replace(MIST, share=Fraction(2, 3), rights=(Right.adaptation,)))
+    lite.give(lite.one, replace(MIST, share=Fraction(2, 3), rights=(WorkRight.adaptation,)))
     lite.give(lite.other, replace(ALSO_MIST, share=Fraction(1, 2), since="2012"))
     for act in (lite.one, lite.other):
         db.run(works.mark_joint, act, **lite.here(act), keys=[one.key for one in own(lite, act).values()])
-    (claim,) = db.read(works.claims, lite.staff, campaign_id=lite.campaign_id)
-    assert claim.finding.state is State.excess
-    assert claim.answers[lite.one.member_id] == said("2/3", Right.adaptation)
-    assert claim.answers[lite.other.member_id] == Answer(True, Fraction(1, 2), since="2012")
+    (claim,) = db.read(works.list_work_claims, lite.staff, campaign_id=lite.campaign_id)
+    assert claim.finding.state is ClaimState.excess
+    assert claim.answers[lite.one.member_id] == said("2/3", WorkRight.adaptation)
+    assert claim.answers[lite.other.member_id] == ClaimAnswer(True, Fraction(1, 2), since="2012")
     say(lite, lite.one, said("1/2"), days=1)
     keys = [one.key for one in own(lite, lite.one).values()]
     assert (
@@ -220,17 +234,19 @@ def test_what_is_not_ones_own_counts_nowhere(stage):
         (ALSO_MIST.title, (stage.other.member_id,)),
     ]
     assert [row.title for row in schedule(stage, stage.one)] == [ROCKET.title]
-    assert db.read(lambda s, _a: len(works.submission_rows(s, mine.id)), stage.staff) == 2  # as submitted
+    assert (
+        db.read(lambda s, _a: len(works.load_submission_rows(s, mine.id)), stage.staff) == 2
+    )  # as submitted
 
     # The other's list is returned: the title is still not one's own, and one can still say otherwise.
     here = stage.here(stage.other)
-    db.run(works.return_, stage.staff, **here, submission_id=others.id, reason="Look again.")
+    db.run(works.return_submission, stage.staff, **here, submission_id=others.id, reason="Look again.")
     assert [row.title for row in schedule(stage, stage.one)] == [ROCKET.title]
     (claim,) = own(stage, stage.one).values()
     assert (claim.row.title, claim.stands) == (MIST.title, MemberClaimStatus.given_up)
-    (claim,) = db.read(works.claims, stage.staff, campaign_id=stage.campaign_id)
-    assert (list(claim.rows), claim.finding.state) == ([stage.one.member_id], State.nobodys)
-    assert say(stage, stage.one, Answer(ours=True), days=1) == 1
+    (claim,) = db.read(works.list_work_claims, stage.staff, campaign_id=stage.campaign_id)
+    assert (list(claim.rows), claim.finding.state) == ([stage.one.member_id], ClaimState.nobodys)
+    assert say(stage, stage.one, ClaimAnswer(ours=True), days=1) == 1
     assert [row.title for row in schedule(stage, stage.one)] == [MIST.title, ROCKET.title]
     assert own(stage, stage.one) == {}
 
@@ -242,7 +258,7 @@ def test_who_has_given_a_title_up_is_not_waited_for(lite):
 
     def left_out(*some):
         ids = {act.member_id: given[act.member_id] for act in some}
-        return db.read(lambda s, _a: len(works.unsettled(s, lite.campaign_id, ids)), lite.staff)
+        return db.read(lambda s, _a: len(works.list_unsettled_claims(s, lite.campaign_id, ids)), lite.staff)
 
     say(lite, lite.one, NOT_OURS)
     assert (left_out(lite.one), left_out(lite.other), left_out(*acts)) == (0, 1, 1)
@@ -256,45 +272,57 @@ def test_who_has_given_a_title_up_is_not_waited_for(lite):
 
 def test_an_answer_outlives_another_way_of_matching(lite):
     """What names a claim depends on what others list; what a member said is about its own row."""
-    isbn = check("isbn", "9784088725093")
+    isbn = parse_identifier("isbn", "9784088725093")
     lite.give(lite.one, replace(MIST, identifiers=(isbn,)))
     first = lite.give(lite.other, ALSO_MIST)
     before = own(lite, lite.one)[MIST.title].key
     say(lite, lite.one, NOT_OURS)
-    db.run(works.return_, lite.staff, **lite.here(lite.other), submission_id=first.id, reason="The number?")
+    db.run(
+        works.return_submission,
+        lite.staff,
+        **lite.here(lite.other),
+        submission_id=first.id,
+        reason="The number?",
+    )
     lite.give(lite.other, replace(ALSO_MIST, identifiers=(isbn,)))
     (claim,) = own(lite, lite.one).values()
     assert claim.key != before
     assert claim.stands is MemberClaimStatus.given_up
 
 
-SEASONS = [WorkRow("霧", title_en=f"Mist Season {n}", kind=Kind.tv, published="2019") for n in (1, 2)]
+SEASONS = [WorkRow("霧", title_en=f"Mist Season {n}", kind=WorkKind.tv, published="2019") for n in (1, 2)]
 
 
 def test_two_seasons_are_two_claims(stage):
     for act in (stage.one, stage.other):
         stage.give(act, *SEASONS)
-    (first, second) = db.read(works.own_claims, stage.one, **stage.here(stage.one))
+    (first, second) = db.read(works.list_own_claims, stage.one, **stage.here(stage.one))
     assert [first.row.title_en, second.row.title_en] == ["Mist Season 1", "Mist Season 2"]
     for act in (stage.one, stage.other):
         assert db.run(works.mark_joint, act, **stage.here(act), keys=[first.key]) == 1
     assert [row.titles["en"] for row in schedule(stage, stage.one, stage.other)] == ["Mist Season 1"]
-    db.run(works.settle, stage.staff, campaign_id=stage.campaign_id, reason="Both produced it.")
+    db.run(works.settle_claims, stage.staff, campaign_id=stage.campaign_id, reason="Both produced it.")
     assert len(schedule(stage, stage.one, stage.other)) == 2
 
 
 def test_what_is_not_ones_own_says_nothing_of_others_with_its_title(stage):
     """Photographs are all called 無題; one of them is given up."""
-    untitled = [WorkRow("無題", code=str(n), kind=Kind.photograph) for n in (1, 2, 3)]
+    untitled = [WorkRow("無題", code=str(n), kind=WorkKind.photograph) for n in (1, 2, 3)]
     named = replace(untitled[0], title_en="Salt road")
     stage.give(stage.one, named, *untitled[1:])
-    others = stage.give(stage.other, WorkRow("Salt road", kind=Kind.photograph))
+    others = stage.give(stage.other, WorkRow("Salt road", kind=WorkKind.photograph))
     assert say(stage, stage.one, NOT_OURS) == 1
     rows = schedule(stage, stage.one, stage.other)
     assert [row.title for row in rows] == ["無題", "無題", "Salt road"]
-    db.run(works.return_, stage.staff, **stage.here(stage.other), submission_id=others.id, reason="Again.")
+    db.run(
+        works.return_submission,
+        stage.staff,
+        **stage.here(stage.other),
+        submission_id=others.id,
+        reason="Again.",
+    )
     assert len(schedule(stage, stage.one)) == 2
-    (claim,) = db.read(works.own_claims, stage.one, **stage.here(stage.one))
+    (claim,) = db.read(works.list_own_claims, stage.one, **stage.here(stage.one))
     assert (claim.row.title_en, claim.stands) == ("Salt road", MemberClaimStatus.given_up)
 
 
@@ -319,7 +347,13 @@ def test_shares_are_not_found_out_by_trying(lite):
     with pytest.raises(Conflict):
         say(lite, lite.one, said("5/8"), days=7)
     latest = lite.list(lite.one).submission
-    db.run(works.return_, lite.staff, **lite.here(lite.one), submission_id=latest.id, reason="The code?")
+    db.run(
+        works.return_submission,
+        lite.staff,
+        **lite.here(lite.one),
+        submission_id=latest.id,
+        reason="The code?",
+    )
     lite.give(lite.one, replace(MIST, code="another"))
     with pytest.raises(Conflict):
         say(lite, lite.one, said("5/8"), days=7)
@@ -339,13 +373,13 @@ def test_nor_by_trying_many_at_once(stage):
 def test_staff_say_whose_it_is(stage):
     stage.give(stage.one, MIST)
     stage.give(stage.other, ALSO_MIST)
-    (claim,) = db.read(works.claims, stage.staff, campaign_id=stage.campaign_id)
+    (claim,) = db.read(works.list_work_claims, stage.staff, campaign_id=stage.campaign_id)
     one, other = stage.one.member_id, stage.other.member_id
 
     def settle(owners, days=0, **more):
         act = replace(stage.staff, at=AT + timedelta(days=days))
         here = {"campaign_id": stage.campaign_id, "reason": "The credits.", "keys": [claim.key]}
-        return db.run(works.settle, act, **here, owners={claim.key: owners}, **more)
+        return db.run(works.settle_claims, act, **here, owners={claim.key: owners}, **more)
 
     for nobody in ([], [stage.stranger.member_id], [one, stage.stranger.member_id]):
         with pytest.raises(ValidationError):
@@ -366,7 +400,7 @@ def test_staff_say_whose_it_is(stage):
 def test_what_was_settled_before_shares_could_be_said_stays_so(lite):
     lite.give(lite.one, MIST, ROCKET)
     lite.give(lite.other, ALSO_MIST, ROCKET)
-    mist, rocket = db.read(works.claims, lite.staff, campaign_id=lite.campaign_id)
+    mist, rocket = db.read(works.list_work_claims, lite.staff, campaign_id=lite.campaign_id)
     ids = sorted([lite.one.member_id, lite.other.member_id])
 
     def as_before(session, _act):
@@ -384,7 +418,7 @@ def test_what_was_settled_before_shares_could_be_said_stays_so(lite):
 def test_so_does_what_was_settled_before_seasons_had_one_spelling(lite):
     """The key of then is written out: SHA-256 of ``title:tv:2019:霧ノ国ⅱ`` and so on, in its normal form."""
     titles = {"霧の国 Ⅱ": "霧ノ国ii", "霧の国 第三期": "霧ノ国第三期", "Mist, Part 4": "mistpart4"}
-    rows = [WorkRow(title, kind=Kind.tv, published="2019") for title in titles]
+    rows = [WorkRow(title, kind=WorkKind.tv, published="2019") for title in titles]
     lite.give(lite.one, *rows)
     lite.give(lite.other, *rows)
     ids = sorted([lite.one.member_id, lite.other.member_id])
@@ -425,9 +459,9 @@ def test_whoever_can_answer_is_told_once_and_not_of_whom(stage):
     def work():
         """What the worker would do: every job that waits, and then once more, as a worker that was killed."""
         jobs = sa.text("SELECT payload FROM job WHERE kind = :kind ORDER BY id")
-        found = db.read(lambda s, _a: list(s.scalars(jobs, {"kind": works.TELL})), stage.staff)
+        found = db.read(lambda s, _a: list(s.scalars(jobs, {"kind": works.NOTIFY_CLAIMS_JOB})), stage.staff)
         for payload in [*found, *found]:
-            works.tell_of_claims(stage.staff, json.loads(payload))
+            works.notify_new_claims(stage.staff, json.loads(payload))
         return [(to, count) for to, count, _ in db.read(messages, stage.staff)]
 
     stage.give(stage.one, MIST, ROCKET, *SEASONS)
@@ -438,13 +472,13 @@ def test_whoever_can_answer_is_told_once_and_not_of_whom(stage):
         for hidden in ("Salt", MIST.title, stage.one.member_id, stage.other.member_id):
             assert hidden not in context
     here = stage.here(stage.other)
-    db.run(works.return_, stage.staff, **here, submission_id=second.id, reason="Look again.")
+    db.run(works.return_submission, stage.staff, **here, submission_id=second.id, reason="Look again.")
     db.run(lambda s, _a: s.execute(sa.text("DELETE FROM message")), stage.staff)
     stage.give(stage.other, ALSO_MIST, ROCKET)
     assert work() == []  # no news
     for seasons in (SEASONS[:1], SEASONS):  # each of them is, though they share a title
         latest = stage.list(stage.other).submission
-        db.run(works.return_, stage.staff, **here, submission_id=latest.id, reason="Look again.")
+        db.run(works.return_submission, stage.staff, **here, submission_id=latest.id, reason="Look again.")
         db.run(lambda s, _a: s.execute(sa.text("DELETE FROM message")), stage.staff)
         stage.give(stage.other, ALSO_MIST, ROCKET, *seasons)
         assert sorted(work()) == sorted([(one, 1), (other, 1)])
@@ -460,10 +494,10 @@ CANARY = replace(
 
 
 def test_nothing_tells_who_lists_it_too(app):
-    stage = set_stage()
+    stage = make_works_scenario()
     stage.give(stage.one, replace(MIST, title_en=""), ROCKET)
     stage.give(stage.other, CANARY)
-    one, other, staff = (seated(app, act) for act in (stage.one, stage.other, stage.staff))
+    one, other, staff = (client_with_new_seat(app, act) for act in (stage.one, stage.other, stage.staff))
     home = f"/campaigns/{stage.campaign_id}/works"
     claims = f"{home}/claims"
     key = re.search(r'name="key" value="(\w+)"', one.get(claims).text)[1]
@@ -506,16 +540,16 @@ def test_nothing_tells_who_lists_it_too(app):
         for hidden in ("canary", "misty", member, f"member {member[-4:]}", "37%", "37/100", "37 %"):
             assert hidden not in text.casefold(), hidden
     assert other.get(f"{claims}/{'0' * 64}").status_code == 404
-    assert seated(app, stage.asked).get(title).status_code == 404
+    assert client_with_new_seat(app, stage.asked).get(title).status_code == 404
 
 
 def test_many_are_answered_at_once(app):
-    stage = set_stage()
+    stage = make_works_scenario()
     stage.give(stage.one, MIST, ROCKET)
     stage.give(stage.other, ALSO_MIST, ROCKET)
     claims = f"/campaigns/{stage.campaign_id}/works/claims"
     for act, do, left in ((stage.one, "joint", 1), (stage.other, "none", 0)):
-        client = seated(app, act)
+        client = client_with_new_seat(app, act)
         text = client.get(f"{claims}?all=1&page=7").text
         keys = re.findall(r'name="key" value="(\w+)"[^>]* checked', text)
         assert submit(client, f"{claims}/mark", on=claims, key=keys, do=do).status_code == 303
@@ -543,15 +577,15 @@ def test_the_real_lists_give_forty_claims_and_a_schedule_of_2030_works(lite, sha
     submitted = {}
     for file in files:
         here = {"campaign_id": lite.campaign_id, "member_id": members[file.stem]}
-        db.run(works.replace_rows, system, **here, rows=read(file.read_bytes()).rows)
-        submitted[here["member_id"]] = db.run(works.submit, system, **here, consent="public").id
+        db.run(works.replace_rows, system, **here, rows=read_works_file(file.read_bytes()).rows)
+        submitted[here["member_id"]] = db.run(works.submit_list, system, **here, consent="public").id
     assert open_claims(lite) == 40
 
     def listed(session, _act):
-        return works.schedule(session, lite.campaign_id, submitted)
+        return works.build_works_schedule(session, lite.campaign_id, submitted)
 
     assert len(db.read(listed, system)) == 1990
-    assert db.run(works.settle, system, campaign_id=lite.campaign_id, reason="Rehearsal") == 40
+    assert db.run(works.settle_claims, system, campaign_id=lite.campaign_id, reason="Rehearsal") == 40
     rows = db.read(listed, system)
     assert len(rows) == 2030
     assert sum(len(row.owners) == 2 for row in rows) == 40

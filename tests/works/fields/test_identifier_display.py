@@ -6,22 +6,22 @@ import pytest
 
 from portal.works.fields import cell_parsers
 from portal.works.fields.cell_parsers import CellError
-from portal.works.fields.columns import Column, column_of
-from portal.works.fields.identifiers import Scheme, check
+from portal.works.fields.columns import WorkField, field_for_header
+from portal.works.fields.identifiers import IdentifierScheme, parse_identifier
 from portal.works.fields.work import WorkRow
 from tests.application.html_checks import page, text_of
-from tests.application.small_app import seated, small_app
-from tests.works.sample_lists import set_stage
+from tests.application.small_app import client_with_new_seat, small_app
+from tests.works.sample_lists import make_works_scenario
 
-ISBN = check("isbn", "9784088725093")
-SHORT_ISAN, WIKIDATA = check("isan", "0000-0001-8CFA-0000"), check("wikidata", "Q42")
+ISBN = parse_identifier("isbn", "9784088725093")
+SHORT_ISAN, WIKIDATA = parse_identifier("isan", "0000-0001-8CFA-0000"), parse_identifier("wikidata", "Q42")
 
 
 def test_a_page_says_what_is_known_of_a_number_and_leads_outwards_without_a_trace(tmp_path: Path, database):
     with small_app(tmp_path, database) as app:
-        stage = set_stage()
+        stage = make_works_scenario()
         stage.fill(stage.one, WorkRow("霧の灯台守", identifiers=(ISBN, SHORT_ISAN, WIKIDATA)))
-        answer = seated(app, stage.one).get(f"/campaigns/{stage.campaign_id}/works")
+        answer = client_with_new_seat(app, stage.one).get(f"/campaigns/{stage.campaign_id}/works")
     text = text_of(page(answer.text))
     assert "ISBN 978-4-08-872509-3 ✓ check character fits" in text
     assert "ISAN 0000-0001-8CFA-0000 form only: check character left out" in text
@@ -35,40 +35,44 @@ def test_a_page_says_what_is_known_of_a_number_and_leads_outwards_without_a_trac
 @pytest.mark.parametrize(
     ("column", "text", "found"),
     [
-        (Column.isbn, "9784088725093", (ISBN,)),
-        (Column.isbn, "4-08-872509-3、978-4-08-872509-3(上)", (ISBN,)),
-        (Column.isbn, "9784088725093,9784087250930", (ISBN, check("isbn", "9784087250930"))),
-        (Column.isbn, "9784088725093 / 9784087250930", (ISBN, check("isbn", "9784087250930"))),
-        (Column.doi, "10.1000/a,b, 10.1000/c", (check("doi", "10.1000/a,b"), check("doi", "10.1000/c"))),
-        (Column.identifiers, "ISBN 9784088725093\nhttps://www.wikidata.org/wiki/Q42", (ISBN, WIKIDATA)),
-        (Column.isrc, " | ", ()),
-        (Column.isrc, "", ()),
+        (WorkField.isbn, "9784088725093", (ISBN,)),
+        (WorkField.isbn, "4-08-872509-3、978-4-08-872509-3(上)", (ISBN,)),
+        (WorkField.isbn, "9784088725093,9784087250930", (ISBN, parse_identifier("isbn", "9784087250930"))),
+        (WorkField.isbn, "9784088725093 / 9784087250930", (ISBN, parse_identifier("isbn", "9784087250930"))),
+        (
+            WorkField.doi,
+            "10.1000/a,b, 10.1000/c",
+            (parse_identifier("doi", "10.1000/a,b"), parse_identifier("doi", "10.1000/c")),
+        ),
+        (WorkField.identifiers, "ISBN 9784088725093\nhttps://www.wikidata.org/wiki/Q42", (ISBN, WIKIDATA)),
+        (WorkField.isrc, " | ", ()),
+        (WorkField.isrc, "", ()),
     ],
 )
 def test_several_numbers_in_a_cell(column, text, found):
-    assert cell_parsers.identifiers(column, text) == found
+    assert cell_parsers.parse_identifiers(column, text) == found
 
 
 def test_one_wrong_number_in_a_cell_is_said():
     with pytest.raises(CellError, match="9784088725094"):
-        cell_parsers.identifiers(Column.isbn, "9784088725093; 9784088725094")
+        cell_parsers.parse_identifiers(WorkField.isbn, "9784088725093; 9784088725094")
 
 
 @pytest.mark.parametrize(
     ("name", "column"),
     [
-        ("ウィキデータ", Column.wikidata),
-        ("Wikidata ID", Column.wikidata),
-        ("国立国会図書館書誌ID", Column.ndl),
-        ("全国書誌番号", Column.jpno),
-        ("メディア芸術データベースID", Column.madb),
-        ("ISBNコード", Column.isbn),
-        ("UPC", Column.gtin),
+        ("ウィキデータ", WorkField.wikidata),
+        ("Wikidata ID", WorkField.wikidata),
+        ("国立国会図書館書誌ID", WorkField.ndl),
+        ("全国書誌番号", WorkField.jpno),
+        ("メディア芸術データベースID", WorkField.madb),
+        ("ISBNコード", WorkField.isbn),
+        ("UPC", WorkField.gtin),
     ],
 )
 def test_names_of_their_columns(name, column):
-    assert column_of(name) is column
+    assert field_for_header(name) is column
 
 
 def test_every_scheme_has_a_column():
-    assert {scheme.value for scheme in Scheme} <= {column.value for column in Column}
+    assert {scheme.value for scheme in IdentifierScheme} <= {column.value for column in WorkField}

@@ -6,12 +6,22 @@ from hypothesis import strategies as st
 from stdnum import isan, isbn
 
 from portal.works.fields import identifier_fast_path
-from portal.works.fields.identifier_cleanup import number_in
-from portal.works.fields.identifiers import NAMES, BadIdentifier, Scheme, check, recognise, thoroughly
-from tests.devtools.identifier_report import KINDS, valid
+from portal.works.fields.identifier_cleanup import extract_identifier
+from portal.works.fields.identifiers import (
+    SCHEME_NAMES,
+    IdentifierScheme,
+    InvalidIdentifierError,
+    parse_identifier,
+    parse_identifier_slow,
+    parse_prefixed_identifier,
+)
+from tests.devtools.identifier_report import KINDS, generate_valid_numbers
 
-PLAIN = {kind.name: valid(kind, 20) for kind in KINDS}
-OTHERS = {Scheme.isrc: ["JPB920812345", "QMAAA2112345"], Scheme.jasrac: ["01234567", "0A123456"]}
+PLAIN = {kind.name: generate_valid_numbers(kind, 20) for kind in KINDS}
+OTHERS = {
+    IdentifierScheme.isrc: ["JPB920812345", "QMAAA2112345"],
+    IdentifierScheme.jasrac: ["01234567", "0A123456"],
+}
 NUMBERS = [
     *((kind.scheme, kind.sign + number) for kind in KINDS for number in PLAIN[kind.name]),
     *((scheme, number) for scheme, numbers in OTHERS.items() for number in numbers),
@@ -19,15 +29,15 @@ NUMBERS = [
 
 
 def check_any(scheme, text):
-    """`check` without the quick way."""
-    return thoroughly(scheme, number_in(scheme, text))
+    """`parse_identifier` without the quick way."""
+    return parse_identifier_slow(scheme, extract_identifier(scheme, text))
 
 
 def said(way, scheme, text):
     """What is made of the text: the identifier, or the sentence that refuses it."""
     try:
         return way(scheme, text)
-    except BadIdentifier as error:
+    except InvalidIdentifierError as error:
         return error.sentence.render("en")
 
 
@@ -43,59 +53,63 @@ def written(draw):
             st.sampled_from(["", "-", " ", ".", "/", "X", "x", "0", "7", "A", "f", "Z", "\t", "０", "é"])
         )
         number = number[:place] + put + number[place + draw(st.integers(0, 1)) :]
-    other = draw(st.sampled_from([scheme, scheme, scheme, *Scheme]))
+    other = draw(st.sampled_from([scheme, scheme, scheme, *IdentifierScheme]))
     return other, draw(st.sampled_from([number, number, number.lower()]))
 
 
 @given(written())
-@example((Scheme.isrc, "ISRC01234567"))
-@example((Scheme.eidr, "1052407EC7228A510A053ECBB8J"))
-@example((Scheme.gtin, "4912345678904.0"))
-@example((Scheme.isbn, "978 4 08 872509 3 "))
+@example((IdentifierScheme.isrc, "ISRC01234567"))
+@example((IdentifierScheme.eidr, "1052407EC7228A510A053ECBB8J"))
+@example((IdentifierScheme.gtin, "4912345678904.0"))
+@example((IdentifierScheme.isbn, "978 4 08 872509 3 "))
 def test_quick_and_thorough_say_the_same(given):
     scheme, text = given
-    assert said(check, scheme, text) == said(check_any, scheme, text)
+    assert said(parse_identifier, scheme, text) == said(check_any, scheme, text)
 
 
-@given(st.sampled_from(list(Scheme)), st.text("0123456789ABCDEFTXxq- .:/()", max_size=30))
+@given(st.sampled_from(list(IdentifierScheme)), st.text("0123456789ABCDEFTXxq- .:/()", max_size=30))
 def test_they_say_the_same_of_any_text(scheme, text):
-    assert said(check, scheme, text) == said(check_any, scheme, text)
+    assert said(parse_identifier, scheme, text) == said(check_any, scheme, text)
 
 
 @pytest.mark.parametrize(("scheme", "number"), [NUMBERS[place] for place in range(0, len(NUMBERS), 10)])
 def test_usual_forms_are_read_the_quick_way(scheme, number):
     value = check_any(scheme, number).value
     assert (
-        identifier_fast_path.read(scheme, number)
-        == identifier_fast_path.read(scheme, value)
-        == (value, check(scheme, value).checked)
+        identifier_fast_path.parse_identifier_fast(scheme, number)
+        == identifier_fast_path.parse_identifier_fast(scheme, value)
+        == (value, parse_identifier(scheme, value).checked)
     )
 
 
 def test_every_isbn_is_divided_as_python_stdnum_does():
     """At both sides of every edge of a range; between them nothing changes."""
-    edges, _ = identifier_fast_path._isbn_parts()
+    edges, _ = identifier_fast_path._load_isbn_ranges()
     assert len(edges) > 1_000
     for edge in edges:
         for number in (int(edge), int(edge) - 1):
             if str(number).startswith(("978", "979")):
                 whole = f"{number}{isbn.ean.calc_check_digit(str(number))}"
-                assert identifier_fast_path.read("isbn", whole) == (isbn.format(whole), True)
+                assert identifier_fast_path.parse_identifier_fast("isbn", whole) == (isbn.format(whole), True)
 
 
 @given(written())
-@example((Scheme.isrc, "25307142"))
+@example((IdentifierScheme.isrc, "25307142"))
 def test_a_name_in_front_changes_nothing(given):
     scheme, text = given
-    named = f"{NAMES[scheme]} {text}"
-    assert said(lambda _, text: recognise(text), scheme, named) == said(check_any, scheme, named)
+    named = f"{SCHEME_NAMES[scheme]} {text}"
+    assert said(lambda _, text: parse_prefixed_identifier(text), scheme, named) == said(
+        check_any, scheme, named
+    )
 
 
 @pytest.mark.parametrize("name", ["ISAN", "ISAN with version"])
 def test_the_key_of_an_isan_leaves_out_its_check_characters(name):
     for number in PLAIN[name]:
         compact = isan.compact(number)
-        assert check("isan", number).key == check("isan", compact).key == f"isan:{compact}"
+        assert (
+            parse_identifier("isan", number).key == parse_identifier("isan", compact).key == f"isan:{compact}"
+        )
 
 
 @pytest.mark.parametrize(
@@ -110,4 +124,4 @@ def test_the_key_of_an_isan_leaves_out_its_check_characters(name):
     ],
 )
 def test_keys_are_what_kept_lists_were_matched_by(scheme, text, key):
-    assert check(scheme, text).key == key
+    assert parse_identifier(scheme, text).key == key

@@ -5,7 +5,16 @@ import re
 import pytest
 
 from portal.config import ROOT
-from tests.devtools.identifier_report import KINDS, NUMBERS, changed, measure, refused, swapped, table, valid
+from tests.devtools.identifier_report import (
+    KINDS,
+    NUMBERS,
+    generate_substitutions,
+    generate_transpositions,
+    generate_valid_numbers,
+    is_rejected,
+    measure,
+    table,
+)
 from tests.support.tiers import SOAK
 
 KIND = {kind.name: kind for kind in KINDS}
@@ -18,9 +27,9 @@ DOC = ROOT / "docs" / "identifiers.md"
 
 def missed(kind, slips_of):
     """Each slip that is taken for a number: the places where it differs, what stood there, what stands there."""
-    for number in valid(kind, SHORT):
+    for number in generate_valid_numbers(kind, SHORT):
         for slip in slips_of(number):
-            if not refused(kind, slip):
+            if not is_rejected(kind, slip):
                 places = [place for place, char in enumerate(number) if slip[place] != char]
                 yield places, [number[place] for place in places], [slip[place] for place in places]
 
@@ -31,22 +40,22 @@ def test_every_scheme_is_measured():
 
 @pytest.mark.parametrize("name", [*MODULO_11, *EAN, *MOD_37_36])
 def test_every_wrong_character_is_caught(name):
-    assert not list(missed(KIND[name], lambda number: changed(KIND[name], number)))
+    assert not list(missed(KIND[name], lambda number: generate_substitutions(KIND[name], number)))
 
 
 @pytest.mark.parametrize("name", MODULO_11)
 def test_modulo_11_catches_every_swap(name):
-    assert not list(missed(KIND[name], swapped))
+    assert not list(missed(KIND[name], generate_transpositions))
 
 
 @pytest.mark.parametrize("name", EAN)
 def test_modulo_10_misses_swaps_of_digits_that_differ_by_5(name):
     kind = KIND[name]
-    found = [abs(int(one) - int(two)) for _, (one, two), _ in missed(kind, swapped)]
+    found = [abs(int(one) - int(two)) for _, (one, two), _ in missed(kind, generate_transpositions)]
     assert set(found) == {5}
     assert len(found) == sum(
         abs(int(number[place]) - int(number[place + 1])) == 5
-        for number in valid(kind, SHORT)
+        for number in generate_valid_numbers(kind, SHORT)
         for place in range(len(kind.begin), len(number) - 1)
     )
 
@@ -54,7 +63,7 @@ def test_modulo_10_misses_swaps_of_digits_that_differ_by_5(name):
 @pytest.mark.parametrize("name", MOD_37_36)
 def test_mod_37_36_misses_a_swap_only_of_characters_that_follow_each_other(name):
     order = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ"
-    for _, (one, two), _ in missed(KIND[name], swapped):
+    for _, (one, two), _ in missed(KIND[name], generate_transpositions):
         assert abs(order.index(one) - order.index(two)) in {1, 35}
 
 
@@ -63,11 +72,11 @@ def test_iswc_misses_what_its_weights_make_a_multiple_of_10():
     weights = (*range(1, 10), 1)
     changes = [
         (places[0], int(right[0]) - int(wrong[0]))
-        for places, right, wrong in missed(kind, lambda number: changed(kind, number))
+        for places, right, wrong in missed(kind, lambda number: generate_substitutions(kind, number))
     ]
     assert len(changes) == 8 * SHORT
     assert all(weights[place] * difference % 10 == 0 for place, difference in changes)
-    swaps = list(missed(kind, swapped))
+    swaps = list(missed(kind, generate_transpositions))
     assert swaps
     assert all(places == [8, 9] and abs(int(one) - int(two)) == 5 for places, (one, two), _ in swaps)
 

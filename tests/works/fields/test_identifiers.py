@@ -5,13 +5,13 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from portal.works.fields.identifiers import (
-    WITHOUT_CHARACTER,
-    BadIdentifier,
+    SCHEMES_WITHOUT_CHECKSUM,
     Identifier,
-    Scheme,
-    Truth,
-    check,
-    recognise,
+    IdentifierScheme,
+    IdentifierValidity,
+    InvalidIdentifierError,
+    parse_identifier,
+    parse_prefixed_identifier,
 )
 
 GOOD = [
@@ -50,7 +50,7 @@ GOOD = [
 
 @pytest.mark.parametrize(("scheme", "text", "value", "checked"), GOOD)
 def test_good_numbers_are_written_in_their_usual_form(scheme, text, value, checked):
-    assert check(scheme, text) == Identifier(Scheme(scheme), value, checked)
+    assert parse_identifier(scheme, text) == Identifier(IdentifierScheme(scheme), value, checked)
 
 
 @pytest.mark.parametrize(
@@ -87,8 +87,8 @@ def test_good_numbers_are_written_in_their_usual_form(scheme, text, value, check
     ],
 )
 def test_bad_numbers_are_refused_with_a_sentence(scheme, text):
-    with pytest.raises(BadIdentifier) as refused:
-        check(scheme, text)
+    with pytest.raises(InvalidIdentifierError) as refused:
+        parse_identifier(scheme, text)
     assert refused.value.sentence.render("en").endswith(".")
 
 
@@ -99,15 +99,15 @@ def test_the_sentence_tells_form_from_check_character():
         ("isbn", "97840887250", "wrong length"),
         ("doi", "hello", "form"),
     ):
-        with pytest.raises(BadIdentifier, match=words):
-            check(scheme, text)
+        with pytest.raises(InvalidIdentifierError, match=words):
+            parse_identifier(scheme, text)
 
 
 @pytest.mark.parametrize(("scheme", "text", "value", "checked"), GOOD)
 def test_reading_the_written_form_again_changes_nothing(scheme, text, value, checked):
-    once = check(scheme, text)
-    assert check(scheme, once.value) == once
-    assert recognise(str(once)) == once
+    once = parse_identifier(scheme, text)
+    assert parse_identifier(scheme, once.value) == once
+    assert parse_prefixed_identifier(str(once)) == once
 
 
 WRITTEN = [
@@ -155,49 +155,49 @@ WRITTEN = [
 
 @pytest.mark.parametrize(("scheme", "text", "value"), WRITTEN)
 def test_numbers_are_understood_as_people_write_them(scheme, text, value):
-    assert check(scheme, text).value == value
-    if Scheme(scheme).value in text.casefold() or "://" in text:
-        assert recognise(text) == check(scheme, text)
+    assert parse_identifier(scheme, text).value == value
+    if IdentifierScheme(scheme).value in text.casefold() or "://" in text:
+        assert parse_prefixed_identifier(text) == parse_identifier(scheme, text)
 
 
 @pytest.mark.parametrize("text", ["978-4-08-872509-3(978-4-08-872510-9)", "978-4-08-872509-3(上", "(上)"])
 def test_brackets_that_may_hide_another_number_are_no_note(text):
-    with pytest.raises(BadIdentifier):
-        check("isbn", text)
+    with pytest.raises(InvalidIdentifierError):
+        parse_identifier("isbn", text)
 
 
 def test_a_number_that_a_spreadsheet_has_shortened_is_named_as_such():
-    with pytest.raises(BadIdentifier, match="spreadsheet"):
-        check("isbn", "9.78409E+12")
+    with pytest.raises(InvalidIdentifierError, match="spreadsheet"):
+        parse_identifier("isbn", "9.78409E+12")
 
 
 def test_the_two_numbers_of_the_national_library_are_told_by_their_length():
-    assert check("ndl", "JP22674404") == check("jpno", "22674404")
-    assert check("jpno", "027321240") == check("ndl", "027321240")
+    assert parse_identifier("ndl", "JP22674404") == parse_identifier("jpno", "22674404")
+    assert parse_identifier("jpno", "027321240") == parse_identifier("ndl", "027321240")
 
 
 @pytest.mark.parametrize(
     ("scheme", "text", "truth"),
     [
-        ("isbn", "9784088725093", Truth.fits),
-        ("isan", "0000-0001-8CFA-0000-I", Truth.fits),
-        ("isan", "0000-0001-8CFA-0000", Truth.not_written),
-        ("isrc", "JP-B92-08-12345", Truth.no_character),
-        ("wikidata", "Q42", Truth.no_character),
+        ("isbn", "9784088725093", IdentifierValidity.fits),
+        ("isan", "0000-0001-8CFA-0000-I", IdentifierValidity.fits),
+        ("isan", "0000-0001-8CFA-0000", IdentifierValidity.not_written),
+        ("isrc", "JP-B92-08-12345", IdentifierValidity.no_character),
+        ("wikidata", "Q42", IdentifierValidity.no_character),
     ],
 )
 def test_three_truths_are_told_apart(scheme, text, truth):
-    assert check(scheme, text).truth is truth
+    assert parse_identifier(scheme, text).truth is truth
 
 
 def test_every_truth_has_words_of_its_own():
-    assert len({truth.words.render("en") for truth in Truth}) == len(Truth)
+    assert len({truth.words.render("en") for truth in IdentifierValidity}) == len(IdentifierValidity)
 
 
 def test_a_scheme_without_check_character_never_says_that_one_fits():
     for scheme, text, _, checked in GOOD:
-        assert not (checked and Scheme(scheme) in WITHOUT_CHARACTER)
-        assert check(scheme, text).truth is not Truth.not_written or scheme == "isan"
+        assert not (checked and IdentifierScheme(scheme) in SCHEMES_WITHOUT_CHECKSUM)
+        assert parse_identifier(scheme, text).truth is not IdentifierValidity.not_written or scheme == "isan"
 
 
 @pytest.mark.parametrize(
@@ -216,34 +216,34 @@ def test_a_scheme_without_check_character_never_says_that_one_fits():
     ],
 )
 def test_a_number_leads_to_where_it_may_be_looked_up(scheme, text, link):
-    found = check(scheme, text)
+    found = parse_identifier(scheme, text)
     assert found.link == link
     if link and scheme != "doi":
-        assert recognise(link) == found
+        assert parse_prefixed_identifier(link) == found
 
 
 def test_spellings_of_one_number_share_a_key():
-    assert check("isbn", "4088725093").key == check("isbn", "978-4-08-872509-3").key
+    assert parse_identifier("isbn", "4088725093").key == parse_identifier("isbn", "978-4-08-872509-3").key
     assert (
-        check("isan", "0000-0001-8CFA-0000-I-0000-0000-K").key
-        == check("isan", "0000-0001-8CFA-0000-0000-0000").key
+        parse_identifier("isan", "0000-0001-8CFA-0000-I-0000-0000-K").key
+        == parse_identifier("isan", "0000-0001-8CFA-0000-0000-0000").key
     )
-    assert check("doi", "10.1000/A-B").key != check("doi", "10.1000/AB").key
+    assert parse_identifier("doi", "10.1000/A-B").key != parse_identifier("doi", "10.1000/AB").key
 
 
 @pytest.mark.parametrize("text", ["9784088725093", "somewhere", "ISBNX 1", "ISBN", ""])
 def test_a_number_must_say_what_it_is(text):
-    with pytest.raises(BadIdentifier):
-        recognise(text)
+    with pytest.raises(InvalidIdentifierError):
+        parse_prefixed_identifier(text)
 
 
-@given(st.sampled_from(list(Scheme)), st.text(max_size=40))
+@given(st.sampled_from(list(IdentifierScheme)), st.text(max_size=40))
 def test_any_text_is_accepted_or_refused_never_anything_else(scheme, text):
     try:
-        found = check(scheme, text)
-    except BadIdentifier:
+        found = parse_identifier(scheme, text)
+    except InvalidIdentifierError:
         return
-    assert check(scheme, found.value) == found
+    assert parse_identifier(scheme, found.value) == found
 
 
 @pytest.mark.parametrize(
@@ -258,5 +258,5 @@ def test_any_text_is_accepted_or_refused_never_anything_else(scheme, text):
 def test_these_checks_catch_every_single_wrong_digit(scheme, text, alphabet):
     for place in range(len(text) - 1):
         for wrong in set(alphabet) - {text[place]}:
-            with pytest.raises(BadIdentifier):
-                check(scheme, text[:place] + wrong + text[place + 1 :])
+            with pytest.raises(InvalidIdentifierError):
+                parse_identifier(scheme, text[:place] + wrong + text[place + 1 :])

@@ -11,15 +11,15 @@ from portal import db
 from portal.core.errors import Conflict, Forbidden, NotFound, StaleDataError, ValidationError
 from portal.works import service as works
 from portal.works.fields import readings
-from portal.works.fields.work import Kind, WorkRow
+from portal.works.fields.work import WorkKind, WorkRow
 from portal.works.lists import missing_readings
 from tests.application.html_checks import page, text_of
-from tests.application.small_app import seated, submit
-from tests.works.sample_lists import MIST, ROCKET, Stage, set_stage
+from tests.application.small_app import client_with_new_seat, submit
+from tests.works.sample_lists import MIST, ROCKET, WorksScenario, make_works_scenario
 
 TYPED = replace(MIST, title="塩の道", reading="えんのみち")
-ENGLISH = WorkRow("Letters of Sand", kind=Kind.film)
-TITLED = WorkRow("Salt Road", title_ja="海の道", kind=Kind.film)
+ENGLISH = WorkRow("Letters of Sand", kind=WorkKind.film)
+TITLED = WorkRow("Salt Road", title_ja="海の道", kind=WorkKind.film)
 
 
 @pytest.mark.parametrize(
@@ -40,12 +40,12 @@ TITLED = WorkRow("Salt Road", title_ja="海の道", kind=Kind.film)
     ],
 )
 def test_a_suggestion_is_kana_or_nothing(title, reading):
-    assert readings.suggest(title) == reading
+    assert readings.suggest_reading(title) == reading
 
 
 @given(st.text(st.sampled_from("海の道ロケ々ー～ AB゛1é\u200b𠮷\n'\"☆"), max_size=12) | st.text(max_size=12))
 def test_whatever_the_title_nothing_but_kana_comes(title):
-    found = readings.suggest(title)
+    found = readings.suggest_reading(title)
     assert all("ァ" <= char <= "ー" or char == " " for char in found)
     assert found == found.strip()
 
@@ -53,22 +53,22 @@ def test_whatever_the_title_nothing_but_kana_comes(title):
 # --- use cases ------------------------------------------------------------------------------------
 
 
-def missing(stage: Stage, act, **more) -> list[tuple[int, str, str]]:
-    found = db.read(missing_readings.without_reading, act, **{**stage.here(stage.one), **more})
+def missing(stage: WorksScenario, act, **more) -> list[tuple[int, str, str]]:
+    found = db.read(missing_readings.list_missing_readings, act, **{**stage.here(stage.one), **more})
     return [(one.number, one.title, one.suggestion) for one in found.works]
 
 
-def give(stage: Stage, act, given, **more) -> int:
+def give(stage: WorksScenario, act, given, **more) -> int:
     shown = more.pop("shown", None) or stage.list(stage.one).version
-    return db.run(missing_readings.give_readings, act, **stage.here(stage.one), given=given, shown=shown)
+    return db.run(missing_readings.save_readings, act, **stage.here(stage.one), given=given, shown=shown)
 
 
-def rows(stage: Stage) -> list[WorkRow]:
-    return list(db.read(works.all_rows, stage.one, **stage.here(stage.one)))
+def rows(stage: WorksScenario) -> list[WorkRow]:
+    return list(db.read(works.get_draft_works, stage.one, **stage.here(stage.one)))
 
 
 def test_only_japanese_titles_without_a_reading_are_asked_for(database):
-    stage = set_stage()
+    stage = make_works_scenario()
     assert missing(stage, stage.one) == []
     stage.fill(stage.other, replace(ROCKET, title="他社の題"))
     stage.fill(stage.one, TYPED, ENGLISH, ROCKET, TITLED)
@@ -78,7 +78,7 @@ def test_only_japanese_titles_without_a_reading_are_asked_for(database):
 
 
 def test_a_typed_reading_is_never_changed(database):
-    stage = set_stage()
+    stage = make_works_scenario()
     stage.fill(stage.one, TYPED, ROCKET)
     assert give(stage, stage.one, {1: "シオノミチ", 2: " シオサイ  ロケット "}) == 1
     assert rows(stage) == [TYPED, replace(ROCKET, reading="シオサイ ロケット")]
@@ -87,17 +87,17 @@ def test_a_typed_reading_is_never_changed(database):
 
 
 def test_the_works_are_found_by_their_readings_and_one_undo_takes_all_back(database):
-    stage = set_stage()
+    stage = make_works_scenario()
     stage.fill(stage.one, ROCKET, ENGLISH, TITLED)
     assert give(stage, stage.one, {1: "シオサイロケット", 2: "", 3: "ウミノミチ"}) == 2
-    found = db.read(works.rows, stage.one, **stage.here(stage.one), search="うみのみち")
+    found = db.read(works.get_draft_page, stage.one, **stage.here(stage.one), search="うみのみち")
     assert [one.number for one in found.rows] == [3]
-    db.run(works.undo_last, stage.one, **stage.here(stage.one), shown=stage.list(stage.one).version)
+    db.run(works.undo_last_change, stage.one, **stage.here(stage.one), shown=stage.list(stage.one).version)
     assert rows(stage) == [ROCKET, ENGLISH, TITLED]
 
 
 def test_what_was_not_on_the_screen_is_refused(database):
-    stage = set_stage()
+    stage = make_works_scenario()
     stage.fill(stage.one, ROCKET)
     shown = stage.list(stage.one).version
     stage.fill(stage.one, TITLED)
@@ -114,7 +114,7 @@ def test_what_was_not_on_the_screen_is_refused(database):
 
 
 def test_a_draft_is_its_member_s_own(database):
-    stage = set_stage()
+    stage = make_works_scenario()
     stage.fill(stage.one, ROCKET)
     for act in (stage.other, stage.stranger, stage.staff):
         with pytest.raises((NotFound, Forbidden)):
@@ -127,9 +127,9 @@ def test_a_draft_is_its_member_s_own(database):
 
 
 def test_fifty_at_a_time(app):
-    stage = set_stage()
+    stage = make_works_scenario()
     stage.fill(stage.one, *(replace(ROCKET, title=f"海の道 第{n % 10}期") for n in range(60)))
-    one, home = seated(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
+    one, home = client_with_new_seat(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
     assert f'href="{home}/readings"' in one.get(home).text
     first = one.get(f"{home}/readings")
     assert first.text.count('value="ウミノミチ ダイ') == 50
@@ -153,19 +153,19 @@ def test_fifty_at_a_time(app):
 
 
 def test_the_form_of_one_work_says_how_it_is_probably_read(app):
-    stage = set_stage()
+    stage = make_works_scenario()
     stage.fill(stage.one, ROCKET, TYPED)
-    one, home = seated(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
+    one, home = client_with_new_seat(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
     assert "Probably シオサイロケット." in text_of(page(one.get(f"{home}/rows/1").text))
     for path in (f"{home}/rows/2", f"{home}/rows/new"):
         assert "Probably" not in text_of(page(one.get(path).text))
 
 
 def test_without_the_dictionary_the_page_says_how_to_install_it(app, monkeypatch):
-    stage = set_stage()
+    stage = make_works_scenario()
     stage.fill(stage.one, ROCKET)
     monkeypatch.setitem(sys.modules, "sudachidict_small", None)
-    html = seated(app, stage.one).get(f"/campaigns/{stage.campaign_id}/works/readings").text
+    html = client_with_new_seat(app, stage.one).get(f"/campaigns/{stage.campaign_id}/works/readings").text
     assert 'pip install "rensho[readings]"' in text_of(page(html))
     assert 'name="work-1"' in html
     assert "シオサイロケット" not in html

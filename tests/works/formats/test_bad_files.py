@@ -19,20 +19,20 @@ import pytest
 
 from portal.lib.spreadsheets import workbook_reader
 from portal.lib.spreadsheets.reader import ReadOptions
-from portal.works.formats.spreadsheet import ReadError, Wanted, read
+from portal.works.formats.spreadsheet import ReadError, WorksImportOptions, read_works_file
 from tests.works.workbooks import (
     BOOK,
     BOOK_RELS,
     CONTENT_TYPES,
-    HEAD,
+    HEADER_ROW,
     RELS,
-    by_hand,
-    cell,
-    ods,
+    build_ods,
+    build_raw_xlsx,
+    build_raw_zip,
     ods_sheet,
-    rows,
-    sheet,
-    zipped,
+    xlsx_cell,
+    xlsx_rows,
+    xlsx_sheet,
 )
 
 MOST_MEMORY = 100 << 10
@@ -40,8 +40,8 @@ MOST_MEMORY = 100 << 10
 MOST_SECONDS = 2.0
 """Of computing, not of waiting: the machine may be busy."""
 
-GOOD = by_hand(rows(["Title", "Year"], ["A", "2001"], ["B", "2002"]))
-FAR = by_hand(HEAD + f'<row r="2">{cell("A1048576", "x")}</row>')
+GOOD = build_raw_xlsx(xlsx_rows(["Title", "Year"], ["A", "2001"], ["B", "2002"]))
+FAR = build_raw_xlsx(HEADER_ROW + f'<row r="2">{xlsx_cell("A1048576", "x")}</row>')
 TYPE = '<!DOCTYPE x [<!ENTITY a "aaaaaaaaaa"><!ENTITY b "&a;&a;&a;&a;&a;&a;&a;&a;">]>'
 OUTSIDE = '<!DOCTYPE x [<!ENTITY a SYSTEM "file:///etc/hostname">]>'
 
@@ -70,7 +70,7 @@ def over_one_another(data):
 
 def in_a_program(text):
     """A ZIP file of another kind, with a part of this name."""
-    return zipped({text: "<x/>", "[Content_Types].xml": CONTENT_TYPES})
+    return build_raw_zip({text: "<x/>", "[Content_Types].xml": CONTENT_TYPES})
 
 
 def strings(text, cells):
@@ -81,18 +81,18 @@ def strings(text, cells):
         '<Relationship Id="s" Type="http://schemas.openxmlformats.org/officeDocument/2006/relationships/sharedStrings" '
         'Target="sharedStrings.xml"/></R',
     )
-    return by_hand(body, extra={"xl/sharedStrings.xml": text, "xl/_rels/workbook.xml.rels": links})
+    return build_raw_xlsx(body, extra={"xl/sharedStrings.xml": text, "xl/_rels/workbook.xml.rels": links})
 
 
 def formula(text):
-    return by_hand(rows(["Title"]) + f'<row r="2"><c r="A2">{text}</c></row>')
+    return build_raw_xlsx(xlsx_rows(["Title"]) + f'<row r="2"><c r="A2">{text}</c></row>')
 
 
 REPEATED = '<table:table-cell table:number-columns-repeated="{}" office:value-type="string"><text:p>{}</text:p></table:table-cell>'
 
 
 def open_rows(times, text):
-    return ods(
+    return build_ods(
         ods_sheet(["Title"], [text]).replace(
             "<table:table-row>", f'<table:table-row table:number-rows-repeated="{times}">'
         )
@@ -122,12 +122,12 @@ REFUSED = {
     "binary noise": (bytes((n * n * 31 + n // 7) % 256 for n in range(5_000)), "cannot be read"),
     "Word": (in_a_program("word/document.xml"), "not a workbook"),
     "PowerPoint": (in_a_program("ppt/presentation.xml"), "not a workbook"),
-    "a program in Java": (zipped({"META-INF/MANIFEST.MF": "Main-Class: x"}), "not a workbook"),
-    "a book": (zipped({"mimetype": "application/epub+zip", "content.opf": "<x/>"}), "not a workbook"),
-    "a packed table": (zipped({"works.csv": "Title\nA\n"}), "not a workbook"),
-    "a packed workbook": (zipped({"works.xlsx": GOOD}), "not a workbook"),
-    "binary Excel": (zipped({"[Content_Types].xml": CONTENT_TYPES, "xl/workbook.bin": "x"}), "xlsb"),
-    "OpenDocument text": (ods(ods_sheet(["Title"], ["A"]), kind="application/vnd.oasis.opendocument.text"), "not a workbook"),
+    "a program in Java": (build_raw_zip({"META-INF/MANIFEST.MF": "Main-Class: x"}), "not a workbook"),
+    "a book": (build_raw_zip({"mimetype": "application/epub+zip", "content.opf": "<x/>"}), "not a workbook"),
+    "a packed table": (build_raw_zip({"works.csv": "Title\nA\n"}), "not a workbook"),
+    "a packed workbook": (build_raw_zip({"works.xlsx": GOOD}), "not a workbook"),
+    "binary Excel": (build_raw_zip({"[Content_Types].xml": CONTENT_TYPES, "xl/workbook.bin": "x"}), "xlsb"),
+    "OpenDocument text": (build_ods(ods_sheet(["Title"], ["A"]), kind="application/vnd.oasis.opendocument.text"), "not a workbook"),
     # text that cannot be read
     "only names of columns": (b"Title,Year\n", "no row below"),
     "quotation mark never closed": (b'Title\nA\n"B\nC\n', "line 3 a quotation mark"),
@@ -145,7 +145,7 @@ REFUSED = {
     "one line that is far wider than all others": (b"A," * 250 + b"A\n" + b"A\n" * 50_000, "Line 1 has many more"),
     # workbooks that are damaged or say what is not so
     "a beginning and nothing else": (b"PK\x03\x04 and nothing else", "damaged"),
-    "an empty ZIP file": (zipped({}), "not a workbook"),
+    "an empty ZIP file": (build_raw_zip({}), "not a workbook"),
     **{f"cut off after {part} %": (GOOD[: len(GOOD) * part // 100], "damaged") for part in (5, 25, 50, 75, 95, 99)},
     "changed bytes": (patched(GOOD, GOOD[-900:-880], b"?" * 20), "damaged"),
     "wrong check sum": (patched(GOOD, struct.pack("<L", zlib.crc32(BOOK.encode())), b"abcd"), "damaged"),
@@ -153,85 +153,85 @@ REFUSED = {
     "sizes said too large": (with_sizes(GOOD, 100_000), "damaged"),
     "sizes said gigantic": (with_sizes(GOOD, 0xFFFFFFF0), "unpacks to more"),
     "parts over one another": (over_one_another(GOOD), "damaged"),
-    "an unusual way of packing": (zipped({"[Content_Types].xml": CONTENT_TYPES, "_rels/.rels": RELS, "xl/workbook.xml": BOOK}, zipfile.ZIP_LZMA), "damaged"),
+    "an unusual way of packing": (build_raw_zip({"[Content_Types].xml": CONTENT_TYPES, "_rels/.rels": RELS, "xl/workbook.xml": BOOK}, zipfile.ZIP_LZMA), "damaged"),
     "said to be encrypted": (patched(GOOD, b"PK\1\2\x14\x03\x14\0\0\0", b"PK\1\2\x14\x03\x14\0\1\0"), "password"),
-    "too many parts": (by_hand(extra={f"xl/p{n}.xml": "" for n in range(1_100)}), "too many parts"),
-    "two parts of one name": (by_hand(extra={"XL/worksheets/sheet1.xml": "<x/>"}), "two of the same name"),
-    "no list of sheets": (by_hand().replace(b"xl/workbook.xml", b"xl/notabook.xml"), "not a workbook"),
-    "a sheet that is not there": (by_hand().replace(b"xl/worksheets/sheet1.xml", b"xl/worksheets/sheet2.xml"), "content"),
-    "XML that does not end": (by_hand(sheet_xml="<worksheet><sheetData><row r='1'><c r='A1'><v>1</v>"), "damaged"),
-    "a list of sheets that does not end": (by_hand(extra={"xl/workbook.xml": BOOK[:-20]}), "damaged"),
-    "no content": (by_hand(""), "content"),
-    "blank rows without end": (by_hand("<row/>" * 100_200), "content"),
-    "only a hidden sheet": (by_hand(extra={"xl/workbook.xml": BOOK.replace("<sheet ", '<sheet state="hidden" ')}), "content"),
-    "only names of columns in a workbook": (by_hand(), "no row below"),
+    "too many parts": (build_raw_xlsx(extra={f"xl/p{n}.xml": "" for n in range(1_100)}), "too many parts"),
+    "two parts of one name": (build_raw_xlsx(extra={"XL/worksheets/sheet1.xml": "<x/>"}), "two of the same name"),
+    "no list of sheets": (build_raw_xlsx().replace(b"xl/workbook.xml", b"xl/notabook.xml"), "not a workbook"),
+    "a sheet that is not there": (build_raw_xlsx().replace(b"xl/worksheets/sheet1.xml", b"xl/worksheets/sheet2.xml"), "content"),
+    "XML that does not end": (build_raw_xlsx(sheet_xml="<worksheet><sheetData><row r='1'><c r='A1'><v>1</v>"), "damaged"),
+    "a list of sheets that does not end": (build_raw_xlsx(extra={"xl/workbook.xml": BOOK[:-20]}), "damaged"),
+    "no content": (build_raw_xlsx(""), "content"),
+    "blank rows without end": (build_raw_xlsx("<row/>" * 100_200), "content"),
+    "only a hidden sheet": (build_raw_xlsx(extra={"xl/workbook.xml": BOOK.replace("<sheet ", '<sheet state="hidden" ')}), "content"),
+    "only names of columns in a workbook": (build_raw_xlsx(), "no row below"),
     # workbooks that are made to do harm
-    "macros": (by_hand(extra={"xl/vbaProject.bin": b"x"}), "macros"),
-    "macros of old": (by_hand(extra={"xl/macrosheets/sheet1.xml": b"x"}), "macros"),
-    "links to other files": (by_hand(extra={"xl/externalLinks/externalLink1.xml": "<x/>"}), "links"),
+    "macros": (build_raw_xlsx(extra={"xl/vbaProject.bin": b"x"}), "macros"),
+    "macros of old": (build_raw_xlsx(extra={"xl/macrosheets/sheet1.xml": b"x"}), "macros"),
+    "links to other files": (build_raw_xlsx(extra={"xl/externalLinks/externalLink1.xml": "<x/>"}), "links"),
     "a formula that starts a program": (formula("<f>cmd|'/c calc'!A0</f><v>1</v>"), "links"),
     "a formula without a value": (formula("<f>A1</f>"), "never worked out"),
     "a formula with a blank value": (formula("<f>A1</f><v></v>"), "never worked out"),
     "a formula with a blank value, shorter": (formula("<f>A1</f><v />"), "never worked out"),
     "a shared formula without a value": (formula('<f t="shared" si="0"/>'), "never worked out"),
-    "a far row": (by_hand(HEAD + f'<row r="1048576">{cell("A1048576", "x")}</row>'), "below row 100000"),
+    "a far row": (build_raw_xlsx(HEADER_ROW + f'<row r="1048576">{xlsx_cell("A1048576", "x")}</row>'), "below row 100000"),
     "a far cell in a near row": (FAR, "below row 100000"),
-    "a far column": (by_hand(HEAD + f'<row r="2">{cell("XFD2", "x")}</row>'), "beyond column 256"),
-    "a far cell, other quotation marks": (by_hand(HEAD + "<row><c\n r = 'XFD1048576' t=\"str\"><v>x</v></c></row>"), "below row"),
-    "a far cell, small letters": (by_hand(HEAD + f'<row r="2">{cell("xfd1048576", "x")}</row>'), "below row"),
-    "a far cell behind a sign that ends no tag": (by_hand(HEAD + "<row><c a='>' r='A1048576'><v>1</v></c></row>"), "below row"),
-    "a far cell behind what looks like its place": (by_hand(HEAD + """<row><c a=' r="A1"' r='A1048576'><v>1</v></c></row>"""), "below row"),
-    "a far cell behind half an attribute": (by_hand(HEAD + "<row><c a r='A1048576'><v>1</v></c></row>"), "damaged"),
-    "a far cell whose number runs over": (by_hand(HEAD + "<row><c r='A4294967297'><v>1</v></c></row>"), "damaged"),
-    "a far cell, with a prefix": (by_hand(sheet_xml=sheet(HEAD + '<x:row><x:c r="A1048576"><x:v>1</x:v></x:c></x:row>')), "below row"),
-    "a far cell behind a long text": (by_hand(HEAD + f'<row r="2">{cell("A2", "x" * 1_048_000)}{cell("XFD1048576", "x")}</row>'), "below row"),
-    "a far cell in UTF-16": (by_hand(sheet_xml=sheet(f'<row r="2">{cell("XFD1048576", "x")}</row>').replace("UTF-8", "UTF-16")), "damaged"),
-    "a far cell behind a remark": (by_hand(HEAD + "<!-- <c a=' --><row r='2'><c r='A1048576'><v>1</v></c></row><!-- ' > -->"), "damaged"),
-    "a far row of cells that do not say where they are": (by_hand(HEAD + '<row r="1048576"><c><v>1</v></c></row>'), "below row"),
+    "a far column": (build_raw_xlsx(HEADER_ROW + f'<row r="2">{xlsx_cell("XFD2", "x")}</row>'), "beyond column 256"),
+    "a far cell, other quotation marks": (build_raw_xlsx(HEADER_ROW + "<row><c\n r = 'XFD1048576' t=\"str\"><v>x</v></c></row>"), "below row"),
+    "a far cell, small letters": (build_raw_xlsx(HEADER_ROW + f'<row r="2">{xlsx_cell("xfd1048576", "x")}</row>'), "below row"),
+    "a far cell behind a sign that ends no tag": (build_raw_xlsx(HEADER_ROW + "<row><c a='>' r='A1048576'><v>1</v></c></row>"), "below row"),
+    "a far cell behind what looks like its place": (build_raw_xlsx(HEADER_ROW + """<row><c a=' r="A1"' r='A1048576'><v>1</v></c></row>"""), "below row"),
+    "a far cell behind half an attribute": (build_raw_xlsx(HEADER_ROW + "<row><c a r='A1048576'><v>1</v></c></row>"), "damaged"),
+    "a far cell whose number runs over": (build_raw_xlsx(HEADER_ROW + "<row><c r='A4294967297'><v>1</v></c></row>"), "damaged"),
+    "a far cell, with a prefix": (build_raw_xlsx(sheet_xml=xlsx_sheet(HEADER_ROW + '<x:row><x:c r="A1048576"><x:v>1</x:v></x:c></x:row>')), "below row"),
+    "a far cell behind a long text": (build_raw_xlsx(HEADER_ROW + f'<row r="2">{xlsx_cell("A2", "x" * 1_048_000)}{xlsx_cell("XFD1048576", "x")}</row>'), "below row"),
+    "a far cell in UTF-16": (build_raw_xlsx(sheet_xml=xlsx_sheet(f'<row r="2">{xlsx_cell("XFD1048576", "x")}</row>').replace("UTF-8", "UTF-16")), "damaged"),
+    "a far cell behind a remark": (build_raw_xlsx(HEADER_ROW + "<!-- <c a=' --><row r='2'><c r='A1048576'><v>1</v></c></row><!-- ' > -->"), "damaged"),
+    "a far row of cells that do not say where they are": (build_raw_xlsx(HEADER_ROW + '<row r="1048576"><c><v>1</v></c></row>'), "below row"),
     "a far row that is said long before its cell": (
-        zipped({
+        build_raw_zip({
             "[Content_Types].xml": CONTENT_TYPES, "_rels/.rels": RELS, "xl/workbook.xml": BOOK, "xl/_rels/workbook.xml.rels": BOOK_RELS,
-            "xl/worksheets/sheet1.xml": sheet(HEAD + f'<row r="1048576">{cell("A2", "x") * 500}<c><v>1</v></c></row>'),
+            "xl/worksheets/sheet1.xml": xlsx_sheet(HEADER_ROW + f'<row r="1048576">{xlsx_cell("A2", "x") * 500}<c><v>1</v></c></row>'),
         }, zipfile.ZIP_STORED),
         "below row",
     ),
-    "cells that count on and on": (by_hand(f"<row>{'<c><v>1</v></c>' * 300}</row>"), "beyond column 256"),
-    "two cells far from one another": (by_hand(HEAD + f'<row r="2">{cell("IV99999", "x")}</row>'), "almost empty"),
-    "a text without end": (by_hand(sheet_xml=sheet(HEAD) + " " * 6_000_000), "damaged"),
+    "cells that count on and on": (build_raw_xlsx(f"<row>{'<c><v>1</v></c>' * 300}</row>"), "beyond column 256"),
+    "two cells far from one another": (build_raw_xlsx(HEADER_ROW + f'<row r="2">{xlsx_cell("IV99999", "x")}</row>'), "almost empty"),
+    "a text without end": (build_raw_xlsx(sheet_xml=xlsx_sheet(HEADER_ROW) + " " * 6_000_000), "damaged"),
     "one long text in many cells": (strings(f"<sst><si><t>{'A' * 30_000}</t></si></sst>", 20_000), "too much memory"),
     "one long text in many cells, hidden": (strings(f"<s:sst xmlns:s='x'><s:si ><s:t>{'A' * 30_000}</s:t></s:si></s:sst>", 20_000), "too much memory"),
     "millions of blank texts": (strings(f"<sst>{'<si/>' * 2_100_000}</sst>", 3), "too much memory"),
     "merged cells over one another": (
-        by_hand(sheet_xml=sheet(rows(["Title", "Year"], ["A", "1"])).replace("</w", '<mergeCells><mergeCell ref="A1:B2"/><mergeCell ref="A1:B2"/></mergeCells></w')),
+        build_raw_xlsx(sheet_xml=xlsx_sheet(xlsx_rows(["Title", "Year"], ["A", "1"])).replace("</w", '<mergeCells><mergeCell ref="A1:B2"/><mergeCell ref="A1:B2"/></mergeCells></w')),
         "damaged",
     ),
-    "an encoding that does not exist": (by_hand(extra={"xl/workbook.xml": BOOK.replace("UTF-8", "UTF-88")}), "damaged"),
+    "an encoding that does not exist": (build_raw_xlsx(extra={"xl/workbook.xml": BOOK.replace("UTF-8", "UTF-88")}), "damaged"),
     "one long text merged over many rows": (
-        by_hand(sheet_xml=sheet(
-            rows(["Title"], ["A" * 30_000]) + "".join(f'<row r="{n}">{cell(f"B{n}", "x")}</row>' for n in range(3, 5_000))
+        build_raw_xlsx(sheet_xml=xlsx_sheet(
+            xlsx_rows(["Title"], ["A" * 30_000]) + "".join(f'<row r="{n}">{xlsx_cell(f"B{n}", "x")}</row>' for n in range(3, 5_000))
         ).replace("</w", '<mergeCells><mergeCell ref="A2:A5000"/></mergeCells></w')),
         "too much memory",
     ),
-    "words that stand for words, in the sheet": (by_hand(sheet_xml=TYPE + '<worksheet><sheetData><row r="1"><c r="A1" t="str"><v>&b;</v></c></row></sheetData></worksheet>'), "damaged"),
-    "words that stand for words, in the list of sheets": (by_hand(extra={"xl/workbook.xml": BOOK.replace("?>", "?>" + TYPE, 1)}), "damaged"),
-    "words that stand for a file": (by_hand(extra={"xl/_rels/workbook.xml.rels": BOOK_RELS.replace("?>", "?>" + OUTSIDE, 1)}), "damaged"),
+    "words that stand for words, in the sheet": (build_raw_xlsx(sheet_xml=TYPE + '<worksheet><sheetData><row r="1"><c r="A1" t="str"><v>&b;</v></c></row></sheetData></worksheet>'), "damaged"),
+    "words that stand for words, in the list of sheets": (build_raw_xlsx(extra={"xl/workbook.xml": BOOK.replace("?>", "?>" + TYPE, 1)}), "damaged"),
+    "words that stand for a file": (build_raw_xlsx(extra={"xl/_rels/workbook.xml.rels": BOOK_RELS.replace("?>", "?>" + OUTSIDE, 1)}), "damaged"),
     # OpenDocument
-    "OpenDocument without content": (ods(ods_sheet()), "content"),
-    "OpenDocument with macros": (ods(ods_sheet(["Title"]), extra={"Basic/Standard/Module1.xml": "x"}), "macros"),
-    "OpenDocument with scripts": (ods(ods_sheet(["Title"]), extra={"Scripts/python/x.py": "x"}), "macros"),
-    "OpenDocument with a password": (ods("", extra={"META-INF/manifest.xml": "<manifest:encryption-data/>"}), "password"),
-    "OpenDocument with another file's sheet": (ods(ods_sheet(["Title"]).replace("<table:table-row>", '<table:table-source table:name="x"/><table:table-row>')), "links"),
-    "OpenDocument that reads a file": (ods(ods_sheet(["Title"], ["<table:table-cell table:formula=\"of:=['file:///x.ods'#$A.A1]\"/>"])), "links"),
-    "OpenDocument with a formula without a value": (ods(ods_sheet(["Title"], ['<table:table-cell table:formula="of:=[.A1]"/>'])), "never worked out"),
+    "OpenDocument without content": (build_ods(ods_sheet()), "content"),
+    "OpenDocument with macros": (build_ods(ods_sheet(["Title"]), extra={"Basic/Standard/Module1.xml": "x"}), "macros"),
+    "OpenDocument with scripts": (build_ods(ods_sheet(["Title"]), extra={"Scripts/python/x.py": "x"}), "macros"),
+    "OpenDocument with a password": (build_ods("", extra={"META-INF/manifest.xml": "<manifest:encryption-data/>"}), "password"),
+    "OpenDocument with another file's sheet": (build_ods(ods_sheet(["Title"]).replace("<table:table-row>", '<table:table-source table:name="x"/><table:table-row>')), "links"),
+    "OpenDocument that reads a file": (build_ods(ods_sheet(["Title"], ["<table:table-cell table:formula=\"of:=['file:///x.ods'#$A.A1]\"/>"])), "links"),
+    "OpenDocument with a formula without a value": (build_ods(ods_sheet(["Title"], ['<table:table-cell table:formula="of:=[.A1]"/>'])), "never worked out"),
     "OpenDocument with a row a million times": (open_rows(1_048_576, "A"), "below row 100000"),
     "OpenDocument with a long row many times": (open_rows(50_000, "A" * 5_000), "too much memory"),
-    "OpenDocument with a cell 16,384 times": (ods(ods_sheet([REPEATED.format(16_384, "A")])), "beyond column 256"),
+    "OpenDocument with a cell 16,384 times": (build_ods(ods_sheet([REPEATED.format(16_384, "A")])), "beyond column 256"),
     "OpenDocument with far too many cells": (open_rows(50_000, REPEATED.format(255, "A")), "too much memory"),
     "OpenDocument with far too many repeated cells": (
-        ods(ods_sheet(["Title"]) + ods_sheet(*[[REPEATED.format(250, "A")]] * 16_200)), "too much memory"
+        build_ods(ods_sheet(["Title"]) + ods_sheet(*[[REPEATED.format(250, "A")]] * 16_200)), "too much memory"
     ),
-    "OpenDocument that does not end": (ods(ods_sheet(["Title"])[:-20]), "damaged"),
-    "OpenDocument with words that stand for words": (zipped({"mimetype": "application/vnd.oasis.opendocument.spreadsheet", "content.xml": TYPE + "<x>&b;</x>"}), "damaged"),
+    "OpenDocument that does not end": (build_ods(ods_sheet(["Title"])[:-20]), "damaged"),
+    "OpenDocument with words that stand for words": (build_raw_zip({"mimetype": "application/vnd.oasis.opendocument.spreadsheet", "content.xml": TYPE + "<x>&b;</x>"}), "damaged"),
 }  # fmt: skip
 
 
@@ -243,8 +243,8 @@ def cost(monkeypatch):
         return lambda reading: reading() or (0, 0.0)
     monkeypatch.setattr(
         workbook_reader,
-        "START",
-        workbook_reader.START.replace("sys.exit(main(sys.argv[2]))", "code = main(sys.argv[2])")
+        "SANDBOX_BOOTSTRAP",
+        workbook_reader.SANDBOX_BOOTSTRAP.replace("sys.exit(main(sys.argv[2]))", "code = main(sys.argv[2])")
         + "; sys.stderr.write(open('/proc/self/status').read()); sys.exit(code)",
     )
     others = []
@@ -290,7 +290,7 @@ def test_a_bad_file_is_refused_with_the_reason_at_little_cost(trait, cost):
 
     def reading():
         with pytest.raises(ReadError, match=re.escape(reason)) as refused:
-            read(data)
+            read_works_file(data)
         assert refused.value.status == 422
         assert "%(" not in str(refused.value)
 
@@ -306,12 +306,14 @@ def test_a_bad_file_is_refused_with_the_reason_at_little_cost(trait, cost):
 def test_what_gets_past_the_guard_dies_alone(monkeypatch):
     """The limits hold even if the guard knew nothing: the child dies, we get a sentence."""
     blind = "from sandbox.main import main; from sandbox.sheet_bounds import Extent; Extent.look = lambda *_: None;"
-    assert "from sandbox.main import main;" in workbook_reader.START
+    assert "from sandbox.main import main;" in workbook_reader.SANDBOX_BOOTSTRAP
     monkeypatch.setattr(
-        workbook_reader, "START", workbook_reader.START.replace("from sandbox.main import main;", blind)
+        workbook_reader,
+        "SANDBOX_BOOTSTRAP",
+        workbook_reader.SANDBOX_BOOTSTRAP.replace("from sandbox.main import main;", blind),
     )
     with pytest.raises(ReadError, match="memory"):
-        read(by_hand(HEAD + f'<row r="2">{cell("XFD1048576", "x")}</row>'))
+        read_works_file(build_raw_xlsx(HEADER_ROW + f'<row r="2">{xlsx_cell("XFD1048576", "x")}</row>'))
 
 
 @pytest.mark.parametrize(
@@ -332,7 +334,7 @@ def test_what_gets_past_the_guard_dies_alone(monkeypatch):
 )
 def test_what_somebody_says_may_not_fit(data, how, reason):
     with pytest.raises(ReadError, match=reason):
-        read(data, wanted=Wanted(how))
+        read_works_file(data, wanted=WorksImportOptions(how))
 
 
 # --- rows -----------------------------------------------------------------------------------------
@@ -364,7 +366,7 @@ REPORTED = {
 @pytest.mark.parametrize("trait", REPORTED)
 def test_a_bad_row_is_reported_with_the_reason_and_the_others_are_read(trait):
     row, reason = REPORTED[trait]
-    result = read(f"{HEADS}\nGood\n{row}\nGood too\n".encode())
+    result = read_works_file(f"{HEADS}\nGood\n{row}\nGood too\n".encode())
     assert [one.title for one in result.rows] == ["Good", "Good too"]
     assert [problem.line for problem in result.problems] == [3]
     assert reason in str(result.problems[0].sentence)

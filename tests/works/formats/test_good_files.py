@@ -7,26 +7,26 @@ import pytest
 import xlsxwriter
 
 from portal.lib.spreadsheets.reader import ReadOptions
-from portal.works.fields.work import Kind
-from portal.works.formats.spreadsheet import SMALL_ROWS, Wanted, is_small, read
+from portal.works.fields.work import WorkKind
+from portal.works.formats.spreadsheet import SMALL_ROWS, WorksImportOptions, is_small_file, read_works_file
 from tests.works.workbooks import (
     BOOK,
     BOOK_RELS,
     CONTENT_TYPES,
     RELS,
-    by_hand,
-    cell,
-    ods,
+    build_ods,
+    build_raw_xlsx,
+    build_raw_zip,
     ods_sheet,
-    rows,
-    sheet,
-    zipped,
+    xlsx_cell,
+    xlsx_rows,
+    xlsx_sheet,
 )
 
 TABLE = "題名,種別,初公表\n霧の灯台守,映画,2014-10-01\n銀河の旅人,漫画,1998\n"
 RIGHT = {
     "title": ["霧の灯台守", "銀河の旅人"],
-    "kind": [Kind.film, Kind.manga],
+    "kind": [WorkKind.film, WorkKind.manga],
     "published": ["2014-10-01", "1998"],
 }
 CELLS = [line.split(",") for line in TABLE.split()]
@@ -34,7 +34,7 @@ CELLS = [line.split(",") for line in TABLE.split()]
 
 def check(data, expected, wanted=None):
     """What is said of some fields is so, and no row is left out."""
-    result = read(data, wanted=wanted)
+    result = read_works_file(data, wanted=wanted)
     assert result.problems == ()
     found = {"isbn": [[one.value.replace("-", "") for one in row.identifiers] for row in result.rows]}
     found |= {name: list(column) for name, column in result.rows.fields.items()}
@@ -143,7 +143,7 @@ def test_a_european_file_in_its_own_encoding():
     ],
 )
 def test_what_somebody_says_counts(data, how):
-    result = read(data, wanted=Wanted(how))
+    result = read_works_file(data, wanted=WorksImportOptions(how))
     assert (result.how.encoding or how.encoding, result.how.separator) == (how.encoding or "utf-8", ",")
     assert not result.problems
 
@@ -271,7 +271,7 @@ BY_PROGRAM = [
 def test_workbooks(write):
     expected = RIGHT
     if write is one_cell_for_several_works:
-        expected = {"title": RIGHT["title"], "kind": [Kind.manga] * 2, "published": ["1998"] * 2}
+        expected = {"title": RIGHT["title"], "kind": [WorkKind.manga] * 2, "published": ["1998"] * 2}
     check(by_program(write), expected)
 
 
@@ -311,7 +311,7 @@ def test_a_sheet_can_be_chosen_and_hidden_ones_are_not_offered():
 
     data = by_program(write)
     assert check(data, {"title": ["漫画"]}).sheets == ("漫画", "映画")
-    assert check(data, {"title": ["映画"]}, Wanted(ReadOptions(sheet="映画"))).how == ReadOptions(
+    assert check(data, {"title": ["映画"]}, WorksImportOptions(ReadOptions(sheet="映画"))).how == ReadOptions(
         "xlsx", "", "映画"
     )
 
@@ -320,44 +320,44 @@ STRICT = {
     "_rels/.rels": RELS, "xl/_rels/workbook.xml.rels": BOOK_RELS, "xl/workbook.xml": BOOK,
 }  # fmt: skip
 BY_HAND = {
-    "texts in the cells": by_hand(rows(*CELLS)),
-    "cells that do not say where they are": by_hand(
+    "texts in the cells": build_raw_xlsx(xlsx_rows(*CELLS)),
+    "cells that do not say where they are": build_raw_xlsx(
         "".join(
-            "<row>" + "".join(cell("A1", text).replace(' r="A1"', "") for text in line) + "</row>" for line in CELLS
+            "<row>" + "".join(xlsx_cell("A1", text).replace(' r="A1"', "") for text in line) + "</row>" for line in CELLS
         )
     ),
-    "tags with a prefix": by_hand(
-        sheet_xml=sheet(rows(*CELLS)).replace("</", "</x:").replace("<w", "<x:w").replace("<s", "<x:s").replace("<r", "<x:r")
+    "tags with a prefix": build_raw_xlsx(
+        sheet_xml=xlsx_sheet(xlsx_rows(*CELLS)).replace("</", "</x:").replace("<w", "<x:w").replace("<s", "<x:s").replace("<r", "<x:r")
         .replace("<c", "<x:c").replace("<i", "<x:i").replace("<t>", "<x:t>").replace("xmlns=", "xmlns:x=")
     ),
-    "single quotation marks": by_hand(rows(*CELLS).replace('"', "'")),
-    "readings above the kanji": by_hand(
-        rows(*CELLS).replace("灯台守</t>", "灯台守</t><rPh sb='0' eb='1'><t>キリ</t></rPh>")
+    "single quotation marks": build_raw_xlsx(xlsx_rows(*CELLS).replace('"', "'")),
+    "readings above the kanji": build_raw_xlsx(
+        xlsx_rows(*CELLS).replace("灯台守</t>", "灯台守</t><rPh sb='0' eb='1'><t>キリ</t></rPh>")
     ),
-    "parts by other names": zipped(
+    "parts by other names": build_raw_zip(
         {
             "[Content_Types].xml": CONTENT_TYPES, "_rels/.rels": RELS.replace("workbook.xml", "workbook2.xml"),
             "xl/workbook2.xml": BOOK, "xl/_rels/workbook2.xml.rels": BOOK_RELS.replace("worksheets/sheet1", "/xl/worksheets/a"),
-            "xl/worksheets/a.xml": sheet(rows(*CELLS)),
+            "xl/worksheets/a.xml": xlsx_sheet(xlsx_rows(*CELLS)),
         }
     ),
-    "the strict form of the standard": zipped(
+    "the strict form of the standard": build_raw_zip(
         {
-            "[Content_Types].xml": CONTENT_TYPES, "xl/worksheets/sheet1.xml": sheet(rows(*CELLS)),
+            "[Content_Types].xml": CONTENT_TYPES, "xl/worksheets/sheet1.xml": xlsx_sheet(xlsx_rows(*CELLS)),
             **{name: text.replace("http://schemas.openxmlformats.org/officeDocument/2006", "http://purl.oclc.org/ooxml/officeDocument")
                for name, text in STRICT.items()},
         }
     ),
-    "names of parts as Windows writes paths": zipped(
+    "names of parts as Windows writes paths": build_raw_zip(
         {
             name.replace("/", chr(92)): text
             for name, text in {
-                "[Content_Types].xml": CONTENT_TYPES, **STRICT, "xl/worksheets/sheet1.xml": sheet(rows(*CELLS))
+                "[Content_Types].xml": CONTENT_TYPES, **STRICT, "xl/worksheets/sheet1.xml": xlsx_sheet(xlsx_rows(*CELLS))
             }.items()
         }
     ),
-    "not packed": zipped(
-        {"[Content_Types].xml": CONTENT_TYPES, **STRICT, "xl/worksheets/sheet1.xml": sheet(rows(*CELLS))}, 0
+    "not packed": build_raw_zip(
+        {"[Content_Types].xml": CONTENT_TYPES, **STRICT, "xl/worksheets/sheet1.xml": xlsx_sheet(xlsx_rows(*CELLS))}, 0
     ),
 }  # fmt: skip
 
@@ -369,7 +369,7 @@ def test_workbooks_of_other_programs(trait):
 
 def test_errors_of_a_sheet_are_seen():
     error = '<row r="2"><c r="A2" t="e"><v>#REF!</v></c></row><row r="3"><c r="A3" s="0" t="e"><v>#N/A</v></c></row>'
-    check(by_hand(rows(["Title"]) + error), {"title": ["#REF!", "#N/A"]})
+    check(build_raw_xlsx(xlsx_rows(["Title"]) + error), {"title": ["#REF!", "#N/A"]})
 
 
 # --- ODS ------------------------------------------------------------------------------------------
@@ -390,21 +390,21 @@ def spanning(text, down, right):
 
 
 OPEN = {
-    "texts": ods(ods_sheet(*CELLS)),
-    "a million blank rows at the end": ods(ods_sheet(*CELLS).replace("</table:table>", LAST_ROWS)),
-    "dates and numbers": ods(
+    "texts": build_ods(ods_sheet(*CELLS)),
+    "a million blank rows at the end": build_ods(ods_sheet(*CELLS).replace("</table:table>", LAST_ROWS)),
+    "dates and numbers": build_ods(
         ods_sheet(
             CELLS[0],
             [*CELLS[1][:2], '<table:table-cell office:value-type="date" office:date-value="2014-10-01"><text:p>26.10.1</text:p></table:table-cell>'],
             [*CELLS[2][:2], '<table:table-cell office:value-type="float" office:value="1998"><text:p>1,998</text:p></table:table-cell>'],
         )
     ),
-    "a cover": ods(ods_sheet(["作品一覧"], ["会社名", "霧島映像"], name="表紙"), ods_sheet(*CELLS)),
-    "a hidden sheet": ods(ods_sheet(["題名", "a", "b"], name="旧", about='table:style-name="ta2"'), ods_sheet(*CELLS), styles=HIDDEN),
-    "a remark at a cell": ods(
+    "a cover": build_ods(ods_sheet(["作品一覧"], ["会社名", "霧島映像"], name="表紙"), ods_sheet(*CELLS)),
+    "a hidden sheet": build_ods(ods_sheet(["題名", "a", "b"], name="旧", about='table:style-name="ta2"'), ods_sheet(*CELLS), styles=HIDDEN),
+    "a remark at a cell": build_ods(
         ods_sheet(*CELLS).replace("<text:p>霧", "<office:annotation><text:p>確認</text:p></office:annotation><text:p>霧")
     ),
-    "merged cells": ods(
+    "merged cells": build_ods(
         ods_sheet(
             [spanning("作品", 1, 3), COVERED, COVERED], [spanning(name, 2, 1) for name in CELLS[0]], [COVERED] * 3, *CELLS[1:]
         )
@@ -418,14 +418,14 @@ def test_opendocument(trait):
 
 
 def test_a_long_list_is_no_small_file_in_opendocument_either():
-    assert is_small(OPEN["texts"])
-    assert not is_small(ods(ods_sheet(*[["霧"]] * (SMALL_ROWS + 2))))
+    assert is_small_file(OPEN["texts"])
+    assert not is_small_file(build_ods(ods_sheet(*[["霧"]] * (SMALL_ROWS + 2))))
 
 
 def test_opendocument_cells_of_several_works_and_codes():
     number = '<table:table-cell office:value-type="float" office:value="12"><text:p>0012</text:p></table:table-cell>'
     twice = '<table:table-cell table:number-columns-repeated="2" office:value-type="string"><text:p>霧<text:s/>の</text:p><text:p>守</text:p></table:table-cell>'
-    data = ods(
+    data = build_ods(
         ods_sheet(
             ["作品番号", "題名", "英題", "種別"],
             [number, twice, spanning("漫画", 2, 1)],
@@ -438,6 +438,6 @@ def test_opendocument_cells_of_several_works_and_codes():
             "code": ["0012"] * 2,
             "title": ["霧 の 守"] * 2,
             "title_en": ["霧 の 守"] * 2,
-            "kind": [Kind.manga] * 2,
+            "kind": [WorkKind.manga] * 2,
         },
     )

@@ -8,12 +8,21 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from portal.lib.pdf.text.font_fallback import unprintable
-from portal.works.fields.columns import Column, column_of
-from portal.works.fields.identifiers import check
-from portal.works.fields.work import CoOwner, Kind, Listing, OtherTitle, TitleType, WorkRow, from_json
-from portal.works.formats.spreadsheet import ReadError, harmless, read, template_csv, write_csv, write_xlsx
-from tests.works.workbooks import HEAD, by_hand, cell, workbook
+from portal.lib.pdf.text.font_fallback import find_unprintable_char
+from portal.lib.spreadsheets.formulas import escape_formula
+from portal.works.fields.columns import WorkField, field_for_header
+from portal.works.fields.identifiers import parse_identifier
+from portal.works.fields.work import (
+    CoOwner,
+    OtherTitle,
+    TitleType,
+    WorkKind,
+    WorkListing,
+    WorkRow,
+    work_from_json,
+)
+from portal.works.formats.spreadsheet import ReadError, read_works_file, template_csv, write_csv, write_xlsx
+from tests.works.workbooks import HEADER_ROW, build_raw_xlsx, build_xlsx, xlsx_cell
 
 TEXT = "題名,英語題名,種別,初公表\n霧の灯台守,Keeper of the Mist,テレビアニメ,平成26年4月\n髙橋と𠮷田,,映画,２０２０\n"
 WITHOUT_PLANE_2 = TEXT.replace("𠮷", "吉")
@@ -24,7 +33,7 @@ def plain(rows):
 
 
 def titles(data):
-    return [row.title for row in read(data).rows]
+    return [row.title for row in read_works_file(data).rows]
 
 
 @pytest.mark.parametrize(
@@ -41,7 +50,7 @@ def titles(data):
     ],
 )
 def test_encodings(encoding, name, text):
-    result = read(text.encode(encoding))
+    result = read_works_file(text.encode(encoding))
     assert result.how.encoding == name
     assert [row.title for row in result.rows] == [line.split(",")[0] for line in text.splitlines()[1:]]
 
@@ -54,13 +63,13 @@ def test_separators_and_line_ends(separator, end):
         lines[1] = f'"A; B, C\t""D"""{separator}tv{separator}2001'
     else:
         lines[1] = '"A; B, C\t""D""";tv;2001'
-    result = read((end.join(lines) + end).encode())
+    result = read_works_file((end.join(lines) + end).encode())
     assert result.how.separator == separator
-    assert plain(result.rows) == [WorkRow('A; B, C "D"', kind=Kind.tv, published="2001")]
+    assert plain(result.rows) == [WorkRow('A; B, C "D"', kind=WorkKind.tv, published="2001")]
 
 
 def test_a_quoted_line_break_counts_as_lines_of_the_file():
-    result = read(b'Title,Year\n"One\nTwo",2001\nThree,abc\n')
+    result = read_works_file(b'Title,Year\n"One\nTwo",2001\nThree,abc\n')
     assert [row.title for row in result.rows] == ["One Two"]
     assert [(p.line, p.column) for p in result.problems] == [(4, "Year")]
     assert result.left_out == 1
@@ -68,7 +77,7 @@ def test_a_quoted_line_break_counts_as_lines_of_the_file():
 
 def test_names_of_columns_below_titles_and_remarks():
     data = "作品リスト 2026年度,,\n担当: 法務部,,\n,,\nNo.,作品名（正式）,公開日\n1,霧の灯台守,2014/10/1\n"
-    result = read(data.encode("cp932"))
+    result = read_works_file(data.encode("cp932"))
     assert result.mapping.row == 2  # blank rows are not counted
     assert result.mapping.left_out == ("No.",)
     assert plain(result.rows) == [WorkRow("霧の灯台守", published="2014-10-01")]
@@ -78,30 +87,30 @@ def test_names_of_columns_below_titles_and_remarks():
 @pytest.mark.parametrize(
     ("name", "column"),
     [
-        ("title", Column.title_main), ("title_japanese", Column.title_ja), ("title_english", Column.title_en),
-        ("type", Column.kind), ("aired_from", Column.published), ("studios", Column.co_owners),
-        ("catalogue_url", Column.url), ("episodes", None), ("source", None), ("題名 / Title", Column.title_main),
-        ("ISBN-13", Column.isbn), ("ＩＳＷＣ", Column.iswc), ("フリガナ", Column.reading), ("タイトル\n(原題)", Column.title_main),
+        ("title", WorkField.title_main), ("title_japanese", WorkField.title_ja), ("title_english", WorkField.title_en),
+        ("type", WorkField.kind), ("aired_from", WorkField.published), ("studios", WorkField.co_owners),
+        ("catalogue_url", WorkField.url), ("episodes", None), ("source", None), ("題名 / Title", WorkField.title_main),
+        ("ISBN-13", WorkField.isbn), ("ＩＳＷＣ", WorkField.iswc), ("フリガナ", WorkField.reading), ("タイトル\n(原題)", WorkField.title_main),
         ("", None), ("!!", None),
     ],
 )  # fmt: skip
 def test_names_of_columns(name, column):
-    assert column_of(name) is column
+    assert field_for_header(name) is column
 
 
 @pytest.mark.parametrize("language", ["en", "ja"])
 def test_the_template_is_understood_by_ourselves(language):
     header = template_csv(language)
-    result = read(
+    result = read_works_file(
         header
         + "c-1,霧,キリ,霧,Mist,Kiri,tv,2001,日本 FR,A | B,https://c.example/1,public,ISBN 9784088725093\r\n".encode()
     )
     assert result.mapping.left_out == ()
     assert plain(result.rows) == [
         WorkRow(
-            "霧", title_ja="霧", title_en="Mist", romanised="Kiri", reading="キリ", kind=Kind.tv, published="2001",
-            territories=("FR", "JP"), co_owners=(CoOwner("A"), CoOwner("B")), url="https://c.example/1", code="c-1", consent=Listing.public,
-            identifiers=(check("isbn", "9784088725093"),),
+            "霧", title_ja="霧", title_en="Mist", romanised="Kiri", reading="キリ", kind=WorkKind.tv, published="2001",
+            territories=("FR", "JP"), co_owners=(CoOwner("A"), CoOwner("B")), url="https://c.example/1", code="c-1", consent=WorkListing.public,
+            identifiers=(parse_identifier("isbn", "9784088725093"),),
         )
     ]  # fmt: skip
 
@@ -116,7 +125,7 @@ def test_the_template_is_understood_by_ourselves(language):
     ],
 )  # fmt: skip
 def test_a_bad_row_is_named_and_left_out_and_the_others_are_taken(cells, column):
-    result = read(f"Title,Kind,Year,ISBN,URL\nGood,tv,2001,,\n{cells}\nGood too,,,,\n".encode())
+    result = read_works_file(f"Title,Kind,Year,ISBN,URL\nGood,tv,2001,,\n{cells}\nGood too,,,,\n".encode())
     assert [row.title for row in result.rows] == ["Good", "Good too"]
     assert result.left_out == 1
     assert {p.line for p in result.problems} == {3}
@@ -147,7 +156,7 @@ def test_a_bad_row_is_named_and_left_out_and_the_others_are_taken(cells, column)
 )  # fmt: skip
 def test_a_file_that_cannot_be_read_says_where_and_why(data, line, words):
     with pytest.raises(ReadError, match=words) as refused:
-        read(data)
+        read_works_file(data)
     assert refused.value.line == line
     assert (refused.value.column > 0) == (line in {1, 2, 3})
 
@@ -168,25 +177,25 @@ def test_a_workbook_with_dates_numbers_and_a_title_row():
         ["作品一覧"], [], ["題名", "公開日", "ISBN"],
         ["霧の灯台守", dt.date(2014, 10, 1), 9784088725093], ["1984", 1984, ""], [2001, 2001.0, ""], ["=1+1", "", ""],
     ]  # fmt: skip
-    result = read(workbook([["ignored"]], rows, hidden=(0,)))
+    result = read_works_file(build_xlsx([["ignored"]], rows, hidden=(0,)))
     assert (result.how.encoding, result.how.sheet) == ("xlsx", "Sheet2")
     assert [(r.title, r.published, r.line) for r in result.rows[:3]] == [
         ("霧の灯台守", "2014-10-01", 4), ("1984", "1984", 5), ("2001", "2001", 6),
     ]  # fmt: skip
-    assert result.rows[0].identifiers == (check("isbn", "9784088725093"),)
+    assert result.rows[0].identifiers == (parse_identifier("isbn", "9784088725093"),)
     assert result.rows[3].title == "0"  # the stored value of a formula
 
 
 def test_the_first_sheet_with_content_is_read_wherever_it_begins():
-    result = read(
-        workbook([], [[], [], ["", "", "Title", "Year"], ["", "", "A", "abc"], ["", "", "B", 2001]])
+    result = read_works_file(
+        build_xlsx([], [[], [], ["", "", "Title", "Year"], ["", "", "A", "abc"], ["", "", "B", 2001]])
     )
     assert [(r.title, r.year, r.line) for r in result.rows] == [("B", 2001, 5)]
     assert [(p.line, p.column) for p in result.problems] == [(4, "Year")]
 
 
 def test_a_workbook_made_by_hand_is_read():
-    assert titles(by_hand(HEAD + f'<row r="2">{cell("A2", "霧")}</row>')) == ["霧"]
+    assert titles(build_raw_xlsx(HEADER_ROW + f'<row r="2">{xlsx_cell("A2", "霧")}</row>')) == ["霧"]
 
 
 # --- writing --------------------------------------------------------------------------------------
@@ -194,19 +203,21 @@ def test_a_workbook_made_by_hand_is_read():
 
 @pytest.mark.parametrize("text", ["=1+1", "+81", "-5", "@x", "\tx", "＝1", "'=1", "''+1"])
 def test_no_live_formula_leaves(text):
-    assert harmless(text) == "'" + text
+    assert escape_formula(text) == "'" + text
     assert titles(write_csv([WorkRow(text.strip())], "en")) == [text.strip()]
 
 
 @pytest.mark.parametrize("text", ["A=B", "", "'quoted'", "霧", "1-2"])
 def test_other_text_is_left_alone(text):
-    assert harmless(text) == text
+    assert escape_formula(text) == text
 
 
 words = st.text(st.characters(blacklist_categories=("C", "Z")), min_size=1, max_size=12)
 # Titles are what a typeface of the letter has; anything else is refused at entry (test_printable).
 printed = st.text(
-    st.sampled_from("Aé=+-@'\"|,;ßΩЖשعไก髙﨑𠮷田あガー한①〜％").filter(lambda c: not unprintable(c, "sans")),
+    st.sampled_from("Aé=+-@'\"|,;ßΩЖשعไก髙﨑𠮷田あガー한①〜％").filter(
+        lambda c: not find_unprintable_char(c, "sans")
+    ),
     min_size=1,
     max_size=12,
 )
@@ -215,32 +226,34 @@ rows = st.builds(
     printed,
     title_ja=printed | st.just(""),
     reading=words | st.just(""),
-    kind=st.sampled_from(Kind),
+    kind=st.sampled_from(WorkKind),
     co_owners=st.lists(words.filter(lambda w: not set(w) & set("|;；")), max_size=3, unique=True).map(
         lambda names: tuple(CoOwner(name) for name in names)
     ),
     url=st.sampled_from(["", "https://c.example/1?a=b"]),
-    consent=st.sampled_from([None, *Listing]),
-    identifiers=st.sampled_from([(), (check("isbn", "9784088725093"), check("doi", "10.1000/x"))]),
+    consent=st.sampled_from([None, *WorkListing]),
+    identifiers=st.sampled_from(
+        [(), (parse_identifier("isbn", "9784088725093"), parse_identifier("doi", "10.1000/x"))]
+    ),
 )
 
 
 @given(st.lists(rows, min_size=1, max_size=5))
 def test_what_is_exported_is_read_back(given_rows):
     for language in ("en", "ja"):
-        result = read(write_csv(given_rows, language))
+        result = read_works_file(write_csv(given_rows, language))
         assert not result.problems
         assert plain(result.rows) == given_rows
-    assert [from_json(row.as_json()) for row in given_rows] == given_rows
+    assert [work_from_json(row.as_json()) for row in given_rows] == given_rows
 
 
 def test_a_workbook_is_read_back_and_holds_no_formula():
     given_rows = [
-        WorkRow("=HYPERLINK(1)", title_ja="霧", kind=Kind.tv),
+        WorkRow("=HYPERLINK(1)", title_ja="霧", kind=WorkKind.tv),
         WorkRow("B", co_owners=(CoOwner("A, Inc."), CoOwner("B"))),
     ]
     data = write_xlsx(given_rows, "ja")
-    assert plain(read(data).rows) == given_rows
+    assert plain(read_works_file(data).rows) == given_rows
     import io
     import zipfile
 
@@ -251,13 +264,13 @@ def test_a_workbook_is_read_back_and_holds_no_formula():
 @pytest.mark.asvs("16.5.3")
 def test_any_bytes_are_read_or_refused(data):
     with contextlib.suppress(ReadError):
-        read(data)
+        read_works_file(data)
 
 
 @given(st.text(max_size=200))
 def test_any_text_below_a_heading_is_read_or_refused(text):
     with contextlib.suppress(ReadError):
-        result = read(b"Title,Year\n" + text.encode("utf-8", "replace"))
+        result = read_works_file(b"Title,Year\n" + text.encode("utf-8", "replace"))
         assert len(result.rows) + result.left_out > 0
 
 
@@ -267,5 +280,5 @@ def test_any_text_below_a_heading_is_read_or_refused(text):
 def test_signs_of_a_title_are_not_taken_for_those_between_titles(title):
     """Whatever a further title is made of, it comes back from an export as it was."""
     row = WorkRow("Fog", other_titles=(OtherTitle(title), OtherTitle("Haze", TitleType.short, "en")))
-    back = read(write_csv([row], "en")).rows[0]
+    back = read_works_file(write_csv([row], "en")).rows[0]
     assert back.other_titles == row.other_titles

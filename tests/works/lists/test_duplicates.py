@@ -12,37 +12,47 @@ from hypothesis import strategies as st
 from portal import db
 from portal.core.errors import Conflict, Forbidden, NotFound, StaleDataError
 from portal.works import service as works
-from portal.works.fields.identifiers import check
-from portal.works.fields.work import CoOwner, Kind, Listing, OtherTitle, Right, Role, WorkRow
+from portal.works.fields.identifiers import parse_identifier
+from portal.works.fields.work import (
+    CoOwner,
+    HolderRole,
+    OtherTitle,
+    WorkKind,
+    WorkListing,
+    WorkRight,
+    WorkRow,
+)
 from portal.works.lists import duplicates
-from portal.works.matching.merge import united
+from portal.works.matching.merge import merge_work_rows
 from tests.application.html_checks import page, text_of
-from tests.application.small_app import seated, submit
-from tests.works.sample_lists import MIST, ROCKET, Stage, set_stage
+from tests.application.small_app import client_with_new_seat, submit
+from tests.works.sample_lists import MIST, ROCKET, WorksScenario, make_works_scenario
 
-ISBN, OTHER_ISBN = check("isbn", "9784088725093"), check("isbn", "9784101092058")
+ISBN, OTHER_ISBN = parse_identifier("isbn", "9784088725093"), parse_identifier("isbn", "9784101092058")
 AGAIN = WorkRow(
-    "霧の燈台守", reading="キリノトウダイモリ", kind=Kind.tv, published="2014", identifiers=(ISBN,)
+    "霧の燈台守", reading="キリノトウダイモリ", kind=WorkKind.tv, published="2014", identifiers=(ISBN,)
 )
 
 
 @pytest.fixture
-def stage(database) -> Stage:
-    return set_stage()
+def stage(database) -> WorksScenario:
+    return make_works_scenario()
 
 
 @pytest.fixture
-def lite(database) -> Stage:
-    return set_stage()
+def lite(database) -> WorksScenario:
+    return make_works_scenario()
 
 
 def found(stage, act=None):
-    view = db.read(duplicates.doubles, act or stage.one, **stage.here(act or stage.one))
+    view = db.read(duplicates.list_duplicate_works, act or stage.one, **stage.here(act or stage.one))
     return [(one.first.number, one.second.number) for one in view.pairs]
 
 
 def rows(stage):
-    return {one.number: one.row for one in db.read(works.rows, stage.one, **stage.here(stage.one)).rows}
+    return {
+        one.number: one.row for one in db.read(works.get_draft_page, stage.one, **stage.here(stage.one)).rows
+    }
 
 
 def decide(stage, use_case, first, second, act=None, shown=None):
@@ -56,27 +66,29 @@ def decide(stage, use_case, first, second, act=None, shown=None):
 
 def test_the_first_row_stays_and_takes_over_what_it_lacks():
     first = WorkRow(
-        "霧", title_en="Mist", kind=Kind.tv, published="2014", identifiers=(ISBN,), co_owners=(CoOwner("A"),),
-        territories=("JP",), code="K-1", consent=Listing.public, other_titles=(OtherTitle("Fog"),),
+        "霧", title_en="Mist", kind=WorkKind.tv, published="2014", identifiers=(ISBN,), co_owners=(CoOwner("A"),),
+        territories=("JP",), code="K-1", consent=WorkListing.public, other_titles=(OtherTitle("Fog"),),
     )  # fmt: skip
     second = WorkRow(
-        "霧！", title_en="The Mist", title_ja="霧", reading="キリ", kind=Kind.film, published="2014-10-02", identifiers=(OTHER_ISBN, ISBN),
+        "霧！", title_en="The Mist", title_ja="霧", reading="キリ", kind=WorkKind.film, published="2014-10-02", identifiers=(OTHER_ISBN, ISBN),
         co_owners=(CoOwner("B", Fraction(1, 2)), CoOwner("A", Fraction(1, 4), agrees=True)), territories=("FR", "JP"), code="K-2",
-        url="https://c.example/1", consent=Listing.withheld, role=Role.owner, rights=(Right.adaptation,), share=Fraction(1, 4),
+        url="https://c.example/1", consent=WorkListing.withheld, role=HolderRole.owner, rights=(WorkRight.adaptation,), share=Fraction(1, 4),
         other_titles=(OtherTitle("Fog"), OtherTitle("Haze")), reserved=True, reservation="robots.txt",
     )  # fmt: skip
-    assert united(first, second) == WorkRow(
-        "霧", title_en="Mist", title_ja="霧", reading="キリ", kind=Kind.tv, published="2014-10-02", identifiers=(ISBN, OTHER_ISBN),
+    assert merge_work_rows(first, second) == WorkRow(
+        "霧", title_en="Mist", title_ja="霧", reading="キリ", kind=WorkKind.tv, published="2014-10-02", identifiers=(ISBN, OTHER_ISBN),
         co_owners=(CoOwner("A", Fraction(1, 4), agrees=True), CoOwner("B", Fraction(1, 2))), territories=("FR", "JP"), code="K-1",
-        url="https://c.example/1", consent=Listing.withheld, role=Role.owner, rights=(Right.adaptation,), share=Fraction(1, 4),
+        url="https://c.example/1", consent=WorkListing.withheld, role=HolderRole.owner, rights=(WorkRight.adaptation,), share=Fraction(1, 4),
         other_titles=(OtherTitle("Fog"), OtherTitle("Haze"), OtherTitle("霧！"), OtherTitle("The Mist", language="en")),
         reserved=True, reservation="robots.txt",
     )  # fmt: skip
 
 
 def test_a_reading_goes_with_its_title_and_rights_are_one_statement():
-    first = WorkRow("霧", role=Role.agent)
-    joined = united(first, WorkRow("塩", reading="シオ", role=Role.owner, share=Fraction(1, 2), since="2001"))
+    first = WorkRow("霧", role=HolderRole.agent)
+    joined = merge_work_rows(
+        first, WorkRow("塩", reading="シオ", role=HolderRole.owner, share=Fraction(1, 2), since="2001")
+    )
     assert joined == replace(first, other_titles=(OtherTitle("塩"),))
 
 
@@ -91,14 +103,14 @@ some_rows = st.builds(WorkRow, st.sampled_from("霧塩"), share=shares, co_owner
 
 @given(some_rows, some_rows)
 def test_shares_of_two_rows_never_add_up_to_more_than_all(first, second):
-    row = united(first, second)
+    row = merge_work_rows(first, second)
     assert (row.share or 0) + sum(one.share or 0 for one in row.co_owners) <= 1
     assert {one.name for one in row.co_owners} == {one.name for one in (*first.co_owners, *second.co_owners)}
 
 
 @given(some_rows)
 def test_a_row_made_one_with_itself_is_itself(row):
-    assert united(row, row) == row
+    assert merge_work_rows(row, row) == row
 
 
 # --- use cases ------------------------------------------------------------------------------------
@@ -112,9 +124,9 @@ def test_two_rows_are_made_one_and_that_is_undone(stage):
     assert sorted(rows(stage)) == [1, 2]
     assert rows(stage)[2].title_en == MIST.title_en
     assert OtherTitle(MIST.title) in rows(stage)[2].other_titles
-    assert db.read(works.rows, stage.one, **stage.here(stage.one), search=MIST.title).found == 1
+    assert db.read(works.get_draft_page, stage.one, **stage.here(stage.one), search=MIST.title).found == 1
     assert found(stage) == []
-    db.run(works.undo_last, stage.one, **stage.here(stage.one), shown=stage.list(stage.one).version)
+    db.run(works.undo_last_change, stage.one, **stage.here(stage.one), shown=stage.list(stage.one).version)
     assert rows(stage) == before
 
 
@@ -122,10 +134,10 @@ def test_what_is_said_to_be_two_is_not_shown_again_until_it_has_another_name(sta
     stage.fill(stage.one, MIST, ROCKET, MIST, replace(MIST, published="2013"))
     assert found(stage) == [(1, 3), (1, 4), (3, 4)]
     version = stage.list(stage.one).version
-    decide(stage, duplicates.keep_apart, 1, 4)
+    decide(stage, duplicates.mark_rows_distinct, 1, 4)
     assert stage.list(stage.one).version == version  # the list is as it was
     assert found(stage) == [(1, 3)]
-    decide(stage, duplicates.keep_apart, 3, 4)  # said twice is said once
+    decide(stage, duplicates.mark_rows_distinct, 3, 4)  # said twice is said once
     stage.fill(stage.one, replace(MIST, published="2013"), MIST)
     assert found(stage) == []  # the same works in another order, from a new file
     stage.fill(stage.one, replace(MIST, published="2013"), replace(MIST, title=MIST.title + "！"))
@@ -133,7 +145,7 @@ def test_what_is_said_to_be_two_is_not_shown_again_until_it_has_another_name(sta
     assert found(stage, stage.other) == []
 
 
-@pytest.mark.parametrize("use_case", [duplicates.merge_rows, duplicates.keep_apart])
+@pytest.mark.parametrize("use_case", [duplicates.merge_rows, duplicates.mark_rows_distinct])
 def test_only_the_member_decides_and_only_on_what_it_sees(lite, use_case):
     lite.fill(lite.one, MIST, MIST)
     for act, refusal in ((lite.other, NotFound), (lite.staff, Forbidden)):
@@ -148,26 +160,28 @@ def test_only_the_member_decides_and_only_on_what_it_sees(lite, use_case):
     with pytest.raises(Conflict):
         decide(lite, use_case, 1, 2)
     with pytest.raises(NotFound):
-        db.read(duplicates.doubles, lite.staff, **lite.here(lite.one))  # a draft is its member's own
+        db.read(
+            duplicates.list_duplicate_works, lite.staff, **lite.here(lite.one)
+        )  # a draft is its member's own
 
 
 # --- long lists -----------------------------------------------------------------------------------
 
 
 def test_a_long_list_is_looked_through_by_the_worker(lite, monkeypatch):
-    monkeypatch.setattr(duplicates, "SMALL", 2)
+    monkeypatch.setattr(duplicates, "MAX_INLINE_SCAN_ROWS", 2)
     here = lite.here(lite.one)
     lite.fill(lite.one, MIST, ROCKET, MIST, ROCKET, WorkRow("塩"))
-    view = db.read(duplicates.doubles, lite.one, **here)
+    view = db.read(duplicates.list_duplicate_works, lite.one, **here)
     assert (view.looked, view.pairs) == (False, ())
-    decide(lite, duplicates.keep_apart, 2, 4)
-    kept = db.read(duplicates.look_through, lite.one, **here)
+    decide(lite, duplicates.mark_rows_distinct, 2, 4)
+    kept = db.read(duplicates.scan_for_duplicates, lite.one, **here)
     assert kept.pairs == [[1, 3]]
-    db.run(lambda s, _a: duplicates.keep_found(s, kept), lite.one)
-    view = db.read(duplicates.doubles, lite.one, **here)
+    db.run(lambda s, _a: duplicates.save_duplicate_scan(s, kept), lite.one)
+    view = db.read(duplicates.list_duplicate_works, lite.one, **here)
     assert (view.looked, view.current, found(lite)) == (True, True, [(1, 3)])
     decide(lite, duplicates.merge_rows, 1, 3)
-    view = db.read(duplicates.doubles, lite.one, **here)
+    view = db.read(duplicates.list_duplicate_works, lite.one, **here)
     assert (view.looked, view.current, view.pairs) == (True, False, ())
 
 
@@ -180,8 +194,8 @@ def shown(answer) -> str:
 
 
 def test_the_page_shows_pairs_side_by_side_and_takes_the_answer(app):
-    stage = set_stage()
-    one, home = seated(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
+    stage = make_works_scenario()
+    one, home = client_with_new_seat(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
     stage.fill(
         stage.one, AGAIN, replace(MIST, identifiers=(ISBN,)), ROCKET, replace(ROCKET, territories=("JP",))
     )
@@ -216,9 +230,9 @@ def test_the_page_shows_pairs_side_by_side_and_takes_the_answer(app):
 
 
 def test_a_long_list_can_be_looked_through_from_the_page(app, monkeypatch):
-    stage = set_stage()
-    monkeypatch.setattr(duplicates, "SMALL", 2)
-    one, home = seated(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
+    stage = make_works_scenario()
+    monkeypatch.setattr(duplicates, "MAX_INLINE_SCAN_ROWS", 2)
+    one, home = client_with_new_seat(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
     stage.fill(stage.one, MIST, ROCKET, MIST)
     assert "Your list is long." in shown(one.get(f"{home}/doubles"))
     answer = submit(one, f"{home}/doubles/look", on=f"{home}/doubles")

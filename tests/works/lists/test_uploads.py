@@ -10,18 +10,18 @@ from portal import db
 from portal.core.errors import Forbidden, StaleDataError
 from portal.tasks import service as tasks
 from portal.works import service as works
-from portal.works.fields.columns import Column
-from portal.works.fields.work import Kind, WorkRow
-from portal.works.formats.spreadsheet import ReadOptions, Wanted, read
+from portal.works.fields.columns import WorkField
+from portal.works.fields.work import WorkKind, WorkRow
+from portal.works.formats.spreadsheet import ReadOptions, WorksImportOptions, read_works_file
 from tests.application.html_checks import page, text_of
-from tests.application.small_app import seated, submit
-from tests.works.sample_lists import Stage, set_stage
-from tests.works.workbooks import workbook
+from tests.application.small_app import client_with_new_seat, submit
+from tests.works.sample_lists import WorksScenario, make_works_scenario
+from tests.works.workbooks import build_xlsx
 
 
 @pytest.fixture
-def stage(app) -> Stage:
-    return set_stage()
+def stage(app) -> WorksScenario:
+    return make_works_scenario()
 
 
 class AtHome:
@@ -30,7 +30,7 @@ class AtHome:
     def __init__(self, app, stage) -> None:
         self.stage, self.client, self.home = (
             stage,
-            seated(app, stage.one),
+            client_with_new_seat(app, stage.one),
             f"/campaigns/{stage.campaign_id}/works",
         )
 
@@ -48,7 +48,10 @@ class AtHome:
         return submit(self.client, self.home + path, on=f"{self.home}/preview", shown=shown, **fields)
 
     def works(self):
-        return [(row.title, row.published) for row in db.read(works.all_rows, self.stage.one, **self.here())]
+        return [
+            (row.title, row.published)
+            for row in db.read(works.get_draft_works, self.stage.one, **self.here())
+        ]
 
     def version(self) -> str:
         return str(self.stage.list(self.stage.one).version)
@@ -57,7 +60,7 @@ class AtHome:
         return self.stage.here(self.stage.one)
 
     def preview(self):
-        return db.read(works.preview, self.stage.one, **self.here())
+        return db.read(works.get_upload_preview, self.stage.one, **self.here())
 
 
 @pytest.fixture
@@ -91,7 +94,7 @@ def test_what_was_detected_is_overruled(member):
 
 
 def test_a_sheet_is_chosen(member):
-    member.gives(workbook([["Title"], ["One"], ["Two"]], [["Title"], ["Other"]]), "works.xlsx")
+    member.gives(build_xlsx([["Title"], ["One"], ["Two"]], [["Title"], ["Other"]]), "works.xlsx")
     assert member.preview().sheets == ("Sheet1", "Sheet2")
     member.sends("/read", sheet="Sheet2", head="0")
     assert [row.title for row in member.preview().sample] == ["Other"]
@@ -109,7 +112,7 @@ def test_a_table_is_pasted(member):
 def test_a_file_updates_what_it_names_and_leaves_the_rest(member):
     member.stage.fill(
         member.stage.one,
-        WorkRow("霧", code="1", kind=Kind.tv),
+        WorkRow("霧", code="1", kind=WorkKind.tv),
         WorkRow("雲", code="2"),
         WorkRow("潮", code="3"),
     )
@@ -119,10 +122,10 @@ def test_a_file_updates_what_it_names_and_leaves_the_rest(member):
     assert "In your list, not in the file" in member.reads("/preview")
     assert member.sends("/confirm", do="add").status_code == 303
     assert member.works() == [("霧", ""), ("雲の駅", "2019"), ("潮", ""), ("灯台", "2020")]
-    rows = db.read(works.all_rows, member.stage.one, **member.here())
-    assert rows[0].kind is Kind.tv  # the file has no column for it
+    rows = db.read(works.get_draft_works, member.stage.one, **member.here())
+    assert rows[0].kind is WorkKind.tv  # the file has no column for it
     version = member.stage.list(member.stage.one).version
-    db.run(works.undo_last, member.stage.one, **member.here(), shown=version)
+    db.run(works.undo_last_change, member.stage.one, **member.here(), shown=version)
     assert member.works() == [("霧", ""), ("雲", ""), ("潮", "")]
 
 
@@ -201,7 +204,7 @@ def test_a_first_file_of_mistakes_is_not_thrown_away_by_the_second(member):
 
 
 def test_a_mended_row_takes_the_place_of_the_work_with_its_code(member):
-    member.stage.fill(member.stage.one, WorkRow("霧", code="1", notice="© A", kind=Kind.tv))
+    member.stage.fill(member.stage.one, WorkRow("霧", code="1", notice="© A", kind=WorkKind.tv))
     member.gives("作品番号,題名,年\n1,霧の駅,20x1\n".encode())
     member.sends("/confirm", do="add")
     form = member.client.get(f"{member.home}/mend/1").text
@@ -212,7 +215,10 @@ def test_a_mended_row_takes_the_place_of_the_work_with_its_code(member):
     assert answer.status_code == 303
     assert member.works() == [("霧の駅", "2011")]
     db.run(
-        works.undo_last, member.stage.one, **member.here(), shown=member.stage.list(member.stage.one).version
+        works.undo_last_change,
+        member.stage.one,
+        **member.here(),
+        shown=member.stage.list(member.stage.one).version,
     )
     assert member.works() == [("霧", "")]
     assert member.stage.list(member.stage.one).to_mend == 1
@@ -224,12 +230,12 @@ def test_a_column_that_is_not_to_be_read_is_not_told_by_its_values(member):
     assert member.preview().mapping.guessed == {1}
     member.sends("/read", head="0", **{"column-0": "title", "column-1": ""})
     member.gives(table + b"\xe6\xbd\xae,2016-10-02\n")
-    assert member.preview().mapping.columns == (Column.title_main, None)
+    assert member.preview().mapping.columns == (WorkField.title_main, None)
 
 
 def test_a_cell_too_many_is_still_one_in_the_file_with_remarks(member):
     member.gives(b"Title,English title,Code\nHello, World,X,c1\nA,B,c2\n")
-    again = read(member.client.get(f"{member.home}/remarks").data)
+    again = read_works_file(member.client.get(f"{member.home}/remarks").data)
     assert [row.title for row in again.rows] == ["A"]
     assert again.left_out == 1
 
@@ -240,10 +246,12 @@ def test_mending_can_be_undone(member):
     here = member.here()
     submit(member.client, f"{member.home}/mend/take-out", on=f"{member.home}/mend", version=member.version())
     assert member.stage.list(member.stage.one).to_mend == 0
-    db.run(works.undo_last, member.stage.one, **here, shown=member.stage.list(member.stage.one).version)
+    db.run(
+        works.undo_last_change, member.stage.one, **here, shown=member.stage.list(member.stage.one).version
+    )
     assert member.stage.list(member.stage.one).to_mend == 2
-    found = db.read(works.to_mend, member.stage.one, **here, number=1)
-    assert found.cells[Column.published] == "20x1"
+    found = db.read(works.get_invalid_row, member.stage.one, **here, number=1)
+    assert found.cells[WorkField.published] == "20x1"
 
 
 def test_the_same_file_comes_back_with_what_is_wrong(member):
@@ -254,12 +262,12 @@ def test_the_same_file_comes_back_with_what_is_wrong(member):
     assert "20x1" in lines[1]
     assert "check character" in lines[1]
     assert lines[2] == ",雲,映画,2013,"
-    again = read(answer.data)
+    again = read_works_file(answer.data)
     assert [row.title for row in again.rows] == ["雲"]
-    member.gives(workbook([["Title", "Year"], ["=1+1", "20x1"], ["A", 2001]]), "works.xlsx")
+    member.gives(build_xlsx([["Title", "Year"], ["=1+1", "20x1"], ["A", 2001]]), "works.xlsx")
     answer = member.client.get(f"{member.home}/remarks")
     assert answer.mimetype.endswith("spreadsheetml.sheet")
-    assert [row.title for row in read(answer.data).rows] == ["A"]
+    assert [row.title for row in read_works_file(answer.data).rows] == ["A"]
 
 
 def test_a_long_file_is_read_and_given_back_with_remarks_by_the_worker(app, member, monkeypatch):
@@ -271,10 +279,10 @@ def test_a_long_file_is_read_and_given_back_with_remarks_by_the_worker(app, memb
     assert member.client.get(f"{member.home}/remarks").status_code == 303  # not by a GET: it takes long
     assert submit(member.client, f"{member.home}/remarks", on=f"{member.home}/preview").status_code == 303
     work(datetime.now(UTC))
-    (done,) = [one for one in db.read(tasks.mine, member.stage.one) if one.file]
+    (done,) = [one for one in db.read(tasks.list_own_tasks, member.stage.one) if one.file]
     answer = member.client.get(f"/work/{done.id}/file")
     assert "20x1" in answer.data.decode("utf-8-sig").splitlines()[1]
-    assert [row.title for row in read(answer.data).rows] == ["雲"]
+    assert [row.title for row in read_works_file(answer.data).rows] == ["雲"]
 
 
 def test_a_reading_that_is_not_on_the_screen_any_more_is_not_confirmed(member):
@@ -286,23 +294,27 @@ def test_a_reading_that_is_not_on_the_screen_any_more_is_not_confirmed(member):
 
 
 def test_a_file_without_column_names_is_told_by_its_values():
-    result = read("霧の灯台守,2014-10-02,978-4-08-872509-3\n雲の駅,2019-03-01,978-4-06-384276-0\n".encode())
+    result = read_works_file(
+        "霧の灯台守,2014-10-02,978-4-08-872509-3\n雲の駅,2019-03-01,978-4-06-384276-0\n".encode()
+    )
     assert result.mapping.row == -1
     assert [(row.title, row.published, len(row.identifiers)) for row in result.rows] == [
         ("霧の灯台守", "2014-10-02", 1),
         ("雲の駅", "2019-03-01", 1),
     ]
-    named = read("題名,x\n霧,9784088725093\n雲,9784063842760\n".encode())
+    named = read_works_file("題名,x\n霧,9784088725093\n雲,9784063842760\n".encode())
     assert named.mapping.guessed == {1}
     assert named.rows[0].identifiers[0].scheme.value == "isbn"
-    told = read(b"Title,Note\nA,B\n", wanted=Wanted(columns={0: None, 1: Column.title_main}))
+    told = read_works_file(
+        b"Title,Note\nA,B\n", wanted=WorksImportOptions(columns={0: None, 1: WorkField.title_main})
+    )
     assert [row.title for row in told.rows] == ["B"]
 
 
 def test_another_member_finds_nothing_of_it(app, stage, member):
     member.gives(BAD.encode())
-    other = seated(app, stage.other)
+    other = client_with_new_seat(app, stage.other)
     for path in ("/preview", "/remarks", "/mend/1"):
         assert other.get(member.home + path).status_code == 404
     with pytest.raises(Forbidden):
-        db.read(works.preview, stage.staff, **member.here())
+        db.read(works.get_upload_preview, stage.staff, **member.here())

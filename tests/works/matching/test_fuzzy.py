@@ -7,18 +7,23 @@ from hypothesis import given
 from hypothesis import strategies as st
 from rapidfuzz.fuzz import ratio
 
-from portal.works.fields.identifiers import check
+from portal.works.fields.identifiers import parse_identifier
 from portal.works.fields.validation import WorkColumns
-from portal.works.fields.work import Kind, WorkRow
+from portal.works.fields.work import WorkKind, WorkRow
 from portal.works.matching import fuzzy as module
-from portal.works.matching.fuzzy import ALIKE, alike, doubles, near
+from portal.works.matching.fuzzy import (
+    MIN_TITLE_SIMILARITY,
+    find_duplicate_pairs,
+    find_similar_titles,
+    score_similarity,
+)
 
-ISBN, OTHER_ISBN = check("isbn", "9784088725093"), check("isbn", "9784101092058")
+ISBN, OTHER_ISBN = parse_identifier("isbn", "9784088725093"), parse_identifier("isbn", "9784101092058")
 
 
 def found(one, other):
     """What is said of two works, in either order."""
-    said = [alike(one, other), alike(other, one)]
+    said = [score_similarity(one, other), score_similarity(other, one)]
     assert said[0] == said[1]
     return said[0] and (said[0][0], said[0][1].render("en"))
 
@@ -47,7 +52,7 @@ def found(one, other):
     ],
 )
 def test_a_slip_is_near_and_a_part_of_a_series_is_not(one, other, score):
-    said = near(WorkColumns.of([WorkRow(one), WorkRow(other)]))
+    said = find_similar_titles(WorkColumns.of([WorkRow(one), WorkRow(other)]))
     assert [pair.score for pair in said] == ([score] if score else [])
 
 
@@ -74,7 +79,7 @@ SLIP = "霧の燈台守と七人の船乗り"
         (WorkRow(LONG, published="2001"), WorkRow(SLIP, published="2002"), (91, "titles 91 % alike")),
         (WorkRow(LONG, published="2001"), WorkRow(SLIP), (91, "titles 91 % alike")),
         (WorkRow(LONG, published="2001"), WorkRow(SLIP, published="2003"), None),
-        (WorkRow(LONG, kind=Kind.tv), WorkRow(SLIP, kind=Kind.film), None),
+        (WorkRow(LONG, kind=WorkKind.tv), WorkRow(SLIP, kind=WorkKind.film), None),
         (WorkRow(LONG, identifiers=(ISBN,)), WorkRow(SLIP, identifiers=(OTHER_ISBN,)), None),
         (WorkRow("Nebel", title_ja=LONG), WorkRow("Dunst", title_ja=SLIP), (91, "titles 91 % alike")),
         # Parts of a series have one Japanese title; the English one tells them apart.
@@ -93,7 +98,7 @@ def test_a_sure_pair_is_told_once_and_first():
         WorkRow(LONG),
         WorkRow(SLIP, identifiers=(ISBN,)),
     ]
-    assert [(one.first, one.second, one.score) for one in doubles(WorkColumns.of(rows))] == [
+    assert [(one.first, one.second, one.score) for one in find_duplicate_pairs(WorkColumns.of(rows))] == [
         (0, 3, 100),
         (0, 2, 91),
         (2, 3, 91),
@@ -113,9 +118,9 @@ def test_no_near_title_is_missed(titles, data):
     expected = {
         (a, b)
         for (a, one), (b, other) in combinations(enumerate(given_titles), 2)
-        if ratio(one, other) >= ALIKE
+        if ratio(one, other) >= MIN_TITLE_SIMILARITY
     }
-    said = near(WorkColumns.of([WorkRow(title) for title in given_titles]))
+    said = find_similar_titles(WorkColumns.of([WorkRow(title) for title in given_titles]))
     assert {(one.first, one.second) for one in said} == expected
 
 
@@ -130,7 +135,7 @@ def test_how_many_titles_are_compared_grows_with_the_list_and_not_with_its_squar
         ]
         titles = [f"{title}{kana[n // 30 % 30]}{kana[n // 900]}" for n, title in enumerate(titles)]
         compared.clear()
-        near(WorkColumns.of([WorkRow(title) for title in titles]))
+        find_similar_titles(WorkColumns.of([WorkRow(title) for title in titles]))
         return len(compared)
 
     few, many = count(500), count(4_000)
@@ -138,4 +143,4 @@ def test_how_many_titles_are_compared_grows_with_the_list_and_not_with_its_squar
 
 
 def test_a_title_that_many_works_have_is_near_to_none():
-    assert near(WorkColumns.of([WorkRow("無題", published="2001")] * 30)) == ()
+    assert find_similar_titles(WorkColumns.of([WorkRow("無題", published="2001")] * 30)) == ()

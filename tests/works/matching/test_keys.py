@@ -8,30 +8,30 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from portal.works.fields.identifiers import check
+from portal.works.fields.identifiers import parse_identifier
 from portal.works.fields.validation import WorkColumns
-from portal.works.fields.work import Kind, OtherTitle, TitleType, WorkRow
-from portal.works.formats.spreadsheet import read
+from portal.works.fields.work import OtherTitle, TitleType, WorkKind, WorkRow
+from portal.works.formats.spreadsheet import read_works_file
 from portal.works.matching.keys import (
-    OFTEN,
-    Listed,
-    address_key,
-    certainly_different,
-    keys_each,
-    keys_of,
-    repeated,
-    shared_works,
-    telling,
+    MAX_ROWS_PER_TITLE,
+    ListedWork,
+    are_certainly_different,
+    build_match_keys,
+    drop_common_keys,
+    find_repeated_rows,
+    find_shared_works,
+    get_match_keys,
+    url_match_key,
 )
 from portal.works.matching.titles import title_key, title_keys
 
 
 def lists(**members):
-    return [Listed(m, n, row) for m, rows in members.items() for n, row in enumerate(rows, start=1)]
+    return [ListedWork(m, n, row) for m, rows in members.items() for n, row in enumerate(rows, start=1)]
 
 
 def groups(*listed):
-    return [[(one.member_id, one.number) for one in s.rows] for s in shared_works(listed)]
+    return [[(one.member_id, one.number) for one in s.rows] for s in find_shared_works(listed)]
 
 
 @pytest.mark.parametrize(
@@ -110,15 +110,15 @@ def test_many_titles_are_folded_like_each(titles):
 
 
 def test_addresses():
-    assert address_key("https://www.catalogue.example/work/1/") == address_key(
+    assert url_match_key("https://www.catalogue.example/work/1/") == url_match_key(
         "http://catalogue.example/work/1"
     )
-    assert address_key("https://catalogue.example/") == address_key("") == ""
-    assert address_key("https://[c.example/1") == ""
-    assert address_key("https://c.example/?id=1") != address_key("https://c.example/?id=2")
+    assert url_match_key("https://catalogue.example/") == url_match_key("") == ""
+    assert url_match_key("https://[c.example/1") == ""
+    assert url_match_key("https://c.example/?id=1") != url_match_key("https://c.example/?id=2")
 
 
-isbn, isbn2 = check("isbn", "9784088725093"), check("isbn", "9784101092058")
+isbn, isbn2 = parse_identifier("isbn", "9784088725093"), parse_identifier("isbn", "9784101092058")
 
 
 @pytest.mark.parametrize(
@@ -126,9 +126,21 @@ isbn, isbn2 = check("isbn", "9784088725093"), check("isbn", "9784101092058")
     [
         (WorkRow("A", identifiers=(isbn,)), WorkRow("B", identifiers=(isbn,)), True),
         (WorkRow("A", url="https://c.example/1"), WorkRow("B", url="http://www.c.example/1/"), True),
-        (WorkRow("A", kind=Kind.tv, published="2001"), WorkRow("a", kind=Kind.tv, published="2001"), True),
-        (WorkRow("A", kind=Kind.tv, published="2001"), WorkRow("a", kind=Kind.tv, published="2002"), False),
-        (WorkRow("A", kind=Kind.tv, published="2001"), WorkRow("a", kind=Kind.film, published="2001"), False),
+        (
+            WorkRow("A", kind=WorkKind.tv, published="2001"),
+            WorkRow("a", kind=WorkKind.tv, published="2001"),
+            True,
+        ),
+        (
+            WorkRow("A", kind=WorkKind.tv, published="2001"),
+            WorkRow("a", kind=WorkKind.tv, published="2002"),
+            False,
+        ),
+        (
+            WorkRow("A", kind=WorkKind.tv, published="2001"),
+            WorkRow("a", kind=WorkKind.film, published="2001"),
+            False,
+        ),
         (WorkRow("X", title_ja="霧"), WorkRow("霧"), True),
         (WorkRow("A", url="https://c.example/1"), WorkRow("A", url="https://c.example/2"), False),
         (WorkRow("A", url="https://c.example/1"), WorkRow("A", url="https://d.example/2"), True),
@@ -138,38 +150,43 @@ isbn, isbn2 = check("isbn", "9784088725093"), check("isbn", "9784101092058")
     ],
 )
 def test_when_two_rows_are_one_work(one, other, same):
-    assert bool(shared_works(lists(a=[one], b=[other]))) is same
+    assert bool(find_shared_works(lists(a=[one], b=[other]))) is same
 
 
 def test_a_list_never_meets_itself():
-    assert shared_works(lists(a=[WorkRow("A"), WorkRow("A")])) == ()
-    assert repeated([WorkRow("A"), WorkRow("B"), WorkRow("a!")]) == ((0, 2),)
-    assert repeated([WorkRow("A", url="https://c.example/1"), WorkRow("A", url="https://c.example/2")]) == ()
+    assert find_shared_works(lists(a=[WorkRow("A"), WorkRow("A")])) == ()
+    assert find_repeated_rows([WorkRow("A"), WorkRow("B"), WorkRow("a!")]) == ((0, 2),)
+    assert (
+        find_repeated_rows([WorkRow("A", url="https://c.example/1"), WorkRow("A", url="https://c.example/2")])
+        == ()
+    )
 
 
 def test_seasons_that_share_a_title_have_keys_of_their_own():
     """One key for both would lose the second from a letter, and one answer would count for both."""
     for other in ("Fog", "Mist"):  # without a season in common, nothing but 霧 is
         both = [
-            [WorkRow("霧", title_en=f"{name} Season {n}", kind=Kind.tv, published="2019") for n in (1, 2)]
+            [WorkRow("霧", title_en=f"{name} Season {n}", kind=WorkKind.tv, published="2019") for n in (1, 2)]
             for name in ("Mist", other)
         ]
-        found = shared_works(lists(a=both[0], b=both[1]))
+        found = find_shared_works(lists(a=both[0], b=both[1]))
         assert [[one.number for one in s.rows] for s in found] == [[1, 1], [2, 2]]
         assert len({s.key for s in found}) == 2
-    alone = shared_works(lists(a=both[0][1:], b=both[1]))
+    alone = find_shared_works(lists(a=both[0][1:], b=both[1]))
     assert alone[0].key == found[1].key  # whether the first is listed or not
 
 
 def test_an_address_that_many_works_have_names_none_of_them():
     site = "https://a.example/anime"
     many = [WorkRow(f"Work {n}", url=site) for n in range(3)]
-    assert shared_works(lists(a=many, b=[WorkRow("Salt", url=site)])) == ()
+    assert find_shared_works(lists(a=many, b=[WorkRow("Salt", url=site)])) == ()
     assert groups(*lists(a=many, b=[WorkRow("Work 1", url=site)])) == [[("a", 2), ("b", 1)]]
     assert groups(*lists(a=many, b=many[:1], c=[WorkRow("Salt", url=site)])) == [
         [("a", 1), ("b", 1), ("c", 1)]
     ]
-    assert list(telling(keys_each(WorkColumns.of(many)))) == [(f"title:other::work{n}",) for n in range(3)]
+    assert list(drop_common_keys(build_match_keys(WorkColumns.of(many)))) == [
+        (f"title:other::work{n}",) for n in range(3)
+    ]
 
 
 def test_three_owners_are_one_group_and_the_surest_key_names_it():
@@ -179,8 +196,8 @@ def test_three_owners_are_one_group_and_the_surest_key_names_it():
         c=[WorkRow("霧", identifiers=(isbn,))],
     )
     assert groups(*listed) == [[("a", 1), ("b", 2), ("c", 1)]]
-    assert shared_works(listed)[0].key == f"id:{isbn.key}"
-    assert shared_works(listed)[0].member_ids == ("a", "b", "c")
+    assert find_shared_works(listed)[0].key == f"id:{isbn.key}"
+    assert find_shared_works(listed)[0].member_ids == ("a", "b", "c")
 
 
 titles = st.sampled_from(["霧", "きり", "キリ", "A", "a", "B"])
@@ -199,7 +216,7 @@ full_rows = st.builds(
     st.one_of(titles, st.text(plain, max_size=6)),
     title_ja=st.sampled_from(["", "霧", "霧 第2期", "！"]),
     title_en=st.sampled_from(["", "A", "Mist II"]),
-    kind=st.sampled_from([Kind.tv, Kind.film]),
+    kind=st.sampled_from([WorkKind.tv, WorkKind.film]),
     published=st.sampled_from(["", "2001", "2001-02-03"]),
     url=st.sampled_from(["", "https://c.example/1", "https://c.example/"]),
     identifiers=st.sampled_from([(), (isbn,), (isbn2, isbn), (isbn, isbn)]),
@@ -211,13 +228,13 @@ full_rows = st.builds(
 
 @given(st.lists(full_rows, max_size=8))
 def test_keys_of_many_works_are_those_of_each(some):
-    assert list(keys_each(WorkColumns.of(some))) == [keys_of(row) for row in some]
+    assert list(build_match_keys(WorkColumns.of(some))) == [get_match_keys(row) for row in some]
 
 
 def test_a_work_is_known_by_its_other_titles_but_not_by_vague_ones():
     row = WorkRow("A", other_titles=(OtherTitle("B"), OtherTitle("C", TitleType.short), OtherTitle("！")))
-    assert keys_of(row) == ("title:other::a", "title:other::b", "title:other::!")
-    assert shared_works(lists(a=[row], b=[WorkRow("B")]))
+    assert get_match_keys(row) == ("title:other::a", "title:other::b", "title:other::!")
+    assert find_shared_works(lists(a=[row], b=[WorkRow("B")]))
 
 
 @given(st.lists(full_rows, max_size=12))
@@ -225,39 +242,40 @@ def test_what_repeats_an_earlier_work_is_found_as_by_looking_at_each(some):
     expected = []
     first = {}
     for place, row in enumerate(some):
-        earlier = sorted({first[key] for key in keys_of(row) if key in first})
-        same = [at for at in earlier if not certainly_different(some[at], row)]
+        earlier = sorted({first[key] for key in get_match_keys(row) if key in first})
+        same = [at for at in earlier if not are_certainly_different(some[at], row)]
         expected += [(at, place) for at in same[:1]]
-        for key in keys_of(row):
+        for key in get_match_keys(row):
             first.setdefault(key, place)
-    assert repeated(WorkColumns.of(some)) == tuple(expected)
+    assert find_repeated_rows(WorkColumns.of(some)) == tuple(expected)
 
 
 def test_a_title_that_many_works_have_names_none_of_them():
     untitled = [
-        WorkRow("無題", kind=Kind.photograph, identifiers=(isbn,) * (n == 3)) for n in range(OFTEN + 1)
+        WorkRow("無題", kind=WorkKind.photograph, identifiers=(isbn,) * (n == 3))
+        for n in range(MAX_ROWS_PER_TITLE + 1)
     ]
-    assert shared_works(lists(a=untitled[4:], b=untitled[4:]))
-    found = shared_works(lists(a=untitled, b=untitled))
+    assert find_shared_works(lists(a=untitled[4:], b=untitled[4:]))
+    found = find_shared_works(lists(a=untitled, b=untitled))
     assert [[one.number for one in s.rows] for s in found] == [[4, 4]]
-    kept = list(telling(keys_each(WorkColumns.of(untitled))))
-    assert [len(keys) for keys in kept] == [0, 0, 0, 1] + [0] * (OFTEN - 3)
+    kept = list(drop_common_keys(build_match_keys(WorkColumns.of(untitled))))
+    assert [len(keys) for keys in kept] == [0, 0, 0, 1] + [0] * (MAX_ROWS_PER_TITLE - 3)
 
 
 @given(st.lists(st.tuples(st.sampled_from("abc"), rows), max_size=10), st.randoms())
 def test_it_agrees_with_comparing_all_pairs(content, chance):
-    listed = [Listed(m, n, row) for n, (m, row) in enumerate(content)]
+    listed = [ListedWork(m, n, row) for n, (m, row) in enumerate(content)]
 
-    places = Counter((one.member_id, key) for one in listed for key in keys_of(one.row))
+    places = Counter((one.member_id, key) for one in listed for key in get_match_keys(one.row))
 
     def telling(one):
-        return {key for key in keys_of(one.row) if key[:3] != "at:" or places[one.member_id, key] == 1}
+        return {key for key in get_match_keys(one.row) if key[:3] != "at:" or places[one.member_id, key] == 1}
 
     def same(x, y):
         common = telling(x) & telling(y)
         if any(not key.startswith("title:") for key in common):
             return True
-        return bool(common) and not certainly_different(x.row, y.row)
+        return bool(common) and not are_certainly_different(x.row, y.row)
 
     linked = {one.number: {one.number} for one in listed}
     for x in listed:
@@ -267,24 +285,24 @@ def test_it_agrees_with_comparing_all_pairs(content, chance):
                 for n in union:
                     linked[n] = union
     expected = {frozenset(group) for group in linked.values() if len(group) > 1}
-    found = shared_works(listed)
+    found = find_shared_works(listed)
     assert {frozenset(one.number for one in s.rows) for s in found} == expected
     assert all(len(s.member_ids) > 1 for s in found)
     assert len({s.key for s in found}) == len(found)
-    again = shared_works(chance.sample(listed, len(listed)))
+    again = find_shared_works(chance.sample(listed, len(listed)))
     assert {(s.key, s.rows) for s in again} == {(s.key, s.rows) for s in found}
 
 
 @pytest.mark.shared
 def test_the_real_lists_have_forty_works_in_common(shared_data: Path):
     files = sorted((shared_data / "catalogue/works").glob("*.csv"))
-    results = {file.stem: read(file.read_bytes()) for file in files}
+    results = {file.stem: read_works_file(file.read_bytes()) for file in files}
     assert len(results) == 36
     assert not any(result.problems for result in results.values())
     listed = lists(**{name: result.rows for name, result in results.items()})
     assert len(listed) == 2070
     begun = time.perf_counter()
-    shared = shared_works(listed)
+    shared = find_shared_works(listed)
     assert time.perf_counter() - begun < 5
     assert len(shared) == 40
     assert all(len(one.member_ids) == 2 and len(one.rows) == 2 for one in shared)
@@ -295,9 +313,9 @@ def test_the_real_lists_have_forty_works_in_common(shared_data: Path):
 
 def test_many_rows_take_seconds_not_pairs():
     listed = [
-        Listed(f"m{i % 40}", i, WorkRow(f"Work {i // 2}", published="2000", kind=Kind.tv))
+        ListedWork(f"m{i % 40}", i, WorkRow(f"Work {i // 2}", published="2000", kind=WorkKind.tv))
         for i in range(40_000)
     ]
     begun = time.perf_counter()
-    assert len(shared_works(listed)) == 20_000
+    assert len(find_shared_works(listed)) == 20_000
     assert time.perf_counter() - begun < 10

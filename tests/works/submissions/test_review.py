@@ -20,45 +20,54 @@ from portal import db
 from portal.core.errors import Conflict, Forbidden, NotFound, ValidationError
 from portal.notifications import delivery, mailer
 from portal.works import service as works
-from portal.works.fields.columns import Column
-from portal.works.fields.identifiers import check
-from portal.works.fields.validation import WorkColumns, row_from_cells
-from portal.works.fields.work import CoOwner, Kind, Listing, OtherTitle, Right, Role, TitleType, WorkRow
-from portal.works.forms import RowForm
+from portal.works.fields.columns import WorkField
+from portal.works.fields.identifiers import parse_identifier
+from portal.works.fields.validation import WorkColumns, parse_work_row
+from portal.works.fields.work import (
+    CoOwner,
+    HolderRole,
+    OtherTitle,
+    TitleType,
+    WorkKind,
+    WorkListing,
+    WorkRight,
+    WorkRow,
+)
+from portal.works.forms import WorkForm
 from portal.works.matching import diff
-from portal.works.matching.diff import COMPARED, Difference, differences
+from portal.works.matching.diff import COMPARED_FIELDS, WorkDifference, diff_works
 from portal.works.submissions import changes
 from tests.application.html_checks import page, text_of
-from tests.application.small_app import seated, small_app, submit
+from tests.application.small_app import client_with_new_seat, small_app, submit
 from tests.support.tiers import sample_size
-from tests.works.sample_lists import MIST, ROCKET, Stage, set_stage
+from tests.works.sample_lists import MIST, ROCKET, WorksScenario, make_works_scenario
 
-SALT = WorkRow("塩の道", kind=Kind.film, published="2013")
-
-
-@pytest.fixture
-def stage(database) -> Stage:
-    return set_stage()
+SALT = WorkRow("塩の道", kind=WorkKind.film, published="2013")
 
 
 @pytest.fixture
-def lite(database) -> Stage:
-    return set_stage()
+def stage(database) -> WorksScenario:
+    return make_works_scenario()
+
+
+@pytest.fixture
+def lite(database) -> WorksScenario:
+    return make_works_scenario()
 
 
 @pytest.fixture(scope="module")
 def app(tmp_path_factory: pytest.TempPathFactory, sqlite_template: Path) -> Iterator[Flask]:
     with small_app(tmp_path_factory.mktemp("review"), sqlite_template) as made:
-        made.extensions["database"] = db.current()
+        made.extensions["database"] = db.get_database()
         yield made
 
 
 @pytest.fixture
-def there(app: Flask) -> Iterator[Stage]:
+def there(app: Flask) -> Iterator[WorksScenario]:
     """A stage of its own in the application of all tests of this file."""
-    db.use(app.extensions["database"])
-    yield set_stage()
-    db.use(None)
+    db.set_database(app.extensions["database"])
+    yield make_works_scenario()
+    db.set_database(None)
 
 
 # --- the form of one work -------------------------------------------------------------------------
@@ -71,21 +80,21 @@ codes = st.lists(st.sampled_from(["FR", "JP", "KR"]), unique=True).map(lambda so
 days = st.sampled_from(["", "2012", "2012-04", "2012-04-13"])
 written_rows = st.builds(
     WorkRow,
-    title=texts, title_ja=maybe, title_en=maybe, romanised=maybe, reading=maybe, kind=st.sampled_from(Kind),
+    title=texts, title_ja=maybe, title_en=maybe, romanised=maybe, reading=maybe, kind=st.sampled_from(WorkKind),
     published=days,
-    identifiers=st.sampled_from([(), (check("isbn", "9784088725093"), check("doi", "10.1000/x"))]),
+    identifiers=st.sampled_from([(), (parse_identifier("isbn", "9784088725093"), parse_identifier("doi", "10.1000/x"))]),
     co_owners=st.lists(
         st.builds(CoOwner, texts, st.none() | st.just(Fraction(1, 8)), st.none() | st.booleans()),
         max_size=3, unique_by=lambda one: one.name,
     ).map(tuple),
-    url=st.sampled_from(["", "https://c.example/1"]), code=maybe, consent=st.none() | st.sampled_from(Listing),
+    url=st.sampled_from(["", "https://c.example/1"]), code=maybe, consent=st.none() | st.sampled_from(WorkListing),
     territories=codes | st.just(("001",)),
     other_titles=st.lists(
         st.builds(OtherTitle, texts, st.none() | st.sampled_from(TitleType), st.sampled_from(["", "en", "ja-Hira"])),
         max_size=3, unique=True,
     ).map(tuple),
-    origin=codes, role=st.none() | st.sampled_from(Role),
-    rights=st.sets(st.sampled_from(Right)).map(lambda some: tuple(one for one in Right if one in some)),
+    origin=codes, role=st.none() | st.sampled_from(HolderRole),
+    rights=st.sets(st.sampled_from(WorkRight)).map(lambda some: tuple(one for one in WorkRight if one in some)),
     share=st.none() | shares, since=st.sampled_from(["", "2011"]), until=days, notice=maybe,
     reserved=st.none() | st.booleans(), reservation=maybe,
 )  # fmt: skip
@@ -94,16 +103,18 @@ written_rows = st.builds(
 @given(row=written_rows)
 def test_the_form_gives_back_every_field(app, row):
     with app.test_request_context():
-        form = RowForm(MultiDict(RowForm.of(row)), meta={"csrf": False}).prepare()
-        assert not [name for name in COMPARED if name not in form]
+        form = WorkForm(MultiDict(WorkForm.of(row)), meta={"csrf": False}).prepare()
+        assert not [name for name in COMPARED_FIELDS if name not in form]
         assert form.validate() or set(form.errors) == {"version"}, form.errors
         wrong = []
-        assert row_from_cells(form.cells(), lambda *what: wrong.append(what)) == row, wrong
+        assert parse_work_row(form.cells(), lambda *what: wrong.append(what)) == row, wrong
 
 
 def test_what_few_works_have_is_folded_away_until_it_says_something(app, there):
-    one, home = seated(app, there.one), f"/campaigns/{there.campaign_id}/works"
-    there.fill(there.one, ROCKET, replace(MIST, reserved=False), replace(SALT, rights=(Right.adaptation,)))
+    one, home = client_with_new_seat(app, there.one), f"/campaigns/{there.campaign_id}/works"
+    there.fill(
+        there.one, ROCKET, replace(MIST, reserved=False), replace(SALT, rights=(WorkRight.adaptation,))
+    )
     opened = [one.get(f"{home}/rows/{number}").text.count("<details open>") for number in (1, 2, 3)]
     assert opened == [0, 2, 1]  # the second has an English title too
     fields = {"title": "A", "kind": "tv", "consent": "", "role": "", "reserved": "", "share": "12/5"}
@@ -117,22 +128,22 @@ def test_what_few_works_have_is_folded_away_until_it_says_something(app, there):
 
 def remark(stage, found, number, text="The year?"):
     here = {**stage.here(stage.one), "submission_id": found.id}
-    db.run(works.remark, stage.staff, **here, number=number, text=text)
+    db.run(works.save_work_remark, stage.staff, **here, number=number, text=text)
 
 
 def send_back(stage, found, reason=""):
     here = {**stage.here(stage.one), "submission_id": found.id}
-    return db.run(works.return_, stage.staff, **here, reason=reason)
+    return db.run(works.return_submission, stage.staff, **here, reason=reason)
 
 
 def own(stage):
     """Of each remark the number of the submitted row, where it is now, and what has changed there."""
-    found = db.read(works.own_remarks, stage.one, **stage.here(stage.one))
+    found = db.read(works.list_own_remarks, stage.one, **stage.here(stage.one))
     return [(one.number, one.place, one.changed) for one in found]
 
 
 def change(stage, number, **cells):
-    given = {Column(name): text for name, text in cells.items()}
+    given = {WorkField(name): text for name, text in cells.items()}
     version = stage.list(stage.one).version
     db.run(works.save_row, stage.one, **stage.here(stage.one), cells=given, number=number, shown=version)
 
@@ -144,7 +155,7 @@ def take_out(stage, number):
 
 def before(stage, found):
     here = {**stage.here(stage.one), "submission_id": found.id}
-    _at, earlier = db.read(works.remarks_at, stage.staff, **here)
+    _at, earlier = db.read(works.get_submission_remarks, stage.staff, **here)
     return [(one.number, one.place, one.changed, one.answered) for one in earlier]
 
 
@@ -187,7 +198,7 @@ def test_works_with_remarks_are_found_again_when_a_new_list_is_undone(lite):
     first = lite.submit(lite.one)
     remark(lite, first, 1)
     send_back(lite, first)
-    db.run(works.undo_last, lite.one, **lite.here(lite.one), shown=lite.list(lite.one).version)
+    db.run(works.undo_last_change, lite.one, **lite.here(lite.one), shown=lite.list(lite.one).version)
     assert own(lite) == [(1, 2, ())]
 
 
@@ -210,42 +221,42 @@ def test_a_remark_is_for_staff_alone_until_it_is_sent_and_stays_as_it_was_sent(l
     with pytest.raises(ValidationError):
         send_back(lite, found, " ")
     remark(lite, found, 1)
-    assert db.read(works.remarks_at, lite.one, **here) == ({}, ())
-    assert db.read(works.remarks_at, lite.staff, **here)[0][1].text == "The year?"
+    assert db.read(works.get_submission_remarks, lite.one, **here) == ({}, ())
+    assert db.read(works.get_submission_remarks, lite.staff, **here)[0][1].text == "The year?"
     for number, text, refusal in ((2, "x", NotFound), (0, "x", NotFound), (1, "x" * 1001, ValidationError)):
         with pytest.raises(refusal):
             remark(lite, found, number, text)
     with pytest.raises(Forbidden):
-        db.run(works.remark, lite.one, **here, number=1, text="x")
+        db.run(works.save_work_remark, lite.one, **here, number=1, text="x")
     with pytest.raises(NotFound):
-        db.read(works.remarks_at, lite.other, **here)
+        db.read(works.get_submission_remarks, lite.other, **here)
     assert lite.list(lite.one).state == "submitted"
     send_back(lite, found)
-    assert db.read(works.remarks_at, lite.one, **here)[0][1].sent
+    assert db.read(works.get_submission_remarks, lite.one, **here)[0][1].sent
     with pytest.raises(Conflict):
         remark(lite, found, 1, "Something else")
 
 
 def test_the_message_says_how_many_works_have_remarks(app, there):
-    seated(app, there.one)
+    client_with_new_seat(app, there.one)
     found = there.give(there.one, MIST, ROCKET)
     for number in (1, 2):
         remark(there, found, number)
     send_back(there, found)
     query = sa.text("SELECT context FROM message WHERE key LIKE :key")
-    with db.current().read.connect() as connection:
+    with db.get_database().read.connect() as connection:
         context = json.loads(connection.scalar(query, {"key": f"works/returned:{found.id}:%"}))
     with app.app_context():
-        _subject, text = delivery.written("works/returned", "en", context, mailer.current())
+        _subject, text = delivery.render_email("works/returned", "en", context, mailer.get_mailer())
     assert "list:\n\n2 works have remarks; you read them in your list.\n\nMend" in text
-    _subject, text = delivery.written(
-        "works/returned", "en", {**context, "reason": "A.", "remarks": 0}, mailer.current()
+    _subject, text = delivery.render_email(
+        "works/returned", "en", {**context, "reason": "A.", "remarks": 0}, mailer.get_mailer()
     )
     assert "list:\n\nA.\n\nMend" in text
 
 
 def test_staff_and_member_click_through_a_review(app, there):
-    one, staff = seated(app, there.one), seated(app, there.staff)
+    one, staff = client_with_new_seat(app, there.one), client_with_new_seat(app, there.staff)
     home = f"/campaigns/{there.campaign_id}/works"
     review = f"{home}/members/{there.one.member_id}"
     found = there.give(there.one, MIST, replace(ROCKET, notice="© 2021 Rocket"), SALT)
@@ -272,12 +283,12 @@ def test_staff_and_member_click_through_a_review(app, there):
     assert "1 work had a remark in the submission before. 1 of them was mended or taken out." in text
     assert "Copyright notice" in text_of(page(staff.get(f"{review}/submissions/{again.id}/works/2").text))
     assert one.get(f"{home}/rows/2/all").status_code == 200
-    assert seated(app, there.other).get(work).status_code == 404
+    assert client_with_new_seat(app, there.other).get(work).status_code == 404
 
 
 # --- what has changed -----------------------------------------------------------------------------
 
-NIGHT = WorkRow("夜の周波数", kind=Kind.tv, published="2001", code="n-1")
+NIGHT = WorkRow("夜の周波数", kind=WorkKind.tv, published="2001", code="n-1")
 
 
 @pytest.mark.parametrize(
@@ -296,7 +307,7 @@ NIGHT = WorkRow("夜の周波数", kind=Kind.tv, published="2001", code="n-1")
 )  # fmt: skip
 def test_differences(now, found):
     was = WorkColumns.of((MIST, ROCKET, NIGHT))
-    assert differences(was, WorkColumns.of(now)) == tuple(Difference(*one) for one in found)
+    assert diff_works(was, WorkColumns.of(now)) == tuple(WorkDifference(*one) for one in found)
 
 
 @settings(max_examples=sample_size(60))
@@ -304,7 +315,7 @@ def test_differences(now, found):
 def test_differences_make_the_one_list_of_the_other(before, after):
     """Whatever is taken for the same: the changes turn one list into the other, but for its order."""
     left = list(before)
-    for one in differences(WorkColumns.of(before), WorkColumns.of(after)):
+    for one in diff_works(WorkColumns.of(before), WorkColumns.of(after)):
         if one.before is not None:
             left.remove(one.before)
         if one.after is not None:
@@ -317,28 +328,28 @@ def test_differences_make_the_one_list_of_the_other(before, after):
 def test_only_what_somebody_may_read_is_compared(lite):
     here = lite.here(lite.one)
     lite.fill(lite.one, MIST, ROCKET)
-    assert db.read(works.changes, lite.one, **here) is None
+    assert db.read(works.get_list_changes, lite.one, **here) is None
     first = lite.submit(lite.one)
     send_back(lite, first, "The year?")
     lite.fill(lite.one, MIST, SALT)
-    found = db.read(works.changes, lite.one, **here)
+    found = db.read(works.get_list_changes, lite.one, **here)
     assert (found.since, found.added, found.changed, found.gone) == (1, 1, 0, 1)
     for act in (lite.staff, lite.other, lite.stranger):  # a draft is its member's own
         with pytest.raises(NotFound):
-            db.read(works.changes, act, **here)
+            db.read(works.get_list_changes, act, **here)
     second = lite.submit(lite.one)
-    assert db.read(works.changes, lite.staff, **here, submission_id=second.id) == found
-    assert db.read(works.changes, lite.staff, **here, submission_id=first.id) is None
+    assert db.read(works.get_list_changes, lite.staff, **here, submission_id=second.id) == found
+    assert db.read(works.get_list_changes, lite.staff, **here, submission_id=first.id) is None
     with pytest.raises(NotFound):
-        db.read(works.changes, lite.other, **here, submission_id=second.id)
+        db.read(works.get_list_changes, lite.other, **here, submission_id=second.id)
 
 
 def test_long_lists_are_compared_by_the_worker(app, there):
-    rows = [WorkRow(f"Work {number}", kind=Kind.tv, published="2001") for number in range(2_001)]
+    rows = [WorkRow(f"Work {number}", kind=WorkKind.tv, published="2001") for number in range(2_001)]
     first = there.give(there.one, *rows)
     send_back(there, first, "The first?")
     there.fill(there.one, replace(rows[0], published="2002"), *rows[1:])
-    one, home = seated(app, there.one), f"/campaigns/{there.campaign_id}/works"
+    one, home = client_with_new_seat(app, there.one), f"/campaigns/{there.campaign_id}/works"
     for address in ("submit", "changes.csv"):
         assert "The list is long." in text_of(page(one.get(f"{home}/{address}").text))
     assert (
@@ -355,16 +366,16 @@ def test_long_lists_are_compared_by_the_worker(app, there):
 
 def test_two_thousand_works_are_compared_with_a_look_at_each(monkeypatch):
     """However many have changed: never each with every other."""
-    looks, could_be = [], diff.could_be
-    monkeypatch.setattr(diff, "could_be", lambda *rows: looks.append(1) or could_be(*rows))
+    looks, could_be = [], diff.is_title_correction
+    monkeypatch.setattr(diff, "is_title_correction", lambda *rows: looks.append(1) or could_be(*rows))
     rows = [
-        WorkRow(f"作品 {number}", kind=Kind.tv, published="2001", code=f"c{number}")
+        WorkRow(f"作品 {number}", kind=WorkKind.tv, published="2001", code=f"c{number}")
         for number in range(2_000)
     ]
     was, now = (
         WorkColumns.of(rows),
         WorkColumns.of(replace(one, code="", title=f"{one.title}x") for one in rows),
     )
-    assert len(differences(was, now)) == 2_000
+    assert len(diff_works(was, now)) == 2_000
     assert 0 < len(looks) <= 2_000
-    assert changes.written(differences(was, now[:1]), "en").count(b"\r\n") == 2_002
+    assert changes.write_changes_csv(diff_works(was, now[:1]), "en").count(b"\r\n") == 2_002

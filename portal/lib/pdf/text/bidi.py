@@ -19,18 +19,18 @@ from bidi.algorithm import (
     resolve_weak_types,
 )
 
-_Place = tuple[int, int, int]
+_LevelRun = tuple[int, int, int]
 """A run's embedding level, start and end."""
-_MAYBE = re.compile("[\u0590-\u08ff\u200f\ufb1d-\ufeff\U00010800-\U00010fff\U0001e800-\U0001efff]")
+_RTL_CANDIDATES = re.compile("[\u0590-\u08ff\u200f\ufb1d-\ufeff\U00010800-\U00010fff\U0001e800-\U0001efff]")
 """The Unicode ranges that contain right-to-left characters (DerivedBidiClass.txt)."""
 
 
 def has_right_to_left(text: str) -> bool:
     """Return whether any character belongs to a right-to-left script."""
-    return any(unicodedata.bidirectional(char) in {"R", "AL", "AN"} for char in _MAYBE.findall(text))
+    return any(unicodedata.bidirectional(char) in {"R", "AL", "AN"} for char in _RTL_CANDIDATES.findall(text))
 
 
-def _levels(text: str) -> list[int]:
+def _resolve_levels(text: str) -> list[int]:
     storage = get_empty_storage()
     level = get_base_level(text)
     storage["base_level"], storage["base_dir"] = level, ("L", "R")[level]
@@ -42,29 +42,29 @@ def _levels(text: str) -> list[int]:
     return [char["level"] for char in storage["chars"]]
 
 
-def visual_pieces(text: str) -> list[tuple[str, bool]]:
+def split_visual_runs(text: str) -> list[tuple[str, bool]]:
     """Return the runs from left to right, each as (text in logical order, is left-to-right)."""
-    return [(text[start:end], rightward) for start, end, rightward in visual_places(text)]
+    return [(text[start:end], rightward) for start, end, rightward in find_visual_spans(text)]
 
 
-def visual_places(text: str) -> list[tuple[int, int, bool]]:
+def find_visual_spans(text: str) -> list[tuple[int, int, bool]]:
     """Return the runs from left to right, each as (start, end, is left-to-right). UAX 9, rule L2."""
-    pieces: list[_Place] = []
-    for at, level in enumerate(_levels(text)):
+    pieces: list[_LevelRun] = []
+    for at, level in enumerate(_resolve_levels(text)):
         if pieces and pieces[-1][0] == level:
             pieces[-1] = (level, pieces[-1][1], at + 1)
         else:
             pieces.append((level, at, at + 1))
     odd = [level for level, _, _ in pieces if level % 2]
     for level in range(max(level for level, _, _ in pieces), min(odd, default=99) - 1, -1):
-        pieces = _reversed_from(pieces, level)
+        pieces = _reverse_from_level(pieces, level)
     return [(start, end, level % 2 == 0) for level, start, end in pieces]
 
 
-def _reversed_from(pieces: list[_Place], level: int) -> list[_Place]:
+def _reverse_from_level(pieces: list[_LevelRun], level: int) -> list[_LevelRun]:
     """Reverse every sequence of runs at *level* or higher."""
-    out: list[_Place] = []
-    stretch: list[_Place] = []
+    out: list[_LevelRun] = []
+    stretch: list[_LevelRun] = []
     for piece in pieces:
         if piece[0] >= level:
             stretch.append(piece)

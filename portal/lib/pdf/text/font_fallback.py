@@ -14,25 +14,30 @@ from dataclasses import dataclass, field
 from functools import cache, lru_cache
 from typing import Literal, TypeVar
 
-from portal.lib.pdf.text.bidi import has_right_to_left, visual_pieces
-from portal.lib.pdf.text.font_files import Face, Glyph, face
+from portal.lib.pdf.text.bidi import has_right_to_left, split_visual_runs
+from portal.lib.pdf.text.font_files import FontFace, Glyph, load_face
 
 T = TypeVar("T")
-Style = Literal["serif", "serif-bold", "serif-italic", "sans"]
+FontStyle = Literal["serif", "serif-bold", "serif-italic", "sans"]
 
-_LATIN: dict[Style, str] = {
+_LATIN: dict[FontStyle, str] = {
     "serif": "SourceSerif4-Regular",
     "serif-bold": "SourceSerif4-Bold",
     "serif-italic": "SourceSerif4-Italic",
     "sans": "SourceSans3-Regular",
 }
-_JAPANESE: dict[Style, str] = {
+_JAPANESE: dict[FontStyle, str] = {
     "serif": "NotoSerifJP-Regular",
     "serif-bold": "NotoSerifJP-Bold",
     "serif-italic": "NotoSerifJP-Regular",  # Japanese has no italics; see `portal.lib.pdf.rich_text`.
     "sans": "NotoSansJP-Regular",
 }
-_OTHERS = ("NotoSans-Regular", "NotoSansArabic-Regular", "NotoSansHebrew-Regular", "NotoSansThai-Regular")
+_FALLBACK_FACES = (
+    "NotoSans-Regular",
+    "NotoSansArabic-Regular",
+    "NotoSansHebrew-Regular",
+    "NotoSansThai-Regular",
+)
 _KOREAN = "NotoSansKR-Regular"
 _CHINESE = "DroidSansFallback"
 
@@ -41,28 +46,30 @@ _UNPRINTABLE = frozenset({"Cc", "Cf", "Cs", "Co", "Cn", "Zl", "Zp"})
 _TOKEN = re.compile(r" +|[^ ]+")
 
 
-class MissingGlyph(ValueError):  # noqa: N818
+class MissingGlyphError(ValueError):
     """No face has a character. `text` is the string, and `missing` the character with its selector."""
 
     def __init__(self, text: str, missing: str) -> None:
         self.text, self.missing = text, missing
         codes = " ".join(f"U+{ord(char):04X}" for char in missing)
-        super().__init__(f"No typeface here has the character {codes} of “{shown(text)}”.")
+        super().__init__(f"No typeface here has the character {codes} of “{escape_for_message(text)}”.")
 
 
-class UnprintableText(ValueError):  # noqa: N818
+class UnprintableTextError(ValueError):
     """The text contains a forbidden character, such as a control, bidi override or unassigned one."""
 
     def __init__(self, text: str, char: str) -> None:
         self.text, self.char = text, char
         name = unicodedata.name(char, "a control or unassigned character")
-        super().__init__(f"“{shown(text)}” holds U+{ord(char):04X} ({name}), which cannot be printed.")
+        super().__init__(
+            f"“{escape_for_message(text)}” holds U+{ord(char):04X} ({name}), which cannot be printed."
+        )
 
 
 _DASHES = frozenset("―—")
 
 
-def shown(text: str, limit: int = 80) -> str:
+def escape_for_message(text: str, limit: int = 80) -> str:
     """Prepare *text* for an error message: escape unprintable characters and truncate to *limit*."""
     safe = "".join(c if unicodedata.category(c) not in _UNPRINTABLE else f"<U+{ord(c):04X}>" for c in text)
     return safe if len(safe) <= limit else safe[: limit - 1] + "…"
@@ -80,22 +87,22 @@ def check_printable(text: str) -> None:
         return
     for char in text:
         if unicodedata.category(char) in _UNPRINTABLE:
-            raise UnprintableText(text, char)
+            raise UnprintableTextError(text, char)
 
 
-def is_japanese(char: str) -> bool:
+def is_full_width(char: str) -> bool:
     """Return whether a character is full-width: an ideograph, kana or a full-width form."""
     return unicodedata.east_asian_width(char) in "WF"
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Run:
+class GlyphRun:
     """Consecutive glyphs of one face, in visual order. `width` is in thousandths of the font size.
 
     Runs compare by identity, so that they are cheap to use as cache keys.
     """
 
-    face: Face
+    face: FontFace
     glyphs: tuple[Glyph, ...]
     width: int = field(init=False)
 
@@ -103,7 +110,7 @@ class Run:
         object.__setattr__(self, "width", sum(glyph.advance for glyph in self.glyphs))
 
 
-def _in_a_row(piece: str, used: Face) -> Iterator[Glyph]:
+def _layout_plain_glyphs(piece: str, used: FontFace) -> Iterator[Glyph]:
     """Yield the glyphs of unshaped characters, closing the gap within a double dash (――)."""
     for char, following in zip(piece, [*piece[1:], ""], strict=True):
         gid = used.gids[ord(char)]
@@ -115,7 +122,7 @@ class NeedsShapingError(Exception):
     """The character's glyph depends on its context."""
 
 
-class ByCharacter(dict[str, T]):
+class CharacterCache(dict[str, T]):
     """A per-character cache of *find*. A dictionary lookup is faster than `functools.cache`."""
 
     def __init__(self, find: Callable[[str], T]) -> None:
@@ -126,25 +133,25 @@ class ByCharacter(dict[str, T]):
         return value
 
 
-class Family:
+class FontFamily:
     """The fallback chain for one style and language. It is shared, and only its caches change."""
 
-    def __init__(self, style: Style, language: str) -> None:
+    def __init__(self, style: FontStyle, language: str) -> None:
         self.style, self.language = style, language
         first = [_LATIN[style], _JAPANESE[style]]
-        self._names = [*first, *_OTHERS, _KOREAN, _CHINESE]
-        self._latin = face(first[0])
-        self._plain: dict[str, tuple[Face, Glyph]] = {}
-        self._advance = ByCharacter(lambda char: self.plain(char)[1].advance).__getitem__
+        self._names = [*first, *_FALLBACK_FACES, _KOREAN, _CHINESE]
+        self._latin = load_face(first[0])
+        self._plain: dict[str, tuple[FontFace, Glyph]] = {}
+        self._advance = CharacterCache(lambda char: self.plain(char)[1].advance).__getitem__
         # Cached because each line is checked, measured and drawn, and headers repeat on every page.
         self._line = lru_cache(1024)(self._set)
-        self._tokens: dict[str, tuple[Run, ...]] = {}
+        self._tokens: dict[str, tuple[GlyphRun, ...]] = {}
         # For speed, schedules (sans) are measured per character, without kerning.
         self._kerned = style != "sans"
 
     # --- Characters ---
 
-    def _faces(self, char: str, *, latin: bool = False) -> Iterator[Face]:
+    def _faces(self, char: str, *, latin: bool = False) -> Iterator[FontFace]:
         """Yield the faces to try for *char*, best first. *latin* means it is next to a Latin word."""
         names = self._names
         wide = unicodedata.east_asian_width(char)
@@ -155,7 +162,7 @@ class Family:
             preferred = _CHINESE if self.language == "zh" else _KOREAN
             names = [preferred, *(name for name in names if name != preferred)]
         for name in names:
-            yield face(name)
+            yield load_face(name)
 
     def _ambiguous(self, char: str) -> bool:
         """Return whether *char* (a quote, dash or dot) is full-width in Japanese but narrow by Latin."""
@@ -165,7 +172,7 @@ class Family:
             and not unicodedata.category(char).startswith("L")
         )
 
-    def plain(self, char: str) -> tuple[Face, Glyph]:
+    def plain(self, char: str) -> tuple[FontFace, Glyph]:
         """Return the face and glyph of a character that needs no context. Raises `MissingGlyphError`."""
         entry = self._plain.get(char)
         if entry is None:
@@ -175,12 +182,12 @@ class Family:
             entry = self._plain[char] = self._look_up(char)
         return entry
 
-    def _look_up(self, char: str) -> tuple[Face, Glyph]:
+    def _look_up(self, char: str) -> tuple[FontFace, Glyph]:
         for candidate in self._faces(char):
             gid = candidate.gids.get(ord(char))
             if gid:
                 return candidate, Glyph(gid, char, candidate.advances[gid])
-        raise MissingGlyph(char, char)
+        raise MissingGlyphError(char, char)
 
     # --- Lines ---
 
@@ -191,31 +198,33 @@ class Family:
                 return sum(map(self._advance, text))
             except NeedsShapingError:
                 pass
-            except MissingGlyph as missing:
-                raise MissingGlyph(text, missing.missing) from None
-            except UnprintableText as unprintable:
-                raise UnprintableText(text, unprintable.char) from None
+            except MissingGlyphError as missing:
+                raise MissingGlyphError(text, missing.missing) from None
+            except UnprintableTextError as unprintable:
+                raise UnprintableTextError(text, unprintable.char) from None
         return sum(run.width for run in self.runs(text))
 
-    def runs(self, text: str) -> tuple[Run, ...]:
+    def runs(self, text: str) -> tuple[GlyphRun, ...]:
         """Return a line's glyph runs from left to right.
 
         Raises `MissingGlyphError` or `UnprintableTextError`.
         """
         return self._line(text)
 
-    def _set(self, text: str) -> tuple[Run, ...]:
+    def _set(self, text: str) -> tuple[GlyphRun, ...]:
         try:
             check_printable(text)
             if has_right_to_left(text):
                 return tuple(
-                    run for piece, rightward in visual_pieces(text) for run in self.shaped(piece, rightward)
+                    run
+                    for piece, rightward in split_visual_runs(text)
+                    for run in self.shaped(piece, rightward)
                 )
             return tuple(run for token in _TOKEN.findall(text) for run in self._token(token))
-        except MissingGlyph as missing:
-            raise MissingGlyph(text, missing.missing) from None
+        except MissingGlyphError as missing:
+            raise MissingGlyphError(text, missing.missing) from None
 
-    def _token(self, token: str) -> tuple[Run, ...]:
+    def _token(self, token: str) -> tuple[GlyphRun, ...]:
         runs = self._tokens.get(token)
         if runs is None:
             if len(self._tokens) > 50_000:  # Bound the cache's memory in a long-lived worker.
@@ -223,7 +232,7 @@ class Family:
             runs = self._tokens[token] = tuple(self.shaped(token, rightward=True))
         return runs
 
-    def shaped(self, text: str, rightward: bool) -> Iterator[Run]:
+    def shaped(self, text: str, rightward: bool) -> Iterator[GlyphRun]:
         """Shape *text*, which has a single direction, and yield its runs from left to right."""
         pieces = list(self._pieces(text))
         for piece, used in pieces if rightward else reversed(pieces):
@@ -231,25 +240,25 @@ class Family:
                 selected = self._selected(piece, used)
                 glyphs = selected if selected is not None else used.shape(piece, rightward=rightward)
                 if any(glyph.gid == 0 for glyph in glyphs):
-                    raise MissingGlyph(text, piece)
-                yield Run(used, tuple(glyphs))
+                    raise MissingGlyphError(text, piece)
+                yield GlyphRun(used, tuple(glyphs))
             else:
-                yield Run(used, tuple(_in_a_row(piece, used)))
+                yield GlyphRun(used, tuple(_layout_plain_glyphs(piece, used)))
 
-    def _kerns(self, used: Face) -> bool:
+    def _kerns(self, used: FontFace) -> bool:
         return self._kerned and used is self._latin
 
-    def _selected(self, piece: str, used: Face) -> list[Glyph] | None:
+    def _selected(self, piece: str, used: FontFace) -> list[Glyph] | None:
         """Return the glyph for a character with a variation selector (辻 U+E0100), otherwise None."""
         if len(piece) != 2 or ord(piece[1]) not in _SELECTORS:
             return None
         gid = used.sequences[ord(piece[0]), ord(piece[1])]
         return [Glyph(gid, piece, used.advances[gid])]
 
-    def _pieces(self, text: str) -> Iterator[tuple[str, Face]]:
+    def _pieces(self, text: str) -> Iterator[tuple[str, FontFace]]:
         """Group consecutive clusters by face. A character with a variation selector stays separate."""
         joined, used = "", None
-        parts = clusters(text)
+        parts = split_clusters(text)
         for before, cluster, after in zip(["", *parts], parts, [*parts[1:], ""], strict=False):
             if cluster in self._plain:
                 chosen = self._plain[cluster][0]
@@ -264,7 +273,7 @@ class Family:
         if joined and used is not None:
             yield joined, used
 
-    def _face_of(self, cluster: str, *, latin: bool) -> Face:
+    def _face_of(self, cluster: str, *, latin: bool) -> FontFace:
         """Return the first face that covers the whole cluster, so a letter and its marks share a face."""
         if len(cluster) == 1 and not needs_shaping(cluster):
             if not self._ambiguous(cluster):
@@ -272,19 +281,19 @@ class Family:
             for candidate in self._faces(cluster, latin=latin):
                 if ord(cluster) in candidate.gids:
                     return candidate
-            raise MissingGlyph(cluster, cluster)
+            raise MissingGlyphError(cluster, cluster)
         if len(cluster) == 2 and ord(cluster[1]) in _SELECTORS:
             for candidate in self._faces(cluster[0]):
                 if (ord(cluster[0]), ord(cluster[1])) in candidate.sequences:
                     return candidate
-            raise MissingGlyph(cluster, cluster)
+            raise MissingGlyphError(cluster, cluster)
         composed = unicodedata.normalize("NFC", cluster)
         for candidate in self._faces(cluster[0]):
             if all(ord(c) in candidate.gids for c in cluster) or all(
                 ord(c) in candidate.gids for c in composed
             ):
                 return candidate
-        raise MissingGlyph(cluster, cluster)
+        raise MissingGlyphError(cluster, cluster)
 
 
 def _is_latin(char: str) -> bool:
@@ -311,7 +320,7 @@ def needs_shaping(char: str) -> bool:
     )
 
 
-def clings(before: str, char: str) -> bool:
+def continues_cluster(before: str, char: str) -> bool:
     """Return whether *char*, such as a mark or selector, combines with the end of *before*."""
     if char < "\u0300":
         return False
@@ -321,11 +330,11 @@ def clings(before: str, char: str) -> bool:
     return unicodedata.category(char) in {"Mn", "Mc", "Me"}
 
 
-def clusters(text: str) -> list[str]:
+def split_clusters(text: str) -> list[str]:
     """Split *text* into clusters, each a base character with its marks and selectors."""
     parts: list[str] = []
     for char in text:
-        if parts and clings(parts[-1], char):
+        if parts and continues_cluster(parts[-1], char):
             parts[-1] += char
         else:
             parts.append(char)
@@ -333,31 +342,31 @@ def clusters(text: str) -> list[str]:
 
 
 @cache
-def family(style: Style, language: str) -> Family:
+def get_font_family(style: FontStyle, language: str) -> FontFamily:
     """Return the fallback chain for a style and a language ("en", "ja", "zh", "ko", …)."""
-    return Family(style, language if language in {"ja", "zh", "ko"} else "en")
+    return FontFamily(style, language if language in {"ja", "zh", "ko"} else "en")
 
 
-def check_text(text: str, style: Style = "serif", language: str = "ja") -> None:
+def require_renderable(text: str, style: FontStyle = "serif", language: str = "ja") -> None:
     """Raise `MissingGlyphError` or `UnprintableTextError` if any line of *text* cannot be printed."""
     for line in text.split("\n"):
-        family(style, language).runs(line)
+        get_font_family(style, language).runs(line)
 
 
-def unprintable(text: str, style: Style = "serif", language: str = "ja") -> str:
+def find_unprintable_char(text: str, style: FontStyle = "serif", language: str = "ja") -> str:
     """Return the first character that cannot be printed, as ``U+1F600``, or "" if there is none.
 
     Use it to validate input: the text is easy to fix when it is entered, but not when the letter is issued.
     """
     try:
-        check_text(text, style, language)
-    except MissingGlyph as error:
+        require_renderable(text, style, language)
+    except MissingGlyphError as error:
         return " ".join(f"U+{ord(char):04X}" for char in error.missing)
-    except UnprintableText as error:
+    except UnprintableTextError as error:
         return f"U+{ord(error.char):04X}"
     return ""
 
 
-def total_width(runs: Sequence[Run]) -> int:
+def total_width(runs: Sequence[GlyphRun]) -> int:
     """Return the width of shaped runs, in thousandths of the font size."""
     return sum(run.width for run in runs)

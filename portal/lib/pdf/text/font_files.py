@@ -18,7 +18,7 @@ from typing import Any
 
 import uharfbuzz as hb
 
-FACES = Path(__file__).parent / "faces"
+FONTS_DIR = Path(__file__).parent / "faces"
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,7 +36,7 @@ class Glyph:
 
 
 @dataclass(frozen=True, slots=True)
-class Metrics:
+class FontMetrics:
     """The values for a PDF font descriptor, in thousandths of an em. `italic` is in degrees."""
 
     ascent: int
@@ -47,7 +47,7 @@ class Metrics:
     fixed: bool
 
 
-class Face:
+class FontFace:
     """A font with TrueType outlines. It is immutable after loading and shared between documents."""
 
     def __init__(self, name: str, data: bytes) -> None:
@@ -76,7 +76,7 @@ class Face:
             for code in self.outlines.variation_unicodes(selector)
         }
 
-    def _metrics(self) -> Metrics:
+    def _metrics(self) -> FontMetrics:
         """Read the metrics at their OpenType table offsets, because fontTools is slow to import."""
         head, hhea, os2, post = (
             self.outlines.reference_table(tag).data for tag in ("head", "hhea", "OS/2", "post")
@@ -87,7 +87,7 @@ class Face:
 
         left, low, right, high = (thousandths(head, at) for at in (36, 38, 40, 42))
         angle, fixed = struct.unpack_from(">4xi4xI", post)
-        return Metrics(
+        return FontMetrics(
             ascent=thousandths(hhea, 4),
             descent=thousandths(hhea, 6),
             cap_height=thousandths(os2, 88) or thousandths(hhea, 4),  # Older OS/2 tables have no cap height.
@@ -143,18 +143,18 @@ class Face:
 
 
 @cache
-def catalogue() -> dict[str, dict[str, str]]:
+def load_font_catalogue() -> dict[str, dict[str, str]]:
     """Return the entries of ``faces/FACES.toml`` by name."""
-    listed = tomllib.loads((FACES / "FACES.toml").read_text(encoding="utf-8"))["face"]
+    listed = tomllib.loads((FONTS_DIR / "FACES.toml").read_text(encoding="utf-8"))["face"]
     return {entry["name"]: entry for entry in listed}
 
 
 @cache
-def face(name: str) -> Face:
+def load_face(name: str) -> FontFace:
     """Load and cache the face *name*. Raises `ValueError` if its file has been modified."""
-    entry = catalogue()[name]
-    data = gzip.decompress((FACES / entry["file"]).read_bytes())
+    entry = load_font_catalogue()[name]
+    data = gzip.decompress((FONTS_DIR / entry["file"]).read_bytes())
     # Check at run time, not only in a test: a letter's bytes depend on the font's.
     if hashlib.sha256(data).hexdigest() != entry["font_sha256"]:
         raise ValueError(f"the font file {entry['file']} is not the one listed in FACES.toml")
-    return Face(name, data)
+    return FontFace(name, data)

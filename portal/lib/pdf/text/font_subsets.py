@@ -16,8 +16,14 @@ import uharfbuzz as hb
 from reportlab.pdfbase import pdfdoc
 from reportlab.pdfbase.pdfdoc import PDFArray, PDFDictionary, PDFName, PDFString
 
-from portal.lib.pdf.text.font_fallback import ByCharacter, Family, NeedsShapingError, Run, total_width
-from portal.lib.pdf.text.font_files import Face, Glyph
+from portal.lib.pdf.text.font_fallback import (
+    CharacterCache,
+    FontFamily,
+    GlyphRun,
+    NeedsShapingError,
+    total_width,
+)
+from portal.lib.pdf.text.font_files import FontFace, Glyph
 
 # Tables that PDF readers do not use in an embedded TrueType font.
 _NOT_EMBEDDED = (
@@ -27,7 +33,7 @@ _NOT_EMBEDDED = (
 )
 
 
-class Stream(pdfdoc.PDFStream):
+class PdfStream(pdfdoc.PDFStream):
     """A stream with a newline before ``endstream``, as PDF/A requires (ISO 19005-3, 6.1.7.1)."""
 
     def __init__(self, entries: dict[str, Any], content: bytes, *, packed: bool = True) -> None:
@@ -38,10 +44,10 @@ class Stream(pdfdoc.PDFStream):
         return whole.removesuffix(b"endstream\n") + b"\nendstream\n"
 
 
-class _Used:
+class _FontUsage:
     """The codes assigned so far for one face in one document."""
 
-    def __init__(self, face: Face, name: str) -> None:
+    def __init__(self, face: FontFace, name: str) -> None:
         self.face, self.name = face, name
         self.codes: dict[tuple[int, str], int] = {}
 
@@ -55,37 +61,37 @@ class _Used:
         return code
 
 
-class Ink:
+class DocumentFonts:
     """The fonts used by one document. It generates text operators; call `embed` at the end."""
 
     def __init__(self) -> None:
-        self._used: dict[str, _Used] = {}
-        self._pens: dict[tuple[Family, float], Callable[[str], str]] = {}
+        self._used: dict[str, _FontUsage] = {}
+        self._pens: dict[tuple[FontFamily, float], Callable[[str], str]] = {}
         # Words recur. The cache is per document, because the codes are.
         self._shown = lru_cache(2048)(self._show)
 
-    def _of(self, face: Face) -> _Used:
+    def _of(self, face: FontFace) -> _FontUsage:
         usage = self._used.get(face.name)
         if usage is None:
-            usage = self._used[face.name] = _Used(face, f"F{len(self._used) + 1}")
+            usage = self._used[face.name] = _FontUsage(face, f"F{len(self._used) + 1}")
         return usage
 
-    def show(self, runs: Iterable[Run], size: float, *, extra: float = 0.0) -> str:
+    def show(self, runs: Iterable[GlyphRun], size: float, *, extra: float = 0.0) -> str:
         """Return the operators that draw shaped *runs* from the current text position.
 
         For justification, *extra* thousandths of the font size are added after each full-width character.
         """
         return " ".join([self._shown(run, size, extra) for run in runs])
 
-    def _show(self, run: Run, size: float, extra: float) -> str:
+    def _show(self, run: GlyphRun, size: float, extra: float) -> str:
         used = self._of(run.face)
-        return " ".join([f"/{used.name} {size:g} Tf", *_array(used, run, size, extra)])
+        return " ".join([f"/{used.name} {size:g} Tf", *_build_tj_arrays(used, run, size, extra)])
 
-    def line(self, x: float, y: float, runs: Iterable[Run], size: float, *, extra: float = 0.0) -> str:
+    def line(self, x: float, y: float, runs: Iterable[GlyphRun], size: float, *, extra: float = 0.0) -> str:
         """Return the operators for a line that starts at (x, y), in points from the lower left corner."""
         return f"1 0 0 1 {x:.2f} {y:.2f} Tm {self.show(runs, size, extra=extra)}"
 
-    def pen(self, style: Family, size: float) -> Callable[[str], str]:
+    def pen(self, style: FontFamily, size: float) -> Callable[[str], str]:
         """Return a function like `show` for unshaped text, optimized for long tables of plain text.
 
         Its result starts with a space or is empty.
@@ -94,15 +100,15 @@ class Ink:
             self._pens[style, size] = self._pen(style, size)
         return self._pens[style, size]
 
-    def _pen(self, style: Family, size: float) -> Callable[[str], str]:
-        def learn(char: str) -> tuple[_Used, str, str]:
+    def _pen(self, style: FontFamily, size: float) -> Callable[[str], str]:
+        def learn(char: str) -> tuple[_FontUsage, str, str]:
             """Return the character's font, its code, and its code preceded by a font switch."""
             face, glyph = style.plain(char)
             used = self._of(face)
             code = f"{used.code(glyph):04X}"
             return used, code, f"> Tj /{used.name} {size:g} Tf <{code}"
 
-        lookup = ByCharacter(learn).__getitem__
+        lookup = CharacterCache(learn).__getitem__
 
         def write(text: str) -> str:
             out, last = "", None
@@ -120,10 +126,10 @@ class Ink:
         """Write the subset fonts to the ReportLab document, in order of first use."""
         fonts = document.idToObject["BasicFonts"].dict
         for used in self._used.values():
-            fonts[used.name] = document.Reference(_font(document, used))
+            fonts[used.name] = document.Reference(_build_font_dictionary(document, used))
 
 
-def _array(used: _Used, run: Run, size: float, extra: float) -> list[str]:
+def _build_tj_arrays(used: _FontUsage, run: GlyphRun, size: float, extra: float) -> list[str]:
     """Return the TJ arrays for a run, with a text rise (Ts) around glyphs that are off the baseline."""
     out: list[str] = []
     items: list[str] = []
@@ -162,10 +168,10 @@ def _array(used: _Used, run: Run, size: float, extra: float) -> list[str]:
     return out
 
 
-def _font(document: Any, used: _Used) -> PDFDictionary:
+def _build_font_dictionary(document: Any, used: _FontUsage) -> PDFDictionary:
     """Build the Type 0 font dictionary, with its descendant font, descriptor and subset."""
     face, metrics = used.face, used.face.metrics
-    data, new_gids = _subset(face, {gid for gid, _ in used.codes})
+    data, new_gids = _subset_font(face, {gid for gid, _ in used.codes})
     tag = "".join(chr(65 + byte % 26) for byte in hashlib.sha256(data).digest()[:6])
     base = PDFName(f"{tag}+{face.postscript}")
     # Flag 4 (symbolic) marks a font without a standard Latin encoding.
@@ -180,7 +186,7 @@ def _font(document: Any, used: _Used) -> PDFDictionary:
             "Descent": metrics.descent,
             "CapHeight": metrics.cap_height,
             "StemV": 80,
-            "FontFile2": document.Reference(Stream({"Length1": len(data)}, data)),
+            "FontFile2": document.Reference(PdfStream({"Length1": len(data)}, data)),
         }
     )
     glyph_of_code = bytearray(2)
@@ -198,7 +204,7 @@ def _font(document: Any, used: _Used) -> PDFDictionary:
             "FontDescriptor": document.Reference(descriptor),
             "DW": 1000,
             "W": PDFArray([1, PDFArray(widths)]),
-            "CIDToGIDMap": document.Reference(Stream({}, bytes(glyph_of_code))),
+            "CIDToGIDMap": document.Reference(PdfStream({}, bytes(glyph_of_code))),
         }
     )
     return PDFDictionary(
@@ -208,12 +214,12 @@ def _font(document: Any, used: _Used) -> PDFDictionary:
             "BaseFont": base,
             "Encoding": PDFName("Identity-H"),
             "DescendantFonts": PDFArray([document.Reference(descendant)]),
-            "ToUnicode": document.Reference(Stream({}, _to_unicode(used))),
+            "ToUnicode": document.Reference(PdfStream({}, _build_to_unicode_cmap(used))),
         }
     )
 
 
-def _subset(face: Face, gids: set[int]) -> tuple[bytes, dict[int, int]]:
+def _subset_font(face: FontFace, gids: set[int]) -> tuple[bytes, dict[int, int]]:
     """Return the font subset for *gids*, and the mapping from old to new glyph ids."""
     subset_input = hb.SubsetInput()
     subset_input.glyph_set.update(gids | {0})
@@ -223,7 +229,7 @@ def _subset(face: Face, gids: set[int]) -> tuple[bytes, dict[int, int]]:
     return bytes(plan.execute().blob.data), dict(plan.old_to_new_glyph_mapping)
 
 
-def _to_unicode(used: _Used) -> bytes:
+def _build_to_unicode_cmap(used: _FontUsage) -> bytes:
     """Build the ToUnicode CMap (ISO 32000-1, 9.10.3).
 
     PDF/A requires an entry for every code used, so a glyph with no text of its own, such as a dot over an
@@ -245,6 +251,6 @@ def _to_unicode(used: _Used) -> bytes:
     return "\n".join(out).encode("ascii")
 
 
-def set_width(family: Family, text: str, size: float) -> float:
+def get_text_width(family: FontFamily, text: str, size: float) -> float:
     """Return the width of *text* in points."""
     return total_width(family.runs(text)) * size / 1000

@@ -12,19 +12,19 @@ import unicodedata
 from collections.abc import Callable, Iterable
 from functools import lru_cache
 
-from portal.lib.pdf.text.font_fallback import Family, clings, clusters, is_japanese
+from portal.lib.pdf.text.font_fallback import FontFamily, continues_cluster, is_full_width, split_clusters
 
 # 行頭禁則 (must not start a line): closing marks, full stops, small kana, sound marks,
 # iteration marks and units.
-NO_START = frozenset(
+NO_LINE_START = frozenset(
     "、。，．・：；？！!?,.:;)）]］}｝〕〉》」』】〙〗〟’”»›ー〜～゠–"
     "ぁぃぅぇぉっゃゅょゎゕゖァィゥェォッャュョヮヵヶㇰㇱㇲㇳㇴㇵㇶㇷㇸㇹㇺㇻㇼㇽㇾㇿ"
     "々〻ゝゞヽヾ゛゜°′″℃％%‰‼⁇⁈⁉ｰﾞﾟ｡､｣･ｧｨｩｪｫｬｭｮｯ"
 )
 # 行末禁則 (must not end a line): opening marks, and currency and number signs.
-NO_END = frozenset("(（[［{｛〔〈《「『【〘〖〝‘“«‹￥＄￡＃＠〒§｢¥$£€№")
+NO_LINE_END = frozenset("(（[［{｛〔〈《「『【〘〖〝‘“«‹￥＄￡＃＠〒§｢¥$£€№")
 # 分離禁止 (inseparable): doubled marks such as ――, …… and ‥‥.
-NO_PART = frozenset("—―…‥〳〴〵")
+INSEPARABLE = frozenset("—―…‥〳〴〵")
 # A number is not separated from a preceding 第 or from its counter (第30条, 2026年).
 COUNTERS = frozenset("年月日時分秒条項号章節款円社名人件点部版頁巻回枚個")
 SPACES = frozenset(" \u3000\u2002\u2003\u2009")
@@ -32,21 +32,21 @@ SPACES = frozenset(" \u3000\u2002\u2003\u2009")
 _STEP = re.compile(r"[A-Za-z0-9]+ *|.", re.DOTALL)
 
 
-def atoms(text: str) -> list[str]:
+def split_unbreakable(text: str) -> list[str]:
     """Split *text* into unbreakable pieces that concatenate to the original.
 
     Each piece includes its trailing spaces, and a line feed ends a piece.
     """
     parts: list[str] = []
     for step in _STEP.findall(text):
-        if parts and (clings(parts[-1], step[0]) or not _may_part(parts[-1], step)):
+        if parts and (continues_cluster(parts[-1], step[0]) or not _can_break_between(parts[-1], step)):
             parts[-1] += step
         else:
             parts.append(step)
     return parts
 
 
-def _may_part(before: str, after: str) -> bool:
+def _can_break_between(before: str, after: str) -> bool:
     """Return whether a line may break between the end of *before* and the start of *after*."""
     last, first = before[-1], after[0]
     if last == "\n":
@@ -56,21 +56,21 @@ def _may_part(before: str, after: str) -> bool:
     if last in SPACES:
         # A mark that must not start a line stays with its word even after a space ("« ça »").
         word = before.rstrip("".join(SPACES))
-        return not (first in NO_START or not word or word[-1] in NO_END)
-    base = _base(before)
-    if first in NO_START or base in NO_END:
+        return not (first in NO_LINE_START or not word or word[-1] in NO_LINE_END)
+    base = _last_base_char(before)
+    if first in NO_LINE_START or base in NO_LINE_END:
         return False
-    if last in NO_PART and first in NO_PART:
+    if last in INSEPARABLE and first in INSEPARABLE:
         return False
     if (last.isdecimal() and first in COUNTERS) or (last == "第" and first.isdecimal()):
         return False
-    if is_japanese(base) or is_japanese(first):
+    if is_full_width(base) or is_full_width(first):
         return True
     # Break after a hyphen between letters (well-known), but not inside FCA-2026-0001.
     return last in "-–" and len(before) > 2 and before[-2].isalpha() and first.isalpha()
 
 
-def _base(part: str) -> str:
+def _last_base_char(part: str) -> str:
     """Return the last character of *part* that is not a combining mark."""
     for char in reversed(part):
         if not unicodedata.combining(char) and unicodedata.category(char) != "Mn":
@@ -78,17 +78,19 @@ def _base(part: str) -> str:
     return part[-1]
 
 
-def lines(text: str, measure: Callable[[str], float], width: float, first: float | None = None) -> list[str]:
+def break_lines(
+    text: str, measure: Callable[[str], float], width: float, first: float | None = None
+) -> list[str]:
     """Break *text* into lines no wider than *width*, in the unit of *measure*.
 
     The lines concatenate to the original text: they keep their trailing spaces and line feeds, which do not
     count towards the width. *first* is the width of the first line if it differs, as with a hanging label.
     Only a single character that is wider than the line can overflow.
     """
-    return filled(atoms(text), lambda start, end: measure(text[start:end]), width, first)
+    return fill_lines(split_unbreakable(text), lambda start, end: measure(text[start:end]), width, first)
 
 
-def filled(
+def fill_lines(
     parts: Iterable[str], measure: Callable[[int, int], float], width: float, first: float | None = None
 ) -> list[str]:
     """Break already split text like `break_lines`. ``measure(start, end)`` receives text offsets.
@@ -106,7 +108,7 @@ def filled(
             out.append(line)
             line, used, available = "", 0.0, width
         if word_width > available:
-            *full, rest = _cut(atom, at - len(atom), measure, available, width)
+            *full, rest = _force_break(atom, at - len(atom), measure, available, width)
             out += full
             available = width if full else available
             word = rest.rstrip(" \n\u3000")
@@ -124,29 +126,31 @@ def filled(
 
 
 @lru_cache(256)
-def broken(text: str, style: Family, room: float) -> tuple[str, ...]:
+def break_lines_cached(text: str, style: FontFamily, room: float) -> tuple[str, ...]:
     """Run `break_lines` on text in one style, with the width in thousandths of the font size.
 
     Results are cached: a paragraph is laid out more than once, and a running header is on every page.
     """
-    return tuple(lines(text, style.width, room))
+    return tuple(break_lines(text, style.width, room))
 
 
-def fitted(text: str, style: Family, size: float, width: float) -> list[str]:
+def wrap_to_width(text: str, style: FontFamily, size: float, width: float) -> list[str]:
     """Wrap *text* at font *size* to *width* points, and strip trailing spaces from the lines.
 
     Raises `MissingGlyphError` or `UnprintableTextError`, naming the unbroken line.
     """
     for whole in text.split("\n"):
         style.width(whole)
-    return [line.rstrip(" \u3000\n") for line in broken(text, style, width * 1000 / size)]
+    return [line.rstrip(" \u3000\n") for line in break_lines_cached(text, style, width * 1000 / size)]
 
 
-def _cut(atom: str, at: int, measure: Callable[[int, int], float], first: float, width: float) -> list[str]:
+def _force_break(
+    atom: str, at: int, measure: Callable[[int, int], float], first: float, width: float
+) -> list[str]:
     """Force breaks in a piece that is longer than a line. This is the only exception to the rules."""
     pieces: list[str] = []
     piece, used, hanging, available = "", 0.0, 0.0, first
-    for cluster in clusters(atom):
+    for cluster in split_clusters(atom):
         cluster_width = 0.0 if cluster == "\n" else measure(at, at + len(cluster))
         at += len(cluster)
         if cluster in SPACES or cluster == "\n":

@@ -8,10 +8,10 @@ from typing import Any
 from fontTools.pens.basePen import BasePen
 from fontTools.pens.transformPen import TransformPen
 
-from portal.lib.pdf.text.font_fallback import Family
+from portal.lib.pdf.text.font_fallback import FontFamily
 
 
-class _Operators(BasePen):  # type: ignore[misc]  # fontTools has no types
+class _PdfPathPen(BasePen):  # type: ignore[misc]  # fontTools has no types
     """A pen that collects PDF path operators. Quadratic curves are converted to cubic ones."""
 
     def __init__(self) -> None:
@@ -32,12 +32,12 @@ class _Operators(BasePen):  # type: ignore[misc]  # fontTools has no types
         self.codes.append("h")
 
 
-def filled(style: Family, text: str, size: float, x: float, y: float, degrees: float) -> str:
+def draw_text_outlines(style: FontFamily, text: str, size: float, x: float, y: float, degrees: float) -> str:
     """Return operators that fill the outlines of *text*, centred on (x, y) and rotated anticlockwise."""
     runs = style.runs(text)
     left = -sum(run.width for run in runs) / 2
     cosine, sine = math.cos(math.radians(degrees)), math.sin(math.radians(degrees))
-    pen = _Operators()
+    pen = _PdfPathPen()
     for run in runs:
         scale = size / run.face.units
         for glyph in run.glyphs:
@@ -55,11 +55,11 @@ def filled(style: Family, text: str, size: float, x: float, y: float, degrees: f
     return " ".join([*pen.codes, "f"])
 
 
-def traced(data: str, matrix: tuple[float, float, float, float, float, float]) -> str:
+def svg_path_to_pdf(data: str, matrix: tuple[float, float, float, float, float, float]) -> str:
     """Convert SVG path *data* to PDF path operators, transformed by the affine *matrix*."""
     # Imported lazily: it loads an XML parser, which most letters do not need.
     from fontTools.svgLib.path import parse_path
 
-    pen = _Operators()
+    pen = _PdfPathPen()
     parse_path(data, TransformPen(pen, matrix))
     return " ".join(pen.codes)

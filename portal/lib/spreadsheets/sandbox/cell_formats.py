@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import re
 
-from .safe_xml import Attributes, local, parse
+from .safe_xml import Attributes, local_name, parse_xml
 
 _ERROR = re.compile(rb'(<c\s[^<>]*\bt=)"e"')
 _NUMBER = re.compile(rb'(<c r="[A-Z]+[0-9]+") s="([0-9]+)"(?: t="n")?><v>([0-9]+)</v>')
 _ZEROS = re.compile("0{2,20}")
 
 
-def padded_styles(styles: bytes) -> dict[bytes, int]:
+def find_padded_styles(styles: bytes) -> dict[bytes, int]:
     """Map the index of each zero-padded style (format ``00000``, used for codes) to its width."""
     if b'Code="00' not in styles:
         return {}
@@ -25,17 +25,17 @@ def padded_styles(styles: bytes) -> dict[bytes, int]:
         code = attributes.get("formatCode", "")
         if _ZEROS.fullmatch(code):
             formats[attributes.get("numFmtId")] = len(code)
-        elif local(name) == "xf" and stack[-1] == "cellXfs":
+        elif local_name(name) == "xf" and stack[-1] == "cellXfs":
             if attributes.get("numFmtId") in formats:
                 widths[str(number).encode()] = formats[attributes.get("numFmtId")]
             number += 1
-        stack.append(local(name))
+        stack.append(local_name(name))
 
-    parse([styles], start, lambda _name: stack.pop())
+    parse_xml([styles], start, lambda _name: stack.pop())
     return widths
 
 
-def as_shown(sheet: bytes, padded: dict[bytes, int]) -> bytes:
+def preserve_displayed_values(sheet: bytes, padded: dict[bytes, int]) -> bytes:
     """Rewrite a sheet's XML so that errors such as #REF! and *padded* numbers become strings."""
 
     def pad(match: re.Match[bytes]) -> bytes:

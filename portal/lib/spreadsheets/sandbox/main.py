@@ -10,19 +10,19 @@ import json
 import sys
 
 from . import ods, xlsx
-from .safe_zip import Refused, parts_of
+from .safe_zip import WorkbookRejectedError, read_zip_parts
 
-SECONDS = 60
-MEMORY = 1536 << 20
+CPU_LIMIT_SECONDS = 60
+MEMORY_LIMIT_BYTES = 1536 << 20
 
 
 def main(wanted: str) -> int:
     """Read a workbook from stdin, write the result to stdout, and return the exit status."""
-    _limit()
+    _set_resource_limits()
     gc.disable()  # Nothing here has cycles, and collection would take a tenth of the time.
     try:
-        _read(sys.stdin.buffer.read(), wanted)
-    except Refused as error:
+        _read_workbook(sys.stdin.buffer.read(), wanted)
+    except WorkbookRejectedError as error:
         rejection = {"refused": error.code, **error.params}
     except MemoryError:
         rejection = {"refused": "memory"}
@@ -32,24 +32,24 @@ def main(wanted: str) -> int:
     return 3
 
 
-def _read(data: bytes, sheet_name: str) -> None:
-    parts = parts_of(data)
+def _read_workbook(data: bytes, sheet_name: str) -> None:
+    parts = read_zip_parts(data)
     if "xl/workbook.bin" in parts:
-        raise Refused("xlsb")
+        raise WorkbookRejectedError("xlsb")
     if "[content_types].xml" in parts and any(name.startswith("xl/") for name in parts):
-        xlsx.read(parts, sheet_name)
+        xlsx.read_xlsx(parts, sheet_name)
     elif "mimetype" in parts and "content.xml" in parts:
-        ods.read(parts, sheet_name)
+        ods.read_ods(parts, sheet_name)
     else:
-        raise Refused("not-a-workbook")
+        raise WorkbookRejectedError("not-a-workbook")
 
 
-def _limit() -> None:
+def _set_resource_limits() -> None:
     import resource
 
     for kind, limit in (
-        (resource.RLIMIT_AS, MEMORY),
-        (resource.RLIMIT_CPU, SECONDS),
+        (resource.RLIMIT_AS, MEMORY_LIMIT_BYTES),
+        (resource.RLIMIT_CPU, CPU_LIMIT_SECONDS),
         (resource.RLIMIT_CORE, 0),
         (resource.RLIMIT_FSIZE, 0),
     ):

@@ -10,12 +10,19 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from itertools import islice
 
-from .protocol import BLOCK, TOP, Answer, choose, room_for, shown
-from .safe_xml import Attributes, parse
-from .safe_zip import MAX_COLUMNS, MAX_ROWS, Part, Refused
+from .protocol import (
+    ROWS_PER_BLOCK,
+    SAMPLE_ROWS,
+    TableOutput,
+    choose_sheet,
+    format_cell,
+    get_character_budget,
+)
+from .safe_xml import Attributes, parse_xml
+from .safe_zip import MAX_COLUMNS, MAX_ROWS, WorkbookRejectedError, ZipPart
 from .sheet_bounds import MAX_CELLS, check_area
 
-_KIND = b"application/vnd.oasis.opendocument.spreadsheet"
+_MIME_TYPE = b"application/vnd.oasis.opendocument.spreadsheet"
 _OFFICE = "urn:oasis:names:tc:opendocument:xmlns:office:1.0}"
 _TABLE = "urn:oasis:names:tc:opendocument:xmlns:table:1.0}"
 _TEXT = "urn:oasis:names:tc:opendocument:xmlns:text:1.0}"
@@ -31,36 +38,38 @@ _NOT_SHOWN = frozenset(
         _TABLE + "tracked-changes",
     }
 )
-_ELSEWHERE = frozenset(
+_EXTERNAL_LINKS = frozenset(
     {_TABLE + "table-source", _TABLE + "cell-range-source", _OFFICE + "dde-source", _TABLE + "dde-link"}
 )
 
 
-def read(parts: dict[str, Part], wanted: str) -> None:
+def read_ods(parts: dict[str, ZipPart], wanted: str) -> None:
     """Write the sheet named *wanted*, or the first that looks like a table, to stdout.
 
     Raises `WorkbookRejectedError`.
     """
     if any(name.startswith(("basic/", "scripts/")) for name in parts):
-        raise Refused("macros")
+        raise WorkbookRejectedError("macros")
     manifest = parts.get("meta-inf/manifest.xml")
     if manifest and b"encryption-data" in manifest.small():
-        raise Refused("password")
-    if parts["mimetype"].small().strip() not in {_KIND, _KIND + b"-template"}:
-        raise Refused("not-a-workbook")
+        raise WorkbookRejectedError("password")
+    if parts["mimetype"].small().strip() not in {_MIME_TYPE, _MIME_TYPE + b"-template"}:
+        raise WorkbookRejectedError("not-a-workbook")
     content = parts["content.xml"]
-    reader = _Reader()
-    parse(content.tags(), reader.start, reader.end, reader.text)
+    reader = _ContentHandler()
+    parse_xml(content.tags(), reader.start, reader.end, reader.text)
     sheets = [sheet for sheet in reader.sheets if sheet.rows and sheet.shown]
-    sheet = sheets[choose([(candidate.name, candidate.side_by_side()) for candidate in sheets], wanted)]
-    output = Answer("ods", sheet.name, [candidate.name for candidate in sheets], room_for(content.size))
+    sheet = sheets[choose_sheet([(candidate.name, candidate.side_by_side()) for candidate in sheets], wanted)]
+    output = TableOutput(
+        "ods", sheet.name, [candidate.name for candidate in sheets], get_character_budget(content.size)
+    )
     width = max(len(cells) for _, _, cells in sheet.rows)
     count = sum(times for _, times, _ in sheet.rows)
     check_area(count, width, sum(times * len(cells) for _, times, cells in sheet.rows))
     if sum(times * (width + sum(map(len, cells))) for _, times, cells in sheet.rows) > output.room:
-        raise Refused("memory")  # Checked before any repeated row is expanded.
+        raise WorkbookRejectedError("memory")  # Checked before any repeated row is expanded.
     rows = sheet.numbered()
-    while block := list(islice(rows, BLOCK)):
+    while block := list(islice(rows, ROWS_PER_BLOCK)):
         columns = list(zip(*([*cells, *[""] * (width - len(cells))] for _, cells in block), strict=True))
         output.block([number for number, _ in block], columns)
     output.finish()
@@ -76,14 +85,14 @@ class _Sheet:
     """The number of the next row."""
 
     def side_by_side(self) -> int:
-        return max(sum(map(bool, cells)) for _, _, cells in self.rows[:TOP])
+        return max(sum(map(bool, cells)) for _, _, cells in self.rows[:SAMPLE_ROWS])
 
     def numbered(self) -> Iterator[tuple[int, list[str]]]:
         """Yield (row number, cells) for every row, expanding repeated rows."""
         return ((first + more, cells) for first, times, cells in self.rows for more in range(times))
 
 
-class _Reader:
+class _ContentHandler:
     """An XML event handler that collects the sheets."""
 
     def __init__(self) -> None:
@@ -113,13 +122,13 @@ class _Reader:
         elif name in _CELLS:
             self._cell, self._text = about, []
         elif name == _TABLE + "table-row":
-            self._row, self._blank, self._rows = [], 0, _count(about, "number-rows-repeated")
+            self._row, self._blank, self._rows = [], 0, _get_count(about, "number-rows-repeated")
         elif name == _TABLE + "table":
             is_visible = about.get(_TABLE + "style-name") not in self._hidden
             self.sheets.append(_Sheet(about.get(_TABLE + "name", ""), is_visible))
             self._merged = {}
-        elif name in _ELSEWHERE:
-            raise Refused("links")
+        elif name in _EXTERNAL_LINKS:
+            raise WorkbookRejectedError("links")
         elif name == _STYLE + "style":
             self._style = about.get(_STYLE + "name", "")
         elif name == _STYLE + "table-properties" and about.get(_TABLE + "display") == "false":
@@ -131,11 +140,11 @@ class _Reader:
                 self._text.append("\n")
             self._in_paragraph = True
         elif name == _TEXT + "s":
-            self._text.append(" " * min(_count(attributes, "c", _TEXT), 100))
+            self._text.append(" " * min(_get_count(attributes, "c", _TEXT), 100))
         elif name in {_TEXT + "tab", _TEXT + "line-break"}:
             self._text.append("\t" if name.endswith("tab") else "\n")
-        elif name in _ELSEWHERE:
-            raise Refused("links")
+        elif name in _EXTERNAL_LINKS:
+            raise WorkbookRejectedError("links")
         elif name.startswith((_DRAWING, _TABLE)):
             self._skipped = 1
 
@@ -157,15 +166,18 @@ class _Reader:
             self._end_row(self.sheets[-1])
 
     def _end_cell(self, attributes: Attributes, *, covered: bool) -> None:
-        count = _count(attributes, "number-columns-repeated")
+        count = _get_count(attributes, "number-columns-repeated")
         start_column = len(self._row) + self._blank
         if covered:
             for column in range(start_column, min(start_column + count, MAX_COLUMNS)):
                 self._add(self._merged.get(column, (0, ""))[1], 1)
             return
-        text = _value(attributes, "".join(self._text))
+        text = _get_cell_value(attributes, "".join(self._text))
         self._add(text, count)
-        down, right = _count(attributes, "number-rows-spanned"), _count(attributes, "number-columns-spanned")
+        down, right = (
+            _get_count(attributes, "number-rows-spanned"),
+            _get_count(attributes, "number-columns-spanned"),
+        )
         if text and (down > 1 or right > 1):
             for column in range(start_column, min(start_column + right, MAX_COLUMNS)):
                 self._merged[column] = (down, text)
@@ -175,17 +187,17 @@ class _Reader:
             self._blank += count
             return
         if len(self._row) + self._blank + count > MAX_COLUMNS:
-            raise Refused("columns", most=MAX_COLUMNS)
+            raise WorkbookRejectedError("columns", most=MAX_COLUMNS)
         self._row += [""] * self._blank + [text] * count
         self._blank = 0
 
     def _end_row(self, sheet: _Sheet) -> None:
         if any(map(str.strip, self._row)):
             if sheet.next + self._rows - 1 > MAX_ROWS:
-                raise Refused("rows", most=MAX_ROWS - 100)
+                raise WorkbookRejectedError("rows", most=MAX_ROWS - 100)
             self._filled += len(self._row)
             if self._filled > MAX_CELLS:
-                raise Refused("memory")
+                raise WorkbookRejectedError("memory")
             sheet.rows.append((sheet.next, self._rows, self._row))
         sheet.next += self._rows
         self._merged = {
@@ -195,25 +207,25 @@ class _Reader:
         }
 
 
-def _count(attributes: Attributes, name: str, namespace: str = _TABLE) -> int:
+def _get_count(attributes: Attributes, name: str, namespace: str = _TABLE) -> int:
     value = attributes.get(namespace + name, "1")
     return int(value) if value.isdecimal() and 0 < len(value) < 10 else 1
 
 
-def _value(attributes: Attributes, text: str) -> str:
+def _get_cell_value(attributes: Attributes, text: str) -> str:
     """Return a cell's value: dates as ISO 8601, and numbers in full even if displayed rounded."""
     kind = attributes.get(_OFFICE + "value-type")
     formula = attributes.get(_TABLE + "formula", "")
     if formula:
         if "'file:" in formula or "DDE(" in formula:
-            raise Refused("links")
+            raise WorkbookRejectedError("links")
         if kind is None and not text:
-            raise Refused("formulas")
+            raise WorkbookRejectedError("formulas")
     if kind == "date":
         return attributes.get(_OFFICE + "date-value", text).removesuffix("T00:00:00").replace("T", " ")
     if kind == "float" and not (text.isdecimal() and text.startswith("0")):  # 00012 is a code, not a number.
         try:
-            return shown(float(attributes[_OFFICE + "value"]))
+            return format_cell(float(attributes[_OFFICE + "value"]))
         except (KeyError, ValueError):
             return text
     return text or attributes.get(_OFFICE + "string-value", "")

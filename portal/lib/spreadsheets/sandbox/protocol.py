@@ -13,16 +13,16 @@ from datetime import date, datetime, time
 from itertools import compress
 from typing import Any
 
-from .safe_zip import Refused
+from .safe_zip import WorkbookRejectedError
 
-BLOCK = 5_000
+ROWS_PER_BLOCK = 5_000
 """The number of rows in a block."""
-TOP = 50
+SAMPLE_ROWS = 50
 """The number of leading rows that are inspected to choose a sheet."""
 SEPARATOR = "\0"
 
 
-class Answer:
+class TableOutput:
     """Writes a table to stdout, within a budget of characters (see `get_character_budget`)."""
 
     def __init__(self, kind: str, sheet: str, sheets: Sequence[str], room: int) -> None:
@@ -50,12 +50,12 @@ class Answer:
     def finish(self) -> None:
         """Finish the table. Raises `WorkbookRejectedError` if no row was written."""
         if not self.begun:
-            raise Refused("empty")
+            raise WorkbookRejectedError("empty")
 
     def _joined(self, column: Sequence[str]) -> bytes:
         self.room -= sum(map(len, column)) + len(column)
         if self.room < 0:
-            raise Refused("memory")
+            raise WorkbookRejectedError("memory")
         text = SEPARATOR.join(column)
         # A workbook can contain any character, even the separator.
         if text.count(SEPARATOR) != len(column) - 1:
@@ -67,7 +67,7 @@ class Answer:
         sys.stdout.buffer.write(json.dumps(value).encode() + b"\n")
 
 
-def room_for(inflated: int) -> int:
+def get_character_budget(inflated: int) -> int:
     """Return the character budget for a workbook that decompresses to *inflated* bytes.
 
     One string can be repeated in many cells, but real tables do not expand much that way.
@@ -75,24 +75,24 @@ def room_for(inflated: int) -> int:
     return (16 << 20) + 4 * inflated
 
 
-def choose(sheets: Sequence[tuple[str, int]], wanted: str) -> int:
+def choose_sheet(sheets: Sequence[tuple[str, int]], wanted: str) -> int:
     """Return the index of the sheet to read, given each sheet's name and its width near the top.
 
     This is the sheet named *wanted*, if given. Otherwise it is the first with three cells in a row, then two,
     then any, because cover sheets and notes are narrower. Raises `WorkbookRejectedError` if there is none.
     """
     if not sheets:
-        raise Refused("empty")
+        raise WorkbookRejectedError("empty")
     names = [name for name, _ in sheets]
     if wanted:
         if wanted not in names:
-            raise Refused("no-sheet", name=wanted, names=", ".join(names))
+            raise WorkbookRejectedError("no-sheet", name=wanted, names=", ".join(names))
         return names.index(wanted)
     widths = [min(width, 3) for _, width in sheets]
     return widths.index(max(widths))
 
 
-def shown(cell: Any) -> str:
+def format_cell(cell: Any) -> str:
     """Format a cell as displayed: whole numbers without a decimal point, dates as ISO 8601."""
     if isinstance(cell, str):
         return cell

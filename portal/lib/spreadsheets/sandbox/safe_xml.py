@@ -6,16 +6,16 @@ from collections.abc import Callable, Iterable
 from typing import Any
 from xml.parsers import expat
 
-from .safe_zip import MAX_PARTS, Refused
+from .safe_zip import MAX_PARTS, WorkbookRejectedError
 
 Attributes = dict[str, str]
 
 
-def _no_type(*_about: Any) -> None:
-    raise Refused("damaged")
+def _reject_doctype(*_about: Any) -> None:
+    raise WorkbookRejectedError("damaged")
 
 
-def parse(
+def parse_xml(
     pieces: Iterable[bytes],
     start: Callable[[str, Attributes], None],
     end: Callable[[str], object] | None = None,
@@ -27,7 +27,7 @@ def parse(
     """
     parser = expat.ParserCreate(namespace_separator="}")
     parser.buffer_text = True
-    parser.StartDoctypeDeclHandler = _no_type
+    parser.StartDoctypeDeclHandler = _reject_doctype
     parser.StartElementHandler = start
     if end is not None:
         parser.EndElementHandler = end
@@ -38,10 +38,10 @@ def parse(
             parser.Parse(piece, False)
         parser.Parse(b"", True)
     except (expat.ExpatError, LookupError) as error:  # LookupError: an unknown encoding.
-        raise Refused("damaged") from error
+        raise WorkbookRejectedError("damaged") from error
 
 
-def elements(data: bytes, *names: str) -> list[tuple[str, Attributes]]:
+def find_elements(data: bytes, *names: str) -> list[tuple[str, Attributes]]:
     """Return the elements called *names* in a small document, with namespaces removed.
 
     Raises `WorkbookRejectedError` if the document is malformed or has too many of them.
@@ -49,15 +49,15 @@ def elements(data: bytes, *names: str) -> list[tuple[str, Attributes]]:
     matches: list[tuple[str, Attributes]] = []
 
     def start(name: str, attributes: Attributes) -> None:
-        if local(name) in names:
-            matches.append((local(name), {local(key): value for key, value in attributes.items()}))
+        if local_name(name) in names:
+            matches.append((local_name(name), {local_name(key): value for key, value in attributes.items()}))
             if len(matches) > MAX_PARTS:
-                raise Refused("parts")
+                raise WorkbookRejectedError("parts")
 
-    parse([data], start)
+    parse_xml([data], start)
     return matches
 
 
-def local(name: str) -> str:
+def local_name(name: str) -> str:
     """Return *name* without its namespace."""
     return name.rpartition("}")[2]

@@ -16,16 +16,16 @@ MAX_INFLATED = 320 << 20
 """The maximum total bytes of all parts. 100,000 rows of 12 filled columns take about 100 MB."""
 MAX_ROWS = 100_100
 MAX_COLUMNS = 256
-MAX_SMALL = 8 << 20
+MAX_METADATA_BYTES = 8 << 20
 """The maximum bytes of a metadata part."""
-LONGEST = 1 << 20
+MAX_TAG_GAP = 1 << 20
 """The maximum bytes between two tags. Spreadsheet programs allow 32,767 characters in a cell."""
-_BITE = 4 << 10
+_CHUNK_SIZE = 4 << 10
 """The compressed bytes inflated at a time. They expand by a factor of at most a thousand."""
 _ENCODING = re.compile(rb"encoding=[\"'](?!utf-8)", re.IGNORECASE)
 
 
-class Refused(Exception):  # noqa: N818
+class WorkbookRejectedError(Exception):
     """The workbook is rejected. The parent process turns ``code`` into a message."""
 
     def __init__(self, code: str, **params: Any) -> None:
@@ -34,7 +34,7 @@ class Refused(Exception):  # noqa: N818
 
 
 @dataclass(frozen=True)
-class Part:
+class ZipPart:
     """A ZIP entry, stored (0) or deflated (8), with its declared size and CRC."""
 
     method: int
@@ -46,77 +46,79 @@ class Part:
         """Yield the content in chunks. Raises `WorkbookRejectedError` on a size or CRC mismatch."""
         inflate = zlib.decompressobj(-15) if self.method == 8 else None
         size = crc = 0
-        for start in range(0, len(self.packed), _BITE):
-            piece = bytes(self.packed[start : start + _BITE])
+        for start in range(0, len(self.packed), _CHUNK_SIZE):
+            piece = bytes(self.packed[start : start + _CHUNK_SIZE])
             if inflate is not None:
                 try:
                     piece = inflate.decompress(piece)
                 except zlib.error as error:
-                    raise Refused("damaged") from error
+                    raise WorkbookRejectedError("damaged") from error
             size += len(piece)
             crc = zlib.crc32(piece, crc)
             if size > self.size:
-                raise Refused("damaged")
+                raise WorkbookRejectedError("damaged")
             yield piece
         if size != self.size or crc != self.crc:
-            raise Refused("damaged")
+            raise WorkbookRejectedError("damaged")
 
     def tags(self) -> Iterator[bytes]:
         """Yield XML in chunks that never split a tag. Raises `WorkbookRejectedError`."""
         rest = b""
         for number, piece in enumerate(self.pieces()):
             if not number and (b"\0" in piece[:200] or _ENCODING.search(piece[:200])):
-                raise Refused("damaged")  # Any encoding but UTF-8 would evade the byte patterns.
+                raise WorkbookRejectedError(
+                    "damaged"
+                )  # Any encoding but UTF-8 would evade the byte patterns.
             text = rest + piece
             cut = max(text.rfind(b"<"), 0)
             rest = text[cut:]
-            if len(rest) > LONGEST:
-                raise Refused("damaged")
+            if len(rest) > MAX_TAG_GAP:
+                raise WorkbookRejectedError("damaged")
             if cut:
                 yield text[:cut]
         yield rest
 
     def small(self) -> bytes:
         """Return the entire content of a part that must be small."""
-        if self.size > MAX_SMALL:
-            raise Refused("inflates", most=MAX_SMALL >> 20)
+        if self.size > MAX_METADATA_BYTES:
+            raise WorkbookRejectedError("inflates", most=MAX_METADATA_BYTES >> 20)
         return b"".join(self.pieces())
 
 
-def stored(data: bytes) -> Part:
+def make_stored_part(data: bytes) -> ZipPart:
     """Create an uncompressed part from *data*."""
-    return Part(0, len(data), zlib.crc32(data), memoryview(data))
+    return ZipPart(0, len(data), zlib.crc32(data), memoryview(data))
 
 
-def parts_of(data: bytes) -> dict[str, Part]:
+def read_zip_parts(data: bytes) -> dict[str, ZipPart]:
     """Return the parts of a ZIP file by lowercase name. Raises `WorkbookRejectedError`."""
     try:
         with zipfile.ZipFile(io.BytesIO(data)) as archive:
             infos = archive.infolist()
     except (zipfile.BadZipFile, ValueError, OSError, NotImplementedError) as error:
-        raise Refused("damaged") from error
+        raise WorkbookRejectedError("damaged") from error
     if len(infos) > MAX_PARTS or len({info.filename.lower() for info in infos}) != len(infos):
-        raise Refused("parts")
+        raise WorkbookRejectedError("parts")
     if any(info.flag_bits & 0x1 for info in infos):
-        raise Refused("password")
+        raise WorkbookRejectedError("password")
     if sum(info.file_size for info in infos) > MAX_INFLATED:
-        raise Refused("inflates", most=MAX_INFLATED >> 20)
+        raise WorkbookRejectedError("inflates", most=MAX_INFLATED >> 20)
     parts = {}
     view = memoryview(data)
     for info in infos:
         header = data[info.header_offset : info.header_offset + 30]
         if len(header) < 30 or not header.startswith(b"PK\3\4"):
-            raise Refused("damaged")
+            raise WorkbookRejectedError("damaged")
         begin = info.header_offset + 30 + sum(struct.unpack("<2H", header[-4:]))
         end = begin + info.compress_size
         if end > len(data) or info.compress_type not in {0, 8}:
-            raise Refused("damaged")
+            raise WorkbookRejectedError("damaged")
         name = info.filename.lower().replace("\\", "/")  # Some Windows programs write backslashes.
-        parts[name] = Part(info.compress_type, info.file_size, info.CRC, view[begin:end])
+        parts[name] = ZipPart(info.compress_type, info.file_size, info.CRC, view[begin:end])
     return parts
 
 
-def archive_of(parts: dict[str, Part]) -> bytes:
+def repack_zip(parts: dict[str, ZipPart]) -> bytes:
     """Build a ZIP file of only these parts, so that its reader sees nothing that was not scanned."""
     out = io.BytesIO()
     index = b""

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import re
 
-from .safe_zip import MAX_COLUMNS, MAX_ROWS, Refused
+from .safe_zip import MAX_COLUMNS, MAX_ROWS, WorkbookRejectedError
 
 MAX_CELLS = 4_000_000
 
@@ -16,17 +16,17 @@ _CELL = re.compile(rb'<c r="([A-Z]{1,2})([0-9]{1,6})"')
 _ANY = re.compile(rb"<(?:[^\s<>/:]+:)?(row|c)(?=[\s/>])")
 _ATTRIBUTE = rb"""\s+[^\s=<>"'/]+\s*=\s*(?:"[^"<]*"|'[^'<]*')"""
 _TAG = re.compile(rb"<(?:[^\s<>/:]+:)?(row|c)((?:" + _ATTRIBUTE + rb")*)\s*/?>")
-_PLACE = re.compile(rb"(?:" + _ATTRIBUTE + rb""")*?\s+r\s*=\s*(?:"([^"]*)"|'([^']*)')""")
+_REFERENCE_ATTRIBUTE = re.compile(rb"(?:" + _ATTRIBUTE + rb""")*?\s+r\s*=\s*(?:"([^"]*)"|'([^']*)')""")
 _REFERENCE = re.compile(rb"([A-Za-z]*)([0-9]{1,9})")
 _FORMULA = re.compile(rb"<f[\s/>]")
 _NO_VALUE = re.compile(
     rb"""<c\b(?![^>]*\st=["']str["'])[^>]*>\s*<f\b(?:[^>]*/>|[^>]*>[^<]*</f>)\s*(?:<v\s*/>|<v>\s*</v>)?\s*</c>"""
 )
-_OTHER_PROGRAM = re.compile(rb"<f\b[^>]*>[=+@\s]*[\w.]+\|[^<]*!")
+_DDE_FORMULA = re.compile(rb"<f\b[^>]*>[=+@\s]*[\w.]+\|[^<]*!")
 """Matches a DDE formula, ``program|topic!item``, which runs a program."""
 
 
-class Extent:
+class SheetExtent:
     """The extent of a sheet as scanned so far. Rows and columns count from 1.
 
     ``counted`` is set if a cell has no reference and is positioned after the previous one. The sheet must
@@ -44,8 +44,8 @@ class Extent:
         """Scan a chunk that ends before a tag. Raises `WorkbookRejectedError` if the sheet is too big."""
         self.inflated += len(text)
         if b"<f" in text:
-            if _OTHER_PROGRAM.search(text):
-                raise Refused("links")
+            if _DDE_FORMULA.search(text):
+                raise WorkbookRejectedError("links")
             self._formulas += len(_FORMULA.findall(text))
             self._without_value += len(_NO_VALUE.findall(text))
         self.errors = self.errors or b't="e"' in text
@@ -55,44 +55,44 @@ class Extent:
             self._look_closely(text)
         elif cells:
             letters, digits = zip(*cells, strict=True)
-            self._reach(max(map(int, set(digits))), max(map(_number, set(letters))))
+            self._reach(max(map(int, set(digits))), max(map(_column_number, set(letters))))
             self.cells += len(cells)
         if self.cells > MAX_CELLS:
-            raise Refused("memory")
+            raise WorkbookRejectedError("memory")
 
     def finish(self) -> None:
         """Reject the finished sheet if it is too sparse or its formulas were never calculated."""
         if self._formulas and self._formulas == self._without_value:
-            raise Refused("formulas")
+            raise WorkbookRejectedError("formulas")
         check_area(self.rows, self.columns, self.cells)
 
     def _look_closely(self, text: bytes) -> None:
         tags = list(_TAG.finditer(text))
         if len(tags) != len(_ANY.findall(text)):
-            raise Refused("damaged")
+            raise WorkbookRejectedError("damaged")
         for tag in tags:
-            attribute = _PLACE.match(tag[2])
+            attribute = _REFERENCE_ATTRIBUTE.match(tag[2])
             reference = _REFERENCE.fullmatch(attribute[1] or attribute[2] or b"") if attribute else None
             if attribute and not reference:
-                raise Refused("damaged")
+                raise WorkbookRejectedError("damaged")
             if tag[1] == b"row":
                 self._row = int(reference[2]) if reference else self._row + 1
                 self._column = 0
                 continue
             self.cells += 1
             self.counted = self.counted or not reference
-            self._column = _number(reference[1]) if reference else self._column + 1
+            self._column = _column_number(reference[1]) if reference else self._column + 1
             self._reach(int(reference[2]) if reference else self._row, self._column)
 
     def _reach(self, row: int, column: int) -> None:
         self.rows, self.columns = max(self.rows, row), max(self.columns, column)
         if self.rows > MAX_ROWS:
-            raise Refused("rows", most=MAX_ROWS - 100)
+            raise WorkbookRejectedError("rows", most=MAX_ROWS - 100)
         if self.columns > MAX_COLUMNS:
-            raise Refused("columns", most=MAX_COLUMNS)
+            raise WorkbookRejectedError("columns", most=MAX_COLUMNS)
 
 
-def _number(letters: bytes) -> int:
+def _column_number(letters: bytes) -> int:
     number = 0
     for char in letters[:4].upper():
         number = number * 26 + char - 64
@@ -102,4 +102,4 @@ def _number(letters: bytes) -> int:
 def check_area(rows: int, columns: int, cells: int) -> None:
     """Reject an almost empty rectangle, which would waste memory."""
     if rows * columns > 2_000_000 + 10 * cells:
-        raise Refused("sparse", rows=rows, columns=columns)
+        raise WorkbookRejectedError("sparse", rows=rows, columns=columns)

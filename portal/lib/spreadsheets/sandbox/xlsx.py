@@ -11,94 +11,105 @@ from itertools import islice
 from posixpath import join, normpath, split
 from typing import Any
 
-from .cell_formats import as_shown, padded_styles
-from .protocol import BLOCK, TOP, Answer, choose, room_for, shown
-from .safe_xml import elements
-from .safe_zip import LONGEST, Part, Refused, archive_of, stored
-from .sheet_bounds import Extent
+from .cell_formats import find_padded_styles, preserve_displayed_values
+from .protocol import (
+    ROWS_PER_BLOCK,
+    SAMPLE_ROWS,
+    TableOutput,
+    choose_sheet,
+    format_cell,
+    get_character_budget,
+)
+from .safe_xml import find_elements
+from .safe_zip import MAX_TAG_GAP, WorkbookRejectedError, ZipPart, make_stored_part, repack_zip
+from .sheet_bounds import SheetExtent
 
 MAX_STRINGS = 2_000_000
 _VALUE = re.compile(rb"<(?:[^\s<>/:]+:)?(?:v|is)>")
 _STRING = re.compile(rb"<(?:[^\s<>/:]+:)?si(?=[\s/>])")
-_BOOK = (
+_WORKBOOK_XML = (
     '<workbook xmlns="http://schemas.openxmlformats.org/spreadsheetml/2006/main" '
     'xmlns:r="http://schemas.openxmlformats.org/officeDocument/2006/relationships">'
     '<workbookPr date1904="{}"/><sheets><sheet name="s" sheetId="1" r:id="r1"/></sheets></workbook>'
 )
-_LINK = (
+_RELATIONSHIP_XML = (
     '<Relationships xmlns="http://schemas.openxmlformats.org/package/2006/relationships">'
     '<Relationship Id="r1" Type="http://schemas.openxmlformats.org/officeDocument/2006/relationships/{}" '
     'Target="{}"/></Relationships>'
 )
 
 
-def read(parts: dict[str, Part], wanted: str) -> None:
+def read_xlsx(parts: dict[str, ZipPart], wanted: str) -> None:
     """Write the sheet named *wanted*, or the first that looks like a table, to stdout.
 
     Raises `WorkbookRejectedError`.
     """
     if any(name.endswith("vbaproject.bin") or "/macrosheets/" in name for name in parts):
-        raise Refused("macros")
+        raise WorkbookRejectedError("macros")
     if any(name.startswith("xl/externallinks/") for name in parts):
-        raise Refused("links")
-    book = _Book(parts)
-    candidates = [(name, part, width) for name, part in book.sheets if (width := _width(part))]
-    number = choose([(name, width) for name, _, width in candidates], wanted)
+        raise WorkbookRejectedError("links")
+    book = _WorkbookIndex(parts)
+    candidates = [(name, part, width) for name, part in book.sheets if (width := _sample_width(part))]
+    number = choose_sheet([(name, width) for name, _, width in candidates], wanted)
     name, sheet, _ = candidates[number]
-    extent = _extent(sheet)
+    extent = _measure_extent(sheet)
     styles = book.parts["styles"].small() if "styles" in book.parts else b""
-    padded = padded_styles(styles)
+    padded = find_padded_styles(styles)
     if extent.errors or padded:
-        sheet = stored(as_shown(b"".join(sheet.pieces()), padded))
+        sheet = make_stored_part(preserve_displayed_values(b"".join(sheet.pieces()), padded))
     strings = book.parts.get("sharedStrings")
-    budget = room_for(extent.inflated + (strings.size if strings else 0))
+    budget = get_character_budget(extent.inflated + (strings.size if strings else 0))
     if strings:
         _check_strings(strings, sheet, extent.cells, budget)
     safe_parts = {
-        "_rels/.rels": stored(_LINK.format("officeDocument", "xl/workbook.xml").encode()),
-        "xl/workbook.xml": stored(_BOOK.format(int(book.since_1904)).encode()),
-        "xl/_rels/workbook.xml.rels": stored(_LINK.format("worksheet", "worksheets/sheet1.xml").encode()),
+        "_rels/.rels": make_stored_part(
+            _RELATIONSHIP_XML.format("officeDocument", "xl/workbook.xml").encode()
+        ),
+        "xl/workbook.xml": make_stored_part(_WORKBOOK_XML.format(int(book.since_1904)).encode()),
+        "xl/_rels/workbook.xml.rels": make_stored_part(
+            _RELATIONSHIP_XML.format("worksheet", "worksheets/sheet1.xml").encode()
+        ),
         "xl/worksheets/sheet1.xml": sheet,
     }
     if strings:
         safe_parts["xl/sharedStrings.xml"] = strings
     if styles:
-        safe_parts["xl/styles.xml"] = stored(styles)
-    output = Answer("xlsx", name, [sheet_name for sheet_name, _, _ in candidates], budget)
-    _cells(archive_of(safe_parts), output)
+        safe_parts["xl/styles.xml"] = make_stored_part(styles)
+    output = TableOutput("xlsx", name, [sheet_name for sheet_name, _, _ in candidates], budget)
+    _write_cells(repack_zip(safe_parts), output)
     output.finish()
 
 
-def _extent(sheet: Part) -> Extent:
+def _measure_extent(sheet: ZipPart) -> SheetExtent:
     """Measure the sheet. Raises `WorkbookRejectedError` if it is too large."""
-    extent = Extent()
+    extent = SheetExtent()
     for text in sheet.tags():
         extent.look(text)
     if extent.counted:
-        extent = Extent(closely=True)
+        extent = SheetExtent(closely=True)
         for text in sheet.tags():
             extent.look(text)
     extent.finish()
     return extent
 
 
-class _Book:
+class _WorkbookIndex:
     """A workbook's metadata: its visible sheets, in order, and its other parts.
 
     ``parts`` is keyed by relationship type, because part names differ between programs. ``since_1904`` is set
     if dates use the 1904 epoch of old Macintosh versions.
     """
 
-    def __init__(self, parts: dict[str, Part]) -> None:
-        roots = [path for kind, path in _links(parts, "").values() if kind == "officeDocument"]
+    def __init__(self, parts: dict[str, ZipPart]) -> None:
+        roots = [path for kind, path in _read_relationships(parts, "").values() if kind == "officeDocument"]
         path = roots[0] if roots else "xl/workbook.xml"
         if path not in parts:
-            raise Refused("not-a-workbook")
-        links = _links(parts, path)
+            raise WorkbookRejectedError("not-a-workbook")
+        links = _read_relationships(parts, path)
         self.parts = {kind: parts[target] for kind, target in links.values() if target in parts}
-        self.sheets: list[tuple[str, Part]] = []
+        self.sheets: list[tuple[str, ZipPart]] = []
         self.since_1904 = False
-        for name, attributes in elements(parts[path].small(), "workbookPr", "sheet"):
+        for name, attributes in find_elements(parts[path].small(), "workbookPr", "sheet"):
             if name == "workbookPr":
                 self.since_1904 = attributes.get("date1904") in {"1", "true"}
             elif attributes.get("state", "visible") == "visible":
@@ -107,7 +118,7 @@ class _Book:
                     self.sheets.append((attributes.get("name", ""), parts[target]))
 
 
-def _links(parts: dict[str, Part], path: str) -> dict[str, tuple[str, str]]:
+def _read_relationships(parts: dict[str, ZipPart], path: str) -> dict[str, tuple[str, str]]:
     """Return a part's relationships by id, each as (type, lowercase target path)."""
     folder, name = split(path)
     part = parts.get(join(folder, "_rels", f"{name}.rels"))
@@ -118,22 +129,22 @@ def _links(parts: dict[str, Part], path: str) -> dict[str, tuple[str, str]]:
             attributes.get("Type", "").rpartition("/")[2],
             normpath(join("/", folder, attributes.get("Target", "").lower()))[1:],
         )
-        for _, attributes in elements(part.small(), "Relationship")
+        for _, attributes in find_elements(part.small(), "Relationship")
     }
 
 
-def _width(sheet: Part) -> int:
+def _sample_width(sheet: ZipPart) -> int:
     """Return the most filled cells in any of the first non-blank rows, or 0 for a blank sheet."""
     sample = b""
     for text in sheet.tags():
         if sample or _VALUE.search(text):
             sample += text
-            if sample.count(b"row>") > TOP or len(sample) > LONGEST:
+            if sample.count(b"row>") > SAMPLE_ROWS or len(sample) > MAX_TAG_GAP:
                 break
-    return max(len(_VALUE.findall(row)) for row in sample.split(b"row>")[:TOP])
+    return max(len(_VALUE.findall(row)) for row in sample.split(b"row>")[:SAMPLE_ROWS])
 
 
-def _check_strings(strings: Part, sheet: Part, cells: int, budget: int) -> None:
+def _check_strings(strings: ZipPart, sheet: ZipPart, cells: int, budget: int) -> None:
     """Reject a sheet that would exceed its budget by repeating long shared strings in many cells."""
     lengths = array("L", [0])  # The first item is the XML before the first string.
     for piece in strings.tags():
@@ -141,7 +152,7 @@ def _check_strings(strings: Part, sheet: Part, cells: int, budget: int) -> None:
         lengths[-1] += rest
         lengths.extend(others)
         if len(lengths) > MAX_STRINGS:
-            raise Refused("memory")
+            raise WorkbookRejectedError("memory")
     if max(lengths) * cells <= budget:
         return
     total = 0
@@ -150,7 +161,7 @@ def _check_strings(strings: Part, sheet: Part, cells: int, budget: int) -> None:
             index = int(value) + 1 if value and len(value) < 10 else len(lengths)
             total += lengths[index] if index < len(lengths) else 0
         if total > budget:
-            raise Refused("memory")
+            raise WorkbookRejectedError("memory")
 
 
 _NUMBER = re.compile(rb"<(?:[^\s<>/:]+:)?v(?:\s[^<>]*)?>\s*([0-9]*)")
@@ -160,7 +171,7 @@ _NUMBER = re.compile(rb"<(?:[^\s<>/:]+:)?v(?:\s[^<>]*)?>\s*([0-9]*)")
 
 
 @dataclass
-class _Merged:
+class _MergedRange:
     """A merged cell range. Rows and columns count from 0, and the bounds are inclusive."""
 
     top: int
@@ -170,40 +181,42 @@ class _Merged:
     text: str = ""
 
 
-def _cells(data: bytes, output: Answer) -> None:
+def _write_cells(data: bytes, output: TableOutput) -> None:
     import python_calamine as calamine
 
     try:
         with calamine.CalamineWorkbook.from_filelike(io.BytesIO(data)) as book:
             sheet = book.get_sheet_by_index(0)
-            merged = [_Merged(*begin, *end) for begin, end in sheet.merged_cell_ranges or ()]
-            merged = _within(merged, *(sheet.end or (0, 0)))
+            merged = [_MergedRange(*begin, *end) for begin, end in sheet.merged_cell_ranges or ()]
+            merged = _clip_merged_ranges(merged, *(sheet.end or (0, 0)))
             rows = sheet.iter_rows()
             first = 0
-            while block := list(islice(rows, BLOCK)):
-                columns = _texts(block)
+            while block := list(islice(rows, ROWS_PER_BLOCK)):
+                columns = _to_text_columns(block)
                 if merged:
-                    merged = _spread(merged, first, columns)
+                    merged = _fill_merged_ranges(merged, first, columns)
                 output.block(range(first + 1, first + 1 + len(block)), columns)
                 first += len(block)
     except (calamine.CalamineError, ValueError, OSError) as error:
-        raise Refused("damaged") from error
+        raise WorkbookRejectedError("damaged") from error
 
 
-def _within(merged: list[_Merged], last_row: int, last_column: int) -> list[_Merged]:
+def _clip_merged_ranges(merged: list[_MergedRange], last_row: int, last_column: int) -> list[_MergedRange]:
     """Clip merged ranges to the sheet, and reject them if their total area proves an overlap."""
     clipped = [
-        _Merged(span.top, span.left, min(span.bottom, last_row), min(span.right, last_column))
+        _MergedRange(span.top, span.left, min(span.bottom, last_row), min(span.right, last_column))
         for span in merged
         if span.top <= last_row and span.left <= last_column
     ]
     area = sum((span.bottom - span.top + 1) * (span.right - span.left + 1) for span in clipped)
     if area > (last_row + 1) * (last_column + 1):
-        raise Refused("damaged")
+        raise WorkbookRejectedError("damaged")
     return sorted(clipped, key=lambda span: span.top)
 
 
-def _spread(merged: list[_Merged], first: int, columns: list[Sequence[str]]) -> list[_Merged]:
+def _fill_merged_ranges(
+    merged: list[_MergedRange], first: int, columns: list[Sequence[str]]
+) -> list[_MergedRange]:
     """Copy each merged range's text to all its cells. Return the ranges that reach later rows."""
     count = len(columns[0])
     remaining = []
@@ -222,9 +235,9 @@ def _spread(merged: list[_Merged], first: int, columns: list[Sequence[str]]) -> 
     return remaining
 
 
-def _texts(rows: list[list[Any]]) -> list[Sequence[str]]:
+def _to_text_columns(rows: list[list[Any]]) -> list[Sequence[str]]:
     """Transpose *rows* into columns of text, leaving columns that are already text unchanged."""
     return [
-        column if set(map(type, column)) == {str} else [shown(cell) for cell in column]
+        column if set(map(type, column)) == {str} else [format_cell(cell) for cell in column]
         for column in zip(*rows, strict=True)
     ]

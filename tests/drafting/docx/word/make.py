@@ -19,13 +19,13 @@ from com.sun.star.text.ControlCharacter import PARAGRAPH_BREAK
 HERE = Path(__file__).resolve().parent
 
 
-def option(name, value):
+def make_property(name, value):
     prop = PropertyValue()
     prop.Name, prop.Value = name, value
     return prop
 
 
-class Writer:
+class LibreOfficeEditor:
     def __init__(self, source):
         local = uno.getComponentContext()
         resolver = local.ServiceManager.createInstanceWithContext("com.sun.star.bridge.UnoUrlResolver", local)
@@ -38,7 +38,9 @@ class Writer:
 
     def open(self):
         desktop = self.make("com.sun.star.frame.Desktop")
-        self.doc = desktop.loadComponentFromURL(self.source.as_uri(), "_blank", 0, (option("Hidden", True),))
+        self.doc = desktop.loadComponentFromURL(
+            self.source.as_uri(), "_blank", 0, (make_property("Hidden", True),)
+        )
         self.doc.RecordChanges = True
         self.author("Aoi", "Minato")
 
@@ -46,13 +48,15 @@ class Writer:
         provider = self.make("com.sun.star.configuration.ConfigurationProvider")
         access = provider.createInstanceWithArguments(
             "com.sun.star.configuration.ConfigurationUpdateAccess",
-            (option("nodepath", "/org.openoffice.UserProfile/Data"),),
+            (make_property("nodepath", "/org.openoffice.UserProfile/Data"),),
         )
         access.givenname, access.sn = given, family
         access.commitChanges()
 
     def save(self, name):
-        self.doc.storeToURL((HERE / f"{name}.docx").as_uri(), (option("FilterName", "MS Word 2007 XML"),))
+        self.doc.storeToURL(
+            (HERE / f"{name}.docx").as_uri(), (make_property("FilterName", "MS Word 2007 XML"),)
+        )
         self.doc.close(True)
 
     def find(self, words):
@@ -159,7 +163,7 @@ def unchanged(writer):
 
 
 if __name__ == "__main__":
-    writer = Writer(Path(sys.argv[1]).resolve())
+    writer = LibreOfficeEditor(Path(sys.argv[1]).resolve())
     for edit in (words, paragraphs, demands, moves, people, notes, untracked, unchanged):
         writer.open()
         edit(writer)

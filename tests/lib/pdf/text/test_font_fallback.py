@@ -8,32 +8,32 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from portal.lib.pdf.canvas import PdfCanvas
-from portal.lib.pdf.metadata import About
+from portal.lib.pdf.metadata import PdfMetadata
 from portal.lib.pdf.text.bidi import has_right_to_left
 from portal.lib.pdf.text.font_fallback import (
-    MissingGlyph,
-    UnprintableText,
-    check_text,
-    clusters,
-    family,
-    shown,
+    MissingGlyphError,
+    UnprintableTextError,
+    escape_for_message,
+    get_font_family,
+    require_renderable,
+    split_clusters,
     total_width,
 )
-from tests.lib.pdf.poppler import text_of
+from tests.lib.pdf.poppler import extract_pdf_text
 
-ABOUT = About("Test", "Fictional", "en", datetime(2026, 11, 21, tzinfo=UTC))
+ABOUT = PdfMetadata("Test", "Fictional", "en", datetime(2026, 11, 21, tzinfo=UTC))
 HARD = ["株式会社", "髙橋", "山﨑", "𠮷田", "Café é", "葛󠄀城", "辻󠄀", "ⅷ㈱ ㍿№ ㎡", "こんにちは〜ー", "ﾊﾝｶｸ", "Ўkraina Ж", "Đặng", "Ωmega ő ș"]  # fmt: skip
 
 
 def faces(text, style="serif", language="ja"):
-    return [run.face.name for run in family(style, language).runs(text)]
+    return [run.face.name for run in get_font_family(style, language).runs(text)]
 
 
 def printed(lines, style="serif", language="ja"):
     sheet = PdfCanvas(ABOUT)
     for number, line in enumerate(lines):
         with sheet.marked(sheet.tags.root.add("P")):
-            sheet.words(60, 780 - 20 * number, line, 11, style=family(style, language))
+            sheet.words(60, 780 - 20 * number, line, 11, style=get_font_family(style, language))
     return sheet.finish()
 
 
@@ -41,14 +41,14 @@ def printed(lines, style="serif", language="ja"):
 @pytest.mark.parametrize("style", ["serif", "serif-bold", "sans"])
 @pytest.mark.parametrize("text", HARD)
 def test_text_comes_back(style, text):
-    assert text_of(printed([text], style)).split("\n")[0] == text
+    assert extract_pdf_text(printed([text], style)).split("\n")[0] == text
 
 
 @pytest.mark.integration
 def test_characters_that_share_a_glyph_come_back_as_themselves():
     # K and the Kelvin sign's neighbours: hyphens, spaces and compatibility ideographs share outlines
     lines = ["-‐‑", "塚塚", "⼀一", "ΩΩ", "神神", "µμ"]
-    text = text_of(printed(lines, "sans")).split("\n")
+    text = extract_pdf_text(printed(lines, "sans")).split("\n")
     assert [line for line in text if line.strip()][: len(lines)] == lines
 
 
@@ -63,12 +63,12 @@ def test_characters_that_share_a_glyph_come_back_as_themselves():
     ],
 )
 def test_scripts_that_need_shaping(text, order):
-    read = text_of(printed([text])).replace("\u202b", "").replace("\u202c", "").strip()
+    read = extract_pdf_text(printed([text])).replace("\u202b", "").replace("\u202c", "").strip()
     assert read == order
 
 
 def test_right_to_left_stands_in_visual_order():
-    runs = family("serif", "en").runs("Alef א-ב")
+    runs = get_font_family("serif", "en").runs("Alef א-ב")
     assert "".join(glyph.text for run in runs for glyph in run.glyphs) == "Alef ב-א"
 
 
@@ -86,7 +86,7 @@ def test_shared_characters_take_the_forms_of_the_language():
 
 
 def test_a_variation_selector_is_kept_and_changes_the_glyph():
-    plain, selected = (family("serif", "ja").runs(text)[0].glyphs for text in ("辻", "辻\U000e0100"))
+    plain, selected = (get_font_family("serif", "ja").runs(text)[0].glyphs for text in ("辻", "辻\U000e0100"))
     assert selected[0].text == "辻\U000e0100"
     assert plain[0].gid != selected[0].gid
 
@@ -94,7 +94,7 @@ def test_a_variation_selector_is_kept_and_changes_the_glyph():
 @pytest.mark.integration
 def test_a_selector_without_a_form_of_its_own_is_kept_too():
     lines = ["渡\U000e0100辺 渡辺", "渡辺 渡\U000e0100辺"]
-    assert text_of(printed(lines)).split("\n")[:2] == lines
+    assert extract_pdf_text(printed(lines)).split("\n")[:2] == lines
 
 
 @pytest.mark.parametrize(
@@ -103,8 +103,8 @@ def test_a_selector_without_a_form_of_its_own_is_kept_too():
 )  # fmt: skip
 @pytest.mark.parametrize("style", ["serif", "sans"])
 def test_a_missing_glyph_names_the_string_and_the_character(style, text, codes):
-    with pytest.raises(MissingGlyph) as caught:
-        family(style, "ja").width(f"株式会社 {text}")
+    with pytest.raises(MissingGlyphError) as caught:
+        get_font_family(style, "ja").width(f"株式会社 {text}")
     assert codes in str(caught.value)
     assert caught.value.text.startswith("株式会社")
 
@@ -114,27 +114,27 @@ def test_a_missing_glyph_names_the_string_and_the_character(style, text, codes):
 )
 @pytest.mark.parametrize("style", ["serif", "sans"])
 def test_what_must_not_be_on_paper(style, char):
-    with pytest.raises(UnprintableText) as caught:
-        family(style, "ja").width(f"Aoba{char}Inc.")
+    with pytest.raises(UnprintableTextError) as caught:
+        get_font_family(style, "ja").width(f"Aoba{char}Inc.")
     assert f"U+{ord(char):04X}" in str(caught.value)
     assert char not in str(caught.value)
 
 
 def test_check_text_takes_lines():
-    check_text("第一行\nsecond line")
-    with pytest.raises(UnprintableText):
-        check_text("第一行\nsecond\x07line")
+    require_renderable("第一行\nsecond line")
+    with pytest.raises(UnprintableTextError):
+        require_renderable("第一行\nsecond\x07line")
 
 
 def test_shown_is_short_and_safe():
-    assert shown("a\u202eb") == "a<U+202E>b"
-    assert len(shown("長" * 500)) == 80
+    assert escape_for_message("a\u202eb") == "a<U+202E>b"
+    assert len(escape_for_message("長" * 500)) == 80
 
 
 @given(st.text(max_size=40))
 def test_any_string_is_set_or_refused_by_name(text):
     for style in ("serif", "sans"):
-        chain = family(style, "ja")
+        chain = get_font_family(style, "ja")
         refusal = refused(chain, text)
         assert refusal is None or "U+" in refusal
         if refusal is None:
@@ -149,23 +149,26 @@ def refused(chain, text):
     """The words of the refusal; None if the text can be printed."""
     try:
         chain.runs(text)
-    except (MissingGlyph, UnprintableText) as refusal:
+    except (MissingGlyphError, UnprintableTextError) as refusal:
         return str(refusal)
     return None
 
 
 @given(st.text(max_size=60))
 def test_clusters_give_the_text_back(text):
-    assert "".join(clusters(text)) == text
+    assert "".join(split_clusters(text)) == text
 
 
 @pytest.mark.parametrize("style", ["serif", "serif-bold", "sans"])
 def test_ambiguous_marks_are_narrow_by_a_latin_word(style):
-    latin, japanese = family(style, "ja").runs("A")[0].face, family(style, "ja").runs("漢")[0].face
+    latin, japanese = (
+        get_font_family(style, "ja").runs("A")[0].face,
+        get_font_family(style, "ja").runs("漢")[0].face,
+    )
     for text in ("Publishers’", "“Yoru”", "1990–2000", "A…"):
-        assert {run.face for run in family(style, "ja").runs(text)} == {latin}
+        assert {run.face for run in get_font_family(style, "ja").runs(text)} == {latin}
     for text in ("“夜”", "夜……", "――夜"):
-        assert {run.face for run in family(style, "ja").runs(text)} == {japanese}
+        assert {run.face for run in get_font_family(style, "ja").runs(text)} == {japanese}
 
 
 def test_no_right_to_left_character_is_overlooked():

@@ -8,49 +8,51 @@ import pytest
 from fontTools.ttLib import TTFont
 
 from portal.lib.pdf.text import font_files
-from portal.lib.pdf.text.font_files import FACES, Face, Metrics, catalogue, face
+from portal.lib.pdf.text.font_files import FONTS_DIR, FontFace, FontMetrics, load_face, load_font_catalogue
 
 
-@pytest.mark.parametrize("name", sorted(catalogue()))
+@pytest.mark.parametrize("name", sorted(load_font_catalogue()))
 def test_file_digest_and_licence(name):
-    entry = catalogue()[name]
-    packed = (FACES / entry["file"]).read_bytes()
+    entry = load_font_catalogue()[name]
+    packed = (FONTS_DIR / entry["file"]).read_bytes()
     assert hashlib.sha256(packed).hexdigest() == entry["sha256"]
     assert hashlib.sha256(gzip.decompress(packed)).hexdigest() == entry["font_sha256"]
     assert entry["licence"] in {"OFL-1.1", "Apache-2.0"}
-    licence = (FACES / entry["licence_text"]).read_text(encoding="utf-8")
+    licence = (FONTS_DIR / entry["licence_text"]).read_text(encoding="utf-8")
     assert ("SIL OPEN FONT LICENSE" in licence.upper()) == (entry["licence"] == "OFL-1.1")
     assert entry["source"]
 
 
 def test_nothing_unlisted_and_not_too_large():
-    files = {path.name for path in FACES.iterdir() if path.is_file()}
-    assert files == {entry["file"] for entry in catalogue().values()} | {"FACES.toml"}
-    assert sum(path.stat().st_size for path in FACES.rglob("*") if path.is_file()) < 25_000_000
+    files = {path.name for path in FONTS_DIR.iterdir() if path.is_file()}
+    assert files == {entry["file"] for entry in load_font_catalogue().values()} | {"FACES.toml"}
+    assert sum(path.stat().st_size for path in FONTS_DIR.rglob("*") if path.is_file()) < 25_000_000
 
 
 def test_a_changed_file_is_refused(monkeypatch, tmp_path):
-    entry = dict(catalogue()["NotoSansThai-Regular"])
-    data = bytearray(gzip.decompress((FACES / entry["file"]).read_bytes()))
+    entry = dict(load_font_catalogue()["NotoSansThai-Regular"])
+    data = bytearray(gzip.decompress((FONTS_DIR / entry["file"]).read_bytes()))
     data[-1] ^= 1
     (tmp_path / entry["file"]).write_bytes(gzip.compress(bytes(data)))
-    monkeypatch.setattr(font_files, "FACES", tmp_path)
-    monkeypatch.setattr(font_files, "catalogue", lambda: {"NotoSansThai-Regular": entry})
+    monkeypatch.setattr(font_files, "FONTS_DIR", tmp_path)
+    monkeypatch.setattr(font_files, "load_font_catalogue", lambda: {"NotoSansThai-Regular": entry})
     with pytest.raises(ValueError, match="not the one listed"):
-        face.__wrapped__("NotoSansThai-Regular")
+        load_face.__wrapped__("NotoSansThai-Regular")
 
 
 def test_outlines_must_be_truetype():
     with pytest.raises(Exception, match=r"TrueType|sfnt|Not a"):
-        Face("nothing", b"OTTO" + b"\0" * 100)
+        FontFace("nothing", b"OTTO" + b"\0" * 100)
 
 
-@pytest.mark.parametrize("name", catalogue())
+@pytest.mark.parametrize("name", load_font_catalogue())
 def test_name_and_metrics_are_those_that_fonttools_reads(name):
-    own = face(name)
+    own = load_face(name)
     font = TTFont(io.BytesIO(own.outlines.blob.data), lazy=True)
     head, hhea, post = font["head"], font["hhea"], font["post"]
     heights = (hhea.ascent, hhea.descent, getattr(font["OS/2"], "sCapHeight", 0) or hhea.ascent)
     scaled = [round(n * 1000 / own.units) for n in (*heights, head.xMin, head.yMin, head.xMax, head.yMax)]
-    assert own.metrics == Metrics(*scaled[:3], tuple(scaled[3:]), post.italicAngle, bool(post.isFixedPitch))
+    assert own.metrics == FontMetrics(
+        *scaled[:3], tuple(scaled[3:]), post.italicAngle, bool(post.isFixedPitch)
+    )
     assert own.postscript == font["name"].getDebugName(6).replace(" ", "")

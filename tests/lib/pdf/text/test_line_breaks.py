@@ -7,13 +7,19 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from portal.lib.pdf.text.font_fallback import clusters, family, is_japanese
-from portal.lib.pdf.text.line_breaks import NO_END, NO_START, atoms, fitted, lines
+from portal.lib.pdf.text.font_fallback import get_font_family, is_full_width, split_clusters
+from portal.lib.pdf.text.line_breaks import (
+    NO_LINE_END,
+    NO_LINE_START,
+    break_lines,
+    split_unbreakable,
+    wrap_to_width,
+)
 
 
 def columns(text: str) -> float:
     """Two for a full-width character, one for another, none for a mark."""
-    return sum(0 if unicodedata.combining(c) else 2 if is_japanese(c) else 1 for c in text)
+    return sum(0 if unicodedata.combining(c) else 2 if is_full_width(c) else 1 for c in text)
 
 
 MIXED = st.text(
@@ -47,36 +53,36 @@ MIXED = st.text(
     ],
 )
 def test_examples(text, width, broken):
-    assert lines(text, columns, width) == broken
+    assert break_lines(text, columns, width) == broken
 
 
 def test_the_first_line_may_have_another_width():
-    assert lines("あいうえおか", columns, 6, first=4) == ["あい", "うえお", "か"]
+    assert break_lines("あいうえおか", columns, 6, first=4) == ["あい", "うえお", "か"]
 
 
 @given(MIXED, st.integers(6, 60))
 def test_nothing_is_lost(text, width):
-    assert "".join(lines(text, columns, width)) == text
-    assert "".join(atoms(text)) == text
+    assert "".join(break_lines(text, columns, width)) == text
+    assert "".join(split_unbreakable(text)) == text
 
 
 @given(MIXED, st.integers(6, 60))
 def test_no_line_is_overfull(text, width):
-    for line in lines(text, columns, width):
+    for line in break_lines(text, columns, width):
         shown = line.rstrip(" \u3000\n")
-        assert columns(shown) <= width or len(clusters(shown)) == 1
+        assert columns(shown) <= width or len(split_clusters(shown)) == 1
 
 
 @given(MIXED, st.integers(12, 60))
 def test_no_line_begins_or_ends_as_it_must_not(text, width):
     """Unless the piece that must stay together is longer than a line."""
-    broken = lines(text, columns, width)
-    joined = {atom for atom in atoms(text) if columns(atom.rstrip(" \u3000\n")) > width}
+    broken = break_lines(text, columns, width)
+    joined = {atom for atom in split_unbreakable(text) if columns(atom.rstrip(" \u3000\n")) > width}
     if joined:
         return
     for before, after in pairwise(broken):
-        assert after[0] not in NO_START
-        assert before.rstrip(" \u3000")[-1:] not in NO_END or not before.rstrip(" \u3000")
+        assert after[0] not in NO_LINE_START
+        assert before.rstrip(" \u3000")[-1:] not in NO_LINE_END or not before.rstrip(" \u3000")
         # a Latin word is whole
         assert not (
             before[-1].isascii() and before[-1].isalnum() and after[0].isascii() and after[0].isalnum()
@@ -85,18 +91,18 @@ def test_no_line_begins_or_ends_as_it_must_not(text, width):
 
 @given(st.text(st.sampled_from("）」、。"), min_size=1, max_size=60), st.integers(4, 10))
 def test_the_unavoidable_still_ends(text, width):
-    broken = lines(text, columns, width)
+    broken = break_lines(text, columns, width)
     assert "".join(broken) == text
     assert all(columns(line) <= width for line in broken)
 
 
 def test_long_text_takes_time_in_proportion():
     text = "あ、" * 50_000
-    assert sum(map(len, lines(text, columns, 80))) == len(text)
+    assert sum(map(len, break_lines(text, columns, 80))) == len(text)
 
 
 def test_lines_that_are_kept_do_not_answer_for_another_face_size_or_width():
-    text, sans = "Harbour of Glass", family("sans", "en")
-    assert fitted(text, sans, 10, 75) == [text]
-    for other in ((family("serif-bold", "en"), 10, 75), (sans, 12, 75), (sans, 10, 60)):
-        assert fitted(text, *other) == ["Harbour of", "Glass"]
+    text, sans = "Harbour of Glass", get_font_family("sans", "en")
+    assert wrap_to_width(text, sans, 10, 75) == [text]
+    for other in ((get_font_family("serif-bold", "en"), 10, 75), (sans, 12, 75), (sans, 10, 60)):
+        assert wrap_to_width(text, *other) == ["Harbour of", "Glass"]

@@ -12,7 +12,7 @@ import sqlalchemy as sa
 from portal import db
 
 
-class Kept(ABC):
+class RestorePoint(ABC):
     """A restore point, with its own connection to the database at *url*. `keep` records the state."""
 
     def __init__(self, url: str) -> None:
@@ -43,12 +43,12 @@ class Kept(ABC):
         self._engine.dispose()
 
 
-def kept(database: db.Database) -> Kept:
+def create_restore_point(database: db.Database) -> RestorePoint:
     """Return a restore point for *database*. PostgreSQL needs exclusive use and a superuser."""
     return _Sqlite(database.url) if database.is_sqlite else _Postgres(database.url)
 
 
-class _Sqlite(Kept):
+class _Sqlite(RestorePoint):
     def __init__(self, url: str) -> None:
         super().__init__(url)
         self._found, self._copy = sqlite3.connect(":memory:"), sqlite3.connect(":memory:")
@@ -90,7 +90,7 @@ def _limits_of_postgresql() -> Iterator[str]:
             )
 
 
-_NOTING = """
+_CHANGE_TRACKING_SQL = """
 CREATE SCHEMA kept;
 CREATE TABLE kept.written (name text);
 CREATE FUNCTION kept.note() RETURNS trigger LANGUAGE plpgsql
@@ -100,11 +100,11 @@ SET session_replication_role = replica
 """The last statement disables all triggers on this connection, including foreign keys and immutability."""
 
 
-class _Postgres(Kept):
+class _Postgres(RestorePoint):
     """Restores only the changed tables: a full copy is slower than ten requests and ends all connections."""
 
     def keep(self) -> None:
-        self.rows(_NOTING)
+        self.rows(_CHANGE_TRACKING_SQL)
         for name in db.Base.metadata.tables:
             self.rows(
                 f'CREATE TABLE kept."{name}" AS TABLE "{name}"; CREATE TRIGGER noted '

@@ -8,7 +8,7 @@ import sqlalchemy as sa
 from portal import db
 from portal.core.actor import Actor
 from portal.identity import service as identity
-from tests.fuzz.error_pages import kept
+from tests.fuzz.restore import create_restore_point
 
 
 def test_what_is_written_is_noticed_and_taken_back(database: db.Database, staff: Actor) -> None:
@@ -21,7 +21,7 @@ def test_what_is_written_is_noticed_and_taken_back(database: db.Database, staff:
     tables = db.Base.metadata.tables
     make("first")
     with ExitStack() as stack:
-        one = kept(database)
+        one = create_restore_point(database)
         stack.callback(one.leave)
         one.keep()
         before = all_of_it()
