@@ -17,7 +17,7 @@ MOST_BYTES = 10_000
 
 
 def receiver(secret: str, memory: str, handle: Callable[[dict], object], port: int = 8080) -> HTTPServer:
-    """Return a server that passes each genuine event to *handle* once; *memory* stores the IDs it has seen."""
+    """Return a server that passes each genuine event to *handle* once; *memory* stores the seen IDs."""
 
     class Handler(BaseHTTPRequestHandler):
         timeout = 10
