@@ -36,6 +36,9 @@ def corpus(installation: Installation) -> Corpus:
 
 
 @pytest.mark.integration
+@pytest.mark.parametrize(
+    "installation", [pytest.param("in the vote", marks=pytest.mark.soak), "after the letter"], indirect=True
+)
 @pytest.mark.parametrize("name", EVERYBODY)
 def test_every_page(app: Flask, corpus: Corpus, personas, name: str) -> None:
     found: dict[str, str] = {}

@@ -18,6 +18,8 @@ from portal.config import ROOT
 from tests.application.html_checks import page
 from tests.devtools import translations
 
+pytestmark = pytest.mark.integration
+
 COPIED = ("portal", "templates", "static", "migrations", "tests")
 
 

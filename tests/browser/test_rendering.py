@@ -112,7 +112,7 @@ _AS_FORCED = """() => { for (const one of document.body.querySelectorAll("*"))
 """axe-core reads a property that Chromium paints in the forced colour and reports in the page's own."""
 
 
-@pytest.mark.parametrize(("who", "pattern"), SAMPLE)
+@pytest.mark.parametrize(("who", "pattern"), SAMPLE if SOAK else SAMPLE[-2:])
 @pytest.mark.parametrize("colours", ["forced", "more contrast"])
 def test_colours_that_the_reader_chooses(
     browser: Browser, demonstration: Site, axe_source: str, who: str, pattern: str, colours: str

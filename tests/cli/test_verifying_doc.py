@@ -168,8 +168,8 @@ def test_its_commands_run_and_agree(files):
     for name in ("pdfsig", "qpdf", "openssl", "sha256sum"):
         require_program(name)
     blocks = re.findall(r"^```sh\n(.*?)^```$", DOC, re.MULTILINE | re.DOTALL)
-    ours, *others = blocks
-    assert "rensho verify --offline" in ours
+    assert "rensho verify --offline" in blocks[0]
+    others = [block for block in blocks if not block.startswith("rensho ")]
     said = [shell(block, files) for block in others]
     assert len(said) == 6
     seal, fingerprints, checked, _attachments, schedule, entry = said

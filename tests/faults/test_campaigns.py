@@ -128,6 +128,7 @@ class TestWhileNothingBreaks:
         assert 429 in answers, "whoever guesses passwords is not held up"
         assert troubled.ms(0.5) < 1000  # the script judges 19 of 20; here other tests may be running
 
+    @pytest.mark.soak
     def test_nobody_is_turned_away_while_nodes_take_over_a_new_version(self, people: SimulatedUsers) -> None:
         with people.working() as work:
             topology = people.topology

@@ -26,7 +26,7 @@ from tests.journeys.people import Person
 from tests.lib.pdf.poppler import extract_pdf_text, strip_whitespace
 from tests.support.programs import npm_packages
 
-pytestmark = pytest.mark.browser
+pytestmark = [pytest.mark.soak, pytest.mark.browser]
 
 
 class Coalition:

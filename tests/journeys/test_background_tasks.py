@@ -88,6 +88,7 @@ def test_it_advances_by_itself_and_leads_on(browser: Browser, portal: RunningPor
     assert person.complaints == []
 
 
+@pytest.mark.soak
 def test_the_page_is_closed_and_the_work_goes_on(browser: Browser, portal: RunningPortal, works: Path):
     person = shota(browser, portal)
     address = begins_to_upload(person, works)
@@ -116,6 +117,7 @@ def test_the_page_is_closed_and_the_work_goes_on(browser: Browser, portal: Runni
     assert person.complaints == []
 
 
+@pytest.mark.soak
 def test_without_script_one_looks_again(browser: Browser, portal: RunningPortal, works: Path):
     context = browser.new_context(java_script_enabled=False, locale="en")
     person = Person(

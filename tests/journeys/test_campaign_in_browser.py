@@ -356,6 +356,7 @@ def in_japanese(english: str) -> str:
     return msg(english).render("ja")
 
 
+@pytest.mark.soak
 def test_a_member_signs_off_in_japanese(browser: Browser, tmp_path: Path):
     with running_portal(tmp_path / "portal", demo=True) as portal:
         shota = open_user_browser(

@@ -73,6 +73,7 @@ def test_a_company_decides(
     one.sees("Your company’s answer is placed. This is the receipt.", told)
 
 
+@pytest.mark.soak
 def test_a_company_lifts_its_reservation_objects_and_withdraws(browser: Browser, voting: Site) -> None:
     """Two companies, one at 320 px and one at 200 %: there is one slip to correct."""
     round_id = voting.path("/rounds/*").rpartition("/")[2]

@@ -172,6 +172,7 @@ def she_checks_a_letter(naoko: KeyboardUser, folder: Path) -> None:
     naoko.sees("Nothing shows that this file is a letter of the association.")
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize("screen", SCREENS if SOAK else ["desk"])
 def test_staff_opens_a_vote(browser: Browser, portal: Site, screen: str) -> None:
     staff = create_staff()

@@ -37,7 +37,7 @@ from tests.journeys.stage import (
 )
 from tests.support.sessions import next_code
 
-pytestmark = pytest.mark.browser
+pytestmark = [pytest.mark.soak, pytest.mark.browser]
 
 FOR_A_MEMBER = 12
 FOR_STAFF = 25

@@ -20,7 +20,7 @@ from tests.journeys.stage import (
 )
 from tests.support.sessions import next_code
 
-pytestmark = pytest.mark.browser
+pytestmark = [pytest.mark.soak, pytest.mark.browser]
 
 
 def test_nothing_is_lost(browser: Browser, portal: Site) -> None:
