@@ -97,6 +97,17 @@ def _check_inline_code(root: Element) -> Iterator[str]:
                 yield f"javascript: in {key} of {element.tag}"
 
 
+def _check_autocomplete(form: Element) -> Iterator[str]:
+    """In a form with a password, a browser has to guess the purpose of each text field without the attribute."""
+    inputs = list(form.iter("input"))
+    if any(element.get("type") == "password" for element in inputs):
+        for element in inputs:
+            if element.get("type", "text") in {"text", "email", "password"} and not element.get(
+                "autocomplete"
+            ):
+                yield f"input {element.get('name')!r} is beside a password and has no autocomplete"
+
+
 def _check_forms(root: Element) -> Iterator[str]:
     for form in root.iter("form"):
         if form.get("method", "get").lower() != "post":
@@ -108,6 +119,7 @@ def _check_forms(root: Element) -> Iterator[str]:
         ]
         if len(tokens) != 1 or not tokens[0]:
             yield f"form {form.get('action')!r} has {len(tokens)} CSRF tokens"
+        yield from _check_autocomplete(form)
         files = [element for element in form.iter("input") if element.get("type") == "file"]
         if files and form.get("enctype") != "multipart/form-data":
             yield f"form {form.get('action')!r} takes a file and is not multipart"
@@ -118,6 +130,8 @@ def _check_labels(root: Element) -> Iterator[str]:
     inside = {child for label in root.iter("label") for child in label.iter()}
     for element in root.iter():
         if element.tag not in {"input", "select", "textarea"} or element.get("type", "text") in _NO_LABEL:
+            continue
+        if "hidden" in element.attrib:
             continue
         if element.get("aria-label") or element.get("aria-labelledby") or element in inside:
             continue

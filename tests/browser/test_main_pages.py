@@ -9,7 +9,13 @@ from tests.browser.walk import WalkResult, walker
 
 pytestmark = pytest.mark.browser
 
-PAGES = (*SAMPLE, ("anonymous", "/styleguide"), ("sakura", "/account"), ("sakura", "/drafts/*/edit"))
+PAGES = (
+    *SAMPLE,
+    ("anonymous", "/styleguide"),
+    ("sakura", "/account"),
+    ("sakura", "/association/invite"),
+    ("sakura", "/drafts/*/edit"),
+)
 
 
 @pytest.fixture(scope="module")

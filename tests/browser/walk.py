@@ -30,6 +30,11 @@ from tests.support.tiers import SOAK
 _SIZES = tuple(pages.SIZES) if SOAK else ("320 px", "text at 200 %")
 _VOID = {"area", "base", "br", "col", "hr", "img", "input", "link", "meta", "source", "track", "wbr"}
 _SHAPE = ("class", "role", "type", "aria-current", "aria-expanded", "hidden", "disabled", "required")
+_CONSOLE_NOISE = (
+    "the server responded with a status of",  # Logged for every HTTP error.
+    # The password manager's guess about a form with a client secret and a step-up password. It is one action.
+    "Multiple forms should be contained in their own form elements",
+)
 
 
 @dataclass
@@ -196,7 +201,7 @@ class Listener:
         self.load = PageLoad(where, path)
 
     def _console(self, kind: str, text: str) -> None:
-        if "the server responded with a status of" not in text:  # Chromium logs every HTTP error.
+        if not any(noise in text for noise in _CONSOLE_NOISE):
             self.load.console.append(f"{kind}: {text}")
 
     def _request(self, request: Request) -> None:

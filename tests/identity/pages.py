@@ -72,7 +72,8 @@ class PageValidator(HTMLParser):
             self.ids.append(attributes["id"])
         if tag == "label":
             self.labels.add(attributes.get("for"))
-        if tag in {"input", "select", "textarea"} and attributes.get("type") not in {"hidden", "submit"}:
+        is_visible = attributes.get("type") not in {"hidden", "submit"} and "hidden" not in attributes
+        if tag in {"input", "select", "textarea"} and is_visible:
             self.fields.append(attributes.get("id"))
         if tag in self.count:
             self.count[tag] += 1

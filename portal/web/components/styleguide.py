@@ -65,7 +65,7 @@ class SampleForm(Form):
     agreed = BooleanField(_l("We approve the text."))
     file = FileField(_l("File"))
     password = PasswordField(_l("Your password"), render_kw={"autocomplete": "current-password"})
-    code = StringField(_l("Code from your authenticator app"))
+    code = StringField(_l("Code from your authenticator app"), render_kw={"autocomplete": "one-time-code"})
     passkey = HiddenField(_l("Passkey"))
     next = HiddenField()
     kept = HiddenField()
