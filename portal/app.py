@@ -128,7 +128,7 @@ def create_app(settings: Settings | None = None) -> Flask:
     measures = monitoring.start_metrics(settings)
     monitoring.init(app, installation, measures)
     cli.init(app)
-    app.wsgi_app = _add_middleware(app.wsgi_app, settings, measures)  # type: ignore[method-assign]  # Flask's documented way
+    app.wsgi_app = _add_middleware(app.wsgi_app, settings, measures)  # type: ignore[method-assign, assignment]  # as Flask documents
     return app
 
 

@@ -90,7 +90,7 @@ def serialize_calendar(events: Iterable[Sequence[str]]) -> str:
     calendar.add("refresh-interval", vDuration(timedelta(hours=1)), parameters={"VALUE": "DURATION"})
     for lines in events:
         calendar.add_component(Event.from_ical("\r\n".join(lines)))
-    return calendar.to_ical(sorted=False).decode()
+    return str(calendar.to_ical(sorted=False), "utf-8")
 
 
 def _to_content_lines(**properties: object) -> tuple[str, ...]:

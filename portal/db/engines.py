@@ -173,7 +173,7 @@ class Database:
                 connection.exec_driver_sql(self.begin_write)
 
         @event.listens_for(engine, "checkin")
-        def _end(connection: Any, _record: ConnectionPoolEntry) -> None:
+        def _on_checkin(connection: Any, _record: ConnectionPoolEntry) -> None:
             # SQLite may leave a transaction open after a failed COMMIT, while SQLAlchemy considers it ended.
             # Without a rollback, this connection could not start another until the portal is restarted.
             if connection is not None and connection.in_transaction:
@@ -194,11 +194,11 @@ class Database:
             connection.commit()
 
         @event.listens_for(engine, "checkin")
-        def _given_back(_connection: Any, record: ConnectionPoolEntry) -> None:
+        def _on_checkin(_connection: Any, record: ConnectionPoolEntry) -> None:
             record.info["idle since"] = time.monotonic()
 
         @event.listens_for(engine, "checkout")
-        def _taken(connection: Any, record: ConnectionPoolEntry, _proxy: object) -> None:
+        def _on_checkout(connection: Any, record: ConnectionPoolEntry, _proxy: object) -> None:
             now = time.monotonic()
             since = min(record.info.get("idle since", now), self._tried_at)
             try:
@@ -224,7 +224,7 @@ _current: Database | None = None
 
 
 def set_database(database: Database | None) -> None:
-    """Set the database that `run` and `read` use."""
+    """Set the database that `portal.db.run` and `portal.db.read` use."""
     global _current  # noqa: PLW0603 - one installation per process
     _current = database
 

@@ -89,7 +89,7 @@ def filter_readable_ids(
     """
     by_id = {item.id: item for item in written}
 
-    def may(item: ContributionVisibility) -> bool:
+    def is_readable(item: ContributionVisibility) -> bool:
         while item.member_id != reader:
             if item.sharing is not SharingState.shared or item.held:
                 return False
@@ -100,4 +100,4 @@ def filter_readable_ids(
             item = by_id[item.answers]
         return True
 
-    return frozenset(key for key, item in by_id.items() if may(item))
+    return frozenset(key for key, item in by_id.items() if is_readable(item))

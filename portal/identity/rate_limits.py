@@ -3,9 +3,9 @@
 Counters are stored in the database, so they apply across workers, nodes and restarts. An attempt is counted
 *before* it is checked, so concurrent guesses cannot exceed the limit.
 
-Sign-in attempts are counted per account and subnet, and per source network. They are counted per account
-alone only from unfamiliar subnets; otherwise anyone could lock a user out by failing on purpose. `LIMITS`
-defines all limits.
+Sign-in attempts are counted per account and subnet, and per source network. Only second-factor attempts from
+unfamiliar subnets are counted per account alone; otherwise anyone could lock a user out by failing on
+purpose. `LIMITS` defines all limits; in its keys, ``corner`` is the subnet and ``site`` the wider network.
 """
 
 from __future__ import annotations

@@ -113,7 +113,7 @@ class AssociationView:
 
     @property
     def second_factor_for_all(self) -> bool:
-        """Whether all users need a second factor, not only holders of `STRONG_ROLES`."""
+        """Whether all users need a second factor, not only holders of `TWO_FACTOR_ROLES`."""
         return bool(self.settings.get("second_factor_for_all"))
 
     @property

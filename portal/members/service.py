@@ -56,13 +56,7 @@ from portal.members.invitations.reminders import (
     send_reminder,
     set_reminders,
 )
-from portal.members.invitations.schedule import (
-    VOTE_LAST_DAY,
-    get_invitation_reminder_days,
-    get_max_vote_reminders,
-    get_vote_reminder_days,
-    parse_reminder_days,
-)
+from portal.members.invitations.schedule import get_invitation_reminder_days, parse_reminder_days
 from portal.members.invitations.service import (
     accept_invitation,
     create_first_administrator,
@@ -105,6 +99,7 @@ from portal.members.registry.spreadsheet import (
     read_members_csv,
     write_members_csv,
 )
+from portal.members.reminder_settings import VOTE_LAST_DAY, get_max_vote_reminders, get_vote_reminder_days
 from portal.members.search import (
     find_members,
     find_members_with_signatory,

@@ -18,7 +18,7 @@ from portal.tasks.dto import TaskFile
 from portal.tasks.models import TASK_TRANSITIONS, Task, TaskState
 
 NOTIFY_JOB: Final = "errands.tell"
-"""Job kind that emails the user who started the task."""
+"""Job kind that emails the user who started the task. Stored names call a task an errand."""
 LONG_TASK_THRESHOLD: Final = timedelta(seconds=10)
 """A task that took longer than this is reported by email immediately: nobody watches a page so long."""
 NOTIFY_GRACE_PERIOD: Final = timedelta(seconds=20)

@@ -1,6 +1,7 @@
 """Guard the pages that let a visitor in without credentials: demo sign-in, demo codes and the inbox.
 
-Views and templates call the same functions, so a link is shown only if its page is available.
+They are available only to direct loopback requests, never through a proxy. Views and templates call the same
+functions, so a link is shown only if its page is available.
 """
 
 from __future__ import annotations

@@ -19,7 +19,7 @@ NO_SECRET = {("portal/jobs/queue.py", "random")}
 """Spreads the times at which failed work is tried again."""
 SQL = {"text", "exec_driver_sql", "execute", "scalar", "scalars"}
 WRITES_SQL = {
-    *(f"portal/db/{name}.py" for name in ("statements", "engines", "migrating")),
+    *(f"portal/db/{name}.py" for name in ("statements", "engines", "migrations")),
     "portal/ops/backup/dump.py",
 }
 """Make statements of the names of tables and columns: for settings of SQLite; to read and fill any table."""

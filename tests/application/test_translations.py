@@ -107,7 +107,7 @@ def test_japanese_has_one_term_for_one_thing(other: str, term: str) -> None:
     texts |= {
         one.name: one.read_text(encoding="utf-8") for one in (ROOT / "portal/help/texts").glob("*.ja.*")
     }
-    texts |= {one.name: one.read_text(encoding="utf-8") for one in (ROOT / "portal").rglob("*_words.py")}
+    texts |= {str(one): one.read_text(encoding="utf-8") for one in (ROOT / "portal").rglob("*labels.py")}
     assert len(texts) > 5
     lines = [(name, line) for name, text in texts.items() for line in text.splitlines() if other in line]
     assert not lines, f"here it is {term}"

@@ -14,7 +14,7 @@ from portal.web.access import PROBE_ENDPOINTS
 DEPLOY = ROOT / "deploy"
 CONFIG = (ROOT / "portal" / "config.py").read_text("utf-8")
 NAMES = set(re.findall(r'"(RENSHO_[A-Z0-9_]+|DATABASE_URL|PORT)"', CONFIG))
-NAMES |= {f"{name}_FILE" for name in re.findall(r'_kept_secret\(env, "(\w+)"\)', CONFIG)}
+NAMES |= {f"{name}_FILE" for name in re.findall(r'_read_secret\(env, "(\w+)"\)', CONFIG)}
 GIVEN = {
     "RENSHO_HOST": "letters.association.example", "RENSHO_MAIL": "smtps://portal:x@mail.association.example",
     "RENSHO_MAIL_FROM": "portal@association.example", "RENSHO_SECRET_KEY": "k" * 64, "DATABASE_PASSWORD": "a" * 64,

@@ -112,4 +112,8 @@ def test_the_campaign_over_all_use_cases_notices_a_flaw(sqlite_database, request
 
 def test_the_campaign_knows_the_use_cases_of_pages_worker_and_api():
     known = {one.removeprefix("portal.") for one in use_cases()}
-    assert {"signoffs.acts.sign", "api.calling.queue_calls", "api.v1.rounds.open_round"} <= known
+    assert {
+        "signoffs.answers.service.submit_signoff",
+        "api.webhooks.delivery.enqueue_webhooks",
+        "api.v1.rounds.open_round",
+    } <= known

@@ -259,18 +259,18 @@ PROCESS = """
 import sys
 from datetime import UTC, datetime
 from portal import db
-from portal.identity import throttle
-from portal.core.actor import system_act
-from portal.core.errors import TooMany
+from portal.identity import rate_limits
+from portal.core.actor import system_actor
+from portal.core.errors import RateLimitExceeded
 from portal.models import load_models
 load_models()
-db.use(db.Database(sys.argv[1]))
+db.set_database(db.Database(sys.argv[1]))
 through = 0
 for _ in range(6):
     try:
-        db.run(throttle.enter, system_act(datetime.fromisoformat(sys.argv[2])), limits=(throttle.Limit("t", ("a",), 3),))
+        db.run(rate_limits.count_attempt, system_actor(datetime.fromisoformat(sys.argv[2])), limits=(rate_limits.RateLimit("t", ("a",), 3),))
         through += 1
-    except TooMany:
+    except RateLimitExceeded:
         pass
 print(through)
 """

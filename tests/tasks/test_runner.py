@@ -48,14 +48,16 @@ def test_the_same_work_asked_twice_is_one_errand_until_it_ends(place):
     assert place.ask(place.one) != first
 
 
-@pytest.mark.parametrize("use", ["errand", "file_of", "seen", "cancel"])
+@pytest.mark.parametrize(
+    "use", [tasks.get_task, tasks.get_task_file, tasks.mark_task_seen, tasks.cancel_task]
+)
 def test_nobody_else_has_it(place, use):
     """Neither another company, nor staff, nor a colleague, nor the same person from another seat."""
     asked = place.ask(place.one)
     elsewhere = replace(place.one, member_id=place.other.member_id)
     for act in (place.other, place.staff, place.colleague, elsewhere):
         with pytest.raises(NotFound):
-            db.run(getattr(tasks, use), act, errand_id=asked)
+            db.run(use, act, errand_id=asked)
         assert db.read(tasks.list_own_tasks, act) == ()
         assert db.read(tasks.list_unseen_tasks, act) == ()
     assert len(db.read(tasks.list_own_tasks, place.one)) == 1

@@ -15,7 +15,7 @@ from portal.core.errors import FieldError, NotFound
 from portal.core.errors import ValidationError as PortalValidationError
 from portal.core.i18n.messages import LazyMessage, msg
 
-G = TypeVar("G", bound=RequestModel)
+ModelT = TypeVar("ModelT", bound=RequestModel)
 _MAX_ERRORS: Final = 50
 """The maximum number of errors in one response."""
 _CONTROL: Final = re.compile(r"[\x00-\x08\x0b\x0c\x0e-\x1f\x7f-\x9f]")
@@ -34,11 +34,11 @@ class MalformedRequestError(PortalValidationError):
     code = "malformed"
 
 
-def parse_request_body(shape: type[G], data: bytes) -> G:
+def parse_request_body(shape: type[ModelT], data: bytes) -> ModelT:
     """Parse a JSON body strictly, without type coercion.
 
-    Raises `MalformedRequestError` for a schema violation, and `Invalid` for control characters or an
-    implausible year.
+    Raises `MalformedRequestError` for a schema violation, and `PortalValidationError` for control characters
+    or an implausible year.
     """
     try:
         model = shape.model_validate_json(data, strict=True)
@@ -49,7 +49,7 @@ def parse_request_body(shape: type[G], data: bytes) -> G:
     return model
 
 
-def parse_query_parameters(shape: type[G], values: Mapping[str, Sequence[str]]) -> G:
+def parse_query_parameters(shape: type[ModelT], values: Mapping[str, Sequence[str]]) -> ModelT:
     """Parse query parameters, each of which may appear only once. Raises `MalformedRequestError`."""
     try:
         return shape.model_validate(

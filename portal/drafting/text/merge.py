@@ -38,7 +38,10 @@ class _Edit:
 
 
 def merge_texts(base: str, theirs: str, yours: str) -> MergeResult:
-    """Merge two edits of *base* and renumber the demands. In a conflict, *theirs* comes first."""
+    """Merge two edits of *base* and renumber the demands. In a conflict, *theirs* comes first.
+
+    Two insertions at the same position are both kept and are not reported as a conflict.
+    """
     if theirs in {base, yours}:
         return MergeResult(yours)
     if yours == base:

@@ -195,13 +195,13 @@ def text_to_source(text: ParsedText, language: str) -> str:
 def _write_block(block: Block, language: str, place: int) -> str:
     if block.kind is BlockKind.paragraph:
         text = "\\" + block.text if _NEEDS_ESCAPE.match(block.text) else block.text
-        usual = f"p{place}"
+        default_id = f"p{place}"
     else:
         mark = "期限" if language == "ja" else "by"
         deadline = "" if block.deadline is None else f" [{mark} {block.deadline.isoformat()}]"
         text = f"{block.number}. {block.text}{deadline}"
-        usual = f"d{block.number}"
-    return text if block.id == usual else f"{text} {{#{block.id}}}"
+        default_id = f"d{block.number}"
+    return text if block.id == default_id else f"{text} {{#{block.id}}}"
 
 
 def parse_document(languages: Sequence[str], prevails: str, sources: dict[str, str]) -> Document:

@@ -1,4 +1,4 @@
-"""Extract and normalize dates, article and exhibit numbers, amounts and periods from a letter.
+"""Extract and normalize dates, article and exhibit numbers, amounts, percentages and periods from a letter.
 
 These must agree between a letter's languages, however they are written:
 
@@ -71,7 +71,7 @@ class Quantity:
 _MONTH: Final = "|".join(MONTHS)
 # Numbers are bounded and never start inside another number, so long runs of digits stay fast.
 _COUNT: Final = r"(?<!\d)\d{1,9}"
-_N: Final = r"(?<!\d)(?<!\d[.,])\d[\d,]{0,20}(?:\.\d{1,9})?"
+_NUM: Final = r"(?<!\d)(?<!\d[.,])\d[\d,]{0,20}(?:\.\d{1,9})?"
 _PROVISION: Final = r"\d{1,9}[a-z]?(?:-\d{1,9})?(?:\(\w+\))*"
 """A provision number such as 21, 30-4, 29A or 53(1)(d)."""
 _ERA: Final = "|".join(name for name, _ in ERAS)
@@ -82,10 +82,10 @@ _ENGLISH: Final = re.compile(
     | (?P<iso>\d{{4}}-\d\d-\d\d)
     | (?P<named>articles?|art\.|sections?|§§?|recitals?|exhibits?)\ ?
       (?P<numbers>{_PROVISION}(?:(?:,\ |,?\ and\ |,?\ or\ |,?\ to\ |[–-]){_PROVISION})*)
-    | (?P<currency>us\$|[$€£¥]|usd|jpy|eur|gbp)\ ?(?P<amount>{_N})(?:\ (?P<scale>thousand|million|billion))?
-    | (?P<amount2>{_N})(?:\ (?P<scale2>thousand|million|billion))?
+    | (?P<currency>us\$|[$€£¥]|usd|jpy|eur|gbp)\ ?(?P<amount>{_NUM})(?:\ (?P<scale>thousand|million|billion))?
+    | (?P<amount2>{_NUM})(?:\ (?P<scale2>thousand|million|billion))?
       \ (?P<currency2>yen|dollars?|euros?|pounds?)\b
-    | (?P<percent>{_N})\ ?(?:%|per\ ?cent\b)
+    | (?P<percent>{_NUM})\ ?(?:%|per\ ?cent\b)
     | (?P<count>{_COUNT}|{"|".join(_SPELLED_NUMBERS)})[ -](?:business\ |working\ |calendar\ )?
       (?P<unit>day|week|month|year)s?\b
     """,
@@ -99,8 +99,8 @@ _JAPANESE: Final = re.compile(
     | 第(?P<article>\d+[a-z]?)条(?:の(?P<branch>\d+))?
     | 前文(?:第)?(?P<recital>\d+)項
     | 証拠(?P<exhibits>\d{{1,9}}(?:(?:[・、,]|および|及び|と)\d{{1,9}})*)
-    | (?P<amount>{_N}(?:[億万千百]+{_N})*[億万千百]*)(?P<currency>円|米?ドル|ユーロ|ポンド)
-    | (?P<percent>{_N})(?:%|パーセント)
+    | (?P<amount>{_NUM}(?:[億万千百]+{_NUM})*[億万千百]*)(?P<currency>円|米?ドル|ユーロ|ポンド)
+    | (?P<percent>{_NUM})(?:%|パーセント)
     | (?P<count>{_COUNT})(?:営業|か|ヶ|ケ|カ|ヵ|箇)?(?P<unit>日|週|月|年)(?:間|以内|前|後)
     """,
     re.VERBOSE | re.IGNORECASE,
@@ -191,7 +191,7 @@ def _format_money(value: float, currency: str) -> str:
 
 
 def _format_date(year: str | int, month: int, day: str) -> str:
-    """Format a date as ``2026-12-18``. An invalid date is left as is, so that it equals only itself."""
+    """Format a date as ``2026-12-18``. An invalid date is not zero-padded, so it equals only itself."""
     try:
         return date(int(year), month, int(day)).isoformat()
     except ValueError:

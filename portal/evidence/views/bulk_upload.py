@@ -62,12 +62,12 @@ class BulkExhibitRow:
 
 @route(bp, "/campaigns/<campaign_id>/exhibits/several", Permission.exhibit_add, methods=("GET", "POST"))
 def several(campaign_id: str) -> ResponseReturnValue:
-    """Add several exhibits at once: those that the letter's brief describes, or any others."""
+    """Add several exhibits at once: those that the letter's brief describes or, if there are none, any."""
     act, form = current_actor(), Form()
     campaign = db.read(campaigns.get_campaign, act, campaign_id)
     rows, added = _build_rows(act, campaign_id), list[int]()
-    sent = form.validate_on_submit()
-    if sent:
+    submitted = form.validate_on_submit()
+    if submitted:
         chosen = [row for row in rows if row.form.is_given or (row.described is None and row.form.is_begun)]
         numbers = {id(row): row.add(act, campaign_id) for row in chosen}
         added = [number for number in numbers.values() if number is not None]
@@ -81,10 +81,10 @@ def several(campaign_id: str) -> ResponseReturnValue:
         rows=rows,
         letter_id=request.args.get("letter"),
         added=_added_message(added) if added else None,
-        sent=sent,
+        sent=submitted,
         described=any(row.described for row in rows),
     )
-    return page, 422 if sent or form.errors else 200
+    return page, 422 if submitted or form.errors else 200
 
 
 def _build_rows(act: Actor, campaign_id: str) -> list[BulkExhibitRow]:

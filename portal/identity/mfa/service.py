@@ -193,7 +193,7 @@ def get_provisioning_uri(act: Actor, offer: FactorOffer, account: str) -> str:
 
 
 def _require_factor_change(act: Actor) -> str:
-    """Return the actor's person ID after checking step-up authentication. Raises `ProofNeeded`."""
+    """Return the actor's person ID after checking step-up authentication. Raises `StepUpRequiredError`."""
     person_id = current_person(act)
     require_permission(act, Permission.factor_change, about=get_factor_change_binding(person_id))
     return person_id
@@ -203,7 +203,7 @@ def set_up_app(session: Session, act: Actor, *, token: str, offer: FactorOffer, 
     """Store the offered TOTP secret if *code* matches it, replacing any previous secret.
 
     The session identified by *token* gains the new factor and gets a new token. Raises `ValidationError` if
-    the code is not current, or `ProofNeeded`.
+    the code is not current, or `StepUpRequiredError`.
     """
     person_id = _require_factor_change(act)
     step = totp.verify_totp_code(offer.secret, code, act.at, 0)
@@ -237,7 +237,7 @@ def remove_app(session: Session, act: Actor, *, session_id: str, needed: bool) -
     """Remove the authenticator app. *needed* means that the person must keep a second factor.
 
     Raises `Conflict` if it is the last second factor and *needed* or a short password requires one. Also
-    raises `NotFound` or `ProofNeeded`.
+    raises `NotFound` or `StepUpRequiredError`.
     """
     person_id = _require_factor_change(act)
     # Without the lock, two concurrent removals could delete the last two factors.
@@ -296,7 +296,10 @@ def store_recovery_codes(session: Session, act: Actor, *, person_id: str, recove
 
 
 def renew_recovery_codes(session: Session, act: Actor) -> FactorOffer:
-    """Replace the recovery codes with ten new ones, shown only once. Raises `ProofNeeded` or `Conflict`."""
+    """Replace the recovery codes with ten new ones, shown only once.
+
+    Raises `StepUpRequiredError` or `Conflict`.
+    """
     person_id = _require_factor_change(act)
     if not enrolled_factors(session, person_id).has_second:
         raise Conflict(msg("Recovery codes are for when a second factor is lost. Set one up first."))
@@ -363,7 +366,7 @@ def add_passkey(
     """Store a newly registered passkey and the *recovery* codes that were shown with it.
 
     The session identified by *token* gains the new factor and gets a new token. Raises `ValidationError` if
-    *answer* does not match a challenge of this session, or `ProofNeeded`.
+    *answer* does not match a challenge of this session, or `StepUpRequiredError`.
     """
     person_id, relying_party = _require_factor_change(act), get_relying_party()
     rejection = ValidationError(
@@ -433,7 +436,7 @@ def remove_passkey(session: Session, act: Actor, *, passkey_id: str, session_id:
     """Revoke a passkey. *needed* means that the person must keep a second factor.
 
     Raises `Conflict` if it is the last second factor and *needed* or a short password requires one. Also
-    raises `NotFound` or `ProofNeeded`.
+    raises `NotFound` or `StepUpRequiredError`.
     """
     person_id = _require_factor_change(act)
     db.lock_row(session, Person, person_id)

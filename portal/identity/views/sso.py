@@ -168,11 +168,11 @@ def oidc_callback(provider_id: str) -> ResponseReturnValue:
 
 
 def _is_head() -> bool:
-    """Return whether this is a HEAD request, such as a link scanner's, which must not start or use a sign-in.
+    """Return True for a HEAD request, such as a link scanner's, which must not start or use a sign-in.
 
-    This reads the WSGI environment, because `read_head_as_get` presents HEAD as GET elsewhere. A HEAD request
-    is answered like a GET without side effects. The callback always answers it as an unknown state, so it
-    cannot be used to test whether a state is valid.
+    This reads the WSGI environment, because `treat_head_as_get` presents HEAD as GET elsewhere. A HEAD
+    request is answered like a GET without side effects. The callback always answers it as an unknown state,
+    so it cannot be used to test whether a state is valid.
     """
     return str(request.environ["REQUEST_METHOD"]) == "HEAD"
 

@@ -20,7 +20,7 @@ from portal.letters.record.schema import compute_commitment
 from portal.letters.seal.long_term import ArchivalPdf, create_archival_pdf
 from portal.letters.seal.timestamps import TimestampError, iter_available_authorities
 from portal.letters.service import format_archive_subject, get_latest_copies
-from portal.letters.verification.steps import ARCHIVED
+from portal.letters.verification.steps import ARCHIVED_ENTRY_KIND
 
 ARCHIVE_JOB: Final = "letters.archive"
 """The job kind that creates an issue's archival copies."""
@@ -133,7 +133,7 @@ def _register_copies(
         "commitment": compute_commitment(issue.record),
         "editions": editions,
     }
-    log.append(session, act, ARCHIVED, format_archive_subject(issue_id, number), payload)
+    log.append(session, act, ARCHIVED_ENTRY_KIND, format_archive_subject(issue_id, number), payload)
     ends = min(copy.stamp_ends for _, copy, _ in copies)
     schedule_archival(
         session, issue_id=issue.id, number=number + 1, at=max(ends - RENEWAL_MARGIN, act.at + ARCHIVE_DELAY)

@@ -43,7 +43,7 @@ from portal.letters.record import schema as records
 from portal.letters.seal.signer import SealKeyError, seal_pdf
 from portal.letters.seal.timestamps import TimestampAuthority, TimestampError, iter_available_authorities
 from portal.letters.service import EditionView, IssueView, build_issue_view
-from portal.letters.verification.steps import ISSUED
+from portal.letters.verification.steps import ISSUED_ENTRY_KIND
 from portal.lib.pdf.text.font_fallback import escape_for_message
 from portal.members import service as members
 from portal.notifications import outbox
@@ -326,7 +326,7 @@ def _register_editions(
     }
     if "supplements" in full:
         payload["supplements"] = full["supplements"]["reference"]
-    log.append(session, act, ISSUED, issue_id, payload)
+    log.append(session, act, ISSUED_ENTRY_KIND, issue_id, payload)
     if archived:
         archive.schedule_archival(session, issue_id=issue_id, number=1, at=act.at + archive.ARCHIVE_DELAY)
     tasks.finish_tracking(

@@ -48,7 +48,7 @@ def render_certificate_pdf(record: Mapping[str, Any], images: Iterable[PdfImage]
     """Render the certificate from a full record and its images. The output is deterministic.
 
     Raise `ValueError` for a projection, which lacks the required data, and for text that cannot be printed
-    (`MissingGlyph`, `UnprintableText`).
+    (`MissingGlyphError`, `UnprintableTextError`).
     """
     if record["kind"] != "full":
         raise ValueError("a certificate is made from the full record")

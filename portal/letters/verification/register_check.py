@@ -13,14 +13,14 @@ from portal.core.actor import Actor
 from portal.core.digest import digest_of
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.letters.models import Edition, Issue
-from portal.letters.verification.steps import ISSUED
+from portal.letters.verification.steps import ISSUED_ENTRY_KIND
 
 
 def find_register_mismatches(session: Session, act: Actor) -> Iterator[LazyMessage]:
     """Yield an error for each edition whose file, schedule or record differs from its log entry."""
     query = sa.select(Edition, Issue.reference).join(Issue, Issue.id == Edition.issue_id)
     for edition, reference in session.execute(query.execution_options(yield_per=20)).tuples():
-        position = log.find_entry_position(session, ISSUED, edition.issue_id)
+        position = log.find_entry_position(session, ISSUED_ENTRY_KIND, edition.issue_id)
         entry = None if position is None else log.get_public_entry(session, act, position=position)
         logged = json.loads(entry.data)["payload"]["editions"].get(edition.edition) if entry else None
         registered = {

@@ -27,7 +27,7 @@ from portal.letters.installation import Installation
 from portal.letters.register.withdrawals import WithdrawalSummary
 from portal.letters.service import RegisterEntry
 from portal.letters.verification.signature import extract_certificates
-from portal.letters.verification.steps import ARCHIVED, ISSUED
+from portal.letters.verification.steps import ARCHIVED_ENTRY_KIND, ISSUED_ENTRY_KIND
 from portal.letters.verification.verifier import (
     VERIFY_CPU_SECONDS,
     Verdict,
@@ -266,10 +266,12 @@ def get_log_proof(session: Session, issue_id: str, *, copy: int = 0) -> str:
     Raise `NotFound` until a checkpoint covers the entry, which takes a few seconds.
     """
     if copy:
-        proof = log.find_inclusion_proof(session, ARCHIVED, service.format_archive_subject(issue_id, copy))
+        proof = log.find_inclusion_proof(
+            session, ARCHIVED_ENTRY_KIND, service.format_archive_subject(issue_id, copy)
+        )
     else:
         proof = log.find_inclusion_proof(
-            session, ISSUED, issue_id, vkey=service.get_issue_log_key(session, issue_id)
+            session, ISSUED_ENTRY_KIND, issue_id, vkey=service.get_issue_log_key(session, issue_id)
         )
     if proof is None:
         raise NotFound(

@@ -1,4 +1,7 @@
-"""The verification steps that inspect the file: signature, coverage, DocMDP, record and log."""
+"""The verification steps that inspect the file: signature, coverage, DocMDP, record and log.
+
+A *projection* is the part of a letter's record that one edition embeds.
+"""
 
 from __future__ import annotations
 
@@ -45,8 +48,8 @@ RECORD_FACTS: Final = (
 """The keys that `get_record_facts` takes from a record."""
 MAX_FACTS: Final = 1_000_000
 """Maximum size of a record's facts, in characters of JSON. Thirty-six names take a few thousand."""
-ISSUED: Final = "letters:letter:issued"
-ARCHIVED: Final = "letters:letter:archived"
+ISSUED_ENTRY_KIND: Final = "letters:letter:issued"
+ARCHIVED_ENTRY_KIND: Final = "letters:letter:archived"
 """Log entry kinds for letters and for their archival copies (`portal.letters.seal.long_term`)."""
 
 LetterRenderer = Callable[[Mapping[str, Any], bytes, Iterable[PdfImage]], bytes]
@@ -79,7 +82,10 @@ def run_file_steps(
     proof_text: str | None,
     render: LetterRenderer | None,
 ) -> tuple[list[VerificationStep], dict[str, Any], bool]:
-    """Run the five file steps. Return them, the facts, and whether the file claims to be a letter."""
+    """Run the five file steps.
+
+    Return their results, the facts, and whether the file claims to be a letter.
+    """
     if len(data) > MAX_BYTES:
         step = _failed_step(StepName.signature, msg("The file is larger than any letter."))
         return (
@@ -93,7 +99,7 @@ def run_file_steps(
         pinned = None
     letter = _extract_original(data, digest, proof_text)
     renderer = render or _load_default_renderer()
-    case = _VerificationContext(
+    context = _VerificationContext(
         letter,
         digest,
         pinned,
@@ -101,18 +107,18 @@ def run_file_steps(
         find_signatures(letter),
         copy=data if len(letter) < len(data) else b"",
     )
-    _load_embedded_files(case)
+    _load_embedded_files(context)
     steps = [
-        _check_signature(case),
-        _check_coverage(case),
-        _check_docmdp(case),
-        _check_record(case),
-        _check_log_proof(case, log_vkey, proof_text),
+        _check_signature(context),
+        _check_coverage(context),
+        _check_docmdp(context),
+        _check_record(context),
+        _check_log_proof(context, log_vkey, proof_text),
     ]
     signed = pinned is not None and any(
-        claims_pinned_certificate(data, place, pinned) for place in case.places
+        claims_pinned_certificate(data, place, pinned) for place in context.places
     )
-    return steps, case.facts, signed or case.projection is not None or b"(record." in data
+    return steps, context.facts, signed or context.projection is not None or b"(record." in data
 
 
 def _extract_original(data: bytes, digest: str, proof_text: str | None) -> bytes:
@@ -122,7 +128,7 @@ def _extract_original(data: bytes, digest: str, proof_text: str | None) -> bytes
     """
     try:
         entry = json.loads(TlogProof.parse(proof_text or "").extra or b"")
-        if entry["kind"] != ARCHIVED:
+        if entry["kind"] != ARCHIVED_ENTRY_KIND:
             return data
         (edition,) = (
             edition for edition in entry["payload"]["editions"].values() if edition["file"] == digest
@@ -331,7 +337,7 @@ def _check_log_entry(case: _VerificationContext, data: bytes, verifier: Verifier
         entry = json.loads(data)
         payload = entry["payload"]
         editions = {digests["file"]: (edition, digests) for edition, digests in payload["editions"].items()}
-        if entry["kind"] != (ARCHIVED if case.copy else ISSUED):
+        if entry["kind"] != (ARCHIVED_ENTRY_KIND if case.copy else ISSUED_ENTRY_KIND):
             return msg("The entry is not about the issue of a letter.")
         if case.digest not in editions:
             return msg("The entry is about another file: this one differs from the one issued.")

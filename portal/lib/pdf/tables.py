@@ -123,11 +123,12 @@ class TableBlock:
         return max(cells, key=len)
 
     def least(self) -> tuple[int, int]:
-        """Keep the first three rows and the last two together, so that none is stranded."""
+        """Return the minimum number of rows before and after a page break."""
         count = len(self.rows)
         return min(count, 3), min(count, 2)
 
     def again(self, start: int) -> float:
+        """Return the height that is repeated on a continuation page beginning at row *start*."""
         if start == 0:
             return 0.0  # The first row's height includes the header.
         group = self._goes_on(start)

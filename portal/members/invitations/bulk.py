@@ -165,8 +165,8 @@ def invite_many(
 ) -> tuple[InvitationView, ...]:
     """Send the invitations in the preview whose digest is *shown*. *only_right* skips invalid lines.
 
-    Raises `ProofNeeded` without a step-up for this exact list, `StaleDataError` if the preview has changed,
-    and `ValidationError` listing every invalid line.
+    Raises `StepUpRequiredError` without a step-up for this exact list, `StaleDataError` if the preview has
+    changed, and `ValidationError` listing every invalid line.
     """
     plan = plan_invitations(session, act, lines=lines, roles=roles, language=language)
     require_permission(act, Permission.invitation_send, about=step_up_binding(BULK_INVITE_BINDING, shown))

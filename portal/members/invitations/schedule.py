@@ -1,4 +1,4 @@
-"""Reminder schedules for invitations and votes, read from the association's settings."""
+"""The reminder schedule for invitations, read from the association's settings."""
 
 from __future__ import annotations
 
@@ -16,29 +16,6 @@ SETTING: Final = "invitation_reminders"
 MAX_REMINDER_DAYS: Final = 5
 LAST_DAY: Final = 13
 """Invitations are valid for 14 days, so the latest reminder leaves one day to answer."""
-
-VOTE_DAYS: Final = (7, 3, 1)
-"""Default days before a vote's deadline on which members that have not answered are reminded."""
-VOTE_SETTING: Final = "vote_reminders"
-VOTE_LAST_DAY: Final = 60
-DEFAULT_MAX_VOTE_REMINDERS: Final = 5
-"""Default maximum reminders per member per vote, automatic and manual combined."""
-MAX_VOTE_REMINDERS_SETTING: Final = "vote_reminders_most"
-
-
-def get_vote_reminder_days(settings: Mapping[str, Any]) -> tuple[int, ...]:
-    """Return the reminder days before a vote's deadline, descending. Empty means no reminders."""
-    chosen = settings.get(VOTE_SETTING)
-    if not isinstance(chosen, list):
-        return VOTE_DAYS
-    days = {day for day in chosen if isinstance(day, int) and 1 <= day <= VOTE_LAST_DAY}
-    return tuple(sorted(days, reverse=True))
-
-
-def get_max_vote_reminders(settings: Mapping[str, Any]) -> int:
-    """Return the maximum reminders per member per vote. 0 also disables manual reminders."""
-    chosen = settings.get(MAX_VOTE_REMINDERS_SETTING)
-    return chosen if isinstance(chosen, int) and chosen >= 0 else DEFAULT_MAX_VOTE_REMINDERS
 
 
 def get_invitation_reminder_days(settings: Mapping[str, Any]) -> tuple[int, ...]:

@@ -69,8 +69,8 @@ def invite_person(
 ) -> InvitationView:
     """Email an invitation to a seat at a member, or at the association if *member_id* is None.
 
-    Raises `ProofNeeded` without a step-up for this address, member and roles, `ValidationError` for an
-    invalid address, and `Conflict` if the address already has an invitation or a seat there.
+    Raises `StepUpRequiredError` without a step-up for this address, member and roles, `ValidationError` for
+    an invalid address, and `Conflict` if the address already has an invitation or a seat there.
     """
     _require_invitation_permission(
         act, Permission.invitation_send, member_id, get_invitation_binding(member_id, email, roles)

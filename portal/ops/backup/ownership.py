@@ -28,7 +28,10 @@ def get_installation_id(session: Session, act: Actor, *, house: Installation) ->
 
 
 def owns_file_stores(act: Actor, *, house: Installation) -> bool:
-    """Return True if this installation owns its file stores and may delete orphans. Raises `OutOfReach`."""
+    """Return True if this installation owns its file stores and may delete orphans.
+
+    Raises `StorageUnavailableError`.
+    """
     name = db.read(get_installation_id, act, house=house)
     # A list, not a generator: both stores must get their owner mark.
     owned = [store.is_swept_by(name) for store in (house.files, house.passing)]

@@ -1,8 +1,8 @@
 """Compute the coalition paragraph: how many members approved, their industries and notable works.
 
 The brief specifies only whether to mention industries and which members and works to feature ("flagships").
-The paragraph is computed for each edition from the approvals and their consents (invariant 7), so it never
-reveals more than that edition may show.
+The paragraph is computed for each edition and is never typed (invariant 7). This module checks no consents:
+the caller passes only the names and works that the edition may show.
 
 The wording is defined here rather than in the message catalogue, so that changes to translations cannot alter
 issued letters.
@@ -174,12 +174,12 @@ def _render_english(coalition: Mapping[str, Any], language: str) -> list[str]:
     sentences = [
         f"This letter has been approved by {subject} of the association{among}".removesuffix(".") + "."
     ]
-    fields_ = _join_english([_pick_language(category, language) for category in coalition["categories"]])
-    if fields_ and named == total:
-        sentences.append(f"{'It works' if total == 1 else 'They work'} in {fields_}.")
-    elif fields_:
+    industries = _join_english([_pick_language(category, language) for category in coalition["categories"]])
+    if industries and named == total:
+        sentences.append(f"{'It works' if total == 1 else 'They work'} in {industries}.")
+    elif industries:
         subject = "member named in this letter works" if named == 1 else "members named in this letter work"
-        sentences.append(f"The {subject} in {fields_}.")
+        sentences.append(f"The {subject} in {industries}.")
     return sentences
 
 

@@ -1,4 +1,7 @@
-"""Schedule reminders for members that have not answered."""
+"""Schedule reminders for members that have not answered.
+
+The days are a setting of the association; `portal.members.reminder_settings` has the defaults.
+"""
 
 from __future__ import annotations
 

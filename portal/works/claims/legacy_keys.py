@@ -29,7 +29,7 @@ def legacy_claim_key(rows: Iterable[ListedWork]) -> str:
 def _iter_keys(row: WorkRow) -> Iterable[str]:
     yield from (f"id:{identifier.key}" for identifier in row.identifiers)
     if address := _url_key(row.url):
-        yield f"at:{address}"
+        yield f"at:{address}"  # A URL key.
     for title in (row.title, row.title_ja, row.title_en):
         if key := _title_key(title):
             yield f"title:{row.kind.value}:{row.year or ''}:{key}"
@@ -47,5 +47,5 @@ def _url_key(url: str) -> str:
 
 def _title_key(title: str) -> str:
     text = unicodedata.normalize("NFKC", unicodedata.normalize("NFKC", title).casefold())
-    text = "".join(chr(ord(c) + 0x60) if "ぁ" <= c <= "ゖ" else c for c in text)
+    text = "".join(chr(ord(c) + 0x60) if "ぁ" <= c <= "ゖ" else c for c in text)  # Hiragana to katakana.
     return re.sub(r"[\W_ー]", "", text) or re.sub(r"\s", "", text)

@@ -8,6 +8,7 @@ once per distinct text, and text validation is skipped for a column that is clea
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
+from functools import partial
 from itertools import chain, compress
 from typing import Any, Final, TypeVar, overload
 
@@ -214,15 +215,8 @@ def _collect_identifiers(
     columns: list[list[tuple[Identifier, ...]]] = []
     for column, cells in texts.items():
         if column.value in _SCHEMES or column is WorkField.identifiers:
-            columns.append(
-                _parse_column(
-                    column,
-                    cells,
-                    lambda text, at=column: cell_parsers.parse_identifiers(at, text),
-                    (),
-                    report,
-                )
-            )  # type: ignore[misc]  # the default argument binds the loop variable
+            parse = partial(cell_parsers.parse_identifiers, column)
+            columns.append(_parse_column(column, cells, parse, (), report))
     if not columns:
         return [()] * count
     if len(columns) == 1:

@@ -7,7 +7,7 @@ from typing import Any
 from pyhanko.pdf_utils import generic
 
 from portal.core.digest import canonical_json, digest_bytes
-from portal.letters.verification.steps import ARCHIVED
+from portal.letters.verification.steps import ARCHIVED_ENTRY_KIND
 from portal.letters.verification.verdict import StepName
 from tests.letters.forgeries import ForgedFile, GenuineLetter, forgery
 from tests.letters.forgeries.genuine import make_issue_entry, make_log_proofs
@@ -275,7 +275,9 @@ def what_proves_certificates(letter: GenuineLetter) -> bytes:
 def an_archival_copy_with_other_words(letter: GenuineLetter) -> ForgedFile:
     """A forger with the log key registers altered content as the validation data of an archival copy."""
     pdf = a_page_painted_over(letter)
-    entry = json.loads(make_issue_entry({letter.edition: replace(letter.own, pdf=pdf)}, kind=ARCHIVED))
+    entry = json.loads(
+        make_issue_entry({letter.edition: replace(letter.own, pdf=pdf)}, kind=ARCHIVED_ENTRY_KIND)
+    )
     digests = entry["payload"]["editions"][letter.edition.value]
     digests |= {"size": len(letter.pdf), "original": digest_bytes(letter.pdf)}
     return ForgedFile(pdf, make_log_proofs([b"before", canonical_json(entry)])[1])

@@ -111,7 +111,7 @@ def wrong_in(session, house):
     editions = session.scalars(sa.select(Edition)).all()
     if sorted(one.edition for one in editions) != ["addressee", "public"]:
         yield f"the editions are {[one.edition for one in editions]}"
-    proof = log.find_inclusion_proof(session, issuance.ISSUED, issues[0].id) if issues else None
+    proof = log.find_inclusion_proof(session, issuance.ISSUED_ENTRY_KIND, issues[0].id) if issues else None
     for one in editions:
         verdict = verify_bytes(
             house.files.get(one.file_digest), certificate_pem=house.sealer.pem(),
@@ -165,7 +165,7 @@ def test_without_one_transaction_a_letter_would_be_half_registered(killed_at, mo
     append, parent = log.append, os.getpid()
 
     def later(session, act, kind, *arguments):
-        if kind == issuance.ISSUED and os.getpid() != parent:
+        if kind == issuance.ISSUED_ENTRY_KIND and os.getpid() != parent:
             session.commit()
             os.kill(os.getpid(), signal.SIGKILL)
         return append(session, act, kind, *arguments)

@@ -132,7 +132,7 @@ def everything(database):
     """What must be one: letters, numbers, log entries; and whether the count they rest on holds."""
     with database.sessions() as session:
         issues = session.scalars(sa.select(Issue)).all()
-        issued = session.scalar(sa.select(sa.func.count()).where(LogEntry.kind == issuance.ISSUED))
+        issued = session.scalar(sa.select(sa.func.count()).where(LogEntry.kind == issuance.ISSUED_ENTRY_KIND))
         reserved = session.scalar(
             sa.select(sa.func.count()).where(LogEntry.kind == "letters:letter:reserved")
         )

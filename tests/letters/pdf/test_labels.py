@@ -5,6 +5,7 @@ from datetime import date
 
 import pytest
 
+from portal.config import ROOT
 from portal.letters.pdf.labels import (
     KINDS,
     WORDS,
@@ -35,13 +36,10 @@ def test_both_languages_with_the_same_blanks(key):
 
 
 def test_every_word_is_used():
-    import portal.letters
-
     source = "".join(
         path.read_text(encoding="utf-8")
-        for pattern in ("layout*.py", "certificate*.py")
-        for path in __import__("pathlib").Path(portal.letters.__path__[0]).glob(pattern)
-        if path.name != "layout_words.py"
+        for path in (ROOT / "portal/letters/pdf").glob("*.py")
+        if path.name != "labels.py"
     )
     built = (
         "edition_",

@@ -258,8 +258,8 @@ def test_the_record_and_the_schedule_are_embedded_as_they_are():
 
 def test_same_projection_same_bytes_in_another_process():
     code = (
-        "import hashlib; from tests.lib.pdf.examples import sample; from portal.letters.pdf.letter import letter_pdf;"
-        "print(hashlib.sha256(letter_pdf(*sample(rehearsal=True))).hexdigest())"
+        "import hashlib; from tests.lib.pdf.examples import make_sample_letter; from portal.letters.pdf.letter import render_letter_pdf;"
+        "print(hashlib.sha256(render_letter_pdf(*make_sample_letter(rehearsal=True))).hexdigest())"
     )
     seen = set()
     for seed, epoch in (("0", "1"), ("4242", "1795219200")):

@@ -9,8 +9,8 @@ UNFILLED = """
 import importlib, sys
 importlib.import_module(sys.argv[1])
 from asn1crypto import core
-from portal.letters.seal.asn1_preload import types_with_tables
-kinds = list(types_with_tables())
+from portal.letters.seal.asn1_preload import iter_types_with_tables
+kinds = list(iter_types_with_tables())
 print(len(kinds), [kind.__qualname__ for kind in kinds if kind not in core._SETUP_CLASSES])
 """
 

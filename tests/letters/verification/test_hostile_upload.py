@@ -22,7 +22,7 @@ PAGES = 2_000
 MEASURE = """
 import json, resource, sys, time
 from pathlib import Path
-from portal.letters.verification.verifier import as_json, verify_in_subprocess
+from portal.letters.verification.verifier import verify_in_subprocess
 begun, own = time.monotonic(), time.process_time()
 verdict = verify_in_subprocess(
     Path(sys.argv[1]), certificate_pem=Path(sys.argv[2]).read_text(), log_vkey=None, proof_text=None,

@@ -26,7 +26,9 @@ def stamp(database: db.Database) -> None:
     """Stamp a database that was copied from the template with the newest migration."""
     with database.write.begin() as connection:
         connection.exec_driver_sql("CREATE TABLE alembic_version (version_num VARCHAR(32) PRIMARY KEY)")
-        connection.exec_driver_sql(f"INSERT INTO alembic_version VALUES ('{db.migrating._head()}')")
+        connection.exec_driver_sql(
+            f"INSERT INTO alembic_version VALUES ('{db.migrations._get_head_revision()}')"
+        )
 
 
 @pytest.fixture

@@ -150,7 +150,7 @@ def test_nothing_is_at_the_place_of_a_backup_that_failed(backup, house, monkeypa
     def full(*_: object):
         raise OSError(28, "No space left on device")
 
-    monkeypatch.setattr("portal.ops.backup.create.tables.lines", full)
+    monkeypatch.setattr("portal.ops.backup.dump.dump_table", full)
     with pytest.raises(OSError, match="No space"):
         create.create_backup(backup, now(), house=house)
     assert backup.read_bytes() == before

@@ -21,5 +21,5 @@ def set_migration(database: db.Database, number: str | None) -> None:
 
 @pytest.fixture
 def house(database, tmp_path) -> Installation:
-    set_migration(database, db.migrating._head())
+    set_migration(database, db.migrations._get_head_revision())
     return open_test_installation(tmp_path / "house")

@@ -119,8 +119,8 @@ def test_a_database_that_is_gone_leaves_the_rest(app):
 COUNT = """
 import sys
 from pathlib import Path
-from portal.ops.monitoring.metrics import Measures
-made = Measures(Path(sys.argv[1]))
+from portal.ops.monitoring.metrics import MetricsRecorder
+made = MetricsRecorder(Path(sys.argv[1]))
 for _ in range(int(sys.argv[2])):
     made.request("GET", "/", 200, 0.01)
 print("counted", flush=True)
@@ -158,7 +158,7 @@ def test_processes_are_added_up_and_ended_ones_still_count(tmp_path):
 
 def test_the_seconds_to_a_seal(monkeypatch, house):
     monkeypatch.setattr(
-        "portal.ops.monitoring.metrics.letters.seal_seconds", lambda _session, _act: (0.4, 2.5, 7200.0)
+        "portal.letters.metrics.list_sealing_durations", lambda _session, _act: (0.4, 2.5, 7200.0)
     )
     text = (
         MetricsRecorder(house.settings.metrics_dir).written({"database": True, "migrations": True}).decode()

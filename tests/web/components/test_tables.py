@@ -434,6 +434,4 @@ def test_statements_do_not_grow_with_the_rows(app, staff):
 
 
 def test_the_pure_part_knows_no_web_framework():
-    assert "flask" not in Path(tables.__file__).read_text(encoding="utf-8").lower().replace(
-        "`listing` is flask's", ""
-    )
+    assert not re.search(r"^\s*(from|import) flask", Path(tables.__file__).read_text("utf-8"), re.MULTILINE)

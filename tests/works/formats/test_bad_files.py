@@ -305,7 +305,7 @@ def test_a_bad_file_is_refused_with_the_reason_at_little_cost(trait, cost):
 @pytest.mark.asvs("5.2.1", "15.2.2")
 def test_what_gets_past_the_guard_dies_alone(monkeypatch):
     """The limits hold even if the guard knew nothing: the child dies, we get a sentence."""
-    blind = "from sandbox.main import main; from sandbox.sheet_bounds import Extent; Extent.look = lambda *_: None;"
+    blind = "from sandbox.main import main; from sandbox.sheet_bounds import SheetExtent; SheetExtent.look = lambda *_: None;"
     assert "from sandbox.main import main;" in workbook_reader.SANDBOX_BOOTSTRAP
     monkeypatch.setattr(
         workbook_reader,
