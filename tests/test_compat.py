@@ -74,5 +74,5 @@ def test_an_unknown_name_is_still_an_error():
 def test_an_old_module_can_still_be_run(monkeypatch, capsys):
     monkeypatch.setattr(sys, "argv", ["cli_api", "--help"])
     with pytest.raises(SystemExit, match="0"):
-        runpy.run_module("portal.cli_api", run_name="__main__")
+        runpy.run_module("portal.cli_api", run_name="__main__", alter_sys=True)
     assert "list-members" in capsys.readouterr().out
