@@ -12,7 +12,7 @@ branch_labels = None
 depends_on = None
 
 WORKS = ("works_row", "works_staged_row", "works_submitted_row")
-DETAILS = "what few works have: portal.works.fields.work.DETAILS"
+DETAILS = "what few works have: portal.works.rows.DETAILS"
 KEYS = dict(zip(WORKS, ("list_id", "upload_id", "submission_id"), strict=True))
 NEW_SCHEMES = ("wikidata", "ndl", "jpno", "madb")
 CO_OWNERS = ("list of names as typed", "list of names as typed, or of [name, share, whether it agrees]")

@@ -12,8 +12,8 @@ branch_labels = None
 depends_on = None
 
 COLUMNS = {
-    "row_keys": "by what each of its rows is known (portal.works.claims.decisions.known_by); null: an older one",
-    "answer": "of a member: portal.works.claim_rules.Answer; null: owned jointly, and nothing more said",
+    "row_keys": "by what each of its rows is known (portal.works.decided.known_by); null: an older one",
+    "answer": "of a member: portal.works.claiming.Answer; null: owned jointly, and nothing more said",
     "owner_ids": "of staff: whose it is, sorted; null: of all who listed it",
 }
 
