@@ -442,7 +442,7 @@ def test_without_the_lock_a_withdrawal_slips_past_the_freeze(stage_of, request, 
 
         monkeypatch.setattr(tally, "get_verdict", verdict)
         for module in (closing, answers):
-            monkeypatch.setattr(module.db, "lock", unlocked)
+            monkeypatch.setattr(module.db, "lock_row", unlocked)
         results = at_once(stage.freeze, lambda: stage.withdraw(0, key=new_id()))
         assert not any(isinstance(one, Exception) for one in results), results
     finally:
