@@ -99,8 +99,9 @@ class _Finder(MetaPathFinder):
         self, fullname: str, path: Sequence[str] | None, target: ModuleType | None = None
     ) -> ModuleSpec | None:
         if fullname in MODULES:
-            # `python -m` puts the origin in sys.argv[0], where click expects a path.
-            return ModuleSpec(fullname, _AliasLoader(), origin=__file__, is_package=fullname in _OLD_PACKAGES)
+            # `python -m` puts the origin in sys.argv[0], from which click takes the program's name.
+            origin = fullname.replace(".", "/") + ".py"
+            return ModuleSpec(fullname, _AliasLoader(), origin=origin, is_package=fullname in _OLD_PACKAGES)
         if fullname not in NAMES and fullname not in _OLD_PACKAGES:
             return None
         spec = PathFinder.find_spec(fullname, path, target)
