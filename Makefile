@@ -64,12 +64,14 @@ test: test-setup ## the tests that need only Python [ARGS="tests/jobs"] [SEED=1]
 test-integration: test-setup ## the tests that need a browser, PostgreSQL and other programs [ARGS=…] [SEED=1]
 	@$(PYTEST) -m integration $(ARGS)
 
+# Measure child processes too, whatever their working directory.
+MEASURED = COVERAGE_PROCESS_START=$(CURDIR)/pyproject.toml COVERAGE_FILE=$(CURDIR)/.coverage
 .PHONY: coverage
 coverage: test-setup ## branch coverage of make test, then of both tiers
 	@$(BIN)/coverage erase
-	@COVERAGE_PROCESS_START=$(CURDIR)/pyproject.toml $(PYTEST) -m 'not integration'
+	@$(MEASURED) $(PYTEST) -m 'not integration'
 	@$(BIN)/coverage combine -q && $(BIN)/coverage report --format=total
-	@COVERAGE_PROCESS_START=$(CURDIR)/pyproject.toml $(PYTEST) -m integration
+	@$(MEASURED) $(PYTEST) -m integration
 	@$(BIN)/coverage combine -q --append && $(BIN)/coverage report --skip-covered
 
 .PHONY: dist
