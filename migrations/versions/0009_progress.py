@@ -117,7 +117,7 @@ def downgrade() -> None:
 
 
 def _uploads(*changed: sa.Column) -> None:
-    """The table made anew: what waits in it is of another form, and is uploaded again."""
+    """Recreate the table. Pending uploads have the other format and must be uploaded again."""
     op.drop_table("works_upload")
     op.create_table(
         "works_upload",

@@ -210,7 +210,7 @@ def _claims_become_seats() -> None:
         )
 
 
-# --- SQLite makes a table anew to give it a key, or to take one from it --------------------------------
+# --- SQLite must rebuild a table to add or drop a key --------------------------------------------------
 
 
 def _seat_anew(without) -> None:

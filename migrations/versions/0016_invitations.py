@@ -167,7 +167,7 @@ def _take_back() -> None:
 
 
 def _rebuild(states, *, added: bool) -> None:
-    """A CHECK cannot be changed there: the table is written anew. Nothing refers to it but itself."""
+    """Rebuild the table, because SQLite cannot alter a CHECK. No other table refers to it."""
     columns = [*_old_columns(), *(_new_columns() if added else [])]
     constraints = [
         sa.CheckConstraint(_states(states), name=op.f("ck_invitation_state")),

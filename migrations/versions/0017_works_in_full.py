@@ -159,7 +159,7 @@ def _change(table, column, like, change) -> None:
 
 
 def _co_owners(which: int) -> None:
-    """Comments are PostgreSQL's; SQLite would write the tables anew for them."""
+    """Set column comments on PostgreSQL only; SQLite would rebuild the tables for them."""
     if op.get_bind().dialect.name == "sqlite":
         return
     for table in WORKS:

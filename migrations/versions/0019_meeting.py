@@ -120,7 +120,7 @@ def _rows(submission_id):
 
 
 def _pack() -> None:
-    """The keys of every submission, made anew from its works; and those that several members have."""
+    """Rebuild each submission's keys from its works, and the keys that several members share."""
     packed = _table("works_submitted_keys", "submission_id", "keys", "numbers")
     campaigns = defaultdict(list)
     for one in _submissions():
