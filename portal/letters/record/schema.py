@@ -22,11 +22,12 @@ from portal.letters.record.schedule import ScheduleRow, write_schedule
 from portal.signoffs.rounds import coalition
 
 FORMAT: Final = "rensho/letter/1"
-LAYOUT: Final = 4
+LAYOUT: Final = 5
 """The layout version for new records. Older records keep their own version.
 
 Version 4 drops the second name column if every member has one name, and uses Chinese and Korean glyph forms
-in the schedule too.
+in the schedule too. Version 5 adds salutations, closings, lists, tables, quotations, links and several
+recipients, and omits the schedule if the campaign collects no works lists.
 """
 OLDEST_LAYOUT: Final = 3
 """The oldest supported layout version (docs/decisions/0022)."""
