@@ -101,7 +101,7 @@ class BoardTotals:
         """Compute the totals of *lines*."""
         return cls(
             progress=Counter(line.progress for line in lines),
-            categories=tuple(sorted({line.category for line in lines})),
+            categories=tuple(sorted({line.category for line in lines} - {""})),
             on_roll=Counter(line.category for line in lines if line.on_roll),
             missing=Counter(line.category for line in lines if line.is_missing),
             taking_part=sum(bool(line.takes_part or line.answered_at) for line in lines),

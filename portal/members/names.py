@@ -100,8 +100,8 @@ def sort_members(
 ) -> tuple[M, ...]:
     """Return *members* sorted by *rule*. The sort is stable.
 
-    *categories* gives the category order for the ``category`` rule; other categories follow alphabetically.
-    Raises `ValueError` for an unknown rule.
+    *categories* gives the category order for the ``category`` rule; other categories follow alphabetically,
+    and members without one come last. Raises `ValueError` for an unknown rule.
     """
     rule = OrderRule(rule)
     positions = {name: position for position, name in enumerate(categories)}
@@ -111,6 +111,7 @@ def sort_members(
             return _alphabetical_key(member)
         if rule is OrderRule.category:
             group: tuple[Any, ...] = (
+                not member.category,
                 positions.get(member.category, len(positions)),
                 fold_latin(member.category),
             )
@@ -165,7 +166,7 @@ def describe_list_position(member: Nameable, rule: OrderRule | str) -> LazyMessa
         name = printed_name(member.names, "en")
         return msg("Listed alphabetically, by the name “%(name)s”.", name=name)
     initial = _reading_key(reading)[0][:1]
-    if rule is OrderRule.category:
+    if rule is OrderRule.category and member.category:
         return msg(
             "Listed in its category, under %(sign)s, by the reading %(reading)s.",
             sign=initial,

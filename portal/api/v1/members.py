@@ -43,7 +43,7 @@ class MemberEntry(RequestModel):
     names: Names
     reading: Annotated[ShortText, Field(description="In katakana; needed with a Japanese name.")] = ""
     kind: Literal["company", "association"] = "company"
-    category: Annotated[str, Field(min_length=1, max_length=64, examples=["animation"])]
+    category: Annotated[str, Field(max_length=64, examples=["animation"])] = ""
     country: Annotated[str, Field(pattern="^[A-Z]{2}$", description="ISO 3166-1.")] = "JP"
     weight: Annotated[int, Field(ge=1, le=1_000_000), ACCEPT_WHOLE_FLOAT] = 1
     corporate_number: ShortText | None = None

@@ -59,9 +59,11 @@ class VerbatimMessage(LazyMessage):
 
 def get_category_label(category: str) -> LazyMessage:
     """Return the translatable label of a category. ``publishing`` and ``出版`` give the same label."""
+    if not category:
+        return msg("no category")
     return _BY_KEY.get(_normalize_category(category)) or VerbatimMessage(category)
 
 
 def is_industry_category(category: str) -> bool:
     """Return whether a category names an industry, unlike "association" and "other"."""
-    return get_category_label(category).msgid not in _NON_INDUSTRY_CATEGORIES
+    return bool(category) and get_category_label(category).msgid not in _NON_INDUSTRY_CATEGORIES

@@ -67,7 +67,7 @@ class MemberForm(Form):
     name_en = StringField(_l("Legal name in Latin letters"), [Length(max=200)])
     name_ja = StringField(_l("Legal name in Japanese"), [Length(max=200)], render_kw={"lang": "ja"})
     name_kana = StringField(_l("Reading (katakana)"), [Length(max=200)], render_kw={"lang": "ja"})
-    category = StringField(_l("Category"), [InputRequired(), Length(max=64)])
+    category = StringField(_l("Category (optional)"), [Optional(), Length(max=64)])
     country = StringField(_l("Country code"), [InputRequired(), Length(max=2)], default="JP")
     weight = IntegerField(_l("Weight"), [InputRequired(), NumberRange(1, 1_000_000)], default=1)
     slug = StringField(_l("Your own code for it"), [Length(max=64)])

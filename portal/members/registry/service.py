@@ -317,7 +317,7 @@ def _query_members(
 def list_member_categories(session: Session, act: Actor) -> tuple[str, ...]:
     """Return the categories in use, sorted."""
     require_permission(act, Permission.member_read)
-    return tuple(sorted({row.category for row in _select_categories_and_countries(session)}))
+    return tuple(sorted({row.category for row in _select_categories_and_countries(session)} - {""}))
 
 
 def list_member_countries(session: Session, act: Actor) -> tuple[str, ...]:

@@ -52,6 +52,9 @@ COLUMNS: Final[Mapping[str, tuple[str, ...]]] = {
 }  # fmt: skip
 """Accepted headers for each column."""
 
+_CONTACT_HEADINGS: Final = frozenset({"contact", "連絡先"})
+"""Headers that mean the email address only if no other column does. Otherwise they hold a name or number."""
+
 _COMPANY: Final = {"", "company", "会社", "企業", "法人"}
 _ASSOCIATION: Final = {"association", "団体", "協会", "組合", "連盟"}
 
@@ -141,8 +144,6 @@ def _iter_row_errors(row: MemberRow) -> Iterator[tuple[str, LazyMessage]]:
 
 
 def _iter_attribute_errors(row: MemberRow) -> Iterator[tuple[str, LazyMessage]]:
-    if not row.category:
-        yield "category", msg("Give a category, such as animation, games, music or publishing.")
     if row.country not in get_member_country_codes():
         yield "country", msg("“%(code)s” is not a country code like JP, US or FR.", code=row.country)
     if row.kind not in {"company", "association"}:
@@ -220,8 +221,15 @@ def _build_file_error(sentence: LazyMessage, line: int = 1) -> ParsedMembersFile
     return ParsedMembersFile(problems=(FieldError(f"line {line}", sentence),))
 
 
+def _match_columns(header: list[str]) -> list[str | None]:
+    """Return the column that each header names, or None for a header that is ignored."""
+    headings = [_normalize_heading(cell) for cell in header]
+    has_email = any(_BY_HEADING.get(text) == "contact_email" for text in set(headings) - _CONTACT_HEADINGS)
+    return [None if has_email and text in _CONTACT_HEADINGS else _BY_HEADING.get(text) for text in headings]
+
+
 def _parse_rows(header: list[str], lines: list[tuple[int, list[str]]]) -> ParsedMembersFile:
-    columns = [_BY_HEADING.get(_normalize_heading(cell)) for cell in header]
+    columns = _match_columns(header)
     ignored = tuple(cell.strip() for cell, column in zip(header, columns, strict=True) if column is None)
     duplicated = {column for column in columns if column and columns.count(column) > 1}
     if duplicated:

@@ -131,7 +131,7 @@ def build_per_category_condition(categories: Iterable[str], at_least: int = 1) -
             RULE_PRESETS["simple majority"],
             *(
                 {"kind": "category_at_least", "category": category, "at_least": at_least}
-                for category in sorted(set(categories))
+                for category in sorted(set(categories) - {""})
             ),
         ],
     }
