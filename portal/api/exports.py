@@ -105,7 +105,11 @@ def _iter_table_items(act: Actor, table: str, house: Installation) -> Iterator[d
     operation, within = OPERATIONS[f"list_{table}"], EXPORT_TABLES[table].within
     arguments = {"house": house} if "house" in operation.takes else {}
     for parts in (
-        [dict.fromkeys(operation.parts, parent["id"]) for parent in _iter_table_items(act, within, house)]
+        [
+            dict.fromkeys(operation.parts, parent["id"])
+            for parent in _iter_table_items(act, within, house)
+            if table not in {"submissions", "claims"} or parent["collects_works"]
+        ]
         if within
         else [{}]
     ):

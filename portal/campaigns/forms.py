@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from flask_babel import lazy_gettext as _l
-from wtforms import SelectField, SelectMultipleField, StringField, TextAreaField
+from wtforms import BooleanField, HiddenField, SelectField, SelectMultipleField, StringField, TextAreaField
 from wtforms.validators import DataRequired, Length, Optional
 from wtforms.widgets import CheckboxInput, ListWidget
 
@@ -28,22 +28,24 @@ class CampaignForm(Form):
     summary_en = TextAreaField(_l("What it is about, in English"), validators=[Optional(), Length(max=4000)])
     summary_ja = TextAreaField(_l("What it is about, in Japanese"), validators=[Optional(), Length(max=4000)])
     addressee_en = StringField(
-        _l("Addressee: company, Latin letters"),
-        validators=[DataRequired(_l("Give the addressee’s name.")), Length(max=200)],
+        _l("Name of the organisation or person"), validators=[Optional(), Length(max=200)]
     )
-    addressee_ja = StringField(
-        _l("Addressee: company, in Japanese"), validators=[Optional(), Length(max=200)]
-    )
-    office_en = StringField(_l("Addressee: office or department"), validators=[Optional(), Length(max=200)])
+    addressee_ja = StringField(_l("Name in Japanese"), validators=[Optional(), Length(max=200)])
+    office_en = StringField(_l("Office or department (optional)"), validators=[Optional(), Length(max=200)])
     office_ja = StringField(
-        _l("Addressee: office or department, in Japanese"), validators=[Optional(), Length(max=200)]
+        _l("Office or department in Japanese (optional)"), validators=[Optional(), Length(max=200)]
     )
-    person_en = StringField(_l("Addressee: person"), validators=[Optional(), Length(max=200)])
-    person_ja = StringField(_l("Addressee: person, in Japanese"), validators=[Optional(), Length(max=200)])
-    address = TextAreaField(
-        _l("Addressee: postal address, a line each"), validators=[Optional(), Length(max=1000)]
+    person_en = StringField(_l("For the attention of (optional)"), validators=[Optional(), Length(max=200)])
+    person_ja = StringField(
+        _l("For the attention of, in Japanese (optional)"), validators=[Optional(), Length(max=200)]
     )
-    email = StringField(_l("Addressee: e-mail"), validators=[Optional(), Length(max=320)])
+    address = TextAreaField(_l("Postal address (optional)"), validators=[Optional(), Length(max=1000)])
+    email = StringField(_l("Email address (optional)"), validators=[Optional(), Length(max=320)])
+    recipients = TextAreaField(_l("Further recipients (optional)"), validators=[Optional(), Length(max=5000)])
+    cc = TextAreaField(_l("Copies to (optional)"), validators=[Optional(), Length(max=5000)])
+    collects_works = BooleanField(_l("Collect works lists"))
+    # Browsers omit an unticked checkbox. This marker distinguishes that from a form without the checkbox.
+    has_options = HiddenField(default="1")
     order_rule = SelectField(_l("Order in which the members are named"), choices=list(ORDER_LABELS.items()))
 
     def values(self) -> dict[str, Any]:
@@ -54,7 +56,10 @@ class CampaignForm(Form):
             return {code: text for code, text in texts.items() if text}
 
         lines = [line.strip() for line in (self.address.data or "").splitlines() if line.strip()]
+        lists = {key: self[key].data.splitlines() for key in ("recipients", "cc") if self[key].raw_data}
+        is_set = self.has_options.raw_data or self.collects_works.raw_data
         return {
+            **({"collects_works": bool(self.collects_works.data)} if is_set else {}),
             "title": both("title"),
             "summary": both("summary"),
             "addressee": {
@@ -63,6 +68,7 @@ class CampaignForm(Form):
                 "person": both("person") or None,
                 "address": {"en": lines},
                 "email": (self.email.data or "").strip() or None,
+                **lists,
             },
             "order_rule": self.order_rule.data,
         }

@@ -50,7 +50,7 @@ PARTICIPATION_TRANSITIONS: Final = {
 
 
 class Campaign(Base):
-    """A dispute with one addressee."""
+    """A matter on which the association writes to an addressee."""
 
     __tablename__ = "campaign"
 
@@ -68,6 +68,9 @@ class Campaign(Base):
     created_at: Mapped[datetime] = mapped_column(Instant)
     created_by: Mapped[str | None] = mapped_column(
         Id, sa.ForeignKey("person.id"), comment="None: the portal itself"
+    )
+    collects_works: Mapped[bool] = mapped_column(
+        server_default=sa.true(), comment="whether members submit works lists"
     )
 
 

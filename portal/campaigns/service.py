@@ -23,6 +23,8 @@ from portal.campaigns.models import (
     Stage,
     StageMove,
 )
+from portal.campaigns.recipients import get_recipient_lists, list_recipient_errors, normalize_addressee
+from portal.campaigns.works_setting import NO_WORKS_MESSAGE, check_setting_can_change, require_collects_works
 from portal.core import normalization
 from portal.core.actor import Actor, require_permission
 from portal.core.digest import digest_bytes, digest_of
@@ -36,6 +38,7 @@ from portal.members.names import OrderRule
 from portal.notifications import outbox
 
 __all__ = [
+    "NO_WORKS_MESSAGE",
     "STAGE_LABELS",
     "CampaignView",
     "Participant",
@@ -47,14 +50,17 @@ __all__ = [
     "get_campaign",
     "get_joined_campaign_ids",
     "get_participant",
+    "get_recipient_lists",
     "has_joined",
     "invite_members",
     "list_campaigns",
     "list_participants",
+    "list_recipient_errors",
     "list_stage_history",
     "lock_campaign",
     "may_answer_invitation",
     "move_stage",
+    "require_collects_works",
     "require_joined",
     "search_campaigns",
     "update_campaign",
@@ -75,7 +81,8 @@ STAGE_LABELS: dict[Stage, LazyMessage] = {
 class CampaignView:
     """A campaign, with texts keyed by language.
 
-    ``addressee`` has the same fields as in a letter's record, plus ``language`` and ``email``.
+    ``addressee`` has the same fields as in a letter's record, plus ``language`` and ``email``. It has
+    ``recipients`` and ``cc`` (lists of lines) only if there are any.
     """
 
     id: str
@@ -85,6 +92,7 @@ class CampaignView:
     stage: Stage
     order_rule: str
     created_at: datetime
+    collects_works: bool = True
 
 
 @dataclass(frozen=True)
@@ -118,9 +126,11 @@ def create_campaign(
     addressee: Mapping[str, Any],
     summary: Text,
     order_rule: str = "gojuon",
+    collects_works: bool = True,
 ) -> CampaignView:
     """Create a campaign in the outreach stage. Raises `ValidationError`."""
     require_permission(act, Permission.campaign_create)
+    addressee = normalize_addressee(addressee, {})
     _validate_campaign(title, addressee, order_rule)
     row = Campaign(
         id=new_id(),
@@ -132,6 +142,7 @@ def create_campaign(
         search_key=_build_search_key(title, addressee),
         created_at=act.at,
         created_by=act.person_id,
+        collects_works=collects_works,
     )
     session.add(row)
     session.flush()
@@ -148,11 +159,19 @@ def update_campaign(
     addressee: Mapping[str, Any],
     summary: Text,
     order_rule: str,
+    collects_works: bool | None = None,
 ) -> CampaignView:
-    """Update the title, addressee, summary and order rule. Raises `ValidationError` or `NotFound`."""
+    """Update a campaign. Raises `ValidationError` or `NotFound`.
+
+    *collects_works* and the addressee's ``recipients`` and ``cc`` keep their values if they are omitted.
+    """
     require_permission(act, Permission.campaign_edit)
-    _validate_campaign(title, addressee, order_rule)
     row = db.lock_row(session, Campaign, campaign_id)
+    addressee = normalize_addressee(addressee, row.addressee)
+    _validate_campaign(title, addressee, order_rule)
+    if collects_works is not None and collects_works != row.collects_works:
+        check_setting_can_change(session, campaign_id)
+        row.collects_works = collects_works
     row.title, row.addressee, row.summary = dict(title), dict(addressee), dict(summary)
     row.order_rule, row.search_key = order_rule, _build_search_key(title, addressee)
     log.append(session, act, "campaigns:campaign:edited", row.id, {"content": _digest_content(row)})
@@ -226,6 +245,7 @@ def invite_members(session: Session, act: Actor, *, campaign_id: str, member_ids
                 "title": dict(campaign.title),
                 "campaign_id": campaign_id,
                 "reader": seat.person_name,
+                "collects_works": campaign.collects_works,
             },
         )
     return len(new)
@@ -411,6 +431,7 @@ def _validate_campaign(title: Text, addressee: Mapping[str, Any], order_rule: st
         problems.append(FieldError("title_en", msg("Give the campaign a title.")))
     if not any(text.strip() for text in addressee.get("names", {}).values()):
         problems.append(FieldError("addressee_en", msg("Give the addressee’s name.")))
+    problems += list_recipient_errors(addressee)
     if order_rule not in set(OrderRule):
         problems.append(FieldError("order_rule", msg("There is no such order rule.")))
     if problems:
@@ -418,16 +439,26 @@ def _validate_campaign(title: Text, addressee: Mapping[str, Any], order_rule: st
 
 
 def _build_search_key(title: Text, addressee: Mapping[str, Any]) -> str:
-    return normalization.build_search_text([*title.values(), *addressee["names"].values()])
+    return normalization.build_search_text(
+        [*title.values(), *addressee["names"].values(), *addressee.get("recipients", ())]
+    )
 
 
 def _digest_content(row: Campaign) -> str:
-    return digest_of({"title": row.title, "addressee": row.addressee, "order": row.order_rule})
+    content = {"title": row.title, "addressee": row.addressee, "order": row.order_rule}
+    return digest_of(content if row.collects_works else {**content, "collects_works": False})
 
 
 def _to_campaign_view(row: Campaign) -> CampaignView:
     return CampaignView(
-        row.id, row.title, row.addressee, row.summary, row.stage, row.order_rule, row.created_at
+        row.id,
+        row.title,
+        row.addressee,
+        row.summary,
+        row.stage,
+        row.order_rule,
+        row.created_at,
+        row.collects_works,
     )
 
 

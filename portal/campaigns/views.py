@@ -48,6 +48,12 @@ def campaign_title(campaign_id: str) -> Mapping[str, str]:
         return {}
 
 
+@bp.app_template_global()
+def collects_works(campaign_id: str) -> bool:
+    """Return True if the campaign collects works lists, to decide which links a page shows."""
+    return db.read(service.get_campaign, current_actor(), campaign_id).collects_works
+
+
 PARTICIPATION_LABELS: dict[ParticipationState, tuple[LazyMessage, str]] = {
     ParticipationState.invited: (msg("asked"), "wait"),
     ParticipationState.joined: (msg("takes part"), "good"),
@@ -252,6 +258,8 @@ def _get_status_code(form: Form, problems: tuple[Any, ...]) -> int:
 def _to_form_data(campaign: service.CampaignView) -> dict[str, Any]:
     addressee = campaign.addressee
     values: dict[str, Any] = {"order_rule": campaign.order_rule, "email": addressee.get("email")}
+    values["collects_works"] = campaign.collects_works
+    values |= {key: "\n".join(lines) for key, lines in service.get_recipient_lists(addressee).items()}
     values["address"] = "\n".join(next(iter((addressee.get("address") or {}).values()), []))
     texts = {"title": campaign.title, "summary": campaign.summary, "addressee": addressee["names"]}
     texts |= {"office": addressee.get("office") or {}, "person": addressee.get("person") or {}}

@@ -32,12 +32,16 @@ from portal.works.views import charts
 
 def build_campaign_charts(found: CampaignStats, now: datetime) -> dict[str, ChartFigure]:
     """Return all of a campaign's charts by name, in page order."""
+    works_charts = (
+        (charts.build_kind_year_chart(found.works), build_territory_chart(found.works, found.bases))
+        if found.campaign.collects_works
+        else ()
+    )
     figures = (
         build_quorum_chart(found.vote),
         build_approvals_chart(found.vote, now),
         build_participation_chart(found.categories),
-        charts.build_kind_year_chart(found.works),
-        build_territory_chart(found.works, found.bases),
+        *works_charts,
         build_stage_chart(found),
         build_timeline_chart(found.happenings),
     )

@@ -62,7 +62,9 @@ EXHIBIT_COLUMNS: Final = (
 )
 
 
-def write_board_csv(lines: Iterable[BoardRow], heard: Mapping[str, LastContact]) -> bytes:
+def write_board_csv(
+    lines: Iterable[BoardRow], heard: Mapping[str, LastContact], *, with_works: bool = True
+) -> bytes:
     """Return the board's *lines* as CSV, with each member's progress and last contact."""
     rows: list[list[str | int]] = []
     for line in lines:
@@ -74,7 +76,7 @@ def write_board_csv(lines: Iterable[BoardRow], heard: Mapping[str, LastContact])
                 *names,
                 line.category,
                 line.progress.value,
-                line.works,
+                *([line.works] if with_works else []),
                 _format_time(line.read_at),
                 _format_time(line.answered_at),
                 _format_time(contact.at),
@@ -84,7 +86,8 @@ def write_board_csv(lines: Iterable[BoardRow], heard: Mapping[str, LastContact])
                 _format_time(reminded),
             ]
         )
-    return spreadsheet.write_safe_csv([BOARD_COLUMNS, *rows])
+    header = [column for column in BOARD_COLUMNS if with_works or column != "works"]
+    return spreadsheet.write_safe_csv([header, *rows])
 
 
 def _format_time(at: datetime | None) -> str:
@@ -154,7 +157,12 @@ def make_campaign_export_handler(files: TempFileStore) -> TaskHandler:
 def _collect_files(session: Session, act: Actor, *, campaign_id: str) -> dict[str, Callable[[], bytes]]:
     board = progress.get_campaign_board(session, act, campaign_id)
     paths: dict[str, Callable[[], bytes]] = {
-        "members.csv": partial(write_board_csv, board.lines, get_last_contacts(session, act, board)),
+        "members.csv": partial(
+            write_board_csv,
+            board.lines,
+            get_last_contacts(session, act, board),
+            with_works=board.campaign.collects_works,
+        ),
         "exhibits.csv": partial(
             write_exhibits_csv, evidence.list_exhibits(session, act, campaign_id=campaign_id)
         ),

@@ -34,14 +34,16 @@ def build_board_spec(board: CampaignBoard, language: str) -> TableSpec:
     states = tuple(
         (value.value, f"{label.render(language)} ({board.sums.progress[value]})")
         for value, (label, _tone) in PROGRESS_LABELS.items()
+        if board.campaign.collects_works or value is not MemberProgress.works
     )
+    works = TableColumn("works", msg("Works"), numeric=True, falls=True)
     categories = tuple((value, get_category_label(value)) for value in board.sums.categories)
     return TableSpec(
         columns=(
             TableColumn("name", msg("Member")),
             TableColumn("state", msg("How far")),
             TableColumn("last", msg("Last contact"), falls=True),
-            TableColumn("works", msg("Works"), numeric=True, falls=True),
+            *([works] if board.campaign.collects_works else []),
             TableColumn("category", msg("Category")),
         ),
         sort="name",
@@ -96,8 +98,8 @@ def _matches_vote_filter(selected: str, line: BoardRow, contacts: Mapping[str, L
     return not selected or (line.on_roll and (line.answered_at is None) == (selected == "missing"))
 
 
-def list_progress_steps(line: BoardRow) -> tuple[tuple[LazyMessage, str], ...]:
-    """Return a member's five progress steps, each with its state: ``done``, ``part``, ``no`` or ``open``."""
+def list_progress_steps(line: BoardRow, *, with_works: bool = True) -> tuple[tuple[LazyMessage, str], ...]:
+    """Return a member's progress steps, each with its state: ``done``, ``part``, ``no`` or ``open``."""
     part = dict.fromkeys((MemberProgress.waiting, MemberProgress.reserved, MemberProgress.abstained), "part")
     answer = {MemberProgress.approved: "done", **part}
     answered = "open" if line.answered_at is None else answer.get(line.progress, "no")
@@ -107,7 +109,7 @@ def list_progress_steps(line: BoardRow) -> tuple[tuple[LazyMessage, str], ...]:
     return (
         (msg("asked"), "done"),
         (msg("takes part"), takes_part),
-        (msg("works given"), "done" if line.submitted else "open"),
+        *([(msg("works given"), "done" if line.submitted else "open")] if with_works else []),
         (msg("has read"), "done" if read else "open"),
         (msg("has decided"), answered),
     )

@@ -46,6 +46,12 @@ class AddresseeEntry(RequestModel):
     person: LocalizedShortText = Field(default_factory=dict)
     address: LocalizedAddress = Field(default_factory=dict)
     email: Annotated[str, Field(max_length=320)] | None = None
+    recipients: Annotated[list[ShortText], Field(description="Further recipients. Unchanged if omitted.")] = (
+        Field(default_factory=list)
+    )
+    cc: Annotated[list[ShortText], Field(description="Who gets a copy. Unchanged if omitted.")] = Field(
+        default_factory=list
+    )
 
 
 class CampaignEntry(RequestModel):
@@ -55,11 +61,18 @@ class CampaignEntry(RequestModel):
     summary: LocalizedLongText = Field(default_factory=dict)
     addressee: AddresseeEntry
     order_rule: members.OrderRule = members.OrderRule.gojuon
+    collects_works: Annotated[
+        bool, Field(description="Whether members submit works lists. An update that omits it keeps it.")
+    ] = True
 
     def values(self) -> dict[str, Any]:
         """Return the arguments for the campaign service. An empty office or person becomes None."""
         values = self.model_dump(mode="json")
         values["addressee"] |= {key: values["addressee"][key] or None for key in ("office", "person")}
+        for key in {"recipients", "cc"} - self.addressee.model_fields_set:
+            del values["addressee"][key]
+        if "collects_works" not in self.model_fields_set:
+            del values["collects_works"]
         return values
 
 
@@ -71,10 +84,12 @@ class Addressee(ResponseModel):
     person: Texts
     address: dict[str, list[str]]
     email: str | None
+    recipients: list[str]
+    cc: list[str]
 
 
 class Campaign(ResponseModel):
-    """One dispute with one addressee."""
+    """A matter on which the association writes to an addressee."""
 
     id: str
     title: Texts
@@ -82,6 +97,7 @@ class Campaign(ResponseModel):
     summary: Texts
     addressee: Addressee
     order_rule: str
+    collects_works: bool
     created_at: datetime
 
 
@@ -150,7 +166,8 @@ class Exhibit(ResponseModel):
 
 def _serialize_campaign(view: campaigns.CampaignView) -> Campaign:
     texts = {key: view.addressee.get(key) or {} for key in ("names", "office", "person", "address")}
-    return Campaign.of(view, addressee={**texts, "email": view.addressee.get("email")})
+    lists = {key: view.addressee.get(key) or [] for key in ("recipients", "cc")}
+    return Campaign.of(view, addressee={**texts, **lists, "email": view.addressee.get("email")})
 
 
 @api.at("GET /campaigns", READ, msg("List the campaigns"))

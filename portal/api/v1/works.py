@@ -91,7 +91,8 @@ def _serialize_work(numbered: works.NumberedRow) -> Work:
 def list_submissions(session: Session, act: Actor, campaign_id: Id, paging: Paging) -> Page[Submission]:
     """List each member's latest submission."""
     require_permission(act, Permission.board_read)
-    latest = works.get_latest_submissions(session, campaigns.get_campaign(session, act, campaign_id).id)
+    campaigns.require_collects_works(session, campaigns.get_campaign(session, act, campaign_id).id)
+    latest = works.get_latest_submissions(session, campaign_id)
     return paging.page(map(Submission.of, latest.values()))
 
 
@@ -125,4 +126,5 @@ def list_claims(session: Session, act: Actor, campaign_id: Id, paging: Paging) -
     campaign_claims = works.list_work_claims(
         session, act, campaign_id=campaigns.get_campaign(session, act, campaign_id).id
     )
+    campaigns.require_collects_works(session, campaign_id)
     return paging.page(_serialize_claim(claim, campaign_id) for claim in campaign_claims)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import replace
 from datetime import datetime
+from functools import partial
 
 from flask import Response, render_template
 from flask.typing import ResponseReturnValue
@@ -49,7 +50,7 @@ def board(campaign_id: str) -> ResponseReturnValue:
         chart=_build_approvals_chart(campaign_board, act),
         answers=_count_answers_by_category(campaign_board) if open_ else {},
         contacts=last_contacts,
-        rungs=filters.list_progress_steps,
+        rungs=partial(filters.list_progress_steps, with_works=campaign_board.campaign.collects_works),
         reminds=open_ and act.may(Permission.round_remind),
         upcoming=db.read(reminders.get_next_reminder_time, act, round_id=campaign_board.round.id)
         if open_ and campaign_board.round
@@ -72,7 +73,7 @@ def export(campaign_id: str) -> ResponseReturnValue:
         spec, replace(get_table_listing(spec).wanted, page=1), campaign_board, last_contacts
     )
     return Response(
-        exports.write_board_csv(page.rows, last_contacts),
+        exports.write_board_csv(page.rows, last_contacts, with_works=campaign_board.campaign.collects_works),
         mimetype="text/csv",
         headers={"Content-Disposition": "attachment; filename=board.csv"},
     )

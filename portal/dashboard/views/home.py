@@ -136,15 +136,16 @@ def _build_checklist(steps: MemberChecklist) -> list[dict[str, Any]]:
     # The sign-off page shows the whole text, so answering on the latest revision implies reading it.
     answered = steps.ballot and steps.ballot.answered and steps.ballot.round.revision_id
     read = bool(steps.read_at or (steps.revision and answered == steps.revision.id))
+    works_item = {
+        "title": msg("Give your works"),
+        "text": _describe_works_status(steps),
+        "state": "done" if submitted else ("now" if joined else "later"),
+        "href": url_for("works.show", campaign_id=campaign_id) if joined else None,
+        "action": msg("Open the works list") if joined else None,
+    }
     items: list[dict[str, Any]] = [
         _build_participation_item(steps),
-        {
-            "title": msg("Give your works"),
-            "text": _describe_works_status(steps),
-            "state": "done" if submitted else ("now" if joined else "later"),
-            "href": url_for("works.show", campaign_id=campaign_id) if joined else None,
-            "action": msg("Open the works list") if joined else None,
-        },
+        *([works_item] if steps.campaign.collects_works else []),
         {
             "title": msg("Read the draft"),
             "text": _describe_draft_status(steps),

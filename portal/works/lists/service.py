@@ -446,6 +446,9 @@ def open_list_for_editing(
             reason=None,
             changed_at=act.at,
         )
+        # The lock keeps staff from turning works lists off while the first list is being created.
+        campaigns.lock_campaign(session, campaign_id)
+        campaigns.require_collects_works(session, campaign_id)
         session.add(row)
         session.flush()
     row = db.lock_row(session, WorksList, row.id)

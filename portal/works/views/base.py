@@ -4,15 +4,16 @@ from __future__ import annotations
 
 from typing import Any, cast
 
-from flask import Blueprint, Response, current_app, redirect, render_template, url_for
+from flask import Blueprint, Response, current_app, redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.core.actor import Actor
-from portal.core.errors import NotFound
+from portal.core.errors import Conflict, NotFound
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.tasks.service import TempFileStore
+from portal.web.context import current_actor
 from portal.web.responses import build_content_disposition
 from portal.works.fields.columns import WorkField
 from portal.works.fields.identifiers import SCHEME_NAMES
@@ -54,6 +55,15 @@ COLUMN_LABELS: dict[str, LazyMessage | str] = {
     WorkField.reservation: msg("Reserved where"),
     **{scheme.value: name for scheme, name in SCHEME_NAMES.items()},
 }
+
+
+@bp.before_request
+def reject_campaign_without_works() -> None:
+    """Reject every works page of a campaign that collects no lists. Runs after the access check."""
+    if campaign_id := (request.view_args or {}).get("campaign_id"):
+        act = current_actor()
+        if not db.read(campaigns.get_campaign, act, campaign_id).collects_works:
+            raise Conflict(campaigns.NO_WORKS_MESSAGE)
 
 
 def require_member_id(act: Actor) -> str:

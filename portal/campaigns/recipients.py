@@ -1,0 +1,67 @@
+"""Further recipients and cc entries: lines of plain text that are stored with a campaign's addressee."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import Any, Final
+
+from portal.core.errors import FieldError
+from portal.core.i18n.messages import msg
+from portal.lib.pdf.canvas import get_serif_family
+from portal.lib.pdf.text.font_fallback import find_unprintable_char
+from portal.lib.pdf.text.line_breaks import wrap_to_width
+
+KEYS: Final = ("recipients", "cc")
+MAX_ENTRIES: Final = 20
+MAX_LENGTH: Final = 200
+MAX_BLOCK_LINES: Final = 20
+"""Printed lines available to further recipients. The address block must fit on the first page."""
+_FONT_SIZE, _BLOCK_WIDTH = 10.5, 252  # In points, as in `portal.letters.pdf.page_template`.
+
+
+def get_recipient_lists(addressee: Mapping[str, Any]) -> dict[str, list[str]]:
+    """Return the addressee's ``recipients`` and ``cc``, omitting a list that is empty."""
+    return {key: list(addressee[key]) for key in KEYS if addressee.get(key)}
+
+
+def normalize_addressee(addressee: Mapping[str, Any], previous: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the addressee as it is stored, without blank entries or empty lists.
+
+    A list that *addressee* does not mention is taken from *previous*, so older clients do not erase it.
+    """
+    lists = {
+        key: [" ".join(line.split()) for line in addressee.get(key, previous.get(key)) or () if line.strip()]
+        for key in KEYS
+    }
+    return {key: value for key, value in addressee.items() if key not in KEYS} | get_recipient_lists(lists)
+
+
+def list_recipient_errors(addressee: Mapping[str, Any]) -> list[FieldError]:
+    """Return an error for each list that is too long and each entry that cannot be printed."""
+    if errors := list(_iter_entry_errors(addressee)):
+        return errors
+    bold = get_serif_family("ja", bold=True)
+    printed = (
+        wrap_to_width(line, bold, _FONT_SIZE, _BLOCK_WIDTH) for line in addressee.get("recipients", ())
+    )
+    if sum(map(len, printed)) > MAX_BLOCK_LINES:
+        message = msg("The recipients do not fit on the first page. Shorten them, or list some as copies.")
+        return [FieldError("recipients", message)]
+    return []
+
+
+def _iter_entry_errors(addressee: Mapping[str, Any]) -> Iterator[FieldError]:
+    for key, lines in get_recipient_lists(addressee).items():
+        if len(lines) > MAX_ENTRIES:
+            yield FieldError(key, msg("Enter at most %(n)s recipients.", n=MAX_ENTRIES))
+        for line in lines[:MAX_ENTRIES]:
+            if len(line) > MAX_LENGTH:
+                yield FieldError(key, msg("Each recipient can have at most %(n)s characters.", n=MAX_LENGTH))
+            elif code := find_unprintable_char(line) or find_unprintable_char(line, "serif-bold"):
+                yield FieldError(
+                    key,
+                    msg(
+                        "No typeface of the letter has the character %(code)s; write it another way.",
+                        code=code,
+                    ),
+                )

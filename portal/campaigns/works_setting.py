@@ -1,0 +1,51 @@
+"""Rules for a campaign's "Collect works lists" setting."""
+
+from __future__ import annotations
+
+from typing import Final
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
+from portal.campaigns.models import Campaign
+from portal.core.errors import Conflict, FieldError, ValidationError
+from portal.core.i18n.messages import msg
+from portal.db import Id
+
+NO_WORKS_MESSAGE: Final = msg("This campaign does not collect works lists.")
+
+# These tables belong to higher layers, whose models cannot be imported here. They are only read.
+_LISTS: Final = sa.table("works_list", sa.column("campaign_id", Id))
+_LETTERS: Final = sa.table("letter", sa.column("id", Id), sa.column("campaign_id", Id))
+_ROUNDS: Final = sa.table("round", sa.column("letter_id", Id), sa.column("state"))
+
+
+def require_collects_works(session: Session, campaign_id: str) -> None:
+    """Raise `Conflict` if the campaign collects no works lists. The caller must check access."""
+    if session.scalar(sa.select(Campaign.collects_works).where(Campaign.id == campaign_id)) is False:
+        raise Conflict(NO_WORKS_MESSAGE)
+
+
+def check_setting_can_change(session: Session, campaign_id: str) -> None:
+    """Raise `ValidationError` if a list or a vote depends on the setting. The caller locks the campaign.
+
+    A carried vote counts even after its letter is issued, because supplements reuse its frame.
+    """
+    has_vote = sa.exists().where(
+        _LETTERS.c.campaign_id == campaign_id,
+        _ROUNDS.c.letter_id == _LETTERS.c.id,
+        _ROUNDS.c.state.in_(("open", "carried")),
+    )
+    if session.scalar(sa.select(has_vote)):
+        message = msg(
+            "You cannot change “Collect works lists” while a vote is open or after one has passed. "
+            "Cancel the open vote, or start a new campaign."
+        )
+    elif session.scalar(sa.select(sa.exists().where(_LISTS.c.campaign_id == campaign_id))):
+        message = msg(
+            "You cannot turn off “Collect works lists” because a member has already started a list. "
+            "Start a new campaign for a letter without works lists."
+        )
+    else:
+        return
+    raise ValidationError([FieldError("collects_works", message)])
