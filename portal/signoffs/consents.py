@@ -37,12 +37,15 @@ class Listing(StrEnum):
 
 @dataclass(frozen=True)
 class Consents:
-    """The five consents of an approval. ``corrections`` lets it carry over editorial corrections."""
+    """The consents of an approval. ``corrections`` lets it carry over editorial corrections.
+
+    ``listing`` is None if the letter has no schedule of works, because the member was not asked.
+    """
 
     text: bool
     mandate: bool
     naming: Naming
-    listing: Listing
+    listing: Listing | None
     corrections: bool
 
     def as_json(self) -> dict[str, Any]:
@@ -50,13 +53,13 @@ class Consents:
             "text": self.text,
             "mandate": self.mandate,
             "naming": self.naming.value,
-            "listing": self.listing.value,
+            **({} if self.listing is None else {"listing": self.listing.value}),
             "corrections": self.corrections,
         }
 
 
-def parse_consents(value: Mapping[str, Any]) -> Consents:
-    """Parse an approval's consents from JSON.
+def parse_consents(value: Mapping[str, Any], *, with_listing: bool = True) -> Consents:
+    """Parse an approval's consents from JSON. ``listing`` is ignored unless *with_listing* is true.
 
     Raises `ValidationError` if a choice is missing or invalid, or ``text`` or ``mandate`` is not given.
     """
@@ -72,20 +75,19 @@ def parse_consents(value: Mapping[str, Any]) -> Consents:
             problems.append(FieldError(key, sentence))
     if value.get("naming") not in set(Naming):
         problems.append(FieldError("naming", msg("Choose how your company may be named.")))
-    if value.get("listing") not in set(Listing):
+    if with_listing and value.get("listing") not in set(Listing):
         problems.append(FieldError("listing", msg("Choose where your works may be listed.")))
     if not isinstance(value.get("corrections"), bool):
         problems.append(FieldError("corrections", msg("Say whether editorial corrections are allowed.")))
     if problems:
         raise ValidationError(problems)
-    return Consents(
-        True, True, Naming(value["naming"]), Listing(value["listing"]), corrections=value["corrections"]
-    )
+    listing = Listing(value["listing"]) if with_listing else None
+    return Consents(True, True, Naming(value["naming"]), listing, corrections=value["corrections"])
 
 
 def parse_stored_consents(value: Mapping[str, Any] | None) -> Consents | None:
     """Parse stored consents. Returns None for a decision that has none."""
-    return None if value is None else parse_consents(value)
+    return None if value is None else parse_consents(value, with_listing="listing" in value)
 
 
 CONSENT_KEYS: Final = ("text", "mandate", "naming", "listing", "corrections")
@@ -96,7 +98,7 @@ def _load_wording() -> Mapping[str, Any]:
     return tomllib.loads((Path(__file__).resolve().parent / "consents.toml").read_text(encoding="utf-8"))
 
 
-def get_consent_texts() -> dict[str, Any]:
+def get_consent_texts(*, with_listing: bool = True) -> dict[str, Any]:
     """Return the wording to freeze in a round: ``{"version": …, "texts": {consent: {language: text}}}``."""
     value = _load_wording()
     texts = {
@@ -105,6 +107,7 @@ def get_consent_texts() -> dict[str, Any]:
             for language, words in value[key].items()
         }
         for key in CONSENT_KEYS
+        if with_listing or key != "listing"
     }
     return {"version": value["version"], "texts": texts}
 

@@ -20,6 +20,7 @@ from portal.signoffs.consents import Consents, parse_consents
 from portal.signoffs.dto import RoundView
 from portal.signoffs.models import Decision, RollEntry, Round, RoundState
 from portal.signoffs.receipts.document import DisplayedDigests
+from portal.signoffs.rounds.frame import has_schedule
 from portal.works import service as works
 
 MAX_REASON: Final = 2_000
@@ -145,7 +146,7 @@ def validate_answer_content(
             )
     if decision in {Decision.abstain, Decision.decline}:
         return None, None
-    parsed_consents = parse_consents(consents or {})
+    parsed_consents = parse_consents(consents or {}, with_listing=has_schedule(view.frame))
     if decision is Decision.approve:
         return parsed_consents, None
     section = (reservation or {}).get("section_id", "")

@@ -34,7 +34,7 @@ FOLDERS: Final[Mapping[str, LazyMessage]] = {
     ),
 }
 FILES: Final[tuple[tuple[str, LazyMessage], ...]] = (
-    (r".*/letter\.[a-z]+\.pdf", msg("the sealed letter, with the record and the schedule of works embedded")),
+    (r".*/letter\.[a-z]+\.pdf", msg("the sealed letter, with its data embedded")),
     (
         r".*/letter\.[a-z]+\.archival\.pdf",
         msg("the same letter with what its seal can be checked with in later years"),

@@ -163,11 +163,12 @@ def _collect_edition_files(
     paths: dict[str, Fetch] = {}
     if view.copy:
         paths[f"{name}/letter.{name}.archival.pdf"] = partial(house.files.get, view.copy.file_digest)
+    if projection["schedule"]:
+        paths[f"{name}/schedule.{name}.csv"] = partial(house.files.get, view.schedule_digest)
+        paths[f"{name}/schedule.{name}.xlsx"] = workbook
     return paths | {
         f"{name}/letter.{name}.pdf": partial(house.files.get, view.file_digest),
         f"{name}/record.{name}.json": partial(_dump_json, projection),
-        f"{name}/schedule.{name}.csv": partial(house.files.get, view.schedule_digest),
-        f"{name}/schedule.{name}.xlsx": workbook,
     }
 
 

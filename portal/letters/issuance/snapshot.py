@@ -11,13 +11,14 @@ from sqlalchemy.orm import Session
 
 from portal.core.actor import Actor
 from portal.core.errors import Conflict
-from portal.core.i18n.messages import msg
+from portal.core.i18n.messages import get_localized_text, msg
 from portal.letters.installation import Installation
 from portal.letters.issuance.vote_summary import build_vote_summary
 from portal.letters.record import schema as records
 from portal.letters.register import queries
 from portal.members import names
 from portal.signoffs.dto import IssuanceSnapshot, SignoffView
+from portal.signoffs.rounds.frame import has_schedule
 from portal.works import service as works
 
 
@@ -78,7 +79,7 @@ def _collect_works(
     listing = {
         signoff.member_id: records.Consent(signoff.consents.listing.value)
         for signoff in frozen.signoffs
-        if signoff.consents
+        if signoff.consents and signoff.consents.listing
     }
     positions = {member_id: position for position, member_id in enumerate(order)}
     # Use the submission that each member signed, which may be newer than the one on the roll.
@@ -124,7 +125,7 @@ def _build_letter_content(
         rehearsal=house.settings.rehearsal,
         association=frame["association"],
         addressee=frame["addressee"],
-        delivery=frame["delivery"],
+        delivery=_complete_delivery(frame["delivery"], languages),
         subject=dict(document.subject),
         revision={"number": frozen.revision_number, "digest": frozen.revision_digest},
         sections=document.as_json()["sections"],
@@ -163,7 +164,15 @@ def _build_letter_content(
         coalition=frame.get("coalition"),
         paper=frame.get("paper") or "a4",
         annexed=frame.get("translation") == "annex",
+        has_schedule=has_schedule(frame),
     )
+
+
+def _complete_delivery(delivery: Mapping[str, str], languages: tuple[str, ...]) -> dict[str, str]:
+    """Return the delivery line with a fallback for each language that it lacks, or nothing if it is empty."""
+    if not delivery:
+        return {}
+    return {**{language: get_localized_text(delivery, language) for language in languages}, **delivery}
 
 
 def reject_hidden_names(full: Mapping[str, Any]) -> None:

@@ -24,6 +24,7 @@ from portal.signoffs.amendment_rules import AmendmentView
 from portal.signoffs.dto import IssuanceSnapshot, RollLine, SignoffView
 from portal.signoffs.quorum.evaluation import ConditionResult
 from portal.signoffs.receipts import labels
+from portal.signoffs.rounds.frame import has_schedule
 from portal.works.stats import submission_works_stats
 
 
@@ -54,7 +55,7 @@ def build_vote_summary(
         "works": summarize_works(listed),
         "amendments": summarize_amendments(round_.amendments),
         "answers": {member: summarize_answer(signoff, languages[0]) for member, signoff in answers.items()},
-        "territories": _summarize_territories(session, frozen),
+        "territories": _summarize_territories(session, frozen) if has_schedule(frozen.frame) else None,
         **_summarize_history(session, act, frozen.campaign_id, languages),
     }
 

@@ -104,6 +104,8 @@ def _build_letter_table(letter: LayoutContext) -> TableBlock:
         ("reference", letter.reference),
         ("date", format_letter_date(letter.day, letter.main, languages)),
         ("addressee", "\n".join(dict.fromkeys(record["addressee"]["names"].values()))),
+        ("recipients", "\n".join(record["addressee"].get("recipients", ()))),
+        ("copies", "\n".join(record["addressee"].get("cc", ()))),
         ("subject_plain", "\n".join(text for _, text in letter.said(record["subject"]))),
         (
             "revision",
@@ -233,7 +235,7 @@ def _build_digests_table(letter: LayoutContext) -> TableBlock:
     fields = [
         ("full_record", digest_of(dict(record))),
         ("commitment", compute_commitment(record)),
-        ("schedule_digest", str(record["schedule"]["digest"])),
+        ("schedule_digest", str(record["schedule"]["digest"]) if letter.has_schedule else ""),
         ("mandate_digest", str((record.get("mandate") or {}).get("digest") or "")),
         ("log_origin", str(log.get("origin") or "")),
         ("log_key", str(log.get("vkey") or "")),

@@ -52,6 +52,8 @@ def layout_certificate_charts(letter: LayoutContext) -> Iterator[FlowBlock]:
     for name, part, draw in charts:
         if not summary.get(part):
             continue
+        if part == "categories" and not any(row["category"] for row in summary[part]):
+            continue
         yield build_heading(multilingual_label(name, letter.languages), letter.main, level=3)
         if part == "territories":
             for language in letter.languages:
@@ -112,9 +114,13 @@ def _build_quorum_chart(letter: LayoutContext, summary: Mapping[str, Any], name:
     )
 
 
+def _get_category_name(category: str, language: str) -> str:
+    return get_category_name(category, language) if category else word("no_category", language)
+
+
 def _format_category(letter: LayoutContext, typed: str) -> str:
     """Return a category's name in the letter's languages if it is well known, otherwise as entered."""
-    return " / ".join(dict.fromkeys(get_category_name(typed, language) for language in letter.languages))
+    return " / ".join(dict.fromkeys(_get_category_name(typed, language) for language in letter.languages))
 
 
 _PARTS = ("approved", "other", "unanswered")
@@ -125,7 +131,7 @@ def _build_categories_chart(letter: LayoutContext, summary: Mapping[str, Any], n
     names = [multilingual_label(f"part_{part}", letter.languages) for part in _PARTS]
     part_labels = [word(f"part_{part}", letter.main) for part in _PARTS]
     description = "; ".join(
-        f"{get_category_name(row['category'], letter.main)}: "
+        f"{_get_category_name(row['category'], letter.main)}: "
         + ", ".join(f"{label} {row[part]}" for label, part in zip(part_labels, _PARTS, strict=True))
         for row in rows
     )

@@ -31,8 +31,9 @@ def render_letter_pdf(
     """Render the unsealed PDF/A-3 of one edition.
 
     *projection* is the edition's ``rensho/letter/1`` record, and *schedule_csv* is the content of
-    ``schedule.<edition>.csv``. Both are embedded unchanged, the record in canonical form. Of *pictures*, only
-    those that the record refers to (`portal.letters.record.images`) are used.
+    ``schedule.<edition>.csv`` (ignored if the record has no schedule).
+    Both are embedded unchanged, the record in canonical form. Of *pictures*, only those that the
+    record refers to (`portal.letters.record.images`) are used.
 
     Raise `portal.lib.pdf.text.font_fallback.MissingGlyphError` or `UnprintableTextError` for text that cannot
     be printed; both are `ValueError` subclasses that name the string. Raise `ValueError` for an unsupported
@@ -42,7 +43,9 @@ def render_letter_pdf(
         raise ValueError(f"this record is to be laid out by version {projection['layout']}, not {LAYOUT}")
     letter = LayoutContext(projection, {image.digest: image for image in pictures})
     sheet = PdfCanvas(_build_metadata(letter), letter.size)
-    pages = paginate_blocks(_layout_letter(letter, read_schedule(schedule_csv)), letter.frame)
+    pages = paginate_blocks(
+        _layout_letter(letter, read_schedule(schedule_csv) if letter.has_schedule else ()), letter.frame
+    )
     draw_pages(sheet, pages, letter.frame, PageDecorator(letter))
     del pages  # Free the rows' memory before building the file.
     for attachment in _build_attachments(letter, schedule_csv):
@@ -59,8 +62,9 @@ def _layout_letter(letter: LayoutContext, works: Sequence[ScheduleRow]) -> Itera
         yield from layout_letter_body(letter, language)
     yield from layout_signatories(letter)
     yield from layout_countersignatures(letter)
-    yield from layout_schedule(letter, works)
-    yield from layout_exhibits(letter, after_schedule=True)
+    if letter.has_schedule:
+        yield from layout_schedule(letter, works)
+    yield from layout_exhibits(letter, after_schedule=letter.has_schedule)
     yield from layout_translations(letter)
     yield from layout_draft_notice(letter, letter.draft) if letter.draft else layout_verification_page(letter)
 
@@ -80,7 +84,8 @@ def _build_metadata(letter: LayoutContext) -> PdfMetadata:
 def _build_attachments(letter: LayoutContext, schedule_csv: bytes) -> list[PdfAttachment]:
     stem, main = letter.file_stem, letter.main
     record = canonical_json(dict(letter.record))
-    return [
+    attachments = [
         PdfAttachment(f"record.{stem}.json", "application/json", "Data", label("file_record", main), record),
         PdfAttachment(f"schedule.{stem}.csv", "text/csv", "Data", label("file_schedule", main), schedule_csv),
     ]
+    return attachments if letter.has_schedule else attachments[:1]

@@ -5,7 +5,7 @@ The text area is 43 full-width characters of 10.5 points wide, so that a line of
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import date
 from functools import cached_property
@@ -20,9 +20,10 @@ from portal.letters.pdf.labels import (
     multilingual_label,
 )
 from portal.letters.pdf.labels import label as word
+from portal.letters.record.dates import has_fixed_labels
 from portal.lib.pdf.canvas import GREY, HAIRLINE_GREY, Colour, PdfCanvas, get_sans_family, get_serif_family
 from portal.lib.pdf.images import PdfImage
-from portal.lib.pdf.pagination import DrawingBlock, PageFrame, TextBlock
+from portal.lib.pdf.pagination import DrawingBlock, FlowBlock, PageFrame, TextBlock
 from portal.lib.pdf.tables import PdfColumn, PdfRow, PdfTableStyle, TableBlock
 from portal.lib.pdf.text.line_breaks import wrap_to_width
 from portal.lib.pdf.text.outlines import draw_text_outlines
@@ -124,22 +125,44 @@ class LayoutContext:
     def file_stem(self) -> str:
         return str(self.record.get("edition") or "draft")
 
+    @property
+    def has_schedule(self) -> bool:
+        """Whether the letter has a schedule of works. Before layout 5, every letter has one."""
+        return self.record["layout"] < 5 or self.record["schedule"] is not None
+
+    def shows_labels(self, language: str) -> bool:
+        """Return False if fixed labels would be foreign in the text in *language* and are omitted."""
+        return self.record["layout"] < 5 or has_fixed_labels(language)
+
+    def get_local_date(self, language: str) -> str | None:
+        """Return the letter's date as the record stores it for a language without fixed labels."""
+        return None if self.shows_labels(language) else str(self.record["dates"][language])
+
     def one(self, by_language: Mapping[str, Any] | None, language: str) -> Any:
         """Return the value in *language*, falling back to the letter's languages, then any, then None."""
         if not by_language:
             return None
-        for candidate in (language, *self.languages, *by_language):
+        # From layout 5, the last resort is English and does not depend on the order of the record's keys.
+        others = ("en", *sorted(by_language)) if self.record["layout"] >= 5 else by_language
+        for candidate in (language, *self.languages, *others):
             if by_language.get(candidate):
                 return by_language[candidate]
         return None
 
     def said(self, by_language: Mapping[str, Any] | None) -> list[tuple[str, str]]:
-        """Return (language, text) pairs in the letter's language order, without duplicate texts."""
+        """Return (language, text) pairs in the letter's language order, without duplicate texts.
+
+        From layout 5, a text that exists in none of the letter's languages is returned in another one.
+        """
         texts: dict[str, str] = {}
         for language in self.languages:
             text = (by_language or {}).get(language)
             if text and text not in texts.values():
                 texts[language] = str(text)
+        if not texts and by_language and self.record["layout"] >= 5:
+            return [
+                (tag, str(by_language[tag])) for tag in ("en", *sorted(by_language)) if by_language.get(tag)
+            ][:1]
         return list(texts.items())
 
 
@@ -264,11 +287,13 @@ class PageDecorator:
                 sheet.words(
                     frame.left, high - 52, _truncate_line(left, 340, 8.5), 8.5, style=style, colour=GREY
                 )
-                day = format_western_date(letter.day, letter.main)
+                day = letter.get_local_date(letter.main) or format_western_date(letter.day, letter.main)
                 sheet.words(frame.right, high - 52, day, 8.5, style=style, align="right", colour=GREY)
-            foot = word("page", letter.main, page=page, pages=pages)
+            is_labelled = letter.shows_labels(letter.main)
+            foot = word("page", letter.main, page=page, pages=pages) if is_labelled else f"{page} / {pages}"
             sheet.words(frame.right, 42, foot, 8.5, style=style, align="right", colour=GREY)
-            sheet.words(frame.left, 42, self._what, 8.5, style=style, colour=GREY)
+            if is_labelled or page > 1 or self._what != letter.edition:
+                sheet.words(frame.left, 42, self._what, 8.5, style=style, colour=GREY)
         if page > 1:
             sheet.rule(frame.left, high - 58, frame.right, weight=0.4, colour=HAIRLINE_GREY)
 
@@ -309,12 +334,14 @@ def build_reference_block(letter: LayoutContext, language: str) -> DrawingBlock:
     )
     rows = [(word("reference", language), letter.reference)] if letter.reference else []
     rows.append((word("date", language), format_letter_date(letter.day, language, letter.languages)))
+    if local_date := letter.get_local_date(language):
+        rows = [("", text) for text in (letter.reference, local_date) if text]
     label = max(note.width(name) for name, _ in rows) * 8.5 / 1000 + 10
     value = max(plain.width(text) for _, text in rows) * SIZE / 1000
     lines: list[tuple[str, bool]] = [
         (line, strong)
         for text, strong in get_addressee_lines(letter, language)
-        for line in wrap_to_width(text, bold if strong else plain, SIZE, 252)
+        for line in wrap_to_width(text, bold if strong else plain, SIZE, 252) or [""]
     ]
     step = get_leading(language)
     delivery = letter.one(letter.record.get("delivery"), language)
@@ -327,7 +354,8 @@ def build_reference_block(letter: LayoutContext, language: str) -> DrawingBlock:
         with sheet.marked(sheet.tags.root.add("P", language=language)):
             for name, text in rows:
                 left = x + WIDTH - value - label
-                sheet.words(left, y, name, 8.5, style=note, colour=GREY)
+                if name:
+                    sheet.words(left, y, name, 8.5, style=note, colour=GREY)
                 sheet.words(left + label, y, text, SIZE, style=plain)
                 y -= step
         y = top - 11
@@ -339,14 +367,18 @@ def build_reference_block(letter: LayoutContext, language: str) -> DrawingBlock:
         y = top - above - 11
         with sheet.marked(sheet.tags.root.add("P", language=language)):
             for line, strong in lines:
-                sheet.words(x, y, line, SIZE, style=bold if strong else plain)
+                if line:
+                    sheet.words(x, y, line, SIZE, style=bold if strong else plain)
                 y -= step
 
     return DrawingBlock(height, paint, after=20)
 
 
 def get_addressee_lines(letter: LayoutContext, language: str) -> list[tuple[str, bool]]:
-    """Return (line, is_bold) pairs for the name, office, person and address. Japanese adds 御中 or 様."""
+    """Return (line, is_bold) pairs for the name, office, person and address. Japanese adds 御中 or 様.
+
+    Further recipients follow exactly as entered, after a blank line if the addressee takes several.
+    """
     addressee = letter.record["addressee"]
     name, office, person = (
         str(letter.one(addressee.get(key), language) or "") for key in ("names", "office", "person")
@@ -354,7 +386,22 @@ def get_addressee_lines(letter: LayoutContext, language: str) -> list[tuple[str,
     block = build_addressee_block(name, office, person, language)
     lines = [(line, not number) for number, line in enumerate(block)]
     lines += [(str(line), False) for line in letter.one(addressee.get("address"), language) or () if line]
+    if recipients := _get_recipient_lines(letter, "recipients"):
+        lines += [("", False)] * (len(lines) > 1) + [(line, True) for line in recipients]
     return lines
+
+
+def layout_cc(letter: LayoutContext, language: str) -> Iterator[FlowBlock]:
+    """Yield the cc entries, one per line after a hanging label. Yields nothing if there are none."""
+    label = word("cc", language)
+    indent = get_serif_family(language).width(label) * SIZE / 1000 + 7
+    for number, line in enumerate(_get_recipient_lines(letter, "cc")):
+        first: dict[str, Any] = {} if number else {"label": label, "before": 12}
+        yield build_paragraph(line, language, justify=False, indent=indent, after=0, **first)
+
+
+def _get_recipient_lines(letter: LayoutContext, key: str) -> Sequence[str]:
+    return letter.record["addressee"].get(key, ()) if letter.record["layout"] >= 5 else ()
 
 
 def build_details_table(letter: LayoutContext, title: str, shown: Sequence[tuple[str, str]]) -> TableBlock:

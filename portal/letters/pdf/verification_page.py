@@ -81,7 +81,7 @@ def layout_draft_notice(letter: LayoutContext, made_at: str) -> Iterator[FlowBlo
         at = format_utc_time(made_at, language)
         for text in (
             label("draft", language),
-            label("draft_made", language, at=at),
+            label("draft_made" if letter.has_schedule else "draft_made_members", language, at=at),
             label("draft_issue", language),
         ):
             yield build_small_text(text, language, size=9, after=2.5)
@@ -92,7 +92,8 @@ def _get_proof_statements(letter: LayoutContext, language: str) -> list[str]:
     """Return the paragraphs on what is and is not proved, claiming only what this seal provides."""
     association = letter.one(letter.record["association"]["names"], language)
     seal = letter.record.get("seal") or {}
-    words = [label("proves", language, association=association), label("proves_not", language)]
+    limits = "proves_not" if letter.has_schedule else "proves_not_text"
+    words = [label("proves", language, association=association), label(limits, language)]
     if letter.rehearsal:
         words.insert(0, label("rehearsal", language))
     notes = [label("proves_self_made", language)] if seal.get("self_made") else []

@@ -12,11 +12,13 @@ import re
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
+from datetime import date
 from enum import StrEnum
 from typing import Any, Final
 
 from portal.core.digest import digest_bytes, digest_of
 from portal.core.i18n.categories import get_category_label
+from portal.letters.record.dates import format_local_dates
 from portal.letters.record.redaction import find_hidden_names, get_localized_name, redact_hidden_members
 from portal.letters.record.schedule import ScheduleRow, write_schedule
 from portal.signoffs.rounds import coalition
@@ -131,7 +133,8 @@ class LetterContent:
       images.
     - ``paper``: ``a4`` or ``letter``.
     - ``annexed``: the prevailing text is the letter, and the other languages are translations in an annex.
-    - ``addressee``: names, office, person, address.
+    - ``addressee``: names, office, person, address, and any further ``recipients`` and ``cc``.
+    - ``delivery``: empty if the letter has no delivery line.
     - ``revision``: number, digest.
     - ``sections``: by language, a list of sections with id, heading and blocks.
     - ``quorum``: rule, sentence, verdict, tally.
@@ -144,6 +147,7 @@ class LetterContent:
     - ``coalition``: the data frozen by the round (`portal.signoffs.rounds.coalition`), or None if the
       letter has no computed description of its members.
     - ``draft``: when the draft was made (RFC 3339, UTC), or None for a letter. A draft has no reference.
+    - ``has_schedule``: False if the campaign collects no works lists. The record's ``schedule`` is then null.
     """
 
     reference: str
@@ -169,6 +173,7 @@ class LetterContent:
     draft: str | None = None
     paper: str = "a4"
     annexed: bool = False
+    has_schedule: bool = True
 
 
 # --- Full record ---
@@ -226,7 +231,9 @@ def build_full_record(
         "order": dict(letter.order),
         "signatories": {"total": len(named), "named": named},
         "others": {member: dict(names) for member, names in (others or {}).items()},
-        "schedule": _summarize_schedule(works, build_schedule_csv(works, signatories)),
+        "schedule": _summarize_schedule(works, build_schedule_csv(works, signatories))
+        if letter.has_schedule
+        else None,
         "exhibits": [
             _serialize_exhibit(number, exhibit) for number, exhibit in enumerate(letter.exhibits, start=1)
         ],
@@ -250,7 +257,9 @@ def build_full_record(
             (signatory.category for signatory in signatories), letter.languages
         )
         record["coalition"] = {**letter.coalition, "words": words}
-    if letter.order["rule"] == "category":
+    if dates := format_local_dates(date.fromisoformat(letter.date), letter.languages):
+        record["dates"] = dates
+    if letter.order["rule"] == "category" and any(signatory.category for signatory in signatories):
         record["categories"] = {
             category: {
                 language: get_category_label(category).render(language) for language in letter.languages
@@ -291,7 +300,9 @@ def _validate_record_input(
 ) -> None:
     if not letter.languages or letter.prevails not in letter.languages:
         raise ValueError("the language that prevails is not one of the letter's")
-    texts = (letter.delivery, letter.subject, letter.sections, letter.quorum["sentence"])
+    if works and not letter.has_schedule:
+        raise ValueError("a letter without a schedule cannot list works")
+    texts = (letter.delivery or letter.subject, letter.subject, letter.sections, letter.quorum["sentence"])
     if any(set(letter.languages) - set(text) for text in texts):
         raise ValueError("a text is missing in one of the letter's languages")
     members = {signatory.member_id for signatory in signatories}
@@ -331,14 +342,16 @@ def project_record(
 ) -> tuple[dict[str, Any], bytes]:
     """Return the projection of the full record for *edition*, and its schedule as CSV.
 
-    Raise `ValueError` unless *works* are those that the full record was built with.
+    The CSV is empty if the letter has no schedule. Raise `ValueError` unless *works* are those that the
+    full record was built with.
     """
     signatories = _load_signatories(full)
-    if digest_bytes(build_schedule_csv(works, signatories)) != full["schedule"]["digest"]:
+    declared = full["schedule"]
+    if digest_bytes(build_schedule_csv(works, signatories)) != declared["digest"] if declared else works:
         raise ValueError("these are not the works of the record")
     visible, hidden = _split_by_visibility(full, edition)
     listed = filter_edition_works(edition, signatories, works)
-    schedule = build_schedule_csv(listed, signatories)
+    schedule = build_schedule_csv(listed, signatories) if declared else b""
     named = [
         {**{key: value for key, value in signatory.items() if key != "member"}, "position": position}
         for position, signatory in enumerate(visible, start=1)
@@ -352,7 +365,7 @@ def project_record(
         "edition": edition.value,
         "quorum": redact_hidden_members(full["quorum"], visible, hidden),
         "signatories": {"total": full["signatories"]["total"], "named": named},
-        "schedule": _summarize_schedule(listed, schedule),
+        "schedule": _summarize_schedule(listed, schedule) if declared else None,
         "commitment": compute_commitment(full),
     }
     if "categories" in full:
@@ -380,11 +393,15 @@ def find_hidden_mentions(full: Mapping[str, Any], edition: EditionKind) -> tuple
     """Return ``(part, name)`` for each name in the text that *edition* must not show.
 
     Signatories' names are computed, but an author can still type one into a paragraph. Such a letter must not
-    be issued. The parts are ``sections``, ``subject``, ``exhibits``, ``mandate`` and ``delivery``.
+    be issued. The parts are ``sections``, ``subject``, ``exhibits``, ``mandate``, ``delivery``,
+    ``recipients`` and ``cc``.
     """
     visible, hidden = _split_by_visibility(full, edition)
-    parts = ("sections", "subject", "exhibits", "mandate", "delivery")
-    return tuple((part, name) for part in parts for name in find_hidden_names(full[part], visible, hidden))
+    parts = {part: full[part] for part in ("sections", "subject", "exhibits", "mandate", "delivery")}
+    parts |= {part: full["addressee"].get(part) for part in ("recipients", "cc")}
+    return tuple(
+        (part, name) for part, value in parts.items() for name in find_hidden_names(value, visible, hidden)
+    )
 
 
 def build_schedule_csv(works: Iterable[ScheduledWork], signatories: Iterable[Signatory]) -> bytes:

@@ -157,7 +157,7 @@ def _load_embedded_files(case: _VerificationContext) -> None:
     schedules = [
         content for name, content in files.items() if name.startswith("schedule.") and name.endswith(".csv")
     ]
-    if len(records) != 1 or len(schedules) != 1 or len(files) != 2:
+    if len(records) != 1 or len(schedules) > 1 or len(files) != 1 + len(schedules):
         return
     try:
         projection = json.loads(records[0])
@@ -165,8 +165,12 @@ def _load_embedded_files(case: _VerificationContext) -> None:
         facts = get_record_facts(projection)
     except (ValueError, KeyError, TypeError, AttributeError, RecursionError):
         return
-    if is_ours and len(json.dumps(facts)) <= MAX_FACTS:
-        case.projection, case.projection_bytes, case.schedule = projection, records[0], schedules[0]
+    if (
+        is_ours
+        and bool(schedules) == (projection["schedule"] is not None)
+        and len(json.dumps(facts)) <= MAX_FACTS
+    ):
+        case.projection, case.projection_bytes, case.schedule = projection, records[0], b"".join(schedules)
         case.facts |= facts
 
 
@@ -181,7 +185,7 @@ def get_record_facts(projection: Mapping[str, Any]) -> dict[str, Any]:
         "addressee": projection["addressee"]["names"],
         "total": projection["signatories"]["total"],
         "named": [signatory["names"] for signatory in projection["signatories"]["named"]],
-        "works": projection["schedule"]["works"],
+        "works": projection["schedule"]["works"] if projection["schedule"] is not None else 0,
     }
     return {**facts, "draft": True} if projection.get("draft") else facts
 
@@ -290,9 +294,10 @@ def _check_embedded_files(case: _VerificationContext, projection: Mapping[str, A
     try:
         if canonical_json(projection) != case.projection_bytes:
             return msg("The embedded record is not in its canonical form.")
-        declared, rows = projection["schedule"], len(read_schedule(case.schedule))
-        if (declared["digest"], declared["rows"]) != (digest_bytes(case.schedule), rows):
-            return msg("The embedded schedule is not the one the record names.")
+        if (declared := projection["schedule"]) is not None:
+            rows = len(read_schedule(case.schedule))
+            if (declared["digest"], declared["rows"]) != (digest_bytes(case.schedule), rows):
+                return msg("The embedded schedule is not the one the record names.")
         fingerprint, is_stamped = projection["seal"]["fingerprint"], projection["seal"]["timestamped"]
     except (ValueError, KeyError, TypeError):
         return msg("The embedded record cannot be read.")

@@ -230,7 +230,7 @@ def download(issue_id: str, edition: str, kind: str) -> ResponseReturnValue:
     elif kind == "record.json":
         text = json.dumps(projection, ensure_ascii=False, indent=1)
         data, mime, name = text.encode(), "application/json", f"{reference}.record.{edition}.json"
-    elif kind == "schedule.csv":
+    elif kind == "schedule.csv" and projection["schedule"]:
         data, mime, name = (
             current_installation().files.get(view.schedule_digest),
             "text/csv",

@@ -137,7 +137,7 @@ def _require_same_answer(
     if decision is Decision.approve_with_reservation:
         objection = {name: " ".join(text.split()) for name, text in (reservation or {}).items()}
     parsed_consents = (
-        parse_consents(consents or {})
+        parse_consents(consents or {}, with_listing=placed.consents.listing is not None)
         if placed.consents is not None and placed.decision is decision
         else None
     )

@@ -359,7 +359,8 @@ def _to_correction_view(session: Session, row: Correction) -> CorrectionView:
 
 def _collect_protected_names(session: Session, view: RoundView) -> frozenset[str]:
     """Return the member, association, addressee and product names, in which any change is flagged."""
-    product = drafting.load_letter(session, view.letter_id).brief["product"]["names"]
+    product = (drafting.load_letter(session, view.letter_id).brief.get("product") or {}).get("names") or {}
     name_sets = [view.frame["addressee"]["names"], view.frame["association"]["names"], product]
     name_sets += [line.names for line in tally.get_roll(session, view.id)]
-    return frozenset(name for names in name_sets for name in names.values() if name)
+    recipients = (line for key in ("recipients", "cc") for line in view.frame["addressee"].get(key, ()))
+    return frozenset(name for names in name_sets for name in names.values() if name).union(recipients)

@@ -99,6 +99,8 @@ def _build_blocks(proof: Mapping[str, Any], title: str, wording: Wording) -> Ite
     if act["consents"]:
         yield _build_heading("consents", wording)
         for key, choices in _CHOICES.items():
+            if key == "listing" and key not in act["consents"]:  # The letter has no schedule of works.
+                continue
             label = wording.format_phrase(f"consent.{key}")
             choice = wording.format_phrase(f"choice.{choices[act['consents'][key]]}")
             yield make_small_text(f"{label}: {choice}", language, size=9.5, colour=BLACK, keep=True)

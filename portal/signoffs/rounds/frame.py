@@ -58,8 +58,10 @@ def build_frame(
     To freeze the result, the caller must hold the campaign's lock. It is JSON, with texts keyed by language:
 
     - ``association``: names, address lines, contact, and any ``logo`` and ``stamp``.
-    - ``addressee``: names, office, person and address lines.
-    - ``delivery``, and ``order`` (the signatory order rule).
+    - ``addressee``: names, office, person and address lines, and any further ``recipients`` and ``cc``.
+    - ``schedule``: False if the campaign collects no works lists, otherwise absent (see `has_schedule`).
+    - ``delivery`` (empty unless the letter comes from the template).
+    - ``order``: the signatory order rule.
     - ``exhibits``: number, title, url, captured_at (RFC 3339), sha256, note and any ``picture``.
     - ``paper``, ``translation`` and ``coalition`` (see `resolve_coalition`), if the brief has them.
 
@@ -89,8 +91,10 @@ def build_frame(
             "address": format_address_with_agent(
                 addressee.get("address") or {}, (letter.brief.get("addressee") or {}).get("agent")
             ),
+            **campaigns.get_recipient_lists(addressee),
         },
-        "delivery": dict(letter.brief["delivery"]),
+        "delivery": dict(letter.brief.get("delivery") or {}),
+        **({} if campaign.collects_works else {"schedule": False}),
         **{key: letter.brief[key] for key in ("paper", "translation") if letter.brief.get(key)},
         "order": str(campaign.order_rule),
         "exhibits": [
@@ -108,6 +112,11 @@ def build_frame(
         # The salt prevents guessing the featured works from the digest in `redact_frame`.
         **({} if bound is None else {"coalition": {**bound.wanted, "salt": secrets.token_hex(16)}}),
     }
+
+
+def has_schedule(frame: Mapping[str, Any]) -> bool:
+    """Return True if the campaign collected works lists when the frame was built."""
+    return bool(frame.get("schedule", True))
 
 
 def redact_frame(frame: Mapping[str, Any]) -> dict[str, Any]:

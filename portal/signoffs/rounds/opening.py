@@ -102,7 +102,7 @@ def open_round(
     items = readiness.check_round_readiness(facts)
     if not readiness.allows_opening(items) or letter.latest is None:
         raise Conflict(next(item.told for item in items if item.standing is readiness.Severity.stop))
-    texts = consents.get_consent_texts()
+    texts = consents.get_consent_texts(with_listing=frame.has_schedule(letter_frame))
     number = session.scalar(sa.select(sa.func.max(Round.number)).where(Round.letter_id == letter_id)) or 0
     row = Round(
         id=new_id(),

@@ -155,7 +155,7 @@ def preview_round(
         rule=bound,
         sentence=describe_quorum_rule(bound, {line.member_id: line.names for line in lines}),
         roll=tuple(
-            EligibleMember(line, _list_member_warnings(member_facts))
+            EligibleMember(line, _list_member_warnings(member_facts, collects_works=facts.collects_works))
             for line, member_facts in zip(lines, facts.roll, strict=True)
         ),
         absent=_list_ineligible_members(session, letter.campaign_id),
@@ -180,7 +180,9 @@ def compute_opening_digests(
         roll=digest_roll(lines),
         rule=digest_of(rule),
         frame=frame.digest_frame_unsalted(around),
-        consents=consents.digest_consent_texts(consents.get_consent_texts()),
+        consents=consents.digest_consent_texts(
+            consents.get_consent_texts(with_listing=frame.has_schedule(around))
+        ),
         terms=terms.digest,
     )
 
@@ -188,7 +190,7 @@ def compute_opening_digests(
 # --- Eligible and ineligible members ---
 
 
-def _list_member_warnings(facts: RollFacts) -> tuple[LazyMessage, ...]:
+def _list_member_warnings(facts: RollFacts, *, collects_works: bool = True) -> tuple[LazyMessage, ...]:
     """Return warnings about a member's missing signatory or works list."""
     lacks = []
     if not facts.has_signatory:
@@ -198,7 +200,7 @@ def _list_member_warnings(facts: RollFacts) -> tuple[LazyMessage, ...]:
                 "not having answered."
             )
         )
-    if facts.submission is None:
+    if collects_works and facts.submission is None:
         lacks.append(
             msg(
                 "It has submitted no works list. It can do so until it signs; without one it can "

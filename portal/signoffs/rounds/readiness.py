@@ -71,11 +71,14 @@ class RoundReadinessFacts:
     """Flagship names and titles in the brief that match nothing on the roll."""
     seal: SealFacts | None = None
     """None if the caller has no information about the seal."""
+    collects_works: bool = True
+    recipients: tuple[str, ...] = ()
+    """The further recipients and cc entries."""
 
 
 def check_round_readiness(facts: RoundReadinessFacts) -> tuple[CheckResult, ...]:
     """Run all checks and return the results in the order in which to address them."""
-    return (*_check_letter(facts), *_check_roll(facts), *_check_round(facts))
+    return (*_check_letter(facts), *_check_roll(facts), *_check_recipients(facts), *_check_round(facts))
 
 
 def _check_letter(facts: RoundReadinessFacts) -> tuple[CheckResult, ...]:
@@ -119,7 +122,7 @@ def _check_roll(facts: RoundReadinessFacts) -> tuple[CheckResult, ...]:
             )
         )
     without_works = [member for member in facts.roll if member.submission in {None, "returned"}]
-    if without_works:
+    if without_works and facts.collects_works:
         items.append(
             CheckResult(
                 "works",
@@ -135,7 +138,13 @@ def _check_roll(facts: RoundReadinessFacts) -> tuple[CheckResult, ...]:
             facts.unsettled,
         )
         items.append(CheckResult("claims", Severity.mind, sentence, "claims"))
-    if facts.strangers:
+    if facts.strangers and not facts.collects_works:
+        sentence = msg(
+            "The letter will not mention %(names)s as an example.",
+            names=join_clauses([msg("“%(name)s”", name=name) for name in facts.strangers], together=True),
+        )
+        items.append(CheckResult("examples", Severity.mind, sentence, "letter"))
+    elif facts.strangers:
         sentence = msg_plural(
             "The brief wants %(names)s as an example; no member that votes has this name or lists this work, "
             "so the letter will not mention it.",
@@ -146,6 +155,22 @@ def _check_roll(facts: RoundReadinessFacts) -> tuple[CheckResult, ...]:
         )
         items.append(CheckResult("examples", Severity.mind, sentence, "letter"))
     return tuple(items)
+
+
+def _check_recipients(facts: RoundReadinessFacts) -> Iterator[CheckResult]:
+    """Warn if a recipient is a voting member, whose name the letter may not be allowed to print."""
+    named = [
+        member
+        for member in facts.roll
+        if any(name and name in line for name in member.names.values() for line in facts.recipients)
+    ]
+    if named:
+        sentence = msg(
+            "The recipients or copies include %(names)s. The letter can be issued only if each of these "
+            "members approves it and agrees to be named publicly.",
+            names=_format_names(named),
+        )
+        yield CheckResult("recipients", Severity.mind, sentence, "campaign")
 
 
 def _check_round(facts: RoundReadinessFacts) -> tuple[CheckResult, ...]:

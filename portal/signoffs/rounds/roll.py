@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from datetime import datetime
+from itertools import chain
 from typing import Any
 
 import sqlalchemy as sa
@@ -93,6 +94,7 @@ def collect_readiness_facts(
         session, (line.member_id for line in lines), Role.signatory
     )
     officers = {seat.person_id for seat in members.list_active_seats(session, None, Role.officer)}
+    campaign = campaigns.get_campaign(session, act, letter.campaign_id)
     return RoundReadinessFacts(
         at=act.at,
         deadline=deadline,
@@ -120,6 +122,8 @@ def collect_readiness_facts(
         unsettled=len(works.list_unsettled_claims(session, letter.campaign_id, _get_submission_ids(lines))),
         strangers=bound.unknown if bound else (),
         seal=seal,
+        collects_works=campaign.collects_works,
+        recipients=tuple(chain.from_iterable(campaigns.get_recipient_lists(campaign.addressee).values())),
     )
 
 

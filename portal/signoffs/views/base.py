@@ -25,12 +25,13 @@ from portal.signoffs.forms.answers import (
 )
 from portal.signoffs.receipts.labels import CONSENT_LABELS, CONSENT_VALUE_LABELS
 from portal.signoffs.rounds.coalition import render_coalition_paragraph
-from portal.signoffs.rounds.frame import describe_signatory_order
+from portal.signoffs.rounds.frame import describe_signatory_order, has_schedule
 from portal.web.context import current_actor, current_language
 from portal.web.forms import Form
 
 bp = Blueprint("signoffs", __name__)
 bp.add_app_template_filter(render_coalition_paragraph, "behalf")  # Used by the published letter's page.
+bp.add_app_template_test(has_schedule, "with_schedule")
 
 
 @bp.context_processor

@@ -23,6 +23,7 @@ from portal.signoffs.forms.opening import CONDITION_KIND_LABELS, PRESET_LABELS, 
 from portal.signoffs.quorum import builder
 from portal.signoffs.quorum.evaluation import VoteChoice, evaluate_quorum
 from portal.signoffs.quorum.shortfall import compute_shortfall
+from portal.signoffs.rounds.frame import has_schedule
 from portal.signoffs.rounds.opening import STALE_PREVIEW_MESSAGES
 from portal.signoffs.rounds.readiness import SealFacts
 from portal.signoffs.rounds.roll import Rule, build_roll, digest_roll
@@ -97,7 +98,7 @@ class _RuleEditorState:
 
 def _read_editor_state(form: RoundForm, lines: tuple[RollLine, ...], *, supplement: bool) -> _RuleEditorState:
     """Apply the pressed button and return the editor's state. Edits to the tree suppress rule errors."""
-    categories = sorted({line.category for line in lines})
+    categories = sorted({line.category for line in lines} - {""})
     form_data = {name: request.form.getlist(name) for name in request.form}
     tree = builder.parse_rule_form(form_data)
     default_tree = (
@@ -155,6 +156,10 @@ def _render_opening_page(
     )
     approving = set(request.form.getlist("approves"))
     votes = {line.member_id: VoteChoice.approve for line in preview.lines if line.member_id in approving}
+    categories = sorted({line.category for line in preview.lines} - {""})
+    hidden = set() if categories else {"category_at_least", "each category"}
+    if not has_schedule(preview.frame):
+        hidden.add("works_at_least")
     page = render_template(
         "signoffs/open.html",
         letter=letter,
@@ -169,9 +174,10 @@ def _render_opening_page(
         ),
         counted=evaluate_quorum(preview.rule, preview.voters, votes) if whole else None,
         fewest=compute_shortfall(preview.rule, preview.voters, votes) if whole else None,
-        categories=sorted({line.category for line in preview.lines}),
+        categories=categories,
         kinds=CONDITION_KIND_LABELS,
-        presets=PRESET_LABELS,
+        hidden_kinds=hidden,
+        presets={name: label for name, label in PRESET_LABELS.items() if name not in hidden},
         clocks=_list_time_zones(preview, terms.deadline),
         codes=order_languages(LANGUAGES, current_language()),
     )

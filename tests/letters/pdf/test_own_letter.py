@@ -1,0 +1,74 @@
+"""Layout 5 for letters without a schedule, with several recipients, or in a language without labels."""
+
+from dataclasses import replace
+from datetime import date
+
+import pytest
+
+from portal.letters.issuance.snapshot import _complete_delivery
+from portal.letters.pdf.letter import render_letter_pdf
+from portal.letters.pdf.page_template import LayoutContext, layout_cc
+from portal.letters.record import schema
+from portal.letters.record.dates import format_local_dates
+from tests.letters.record_examples import SALT, SIGNATORIES, make_letter_content
+from tests.lib.pdf.poppler import extract_pdf_text
+
+MEMBERS = (SIGNATORIES[0], replace(SIGNATORIES[1], category=""))
+
+
+def build_record(works=(), rule="gojuon", members=MEMBERS, **addressee):
+    letter = make_letter_content(2)
+    letter = replace(
+        letter, languages=("de",), prevails="de", delivery={}, has_schedule=False, subject={"de": "Zoll"},
+        sections={"de": []}, quorum={**letter.quorum, "sentence": {"de": "Two thirds."}},
+        order={**letter.order, "rule": rule}, addressee={"names": {"ja": "財務省", "en": "Ministry"}, **addressee},
+    )  # fmt: skip
+    return schema.build_full_record(letter, members, works, salt=SALT)
+
+
+@pytest.mark.integration
+def test_german_letter_without_schedule():
+    full = build_record(rule="category", recipients=["Dr. Muster"])
+    pdf = render_letter_pdf(*schema.project_record(full, schema.EditionKind.addressee, ()))
+    first, rest = extract_pdf_text(pdf).split("\f", 1)
+    assert "21. November 2026" in first
+    assert first.index("Ministry") < first.index("Dr. Muster")
+    assert not [word for word in ("Reference", "Date", "Page", "edition") if word in first]
+    assert all(
+        text in rest for text in ("Annex A: Exhibits", "A clip", "To send this letter.", "No category")
+    )
+
+
+def test_dates_fall_back_to_iso():
+    dates = format_local_dates(date(2026, 3, 1), ("en-GB", "ja", "fr", "qqq", "my"))
+    assert dates == {"fr": "1 mars 2026", "qqq": "2026-03-01", "my": "2026-03-01"}
+
+
+def test_cc_is_printed_from_layout_5():
+    full = build_record(cc=["A", "B"])
+    assert len(list(layout_cc(LayoutContext(full), "de"))) == 2
+    assert not list(layout_cc(LayoutContext({**full, "layout": 4}), "de"))
+
+
+@pytest.mark.parametrize("part", ["recipients", "cc"])
+def test_hidden_names_are_found_among_recipients(part):
+    full = build_record(**{part: ["Legal, Kissho Kobo"]})
+    assert schema.find_hidden_mentions(full, schema.EditionKind.public) == ((part, "Kissho Kobo"),)
+
+
+def test_works_need_a_schedule():
+    works = [schema.ScheduledWork(("m1",), "Title", {}, "film")]
+    with pytest.raises(ValueError, match="without a schedule"):
+        build_record(works)
+    with pytest.raises(ValueError, match="not the works"):
+        schema.project_record(build_record(), schema.EditionKind.public, works)
+
+
+def test_no_category_headings_if_no_member_has_one():
+    assert "categories" not in build_record(
+        rule="category", members=[replace(m, category="") for m in MEMBERS]
+    )
+
+
+def test_delivery_line_falls_back_to_english():
+    assert _complete_delivery({"en": "By post"}, ("de",)) == {"de": "By post", "en": "By post"}
