@@ -104,9 +104,9 @@ class InquiryForm(Form):
     """Submit a member's inquiry."""
 
     text = TextAreaField(
-        _l("What was seen, and which of your works it touches"), [InputRequired(), Length(max=8_000)]
+        _l("What you observed, and how it affects your company"), [InputRequired(), Length(max=8_000)]
     )
-    url = StringField(_l("Address of the output"), [Optional(), Length(max=2_000)])
+    url = StringField(_l("Related web address"), [Optional(), Length(max=2_000)])
     exhibits = MultipleFileField(_l("Exhibits"))
 
 

@@ -39,6 +39,11 @@ class EscalationCase:
     demands: Sequence[DemandStatus]
 
     @property
+    def from_template(self) -> bool:
+        """Whether the letter comes from the AI and copyright template. No other has a delivery line."""
+        return bool(self.letter["delivery"])
+
+    @property
     def who(self) -> dict[str, object]:
         """The placeholder values that most messages use."""
         return {
@@ -84,6 +89,8 @@ def build_public_statement(case: EscalationCase) -> Document:
         "We welcome technology that respects the rights of those who create. We expect each of our demands "
         "to be met, and remain ready to talk."
     )
+    if not case.from_template:
+        position = msg("We stand by our letter and remain ready to talk.")
     parts = [
         _build_summary_part(case),
         _build_outcome_part(case),
@@ -124,12 +131,18 @@ _TERMS: Final[Sequence[DocumentPart]] = (
     (msg("Law and disputes"), [msg("(Fill in: the governing law, and the court or arbitration.)")]),
     (msg("No commitment"), [msg("This sheet binds nobody. Each member is free to license, or not to.")]),
 )
+_GENERAL_SCOPE: Final[DocumentPart] = (
+    msg("Works and uses"),
+    [msg("(Fill in: which works, which uses, where and for how long.)")],
+)
+"""Replaces the first three terms, which are about AI, for a letter on another subject."""
 
 
 def build_term_sheet(case: EscalationCase, mandators: Sequence[Text]) -> Document:
     """Build a licence term sheet for the members that gave the mandate. It has no common price."""
     parties = msg("%(association)s negotiates with %(addressee)s for these members only:", **case.who)
-    parts = [(msg("Parties"), [parties, *map(multilingual_message, mandators)]), *_TERMS]
+    terms = _TERMS if case.from_template else (_GENERAL_SCOPE, *_TERMS[3:])
+    parts = [(msg("Parties"), [parties, *map(multilingual_message, mandators)]), *terms]
     return _build_document(case, msg("Term sheet for a licence to %(addressee)s", **case.who), parts)
 
 

@@ -73,6 +73,8 @@ def set_mandate(session: Session, act: Actor, *, campaign_id: str, given: bool) 
     """Give or revoke the mandate of the actor's member. This is idempotent."""
     require_permission(act, Permission.mandate_give, about=step_up_binding(campaign_id, str(given)))
     campaigns.lock_campaign(session, campaign_id)
+    if given:  # The mandate is for negotiating a licence of the listed works.
+        campaigns.require_collects_works(session, campaign_id)
     if (get_mandate_time(session, act, campaign_id=campaign_id) is not None) == given:
         return
     row = NegotiationMandate(

@@ -7,6 +7,7 @@ from datetime import date
 
 from sqlalchemy.orm import Session
 
+from portal.campaigns import service as campaigns
 from portal.core.actor import Actor, require_permission
 from portal.core.errors import Conflict, FieldError, NotFound, ValidationError
 from portal.core.i18n.messages import msg
@@ -37,6 +38,7 @@ def build_escalation_draft(
         case EscalationStep.statement:
             return documents.build_public_statement(case)
         case EscalationStep.terms:
+            campaigns.require_collects_works(session, issue.campaign_id)  # A licence covers listed works.
             clearance = mandates.get_negotiation_clearance(session, act, campaign_id=issue.campaign_id)
             if clearance.closed is not None:
                 raise Conflict(clearance.closed)
@@ -55,10 +57,12 @@ def start_follow_up_letter(
 ) -> LetterView:
     """Start a letter that repeats the unmet demands. It is edited and voted on like any other.
 
-    Raise `Conflict` if all demands are met, and `ValidationError` unless *deadline* is in the future.
+    Raise `Conflict` if no demand is unmet, and `ValidationError` unless *deadline* is in the future.
     """
     require_permission(act, Permission.letter_create)
     issue, case = _load_case(session, act, issue_id, today)
+    if not case.demands:
+        raise Conflict(msg("This letter makes no numbered demands."))
     if all(status.assessment is Assessment.met for status in case.demands):
         raise Conflict(msg("All demands are met."))
     if deadline <= today:

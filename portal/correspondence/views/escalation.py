@@ -29,11 +29,13 @@ from portal.web.responses import flash_and_redirect
 
 @route(bp, "/campaigns/<campaign_id>/next", Permission.record_read)
 def steps(campaign_id: str) -> ResponseReturnValue:
-    """Show the escalation options for the newest letter that is in force and has demands."""
+    """Show the escalation options for the newest letter that is in force, ignoring supplements."""
     act = current_actor()
     campaign = db.read(campaigns.get_campaign, act, campaign_id)
     view = db.read(service.get_correspondence, act, campaign_id=campaign_id, today=get_association_date())
-    last = next((entry for entry in reversed(view.issues) if entry.demands and entry.issue.stands), None)
+    last = next(
+        (entry for entry in reversed(view.issues) if entry.issue.stands and not entry.issue.supplements), None
+    )
     return render_template(
         "correspondence/steps.html",
         campaign=campaign,

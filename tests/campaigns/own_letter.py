@@ -1,0 +1,43 @@
+"""A campaign without works lists, whose letter has one language, no demands and no template."""
+
+from types import SimpleNamespace
+
+from portal import db
+from portal.campaigns import service as campaigns
+from portal.drafting import service as drafting
+from portal.drafting.text.document import Block, BlockKind, Document, Section
+
+ADDRESSEE = {
+    "names": {"ja": "経済産業省"},
+    "recipients": ["Bundesministerium der Finanzen", "Dr. Erika Muster"],
+    "cc": ["Ausschuss für Kultur", "文化庁"],
+}
+TEXTS = {
+    "de": ("Einfuhrzoll auf Druckpapier", "Anliegen", "Wir bitten Sie, den Zoll zu verschieben."),
+    "ja": ("印刷用紙の関税について", "要望", "関税の導入の延期をお願いいたします。"),
+}
+
+
+def start_own_letter(stage, language, monkeypatch, addressee=ADDRESSEE):
+    """Point *stage* at a new campaign that all its members have joined, with a published letter."""
+    subject, heading, text = TEXTS[language]
+    sections = (Section("body", heading, (Block("p1", BlockKind.paragraph, text),)),)
+    document = Document((language,), language, {language: subject}, {language: sections})
+    brief = SimpleNamespace(
+        languages=(language,), prevails=language, as_json=lambda: {"title": {language: subject}}
+    )
+    monkeypatch.setattr("portal.drafting.readiness.service.check_letter_readiness", lambda *_a, **_k: ())
+    stage.campaign_id = db.run(
+        campaigns.create_campaign, stage.staff,
+        title={"en": "Paper duty"}, addressee=addressee, summary={}, collects_works=False,
+    ).id  # fmt: skip
+    db.run(campaigns.invite_members, stage.staff, campaign_id=stage.campaign_id, member_ids=stage.member_ids)
+    for member_id, act in stage.signatories.items():
+        db.run(
+            campaigns.answer_invitation, act, campaign_id=stage.campaign_id, member_id=member_id, join=True
+        )
+    stage.letter_id = db.run(
+        drafting.add_letter, stage.staff, stage.campaign_id, brief, document, origins={}
+    ).id
+    stage.submissions.clear()
+    stage.publish()

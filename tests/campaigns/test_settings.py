@@ -1,0 +1,109 @@
+"""The "Collect works lists" setting, further recipients and cc."""
+
+import re
+
+import pytest
+
+from portal import db
+from portal.api.rest.schemas import Paging
+from portal.api.v1 import campaigns as campaigns_api
+from portal.api.v1 import works as works_api
+from portal.campaigns import service
+from portal.core.errors import Conflict, ValidationError
+from portal.signoffs import service as signoffs
+from portal.signoffs.rounds.preview import RoundTerms, preview_round
+from portal.works.lists.service import open_list_for_editing
+from tests.application.small_app import client_with_new_seat, small_app, submit
+from tests.campaigns.own_letter import start_own_letter
+from tests.campaigns.test_service import make_house
+from tests.signoffs.stage import DEADLINE, build_scenario
+
+DETAILS = {"title": {"en": "Duty"}, "addressee": {"names": {"en": "Ministry"}}, "summary": {}}
+
+
+def set_collects_works(stage, value):
+    return db.run(
+        service.update_campaign, stage.staff,
+        campaign_id=stage.campaign_id, order_rule="gojuon", collects_works=value, **DETAILS,
+    )  # fmt: skip
+
+
+def test_lists_and_votes_lock_the_setting(database):
+    stage = build_scenario()
+    member_id = stage.member_ids[0]
+    start_list = (open_list_for_editing, stage.signatories[member_id], stage.campaign_id, member_id)
+    assert not set_collects_works(stage, False).collects_works
+    with pytest.raises(Conflict, match="does not collect"):
+        db.run(*start_list)
+    for operation in (works_api.list_submissions, works_api.list_claims):
+        with pytest.raises(Conflict, match="does not collect"):
+            db.read(operation, stage.staff, stage.campaign_id, Paging())
+    stage.open()
+    with pytest.raises(ValidationError) as error:
+        set_collects_works(stage, True)
+    assert "vote is open" in str(error.value.problems[0].sentence)
+    db.run(signoffs.cancel_round, stage.staff, round_id=stage.round.id, reason="Lists are needed.")
+    set_collects_works(stage, True)
+    db.run(*start_list)
+    with pytest.raises(ValidationError) as error:
+        set_collects_works(stage, False)
+    assert "already started a list" in str(error.value.problems[0].sentence)
+    assert not {"schedule", "recipients", "cc"} & {*stage.open().frame, *stage.round.frame["addressee"]}
+
+
+def test_the_form_and_the_api_keep_what_older_clients_omit(tmp_path, sqlite_database):
+    with small_app(tmp_path, sqlite_database) as app:
+        act = make_house().staff
+        staff = client_with_new_seat(app, act)
+        fields = {"title_en": "Duty", "addressee_ja": "経済産業省", "order_rule": "gojuon"}
+
+        def post(path, **more):
+            campaign_id = submit(staff, path, **fields, **more).location.split("/")[2]
+            return db.read(service.get_campaign, act, campaign_id)
+
+        assert (
+            "checked"
+            not in re.search(r'<input[^>]*name="collects_works"[^>]*>', staff.get("/campaigns/new").text)[0]
+        )
+        assert post("/campaigns/new").collects_works
+        assert post("/campaigns/new", has_options="1", collects_works="y").collects_works
+        campaign = post("/campaigns/new", has_options="1", recipients=" A \r\n\r\nB", cc="C")
+        assert not campaign.collects_works
+        assert service.get_recipient_lists(campaign.addressee) == {"recipients": ["A", "B"], "cc": ["C"]}
+        assert post(f"/campaigns/{campaign.id}/edit") == campaign
+        values = campaigns_api.CampaignEntry(**DETAILS).values()
+        assert db.run(service.create_campaign, act, **values).collects_works
+        db.run(service.update_campaign, act, campaign_id=campaign.id, **values)
+        shown = db.read(campaigns_api.get_campaign, act, campaign.id)
+        assert (shown.collects_works, shown.addressee.recipients, shown.addressee.cc) == (
+            False,
+            ["A", "B"],
+            ["C"],
+        )
+        assert "cc" not in post(f"/campaigns/{campaign.id}/edit", cc="").addressee
+
+
+def test_recipients_must_be_printable(sqlite_database):
+    act = make_house().staff
+    for key, lines, message in (
+        ("cc", ["Minister \U0001f3ac"], "U+1F3AC"),
+        ("cc", ["x"] * 21, "at most 20"),
+        ("cc", ["x" * 201], "at most 200"),
+        ("recipients", ["省" * 200] * 3, "do not fit"),
+    ):
+        with pytest.raises(ValidationError) as error:
+            db.run(
+                service.create_campaign, act, **DETAILS | {"addressee": DETAILS["addressee"] | {key: lines}}
+            )
+        (problem,) = error.value.problems
+        assert problem.where == key
+        assert message in str(problem.sentence)
+
+
+def test_a_member_among_the_recipients_is_reported_before_the_vote(sqlite_database, monkeypatch):
+    stage = build_scenario()
+    start_own_letter(stage, "de", monkeypatch, {"names": {"en": "Ministry"}, "cc": ["Company 1, Inc."]})
+    preview = db.read(
+        preview_round, stage.staff, letter_id=stage.letter_id, rule="2/3", terms=RoundTerms(DEADLINE)
+    )
+    assert "Company 1, Inc." in next(str(item.told) for item in preview.items if item.code == "recipients")

@@ -1,0 +1,147 @@
+"""A campaign without works lists, from the invitation to the issued letter."""
+
+import email
+import email.policy
+import io
+import re
+import zipfile
+from datetime import UTC, datetime, timedelta
+
+import pytest
+from flask import url_for
+
+from portal import db
+from portal.core.errors import Conflict
+from portal.correspondence.escalation import mandates
+from portal.correspondence.escalation import service as escalation
+from portal.identity import service as identity
+from portal.letters import service as letters
+from portal.letters.pdf.labels import label
+from portal.letters.verification import service as verification
+from portal.rehearsal import scenario
+from portal.signoffs import service as signoffs
+from portal.signoffs.corrections.service import _collect_protected_names
+from portal.signoffs.receipts.document import verify_receipt
+from portal.worker import make_worker
+from tests.application import crawl
+from tests.application.html_checks import page, text_of
+from tests.application.small_app import client_of, small_app, submit
+from tests.campaigns.own_letter import ADDRESSEE, start_own_letter
+from tests.lib.pdf.poppler import extract_pdf_text
+from tests.signoffs.stage import CONSENTS, build_scenario
+
+FORBIDDEN = re.compile(
+    r".{0,40}(\bworks\b|\ba work\b|schedule|著作物|\bAI\b|copyright).{0,40}", re.IGNORECASE
+)
+CAMPAIGN_PAGES = ("campaigns.", "desk.board", "desk.campaign", "desk.export", "desk.figures", "signoffs.", "letters.", "correspondence.", "evidence.", "works.")  # fmt: skip
+
+
+def read_text(name: str, data: bytes) -> str:
+    if name.endswith("pdf"):
+        return extract_pdf_text(data)
+    if name.endswith("zip"):
+        archive = zipfile.ZipFile(io.BytesIO(data))
+        return "\n".join(f"{path} {read_text(path, archive.read(path))}" for path in archive.namelist())
+    if name.endswith("html"):
+        return text_of(page(data.decode()))
+    return data.decode() if name.endswith(("csv", "txt", "plain")) else ""
+
+
+@pytest.mark.integration
+@pytest.mark.usefixtures("verify_in_process")
+@pytest.mark.parametrize(("language", "interface"), [("de", "en"), ("ja", "ja")])
+def test_nothing_mentions_works(tmp_path, sqlite_database, monkeypatch, language, interface):
+    with small_app(tmp_path, sqlite_database) as app:
+        house, now = app.extensions["rensho-house"], datetime.now(UTC)
+        stage, worker = build_scenario(2, officers=1, at=now), make_worker(house)
+        worker.drain(now)
+        earlier_mail = set(house.settings.outbox_dir.glob("*.eml"))
+        start_own_letter(stage, language, monkeypatch)
+        home, texts = f"/campaigns/{stage.campaign_id}", {}
+        signatory = stage.signatories[stage.member_ids[0]]
+        for act in (stage.staff, signatory):
+            db.run(identity.choose_language, act, language=interface)
+        staff, member = client_of(app, stage.staff), client_of(app, signatory)
+        urls, resolve = app.url_map.bind("localhost"), crawl.resolve_local_url
+
+        def follow(base, href):
+            """Follow links within the campaign, except to the form with the setting and the brief's exhibits."""
+            path = resolve(base, href).partition("?")[0]
+            is_wanted = path and urls.test(path) and urls.match(path)[0].startswith(CAMPAIGN_PAGES)
+            return (
+                path
+                if is_wanted and path not in {"/campaigns", f"{home}/edit", f"{home}/exhibits/several"}
+                else ""
+            )
+
+        def read(client, *paths, crawls=False):
+            answers = (
+                crawl.crawl(client, list(paths), alike_pages=1).answers
+                if crawls
+                else {path: client.get(path) for path in paths}
+            )
+            for path, answer in answers.items():
+                assert answer.status_code in {200, 303}, path
+                texts[path] = texts.get(path, "") + read_text(answer.mimetype, answer.data)
+
+        monkeypatch.setattr(crawl, "resolve_local_url", follow)
+        with app.test_request_context():
+            opening = url_for("signoffs.open", letter_id=stage.letter_id)
+        read(staff, opening)
+        vote = f"/rounds/{stage.open(deadline=now + timedelta(days=7)).id}"
+        read(member, f"{vote}/sign")
+        read(staff, vote, f"{home}/board", crawls=True)
+        assert "Dr. Erika Muster" in db.read(
+            lambda session, _act: _collect_protected_names(session, stage.round), stage.staff
+        )
+        receipt = stage.sign(0, consents={key: value for key, value in CONSENTS.items() if key != "listing"})
+        assert verify_receipt(receipt.document)
+        assert "listing" not in stage.sign(1).signoff.act["consents"], "a consent that nobody asked for"
+        stage.round = db.run(signoffs.close_round, stage.staff, round_id=stage.round.id)
+        read(staff, f"{vote}/countersign", f"{vote}/draft/public")
+        stage.countersign()
+        issue = scenario.issue_letter(stage.staff, stage.letter_id, house, worker)
+        db.run(letters.publish_issue, stage.staff, issue_id=issue.id)
+        read(staff, f"/issues/{issue.id}", f"{home}/next", crawls=True)
+        read(member, f"/issues/{issue.id}", f"{vote}/sign", crawls=True)
+        assert f"/issues/{issue.id}/prepared/statement" in texts
+        for client, path, on in (
+            (staff, f"/issues/{issue.id}/bundle", f"/issues/{issue.id}"),
+            (staff, f"{home}/tables", f"{home}/board"),
+        ):
+            task = submit(client, path, on=on).location
+            worker.drain(datetime.now(UTC))
+            read(client, f"{task}/file")
+        for path in set(house.settings.outbox_dir.glob("*.eml")) - earlier_mail:
+            texts[path.name] = (
+                email.message_from_bytes(path.read_bytes(), policy=email.policy.default)
+                .get_body()
+                .get_content()
+            )
+
+        assert {name: found[0] for name, text in texts.items() if (found := FORBIDDEN.search(text))} == {}
+        for path in (opening, f"{vote}/sign", f"{vote}/countersign", f"/issues/{issue.id}"):
+            assert all(line in texts[path] for line in ADDRESSEE["recipients"] + ADDRESSEE["cc"]), path
+        certificate = texts[f"/issues/{issue.id}/certificate.pdf"].partition("\f")[0]
+        assert label("internal", language) in certificate, "the first page is marked as internal too"
+        pdf = tmp_path / "letter.pdf"
+        pdf.write_bytes(house.files.get(issue.editions[0].file_digest))
+        proof = db.read(lambda session, _act: verification.get_log_proof(session, issue.id), stage.staff)
+        assert verification.check_file(pdf, house=house).genuine
+        assert verification.check_file_offline(
+            pdf, certificate=house.sealer.pem(), vkey=house.log_key.vkey, proof=proof
+        ).genuine
+        assert staff.get(f"/issues/{issue.id}/public/schedule.csv").status_code == 404
+        assert member.get(f"{home}/works").status_code == staff.get(f"{home}/works/claims").status_code == 409
+        today = {"issue_id": issue.id, "today": now.date()}
+        with pytest.raises(Conflict, match="no numbered demands"):
+            db.run(
+                escalation.start_follow_up_letter,
+                stage.staff,
+                deadline=now.date() + timedelta(days=9),
+                **today,
+            )
+        with pytest.raises(Conflict, match="does not collect"):
+            db.read(escalation.build_escalation_draft, stage.staff, purpose="terms", **today)
+        with pytest.raises(Conflict, match="does not collect"):
+            db.run(mandates.set_mandate, signatory, campaign_id=stage.campaign_id, given=True)
