@@ -13,7 +13,7 @@ from portal.core.errors import PortalError
 
 @group.command("rehearse", with_appcontext=False)
 @click.argument("members", type=click.Path(path_type=Path))
-@click.argument("works", type=click.Path(path_type=Path))
+@click.argument("works", type=click.Path(allow_dash=True))
 @click.argument("out", type=click.Path(path_type=Path))
 @click.option(
     "--brief", type=click.Path(path_type=Path), help="the letter's facts (default: the shipped example)"
@@ -31,13 +31,27 @@ from portal.core.errors import PortalError
     show_default=True,
     type=click.Choice(["gojuon", "alphabetical", "category", "associations_first"]),
 )
+@click.option(
+    "--to",
+    "recipients",
+    multiple=True,
+    metavar="TEXT",
+    help="a recipient; repeat for several (default: the brief's addressee)",
+)
 def rehearse(
-    members: Path, works: Path, out: Path, brief: Path | None, quorum: str, approve: int | None, order: str
+    members: Path,
+    works: str,
+    out: Path,
+    brief: Path | None,
+    quorum: str,
+    approve: int | None,
+    order: str,
+    recipients: tuple[str, ...] = (),
 ) -> None:
     """Rehearse a whole campaign from files.
 
     Reads the table MEMBERS and the folder of works lists WORKS, and writes both editions of the letter,
-    marked as a rehearsal, to the folder OUT.
+    marked as a rehearsal, to the folder OUT. Give - as WORKS for a letter without works lists.
     """
     from portal.rehearsal import runner
     from portal.worker import make_worker
@@ -45,12 +59,13 @@ def rehearse(
     try:
         is_genuine = runner.run_rehearsal(
             members,
-            works,
+            None if works == "-" else Path(works),
             out,
             brief=brief,
             quorum_rule=quorum,
             approve=approve,
             order=order,
+            recipients=recipients,
             make_worker=make_worker,
             language=get_terminal_language(),
         )

@@ -4,13 +4,15 @@ from __future__ import annotations
 
 import os
 import tomllib
-from collections.abc import Mapping
-from dataclasses import dataclass
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from functools import cache
+from itertools import count
 from pathlib import Path
 from typing import Any, Final
 
+from portal.campaigns import service as campaigns
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.drafting.composition import brief as briefs
@@ -31,35 +33,54 @@ class RehearsalInput:
     """The validated input of a rehearsal.
 
     ``facts`` is the brief. ``rule`` and ``lists`` (the works lists) refer to members by code. ``approve`` is
-    the number of members that approve, and ``order`` the rule for sorting their names.
+    the number of members that approve, and ``order`` the rule for sorting their names. ``lists`` is None if
+    the campaign collects no works lists. ``addressee`` replaces the brief's, if it is given.
     """
 
     facts: briefs.Brief
     rule: dict[str, Any]
     registry: members.ParsedMembersFile
-    lists: dict[str, Path]
+    lists: dict[str, Path] | None
     approve: int | None
     order: str
+    addressee: Mapping[str, Any] | None = None
 
 
 def read_rehearsal_input(
     members_file: Path,
-    works_folder: Path,
+    works_folder: Path | None,
     *,
     brief: Path | None,
     quorum_rule: str,
     approve: int | None,
     order: str,
+    recipients: Sequence[str] = (),
 ) -> RehearsalInput:
-    """Read and validate all input.
+    """Read and validate all input. *works_folder* is None for a campaign without works lists.
 
     Raises `ValidationError`; each field error gives the file, line and column where possible.
     """
     facts = _read_brief(brief)
-    registry = _read_members(members_file)
+    registry = _read_members(members_file, needs_codes=works_folder is not None)
     codes = [row.slug or "" for row in registry.rows]
     rule = _read_quorum_rule(quorum_rule, codes)
-    return RehearsalInput(facts, rule, registry, _find_works_lists(works_folder, codes), approve, order)
+    lists = None if works_folder is None else _find_works_lists(works_folder, codes)
+    addressee = build_addressee(recipients) if recipients else None
+    return RehearsalInput(facts, rule, registry, lists, approve, order, addressee)
+
+
+def build_addressee(recipients: Sequence[str]) -> dict[str, Any]:
+    """Return a campaign's addressee for one or more lines of text. Raises `ValidationError`."""
+    lines = [" ".join(line.split()) for line in recipients]
+    messages = [error.sentence for error in campaigns.list_recipient_errors({"recipients": lines})]
+    if not all(lines):
+        messages.append(msg("Give the addressee’s name."))
+    if messages:
+        raise ValidationError(
+            [FieldError("--to", message) for message in messages],
+            msg("The input cannot be used; nothing was done."),
+        )
+    return {"names": {"en": lines[0]}, "recipients": lines[1:]}
 
 
 @cache
@@ -146,13 +167,14 @@ def _read_quorum_rule(text: str, codes: list[str]) -> dict[str, Any]:
 # --- Members and works ---
 
 
-def _read_members(path: Path) -> members.ParsedMembersFile:
+def _read_members(path: Path, *, needs_codes: bool = True) -> members.ParsedMembersFile:
+    """Read the members table. Unless *needs_codes* is true, a member without a code is given one."""
     read = members.read_members_csv(_read_bytes(path))
     problems = [
         FieldError(f"{path or 'brief.toml'}, {problem.where}", problem.sentence) for problem in read.problems
     ]
     for row, line in zip(read.rows, read.lines, strict=True):
-        if not row.slug:
+        if needs_codes and not row.slug:
             message = msg("Give the member a code (slug): its works list is found by it.")
             problems.append(FieldError(f"{path}, line {line}", message))
         problems += _check_printable(f"{path}, line {line}", *row.names.values())
@@ -160,7 +182,9 @@ def _read_members(path: Path) -> members.ParsedMembersFile:
         problems = [FieldError(str(path), msg("There is no member in this file."))]
     if problems:
         raise ValidationError(problems, msg("The members table cannot be used; nothing was done."))
-    return read
+    taken = {row.slug for row in read.rows}
+    unused = (code for number in count(1) if (code := f"member-{number}") not in taken)
+    return replace(read, rows=tuple(replace(row, slug=row.slug or next(unused)) for row in read.rows))
 
 
 def _find_works_lists(folder: Path, codes: list[str]) -> dict[str, Path]:

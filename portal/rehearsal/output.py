@@ -33,7 +33,7 @@ def write_output(out: Path, files: Mapping[str, bytes], outbox: Path) -> None:
     Everything is written to a temporary folder first, so a full disk leaves *out* unchanged and an
     interruption never leaves files from two runs. Raises `OSError`.
     """
-    assert set(files) == set(list_output_names())
+    assert set(files) <= set(list_output_names())  # A letter may have no schedule.
     out.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(prefix=".rehearsal-", dir=out) as folder:
         staging = Path(folder)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import secrets
 import tempfile
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
@@ -25,6 +25,7 @@ from portal.core.digest import canonical_json
 from portal.core.errors import Conflict, PortalError
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Role
+from portal.drafting import service as drafting
 from portal.jobs.worker import Worker
 from portal.letters import service as letters
 from portal.letters.installation import Installation, open_installation
@@ -66,7 +67,7 @@ class _RehearsalContext:
 
 def run_rehearsal(
     members_file: Path,
-    works_folder: Path,
+    works_folder: Path | None,
     out: Path,
     *,
     brief: Path | None,
@@ -75,8 +76,11 @@ def run_rehearsal(
     order: str,
     make_worker: MakeWorker,
     language: str,
+    recipients: Sequence[str] = (),
 ) -> bool:
     """Run the campaign, write its files to *out*, and return True if the letters pass verification.
+
+    *works_folder* is None for a campaign without works lists. *recipients* replace the brief's addressee.
 
     Invalid input raises `ValidationError` (with file, line, column and reason) before anything runs, leaving
     *out* unchanged. If no letter is issued, usually because the quorum is not met, `Conflict` is raised with
@@ -84,7 +88,13 @@ def run_rehearsal(
     """
     inputs.check_output_folder(out)
     rehearsal_input = inputs.read_rehearsal_input(
-        members_file, works_folder, brief=brief, quorum_rule=quorum_rule, approve=approve, order=order
+        members_file,
+        works_folder,
+        brief=brief,
+        quorum_rule=quorum_rule,
+        approve=approve,
+        order=order,
+        recipients=recipients,
     )
     report = ProgressReporter(language)
     with _use_temporary_installation() as settings:
@@ -197,34 +207,50 @@ def _create_members(context: _RehearsalContext, registry: members.ParsedMembersF
 # --- Campaign ---
 
 
-def _run_campaign(
+def _create_campaign_and_draft(
     context: _RehearsalContext, rehearsal_input: RehearsalInput, member_ids: dict[str, str]
-) -> IssueView:
-    report, brief, staff = context.report, rehearsal_input.facts, context.staff()
-    with report.phase(msg("Campaign and draft"), 2) as step:
-        campaign = scenario.set_up_campaign(staff, brief, member_ids.values(), rehearsal_input.order)
+) -> tuple[str, drafting.RevisionView]:
+    """Create the campaign and publish its letter. Return the campaign's ID and the revision."""
+    brief, staff = rehearsal_input.facts, context.staff()
+    with context.report.phase(msg("Campaign and draft"), 2) as step:
+        campaign = scenario.set_up_campaign(
+            staff,
+            brief,
+            member_ids.values(),
+            rehearsal_input.order,
+            addressee=rehearsal_input.addressee,
+            collects_works=rehearsal_input.lists is not None,
+        )
         scenario.add_exhibits(staff, context.house, campaign.id, brief)
         step()
         revision = scenario.publish_draft(staff, campaign.id, brief, "予行 / rehearsal")
         step()
-    with report.phase(msg("Works lists"), len(rehearsal_input.lists)) as step:
-        for code, path in rehearsal_input.lists.items():
-            act = context.member(member_ids[code])
-            db.run(
-                campaigns.answer_invitation,
-                act,
-                campaign_id=campaign.id,
-                member_id=member_ids[code],
-                join=True,
+    return campaign.id, revision
+
+
+def _submit_works_lists(
+    context: _RehearsalContext, campaign_id: str, lists: Mapping[str, Path], member_ids: dict[str, str]
+) -> None:
+    with context.report.phase(msg("Works lists"), len(lists)) as step:
+        for code, path in lists.items():
+            scenario.submit_works_file(
+                context.member(member_ids[code]), campaign_id, path.read_bytes(), path.name
             )
-            scenario.submit_works_file(act, campaign.id, path.read_bytes(), path.name)
             step()
-    with report.phase(msg("Jointly owned works"), 0) as step:
-        step(
-            scenario.settle_claims(
-                (context.member(member_id) for member_id in member_ids.values()), campaign.id
-            )
-        )
+    with context.report.phase(msg("Jointly owned works"), 0) as step:
+        step(scenario.settle_claims(map(context.member, member_ids.values()), campaign_id))
+
+
+def _run_campaign(
+    context: _RehearsalContext, rehearsal_input: RehearsalInput, member_ids: dict[str, str]
+) -> IssueView:
+    report = context.report
+    campaign_id, revision = _create_campaign_and_draft(context, rehearsal_input, member_ids)
+    for member_id in member_ids.values():
+        act = context.member(member_id)
+        db.run(campaigns.answer_invitation, act, campaign_id=campaign_id, member_id=member_id, join=True)
+    if rehearsal_input.lists is not None:
+        _submit_works_lists(context, campaign_id, rehearsal_input.lists, member_ids)
     staff = context.staff()
     round_ = db.run(
         signoffs.open_round,
@@ -298,9 +324,10 @@ def _write_results(context: _RehearsalContext, out: Path, issue: IssueView) -> N
         written |= {
             f"letter.{view.edition}.pdf": files.get(view.file_digest),
             f"record.{view.edition}.json": canonical_json(projection),
-            f"schedule.{view.edition}.csv": files.get(view.schedule_digest),
             f"letter.{view.edition}.tlog-proof": proof.encode(),
         }
+        if projection["schedule"]:
+            written[f"schedule.{view.edition}.csv"] = files.get(view.schedule_digest)
     try:
         output.write_output(out, written, context.settings.outbox_dir)
     except OSError as error:
@@ -343,13 +370,20 @@ def _verify_editions(report: ProgressReporter, house: Installation, out: Path) -
 def _summarize_edition(
     edition: str, record: Mapping[str, Any], result: verification.VerificationResult
 ) -> LazyMessage:
+    facts = {
+        "edition": edition,
+        "reference": record["reference"],
+        "named": len(record["signatories"]["named"]),
+        "total": record["signatories"]["total"],
+        "verdict": result.verdict.sentence,
+    }
+    if record["schedule"] is None:
+        return msg(
+            "%(edition)s edition: %(reference)s, %(named)s of %(total)s members named: %(verdict)s", **facts
+        )
     return msg(
         "%(edition)s edition: %(reference)s, %(named)s of %(total)s members named, "
         "%(works)s works: %(verdict)s",
-        edition=edition,
-        reference=record["reference"],
-        named=len(record["signatories"]["named"]),
-        total=record["signatories"]["total"],
         works=record["schedule"]["works"],
-        verdict=result.verdict.sentence,
+        **facts,
     )

@@ -147,22 +147,43 @@ def parse_invitation_email(path: Path) -> tuple[str, str] | None:
 
 
 def set_up_campaign(
-    staff: Actor, brief: briefs.Brief, member_ids: Iterable[str], order: str
+    staff: Actor,
+    brief: briefs.Brief,
+    member_ids: Iterable[str],
+    order: str,
+    *,
+    addressee: Mapping[str, Any] | None = None,
+    collects_works: bool = True,
 ) -> campaigns.CampaignView:
-    """Create a campaign with the brief's title and addressee, and invite the members."""
-    addressee = brief.as_json()["addressee"]
+    """Create a campaign with the brief's title, and invite the members. *addressee* replaces the brief's."""
+    default = brief.as_json()["addressee"]
+    addressee = addressee or {
+        "names": default["names"],
+        "office": default.get("office"),
+        "person": default.get("person"),
+        "address": default.get("address", {}),
+    }
+    return start_campaign(staff, brief.title, addressee, member_ids, order, collects_works=collects_works)
+
+
+def start_campaign(
+    staff: Actor,
+    title: Mapping[str, str],
+    addressee: Mapping[str, Any],
+    member_ids: Iterable[str],
+    order: str,
+    *,
+    collects_works: bool,
+) -> campaigns.CampaignView:
+    """Create a campaign and invite the members."""
     campaign = db.run(
         campaigns.create_campaign,
         staff,
-        title=dict(brief.title),
+        title=dict(title),
         summary={},
-        addressee={
-            "names": addressee["names"],
-            "office": addressee.get("office"),
-            "person": addressee.get("person"),
-            "address": addressee.get("address", {}),
-        },
+        addressee=addressee,
         order_rule=order,
+        collects_works=collects_works,
     )
     db.run(campaigns.invite_members, staff, campaign_id=campaign.id, member_ids=member_ids)
     return campaign

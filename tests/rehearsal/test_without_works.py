@@ -1,0 +1,61 @@
+"""A rehearsal from a table of company names, without works lists."""
+
+import json
+
+import pytest
+from click.testing import CliRunner
+
+from portal.cli.rehearsal import rehearse
+from portal.core.errors import ValidationError
+from portal.core.i18n.categories import is_industry_category
+from portal.members import names
+from portal.members import service as members
+from portal.rehearsal.inputs import build_addressee
+from portal.signoffs.quorum.rules import build_per_category_condition
+
+TABLE = "Company,Contact,Email\nHarbour Press,Aiko Mori,aiko@harbour.example\nNorthgate Ltd,,\n"
+
+
+@pytest.mark.usefixtures("verify_in_process")
+def test_dash_and_recipients(tmp_path):
+    (tmp_path / "members.csv").write_text(TABLE)
+    arguments = [
+        str(tmp_path / "members.csv"),
+        "-",
+        str(tmp_path / "out"),
+        "--to",
+        "Minister",
+        "--to",
+        "Agency",
+    ]
+    result = CliRunner().invoke(rehearse, [*arguments, "--order", "category"])
+    assert result.exit_code == 0, result.output
+    record = json.loads((tmp_path / "out/record.public.json").read_bytes())
+    assert (record["addressee"]["names"], record["addressee"]["recipients"]) == (
+        {"en": "Minister"},
+        ["Agency"],
+    )
+    assert record["schedule"] is None
+    assert not list((tmp_path / "out").glob("schedule.*"))
+
+
+@pytest.mark.parametrize("recipient", [" ", "\U0001f3ac"])
+def test_unusable_recipient(recipient):
+    with pytest.raises(ValidationError):
+        build_addressee([recipient])
+
+
+def test_contact_is_the_email_address_only_without_an_email_column():
+    parsed = members.read_members_csv(TABLE.encode())
+    assert (parsed.problems, parsed.ignored) == ((), ("Contact",))
+    assert parsed.rows[0].contact_email == "aiko@harbour.example"
+    assert (
+        members.read_members_csv(b"Company,Contact\nA,a@a.example\n").rows[0].contact_email == "a@a.example"
+    )
+
+
+def test_members_without_a_category():
+    rows = [members.MemberRow({"en": "A"}), members.MemberRow({"en": "B"}, category="music")]
+    assert names.sort_members(rows, "category") == (rows[1], rows[0])
+    assert build_per_category_condition(["", "music"]) == build_per_category_condition(["music"])
+    assert not is_industry_category("")
