@@ -31,10 +31,6 @@ WORDS: Mapping[str, Mapping[str, str]] = {
         "ja": "今回加わる会員の数は{joining}、これまでに撤回した会員の数は{withdrawn}、本追補の時点で同書簡に"
         "賛同する会員の数は{total}です。",
     },
-    "cc": {"en": "cc:", "ja": "写し送付先："},
-    "recipients": {"en": "Further recipients", "ja": "その他の宛先"},
-    "copies": {"en": "Copies to", "ja": "写し送付先"},
-    "no_category": {"en": "no category", "ja": "分類なし"},
     "by_deadline": {"en": "By {date}.", "ja": "期限：{date}"},
     "page": {"en": "Page {page} of {pages}", "ja": "{page} / {pages} ページ"},
     "language_part": {"en": "English text", "ja": "日本語正文"},
@@ -136,10 +132,6 @@ WORDS: Mapping[str, Mapping[str, str]] = {
         "en": "It does not prove who owns a work, nor that what the letter says is true.",
         "ja": "著作物の権利の帰属や、書簡の述べる内容が真実であることまでを証明するものではありません。",
     },
-    "proves_not_text": {
-        "en": "It does not prove that what the letter says is true.",
-        "ja": "書簡の述べる内容が真実であることまでを証明するものではありません。",
-    },
     "proves_self_made": {
         "en": "The seal’s certificate was made by the association itself: it is not a qualified certificate,"
         " and its fingerprint must be compared with one obtained from the association.",
@@ -208,12 +200,6 @@ WORDS: Mapping[str, Mapping[str, str]] = {
         " change, and with them the members named here, their number and their works.",
         "ja": "{at}の時点で有効な承認と副署から作成しました。いずれも今後変わることがあり、ここに掲げる会員"
         "、その数及び著作物もそれに伴って変わります。",
-    },
-    "draft_made_members": {
-        "en": "Made on {at}, from the answers and countersignatures at that time. Both may still change, and"
-        " with them the members named here and their number.",
-        "ja": "{at}の時点で有効な承認と副署から作成しました。いずれも今後変わることがあり、ここに掲げる会員"
-        "及びその数もそれに伴って変わります。",
     },
     "draft_issue": {
         "en": "The letter itself is dated and numbered on the day it is issued. This page then says what it"
@@ -303,6 +289,24 @@ WORDS: Mapping[str, Mapping[str, str]] = {
     "qr_alternative": {"en": "QR code of {url}", "ja": "{url} の二次元コード"},
 }
 
+LAYOUT_5_WORDS: Mapping[str, Mapping[str, str]] = {
+    "cc": {"en": "cc:", "ja": "写し送付先："},
+    "recipients": {"en": "Further recipients", "ja": "その他の宛先"},
+    "copies": {"en": "Copies to", "ja": "写し送付先"},
+    "no_category": {"en": "no category", "ja": "分類なし"},
+    "proves_not_text": {
+        "en": "It does not prove that what the letter says is true.",
+        "ja": "書簡の述べる内容が真実であることまでを証明するものではありません。",
+    },
+    "draft_made_members": {
+        "en": "Made on {at}, from the answers and countersignatures at that time. Both may still change, and"
+        " with them the members named here and their number.",
+        "ja": "{at}の時点で有効な承認と副署から作成しました。いずれも今後変わることがあり、ここに掲げる会員"
+        "及びその数もそれに伴って変わります。",
+    },
+}
+"""Labels added by layout 5. `WORDS` is frozen with the released layouts."""
+
 REHEARSAL_STAMP = "予行 / REHEARSAL"
 DRAFT_STAMP = "草案 / DRAFT"
 
@@ -335,7 +339,7 @@ def label(key: str, language: str, /, **values: object) -> str:
 
     Raise `KeyError` for an unknown key.
     """
-    texts = WORDS[key]
+    texts = WORDS.get(key) or LAYOUT_5_WORDS[key]
     text = texts.get(language, texts["en"])
     return text.format(**values) if values else text
 

@@ -21,6 +21,7 @@ from portal.letters.pdf.labels import (
 )
 from portal.letters.pdf.labels import label as word
 from portal.letters.record.dates import has_fixed_labels
+from portal.letters.record.schema import OLDEST_LAYOUT
 from portal.lib.pdf.canvas import GREY, HAIRLINE_GREY, Colour, PdfCanvas, get_sans_family, get_serif_family
 from portal.lib.pdf.images import PdfImage
 from portal.lib.pdf.pagination import DrawingBlock, FlowBlock, PageFrame, TextBlock
@@ -69,6 +70,11 @@ class LayoutContext:
         if image is None:
             raise ValueError(f"the picture {named['drawn'][:16]} is missing")
         return image
+
+    @property
+    def layout(self) -> int:
+        """The record's layout version."""
+        return int(self.record.get("layout", OLDEST_LAYOUT))
 
     @property
     def languages(self) -> tuple[str, ...]:
@@ -128,11 +134,11 @@ class LayoutContext:
     @property
     def has_schedule(self) -> bool:
         """Whether the letter has a schedule of works. Before layout 5, every letter has one."""
-        return self.record["layout"] < 5 or self.record["schedule"] is not None
+        return self.layout < 5 or self.record["schedule"] is not None
 
     def shows_labels(self, language: str) -> bool:
         """Return False if fixed labels would be foreign in the text in *language* and are omitted."""
-        return self.record["layout"] < 5 or has_fixed_labels(language)
+        return self.layout < 5 or has_fixed_labels(language)
 
     def get_local_date(self, language: str) -> str | None:
         """Return the letter's date as the record stores it for a language without fixed labels."""
@@ -143,7 +149,7 @@ class LayoutContext:
         if not by_language:
             return None
         # From layout 5, the last resort is English and does not depend on the order of the record's keys.
-        others = ("en", *sorted(by_language)) if self.record["layout"] >= 5 else by_language
+        others = ("en", *sorted(by_language)) if self.layout >= 5 else by_language
         for candidate in (language, *self.languages, *others):
             if by_language.get(candidate):
                 return by_language[candidate]
@@ -159,7 +165,7 @@ class LayoutContext:
             text = (by_language or {}).get(language)
             if text and text not in texts.values():
                 texts[language] = str(text)
-        if not texts and by_language and self.record["layout"] >= 5:
+        if not texts and by_language and self.layout >= 5:
             return [
                 (tag, str(by_language[tag])) for tag in ("en", *sorted(by_language)) if by_language.get(tag)
             ][:1]
@@ -401,7 +407,7 @@ def layout_cc(letter: LayoutContext, language: str) -> Iterator[FlowBlock]:
 
 
 def _get_recipient_lines(letter: LayoutContext, key: str) -> Sequence[str]:
-    return letter.record["addressee"].get(key, ()) if letter.record["layout"] >= 5 else ()
+    return letter.record["addressee"].get(key, ()) if letter.layout >= 5 else ()
 
 
 def build_details_table(letter: LayoutContext, title: str, shown: Sequence[tuple[str, str]]) -> TableBlock:

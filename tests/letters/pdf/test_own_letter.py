@@ -10,6 +10,8 @@ from portal.letters.pdf.letter import render_letter_pdf
 from portal.letters.pdf.page_template import LayoutContext, layout_cc
 from portal.letters.record import schema
 from portal.letters.record.dates import format_local_dates
+from portal.letters.record.schedule import write_schedule
+from portal.letters.verification.verifier import verify_bytes
 from tests.letters.record_examples import SALT, SIGNATORIES, make_letter_content
 from tests.lib.pdf.poppler import extract_pdf_text
 
@@ -72,3 +74,17 @@ def test_no_category_headings_if_no_member_has_one():
 
 def test_delivery_line_falls_back_to_english():
     assert _complete_delivery({"en": "By post"}, ("de",)) == {"de": "By post", "en": "By post"}
+
+
+def test_a_schedule_that_the_record_does_not_declare_is_rejected(monkeypatch):
+    projection, _ = schema.project_record(build_record(), schema.EditionKind.public, ())
+
+    def read_facts(schedule):
+        pdf = render_letter_pdf(projection, schedule)
+        return verify_bytes(pdf, certificate_pem=None, log_vkey=None, proof_text=None, register=None).facts[
+            "claimed"
+        ]
+
+    assert "reference" in read_facts(b"")
+    monkeypatch.setattr(LayoutContext, "has_schedule", True)
+    assert "reference" not in read_facts(write_schedule(()))
