@@ -5,6 +5,7 @@ import re
 import pytest
 
 from portal import db
+from portal.api import exports
 from portal.api.rest.schemas import Paging
 from portal.api.v1 import campaigns as campaigns_api
 from portal.api.v1 import works as works_api
@@ -38,6 +39,7 @@ def test_lists_and_votes_lock_the_setting(database):
     for operation in (works_api.list_submissions, works_api.list_claims):
         with pytest.raises(Conflict, match="does not collect"):
             db.read(operation, stage.staff, stage.campaign_id, Paging())
+    assert not list(exports._iter_table_items(stage.staff, "submissions", None)), "exports skip the campaign"
     stage.open()
     with pytest.raises(ValidationError) as error:
         set_collects_works(stage, True)

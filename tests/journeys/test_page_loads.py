@@ -223,8 +223,9 @@ def she_sets_up_a_campaign_and_asks_all(sakura: Person) -> None:
     sakura.clicks("New campaign")
     sakura.fills("Title in English", "Fable Video 2: use of members' works")
     sakura.fills("Title in Japanese", "「Fable Video 2」における会員著作物の利用について")
-    sakura.fills("Addressee: company, Latin letters", "Example Motion Labs, Inc.")
-    sakura.fills("Addressee: postal address, a line each", "100 Invention Way\nSample City, CA 90000")
+    sakura.fills("Name of the organisation or person", "Example Motion Labs, Inc.")
+    sakura.fills("Postal address (optional)", "100 Invention Way\nSample City, CA 90000")
+    sakura.chooses("Collect works lists")
     sakura.clicks("Save")
     boxes = sakura.page.locator("main input[type=checkbox]")
     assert boxes.count() == 36

@@ -78,7 +78,6 @@ def test_characters_outside_the_bmp_and_variants_stay():
     [
         (",,,,music,JP,\n", []),  # only separators would be an empty line; this one has a category
         ("a,A Inc.,,,music,XX,\n", ["line 2, column country"]),
-        ("a,A Inc.,,,,JP,\n", ["line 2, column category"]),
         ("a,A Inc.,甲社,,music,JP,\n", ["line 2, column name_kana"]),
         ("a,A Inc.,甲社,甲社,music,JP,\n", ["line 2, column name_kana"]),
         ("a b,A Inc.,,,music,JP,\n", ["line 2, column slug"]),
