@@ -91,7 +91,7 @@ class ServiceAgent:
 
 @dataclass(frozen=True)
 class Addressee:
-    """The letter's recipient. ``address`` holds lines by language; ``language`` is its own (BCP 47)."""
+    """The letter's recipient. ``address`` holds lines by language, if any; ``language`` is a BCP 47 tag."""
 
     names: Text
     office: Text | None
@@ -227,6 +227,17 @@ def brief_from_json(value: Mapping[str, Any]) -> Brief:
 
     Raises `ValidationError` with all errors. ``where`` is the field's path, such as ``demands[2].deadline``.
     """
+    brief, problems = parse_partial_brief(value)
+    if problems:
+        raise ValidationError(problems)
+    return brief
+
+
+def parse_partial_brief(value: Mapping[str, Any]) -> tuple[Brief, list[FieldError]]:
+    """Return a brief and its errors. Only the fields without errors are meaningful.
+
+    Raises `ValidationError` if the languages are invalid, as no text can be read without them.
+    """
     reader = BriefFieldReader(_parse_languages(value.get("languages")))
     if value.get("format") != FORMAT:
         reader.refuse("format", msg("The format must be “%(format)s”.", format=FORMAT))
@@ -262,9 +273,7 @@ def brief_from_json(value: Mapping[str, Any]) -> Brief:
         paper=_parse_optional_choice(reader, value, "paper", PaperSize),
         translation=_parse_optional_choice(reader, value, "translation", TranslationLayout),
     )
-    if reader.problems:
-        raise ValidationError(reader.problems)
-    return brief
+    return brief, reader.problems
 
 
 def _parse_languages(value: object) -> tuple[str, ...]:
@@ -340,7 +349,8 @@ def _parse_addressee(reader: BriefFieldReader, value: Mapping[str, Any]) -> Addr
         names=reader.text(value, "names", "addressee.names", most=200),
         office=reader.text_if_any(value, "office", "addressee.office", most=200),
         person=reader.text_if_any(value, "person", "addressee.person", most=200),
-        address=reader.address(value, "addressee.address"),
+        # The agent is printed under the addressee's address, and would be lost without one.
+        address=reader.address(value, "addressee.address", required=agent is not None),
         agent=agent,
         language=language,
     )

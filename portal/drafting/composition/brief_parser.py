@@ -109,8 +109,10 @@ class BriefFieldReader:
             return ()
         return tuple(items)
 
-    def address(self, value: Mapping[str, Any], where: str) -> Mapping[str, tuple[str, ...]]:
-        """Return an address's lines by language. At least one language is required."""
+    def address(
+        self, value: Mapping[str, Any], where: str, *, required: bool = True
+    ) -> Mapping[str, tuple[str, ...]]:
+        """Return an address's lines by language. A *required* address needs at least one language."""
         address: dict[str, tuple[str, ...]] = {}
         raw = value.get("address", {})
         for language, lines in raw.items() if isinstance(raw, Mapping) else ():
@@ -122,7 +124,7 @@ class BriefFieldReader:
                 self.refuse(f"{where}.{language}", msg("Give the address as a list of lines."))
             elif lines:
                 address[language] = tuple(lines)
-        if not address:
+        if not address and (required or not isinstance(raw, Mapping)):
             self.refuse(where, msg("Give the address in at least one language."))
         return address
 
