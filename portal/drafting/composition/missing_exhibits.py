@@ -13,9 +13,12 @@ from portal.evidence import service as evidence
 def list_missing_exhibits(
     session: Session, act: Actor, campaign_id: str
 ) -> tuple[evidence.ExpectedExhibit, ...]:
-    """Return the missing exhibits of the newest letter that is not abandoned, matched by exhibit number."""
+    """Return the missing exhibits of the newest letter that is not abandoned, matched by exhibit number.
+
+    Letters that were not made from the template describe no exhibits, and are skipped.
+    """
     all_letters = service.list_letters(session, act, campaign_id=campaign_id)
-    letters = [letter for letter in all_letters if letter.abandoned_at is None]
+    letters = [letter for letter in all_letters if letter.abandoned_at is None and "product" in letter.brief]
     if not letters:
         return ()
     existing = {exhibit.number for exhibit in evidence.load_exhibits(session, campaign_id)}
