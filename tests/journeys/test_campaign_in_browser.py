@@ -173,10 +173,13 @@ def staff_sets_up_a_campaign_and_asks_the_member(sakura: Person) -> None:
 def staff_composes_the_letter_and_publishes_a_revision(sakura: Person, folder: Path) -> None:
     sakura.clicks("Home")
     sakura.clicks("Write the draft")
-    sakura.clicks("Use a file instead")
-    sakura.page.locator("#text").fill(dump_toml(load_example().as_json()))
-    sakura.clicks("Compose")
-    sakura.sees("The draft is composed.")
+    brief = folder / "brief.toml"
+    brief.write_text(dump_toml(load_example().as_json()), encoding="utf-8")
+    sakura.page.get_by_text("Upload saved answers").click()
+    sakura.gives_the_file("Saved answers (TOML file)", brief)
+    sakura.clicks("Create letter")
+    sakura.sees("Letter created.")
+    sakura.clicks("Add the files under Exhibits")
     sakura.gives_the_captured_files(folder, 4)
     sakura.clicks("Add these exhibits")
     sakura.sees("4 exhibits are added.")

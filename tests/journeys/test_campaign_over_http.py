@@ -178,6 +178,7 @@ def publish_draft(staff: User, campaign: str) -> str:
     """Compose the example letter with its exhibits, publish it, and return the draft's path."""
     brief = examples.load_example_brief("brief.toml", datetime.now(UTC).date())
     staff.open_page(f"{campaign}/letters/new").submit_form(text=brief)
+    staff.follow_link("/exhibits/several")
     staff.submit_form(**{f"exhibit{n}-file": (io.BytesIO(b"%d" % n), f"{n}.txt") for n in range(1, 5)})
     staff.follow_link("/publish$")
     draft = staff.path.removesuffix("/publish")

@@ -7,13 +7,21 @@ from typing import Any
 
 from flask import request
 from flask_babel import lazy_gettext as _l
-from wtforms import BooleanField, IntegerField, RadioField, SelectField, SelectMultipleField, StringField
+from wtforms import (
+    BooleanField,
+    FileField,
+    IntegerField,
+    RadioField,
+    SelectField,
+    SelectMultipleField,
+    StringField,
+)
 from wtforms import TextAreaField as AreaField
 from wtforms.validators import Length, Optional
 from wtforms.widgets import CheckboxInput, HiddenInput, ListWidget
 
 from portal.core.errors import FieldError
-from portal.core.i18n.messages import LazyMessage
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.drafting.composition.brief import MAX_BYTES
 from portal.drafting.wizard.fields import (
     EMPTY_CHOICE_LABEL,
@@ -32,7 +40,13 @@ _MAX_RADIO_OPTIONS = 4
 class WizardStartForm(Form):
     """The wizard's starting point: an earlier letter of the campaign, an example, or an empty brief."""
 
-    source = SelectField(_l("Begin from"), validate_choice=False)
+    source = SelectField(_l("Copy answers from"), validate_choice=False)
+
+
+class BriefUploadForm(Form):
+    """A saved TOML brief. The overview renders this form, and ``drafting.new`` handles it."""
+
+    file = FileField(_l("Saved answers (TOML file)"), render_kw={"required": True, "accept": ".toml"})
 
 
 def build_step_form(groups: Iterable[QuestionGroup], version: int, language: str) -> Form:
@@ -52,7 +66,8 @@ def build_step_form(groups: Iterable[QuestionGroup], version: int, language: str
 
 
 def _build_field(question: WizardQuestion, language: str) -> Any:
-    label = question.label.render(language)
+    message = msg("%(label)s (optional)", label=question.label) if question.optional else question.label
+    label = message.render(language)
     options: dict[str, Any] = {"description": question.hint.render(language) if question.hint else ""}
     choices = [(value, _render_label(words, language)) for value, words in question.options]
     lang = {"lang": question.language} if question.language else {}

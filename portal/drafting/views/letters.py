@@ -15,10 +15,10 @@ from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.drafting import service
 from portal.drafting.composition.brief import MAX_BYTES, brief_from_toml
-from portal.drafting.composition.missing_exhibits import list_missing_exhibits
 from portal.drafting.discussion.proposal_queries import count_open_by_passage
 from portal.drafting.service import order_languages
 from portal.drafting.views.base import bp
+from portal.drafting.views.wizard import redirect_after_compose
 from portal.drafting.wizard import examples
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
@@ -67,17 +67,6 @@ def new(campaign_id: str) -> ResponseReturnValue:
         form.text.data = examples.load_example_brief("brief.toml", act.at.date())
     status = 422 if problems or form.errors else 200
     return render_template("drafting/new.html", campaign=campaign, form=form, problems=problems), status
-
-
-def redirect_after_compose(letter: service.LetterView) -> ResponseReturnValue:
-    """Redirect to the editor, or to the exhibit upload if the brief describes missing exhibits."""
-    if db.read(list_missing_exhibits, current_actor(), letter.campaign_id):
-        message = msg("The draft is composed. It names exhibits whose files are still missing.")
-        return flash_and_redirect(
-            message, "evidence.several", campaign_id=letter.campaign_id, letter=letter.id
-        )
-    message = msg("The draft is composed. Read it, and change what you want.")
-    return flash_and_redirect(message, "drafting.edit", letter_id=letter.id)
 
 
 @route(bp, "/drafts/<letter_id>", Permission.letter_read)

@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from flask import Response, redirect, render_template, request, url_for
+from flask import Response, flash, redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
+from markupsafe import Markup
 
 from portal import db
 from portal.campaigns import service as campaigns
@@ -19,7 +20,9 @@ from portal.drafting import service
 from portal.drafting.composition.brief import brief_from_toml
 from portal.drafting.composition.brief_parser import dump_toml
 from portal.drafting.composition.composer import Composition
+from portal.drafting.composition.missing_exhibits import list_missing_exhibits
 from portal.drafting.forms.wizard import (
+    BriefUploadForm,
     WizardStartForm,
     attach_step_errors,
     build_step_form,
@@ -29,9 +32,9 @@ from portal.drafting.forms.wizard import (
     read_form_answers,
 )
 from portal.drafting.views.base import bp
-from portal.drafting.views.letters import redirect_after_compose
 from portal.drafting.wizard import examples
 from portal.drafting.wizard import service as wizard
+from portal.drafting.wizard.error_messages import explain_errors
 from portal.drafting.wizard.fields import QuestionGroup, edit_rows, find_question_for_error, set_at_path
 from portal.drafting.wizard.questions import (
     LAW_LABELS,
@@ -47,7 +50,6 @@ from portal.drafting.wizard.steps import (
     STEP_TITLES,
     WizardStep,
     assemble_brief,
-    get_step_for_error,
 )
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
@@ -56,14 +58,16 @@ from portal.web.responses import build_content_disposition, flash_and_redirect
 
 @route(bp, "/campaigns/<campaign_id>/brief", Permission.letter_create)
 def brief(campaign_id: str) -> ResponseReturnValue:
-    """Show the wizard's steps and their status."""
+    """Show the wizard's steps and their status. With ``?start``, skip this page if nothing is answered."""
     act = current_actor()
     campaign = db.read(campaigns.get_campaign, act, campaign_id)
     view = db.read(wizard.get_wizard_state, act, campaign_id=campaign_id)
+    if "start" in request.args and not view.parts:
+        return redirect(_build_resume_url(campaign_id, view), 303)
     letters = db.read(service.list_letters, act, campaign_id=campaign_id)
     form = WizardStartForm()
     form.source.choices = [
-        ("", msg("Nothing: empty pages").render(current_language())),
+        ("", msg("Nothing (clear all answers)").render(current_language())),
         *(
             (
                 letter.id,
@@ -72,9 +76,10 @@ def brief(campaign_id: str) -> ResponseReturnValue:
                 ),
             )
             for letter in letters
+            if "product" in letter.brief
         ),
         *(
-            (law, msg("The example for: %(law)s", law=LAW_LABELS[law]).render(current_language()))
+            (law, msg("Example: %(law)s", law=LAW_LABELS[law]).render(current_language()))
             for law in EXAMPLE_BRIEFS
         ),
     ]
@@ -83,12 +88,27 @@ def brief(campaign_id: str) -> ResponseReturnValue:
         campaign=campaign,
         brief=view,
         form=form,
+        upload_form=BriefUploadForm(),
         steps=_build_task_list(campaign_id, view),
     )
 
 
 def _localize(texts: Mapping[str, str]) -> str:
     return str(get_localized_text(texts, current_language()))
+
+
+def _build_step_url(campaign_id: str, view: WizardState, step: WizardStep) -> str:
+    """Return the URL of *step*, which shows the errors if it was saved with any."""
+    lacks = "yes" if step in view.parts and step in view.lacks else None
+    return url_for("drafting.brief_step", campaign_id=campaign_id, step=step.value, lacks=lacks)
+
+
+def _build_resume_url(campaign_id: str, view: WizardState) -> str:
+    """Return the URL of the first unfinished step, or of the preview if there is none."""
+    step = next((step for step in WizardStep if not view.is_done(step)), None)
+    if step is None:
+        return url_for("drafting.brief_look", campaign_id=campaign_id)
+    return _build_step_url(campaign_id, view, step)
 
 
 def _build_task_list(campaign_id: str, view: WizardState) -> list[dict[str, Any]]:
@@ -99,21 +119,22 @@ def _build_task_list(campaign_id: str, view: WizardState) -> list[dict[str, Any]
             "title": STEP_TITLES[step].render(current_language()),
             "state": "done" if view.is_done(step) else "now" if step is open_ else "later",
             "text": _describe_step_errors(view, step) or STEP_INSTRUCTIONS[step].render(current_language()),
-            "href": url_for(
-                "drafting.brief_step",
-                campaign_id=campaign_id,
-                step=step.value,
-                lacks="yes" if step in view.parts and step in view.lacks else None,
-            ),
-            "action": (msg("Change") if view.is_done(step) else msg("Fill in")).render(current_language()),
+            "href": _build_step_url(campaign_id, view, step),
+            "action": (
+                msg("Change")
+                if view.is_done(step)
+                else msg("Continue")
+                if step in view.parts
+                else msg("Start")
+            ).render(current_language()),
         }
         for step in WizardStep
     ]
     last = {
-        "title": msg("Review and compose").render(current_language()),
+        "title": msg("Preview and create the letter").render(current_language()),
         "state": "now" if view.is_whole else "later",
-        "text": msg("See the letter that these answers make.").render(current_language()),
-        "action": msg("Look at the letter").render(current_language()),
+        "text": msg("Read the letter, then open it in the editor.").render(current_language()),
+        "action": msg("Preview").render(current_language()),
     }
     if view.is_whole:
         last["href"] = url_for("drafting.brief_look", campaign_id=campaign_id)
@@ -125,7 +146,8 @@ def _describe_step_errors(view: WizardState, step: WizardStep) -> str:
     if step not in view.parts:
         return ""
     groups = _build_groups(view, step, view.parts[step])
-    incomplete = [find_question_for_error(groups, problem) for problem in view.lacks.get(step, ())]
+    problems = explain_errors(groups, view.lacks.get(step, ()))
+    incomplete = [find_question_for_error(groups, problem) for problem in problems]
     step_questions = (question for group in groups for question in group.questions)
     labels = list(
         dict.fromkeys(
@@ -133,8 +155,8 @@ def _describe_step_errors(view: WizardState, step: WizardStep) -> str:
         )
     )
     if not labels:
-        return " ".join(problem.sentence.render(current_language()) for problem in view.lacks.get(step, ()))
-    return msg("To complete or correct: %(what)s", what=join_names(labels, current_language())).render(
+        return " ".join(problem.sentence.render(current_language()) for problem in problems)
+    return msg("Check these answers: %(what)s", what=join_names(labels, current_language())).render(
         current_language()
     )
 
@@ -196,17 +218,19 @@ def _apply_row_action(step: WizardStep, part: dict[str, Any]) -> dict[str, Any]:
 
 
 def _respond_after_save(campaign_id: str, step: WizardStep, part: Mapping[str, Any]) -> ResponseReturnValue:
-    """Go to the next step or the overview, or stay after a row change, an autosave or an invalid answer."""
-    view = db.read(wizard.get_wizard_state, current_actor(), campaign_id=campaign_id)
-    stay = any(request.form.get(action) for action in ("add", "remove", "up")) or is_autosave_request()
-    if not stay and has_invalid_answer(_build_groups(view, step, part), view.lacks.get(step, ())):
-        return _render_step(campaign_id, view, step, part, status=422)
-    following = list(WizardStep)[list(WizardStep).index(step) + 1 :]
-    if stay:
+    """Respond to the button that saved the step. Only continuing requires complete, valid answers."""
+    if is_autosave_request() or any(request.form.get(name) for name in ("add", "remove", "up", "refresh")):
         return redirect(url_for("drafting.brief_step", campaign_id=campaign_id, step=step.value), 303)
-    if "list" in request.form or not following:
+    if "list" in request.form:
         return redirect(url_for("drafting.brief", campaign_id=campaign_id), 303)
-    return redirect(url_for("drafting.brief_step", campaign_id=campaign_id, step=following[0].value), 303)
+    view = db.read(wizard.get_wizard_state, current_actor(), campaign_id=campaign_id)
+    if step in view.lacks:
+        return _render_step(campaign_id, view, step, part, show_missing=True, status=422)
+    following = list(WizardStep)[list(WizardStep).index(step) + 1 :]
+    if following and "lacks" not in request.args:
+        return redirect(url_for("drafting.brief_step", campaign_id=campaign_id, step=following[0].value), 303)
+    # After the last step or a correction, skip the steps that are already complete.
+    return redirect(_build_resume_url(campaign_id, view), 303)
 
 
 def is_autosave_request() -> bool:
@@ -222,6 +246,7 @@ def _render_step(
     *,
     clash: StaleStepError | None = None,
     problems: tuple[FieldError, ...] = (),
+    show_missing: bool = False,
     status: int = 200,
 ) -> ResponseReturnValue:
     saved = clash.theirs if clash else view.saved.get(step)
@@ -230,8 +255,8 @@ def _render_step(
     form = build_step_form(groups, saved.version if saved else 0, current_language())
     # Use the stored version: after a conflict the user sees both, so the next save may overwrite.
     form.version.raw_data, form.version.data = None, saved.version if saved else 0
-    lacks = view.lacks.get(step, ()) if part is not None and not clash else ()
-    if "lacks" not in request.args:  # Report missing answers only if the user asked for them.
+    lacks = explain_errors(groups, view.lacks.get(step, ())) if part is not None and not clash else ()
+    if not show_missing and "lacks" not in request.args:  # The user may still be filling in the page.
         lacks = tuple(problem for problem in lacks if has_invalid_answer(groups, [problem]))
     unassigned = attach_step_errors(form, groups, lacks, current_language())
     page = render_template(
@@ -277,7 +302,7 @@ def brief_begin(campaign_id: str) -> ResponseReturnValue:
         ).as_json()
     elif source:
         letter = db.read(service.get_letter, act, letter_id=source)
-        if letter.campaign_id != campaign_id:
+        if letter.campaign_id != campaign_id or "product" not in letter.brief:
             raise NotFound
         source_brief = letter.brief
     else:
@@ -291,9 +316,9 @@ def brief_begin(campaign_id: str) -> ResponseReturnValue:
         version=version,
     )
     message: LazyMessage = (
-        msg("The pages are filled in. Go through them and replace what is different.")
+        msg("Answers copied. Check each step and change what is different.")
         if source_brief
-        else msg("The pages are empty.")
+        else msg("Answers cleared.")
     )
     return flash_and_redirect(message, "drafting.brief", campaign_id=campaign_id)
 
@@ -322,7 +347,30 @@ def brief_look(campaign_id: str) -> ResponseReturnValue:
         campaign=db.read(campaigns.get_campaign, act, campaign_id),
         brief=view,
         composition=composition,
-        problems=[(problem, get_step_for_error(problem)) for problem in problems],
-        titles=STEP_TITLES,
+        unfinished=[
+            {
+                "title": STEP_TITLES[step],
+                "href": _build_step_url(campaign_id, view, step),
+                "text": _describe_step_errors(view, step) or msg("You have not completed this step."),
+            }
+            for step in WizardStep
+            if not view.is_done(step)
+        ],
+        problems=problems,
     )
     return page, 422 if problems and request.method == "POST" else 200
+
+
+def redirect_after_compose(letter: service.LetterView) -> ResponseReturnValue:
+    """Redirect to the editor, with a notice if the letter refers to exhibits that have no files yet."""
+    if not db.read(list_missing_exhibits, current_actor(), letter.campaign_id):
+        return flash_and_redirect(
+            msg("Letter created. You can now edit it."), "drafting.edit", letter_id=letter.id
+        )
+    notice = Markup('{} <a href="{}">{}</a>').format(
+        msg("Letter created. Some of its exhibits have no file yet.").render(current_language()),
+        url_for("evidence.several", campaign_id=letter.campaign_id, letter=letter.id),
+        msg("Add the files under Exhibits").render(current_language()),
+    )
+    flash(notice, "done")
+    return redirect(url_for("drafting.edit", letter_id=letter.id), 303)

@@ -40,7 +40,7 @@ class WizardQuestion:
     """One field of the wizard. ``value`` is in the brief's JSON format, ``language`` that of the input.
 
     A ``needed`` field is stored even when empty, so that the page can report it as missing. An ``aside``
-    field is rarely used, and is collapsed while empty.
+    field is rarely used, and is collapsed while empty. An ``optional`` field is labelled as such.
     """
 
     path: str
@@ -52,6 +52,7 @@ class WizardQuestion:
     language: str | None = None
     needed: bool = False
     aside: bool = False
+    optional: bool = False
 
     @property
     def name(self) -> str:
@@ -107,6 +108,7 @@ def build_text_questions(
     needed: bool = True,
     aside: bool = False,
     hint: LazyMessage | None = None,
+    optional: bool = False,
 ) -> tuple[WizardQuestion, ...]:
     """Return one question for each language of the letter."""
     return tuple(
@@ -119,6 +121,7 @@ def build_text_questions(
             language=language,
             needed=needed,
             aside=aside,
+            optional=optional,
         )
         for n, language in enumerate(languages)
     )

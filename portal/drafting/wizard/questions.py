@@ -42,17 +42,17 @@ LAW_LABELS: Final[Mapping[str, LazyMessage]] = {
 }
 TONE_CHOICES: Final[Mapping[Tone, LazyMessage]] = {
     Tone.request: msg("Request (要望書): the usual first letter"),
-    Tone.notice: msg("Formal notice (申入書): calls upon the company to act"),
-    Tone.warning: msg("Warning (警告書): the last letter before other steps"),
+    Tone.notice: msg("Formal notice (申入書): calls on the company to act"),
+    Tone.warning: msg("Warning (警告書): the last letter before further action"),
 }
 PUBLICATION_CHOICES: Final[Mapping[Publication, LazyMessage]] = {
     Publication.nothing: msg("Nothing"),
     Publication.letter: msg("The letter, without the members’ names"),
-    Publication.names: msg("The letter, with the names of those who agree to that"),
+    Publication.names: msg("The letter, with the names of members who agree"),
 }
 BASIS_CHOICES: Final[Mapping[FactBasis, LazyMessage]] = {
-    FactBasis.observed: msg("It was observed, and the exhibits show it"),
-    FactBasis.belief: msg("The members believe it; the letter says so"),
+    FactBasis.observed: msg("We observed it, and an exhibit shows it"),
+    FactBasis.belief: msg("Members believe it, and the letter will say so"),
 }
 DEMAND_LABELS: Final[Mapping[str, LazyMessage]] = {
     "stop-training": msg("Stop training on members’ works without permission"),
@@ -61,8 +61,8 @@ DEMAND_LABELS: Final[Mapping[str, LazyMessage]] = {
     "disclose-sources": msg("Disclose the sources of the training data"),
     "preserve-evidence": msg("Preserve the records"),
     "answer-claims": msg("Name a contact for members’ claims, and answer them"),
-    "answer-claims-by-channel": msg("Answer the claims that come by the named channel"),
-    "talk-licences": msg("Name somebody to speak with about licences"),
+    "answer-claims-by-channel": msg("Answer claims sent through a named channel"),
+    "talk-licences": msg("Name a contact for licensing talks"),
     "written-confirmation": msg("Confirm in writing what will be done"),
 }
 GOVERNING_LAW_FIELD: Final = "jurisdictions"
@@ -72,6 +72,8 @@ EXCERPT_LENGTH: Final = 110
 """Maximum length of a clause excerpt, in characters. Japanese excerpts are half as long."""
 DEFAULT_DEMANDS: Final = ("stop-training", "filter-outputs", "written-confirmation")
 """The default demands of a new brief."""
+DEFAULT_DELIVERY: Final[Mapping[str, str]] = {"en": "By email", "ja": "電子メールにより送付"}
+"""The default delivery line. It is letter text, so it does not depend on the user's language."""
 
 
 @dataclass(frozen=True)
@@ -137,6 +139,9 @@ def get_default_answers(step: WizardStep, known: WizardContext, languages: tuple
             },
         }
     first: dict[WizardStep, dict[str, Any]] = {
+        WizardStep.addressee: {
+            "delivery": {language: get_localized_text(DEFAULT_DELIVERY, language) for language in languages}
+        },
         WizardStep.facts: {"facts": [{"basis": "observed"}]},
         WizardStep.law: {"frames": ["opt-out"]},
         WizardStep.demands: {"demands": [{"clause": clause_id} for clause_id in DEFAULT_DEMANDS]},
@@ -151,13 +156,14 @@ def _ask_coalition(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
         (
             *builder.texts(
                 "fields",
-                msg("Fields in which the members are active"),
+                msg("Industries your members work in"),
                 hint=msg("The letter says: “… whose members are active in …”"),
             ),
             builder.one(
                 "coalition.categories",
                 QuestionKind.yes,
-                msg("Say as well in which fields the members work that the letter names"),
+                msg("Also list the industries of the members named in the letter"),
+                optional=True,
             ),
         ),
     )
@@ -180,13 +186,14 @@ def _ask_flagship(builder: QuestionBuilder, row: str) -> Iterable[WizardQuestion
         msg("Member"),
         options=(("", EMPTY_CHOICE_LABEL), *options.items()),
         needed=True,
-        hint=msg("It is named only if it agrees to that when it signs."),
+        hint=msg("The member is named only if it agrees when it signs."),
     )
     yield builder.one(
         f"{row}.works",
         QuestionKind.lines,
-        msg("Works that everybody knows, a title each line"),
-        hint=msg("As they stand in its works list."),
+        msg("Best-known works"),
+        optional=True,
+        hint=msg("Enter one title per line, as it appears in the member’s works list."),
     )
 
 
@@ -195,19 +202,22 @@ def _ask_addressee(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
         None,
         (
             *builder.texts(
-                "delivery", msg("How it is delivered"), hint=msg("Such as: By courier and by e-mail")
+                "delivery",
+                msg("Delivery method"),
+                hint=msg("This is printed on the letter. For example, “By courier and email”."),
             ),
             builder.one(
                 "paper",
                 QuestionKind.one,
-                msg("Paper"),
+                msg("Paper size"),
                 options=(("", msg("A4")), (PaperSize.letter, msg("US Letter"))),
-                hint=msg("The United States and Canada print on US Letter, all others on A4."),
+                hint=msg("Choose US Letter for the United States and Canada."),
             ),
             builder.one(
                 "addressee.language",
                 QuestionKind.one,
                 msg("Language that the addressee reads"),
+                optional=True,
                 options=(
                     ("", msg("Not known")),
                     *(
@@ -216,17 +226,26 @@ def _ask_addressee(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
                         if language in ERROR_FIELD_LABELS
                     ),
                 ),
-                hint=msg("The letter begins with the text in this language."),
+                hint=msg("If the letter has several languages, this one comes first."),
             ),
         ),
     )
     yield QuestionGroup(
-        msg("Agent for service, if there is one"),
+        msg("Agent for service"),
         (
-            *builder.texts("addressee.agent.names", msg("Name"), needed=False),
+            *builder.texts(
+                "addressee.agent.names",
+                msg("Agent’s name"),
+                needed=False,
+                optional=True,
+                hint=msg(
+                    "If the company has an agent for legal notices, enter both its name and its address."
+                ),
+            ),
             *builder.texts(
                 "addressee.agent.address",
-                msg("Postal address, a line each"),
+                msg("Agent’s postal address"),
+                optional=True,
                 kind=QuestionKind.lines,
                 needed=False,
             ),
@@ -238,15 +257,15 @@ def _ask_product(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
     yield QuestionGroup(
         None,
         (
-            *builder.texts("product.names", msg("Name of the product")),
+            *builder.texts("product.names", msg("Product name")),
             *builder.texts(
                 "product.kind",
-                msg("What it is"),
-                hint=msg("Such as: a service that generates video from text prompts"),
+                msg("Product description"),
+                hint=msg("For example, “a service that generates video from text prompts”."),
             ),
-            builder.one("product.version", QuestionKind.line, msg("Model or version, if known")),
-            builder.one("product.launched", QuestionKind.day, msg("Day of the release")),
-            builder.one("product.url", QuestionKind.line, msg("Web address")),
+            builder.one("product.version", QuestionKind.line, msg("Model or version"), optional=True),
+            builder.one("product.launched", QuestionKind.day, msg("Release date")),
+            builder.one("product.url", QuestionKind.line, msg("Web address"), optional=True),
         ),
     )
 
@@ -269,12 +288,18 @@ def _ask_facts(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
         yield builder.one(
             f"{row}.basis",
             QuestionKind.one,
-            msg("How it is known"),
+            msg("How do you know this?"),
             options=tuple(BASIS_CHOICES.items()),
             needed=True,
         )
         if exhibits:
-            yield builder.one(f"{row}.exhibits", QuestionKind.numbers, msg("Exhibits"), options=exhibits)
+            yield builder.one(
+                f"{row}.exhibits",
+                QuestionKind.numbers,
+                msg("Exhibits"),
+                options=exhibits,
+                hint=msg("Select at least one if you observed this fact."),
+            )
 
     return builder.rows("facts", fact, msg("Fact %(n)s"))
 
@@ -302,27 +327,30 @@ def _ask_law(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
             WizardQuestion(
                 GOVERNING_LAW_FIELD,
                 QuestionKind.one,
-                msg("Whose law governs the letter"),
+                msg("Main law that the letter relies on"),
                 next(iter(chosen), None),
                 options=(("", EMPTY_CHOICE_LABEL), *laws),
             ),
             WizardQuestion(
                 OTHER_LAWS_FIELD,
                 QuestionKind.many,
-                msg("Other laws that it pleads as well"),
+                msg("Other laws that it relies on"),
                 chosen[1:],
+                optional=True,
                 options=laws,
             ),
             builder.one(
                 "frames",
                 QuestionKind.many,
-                msg("Arguments of the other side that the letter answers"),
+                msg("The company’s arguments that the letter answers"),
+                optional=True,
                 options=tuple((name, _label_argument(name, builder.known.clauses)) for name in arguments),
             ),
             builder.one(
                 "clauses",
                 QuestionKind.many,
-                msg("Further passages, where they fit the case"),
+                msg("Extra passages to include"),
+                optional=True,
                 options=tuple((clause.id, _label_clause(clause, builder.reader)) for clause in extra),
             ),
         ),
@@ -331,7 +359,7 @@ def _ask_law(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
 
 def _ask_demands(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
     catalogue: Options = (
-        ("", msg("In words of your own")),
+        ("", msg("Write your own demand")),
         *(
             (clause.id, DEMAND_LABELS.get(clause.id) or _format_excerpt(clause, builder.reader))
             for clause in sorted(builder.known.clauses, key=lambda clause: (clause.order, clause.id))
@@ -350,12 +378,13 @@ def _ask_demands(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
         )
         hint = chosen and msg("The letter says: %(words)s", words=_format_clause_text(chosen, builder.reader))
         yield builder.one(
-            f"{row}.clause", QuestionKind.one, msg("What is asked"), options=catalogue, hint=hint
+            f"{row}.clause", QuestionKind.one, msg("What the company should do"), options=catalogue, hint=hint
         )
-        yield builder.one(f"{row}.deadline", QuestionKind.day, msg("Deadline, if it has one"))
+        yield builder.one(f"{row}.deadline", QuestionKind.day, msg("Deadline"), optional=True)
         yield from builder.texts(
             f"{row}.text",
-            msg("In words of your own"),
+            msg("Your own wording"),
+            optional=chosen is not None,
             kind=QuestionKind.text,
             needed=False,
             aside=chosen is not None,
@@ -363,14 +392,15 @@ def _ask_demands(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
 
     yield from builder.rows("demands", demand, msg("Demand %(n)s"))
     yield QuestionGroup(
-        msg("Claims about single outputs"),
+        msg("Claims about individual outputs"),
         builder.texts(
             "channel",
-            msg("Channel by which members send them"),
+            msg("Channel for members’ claims"),
+            optional=True,
             needed=False,
             hint=msg(
-                "Only for the demand to answer claims by a named channel."
-                " Such as: the form for rightholders on the company’s website"
+                "Needed only for the demand “Answer claims sent through a named channel”."
+                " For example, “the form for rightholders on the company’s website”."
             ),
         ),
     )
@@ -383,31 +413,37 @@ def _ask_tone(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
     yield QuestionGroup(
         None,
         (
+            WizardQuestion(
+                "languages",
+                QuestionKind.many,
+                msg("Languages of the letter"),
+                builder.part.get("languages", list(builder.languages)),
+                hint=msg("You will be asked for text only in the languages you select."),
+                options=language_options,
+                needed=True,
+            ),
             builder.one(
-                "tone",
+                "prevails",
                 QuestionKind.one,
-                msg("Tone"),
-                options=tuple(TONE_CHOICES.items()),
-            ),
-            builder.one(
-                "languages", QuestionKind.many, msg("Languages of the letter"), options=language_options
-            ),
-            builder.one(
-                "prevails", QuestionKind.one, msg("Language that prevails"), options=language_options
+                msg("Language that prevails if the texts differ"),
+                options=language_options,
+                hint=msg("This is ignored if you select only one language."),
             ),
             builder.one(
                 "translation",
                 QuestionKind.one,
-                msg("The other language"),
+                msg("How to present the other language"),
                 options=(
-                    ("", msg("An equal part of the letter")),
-                    (TranslationLayout.annex, msg("An annex: a translation for information")),
+                    ("", msg("As an equal part of the letter")),
+                    (TranslationLayout.annex, msg("As a translation in an annex, for information only")),
                 ),
             ),
+            builder.one("tone", QuestionKind.one, msg("Tone"), options=tuple(TONE_CHOICES.items())),
             builder.one(
                 "publication",
                 QuestionKind.one,
-                msg("What the public will see"),
+                msg("What you will publish"),
+                optional=True,
                 options=(("", msg("Not decided yet")), *PUBLICATION_CHOICES.items()),
             ),
         ),

@@ -28,11 +28,11 @@ from portal.drafting.wizard.steps import (
     WizardMember,
     WizardStep,
     assemble_brief,
-    find_step_errors,
     get_brief_languages,
     preserve_other_languages,
     split_brief,
 )
+from portal.drafting.wizard.validation import validate_steps
 from portal.evidence import service as evidence
 from portal.members import service as members
 
@@ -43,7 +43,7 @@ class StaleStepError(StaleDataError):
     def __init__(self, theirs: SavedStep) -> None:
         super().__init__(
             msg(
-                "%(name)s saved this page while you were filling it in. Nothing was overwritten: take over"
+                "%(name)s saved this page while you were filling it in. Nothing was overwritten. Copy"
                 " what you need and save again.",
                 name=theirs.saved_by_name or msg("Somebody else"),
             )
@@ -99,21 +99,17 @@ def get_wizard_state(session: Session, act: Actor, *, campaign_id: str) -> Wizar
         WizardStep(row.step): SavedStep(row.answers, row.version, row.saved_at, row.saved_by_name)
         for row in rows
     }
+    clauses = tuple(load_current_clauses(session))
     context = WizardContext(
         title=campaign.title,
         addressee=campaign.addressee,
         exhibits=tuple(_exhibit_to_json(exhibit) for exhibit in evidence.load_exhibits(session, campaign_id)),
         members=_load_members(session, campaign_id),
-        clauses=tuple(
-            clause
-            for clause in load_current_clauses(session)
-            if check_clause_usable(clause, act.at.date()) is None
-        ),
+        clauses=tuple(clause for clause in clauses if check_clause_usable(clause, act.at.date()) is None),
     )
     parts = {step: stored.answers for step, stored in saved.items() if stored.answers}
-    return WizardState(
-        saved, context, find_step_errors(parts, context), sum(stored.version for stored in saved.values())
-    )
+    errors = validate_steps(parts, context, clauses, on=act.at.date())
+    return WizardState(saved, context, errors, sum(stored.version for stored in saved.values()))
 
 
 def save_step(
@@ -132,7 +128,7 @@ def save_step(
     """
     require_permission(act, Permission.letter_create)
     if len(canonical_json(answers)) > MAX_BYTES:
-        raise ValidationError([FieldError(step.value, msg("This is more than a brief can hold."))])
+        raise ValidationError([FieldError("", msg("These answers are too long to save. Shorten them."))])
     campaigns.get_campaign(session, act, campaign_id)
     campaigns.lock_campaign(session, campaign_id)
     before = get_wizard_state(session, act, campaign_id=campaign_id)
@@ -193,13 +189,15 @@ def _build_brief(view: WizardState) -> Any:
         raise ValidationError(
             [FieldError(step.value, msg("This page has not been filled in yet.")) for step in unopened]
         )
+    if view.lacks:
+        raise ValidationError([problem for problems in view.lacks.values() for problem in problems])
     return brief_from_json(assemble_brief(view.parts, view.known))
 
 
 def _require_version(session: Session, act: Actor, campaign_id: str, version: int) -> WizardState:
     view = get_wizard_state(session, act, campaign_id=campaign_id)
     if view.version != version:
-        raise StaleDataError(msg("The brief was saved again after you opened this page. Look at it again."))
+        raise StaleDataError(msg("The answers changed after you opened this page. Check them and try again."))
     return view
 
 

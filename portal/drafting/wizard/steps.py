@@ -11,10 +11,11 @@ from dataclasses import dataclass
 from enum import StrEnum
 from typing import Any, Final
 
-from portal.core.errors import FieldError, ValidationError
+from portal.core.errors import FieldError
 from portal.core.i18n.messages import LANGUAGES, LazyMessage, get_localized_text, msg
-from portal.drafting.composition.brief import FORMAT, brief_from_json
+from portal.drafting.composition.brief import FORMAT, parse_partial_brief
 from portal.drafting.composition.clauses import Clause
+from portal.drafting.text.document import LANGUAGE
 
 WizardAnswers = Mapping["WizardStep", Mapping[str, Any]]
 """The answers by step. Unanswered steps are absent."""
@@ -23,13 +24,13 @@ WizardAnswers = Mapping["WizardStep", Mapping[str, Any]]
 class WizardStep(StrEnum):
     """The wizard's pages, in order. The value is used in the URL."""
 
+    tone = "tone"  # First, because it sets the languages in which the other steps ask for texts.
     coalition = "coalition"
     addressee = "addressee"
     product = "product"
     facts = "facts"
     law = "law"
     demands = "demands"
-    tone = "tone"
 
 
 STEP_FIELDS: Final[Mapping[WizardStep, tuple[str, ...]]] = {
@@ -44,26 +45,24 @@ STEP_FIELDS: Final[Mapping[WizardStep, tuple[str, ...]]] = {
 """The fields of the brief that belong to each step."""
 
 STEP_TITLES: Final[Mapping[WizardStep, LazyMessage]] = {
-    WizardStep.coalition: msg("The coalition"),
-    WizardStep.addressee: msg("The addressee"),
-    WizardStep.product: msg("The product"),
-    WizardStep.facts: msg("What was observed"),
-    WizardStep.law: msg("The law"),
-    WizardStep.demands: msg("The demands"),
-    WizardStep.tone: msg("Tone, languages, publication"),
+    WizardStep.tone: msg("Languages and tone"),
+    WizardStep.coalition: msg("Your members"),
+    WizardStep.addressee: msg("Addressee and delivery"),
+    WizardStep.product: msg("The AI product"),
+    WizardStep.facts: msg("What happened"),
+    WizardStep.law: msg("Law and arguments"),
+    WizardStep.demands: msg("Your demands"),
 }
 STEP_INSTRUCTIONS: Final[Mapping[WizardStep, LazyMessage]] = {
+    WizardStep.tone: msg("Choose the languages of the letter, its tone and what you will publish."),
     WizardStep.coalition: msg(
-        "Say for whom the letter speaks. How many members sign and who they are is computed."
+        "Describe the members the letter speaks for. The names and number of signatories are added for you."
     ),
-    WizardStep.addressee: msg("Look at whom the letter goes to, and say how it is delivered."),
-    WizardStep.product: msg("Name the one product or release that is the reason for the letter."),
-    WizardStep.facts: msg("Say what happened, one fact after another. What was observed has an exhibit."),
-    WizardStep.law: msg(
-        "Choose whose law the letter pleads, and which arguments of the other side it answers."
-    ),
-    WizardStep.demands: msg("Ask for a few concrete things, each with a deadline of its own or none."),
-    WizardStep.tone: msg("Choose how the letter speaks, in which languages, and what the public will see."),
+    WizardStep.addressee: msg("Check who the letter is addressed to and how you will send it."),
+    WizardStep.product: msg("Describe the product or release that the letter is about."),
+    WizardStep.facts: msg("List the facts one at a time. Each fact that you observed needs an exhibit."),
+    WizardStep.law: msg("Choose the law that the letter relies on and the arguments that it answers."),
+    WizardStep.demands: msg("List what you want the company to do. Each demand can have a deadline."),
 }
 EXAMPLE_BRIEFS: Final[Mapping[str, str]] = {
     "jp": "brief.toml",
@@ -96,7 +95,8 @@ class WizardContext:
 
 def get_brief_languages(parts: WizardAnswers) -> tuple[str, ...]:
     """Return the chosen languages (by default all), with the addressee's language first."""
-    chosen = parts.get(WizardStep.tone, {}).get("languages") or list(LANGUAGES)
+    selected = parts.get(WizardStep.tone, {}).get("languages") or ()
+    chosen = [language for language in dict.fromkeys(selected) if LANGUAGE.fullmatch(language)] or LANGUAGES
     reads = (parts.get(WizardStep.addressee, {}).get("addressee") or {}).get("language")
     return tuple(sorted(chosen, key=lambda language: language != reads))
 
@@ -108,6 +108,8 @@ def assemble_brief(parts: WizardAnswers, known: WizardContext) -> dict[str, Any]
     for part in parts.values():
         value |= _filter_languages(part, languages)
     value["languages"] = list(languages)
+    if len(languages) == 1:
+        value["prevails"] = languages[0]
     value["title"] = _fill_languages(known.title, languages)
     entered = value.get("addressee") or {}
     value["addressee"] = {
@@ -118,11 +120,7 @@ def assemble_brief(parts: WizardAnswers, known: WizardContext) -> dict[str, Any]
             for key in ("office", "person")
             if known.addressee.get(key)
         },
-        "address": {
-            language: list(lines)
-            for language, lines in (known.addressee.get("address") or {}).items()
-            if language in languages and lines
-        },
+        "address": _select_address(known.addressee.get("address") or {}, languages),
     }
     value["exhibits"] = [
         {
@@ -138,21 +136,23 @@ def assemble_brief(parts: WizardAnswers, known: WizardContext) -> dict[str, Any]
 
 def find_step_errors(parts: WizardAnswers, known: WizardContext) -> dict[WizardStep, tuple[FieldError, ...]]:
     """Return the brief's validation errors by step. Steps without errors are absent."""
-    try:
-        brief_from_json(assemble_brief(parts, known))
-    except ValidationError as error:
-        errors: dict[WizardStep, tuple[FieldError, ...]] = {}
-        for problem in error.problems:
-            step = get_step_for_error(problem)
-            if step is not None:
-                errors[step] = (*errors.get(step, ()), problem)
-        return errors
-    return {}
+    problems = parse_partial_brief(assemble_brief(parts, known))[1]
+    # Version 0.1 omitted the key if no language was selected, which means all languages.
+    if parts.get(WizardStep.tone, {}).get("languages") == []:
+        problems.insert(0, FieldError("languages", msg("Select at least one language.")))
+    errors: dict[WizardStep, tuple[FieldError, ...]] = {}
+    for problem in problems:
+        step = get_step_for_error(problem)
+        if step is not None:
+            errors[step] = (*errors.get(step, ()), problem)
+    return errors
 
 
 def get_step_for_error(problem: FieldError) -> WizardStep | None:
     """Return the step in which to fix an error, or None if it concerns the letter as a whole."""
     first = str(problem.where).partition(".")[0].partition("[")[0]
+    if first == "title":  # The addressee step shows the campaign's details.
+        return WizardStep.addressee
     return next((step for step, keys in STEP_FIELDS.items() if first in keys), None)
 
 
@@ -205,6 +205,13 @@ def _filter_languages(value: Any, languages: tuple[str, ...]) -> Any:
             if key not in LANGUAGES or key in languages
         }
     return [_filter_languages(item, languages) for item in value] if isinstance(value, list) else value
+
+
+def _select_address(address: Mapping[str, Any], languages: tuple[str, ...]) -> dict[str, list[str]]:
+    """Return the address in those of *languages* that have one, or else in any language."""
+    selected = {language: list(address[language]) for language in languages if address.get(language)}
+    fallback = get_localized_text(address, languages[0])
+    return selected or ({languages[0]: list(fallback)} if fallback else {})
 
 
 def _fill_languages(texts: Mapping[str, str], languages: tuple[str, ...]) -> dict[str, str]:

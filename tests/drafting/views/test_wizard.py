@@ -1,5 +1,6 @@
 """The guided brief in the browser: saved step by step, nothing lost, nothing overwritten, composed."""
 
+import io
 import re
 from pathlib import Path
 
@@ -13,6 +14,9 @@ from portal.core.actor import Actor
 from portal.core.permissions import Role
 from portal.drafting import service as drafting
 from portal.drafting.composition.brief import brief_from_toml
+from portal.drafting.composition.missing_exhibits import list_missing_exhibits
+from portal.drafting.models import Letter
+from portal.drafting.wizard import examples
 from portal.drafting.wizard import service as wizard
 from portal.drafting.wizard.steps import WizardStep
 from portal.evidence import service as evidence
@@ -77,14 +81,20 @@ def send(client: FlaskClient, where: str, status: int = 303, **changes: object) 
     return answer.location or answer.text
 
 
+def errors(html: str) -> dict[str, str]:
+    """Return the error shown beside each field, keyed by field name."""
+    return dict(re.findall(r'id="([\w-]+)-error">([^<]*)', html))
+
+
 def parts(stage: SignoffScenario) -> wizard.WizardState:
     return db.read(wizard.get_wizard_state, stage.staff, campaign_id=stage.campaign_id)
 
 
 def test_a_brief_is_answered_page_by_page_and_makes_a_letter(app: Flask, stage: SignoffScenario) -> None:
     staff = client_of(app, stage.staff)
-    assert "Step 1 of 8" in staff.get(address(stage, "coalition")).text
-    onwards = send(staff, address(stage, "coalition"), add="coalition.flagships")
+    first = staff.get(address(stage) + "?start=yes").location
+    assert "step 1 of 8" in staff.get(first).text
+    onwards = send(staff, send(staff, first, publication="letter"), add="coalition.flagships")
     assert onwards.endswith("/coalition")
     onwards = send(
         staff, address(stage, "coalition"),
@@ -106,8 +116,8 @@ def test_a_brief_is_answered_page_by_page_and_makes_a_letter(app: Flask, stage: 
     )  # fmt: skip
     onwards = send(staff, onwards, jurisdictions="eu", others=["jp"], frames=["opt-out"])
     onwards = send(staff, onwards, **{"demands-3-deadline": "2027-01-15"})
-    onwards = send(staff, onwards, publication="letter")
-    assert onwards.endswith("/brief")
+    assert onwards == address(stage, "look")
+    assert staff.get(address(stage) + "?start=yes").status_code == 200
     assert parts(stage).lacks == {}
     look = staff.get(address(stage, "look")).text
     assert "The Members rely on the law of the European Union" in look
@@ -129,9 +139,11 @@ def test_a_page_is_kept_though_it_is_incomplete_and_the_list_says_what_lacks(
     app: Flask, stage: SignoffScenario
 ) -> None:
     staff = client_of(app, stage.staff)
-    assert send(staff, address(stage, "product"), **{"product-names-en": "Fable"}).endswith("/facts")
+    assert send(staff, address(stage, "product"), list="yes", **{"product-names-en": "Fable"}).endswith(
+        "/brief"
+    )
     shown = text_of(page(staff.get(address(stage)).text))
-    assert "To complete or correct: Name of the product (Japanese), What it is (English)" in shown
+    assert "Check these answers: Product name (Japanese), Product description (English)" in shown
     assert "Fable" in staff.get(address(stage, "product")).text
 
 
@@ -156,7 +168,9 @@ def test_a_stale_save_is_refused_and_shows_both(app: Flask, stage: SignoffScenar
     staff.post(address(stage, "facts"), data=fields(answer.text))
     assert parts(stage).saved[WizardStep.facts].answers["facts"][0]["text"]["en"] == "Mine."
     other = fields(staff.get(address(stage, "law")).text)
-    assert staff.post(address(stage, "law"), data=other).status_code == 303, "another page is another save"
+    assert staff.post(address(stage, "law"), data={**other, "jurisdictions": "jp"}).status_code == 303, (
+        "another page is another save"
+    )
 
 
 def test_entries_are_added_moved_and_taken_out_without_script(app: Flask, stage: SignoffScenario) -> None:
@@ -192,14 +206,75 @@ def test_an_argument_that_no_longer_fits_the_law_is_named_and_can_be_taken_out(
     staff = client_of(app, stage.staff)
     begun = fields(staff.get(address(stage)).text)
     staff.post(address(stage, "begin"), data={**begun, "source": "us"})
-    send(staff, address(stage, "law"), jurisdictions="jp")
+    shown = send(staff, address(stage, "law"), 422, jurisdictions="jp")
+    assert "no answer to “Training is fair use”" in errors(shown)["frames"]
     look = staff.get(address(stage, "look")).text
-    assert "no answer to “Training is fair use”" in look
     assert f'href="{address(stage, "law")}?lacks=yes"' in look
     shown = staff.get(address(stage, "law")).text
     assert "Training is fair use (United States)" in shown
-    send(staff, address(stage, "law"), frames=["opt-out"])
+    assert send(staff, address(stage, "law") + "?lacks=yes", frames=["opt-out"]) == address(stage, "look")
     assert "The members rely on the law of Japan".lower() in staff.get(address(stage, "look")).text.lower()
+
+
+def test_continuing_saves_the_page_and_shows_its_errors(app: Flask, stage: SignoffScenario) -> None:
+    staff = client_of(app, stage.staff)
+    assert list(errors(send(staff, address(stage, "tone"), 422, languages=[]))) == ["languages"]
+    send(staff, address(stage, "tone"), languages=["ja"], prevails="en")
+    product = address(stage, "product")
+    shown = send(staff, product, 422, **{"product-names-ja": "寓話"})
+    assert errors(shown) == {
+        "product-kind-ja": "Enter a short description of the product.",
+        "product-launched": "Enter the date the product was released.",
+    }
+    assert "product-names-en" not in shown
+    assert "Web address (optional)" in shown
+    assert "Release date (optional)" not in shown
+    form = fields(staff.get(product).text)
+    assert form["product-names-ja"] == ["寓話"]
+    assert staff.post(product, data=form, headers={"HX-Request": "true"}).location == product
+    assert send(staff, product, refresh="yes") == product
+    assert send(staff, address(stage, "addressee")) == product, "the defaults are enough"
+    assert errors(send(staff, address(stage, "law"), 422)) == {"jurisdictions": "Select an option."}
+    assert send(staff, address(stage, "demands")) == address(stage, "coalition"), "the first unfinished step"
+
+
+def test_an_invalid_step_prevents_creating_the_letter(app: Flask, stage: SignoffScenario) -> None:
+    staff = client_of(app, stage.staff)
+    staff.post(address(stage, "begin"), data={**fields(staff.get(address(stage)).text), "source": "jp"})
+    send(staff, address(stage, "tone"), languages=[], list="yes")
+    form = {**fields(staff.get(address(stage)).text), "version": parts(stage).version}
+    response = staff.post(address(stage, "look"), data=form)
+    assert response.status_code == 422
+    assert "Check these answers: Languages of the letter" in response.text
+
+
+def test_missing_exhibit_files_are_reported_in_the_editor(app: Flask) -> None:
+    stage = build_scenario(1)
+    staff = client_of(app, stage.staff)
+    fifth = (
+        '[[exhibits]]\nnumber = 5\ntitle = { en = "Clip", ja = "動画" }\ncaptured_at = 2026-10-01T03:04:05Z'
+    )
+    brief = f"{examples.load_example_brief('brief.toml', AT.date())}\n{fifth}".encode()
+    form = {**fields(staff.get(address(stage)).text), "file": (io.BytesIO(brief), "brief.toml")}
+    editor = staff.post(f"/campaigns/{stage.campaign_id}/letters/new", data=form).location
+    assert editor.endswith("/edit")
+    assert '">Add the files under Exhibits</a>' in staff.get(editor).text
+
+
+def test_letters_not_made_from_the_template_are_skipped(app: Flask) -> None:
+    stage = build_scenario(1)
+    db.run(
+        lambda session, _act: setattr(
+            session.get(Letter, stage.letter_id), "brief", {"title": {"en": "Tariffs"}}
+        ),
+        stage.staff,
+    )
+    staff = client_of(app, stage.staff)
+    overview = staff.get(address(stage)).text
+    assert f'<option value="{stage.letter_id}"' not in overview
+    form = {**fields(overview), "source": stage.letter_id}
+    assert staff.post(address(stage, "begin"), data=form).status_code == 404
+    assert db.read(list_missing_exhibits, stage.staff, stage.campaign_id) == ()
 
 
 def test_members_and_strangers_see_none_of_it(app: Flask, stage: SignoffScenario) -> None:

@@ -1,0 +1,96 @@
+"""Reword validation errors for the wizard's pages. The parser's own messages are written for TOML files."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Final
+
+from portal.core.errors import FieldError
+from portal.core.i18n.messages import LazyMessage, msg
+from portal.drafting.wizard.fields import QuestionGroup, QuestionKind, WizardQuestion, find_question_for_error
+
+_MISSING_ANSWERS: Final[Mapping[str, LazyMessage]] = {
+    "languages": msg("Select at least one language."),
+    "fields": msg("Enter the industries your members work in."),
+    "delivery": msg("Enter how you will send the letter."),
+    "addressee.agent.names": msg("Enter the agent’s name, or leave all the agent’s details blank."),
+    "addressee.agent.address": msg("Enter the agent’s address, or leave all the agent’s details blank."),
+    "product.names": msg("Enter the name of the product."),
+    "product.kind": msg("Enter a short description of the product."),
+    "product.launched": msg("Enter the date the product was released."),
+    "facts.text": msg("Enter what happened."),
+    "demands.text": msg("Enter your demand in every language of the letter."),
+    "channel": msg("Enter the channel for members’ claims."),
+}
+"""Messages for empty answers, keyed by the question's path without row number and language."""
+
+_PARSER_ERRORS: Final[Mapping[str, LazyMessage]] = {
+    "prevails": msg("Select one of the languages of the letter."),
+    "addressee.address": msg(
+        "Add the addressee’s postal address to the campaign details. The agent is printed below it."
+    ),
+    "facts": msg("Add at least one fact."),
+    "demands": msg("Add at least one demand."),
+    "demands[]": msg("Either select a demand from the list or write your own, but not both."),
+    "facts[].exhibits": msg("Add or select an exhibit that shows this, or say that members believe it."),
+}
+"""Messages that replace any error at a path. Row numbers are omitted."""
+
+_CAMPAIGN_FIELDS: Final[Mapping[str, LazyMessage]] = {
+    "title": msg("Campaign title"),
+    "addressee.names": msg("Company"),
+    "addressee.office": msg("Office"),
+    "addressee.person": msg("Person"),
+    "addressee.address": msg("Postal address"),
+}
+
+
+def explain_errors(groups: Sequence[QuestionGroup], problems: Iterable[FieldError]) -> tuple[FieldError, ...]:
+    """Return *problems* in plain words, at most one per question.
+
+    Each ``where`` is a question's path, or a readable location if the page has no question for the error.
+    """
+    explained: list[FieldError] = []
+    reported: set[str] = set()
+    for problem in problems:
+        message = _PARSER_ERRORS.get(re.sub(r"\[\d+\]", "[]", str(problem.where)))
+        question = _find_question(groups, problem)
+        if question is None:
+            explained.append(FieldError(_describe_location(str(problem.where)), message or problem.sentence))
+        elif question.path not in reported:
+            reported.add(question.path)
+            explained.append(FieldError(question.path, message or _explain_answer(question, problem)))
+    return tuple(error for n, error in enumerate(explained) if error not in explained[:n])
+
+
+def _find_question(groups: Sequence[QuestionGroup], problem: FieldError) -> WizardQuestion | None:
+    """Return the error's question. A fact has no exhibits question until the campaign has exhibits."""
+    basis = re.sub(r"\]\.exhibits$", "].basis", str(problem.where))
+    return find_question_for_error(groups, problem) or find_question_for_error(
+        groups, FieldError(basis, problem.sentence)
+    )
+
+
+def _explain_answer(question: WizardQuestion, problem: FieldError) -> LazyMessage:
+    if not question.value:
+        key = re.sub(r"\[\d+\]", "", question.path).removesuffix(f".{question.language}")
+        return _MISSING_ANSWERS.get(key, msg("Select an option."))
+    if question.kind is QuestionKind.day:
+        return msg("Enter a real date, for example 2026-12-18.")
+    if question.kind is QuestionKind.lines:
+        return msg(
+            "Use up to 200 characters per line, without emoji, curly brackets or invisible characters."
+        )
+    if question.kind is QuestionKind.one and question.value not in dict(question.options):
+        return msg("Select an option.")
+    if isinstance(question.value, str) and re.search(r"\{[^{}]*\}", question.value):
+        return msg("Remove the curly brackets.")
+    return problem.sentence
+
+
+def _describe_location(where: str) -> str | LazyMessage:
+    """Name the campaign field or exhibit at *where*, or return "" for the page as a whole."""
+    if match := re.match(r"exhibits\[(\d+)\]", where):
+        return msg("Exhibit %(n)s", n=match[1])
+    return next((label for path, label in _CAMPAIGN_FIELDS.items() if where.startswith(path)), "")

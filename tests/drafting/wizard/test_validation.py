@@ -1,0 +1,126 @@
+"""Each error is reported on its own step, beside its field and in plain words. No database."""
+
+from collections.abc import Sequence
+from dataclasses import replace
+from datetime import date
+from typing import Any
+
+import pytest
+
+from portal.core.errors import ValidationError
+from portal.drafting.composition.brief import brief_from_json, brief_from_toml
+from portal.drafting.composition.clauses import Clause, ClausePurpose, load_builtin_clauses
+from portal.drafting.text.document import MAX_DEMANDS
+from portal.drafting.wizard.error_messages import explain_errors
+from portal.drafting.wizard.examples import load_example_brief
+from portal.drafting.wizard.fields import set_at_path
+from portal.drafting.wizard.questions import build_questions
+from portal.drafting.wizard.steps import WizardContext, WizardStep, assemble_brief, split_brief
+from portal.drafting.wizard.validation import validate_steps
+
+TODAY = date(2026, 12, 1)
+CLAUSES = load_builtin_clauses()
+EXAMPLE = brief_from_toml(load_example_brief("brief.toml", TODAY).encode())
+KNOWN = WizardContext(
+    {"en": "Fable"}, {"names": {"en": "Labs"}}, tuple(EXAMPLE.as_json()["exhibits"]), (), CLAUSES
+)
+AGENT = {"names": {"en": "Agent", "ja": "Agent"}, "address": {"en": ["1 Street"]}}
+Parts = dict[WizardStep, dict[str, Any]]
+
+
+@pytest.fixture
+def parts() -> Parts:
+    return split_brief(EXAMPLE.as_json(), KNOWN)
+
+
+def list_errors(parts: Parts, known: WizardContext = KNOWN, clauses: Sequence[Clause] = CLAUSES) -> list[str]:
+    """Return ``step location: message`` for each error that the saved steps show."""
+    return [
+        f"{step} {getattr(error.where, 'msgid', error.where)}: {error.sentence.render('en')}"
+        for step, problems in validate_steps(parts, known, clauses, on=TODAY).items()
+        if step in parts
+        for error in explain_errors(build_questions(step, parts[step], known, ("en", "ja"), "en"), problems)
+    ]
+
+
+@pytest.mark.parametrize(
+    ("step", "path", "value", "expected"),
+    [
+        ("tone", "prevails", "fr", "prevails: Select one of the languages"),
+        ("tone", "tone", "rude", "tone: Select an option."),
+        ("addressee", "addressee.agent", AGENT, "Postal address: Add the addressee’s postal address"),
+        ("coalition", "coalition.flagships", [{"member": "A", "works": ["{x}"]}], "coalition.flagships[1].works: Use up to"),
+        ("product", "product.launched", "soon", "product.launched: Enter a real date"),
+        ("product", "product.names.en", "{name}", "product.names.en: Remove the curly brackets."),
+        ("product", "product.kind.en", "a \U0001f9ff", "product.kind.en: "),
+        ("demands", "demands", [{"clause": "stop-training"}] * (MAX_DEMANDS + 1), ": These answers do not fit in the letter."),
+        ("facts", "facts[1].exhibits", [], "facts[1].exhibits: Add or select an exhibit"),
+        ("law", "jurisdictions", ["xx"], "jurisdictions: Select an option."),
+        ("law", "frames", ["fair-use"], "frames: The library has no answer"),
+        ("demands", "demands", [{}], "demands[1].clause: Either select a demand"),
+        ("demands", "demands", [{"clause": "retired"}], "demands[1].clause: Select an option."),
+        ("demands", "demands", [{"clause": "answer-claims-by-channel"}], "channel.en: Enter the channel"),
+    ],
+    ids=lambda value: str(value)[:20],
+)  # fmt: skip
+def test_an_error_is_shown_on_its_step(parts: Parts, step: str, path: str, value: Any, expected: str) -> None:
+    part = parts[WizardStep(step)]
+    set_at_path(part, path, value)
+    for answers in (parts, {WizardStep(step): part}):  # Whether or not the other steps are answered.
+        (error,) = list_errors(answers)
+        assert error.startswith(f"{step} {expected}")
+
+
+def test_conflicting_demands_are_reported(parts: Parts) -> None:
+    parts[WizardStep.demands] = {
+        "demands": [{"clause": "answer-claims"}, {"clause": "answer-claims-by-channel"}],
+        "channel": {"en": "a form", "ja": "フォーム"},
+    }
+    (error,) = list_errors(parts)
+    assert error.startswith("demands demands[2].clause: You selected two options")
+
+
+@pytest.mark.parametrize(
+    ("purpose", "expected"),
+    [
+        (ClausePurpose.law, "law jurisdictions: The clause library"),
+        (ClausePurpose.belief, "facts facts[1].basis"),
+    ],
+)
+def test_a_gap_in_the_library_is_reported(parts: Parts, purpose: ClausePurpose, expected: str) -> None:
+    parts[WizardStep.facts] = {"facts": [{"text": {"en": "It did.", "ja": "した。"}, "basis": "belief"}]}
+    (error,) = list_errors(parts, clauses=[clause for clause in CLAUSES if clause.purpose is not purpose])
+    assert error.startswith(expected)
+
+
+def test_errors_without_a_question_are_located(parts: Parts) -> None:
+    answers = {step: parts[step] for step in (WizardStep.addressee, WizardStep.facts)}
+    shown = list_errors(answers, replace(KNOWN, title={"en": "x" * 201}, exhibits=()))
+    assert shown[0].startswith("addressee Campaign title: ")
+    assert shown[1].startswith("facts facts[1].basis: Add or select an exhibit")
+
+
+def test_the_postal_address_is_optional_but_must_be_well_formed(parts: Parts) -> None:
+    assert list_errors(parts) == []
+    value = assemble_brief(parts, KNOWN)
+    value["addressee"]["address"] = "1 Street"
+    with pytest.raises(ValidationError):
+        brief_from_json(value)
+
+
+def test_an_address_in_another_language_is_used(parts: Parts) -> None:
+    parts[WizardStep.tone]["languages"] = ["ja"]
+    known = replace(KNOWN, addressee={**KNOWN.addressee, "address": {"en": ["1 Street"]}})
+    assert assemble_brief(parts, known)["addressee"]["address"] == {"ja": ["1 Street"]}
+
+
+def test_a_step_saved_by_version_0_1_without_languages_means_all_languages(parts: Parts) -> None:
+    del parts[WizardStep.tone]["languages"]
+    assert list_errors(parts) == []
+    (group,) = build_questions(WizardStep.tone, parts[WizardStep.tone], KNOWN, ("en", "ja"), "en")
+    assert group.questions[0].value == ["en", "ja"]
+
+
+def test_malformed_language_codes_are_ignored(parts: Parts) -> None:
+    parts[WizardStep.tone]["languages"] = ["en", "en", "not a language"]
+    assert list_errors(parts) == []
