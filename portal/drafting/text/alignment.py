@@ -5,8 +5,8 @@ This keeps comments anchored and block ids stable across revisions.
 
 from __future__ import annotations
 
-from collections import defaultdict
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections import Counter, defaultdict
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import lru_cache
 from itertools import count, pairwise
@@ -14,8 +14,11 @@ from typing import Final
 
 from rapidfuzz.distance import Indel
 
+from portal.drafting.text.blocks import Heading, group_rows
 from portal.drafting.text.diff import split_tokens
 from portal.drafting.text.document import Block, BlockKind, Document, Section
+from portal.drafting.text.inline import normalize_inline
+from portal.drafting.text.plain_text import SourceParser
 
 PassageLocation = tuple[str, str]
 """A (section id, block id) pair. A heading is ``("facts", "")`` and the subject is ``("", "")``."""
@@ -26,23 +29,92 @@ MIN_SIMILARITY_ACROSS_SECTIONS: Final = 0.7
 """Minimum similarity for two blocks in different sections to match."""
 
 
+_MAX_EXHAUSTIVE_PAIRS: Final = 2_500
+"""Up to this many pairs of changed blocks are all compared. Beyond it, only likely candidates are."""
+_MAX_CANDIDATES: Final = 6
+"""The number of candidates per block that are chosen by shared words."""
+_MAX_WORD_FREQUENCY: Final = 8
+"""A word or pair of words that occurs in more blocks than this does not select candidates."""
+_MAX_DRIFT: Final = 2
+"""Blocks within this distance of the expected position are candidates too."""
+
+_Blocks = dict[PassageLocation, Block]
+
+
 def match_blocks(old: Sequence[Section], new: Sequence[Section]) -> dict[PassageLocation, PassageLocation]:
-    """Map the location of each block in *new* to its match in *old*, if any. Matches are one-to-one."""
-    before, after = dict(_iter_blocks(old)), dict(_iter_blocks(new))
+    """Map the location of each block in *new* to its match in *old*, if any. Matches are one-to-one.
+
+    Table rows are matched as a whole, because cells are short and often equal. The time is about linear.
+    """
+    old_rows, new_rows = _index_rows(old), _index_rows(new)
+    before = {place: _join_cells(row) for place, row in old_rows.items()}
+    after = {place: _join_cells(row) for place, row in new_rows.items()}
     matches: dict[PassageLocation, PassageLocation] = {}
     for same_section in (True, False):
         _match_equal(before, after, matches, same_section=same_section)
     scored = sorted(
         (-score, old_place, new_place)
-        for new_place, block in after.items()
-        for old_place, other in before.items()
-        if (score := _score_similarity(other, block, same_section=old_place[0] == new_place[0]))
+        for old_place, new_place in _iter_candidates(before, after)
+        if (
+            score := _score_similarity(
+                before[old_place], after[new_place], same_section=old_place[0] == new_place[0]
+            )
+        )
     )
     for _, old_place, new_place in scored:
         if old_place in before and new_place in after:
             matches[new_place] = old_place
             del before[old_place], after[new_place]
-    return matches
+    return {
+        (new_place[0], new_block.id): (old_place[0], old_block.id)
+        for new_place, old_place in matches.items()
+        for old_block, new_block in _pair_cells(old_rows[old_place], new_rows[new_place])
+    }
+
+
+def _index_rows(sections: Sequence[Section]) -> dict[PassageLocation, list[Block]]:
+    return {(section.id, row[0].id): row for section in sections for row in group_rows(section.blocks)}
+
+
+def _join_cells(row: Sequence[Block]) -> Block:
+    return replace(row[0], text=" ".join(cell.text for cell in row)) if len(row) > 1 else row[0]
+
+
+def _pair_cells(old: Sequence[Block], new: Sequence[Block]) -> Iterable[tuple[Block, Block]]:
+    """Pair the cells of two matching rows by column or, if a column was added or removed, by text."""
+    if len(old) == len(new):
+        return zip(old, new, strict=True)
+    steps = Indel.opcodes([cell.text for cell in old], [cell.text for cell in new]).as_matching_blocks()
+    return ((old[step.a + n], new[step.b + n]) for step in steps for n in range(step.size))
+
+
+def _iter_candidates(before: _Blocks, after: _Blocks) -> Iterator[tuple[PassageLocation, PassageLocation]]:
+    """Yield the (old, new) locations to compare: blocks with shared rare words or a similar position."""
+    old_places = list(before)
+    if len(before) * len(after) <= _MAX_EXHAUSTIVE_PAIRS:
+        yield from ((old_place, new_place) for new_place in after for old_place in old_places)
+        return
+    positions_by_term: dict[object, list[int]] = defaultdict(list)
+    for position, block in enumerate(before.values()):
+        for term in _list_terms(block.text):
+            positions_by_term[term].append(position)
+    expected = 0
+    for new_place, block in after.items():
+        shared = Counter(
+            position
+            for term in _list_terms(block.text)
+            if len(positions := positions_by_term.get(term, ())) <= _MAX_WORD_FREQUENCY
+            for position in positions
+        )
+        likely = [position for position, _ in shared.most_common(_MAX_CANDIDATES)]
+        nearby = range(max(expected - _MAX_DRIFT, 0), min(expected + _MAX_DRIFT + 1, len(old_places)))
+        yield from ((old_places[position], new_place) for position in {*likely, *nearby})
+        expected = (likely[0] if likely else expected) + 1
+
+
+def _list_terms(text: str) -> Iterable[object]:
+    words = _split_words(text)
+    return dict.fromkeys((*words, *pairwise(words)))
 
 
 def _iter_blocks(sections: Sequence[Section]) -> Iterator[tuple[PassageLocation, Block]]:
@@ -69,14 +141,18 @@ def _match_equal(
 
 def _score_similarity(old: Block, new: Block, *, same_section: bool) -> float:
     """Return the similarity of two blocks, with a bonus for the same section, or 0 below the threshold."""
-    if old.kind is not new.kind:
+    if old.is_cell != new.is_cell or (old.kind is BlockKind.demand) != (new.kind is BlockKind.demand):
         return 0.0
+    if old.kind is new.kind and old.kind in {BlockKind.salutation, BlockKind.closing}:
+        return 2.0
     least = MIN_SIMILARITY if same_section else MIN_SIMILARITY_ACROSS_SECTIONS
     ratio = Indel.normalized_similarity(_split_words(old.text), _split_words(new.text), score_cutoff=least)
+    if not ratio and old.is_cell and same_section and old.row == new.row:
+        return 0.1  # A rewritten row keeps its identity, unless either row has a better match.
     return ratio + 0.2 if ratio and same_section else ratio
 
 
-@lru_cache(maxsize=4096)
+@lru_cache(maxsize=16_384)
 def _split_words(text: str) -> tuple[str, ...]:
     return tuple(token for token in split_tokens(text) if not token.isspace())
 
@@ -108,38 +184,97 @@ def preserve_block_ids(
 ) -> Document:
     """Return *new* with the ids of matching blocks in *old*, and never-used ids for all other blocks.
 
-    *used* holds the locations of all earlier revisions. Matching uses the prevailing language; the others
-    have the same structure.
+    *used* holds the locations of all earlier revisions. A translated section that has the same blocks as the
+    prevailing language shares their ids, so that a passage can be shown in all languages. Otherwise it has
+    ids of its own.
     """
-    if old is None or new.prevails not in old.sections:
-        return new
-    matches = match_blocks(old.sections[new.prevails], new.sections[new.prevails])
-    used_places = {*used, *(place for place, _ in _iter_blocks(old.sections[new.prevails]))}
-    names = [_assign_ids(section, matches, used_places) for section in new.sections[new.prevails]]
-    sections = {
-        language: tuple(_with_ids(section, ids) for section, ids in zip(translated, names, strict=True))
-        for language, translated in new.sections.items()
-    }
-    return replace(new, sections=sections)
+    old_sections = {} if old is None else old.sections
+    used_places = {*used, *(place for parts in old_sections.values() for place, _ in _iter_blocks(parts))}
+    sections: dict[str, tuple[Section, ...]] = {}
+    for language in sorted(new.languages, key=lambda code: code != new.prevails):
+        before, after = old_sections.get(language, ()), new.sections[language]
+        matches, old_blocks = match_blocks(before, after), dict(_iter_blocks(before))
+        prevailing = {section.id: section for section in sections.get(new.prevails, ())}
+        result = []
+        for section in after:
+            model = prevailing.get(section.id)
+            if model is not None and _get_kinds(model) == _get_kinds(section):
+                ids = [block.id for block in model.blocks]
+            elif not before and model is None:
+                ids = [block.id for block in section.blocks]
+            else:
+                taken = {block.id for block in model.blocks} if model else set()
+                ids = _assign_ids(section, matches, used_places, taken)
+            used_places.update((section.id, block_id) for block_id in ids)
+            blocks = (
+                _keep_source(
+                    replace(block, id=block_id), old_blocks.get(matches.get((section.id, block.id), ("", "")))
+                )
+                for block, block_id in zip(section.blocks, ids, strict=True)
+            )
+            result.append(replace(section, blocks=tuple(blocks)))
+        sections[language] = tuple(result)
+    return replace(new, sections={language: sections[language] for language in new.languages})
 
 
-def _with_ids(section: Section, ids: Sequence[str]) -> Section:
-    blocks = zip(section.blocks, ids, strict=True)
-    return replace(section, blocks=tuple(replace(block, id=block_id) for block, block_id in blocks))
+def _get_kinds(section: Section) -> list[BlockKind]:
+    return [block.kind for block in section.blocks]
+
+
+def _keep_source(new: Block, old: Block | None) -> Block:
+    """Keep the old source if *new* only spells its markup differently, as the editor may."""
+    if old is not None and new.text != old.text and new.text == normalize_inline(old.text):
+        return replace(new, text=old.text)
+    return new
 
 
 def _assign_ids(
-    section: Section, matches: Mapping[PassageLocation, PassageLocation], used_places: set[PassageLocation]
+    section: Section,
+    matches: Mapping[PassageLocation, PassageLocation],
+    used_places: Collection[PassageLocation],
+    taken: Collection[str],
 ) -> list[str]:
-    """Return an id for each block of *section*, adding newly assigned ones to *used_places*."""
+    """Return an id for each block of *section*: that of its match unless it is *taken*, or an unused one."""
+
+    def iter_unused(prefix: str) -> Iterator[str]:
+        return (f"{prefix}{n}" for n in count(1) if (section.id, f"{prefix}{n}") not in used_places)
+
+    paragraphs, demands = iter_unused("p"), iter_unused("d")
     result = []
     for block in section.blocks:
-        old_place = matches.get((section.id, block.id))
-        if old_place is not None and old_place[0] == section.id:
-            name = old_place[1]
+        old_section, old_id = matches.get((section.id, block.id), ("", ""))
+        if old_section == section.id and old_id not in taken:
+            result.append(old_id)
         else:
-            letter = "d" if block.kind is BlockKind.demand else "p"
-            name = next(f"{letter}{n}" for n in count(1) if (section.id, f"{letter}{n}") not in used_places)
-            used_places.add((section.id, name))
-        result.append(name)
+            result.append(next(demands if block.kind is BlockKind.demand else paragraphs))
     return result
+
+
+def restore_section_ids(source: str, earlier: str) -> str:
+    """Give each heading of *source* without an id that of its section in the source *earlier*, or a new one.
+
+    Sections match if they have the same heading or, failing that, by the blocks that they share.
+    """
+    new, old = SourceParser(source), SourceParser(earlier).text.sections
+    headings = [
+        (chunk.line, entry) for chunk, entry in new.chunks if isinstance(entry, Heading) and entry.text
+    ]
+    if all(heading.id for _, heading in headings):
+        return source
+    sections = [section for section in new.text.sections if section.heading]
+    ids = {section.id: heading.id for section, (_, heading) in zip(sections, headings, strict=True)}
+    shared = Counter((place[0], match[0]) for place, match in match_blocks(old, sections).items())
+    titled = [section for section in old if section.heading]
+    same_heading = [(a.id, b.id) for a in sections for b in titled if a.heading == b.heading]
+    free = {section.id for section in titled} - set(ids.values())
+    for new_id, old_id in (*same_heading, *(pair for pair, _ in shared.most_common())):
+        if not ids[new_id] and old_id in free:
+            ids[new_id] = old_id
+            free.remove(old_id)
+    used = {*ids.values(), *(section.id for section in old)}
+    unused = (f"s{n}" for n in count(len(titled) + 1) if f"s{n}" not in used)
+    lines = source.split("\n")
+    for section, (line, heading) in zip(sections, headings, strict=True):
+        if not heading.id:
+            lines[line - 1] = f"{lines[line - 1].rstrip()} {{#{ids[section.id] or next(unused)}}}"
+    return "\n".join(lines)

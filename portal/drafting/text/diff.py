@@ -69,6 +69,7 @@ class DiffPiece:
     change: DiffKind
     text: str
     emphasis: bool = False
+    bold: bool = False
 
 
 @dataclass(frozen=True)

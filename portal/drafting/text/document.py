@@ -1,15 +1,16 @@
-"""The multilingual document model of a letter: sections, blocks, digest and validation.
+"""The multilingual document model of a letter: sections, blocks, limits and digest.
 
-A `Document` holds plain text only, with the same structure in every language. Its canonical form is exactly
-the JSON in the record of an issued letter (``languages``, ``prevails``, ``subject``, ``sections``), so anyone
-can recompute the approved revision's digest from the record.
+Each language has its own sections, and a block's text has the markup of `portal.drafting.text.inline`. The
+canonical form is exactly the JSON in the record of an issued letter (``languages``, ``prevails``,
+``subject``, ``sections``), so anyone can recompute the approved revision's digest from the record. A field
+that a block's kind does not use is omitted, which keeps the digests of earlier releases.
 """
 
 from __future__ import annotations
 
 import re
 import unicodedata
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from datetime import date
 from enum import StrEnum
@@ -19,64 +20,88 @@ from typing import Any, Final
 from portal.core.digest import digest_of
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.drafting.text.markup import check_marks
 
-MAX_SECTIONS: Final = 40
-MAX_BLOCKS: Final = 60
-"""Maximum number of paragraphs and demands in a section."""
+MAX_SECTIONS: Final = 200
+MAX_BLOCKS: Final = 2_400
+"""Maximum number of paragraphs, list items and table cells in one language."""
 MAX_TEXT: Final = 5_000
-"""Maximum length of a paragraph or demand, in characters."""
+"""Maximum length of a block, in characters."""
 MAX_LINE: Final = 200
 """Maximum length of the subject or a heading, in characters."""
 MAX_TOTAL: Final = 120_000
 """Maximum length of the letter in one language, in characters."""
 MAX_DEMANDS: Final = 20
+MAX_COLUMNS: Final = 12
+MAX_HEADING_LEVEL: Final = 3
+MAX_LIST_LEVEL: Final = 5
+"""The deepest list level. The outermost is 0."""
 
 IDENTIFIER: Final = re.compile(r"[a-z][a-z0-9-]{0,39}")
 LANGUAGE: Final = re.compile(r"[a-z]{2,3}(-[A-Za-z0-9]{2,8}){0,3}")
-DEADLINE_MARK: Final = re.compile(r"\s*\[(?:by|期限)\s*(\d{4}-\d{2}-\d{2})\]\s*$")
-"""A demand's deadline in the editing format. The text of a passage must not end with this pattern."""
+DEADLINE_MARK: Final = re.compile(r"(?<!\s)\s*\[(?:by|期限)\s*(\d{4}-\d{2}-\d{2})\]\s*$")
+"""A demand's deadline in the editing format."""
 
 
 class BlockKind(StrEnum):
-    """The type of a block: paragraph or demand."""
+    """The type of a block. A demand is numbered through the whole letter; an item belongs to a plain list."""
 
     paragraph = "paragraph"
     demand = "demand"
+    salutation = "salutation"
+    closing = "closing"
+    item = "item"
+    quote = "quote"
+    cell = "cell"
+
+
+_FIELDS_BY_KIND: Final = {
+    BlockKind.demand: ("number", "deadline"),
+    BlockKind.item: ("level", "style", "number"),
+    BlockKind.cell: ("row", "column", "header"),
+}
 
 
 @dataclass(frozen=True)
 class Block:
-    """A paragraph or demand. ``id`` is unique in its section; only demands have a number and deadline."""
+    """A paragraph, list item or table cell. ``id`` is unique in its section.
+
+    An item has a ``level`` (from 0), a ``style`` (`portal.drafting.text.lists`) and, unless it is a bullet, a
+    ``number``. A cell has a ``row`` and ``column`` (from 0), and ``header`` marks the cells of a header row.
+    """
 
     id: str
     kind: BlockKind
     text: str
     number: int | None = None
     deadline: date | None = None
+    level: int = 0
+    style: str = ""
+    row: int = 0
+    column: int = 0
+    header: bool = False
+
+    @property
+    def is_cell(self) -> bool:
+        return self.kind is BlockKind.cell
 
     def as_json(self) -> dict[str, Any]:
-        if self.kind is BlockKind.paragraph:
-            return {"id": self.id, "kind": "paragraph", "text": self.text}
-        return {
-            "id": self.id,
-            "kind": "demand",
-            "number": self.number,
-            "text": self.text,
-            "deadline": None if self.deadline is None else self.deadline.isoformat(),
-        }
+        value = {"id": self.id, "kind": self.kind.value, "text": self.text}
+        value |= {name: getattr(self, name) for name in _FIELDS_BY_KIND.get(self.kind, ())}
+        return value if self.deadline is None else {**value, "deadline": self.deadline.isoformat()}
 
 
 @dataclass(frozen=True)
 class Section:
-    """A heading and its blocks. ``id`` is the same in every language and revision."""
+    """A heading and its blocks. Only the first section may have no heading. ``id`` survives revisions."""
 
     id: str
     heading: str
     blocks: tuple[Block, ...]
+    level: int = 1
 
     def as_json(self) -> dict[str, Any]:
-        return {"id": self.id, "heading": self.heading, "blocks": [block.as_json() for block in self.blocks]}
+        value = {"id": self.id, "heading": self.heading, "blocks": [block.as_json() for block in self.blocks]}
+        return value if self.level == 1 else {**value, "level": self.level}
 
 
 @dataclass(frozen=True)
@@ -107,12 +132,15 @@ class Document:
 
     def demands(self, language: str) -> tuple[Block, ...]:
         """Return the demands in one language, in order."""
-        return tuple(
-            block
-            for section in self.sections[language]
-            for block in section.blocks
-            if block.kind is BlockKind.demand
-        )
+        return tuple(block for block in self.iter_blocks(language) if block.kind is BlockKind.demand)
+
+    def get_section_titles(self, language: str) -> dict[str, str]:
+        """Return the headings by section id. The subject stands for the text before the first heading."""
+        return {section.id: section.heading or self.subject[language] for section in self.sections[language]}
+
+    def iter_blocks(self, language: str) -> Iterator[Block]:
+        """Yield the blocks of one language, in order."""
+        return (block for section in self.sections[language] for block in section.blocks)
 
 
 def document_from_json(value: Mapping[str, Any]) -> Document:
@@ -126,7 +154,7 @@ def document_from_json(value: Mapping[str, Any]) -> Document:
             prevails=value["prevails"],
             subject=dict(value["subject"]),
             sections={
-                language: tuple(_section_from_json(section) for section in value["sections"][language])
+                language: tuple(section_from_json(section) for section in value["sections"][language])
                 for language in value["languages"]
             },
         )
@@ -134,11 +162,14 @@ def document_from_json(value: Mapping[str, Any]) -> Document:
         raise ValidationError([FieldError("document", msg("This is not the text of a letter."))]) from error
 
 
-def _section_from_json(value: Mapping[str, Any]) -> Section:
-    return Section(value["id"], value["heading"], tuple(_block_from_json(block) for block in value["blocks"]))
+def section_from_json(value: Mapping[str, Any]) -> Section:
+    """Build a section from its canonical form."""
+    blocks = tuple(block_from_json(block) for block in value["blocks"])
+    return Section(value["id"], value["heading"], blocks, value.get("level", 1))
 
 
-def _block_from_json(value: Mapping[str, Any]) -> Block:
+def block_from_json(value: Mapping[str, Any]) -> Block:
+    """Build a block from its canonical form."""
     deadline = value.get("deadline")
     return Block(
         id=value["id"],
@@ -146,10 +177,11 @@ def _block_from_json(value: Mapping[str, Any]) -> Block:
         text=value["text"],
         number=value.get("number"),
         deadline=None if deadline is None else date.fromisoformat(deadline),
+        **{name: value[name] for name in ("level", "style", "row", "column", "header") if name in value},
     )
 
 
-# --- Validation ---
+# --- Characters ---
 
 
 def find_unprintable(text: str) -> str | None:
@@ -166,7 +198,15 @@ def find_unprintable(text: str) -> str | None:
 
 
 def check_text(text: str, max_characters: int) -> LazyMessage | None:
-    """Return an error message if *text* is not valid in a letter, otherwise None."""
+    """Like `check_line`, but also reject an unfilled ``{placeholder}``."""
+    problem = check_line(text, max_characters)
+    if problem is None and re.search(r"\{[^{}]*\}", text):
+        return msg("A place in braces is not filled in.")
+    return problem
+
+
+def check_line(text: str, max_characters: int) -> LazyMessage | None:
+    """Return an error message if *text* is empty, too long or unprintable, otherwise None."""
     if not text.strip():
         return msg("It is empty.")
     if len(text) > max_characters:
@@ -178,8 +218,6 @@ def check_text(text: str, max_characters: int) -> LazyMessage | None:
         return msg("It has an invisible or control character (%(code)s); remove it.", code=code_point)
     if text != text.strip():
         return msg("It begins or ends with a space.")
-    if re.search(r"\{[^{}]*\}", text):
-        return msg("A place in braces is not filled in.")
     return None
 
 
@@ -210,127 +248,3 @@ def _is_common_character(char: str) -> bool:
             continue
         return char != "≒"
     return False
-
-
-def find_document_errors(document: Document) -> tuple[FieldError, ...]:
-    """Return all errors that prevent publication, each with its location (``ja/demands/d1``)."""
-    if not document.languages or len(set(document.languages)) != len(document.languages):
-        return (FieldError("languages", msg("Name each language of the letter once.")),)
-    if any(not LANGUAGE.fullmatch(language) for language in document.languages):
-        return (FieldError("languages", msg("A language is written like en or ja.")),)
-    if document.prevails not in document.languages:
-        return (FieldError("prevails", msg("The language that prevails is not one of the letter’s.")),)
-    if any(
-        language not in document.sections or language not in document.subject
-        for language in document.languages
-    ):
-        return (FieldError("languages", msg("The text is missing in one of the languages.")),)
-    errors: list[FieldError] = []
-    for language in document.languages:
-        errors += _find_text_errors(document, language)
-        errors += _find_structure_errors(document.sections[language], language)
-    errors += _find_language_mismatches(document)
-    return tuple(errors)
-
-
-def validate_document(document: Document) -> Document:
-    """Return *document*, or raise `ValidationError` with all errors from `find_document_errors`."""
-    errors = find_document_errors(document)
-    if errors:
-        raise ValidationError(errors)
-    return document
-
-
-def _find_text_errors(document: Document, language: str) -> Iterator[FieldError]:
-    total = 0
-    texts: list[tuple[str, str, int]] = [(f"{language}/subject", document.subject[language], MAX_LINE)]
-    for section in document.sections[language]:
-        texts.append((f"{language}/{section.id}", section.heading, MAX_LINE))
-        texts += [(f"{language}/{section.id}/{block.id}", block.text, MAX_TEXT) for block in section.blocks]
-    for where, text, max_length in texts:
-        total += len(text)
-        message = (
-            check_text(text, max_length)
-            or (check_marks(text) if max_length == MAX_TEXT else None)
-            or check_font_coverage(text)
-        )
-        if message is not None:
-            yield FieldError(where, message)
-        elif DEADLINE_MARK.search(text):
-            yield FieldError(where, msg("A deadline in brackets belongs to a demand, not into its text."))
-    if total > MAX_TOTAL:
-        yield FieldError(language, msg("The letter has more than %(most)s characters.", most=MAX_TOTAL))
-
-
-def _find_structure_errors(sections: Sequence[Section], language: str) -> Iterator[FieldError]:
-    if not sections:
-        yield FieldError(language, msg("The letter has no section."))
-    if len(sections) > MAX_SECTIONS:
-        yield FieldError(language, msg("The letter has more than %(most)s sections.", most=MAX_SECTIONS))
-    ids = [section.id for section in sections]
-    for place, section in enumerate(sections):
-        where = f"{language}/{section.id}"
-        if not IDENTIFIER.fullmatch(section.id):
-            yield FieldError(
-                where, msg("A section’s id has small letters, digits and hyphens, 40 at most: {#facts}.")
-            )
-        if section.id in ids[:place]:
-            yield FieldError(where, msg("Two sections have the same id."))
-        if not 1 <= len(section.blocks) <= MAX_BLOCKS:
-            yield FieldError(
-                where, msg("A section has at least one paragraph and at most %(most)s.", most=MAX_BLOCKS)
-            )
-        blocks = [block.id for block in section.blocks]
-        if len(set(blocks)) != len(blocks) or not all(IDENTIFIER.fullmatch(block_id) for block_id in blocks):
-            yield FieldError(
-                where, msg("Two paragraphs of the section have the same id, or one has a bad one.")
-            )
-    yield from _find_numbering_errors(sections, language)
-
-
-def _find_numbering_errors(sections: Sequence[Section], language: str) -> Iterator[FieldError]:
-    """Yield errors unless the demands are numbered 1, 2, 3 … across all sections."""
-    expected = 1
-    for section in sections:
-        for block in section.blocks:
-            where = f"{language}/{section.id}/{block.id}"
-            if block.kind is BlockKind.paragraph:
-                if block.number is not None or block.deadline is not None:
-                    yield FieldError(where, msg("Only a demand has a number or a deadline."))
-                continue
-            if block.number != expected:
-                yield FieldError(
-                    where, msg("The demands are numbered 1, 2, 3 …; here %(n)s is expected.", n=expected)
-                )
-            expected += 1
-    if expected - 1 > MAX_DEMANDS:
-        yield FieldError(language, msg("The letter has more than %(most)s demands.", most=MAX_DEMANDS))
-
-
-def _find_language_mismatches(document: Document) -> Iterator[FieldError]:
-    """Yield errors where a language's sections, blocks, numbers or deadlines differ from the first's."""
-    first, *others = document.languages
-    model = document.sections[first]
-    for language in others:
-        sections = document.sections[language]
-        if [section.id for section in sections] != [section.id for section in model]:
-            yield FieldError(
-                language,
-                msg(
-                    "The sections are not the same as in “%(first)s”: it has %(there)s, here are %(here)s.",
-                    first=first,
-                    there=", ".join(section.id for section in model),
-                    here=", ".join(section.id for section in sections),
-                ),
-            )
-            continue
-        for theirs, ours in zip(model, sections, strict=True):
-            shape = [(block.id, block.kind, block.number, block.deadline) for block in theirs.blocks]
-            if shape != [(block.id, block.kind, block.number, block.deadline) for block in ours.blocks]:
-                yield FieldError(
-                    f"{language}/{ours.id}",
-                    msg(
-                        "Paragraphs, demand numbers or deadlines differ from this section in “%(first)s”.",
-                        first=first,
-                    ),
-                )

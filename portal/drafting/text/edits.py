@@ -5,14 +5,17 @@ A change affects one language. It replaces a range of characters, or inserts, re
 
 from __future__ import annotations
 
-from collections import defaultdict
-from collections.abc import Iterator, Mapping, Sequence
+from collections import Counter, defaultdict
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
+from datetime import date
 from enum import StrEnum
+from itertools import count, takewhile
 
 from portal.drafting.text import redline
 from portal.drafting.text.alignment import PassageLocation, match_blocks
-from portal.drafting.text.document import Block, BlockKind, Section
+from portal.drafting.text.blocks import Entry, Heading, build_sections, group_rows, number_demands
+from portal.drafting.text.document import Block, BlockKind
 from portal.drafting.text.plain_text import ParsedText
 
 
@@ -31,8 +34,10 @@ class TextChange:
 
     ``place`` is the affected passage or, for an insertion, the passage that the new block follows
     (``("facts", "")`` inserts at the start of the section). A rewording replaces characters ``start`` to
-    ``end`` of the passage's source with ``text``. An insertion adds a block containing ``text``, as a demand
-    if ``demand`` is true. A move puts the block after ``behind``.
+    ``end`` of the passage's source with ``text``, and may set a demand's ``deadline`` (ISO 8601, or "" to
+    remove it). An insertion adds ``blocks`` or, if there are none, a paragraph or ``demand`` containing
+    ``text``. A move puts the block after ``behind``. Removing a table cell empties it, and removing all cells
+    of a row removes the row.
     """
 
     kind: ChangeKind
@@ -42,6 +47,15 @@ class TextChange:
     text: str = ""
     demand: bool = False
     behind: PassageLocation | None = None
+    blocks: tuple[Block, ...] = ()
+    deadline: str | None = None
+
+    @property
+    def new_blocks(self) -> tuple[Block, ...]:
+        """The blocks that an insertion adds."""
+        return self.blocks or (
+            Block("", BlockKind.demand if self.demand else BlockKind.paragraph, self.text),
+        )
 
 
 class EditConflict(ValueError):
@@ -57,59 +71,84 @@ def make_rewording(place: PassageLocation, old: str, new: str) -> TextChange:
     return TextChange(ChangeKind.reword, place, start, len(old) - tail, new[start : len(new) - tail])
 
 
+def make_insertion(place: PassageLocation, blocks: Sequence[Block]) -> TextChange:
+    """Return the change that inserts *blocks*, one block or the cells of a table, after *place*."""
+    first = blocks[0]
+    text = "\n".join(" | ".join(cell.text for cell in row) for row in group_rows(blocks))
+    is_plain = first.kind in {BlockKind.paragraph, BlockKind.demand} and first.deadline is None
+    demand = first.kind is BlockKind.demand
+    return TextChange(
+        ChangeKind.insert, place, text=text, demand=demand, blocks=() if is_plain else tuple(blocks)
+    )
+
+
 def get_passage_source(text: ParsedText, place: PassageLocation) -> str | None:
     """Return the source of the block, heading or subject at *place*, or None if it does not exist."""
-    section_id, block_id = place
-    if not section_id:
+    if place[1]:
+        block = get_block(text, place)
+        return None if block is None else block.text
+    if not place[0]:
         return text.subject
-    for section in text.sections:
-        if section.id == section_id:
-            if not block_id:
-                return section.heading
-            return next((block.text for block in section.blocks if block.id == block_id), None)
-    return None
+    return next((section.heading for section in text.sections if section.id == place[0]), None)
+
+
+def get_block(text: ParsedText, place: PassageLocation) -> Block | None:
+    """Return the block at *place*, or None if there is none."""
+    blocks = (block for section in text.sections if section.id == place[0] for block in section.blocks)
+    return next((block for block in blocks if block.id == place[1]), None)
 
 
 def apply_changes(text: ParsedText, changes: Sequence[TextChange]) -> ParsedText:
-    """Apply *changes* to *text* and renumber the demands.
+    """Apply *changes* to *text* and renumber the demands and lists.
 
     All locations and offsets refer to the original *text*. Raises `EditConflict`.
     """
-    places = {(section.id, block.id): block for section in text.sections for block in section.blocks}
-    changes_by_place: dict[PassageLocation, list[TextChange]] = defaultdict(list)
-    outgoing: set[PassageLocation] = set()
-    for change in changes:
-        if get_passage_source(text, change.place) is None:
-            raise EditConflict(change.place)
-        if change.kind is ChangeKind.reword:
-            changes_by_place[change.place].append(change)
-        elif change.kind is not ChangeKind.insert:
-            if change.place in outgoing or change.place not in places:
-                raise EditConflict(change.place)
-            outgoing.add(change.place)
-    texts = {
-        place: _replace_ranges(get_passage_source(text, place) or "", rewordings)
-        for place, rewordings in changes_by_place.items()
-    }
+    blocks = {(section.id, block.id): block for section in text.sections for block in section.blocks}
+    sources = {("", ""): text.subject} | {(section.id, ""): section.heading for section in text.sections}
+    sources |= {place: block.text for place, block in blocks.items()}
+    rewordings, outgoing = _sort_changes(changes, sources.keys())
+    for place, edits in rewordings.items():
+        sources[place] = _replace_ranges(sources[place], edits)
+        if place in blocks:
+            blocks[place] = _set_deadline(replace(blocks[place], text=sources[place]), edits)
     incoming: dict[PassageLocation, list[Block]] = defaultdict(list)
     for change in changes:
         if change.kind is ChangeKind.insert:
-            kind = BlockKind.demand if change.demand else BlockKind.paragraph
-            incoming[change.place].append(Block("", kind, change.text))
-        elif change.kind is ChangeKind.move:
-            if change.behind is None or get_passage_source(text, change.behind) is None:
+            incoming[change.place] += [replace(block, id="") for block in change.new_blocks]
+        elif change.kind is ChangeKind.move and change.behind is not None:
+            incoming[change.behind].append(replace(blocks[change.place], id=""))
+    entries: list[Entry] = [*incoming["", ""]]
+    for section in text.sections:
+        entries += [Heading(sources[section.id, ""], section.level, section.id), *incoming[section.id, ""]]
+        rows = group_rows(blocks[section.id, block.id] for block in section.blocks)
+        entries += _rebuild_blocks(section.id, rows, incoming, outgoing)
+    entries = _renumber_items(number_demands(entries), blocks.values())
+    return ParsedText(sources["", ""], build_sections(entries))
+
+
+def _sort_changes(
+    changes: Sequence[TextChange], places: Collection[PassageLocation]
+) -> tuple[dict[PassageLocation, list[TextChange]], set[PassageLocation]]:
+    """Return the rewordings by location, and the blocks that are removed or moved. Raises `EditConflict`."""
+    rewordings: dict[PassageLocation, list[TextChange]] = defaultdict(list)
+    outgoing: set[PassageLocation] = set()
+    for change in changes:
+        if change.place not in places or (change.kind is ChangeKind.move and change.behind not in places):
+            raise EditConflict(change.place)
+        if change.kind is ChangeKind.reword:
+            rewordings[change.place].append(change)
+        elif change.kind is not ChangeKind.insert:
+            if change.place in outgoing or not change.place[1]:
                 raise EditConflict(change.place)
-            block = places[change.place]
-            incoming[change.behind].append(replace(block, id="", text=texts.get(change.place, block.text)))
-    sections = [
-        replace(
-            section,
-            heading=texts.get((section.id, ""), section.heading),
-            blocks=tuple(_rebuild_blocks(section, texts, incoming, outgoing)),
-        )
-        for section in text.sections
-    ]
-    return ParsedText(texts.get(("", ""), text.subject), _renumber_blocks(sections))
+            outgoing.add(change.place)
+    return rewordings, outgoing
+
+
+def _set_deadline(block: Block, changes: Sequence[TextChange]) -> Block:
+    for change in changes:
+        if change.deadline is not None and block.kind is BlockKind.demand:
+            block = replace(block, deadline=date.fromisoformat(change.deadline) if change.deadline else None)
+    return block
 
 
 def _replace_ranges(source: str, changes: Sequence[TextChange]) -> str:
@@ -124,38 +163,71 @@ def _replace_ranges(source: str, changes: Sequence[TextChange]) -> str:
 
 
 def _rebuild_blocks(
-    section: Section,
-    texts: Mapping[PassageLocation, str],
+    section_id: str,
+    rows: Sequence[Sequence[Block]],
     incoming: Mapping[PassageLocation, Sequence[Block]],
     outgoing: set[PassageLocation],
 ) -> Iterator[Block]:
-    yield from incoming.get((section.id, ""), ())
-    for block in section.blocks:
-        place = (section.id, block.id)
-        if place not in outgoing:
-            yield replace(block, text=texts.get(place, block.text))
-        yield from incoming.get(place, ())
+    """Yield a section's new blocks. Only a new row can interrupt a table; other blocks wait for its end."""
+    waiting: list[Block] = []
+    starts_table = False
+    for row in rows:
+        if not (row[0].is_cell and row[0].row):
+            yield from waiting
+            waiting, starts_table = [], True
+        kept = [replace(block, text="") if (section_id, block.id) in outgoing else block for block in row]
+        if any(block.text for block in kept) or all((section_id, block.id) not in outgoing for block in row):
+            yield from (replace(block, row=0) if starts_table and block.row else block for block in kept)
+            starts_table = False
+        for block in row:
+            added = incoming.get((section_id, block.id), ())
+            new_rows = list(takewhile(lambda new: new.is_cell and new.row, added))
+            yield from new_rows
+            waiting += added[len(new_rows) :]
+    yield from waiting
 
 
-def _renumber_blocks(sections: Sequence[Section]) -> tuple[Section, ...]:
-    """Renumber the demands and assign an id to each block that has none."""
-    number, result = 0, []
-    for section in sections:
-        used_ids = {block.id for block in section.blocks}
-        blocks = []
-        for original in section.blocks:
-            block = original
-            if block.kind is BlockKind.demand:
-                number += 1
-                block = replace(block, number=number)
-            if not block.id:
-                letter = "d" if block.kind is BlockKind.demand else "p"
-                fresh_id = next(f"{letter}{n}" for n in range(1, 10_000) if f"{letter}{n}" not in used_ids)
-                used_ids.add(fresh_id)
-                block = replace(block, id=fresh_id)
-            blocks.append(block)
-        result.append(replace(section, blocks=tuple(blocks)))
-    return tuple(result)
+def _renumber_items(entries: Sequence[Entry], originals: Iterable[Block]) -> list[Entry]:
+    """Renumber each list from its original start, even across paragraphs. A new item joins its neighbours."""
+    counters: dict[int, Iterator[int]] = {}  # By the identity of the block.
+    last: dict[tuple[int, str], Block] = {}
+    for block in originals:
+        if block.kind is BlockKind.item and block.number:
+            before = last.get((block.level, block.style))
+            continues = before is not None and before.number == block.number - 1
+            counters[id(block)] = counters[id(before)] if continues else count(block.number)
+            last[block.level, block.style] = block
+    # Join the item above or, failing that, the one below. Whatever is left starts a list of its own.
+    for ordered, starts_lists in ((entries, False), (entries[::-1], False), (entries, True)):
+        siblings: dict[int, Block] = {}
+        for entry in ordered:
+            if not (isinstance(entry, Block) and entry.kind is BlockKind.item):
+                siblings = {}
+                continue
+            sibling = siblings.get(entry.level)
+            if sibling is not None and sibling.style == entry.style and id(sibling) in counters:
+                counters.setdefault(id(entry), counters[id(sibling)])
+            elif starts_lists and entry.number:
+                counters.setdefault(id(entry), count(entry.number))
+            siblings = {level: item for level, item in siblings.items() if level < entry.level} | {
+                entry.level: entry
+            }
+    return [
+        replace(entry, number=next(counters[id(entry)]))
+        if isinstance(entry, Block) and id(entry) in counters
+        else entry
+        for entry in entries
+    ]
+
+
+def diff_change(change: TextChange, passage: Block | str, language: str) -> tuple[redline.DiffPiece, ...]:
+    """Return the redline of *change* to a block, or to the text of a subject or heading."""
+    if change.kind is ChangeKind.insert:
+        return redline.diff_blocks((), change.new_blocks, language)
+    if isinstance(passage, str):
+        return redline.diff_text(passage, _replace_ranges(passage, [change]))
+    new = _set_deadline(replace(passage, text=_replace_ranges(passage.text, [change])), [change])
+    return redline.diff_blocks([passage], () if change.kind is ChangeKind.remove else [new], language)
 
 
 def rebase_change(change: TextChange, published: ParsedText, working: ParsedText) -> TextChange | None:
@@ -179,11 +251,29 @@ def rebase_change(change: TextChange, published: ParsedText, working: ParsedText
     if change.kind is ChangeKind.move:
         behind = now(change.behind) if change.behind is not None else None
         return None if behind is None else replace(change, place=place, behind=behind)
-    if change.kind is ChangeKind.reword:
+    if change.kind is ChangeKind.reword and (change.text or change.start != change.end):
         old, new = get_passage_source(published, change.place) or "", get_passage_source(working, place) or ""
         moved = map_range(old, new, change.start, change.end)
         return None if moved is None else replace(change, place=place, start=moved[0], end=moved[1])
     return replace(change, place=place)
+
+
+def skip_blocks(text: ParsedText, place: PassageLocation, sources: Sequence[str]) -> PassageLocation:
+    """Return the last of the blocks directly after *place* that have one of *sources*, or else *place*."""
+    section = next((section for section in text.sections if section.id == place[0]), None)
+    if not place[0] and text.sections and not text.sections[0].heading:
+        section = text.sections[0]
+    if section is None:
+        return place
+    ids = [block.id for block in section.blocks]
+    following = section.blocks[ids.index(place[1]) + 1 :] if place[1] else section.blocks
+    remaining = Counter(sources)
+    for block in following:
+        if not remaining[block.text] and not (block.is_cell and not block.text):
+            break
+        remaining[block.text] -= 1
+        place = (section.id, block.id)
+    return place
 
 
 def map_range(old: str, new: str, start: int, end: int) -> tuple[int, int] | None:

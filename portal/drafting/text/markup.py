@@ -1,4 +1,7 @@
-"""Inline markup in a letter's paragraphs: emphasis and footnotes.
+"""The inline markup of version 0.1: emphasis and footnotes.
+
+Letter layouts 3 and 4 and receipt layout 1 are rendered with this parser, so it must not change. Library
+clauses are limited to it too. Everything else uses its superset, `portal.drafting.text.inline`.
 
 The syntax is ``*emphasised*`` and ``words^[a footnote]``, without nesting. A backslash escapes ``*``, ``^``,
 ``[``, ``]`` and itself. Headings and the subject have no markup. `parse_spans` treats anything else as plain

@@ -10,13 +10,17 @@ import re
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from difflib import SequenceMatcher
+from itertools import count
 from typing import Final
 
 from portal.drafting.text.diff import DiffKind, diff_text
-from portal.drafting.text.plain_text import split_passages
+from portal.drafting.text.document import Block, BlockKind
+from portal.drafting.text.plain_text import SourceParser
 from portal.drafting.text.redline import RedlineRow
 
 _NUMBER: Final = re.compile(r"\A\d{1,3}[.．]\s*")
+_DEMAND: Final = "0. "
+"""Replaces a demand's number during the merge, so that renumbering does not count as a change."""
 
 
 @dataclass(frozen=True)
@@ -66,7 +70,7 @@ def merge_texts(base: str, theirs: str, yours: str) -> MergeResult:
         else:
             result += first + second
             if end > start:
-                conflicts.append(("\n\n".join(first), "\n\n".join(second)))
+                conflicts.append((_describe(first), _describe(second)))
     return MergeResult(_join_renumbered([*result, *old[at:]]), tuple(conflicts))
 
 
@@ -78,23 +82,35 @@ def list_changed_passages(old: str, new: str) -> tuple[RedlineRow, ...]:
             "",
             "paragraph",
             DiffKind.changed,
-            diff_text(" ".join(before[edit.start : edit.end]), " ".join(edit.new)),
+            diff_text(_describe(before[edit.start : edit.end], " "), _describe(edit.new, " ")),
         )
         for edit in _find_edits(before, _split_normalized(new), 0)
     )
 
 
 def _split_normalized(text: str) -> list[str]:
-    """Split into passages, numbering every demand 1 so that renumbering does not count as a change."""
-    return [_NUMBER.sub("1. ", passage) for passage in split_passages(text)]
+    """Split into passages, each preceded by its line breaks and indent."""
+    passages = []
+    for chunk, entry in SourceParser(text).chunks:
+        is_demand = isinstance(entry, Block) and entry.kind is BlockKind.demand
+        is_tight = not chunk.first and (chunk.indent or chunk.text.startswith("|"))
+        passage = _NUMBER.sub(_DEMAND, chunk.text) if is_demand else chunk.text
+        passages.append(("\n" if is_tight else "\n\n") + " " * chunk.indent + passage)
+    return passages
 
 
 def _join_renumbered(parts: Sequence[str]) -> str:
-    number, result = 0, []
-    for passage in parts:
-        number += _NUMBER.match(passage) is not None
-        result.append(_NUMBER.sub(f"{number}. ", passage))
-    return "\n\n".join(result) + "\n"
+    numbers = count(1)
+    return (
+        re.sub(
+            rf"(?m)^( *){re.escape(_DEMAND)}", lambda m: f"{m[1]}{next(numbers)}. ", "".join(parts)
+        ).strip()
+        + "\n"
+    )
+
+
+def _describe(parts: Sequence[str], separator: str = "\n\n") -> str:
+    return separator.join(part.strip().removeprefix(_DEMAND) for part in parts)
 
 
 def _find_edits(old: Sequence[str], new: Sequence[str], who: int) -> Iterator[_Edit]:

@@ -1,43 +1,70 @@
-"""Parse and write the plain-text format in which staff edit one language of a letter.
+"""Parse and write the editing format: one language of a letter as Markdown.
 
 ::
 
     # Subject of the letter
 
-    ## Facts {#facts}
+    Dear Minister, {.salutation}
 
     A paragraph. Lines are joined until
-    an empty line.
+    an empty line.<br>This follows a line break.
 
-    ## Demands {#demands}
+    ## A heading {#demands}
 
-    1. Do this. [by 2026-12-18]
-    2. And that.
+    1. A demand, numbered through the whole letter. [by 2026-12-18]
+        (a) A nested item.
 
-A block may end with an explicit id (``{#p4}``). By default, a paragraph's id is ``p`` plus its position among
-the section's paragraphs, and a demand's is ``d`` plus its number. A paragraph that starts like a heading or
-demand is escaped with a backslash.
+    1. An ordinary numbered list. {.list}
+    2. Its second item.
+
+    - A bullet.
+
+    > A quotation.
+
+    | A | table |
+    |---|---|
+    | with a | header row |
+
+    Yours sincerely, {.closing}
+
+`portal.drafting.text.inline` describes the markup within a block. A heading or block may end with its id
+(``{#p4}``); missing ids are generated. A paragraph that starts like another block is escaped with a
+backslash, and other text that looks like syntax with a character reference such as ``&#124;``.
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass, replace
 from datetime import date
 from typing import Final
 
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import LazyMessage, msg
+from portal.drafting.text import lists
+from portal.drafting.text.blocks import (
+    LIST_KINDS,
+    Entry,
+    Heading,
+    build_sections,
+    group_rows,
+    iter_default_ids,
+)
 from portal.drafting.text.document import DEADLINE_MARK, Block, BlockKind, Document, Section
 
 MAX_SOURCE: Final = 200_000
 """Maximum length of the source in one language, in characters."""
 
-_ID: Final = re.compile(r"(?<!\s)\s*\{#([^{}\s]*)\}\s*$")
-_DEMAND: Final = re.compile(r"(\d{1,3})[.．]\s*(.*)", re.DOTALL)
-_NEEDS_ESCAPE: Final = re.compile(r"\\|#|\d{1,3}[.．]")
+_ID: Final = re.compile(r"(?<![ \t])[ \t]*\{#([^{}\s]*)\}[ \t]*$", re.MULTILINE)
+_CLASS: Final = re.compile(r"(?<!\s)\s*\{\.(salutation|closing|demand|list|alpha|roman)\}$")
+_HEADING: Final = re.compile(r"(#{1,6})(?:\s+|$)")
+_ROW: Final = re.compile(r"\|.*\|")
+_HEADER_RULE: Final = re.compile(r"(?:\|\s*:?-+:?\s*)+\|")
+_REFERENCE: Final = re.compile(r"&#(38|45|60|91|123|124);")
+_LOOKS_LIKE_SYNTAX: Final = re.compile(r"&(?=#\d+;)|<(?=br>)|\{(?=[#.])|\[(?=(?:by|期限)\s*[\d-]{10}\]$)")
 _WIDE: Final = re.compile(r"[⺀-鿿豈-﫿＀-￯　-〿\U00020000-\U0003ffff]")
+_INDENT: Final = "    "
 
 
 @dataclass(frozen=True)
@@ -49,159 +76,191 @@ class ParsedText:
 
 
 @dataclass(frozen=True)
-class _Chunk:
+class Chunk:
+    """A heading, block or table row of the source, joined into one line.
+
+    ``line`` is its first line's number, and ``first`` is true if an empty line precedes it.
+    """
+
     line: int
+    indent: int
     text: str
+    first: bool
+
+
+# --- Parsing ---
 
 
 def parse_source(source: str) -> ParsedText:
     """Parse one language's source into its subject and sections.
 
-    Raises `ValidationError` with locations such as ``line 12``. Limits, allowed characters and consistency
-    between languages are checked by `portal.drafting.text.document.find_document_errors`.
+    Raises `ValidationError` with locations such as ``line 12``. Limits and allowed characters are checked by
+    `portal.drafting.text.validation.find_document_errors`.
     """
     if len(source) > MAX_SOURCE:
         raise ValidationError(
             [FieldError("line 1", msg("The text has more than %(most)s characters.", most=MAX_SOURCE))]
         )
-    reader = _SourceParser()
-    for chunk in _split_chunks(source):
-        reader.take(chunk)
-    return reader.result()
+    parser = SourceParser(source)
+    if parser.subject is None:
+        parser.report(1, msg("Start with the subject: # and a space, then the subject."))
+    if parser.problems:
+        raise ValidationError(parser.problems)
+    return parser.text
 
 
-class _SourceParser:
-    """A parser that assembles chunks into sections and collects errors."""
+class SourceParser:
+    """Parses a source as far as possible, and collects its errors in ``problems``.
 
-    def __init__(self) -> None:
+    If *imported* is true, the source is ordinary Markdown: every numbered item belongs to a plain list, and
+    ``#`` is a heading of level 0.
+    """
+
+    def __init__(self, source: str, *, imported: bool = False) -> None:
         self.problems: list[FieldError] = []
         self.subject: str | None = None
-        self.sections: list[tuple[str, str, list[Block]]] = []
+        self.entries: list[Entry] = []
+        self.chunks: list[tuple[Chunk, Entry | None]] = []
+        """Each chunk with the last entry that it added, if any."""
+        self._imported = imported
+        self._open_items: list[tuple[int, Block]] = []
+        """The indent and last item of each open list, outermost first."""
+        for chunk in _split_chunks(source):
+            before = len(self.entries)
+            self._take(chunk)
+            self.chunks.append((chunk, self.entries[-1] if len(self.entries) > before else None))
 
-    def refuse(self, line: int, sentence: LazyMessage) -> None:
+    @property
+    def text(self) -> ParsedText:
+        return ParsedText(self.subject or "", build_sections(self.entries))
+
+    def report(self, line: int, sentence: LazyMessage) -> None:
         self.problems.append(FieldError(f"line {line}", sentence))
 
-    def take(self, chunk: _Chunk) -> None:
-        text = chunk.text
-        if text.startswith("## "):
-            self.heading(chunk)
-        elif text.startswith("# "):
-            if self.subject is not None or self.sections:
-                self.refuse(chunk.line, msg("The subject (#) stands once, at the beginning."))
-            self.subject = text[2:].strip()
-        elif text.startswith("#"):
-            self.refuse(
-                chunk.line, msg("A heading begins with ## and a space, the subject with # and a space.")
-            )
-        elif not self.sections:
-            self.refuse(chunk.line, msg("This stands before the first heading (##)."))
-        else:
-            self.block(chunk)
-
-    def heading(self, chunk: _Chunk) -> None:
-        id_match = _ID.search(chunk.text)
-        if id_match is None:
-            self.refuse(chunk.line, msg("The heading has no id; write it at the end, as in {#facts}."))
-        heading = _ID.sub("", chunk.text)[3:].strip()
-        self.sections.append((id_match.group(1) if id_match else "", heading, []))
-
-    def block(self, chunk: _Chunk) -> None:
-        _, _, blocks = self.sections[-1]
-        id_match = _ID.search(chunk.text)
-        explicit_id = id_match.group(1) if id_match else None
-        text = _ID.sub("", chunk.text)
-        demand = _DEMAND.fullmatch(text)
-        if demand is None:
-            text = text.removeprefix("\\")
-            place = sum(block.kind is BlockKind.paragraph for block in blocks) + 1
-            blocks.append(Block(explicit_id or f"p{place}", BlockKind.paragraph, text))
+    def _take(self, chunk: Chunk) -> None:
+        text, entry_id = _split_suffix(chunk.text, _ID)
+        text, role = _split_suffix(text, _CLASS)
+        item = self._parse_item(chunk, text, role)
+        if item is not None:
+            self.entries.append(replace(item, id=entry_id))
             return
-        number, text = int(demand.group(1)), demand.group(2)
-        deadline: date | None = None
-        mark = DEADLINE_MARK.search(text)
-        if mark is not None:
-            try:
-                deadline = date.fromisoformat(mark.group(1))
-            except ValueError:
-                self.refuse(chunk.line, msg("“%(text)s” is not a date.", text=mark.group(1)))
-            text = DEADLINE_MARK.sub("", text)
-        blocks.append(Block(explicit_id or f"d{number}", BlockKind.demand, text, number, deadline))
+        self._open_items.clear()
+        if heading := _HEADING.match(text):
+            self._add_heading(chunk, Heading(_decode(text[heading.end() :]), len(heading[1]) - 1, entry_id))
+        elif _ROW.fullmatch(text):
+            self._add_row(chunk, text)
+        elif text.startswith(">"):
+            self.entries.append(Block(entry_id, BlockKind.quote, _decode(text[1:])))
+        else:
+            kind = BlockKind(role) if role in {"salutation", "closing"} else BlockKind.paragraph
+            self.entries.append(
+                Block(entry_id, kind, _decode(text if self._imported else text.removeprefix("\\")))
+            )
 
-    def result(self) -> ParsedText:
-        if self.subject is None:
-            self.refuse(1, msg("The text begins with the subject: # and a space, then the subject."))
-        if self.problems:
-            raise ValidationError(self.problems)
-        assert self.subject is not None
-        return ParsedText(
-            self.subject,
-            tuple(
-                Section(section_id, heading, tuple(blocks)) for section_id, heading, blocks in self.sections
-            ),
-        )
+    def _add_heading(self, chunk: Chunk, heading: Heading) -> None:
+        if heading.level or self._imported:
+            self.entries.append(heading)
+        elif self.subject is None and not self.entries:
+            self.subject = heading.text
+        else:
+            self.report(chunk.line, msg("Only the subject starts with a single #. Start a heading with ##."))
+
+    def _add_row(self, chunk: Chunk, text: str) -> None:
+        last = self.entries[-1] if self.entries else None
+        above = last if isinstance(last, Block) and last.is_cell and not chunk.first else None
+        if above is not None and above.row == 0 and not above.header and _HEADER_RULE.fullmatch(text):
+            start = len(self.entries) - above.column - 1
+            self.entries[start:] = [
+                replace(c, header=True) for c in self.entries[start:] if isinstance(c, Block)
+            ]
+            return
+        row = 0 if above is None else above.row + 1
+        cells = re.split(r"(?<!\\)\|" if self._imported else r"\|", text[1:-1])
+        self.entries += [
+            Block("", BlockKind.cell, _decode(cell), row=row, column=column)
+            for column, cell in enumerate(cells)
+        ]
+
+    def _parse_item(self, chunk: Chunk, text: str, role: str) -> Block | None:
+        """Return the list item or demand in *text*, or None if it is another kind of block."""
+        parents = [entry for entry in self._open_items if entry[0] < chunk.indent]
+        sibling = self._open_items[len(parents)][1].style if len(self._open_items) > len(parents) else ""
+        marker = lists.parse_marker(text, sibling)
+        if marker is not None and role in {"alpha", "roman"}:
+            first = {"alpha": "aA", "roman": "iI"}[role][marker.style.isupper()]
+            marker = lists.parse_marker(text, re.sub("[aAiI]", first, marker.style))
+        if marker is None:
+            return None
+        is_listed = self._imported or parents or role or marker.style == sibling or text[0] in "-+*•"
+        block = Block("", BlockKind.item, marker.rest, marker.number, level=len(parents), style=marker.style)
+        has_deadline = DEADLINE_MARK.search(text) and not self._imported
+        if (
+            marker.style == lists.DECIMAL
+            and not parents
+            and (role == "demand" or has_deadline or not is_listed)
+        ):
+            block = self._parse_demand(chunk, marker)
+        elif not is_listed:
+            return None
+        self._open_items = [*parents, (chunk.indent, block)]
+        return replace(block, text=_decode(block.text))
+
+    def _parse_demand(self, chunk: Chunk, marker: lists.ListMarker) -> Block:
+        text, day = _split_suffix(marker.rest, DEADLINE_MARK)
+        deadline = None
+        try:
+            deadline = date.fromisoformat(day) if day else None
+        except ValueError:
+            self.report(chunk.line, msg("“%(text)s” is not a date.", text=day))
+        return Block("", BlockKind.demand, text, marker.number, deadline)
 
 
-def _split_chunks(source: str) -> Iterator[_Chunk]:
-    """Yield the headings, paragraphs and demands of *source*, each with its first line number."""
-    lines: list[str] = []
-    start = 1
-    for number, raw in enumerate(source.replace("\r\n", "\n").replace("\r", "\n").split("\n"), 1):
+def _split_suffix(text: str, pattern: re.Pattern[str]) -> tuple[str, str]:
+    """Return *text* without the suffix that *pattern* matches, and the suffix's first group or ""."""
+    match = pattern.search(text)
+    return (text, "") if match is None else (text[: match.start()], match[1])
+
+
+def _decode(text: str) -> str:
+    lines = (line.strip() for line in text.split("<br>"))
+    return _REFERENCE.sub(lambda match: chr(int(match[1])), "\n".join(line for line in lines if line))
+
+
+def _split_chunks(source: str) -> Iterator[Chunk]:
+    chunk: Chunk | None = None
+    parts: list[str] = []
+    is_open = in_list = False
+    first = True
+    for number, raw in enumerate(re.split(r"\r\n?|\n", source), 1):
         line = raw.strip()
-        alone = line.startswith("#")
-        if lines and (not line or alone or _DEMAND.match(line)):
-            yield _Chunk(start, _join_lines(lines))
-            lines = []
-        if alone:
-            yield _Chunk(number, line)
-        elif line:
-            if not lines:
-                start = number
-            lines.append(line)
-    if lines:
-        yield _Chunk(start, _join_lines(lines))
+        if line in {"", ">"}:
+            is_open, first = False, True
+            continue
+        marker = lists.parse_marker(line)
+        starts_item = marker is not None and (in_list or marker.style in {lists.BULLET, lists.DECIMAL})
+        is_single = bool(_HEADING.match(line) or _ROW.fullmatch(line))
+        is_quote = line.startswith(">")
+        if (
+            chunk
+            and is_open
+            and not (is_single or starts_item)
+            and (not is_quote or chunk.text.startswith(">"))
+        ):
+            line = line.removeprefix(">").lstrip()
+            parts.append(line if _WIDE.match(line) or _WIDE.fullmatch(parts[-1][-1]) else " " + line)
+            continue
+        if chunk:
+            yield replace(chunk, text="".join(parts))
+        indent = len(raw[: len(raw) - len(raw.lstrip())].expandtabs(len(_INDENT)))
+        chunk, parts = Chunk(number, indent, line, first), [line]
+        is_open, in_list, first = not is_single, marker is not None, False
+    if chunk:
+        yield replace(chunk, text="".join(parts))
 
 
 def split_passages(source: str) -> list[str]:
-    """Return the subject, headings, paragraphs and demands of *source*, unparsed and each on one line."""
+    """Return the subject, headings, blocks and table rows of *source*, unparsed and each on one line."""
     return [chunk.text for chunk in _split_chunks(source)]
-
-
-def _join_lines(lines: Sequence[str]) -> str:
-    """Join wrapped lines, without a space in Japanese."""
-    text = lines[0]
-    for line in lines[1:]:
-        wide = _WIDE.match(line) is not None or _WIDE.fullmatch(text[-1]) is not None
-        text += line if wide else " " + line
-    return text
-
-
-def document_to_source(document: Document, language: str) -> str:
-    """Serialize one language of *document* to the editing format; the inverse of `parse_source`."""
-    return text_to_source(ParsedText(document.subject[language], document.sections[language]), language)
-
-
-def text_to_source(text: ParsedText, language: str) -> str:
-    """Serialize a `ParsedText` to the editing format."""
-    parts = [f"# {text.subject}"]
-    for section in text.sections:
-        parts.append(f"## {section.heading} {{#{section.id}}}")
-        place = 0
-        for block in section.blocks:
-            place += block.kind is BlockKind.paragraph
-            parts.append(_write_block(block, language, place))
-    return "\n\n".join(parts) + "\n"
-
-
-def _write_block(block: Block, language: str, place: int) -> str:
-    if block.kind is BlockKind.paragraph:
-        text = "\\" + block.text if _NEEDS_ESCAPE.match(block.text) else block.text
-        default_id = f"p{place}"
-    else:
-        mark = "期限" if language == "ja" else "by"
-        deadline = "" if block.deadline is None else f" [{mark} {block.deadline.isoformat()}]"
-        text = f"{block.number}. {block.text}{deadline}"
-        default_id = f"d{block.number}"
-    return text if block.id == default_id else f"{text} {{#{block.id}}}"
 
 
 def parse_document(languages: Sequence[str], prevails: str, sources: dict[str, str]) -> Document:
@@ -226,3 +285,84 @@ def parse_document(languages: Sequence[str], prevails: str, sources: dict[str, s
         subject={language: parsed[language].subject for language in languages},
         sections={language: parsed[language].sections for language in languages},
     )
+
+
+# --- Writing ---
+
+
+def document_to_source(document: Document, language: str) -> str:
+    """Serialize one language of *document* to the editing format; the inverse of `parse_source`."""
+    return text_to_source(ParsedText(document.subject[language], document.sections[language]), language)
+
+
+def text_to_source(text: ParsedText, language: str) -> str:
+    """Serialize a `ParsedText` to the editing format. The ids of table cells are not written."""
+    source = f"# {_encode(text.subject)}"
+    for section in text.sections:
+        if section.heading:
+            source += f"\n\n#{'#' * section.level} {_encode(section.heading)} {{#{section.id}}}"
+        source += "".join(_write_blocks(section.blocks, language))
+    return source + "\n"
+
+
+def remove_ids(source: str) -> str:
+    """Return *source* without its ids, for display. See `alignment.restore_section_ids`."""
+    return _ID.sub("", source)
+
+
+def _write_blocks(blocks: Sequence[Block], language: str) -> Iterator[str]:
+    """Yield each block and table row, with the line breaks that precede it."""
+    default_ids = dict(zip((block.id for block in blocks), iter_default_ids(blocks), strict=True))
+    open_styles: list[str] = []
+    for block, *others in group_rows(blocks):
+        sibling = open_styles[block.level] if len(open_styles) > block.level else ""
+        if block.is_cell:
+            yield ("\n" if block.row else "\n\n") + _write_row([block, *others])
+        else:
+            is_tight = block.kind is BlockKind.item and (block.level or sibling == block.style)
+            suffix = "" if block.id == default_ids[block.id] else f" {{#{block.id}}}"
+            yield ("\n" if is_tight else "\n\n") + _write_block(block, sibling, language) + suffix
+        open_styles = [*open_styles[: block.level], block.style] if block.kind in LIST_KINDS else []
+
+
+def _write_block(block: Block, sibling: str, language: str) -> str:
+    """Serialize a block. *sibling* is the style of the previous item at its level in an open list."""
+    text = _encode(block.text)
+    if block.kind is BlockKind.demand:
+        deadline = "" if block.deadline is None else format_deadline_mark(block.deadline, language)
+        return f"{block.number}. {text}{deadline}" + (" {.demand}" if sibling == lists.DECIMAL else "")
+    if block.kind is BlockKind.item:
+        return _INDENT * block.level + _write_item(block, text, sibling)
+    if block.kind is BlockKind.quote:
+        return f"> {text}"
+    if text[0] in "\\#>|" or lists.parse_marker(text + " "):
+        text = "\\" + text
+    return text if block.kind is BlockKind.paragraph else f"{text} {{.{block.kind}}}"
+
+
+def _write_item(block: Block, text: str, sibling: str) -> str:
+    if block.style == lists.BULLET:
+        return f"- {text}"
+    line = f"{lists.format_label(block.style, block.number)} {text}"
+    marker = lists.parse_marker(line, sibling)
+    if marker is not None and marker.style != block.style:
+        return line + (" {.alpha}" if "a" in block.style.lower() else " {.roman}")
+    return line if block.level or sibling == block.style else line + " {.list}"
+
+
+def _write_row(cells: Iterable[Block]) -> str:
+    texts, is_header = [], False
+    for cell in cells:
+        text = _encode(cell.text).replace("|", "&#124;")
+        texts.append(text.replace("-", "&#45;", 1) if _HEADER_RULE.fullmatch(f"|{text}|") else text)
+        is_header = cell.header
+    return f"| {' | '.join(texts)} |" + ("\n" + "|---" * len(texts) + "|" if is_header else "")
+
+
+def format_deadline_mark(deadline: date, language: str) -> str:
+    """Return the suffix that shows a demand's deadline in the editing format and in Word."""
+    return f" [{'期限' if language == 'ja' else 'by'} {deadline.isoformat()}]"
+
+
+def _encode(text: str) -> str:
+    return _LOOKS_LIKE_SYNTAX.sub(lambda match: f"&#{ord(match[0])};", text).replace("\n", "<br>")

@@ -16,6 +16,7 @@ from typing import Final
 
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.drafting.text.alignment import PassageLocation, match_blocks
+from portal.drafting.text.blocks import group_rows
 from portal.drafting.text.diff import (
     DiffKind,
     DiffPiece,
@@ -27,7 +28,8 @@ from portal.drafting.text.diff import (
     split_tokens,
 )
 from portal.drafting.text.document import Block, BlockKind, Document, Section
-from portal.drafting.text.markup import SpanKind, parse_spans
+from portal.drafting.text.inline import Run, parse_inline
+from portal.drafting.text.lists import format_label
 
 __all__ = [
     "DiffKind",
@@ -36,6 +38,7 @@ __all__ = [
     "RedlineGroup",
     "RedlineRow",
     "compare_documents",
+    "diff_blocks",
     "diff_text",
     "group_redline_rows",
     "rebuild_new_text",
@@ -44,8 +47,10 @@ __all__ = [
     "split_tokens",
 ]
 
-StyledRuns = tuple[tuple[str, bool], ...]
-"""A passage as displayed: runs of text, each with an emphasis flag."""
+StyledRuns = tuple[tuple[str, int], ...]
+"""A passage as displayed: runs of text, each with the sum of its style flags."""
+ITALIC: Final = 1
+BOLD: Final = 2
 MergeKey = tuple[bool, str]
 """An id, paired with True for an item of the new text or False for one that left its old position."""
 
@@ -78,8 +83,9 @@ class PassagePosition:
 class RedlineRow:
     """One line of a redline, combining the old and new versions of a passage.
 
-    ``kind`` is ``subject``, ``heading``, ``paragraph`` or ``demand``. For a moved passage, ``other`` is the
-    origin on the line at its new position, and the destination on the line at its old position.
+    ``kind`` is ``subject``, ``heading`` or a `BlockKind`; a line of kind ``cell`` is a whole table row. For a
+    moved passage, ``other`` is the origin on the line at its new position, and the destination on the line at
+    its old position. ``level`` is a list item's level, and ``restyled`` means that the kind or level changed.
     """
 
     section_id: str
@@ -87,6 +93,8 @@ class RedlineRow:
     change: DiffKind
     pieces: tuple[DiffPiece, ...]
     other: PassagePosition | None = None
+    level: int = 0
+    restyled: bool = False
 
     @property
     def is_new(self) -> bool:
@@ -100,9 +108,9 @@ class RedlineRow:
 
     @property
     def told(self) -> LazyMessage | None:
-        """A message giving the origin or destination of a moved passage, otherwise None."""
+        """A message giving the origin or destination of a moved passage or noting a new style, or None."""
         if self.other is None:
-            return None
+            return msg("The style or indent changed.") if self.restyled else None
         here = self.change is DiffKind.moved
         where = {"heading": self.other.heading, "n": self.other.number}
         return replace(_MOVE_MESSAGES[self.other.kind, here], params=where)
@@ -157,20 +165,52 @@ def group_redline_rows(lines: Sequence[RedlineRow]) -> tuple[RedlineGroup, ...]:
 
 
 def render_block_runs(block: Block, language: str = "en") -> StyledRuns:
-    """Return a block as displayed, including a demand's number and deadline so that they are compared.
+    """Return a block as displayed, with its label, link addresses and deadline so that they are compared.
 
     Footnotes are shown inline, in brackets.
     """
-    opens, closes = ("［注：", "］") if language == "ja" else (" [Note: ", "]")
-    words: list[tuple[str, bool]] = []
-    if block.kind is BlockKind.demand:
-        words.append((f"{block.number}. ", False))
-    for span in parse_spans(block.text):
-        text = f"{opens}{span.text}{closes}" if span.kind is SpanKind.note else span.text
-        words.append((text, span.kind is SpanKind.emphasis))
+    words: list[tuple[str, int]] = []
+    if block.kind is BlockKind.demand and block.number:
+        words.append((f"{block.number}. ", 0))
+    elif block.kind is BlockKind.item:
+        words.append((f"{format_label(block.style, block.number)} ", 0))
+    words += _iter_styled_runs(parse_inline(block.text), language)
     if block.deadline is not None:
-        words.append((f" [{block.deadline.isoformat()}]", False))
+        words.append((f" [{block.deadline.isoformat()}]", 0))
     return tuple(words)
+
+
+def _iter_styled_runs(runs: Sequence[Run], language: str) -> Iterator[tuple[str, int]]:
+    opens, closes = ("［注：", "］") if language == "ja" else (" [Note: ", "]")
+    for url, linked in groupby(runs, lambda run: run.link):
+        for run in linked:
+            if run.note is None:
+                yield run.text, ITALIC * run.italic + BOLD * run.bold
+                continue
+            note = [(opens, 0), *_iter_styled_runs(run.note, language), (closes, 0)]
+            yield from (
+                ("".join(text for text, _ in same), style) for style, same in groupby(note, itemgetter(1))
+            )
+        if url:
+            yield f" <{url}>", 0
+
+
+def diff_blocks(old: Sequence[Block], new: Sequence[Block], language: str) -> tuple[DiffPiece, ...]:
+    """Diff two runs of blocks as they are displayed, with one line for each block or table row."""
+
+    def render(blocks: Sequence[Block]) -> StyledRuns:
+        rows = _join_rows(Section("", "", tuple(blocks))).blocks
+        return tuple(run for row in rows for run in (("\n", 0), *render_block_runs(row, language)))[1:]
+
+    return _diff_runs(render(old), render(new))
+
+
+def _join_rows(section: Section) -> Section:
+    """Replace each table row by a single block, which is one line of the redline."""
+    rows = group_rows(section.blocks)
+    return replace(
+        section, blocks=tuple(replace(row[0], text=" | ".join(cell.text for cell in row)) for row in rows)
+    )
 
 
 class _Side:
@@ -181,8 +221,12 @@ class _Side:
         self.language = language
         self.subject: StyledRuns = ((document.subject[language], False),) if self.here else ()
         self.sections: Mapping[str, Section] = (
-            {section.id: section for section in document.sections[language]} if self.here else {}
+            {section.id: _join_rows(section) for section in document.sections[language]} if self.here else {}
         )
+        self.numbers = {(section_id, ""): number for number, section_id in enumerate(self.sections, 1)}
+        for section in self.sections.values():
+            others = (block for block in section.blocks if block.kind is not BlockKind.demand)
+            self.numbers |= {(section.id, block.id): number for number, block in enumerate(others, 1)}
         self.blocks = {
             (section.id, block.id): block for section in self.sections.values() for block in section.blocks
         }
@@ -191,12 +235,10 @@ class _Side:
         """Return the position of a block, or of a section for a location such as ``("facts", "")``."""
         section = self.sections[place[0]]
         if not place[1]:
-            return PassagePosition(section.heading, "heading", list(self.sections).index(place[0]) + 1)
-        block = self.blocks[place]
-        if block.kind is BlockKind.demand:
-            return PassagePosition(section.heading, "demand", block.number or 0)
-        paragraphs = [sibling.id for sibling in section.blocks if sibling.kind is BlockKind.paragraph]
-        return PassagePosition(section.heading, "paragraph", paragraphs.index(block.id) + 1)
+            return PassagePosition(section.heading, "heading", self.numbers[place])
+        if place not in self.numbers:
+            return PassagePosition(section.heading, "demand", self.blocks[place].number or 0)
+        return PassagePosition(section.heading or self.subject[0][0], "paragraph", self.numbers[place])
 
 
 class _Comparison:
@@ -217,15 +259,15 @@ class _Comparison:
             old, [(True, section_id) for section_id in self.new.sections]
         ):
             if in_new_text:
-                yield self._heading(section_id)
+                if self.new.sections[section_id].heading:
+                    yield self._heading(section_id)
                 yield from self._blocks(section_id)
             elif section_id in self.new.sections:
                 gone = (DiffPiece(DiffKind.removed, self.old.sections[section_id].heading),)
                 yield RedlineRow(section_id, "heading", DiffKind.left, gone, self.new.spot((section_id, "")))
             else:
-                yield _build_row(
-                    (section_id, "heading"), ((self.old.sections[section_id].heading, False),), ()
-                )
+                if heading := self.old.sections[section_id].heading:
+                    yield _build_row((section_id, "heading"), ((heading, False),), ())
                 for block in self.old.sections[section_id].blocks:
                     yield self._gone((section_id, block.id))
 
@@ -235,7 +277,12 @@ class _Comparison:
             return _build_row((section_id, "heading"), (), heading)
         before: StyledRuns = ((self.old.sections[section_id].heading, False),)
         moved = None if section_id in self.staying else self.old.spot((section_id, ""))
-        return _build_row((section_id, "heading"), before, heading, moved)
+        row = _build_row((section_id, "heading"), before, heading, moved)
+        return (
+            _mark_restyled(row)
+            if self.old.sections[section_id].level != self.new.sections[section_id].level
+            else row
+        )
 
     def _blocks(self, section_id: str) -> Iterator[RedlineRow]:
         """Yield the lines of a section of the new text, including blocks that were removed or moved away."""
@@ -259,17 +306,24 @@ class _Comparison:
         block, source = self.new.blocks[place], self.source.get(place)
         words = render_block_runs(block, self.new.language)
         if source is None:
-            return _build_row((place[0], block.kind.value), (), words)
+            return replace(_build_row((place[0], block.kind.value), (), words), level=block.level)
         before = render_block_runs(self.old.blocks[source], self.old.language)
         moved = None if stays else self.old.spot(source)
-        return _build_row((place[0], block.kind.value), before, words, moved)
+        row = replace(_build_row((place[0], block.kind.value), before, words, moved), level=block.level)
+        old = self.old.blocks[source]
+        is_same_style = (old.kind, old.level, old.header) == (block.kind, block.level, block.header)
+        return row if is_same_style else _mark_restyled(row)
 
     def _gone(self, place: PassageLocation) -> RedlineRow:
         block, target = self.old.blocks[place], self.target.get(place)
         line = _build_row((place[0], block.kind.value), render_block_runs(block, self.old.language), ())
         if target is None:
-            return line
+            return replace(line, level=block.level)
         return RedlineRow(line.section_id, line.kind, DiffKind.left, line.pieces, self.new.spot(target))
+
+
+def _mark_restyled(row: RedlineRow) -> RedlineRow:
+    return replace(row, restyled=True, change=DiffKind.changed if row.change is DiffKind.same else row.change)
 
 
 def _build_row(
@@ -291,11 +345,11 @@ def _build_row(
 
 
 def _diff_runs(old: StyledRuns, new: StyledRuns) -> tuple[DiffPiece, ...]:
-    """Diff like `diff_text`, but also treat a change of emphasis as a change."""
+    """Diff like `diff_text`, but also treat a change of style as a change."""
     if old == new:
-        return tuple(DiffPiece(DiffKind.same, text, strong) for text, strong in new)
-    before = [(word, strong) for text, strong in old for word in split_phrases(text)]
-    after = [(word, strong) for text, strong in new for word in split_phrases(text)]
+        return tuple(_make_piece(DiffKind.same, text, style) for text, style in new)
+    before = [(word, style) for text, style in old for word in split_phrases(text)]
+    after = [(word, style) for text, style in new for word in split_phrases(text)]
     pieces: list[DiffPiece] = []
     for step in diff_tokens(before, after, [word for word, _ in before], [word for word, _ in after]):
         if step.same:
@@ -306,9 +360,13 @@ def _diff_runs(old: StyledRuns, new: StyledRuns) -> tuple[DiffPiece, ...]:
     return tuple(pieces)
 
 
-def _join_words(change: DiffKind, words: Sequence[tuple[str, bool]]) -> Iterator[DiffPiece]:
-    for strong, group in groupby(words, itemgetter(1)):
-        yield DiffPiece(change, "".join(word for word, _ in group), strong)
+def _join_words(change: DiffKind, words: Sequence[tuple[str, int]]) -> Iterator[DiffPiece]:
+    for style, group in groupby(words, itemgetter(1)):
+        yield _make_piece(change, "".join(word for word, _ in group), style)
+
+
+def _make_piece(change: DiffKind, text: str, style: int) -> DiffPiece:
+    return DiffPiece(change, text, bool(style & ITALIC), bool(style & BOLD))
 
 
 def _interleave_keys(old: Sequence[MergeKey], new: Sequence[MergeKey]) -> Iterator[MergeKey]:
@@ -330,19 +388,26 @@ def _find_unmoved(old: Sequence[str], new: Sequence[str], weights: Sequence[int]
 
     They are the heaviest subsequence common to *old* and *new*. *weights* is parallel to *new*.
     """
-    places = {item_id: place for place, item_id in enumerate(old)}
-    best: list[tuple[int, int, str]] = []
-    """Per common item: the weight of the heaviest run ending at it, its predecessor's index, and its id."""
-    for item_id, weight in zip(new, weights, strict=True):
-        if item_id in places:
-            before = max(
-                ((run[0], at) for at, run in enumerate(best) if places[run[2]] < places[item_id]),
-                default=(0, -1),
-            )
-            best.append((before[0] + weight, before[1], item_id))
+    places = {item_id: place for place, item_id in enumerate(old, 1)}
+    # A Fenwick tree over old positions: the heaviest run that ends in each range, as (weight, last index).
+    tree = [(0, -1)] * (len(old) + 1)
+    predecessors: dict[int, int] = {}
+
+    def find_heaviest(end: int) -> tuple[int, int]:
+        best = (0, -1)
+        while end:
+            best, end = max(best, tree[end]), end & (end - 1)
+        return best
+
+    for index, (item_id, weight) in enumerate(zip(new, weights, strict=True)):
+        if place := places.get(item_id):
+            before, predecessors[index] = find_heaviest(place - 1)
+            while place < len(tree):
+                tree[place] = max(tree[place], (before + weight, index))
+                place += place & -place
     staying: set[str] = set()
-    at = max(range(len(best)), key=lambda n: best[n][0], default=-1)
+    at = find_heaviest(len(old))[1]
     while at >= 0:
-        staying.add(best[at][2])
-        at = best[at][1]
+        staying.add(new[at])
+        at = predecessors[at]
     return staying

@@ -29,6 +29,7 @@ from portal.lib.pdf.text.font_fallback import FontFamily, find_unprintable_char,
 
 SIZE: Final = 10.5
 WIDTH: Final = 43 * SIZE
+INDENT: Final = 2 * SIZE
 PAGE: Final = (595.276, 841.89)
 LEFT: Final = (PAGE[0] - WIDTH) / 2
 FRAME: Final = PageFrame(left=LEFT, right=LEFT + WIDTH, bottom=74, top=PAGE[1] - 80, first_top=PAGE[1] - 66)
@@ -126,7 +127,10 @@ def lay_out_redline_row(line: RedlineRow, code: str, language: str) -> Iterator[
         yield make_small_text(
             move_notice, language, colour=INK, keep=True, before=10 if is_heading else 2, after=1
         )
-    pieces = [replace(piece, text=replace_missing_glyphs(piece.text, code)) for piece in line.shown]
+    pieces = [
+        replace(piece, text="\n".join(replace_missing_glyphs(text, code) for text in piece.text.split("\n")))
+        for piece in line.shown
+    ]
     size = 13.0 if line.kind == "subject" else 11.5 if is_heading else SIZE
     yield RedlineParagraph(
         pieces,
@@ -138,6 +142,7 @@ def lay_out_redline_row(line: RedlineRow, code: str, language: str) -> Iterator[
         after=5.0 if is_heading else 6.5,
         keep=is_heading,
         bar=line.other is not None,
+        indent=INDENT * (line.level + (line.kind == "quote")),
     )
 
 
@@ -176,6 +181,7 @@ class RedlineParagraph:
     after: float = 0.0
     keep: bool = False
     bar: bool = False
+    indent: float = 0.0
     _lines: list[list[DiffPiece]] = field(default_factory=list)
     _node: StructureNode | None = None
 
@@ -183,7 +189,7 @@ class RedlineParagraph:
         text = "".join(piece.text for piece in self.pieces)
         self._lines = []
         at = 0
-        for line in line_breaks.break_lines(text, self.style.width, width * 1000 / self.size):
+        for line in line_breaks.break_lines(text, self.style.width, (width - self.indent) * 1000 / self.size):
             end = at + len(line.rstrip(" \u3000\n"))
             self._lines.append(list(_slice_pieces(self.pieces, at, end)))
             at += len(line)
@@ -207,7 +213,7 @@ class RedlineParagraph:
         with sheet.marked(self._node):
             for number in range(start, end):
                 y = top - (number - start) * self.leading - (self.leading + self.size * 0.68) / 2
-                left = x
+                left = x + self.indent
                 for piece in self._lines[number]:
                     colour = COLOURS.get(piece.change, BLACK)
                     runs = self._family(piece).runs(piece.text)
@@ -225,7 +231,9 @@ class RedlineParagraph:
                 sheet.put(f"0.10 0.17 0.30 rg {x - 9:.2f} {low:.2f} 1.6 {top - low:.2f} re f")
 
     def _family(self, piece: DiffPiece) -> FontFamily:
-        return get_serif_family(self.style.language, bold=True) if piece.emphasis else self.style
+        return (
+            get_serif_family(self.style.language, bold=True) if piece.emphasis or piece.bold else self.style
+        )
 
 
 def _slice_pieces(pieces: Sequence[DiffPiece], start: int, end: int) -> Iterator[DiffPiece]:

@@ -3,6 +3,7 @@
 from hypothesis import given
 from hypothesis import strategies as st
 
+from portal.drafting.text import alignment
 from portal.drafting.text.alignment import match_blocks, preserve_block_ids, track_passage
 from portal.drafting.text.document import Block, BlockKind, Document, Section
 
@@ -89,3 +90,17 @@ def test_however_they_are_ordered_each_is_found(order, cut):
         new_text = next(b.text for s in new for b in s.blocks if (s.id, b.id) == here)
         assert old_text == new_text
     assert texts
+
+
+def test_matching_compares_a_linear_number_of_pairs(monkeypatch):
+    def build(count, verb):
+        texts = (f"We {verb} that item {n} of list {n * 7} is late" for n in range(count))
+        return [Section("a", "A", tuple(Block(f"p{n}", BlockKind.paragraph, t) for n, t in enumerate(texts)))]
+
+    calls, score = [], alignment._score_similarity
+    monkeypatch.setattr(alignment, "_score_similarity", lambda *a, **k: calls.append(1) or score(*a, **k))
+    old, new = build(1_000, "say"), build(1_000, "note")
+    new = [Section("a", "A", new[0].blocks[::-1])]
+    assert all(place == match for place, match in alignment.match_blocks(old, new).items())
+    assert len(alignment.match_blocks(old, new)) == 1_000
+    assert len(calls) < 2 * 12 * 1_000

@@ -18,12 +18,11 @@ from portal.drafting.text.document import (
     _is_common_character,
     check_font_coverage,
     document_from_json,
-    find_document_errors,
     find_unprintable,
-    validate_document,
 )
 from portal.drafting.text.markup import check_marks
 from portal.drafting.text.plain_text import document_to_source, parse_document, parse_source
+from portal.drafting.text.validation import find_document_errors, validate_document
 from portal.lib.pdf.text import font_fallback
 
 EN = """# A request
@@ -106,10 +105,7 @@ def test_any_change_in_any_language_changes_the_digest(change):
     ("source", "line", "word"),
     [
         ("## Facts {#facts}\n\ntext", 1, "subject"),
-        ("# S\n\ntext", 3, "before the first heading"),
-        ("# S\n\n## Facts\n\ntext", 3, "no id"),
-        ("# S\n# T\n## F {#f}\nx", 2, "once"),
-        ("# S\n\n## F {#f}\n\n### deep", 5, "##"),
+        ("# S\n# T\n## F {#f}\nx", 2, "Only the subject"),
         ("# S\n\n## F {#f}\n\nx\n\n1. do [by 2026-13-40]", 7, "not a date"),
         ("", 1, "subject"),
     ],
@@ -125,21 +121,13 @@ def test_a_source_that_cannot_be_read_says_the_line(source, line, word):
 @pytest.mark.parametrize(
     ("en", "ja", "where"),
     [
-        (EN.replace("{#facts}", "{#fakts}"), JA, "ja"),
-        (EN.replace("A second paragraph.\n", ""), JA, "ja/facts"),
         (EN.replace("2. Explain.", "3. Explain."), JA, "en/demands/d3"),
-        (EN, JA.replace("12-18", "12-19"), "ja/demands"),
         (EN.replace("Stop.", "St\u202eop."), JA, "en/demands/d1"),
         (EN.replace("Stop.", "St\u200bop."), JA, "en/demands/d1"),
         (EN.replace("Stop.", "St\x00op."), JA, "en/demands/d1"),
-        (EN.replace("Stop.", "Stop {product}."), JA, "en/demands/d1"),
         (EN.replace("Explain.", "x" * (MAX_TEXT + 1)), JA, "en/demands/d2"),
         (EN.replace("{#facts}", "{#Fa_cts}"), JA, "en/Fa_cts"),
         (EN.replace("{#demands}", "{#facts}"), JA, "en/facts"),
-        (EN.replace("A second paragraph.", "Paid. [by 2026-01-01]"), JA, "en/facts/p2"),
-        (EN.replace("A second paragraph.", "Not **this** kind."), JA, "en/facts/p2"),
-        (EN.replace("Stop.", "Stop, see [this](https://a.example)."), JA, "en/demands/d1"),
-        (EN.replace("Explain.", "Explain *now."), JA, "en/demands/d2"),
     ],
 )
 def test_what_may_not_be_published_is_named_with_its_place(en, ja, where):

@@ -43,7 +43,7 @@ def read(text):
 def test_a_rewording_makes_one_text_into_the_other(old, new):
     text = ParsedText("S", (Section("a", "A", (Block("p1", BlockKind.paragraph, old),)),))
     change = make_rewording(("a", "p1"), old, new)
-    assert get_passage_source(apply_changes(text, [change]), ("a", "p1")) == new
+    assert get_passage_source(apply_changes(text, [change]), ("a", "p1")) == (new or None)
     assert len(change.text) <= len(new)
 
 

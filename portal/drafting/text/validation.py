@@ -1,0 +1,136 @@
+"""Find what prevents a document from being published: limits, characters, ids and numbering."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Sequence
+
+from portal.core.errors import FieldError, ValidationError
+from portal.core.i18n.messages import LazyMessage, msg
+from portal.drafting.text.document import (
+    IDENTIFIER,
+    LANGUAGE,
+    MAX_BLOCKS,
+    MAX_COLUMNS,
+    MAX_DEMANDS,
+    MAX_LINE,
+    MAX_SECTIONS,
+    MAX_TEXT,
+    MAX_TOTAL,
+    BlockKind,
+    Document,
+    Section,
+    check_font_coverage,
+    check_line,
+)
+
+
+def find_document_errors(document: Document) -> tuple[FieldError, ...]:
+    """Return all errors that prevent publication, each with its location (``ja/demands/d1``)."""
+    if not document.languages or len(set(document.languages)) != len(document.languages):
+        return (FieldError("languages", msg("Name each language of the letter once.")),)
+    if any(not LANGUAGE.fullmatch(language) for language in document.languages):
+        return (FieldError("languages", msg("A language is written like en or ja.")),)
+    if document.prevails not in document.languages:
+        return (FieldError("prevails", msg("The language that prevails is not one of the letter’s.")),)
+    if any(
+        language not in document.sections or language not in document.subject
+        for language in document.languages
+    ):
+        return (FieldError("languages", msg("The text is missing in one of the languages.")),)
+    errors: list[FieldError] = []
+    for language in document.languages:
+        errors += _find_text_errors(document, language)
+        errors += _find_size_errors(document, language)
+        errors += _find_id_errors(document.sections[language], language)
+        errors += _find_numbering_errors(document.sections[language], language)
+    return tuple(errors)
+
+
+def validate_document(document: Document) -> Document:
+    """Return *document*, or raise `ValidationError` with all errors from `find_document_errors`."""
+    errors = find_document_errors(document)
+    if errors:
+        raise ValidationError(errors)
+    return document
+
+
+def check_block_text(text: str) -> LazyMessage | None:
+    """Return an error message if *text* cannot be the text of a block, otherwise None."""
+    return _check_printable(text.replace("\n", " "), MAX_TEXT)
+
+
+def check_heading_text(text: str) -> LazyMessage | None:
+    """Return an error message if *text* cannot be a subject or heading, otherwise None."""
+    return _check_printable(text, MAX_LINE)
+
+
+def _check_printable(text: str, max_length: int) -> LazyMessage | None:
+    return check_line(text, max_length) or check_font_coverage(text)
+
+
+def _find_text_errors(document: Document, language: str) -> Iterator[FieldError]:
+    problems = [(f"{language}/subject", check_heading_text(document.subject[language]))]
+    for position, section in enumerate(document.sections[language]):
+        if section.heading or position:
+            problems.append((f"{language}/{section.id}", check_heading_text(section.heading)))
+        problems += [
+            (f"{language}/{section.id}/{block.id}", check_block_text(block.text))
+            for block in section.blocks
+            if block.text or not block.is_cell
+        ]
+    return (FieldError(where, problem) for where, problem in problems if problem is not None)
+
+
+def _find_size_errors(document: Document, language: str) -> Iterator[FieldError]:
+    sections, blocks = document.sections[language], list(document.iter_blocks(language))
+    texts = (document.subject[language], *(s.heading for s in sections), *(block.text for block in blocks))
+    if not blocks:
+        yield FieldError(language, msg("The letter has no text."))
+    if sum(map(len, texts)) > MAX_TOTAL:
+        yield FieldError(language, msg("The letter has more than %(most)s characters.", most=MAX_TOTAL))
+    if len(sections) > MAX_SECTIONS:
+        yield FieldError(language, msg("The letter has more than %(most)s sections.", most=MAX_SECTIONS))
+    if len(blocks) > MAX_BLOCKS:
+        yield FieldError(
+            language, msg("The letter has more than %(most)s paragraphs and table cells.", most=MAX_BLOCKS)
+        )
+    if any(block.column >= MAX_COLUMNS for block in blocks):
+        yield FieldError(language, msg("A table can have at most %(most)s columns.", most=MAX_COLUMNS))
+    if len(document.demands(language)) > MAX_DEMANDS:
+        yield FieldError(language, msg("The letter has more than %(most)s demands.", most=MAX_DEMANDS))
+
+
+def _find_id_errors(sections: Sequence[Section], language: str) -> Iterator[FieldError]:
+    uses = Counter[str]()
+    for section in sections:
+        where = f"{language}/{section.id}"
+        uses[section.id] += 1
+        if not IDENTIFIER.fullmatch(section.id):
+            yield FieldError(
+                where, msg("A section’s id has small letters, digits and hyphens, 40 at most: {#facts}.")
+            )
+        if uses[section.id] > 1:
+            yield FieldError(where, msg("Two sections have the same id."))
+        blocks = [block.id for block in section.blocks]
+        if len(set(blocks)) != len(blocks) or not all(IDENTIFIER.fullmatch(block_id) for block_id in blocks):
+            yield FieldError(
+                where, msg("Two paragraphs of the section have the same id, or one has a bad one.")
+            )
+
+
+def _find_numbering_errors(sections: Sequence[Section], language: str) -> Iterator[FieldError]:
+    """Yield errors unless the demands are numbered 1, 2, 3 … across all sections."""
+    expected = 1
+    for section in sections:
+        for block in section.blocks:
+            where = f"{language}/{section.id}/{block.id}"
+            if block.kind is not BlockKind.demand:
+                if block.deadline is not None or (block.number and block.kind is not BlockKind.item):
+                    yield FieldError(where, msg("Only a demand has a number or a deadline."))
+                continue
+            if block.number != expected:
+                yield FieldError(
+                    where, msg("The demands are numbered 1, 2, 3 …; here %(n)s is expected.", n=expected)
+                )
+            expected += 1
