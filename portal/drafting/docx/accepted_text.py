@@ -8,11 +8,14 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
+from itertools import groupby
 from typing import Final
 
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.drafting.docx.char_stream import ChangeAuthor, ChangeState, TrackedChar
+from portal.drafting.docx.deadlines import UnreadableDeadline, split_deadline_edit, split_deadline_mark
+from portal.drafting.docx.formatting import ParagraphFormat
 from portal.drafting.docx.structure import DocxPassage, PassageKind
 from portal.drafting.docx.tracked_changes import (
     UNKNOWN_AUTHOR,
@@ -23,23 +26,23 @@ from portal.drafting.docx.tracked_changes import (
     extract_rewordings,
     to_char_edit,
 )
+from portal.drafting.imports.conventions import is_closing, is_salutation
 from portal.drafting.text.alignment import match_blocks
-from portal.drafting.text.document import MAX_LINE, MAX_TEXT, Block, BlockKind, Section, check_text
-from portal.drafting.text.edits import ChangeKind, TextChange
-from portal.drafting.text.markup import check_marks
+from portal.drafting.text.blocks import fill_rows
+from portal.drafting.text.document import MAX_TEXT, Block, BlockKind, Section
+from portal.drafting.text.edits import ChangeKind, TextChange, make_insertion
+from portal.drafting.text.inline import escape_inline
+from portal.drafting.text.validation import check_block_text, check_heading_text
 
-_BLOCKS: Final = frozenset({PassageKind.paragraph, PassageKind.demand})
-_HEADING_STYLES: Final = ("Heading", "Title")
-
-
-_BEFORE_FIRST_SECTION_ERROR: Final = msg("It stands before the first section of the letter.")
+_BEFORE_FIRST_SECTION_ERROR: Final = msg("It comes before the subject, so it is not part of the letter.")
 _NEW_HEADING_ERROR: Final = msg("A new heading makes a new section, which only the association can begin.")
 _HEADING_REMOVED_ERROR: Final = msg(
     "A subject or a heading was taken out; sections are the association’s to remove."
 )
 _DEADLINE_ERROR: Final = msg(
-    "A demand’s deadline is set apart from its text. Ask for another one in a comment."
+    "The deadline is not a date, so nothing in this demand was imported. Write it as [by 2027-01-31]."
 )
+_TABLE_ERROR: Final = msg("Only the association can add a table column or a new first row.")
 
 
 @dataclass(frozen=True)
@@ -71,6 +74,9 @@ class AcceptedParagraph:
     before: int | None = None
     moved: bool = False
     steps: list[CharEdit] = field(default_factory=list)
+    format: ParagraphFormat = field(default_factory=ParagraphFormat)
+    row: int = 0
+    """For a table cell, a number that identifies its row in the file. Otherwise 0."""
 
     @property
     def text(self) -> str:
@@ -93,6 +99,7 @@ class AcceptedText:
         self._own: dict[int, list[TrackedChar]] = defaultdict(list)
         self.segments = [AcceptedParagraph([])]
         lists = set()
+        rows = 0
         for atom in stream:
             if atom.passage is not None:
                 if atom.ends is None:
@@ -105,15 +112,20 @@ class AcceptedText:
                 self.segments[-1].atoms.append(atom)
             else:
                 self.segments[-1].style, self.segments[-1].list_id = atom.ends.style, atom.ends.list_id
+                cell = atom.ends.format.block
+                rows += cell.is_cell and not cell.column
+                self.segments[-1].format, self.segments[-1].row = atom.ends.format, rows * cell.is_cell
                 self.segments.append(AcceptedParagraph([]))
         self.segments = [segment for segment in self.segments if segment.text.strip()]
         self._lists = lists - {"", "0"}
-        self.languages = {
-            some[number].language
+        self.found = {
+            number
             for number, atoms in self._own.items()
             if some[number].kind is not PassageKind.guide
             and any(char.by is None or char.by.tracked for char in atoms)
         }
+        """The indexes of the passages that are in the file, even if only as tracked deletions."""
+        self.languages = {some[number].language for number in self.found}
 
     def number(self, passage: DocxPassage) -> int:
         return self._number[passage.language, passage.place]
@@ -121,6 +133,7 @@ class AcceptedText:
     def settle(self) -> None:
         """Assign each paragraph its passage, its edits and the passage that precedes it."""
         assigned = self._share()
+        self._assign_cells(assigned)
         for segment in self.segments:
             if segment.passage is not None:
                 segment.steps = self._steps(segment, segment.passage)
@@ -145,7 +158,7 @@ class AcceptedText:
 
         def weight(share: tuple[tuple[int, int], int]) -> tuple[bool, int, int]:
             (place, number), count = share
-            return self.some[number].kind in _BLOCKS, -count, place
+            return self.some[number].kind.is_block, -count, place
 
         assigned: set[int] = set()
         for (place, number), _ in sorted(shares.items(), key=weight):
@@ -153,6 +166,29 @@ class AcceptedText:
                 self.segments[place].passage = number
                 assigned.add(number)
         return assigned
+
+    def _assign_cells(self, assigned: set[int]) -> None:
+        """Assign the cells that were empty or entirely rewritten, by their position in a known row."""
+        first_cells = {
+            segment.row: segment.passage - block.column
+            for segment in self.segments
+            if segment.row
+            and segment.passage is not None
+            and (block := self.some[segment.passage].block)
+            and block.is_cell
+        }
+        for segment in self.segments:
+            if segment.passage is None and segment.row in first_cells:
+                number = first_cells[segment.row] + segment.format.block.column
+                block = self.some[number].block if number < len(self.some) else None
+                if (
+                    number not in assigned
+                    and block
+                    and block.is_cell
+                    and block.column == segment.format.block.column
+                ):
+                    segment.passage = number
+                    assigned.add(number)
 
     def _steps(self, segment: AcceptedParagraph, number: int) -> list[CharEdit]:
         """Return the edits that turn passage *number* into *segment*, in file order."""
@@ -167,16 +203,14 @@ class AcceptedText:
             if atom.state is ChangeState.same and not (is_own and id(atom) in inside):
                 cause = cause or self._cause(both)
                 if is_own:
-                    step = CharEdit(ChangeState.gone, atom.text, cause, atom.char, step.emphasis)
+                    step = replace(step, state=ChangeState.gone, by=cause, note=None)
                 else:
                     note = [
-                        TrackedChar(char.text, ChangeState.added)
+                        replace(char, state=ChangeState.added)
                         for char in atom.note or ()
                         if char.state is not ChangeState.gone
                     ]
-                    step = CharEdit(
-                        ChangeState.added, atom.text, cause, None, step.emphasis, note if atom.note else None
-                    )
+                    step = replace(step, state=ChangeState.added, by=cause, char=None, note=note or None)
             edits.append(step)
         return edits
 
@@ -196,7 +230,8 @@ class AcceptedText:
         """Detect passages that were deleted in one place and inserted, possibly reworded, in another."""
         old: dict[str, list[Block]] = defaultdict(list)
         for number, candidate in enumerate(self.some):
-            if number not in assigned and candidate.kind in _BLOCKS and candidate.language in self.languages:
+            is_movable = candidate.kind.is_block and candidate.kind is not PassageKind.cell
+            if number not in assigned and is_movable and candidate.language in self.languages:
                 old[f"{candidate.language}/{candidate.place[0]}"].append(
                     Block(str(number), BlockKind.paragraph, candidate.text)
                 )
@@ -206,7 +241,7 @@ class AcceptedText:
             if segment.passage is not None:
                 passage = self.some[segment.passage]
                 section = f"{passage.language}/{passage.place[0]}"
-            elif old:
+            elif old and not segment.row:
                 new[section].append(Block(str(place), BlockKind.paragraph, segment.text))
         pairs = match_blocks(_to_sections(old), _to_sections(new)) if old and new else {}
         for place, number in sorted((int(new_id), int(old_id)) for (_, new_id), (_, old_id) in pairs.items()):
@@ -233,15 +268,17 @@ class AcceptedText:
     def changes(self) -> Iterator[tuple[int, ImportedChange]]:
         """Yield each change with the index of the passage at which it occurs."""
         left = set(range(len(self.some)))
+        for is_new, group in groupby(self.segments, lambda segment: segment.passage is None):
+            if is_new:
+                yield from self._inserted(list(group))
         for segment in self.segments:
             if segment.passage is None:
-                yield from self._inserted(segment)
                 continue
             left.discard(segment.passage)
             passage = self.some[segment.passage]
             if segment.moved and segment.before is not None:
                 behind = self.some[segment.before]
-                if behind.kind in {PassageKind.guide, PassageKind.subject}:
+                if behind.kind is PassageKind.guide:
                     self._tell(segment.text, _BEFORE_FIRST_SECTION_ERROR, segment.atoms)
                     continue
                 by = next((char.by for char in segment.atoms if char.by), UNKNOWN_AUTHOR)
@@ -254,79 +291,92 @@ class AcceptedText:
     def _reworded(
         self, segment: AcceptedParagraph, passage: DocxPassage, number: int
     ) -> Iterator[tuple[int, ImportedChange]]:
-        steps = self._without_deadline(segment.steps)
-        if all(step.state is ChangeState.same and step.note is None for step in steps):
-            return
         if passage.kind is PassageKind.guide:
-            added = "".join(step.text for step in steps if step.state is ChangeState.added)
+            added = "".join(step.text for step in segment.steps if step.state is ChangeState.added)
             if added.strip():
                 self._tell(added, _BEFORE_FIRST_SECTION_ERROR, segment.atoms)
             return
-        max_length = MAX_TEXT if passage.kind in _BLOCKS else MAX_LINE
-        for change, by in extract_rewordings(passage, steps):
+        try:
+            steps, deadline = split_deadline_edit(passage, segment.steps)
+        except UnreadableDeadline:
+            self._tell(segment.text, _DEADLINE_ERROR, segment.atoms)
+            return
+        is_edited = any(step.state is not ChangeState.same or step.note is not None for step in steps)
+        changes = extract_rewordings(passage, steps) if is_edited else []
+        for change, by in deadline.add_to(changes, passage) if deadline else changes:
             after = apply_to_source(passage.source, change)
-            if after == passage.source:  # The same text was retyped.
+            if after == passage.source and change.deadline is None:  # The same text was retyped.
                 continue
-            problem = check_text(after.strip(), max_length) or (
-                check_marks(after) if passage.kind in _BLOCKS else None
-            )
+            problem = (check_block_text if passage.kind.is_block else check_heading_text)(after.strip())
             if problem is None:
                 yield number, ImportedChange(passage.language, change, by)
             else:
                 words = change.text or passage.source[change.start : change.end]
                 self.unplaced.append(UnplacedContent(words, problem, by))
 
-    def _without_deadline(self, steps: Sequence[CharEdit]) -> list[CharEdit]:
-        """Remove the deadline from *steps*, and report any edit to it, which a text change cannot express."""
-        places = [n for n, step in enumerate(steps) if step.char is not None and step.char.start is None]
-        if not places:
-            return list(steps)
-        first, last = places[0], places[-1]
-        while (
-            last + 1 < len(steps)
-            and steps[last].state is not ChangeState.same
-            and steps[last + 1].char is None
-        ):
-            last += 1
-        edited = steps[first : last + 1]
-        if any(step.state is not ChangeState.same for step in edited):
-            old = "".join(step.text for step in edited if step.char is not None)
-            new = "".join(step.text for step in edited if step.state is not ChangeState.gone)
-            by = next((step.by for step in edited if step.by), None)
-            self.unplaced.append(
-                UnplacedContent(f"{old.strip()} → {new.strip() or '—'}", _DEADLINE_ERROR, by)
-            )
-        return [*steps[:first], *steps[last + 1 :]]
+    def _inserted(self, segments: Sequence[AcceptedParagraph]) -> Iterator[tuple[int, ImportedChange]]:
+        """Yield a change for each consecutive new paragraph, and one for each run of new table cells."""
+        anchor = segments[0].before
+        first_numbers: dict[tuple[int, str], int | None] = {}
+        for _, grouped in groupby(segments, lambda segment: not segment.row and segment):
+            group = list(grouped)
+            atoms = [atom for segment in group for atom in segment.atoms]
+            text = " | ".join(segment.text.strip() for segment in group)
+            if anchor is None or self.some[anchor].kind is PassageKind.guide:
+                self._tell(text, _BEFORE_FIRST_SECTION_ERROR, atoms)
+                continue
+            blocks = [self._to_block(segment, anchor) for segment in group]
+            if problem := self._check_insertion(group, blocks):
+                self._tell(text, problem, atoms)
+                continue
+            if blocks[0].kind is BlockKind.item:
+                # Each is numbered like the first, so that the list starts there whichever is accepted.
+                item = blocks[0]
+                first_numbers = {key: n for key, n in first_numbers.items() if key[0] <= item.level}
+                blocks = [
+                    replace(item, number=first_numbers.setdefault((item.level, item.style), item.number))
+                ]
+            by = next((char.by for char in atoms if char.by), None) or self._cause(atoms)
+            before = self.some[anchor]
+            yield anchor, ImportedChange(before.language, make_insertion(before.place, fill_rows(blocks)), by)
 
-    def _inserted(self, segment: AcceptedParagraph) -> Iterator[tuple[int, ImportedChange]]:
-        before = None if segment.before is None else self.some[segment.before]
-        if before is None or before.kind in {PassageKind.guide, PassageKind.subject}:
-            self._tell(segment.text, _BEFORE_FIRST_SECTION_ERROR, segment.atoms)
-        elif segment.style.startswith(_HEADING_STYLES):
-            self._tell(segment.text, _NEW_HEADING_ERROR, segment.atoms)
-        else:
-            text = segment.text.strip()
-            if len(text) <= MAX_TEXT:
-                text = edits_to_source([to_char_edit(char) for char in segment.atoms], PassageKind.paragraph)
-            problem = check_text(text, MAX_TEXT) or check_marks(text)
-            if problem is not None:
-                self._tell(text, problem, segment.atoms)
-                return
-            by = next((char.by for char in segment.atoms if char.by), None) or self._cause(segment.atoms)
-            demand = segment.list_id in self._lists
-            change = TextChange(ChangeKind.insert, before.place, text=text, demand=demand)
-            assert segment.before is not None
-            yield segment.before, ImportedChange(before.language, change, by)
+    def _to_block(self, segment: AcceptedParagraph, anchor: int) -> Block:
+        block, text = segment.format.block, segment.text.strip()
+        if len(text) <= MAX_TEXT:
+            text = edits_to_source([to_char_edit(char) for char in segment.atoms], PassageKind.paragraph)
+        text = f"{escape_inline(segment.format.label)} {text}".strip()
+        if segment.list_id in self._lists and not block.level:
+            text, deadline = split_deadline_mark(text)
+            return Block("", BlockKind.demand, text, deadline=deadline)
+        is_last = anchor + 1 == len(self.some) or self.some[anchor + 1].kind is PassageKind.guide
+        if block.kind is BlockKind.paragraph:
+            if self.some[anchor].kind is PassageKind.subject and is_salutation(segment.text):
+                block = replace(block, kind=BlockKind.salutation)
+            elif is_last and is_closing(segment.text):
+                block = replace(block, kind=BlockKind.closing)
+        return replace(block, text=text)
+
+    def _check_insertion(
+        self, group: Sequence[AcceptedParagraph], blocks: Sequence[Block]
+    ) -> LazyMessage | None:
+        if group[0].format.heading is not None:
+            return _NEW_HEADING_ERROR
+        if group[0].row:
+            known = {s.row: s.format.block.row for s in self.segments if s.row and s.passage is not None}
+            is_above_table = not blocks[0].row and known.get(group[-1].row + 1)
+            if is_above_table or any(segment.row in known for segment in group):
+                return _TABLE_ERROR
+        return next(filter(None, (check_block_text(block.text) for block in blocks)), None)
 
     def _removed(self, number: int) -> Iterator[tuple[int, ImportedChange]]:
         passage = self.some[number]
-        if passage.language not in self.languages or passage.kind is PassageKind.guide:
+        if passage.language not in self.languages or passage.kind is PassageKind.guide or not passage.text:
             return
         originals = self._own[number]
         by = next((char.by for char in originals if char.by), None) or (
             self._cause(originals) if originals else self._untracked
         )
-        if passage.kind in _BLOCKS:
+        if passage.kind.is_block:
             yield number, ImportedChange(passage.language, TextChange(ChangeKind.remove, passage.place), by)
         else:
             self.unplaced.append(UnplacedContent(passage.text, _HEADING_REMOVED_ERROR, by))

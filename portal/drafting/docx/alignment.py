@@ -80,7 +80,7 @@ def _match_paragraphs(
         for name in (name for atom in paragraph if atom.ends for name in atom.ends.names if name in numbers):
             bookmarked = passages[numbers[name]]
             if texts[number] and (
-                bookmarked.kind is PassageKind.guide
+                bookmarked.kind in {PassageKind.guide, PassageKind.cell}
                 or Indel.normalized_similarity(texts[number], bookmarked.text) >= MIN_SIMILARITY
             ):
                 take(number, numbers[name])
@@ -88,7 +88,7 @@ def _match_paragraphs(
     for passage, candidate in unmatched.items():
         equal[candidate.text].append(passage)
     for number, text in enumerate(texts):
-        if number not in matches and equal.get(text):
+        if text and number not in matches and equal.get(text):
             take(number, equal[text].pop(0))
     for number, passage in _match_by_similarity(texts, passages, matches, unmatched):
         take(number, passage)
@@ -176,7 +176,16 @@ def _link_to_passage(
             while state is ChangeState.gone:
                 yield from _mark_as_deleted([(state, place)], passage, untracked)
                 state, place = next(steps)
-            if state is ChangeState.same:
+            if (
+                state is ChangeState.same
+                and atom.state is ChangeState.same
+                and atom.link != passage.chars[place].link
+            ):
+                # A new link address is a change of content, unlike bold or italic.
+                yield from _mark_as_deleted([(state, place)], passage, untracked)
+                atom.state, atom.by = ChangeState.added, untracked
+                yield atom
+            elif state is ChangeState.same:
                 atom.passage, atom.char = passage, passage.chars[place]
                 yield atom
             elif atom.state is ChangeState.same:

@@ -1,19 +1,33 @@
 """Flatten a Word document into a stream of characters, each with its tracked-change state and author.
 
-As in Word, a paragraph mark is a character: deleting it joins two paragraphs, and inserting it splits one.
+As in Word, a paragraph mark is a character: deleting it joins two paragraphs, and inserting it splits one. A
+table cell is a single paragraph, with line breaks. Text that is struck through counts as deleted.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+import re
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from datetime import datetime
 from enum import StrEnum
+from itertools import dropwhile, groupby
 from typing import Any, Final
 
 from portal.core.parsing import parse_instant
-from portal.drafting.docx.structure import NOTE_MARK, DocxPassage, SourceChar, W
-from portal.drafting.text.document import find_unprintable
+from portal.drafting.docx.formatting import (
+    ParagraphFormat,
+    WordFormatting,
+    find_child,
+    get_val_attribute,
+    is_switched_on,
+    parse_number,
+)
+from portal.drafting.docx.structure import NOTE_MARK, URL_ATTRIBUTE, DocxPassage, SourceChar, W
+from portal.drafting.imports.losses import Loss, to_script_digits
+from portal.drafting.text.document import MAX_COLUMNS, Block, BlockKind, find_unprintable
+from portal.drafting.text.inline import MAX_URL, Run, clean_url
+from portal.drafting.text.lists import format_label
 
 MAX_CHARACTERS: Final = 500_000
 """Maximum number of characters read from a file. A letter has at most 120,000 per language."""
@@ -54,15 +68,18 @@ class TrackedChar:
     ends: ParagraphMark | None = None
     passage: DocxPassage | None = None
     char: SourceChar | None = None
+    bold: bool = False
+    link: str = ""
 
 
 @dataclass(frozen=True)
 class ParagraphMark:
-    """A paragraph's style, numbering list and bookmark names."""
+    """A paragraph's style id, numbering list, bookmark names and format."""
 
     style: str
     list_id: str
     names: tuple[str, ...]
+    format: ParagraphFormat = field(default_factory=ParagraphFormat)
 
 
 @dataclass
@@ -76,22 +93,29 @@ class DocxComment:
 
 @dataclass(frozen=True)
 class FloatingContent:
-    """Content outside the letter's paragraphs: a text box, or an image (then ``text`` is empty)."""
+    """Content that the letter cannot hold, such as a text box or an image (then ``text`` is empty)."""
 
     text: str
     by: ChangeAuthor | None
+    loss: Loss = Loss.text_box
+
+
+def to_accepted_runs(chars: Iterable[TrackedChar]) -> list[Run]:
+    """Return the text of *chars* with all changes accepted."""
+    runs: list[Run] = []
+    kept = (char for char in chars if char.state is not ChangeState.gone)
+    for (is_note, *style), group in groupby(kept, lambda c: (c.note is not None, c.bold, c.emphasis, c.link)):
+        if is_note:
+            runs += [Run("", note=tuple(to_accepted_runs(char.note or ()))) for char in group]
+        else:
+            runs.append(Run("".join(char.text for char in group), *style))
+    return runs
 
 
 def get_local_name(element: Any) -> str:
     """Return an element's local name, or "" if it is not in the WordprocessingML namespace."""
     name = element.tag
     return name.removeprefix(f"{{{W}}}") if isinstance(name, str) and name.startswith(f"{{{W}}}") else ""
-
-
-def get_val_attribute(parent: Any, *path: str) -> str:
-    """Return the ``w:val`` attribute of the element at *path* under *parent*, or ""."""
-    element = None if parent is None else parent.find("/".join(f"{{{W}}}{name}" for name in path))
-    return "" if element is None else element.get(f"{{{W}}}val", "")
 
 
 def extract_element_text(element: Any) -> str:
@@ -109,29 +133,41 @@ def parse_change_author(element: Any) -> ChangeAuthor:
 
 
 _CONTAINER_TAGS: Final = frozenset(
-    {"hyperlink", "smartTag", "sdt", "sdtContent", "fldSimple", "customXml", "bdo", "dir", "ruby", "rubyBase"}
+    {"smartTag", "sdt", "sdtContent", "customXml", "bdo", "dir", "ruby", "rubyBase"}
 )
-_SPECIAL_CHARACTERS: Final = {"tab": " ", "ptab": " ", "br": " ", "cr": " ", "noBreakHyphen": "-", "sym": "�"}
-"""Text equivalents of special run elements. A symbol in a custom font cannot be decoded."""
-_IMAGE_TAGS: Final = frozenset({"drawing", "pict", "object"})
-_EMPHASISED: Final = frozenset({"Emphasis", "Strong"})
+_SPECIAL_CHARACTERS: Final = {"tab": " ", "ptab": " ", "br": "\n", "cr": "\n", "noBreakHyphen": "-"}
+_IMAGE_TAGS: Final = frozenset({"drawing", "pict", "object", "AlternateContent"})
+_LOSSES: Final = {"oMath": Loss.equation, "oMathPara": Loss.equation, "sym": Loss.symbol, "rt": Loss.ruby}
 _CHANGES: Final = {
     "ins": ChangeState.added,
     "moveTo": ChangeState.added,
     "del": ChangeState.gone,
     "moveFrom": ChangeState.gone,
 }
-_OFF: Final = frozenset({"0", "false", "off", "none"})
+_HYPERLINK_FIELD: Final = re.compile(r'\s*HYPERLINK\s+"([^"]+)"(?:\s+\\l\s+"([^"]+)")?')
 
 
 class CharStreamReader:
-    """A reader for a document body. It also fills in the range of each of *remarks*, keyed by comment id."""
+    """A reader for a document body. It also fills in the range of each of *remarks*, keyed by comment id.
 
-    def __init__(self, notes: Mapping[str, Any], remarks: Mapping[str, DocxComment]) -> None:
+    *untracked* is the author of deletions that were made by striking text through.
+    """
+
+    def __init__(
+        self,
+        notes: Mapping[str, Any],
+        remarks: Mapping[str, DocxComment],
+        formatting: WordFormatting | None = None,
+        untracked: ChangeAuthor | None = None,
+    ) -> None:
         self._notes, self._remarks = dict(notes), remarks
+        self._formatting, self._untracked = formatting or WordFormatting(), untracked
         self._open: set[str] = set()
         self._names: list[str] = []
         self._last: TrackedChar | None = None
+        self._fields: list[str] = []
+        """The instruction of each open field or hyperlink, outermost first."""
+        self._paragraph_style = ""
         self.loose: list[FloatingContent] = []
         self.hidden = 0
         """The number of invisible characters that were dropped."""
@@ -140,39 +176,92 @@ class CharStreamReader:
     def stream(self, body: Any) -> list[TrackedChar]:
         """Return the characters of all paragraphs in document order, including those in tables."""
         chars: list[TrackedChar] = []
-        for element in body.iter(f"{{{W}}}p", f"{{{W}}}bookmarkStart"):
-            if get_local_name(element) == "bookmarkStart":
-                self._names.append(element.get(f"{{{W}}}name", ""))
-            elif any(get_local_name(ancestor) == "p" for ancestor in element.iterancestors()):
-                self._box(element)
-            else:
-                chars += self.paragraph(element)
+        for element in self._iter_children(body, "p", "tbl"):
+            chars += self.paragraph(element) if get_local_name(element) == "p" else self._table(element)
         return chars
 
-    def _box(self, paragraph: Any) -> None:
-        """Record a paragraph in a text box, skipping the fallback copy that Word writes for old versions."""
-        if all("Fallback" not in str(ancestor.tag) for ancestor in paragraph.iterancestors()):
-            self.loose.append(FloatingContent(extract_element_text(paragraph), None))
+    def _iter_children(self, parent: Any, *names: str) -> Iterator[Any]:
+        """Yield the outermost descendants with one of *names*, looking inside content controls."""
+        for element in parent:
+            name = get_local_name(element)
+            if name in names:
+                yield element
+            elif name == "bookmarkStart":
+                self._names.append(element.get(f"{{{W}}}name", ""))
+            elif name == "altChunk":
+                self._report(Loss.embedded)
+            elif not name.endswith("Pr"):
+                yield from self._iter_children(element, *names)
 
-    def paragraph(self, element: Any) -> list[TrackedChar]:
-        """Return a paragraph's characters, followed by its paragraph mark."""
-        properties = element.find(f"{{{W}}}pPr")
+    def _report(self, loss: Loss, text: str = "", by: ChangeAuthor | None = None) -> None:
+        self.loose.append(FloatingContent(text, by, loss))
+
+    def _table(self, table: Any) -> Iterator[TrackedChar]:
+        row_number = 0
+        for row in self._iter_children(table, "tr"):
+            header = row_number == 0 and is_switched_on(find_child(row, "trPr", "tblHeader"))
+            is_deleted = find_child(row, "trPr", "del") is not None
+            column = 0
+            for cell in self._iter_children(row, "tc"):
+                span = min(parse_number(get_val_attribute(cell, "tcPr", "gridSpan"), 1), MAX_COLUMNS)
+                if span > 1 or find_child(cell, "tcPr", "vMerge") is not None:
+                    self._report(Loss.merged_cells)
+                block = Block("", BlockKind.cell, "", row=row_number, column=column, header=header)
+                yield from self._cell(cell, block, is_deleted=is_deleted)
+                column += max(span, 1)
+            row_number += not is_deleted
+
+    def _cell(self, cell: Any, block: Block, *, is_deleted: bool) -> list[TrackedChar]:
+        """Return a cell's content as one paragraph. List labels become text, and nested tables lines."""
+        chars: list[TrackedChar] = []
+        names: list[str] = []
+        if next(cell.iter(f"{{{W}}}tbl"), None) is not None:
+            self._report(Loss.nested_table)
+        for paragraph in self._iter_children(cell, "p"):
+            line = self.paragraph(paragraph, styled=not block.header)
+            if line and (mark := line[-1].ends):
+                names += mark.names
+                item = mark.format.block
+                label = format_label(item.style, item.number) if item.style else mark.format.label
+                chars += self._words(f"{label} " if label else "", line[-1].state, line[-1].by)
+                line[-1].ends = None
+            chars += line
+        last = chars.pop() if chars and chars[-1].text == "\n" else TrackedChar("\n", ChangeState.same)
+        last.ends = ParagraphMark("", "", tuple(names), ParagraphFormat(block))
+        if is_deleted:
+            for char in (*chars, last):
+                char.state, char.by = ChangeState.gone, char.by or self._untracked
+        elif last.state is ChangeState.gone:
+            last.state = ChangeState.same  # A cell cannot be joined to the next one.
+        return [*chars, last]
+
+    def paragraph(self, element: Any, *, styled: bool = True) -> list[TrackedChar]:
+        """Return a paragraph's characters, followed by its paragraph mark.
+
+        Unless *styled* is false, a plain paragraph's text inherits bold and italic from its style.
+        """
+        properties = find_child(element, "pPr")
+        changes = {
+            _CHANGES[name]: child
+            for child in element.iterfind(f"{{{W}}}pPr/{{{W}}}rPr/*")
+            if (name := get_local_name(child)) in _CHANGES
+        }
         names = [child.get(f"{{{W}}}name", "") for child in element.iter(f"{{{W}}}bookmarkStart")]
         ending = ParagraphMark(
             get_val_attribute(properties, "pStyle"),
             get_val_attribute(properties, "numPr", "numId"),
             (*self._names, *names),
+            self._formatting.describe_paragraph(properties, counted=ChangeState.gone not in changes),
         )
         self._names.clear()
+        is_plain = ending.format.heading is None and ending.format.block.kind is not BlockKind.quote
+        self._paragraph_style = ending.style if styled and is_plain else ""
         chars = list(self._inline(element, ChangeState.same, None))
         mark = TrackedChar("\n", ChangeState.same, ends=ending)
-        of_mark = None if properties is None else properties.find(f"{{{W}}}rPr")
-        for child in () if of_mark is None else of_mark:
-            state = _CHANGES.get(get_local_name(child), ChangeState.same)
-            if ChangeState.same not in {state, mark.state} and state is not mark.state:
-                return chars  # The mark was inserted and then deleted, so neither version has it.
-            if state is not ChangeState.same:
-                mark.state, mark.by = state, parse_change_author(child)
+        if len(changes) > 1:
+            return chars  # The mark was inserted and then deleted, so neither version has it.
+        for state, change in changes.items():
+            mark.state, mark.by = state, parse_change_author(change)
         return [*chars, mark]
 
     def _inline(self, parent: Any, state: ChangeState, by: ChangeAuthor | None) -> Iterator[TrackedChar]:
@@ -181,30 +270,62 @@ class CharStreamReader:
             if name == "r":
                 yield from self._run(element, state, by)
             elif name in _CHANGES:
-                inner = _CHANGES[name]
                 if state is ChangeState.same:
-                    yield from self._inline(element, inner, parse_change_author(element))
-                elif inner is state:
+                    yield from self._inline(element, _CHANGES[name], parse_change_author(element))
+                elif _CHANGES[name] is state:
                     yield from self._inline(element, state, by)
                 # Otherwise it was inserted and then deleted, so neither version has it.
+            elif name in {"hyperlink", "fldSimple"}:
+                url = element.get(URL_ATTRIBUTE)
+                self._fields.append(f'HYPERLINK "{url}"' if url else element.get(f"{{{W}}}instr", ""))
+                yield from self._inline(element, state, by)
+                del self._fields[-1:]
             elif name in _CONTAINER_TAGS:
                 yield from self._inline(element, state, by)
-            elif name == "commentRangeStart":
-                self._open.add(element.get(f"{{{W}}}id", ""))
-            elif name == "commentRangeEnd":
-                self._open.discard(element.get(f"{{{W}}}id", ""))
+            else:
+                self._note_marker(element, state, by)
+
+    def _note_marker(self, element: Any, state: ChangeState, by: ChangeAuthor | None) -> None:
+        """Handle an element that adds no characters: it opens or closes a range, or cannot be kept."""
+        name, text = str(element.tag).rpartition("}")[2], "".join(element.itertext())
+        kind = element.get(f"{{{W}}}fldCharType")
+        if name == "commentRangeStart":
+            self._open.add(element.get(f"{{{W}}}id", ""))
+        elif name == "commentRangeEnd":
+            self._open.discard(element.get(f"{{{W}}}id", ""))
+        elif kind in {"begin", "end"}:
+            self._fields = [*self._fields[-20:], ""] if kind == "begin" else self._fields[:-1]
+        elif name == "instrText" and self._fields:
+            self._fields[-1] = (self._fields[-1] + text)[: 2 * MAX_URL]
+        elif state is ChangeState.gone:
+            return
+        elif name in _IMAGE_TAGS:
+            box = next(element.iter(f"{{{W}}}txbxContent"), None)  # A second one is a copy for old versions.
+            lines = () if box is None else map(extract_element_text, box.iter(f"{{{W}}}p"))
+            self._report(Loss.image if box is None else Loss.text_box, " ".join(lines), by)
+        elif name in _LOSSES:
+            self._report(_LOSSES[name], text.strip(), by)
 
     def _run(self, element: Any, state: ChangeState, by: ChangeAuthor | None) -> Iterator[TrackedChar]:
-        properties = element.find(f"{{{W}}}rPr")
-        emphasis = get_val_attribute(properties, "rStyle") in _EMPHASISED or any(
-            child.get(f"{{{W}}}val", "1") not in _OFF
-            for name in ("b", "i")
-            for child in (() if properties is None else properties.findall(f"{{{W}}}{name}"))
-        )
+        properties = self._formatting.list_run_properties(find_child(element, "rPr"), self._paragraph_style)
+        on = {name for name, child in properties.items() if is_switched_on(child)}
+        text = extract_element_text(element)
+        if text and on & {"strike", "dstrike", "vanish"} and state is not ChangeState.gone:
+            self._report(Loss.hidden_text if "vanish" in on else Loss.struck_text, text, by)
+            if state is ChangeState.added:
+                return
+            state, by = ChangeState.gone, self._untracked
+        link = self._get_link(text)
+        position = properties["vertAlign"].get(f"{{{W}}}val", "") if "vertAlign" in on else ""
+        if text.strip() and state is not ChangeState.gone and "u" in on and not self._fields:
+            self._report(Loss.underline, text, by)
+        if position in {"superscript", "subscript"}:
+            self._convert_script_digits(element, by, raised=position == "superscript")
         open_remarks = [self._remarks[remark] for remark in sorted(self._open & self._remarks.keys())]
         for child in element:
             for atom in self._atoms(child, state, by):
-                atom.emphasis = emphasis
+                if atom.note is None and get_local_name(child) not in _CONTAINER_TAGS:
+                    atom.emphasis, atom.bold, atom.link = bool(on & {"i", "em"}), "b" in on, link
                 self._remarked += len(open_remarks)
                 if self._remarked > MAX_COMMENTED_CHARACTERS:
                     raise OverflowError
@@ -212,6 +333,22 @@ class CharStreamReader:
                     remark.atoms.append(atom)
                 self._last = atom
                 yield atom
+
+    def _convert_script_digits(self, run: Any, by: ChangeAuthor | None, *, raised: bool) -> None:
+        for element in run.iterfind(f"{{{W}}}t"):
+            element.text, is_lost = to_script_digits(element.text or "", raised=raised)
+            if is_lost:
+                self._report(Loss.raised_text, element.text, by)
+
+    def _get_link(self, text: str) -> str:
+        """Return the URL of the innermost open hyperlink, or "". An unsupported one is reported."""
+        match = next(filter(None, map(_HYPERLINK_FIELD.match, self._fields[::-1])), None)
+        if match is None:
+            return ""
+        url = clean_url(f"{match[1]}#{match[2]}" if match[2] else match[1])
+        if text and not url:
+            self._report(Loss.link, f"{text} ({match[1]})")
+        return url
 
     def _atoms(self, element: Any, state: ChangeState, by: ChangeAuthor | None) -> Iterator[TrackedChar]:
         """Yield the characters for one child element of a run."""
@@ -226,12 +363,12 @@ class CharStreamReader:
             yield TrackedChar(NOTE_MARK, state, by, note=[] if note is None else self._note(note))
         elif name in _CONTAINER_TAGS:
             yield from self._inline(element, state, by)
-        elif name in _IMAGE_TAGS and element.find(f".//{{{W}}}txbxContent") is None:
-            self.loose.append(FloatingContent("", by))
         elif name == "commentReference":
             remark = self._remarks.get(element.get(f"{{{W}}}id", ""))
             if remark is not None and not remark.atoms and self._last is not None:
                 remark.atoms.append(self._last)  # A comment without a range refers to the last character.
+        else:
+            self._note_marker(element, state, by)
 
     def _words(self, text: str, state: ChangeState, by: ChangeAuthor | None) -> Iterator[TrackedChar]:
         self.read += len(text)
@@ -241,16 +378,19 @@ class CharStreamReader:
         for character in text:
             if plain or find_unprintable(character) is None:
                 yield TrackedChar(character, state, by)
+            elif character.isspace():
+                yield TrackedChar(" ", state, by)
             else:
                 self.hidden += 1
 
     def _note(self, element: Any) -> list[TrackedChar]:
         """Return a footnote's characters, joining its paragraphs with spaces."""
+        outer = self._fields, self._paragraph_style
+        self._fields, self._paragraph_style = [], ""
         chars: list[TrackedChar] = []
-        for paragraph in element.iter(f"{{{W}}}p"):
+        for paragraph in self._iter_children(element, "p"):
             if chars:
                 chars.append(TrackedChar(" ", chars[-1].state, chars[-1].by))
             chars += self._inline(paragraph, ChangeState.same, None)
-        while chars and chars[0].text.isspace():
-            del chars[0]
-        return chars
+        self._fields, self._paragraph_style = outer
+        return list(dropwhile(lambda char: char.text.isspace(), chars))

@@ -18,7 +18,7 @@ from lxml import etree
 
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.drafting.docx.structure import CONTENT_TYPES, RELATIONS, W
+from portal.drafting.docx.structure import CONTENT_TYPES, RELATIONS, URL_ATTRIBUTE, R, W
 
 MAX_BYTES: Final = 10 * 2**20
 """Maximum size of the uploaded file, in bytes."""
@@ -27,6 +27,14 @@ MAX_READ: Final = 30 * 2**20
 MAX_PARTS: Final = 1_000
 _ALLOWED_EXTERNAL_TYPES: Final = frozenset({"hyperlink", "attachedTemplate"})
 """External relationships that are normal in Word files. Other types would load content on opening."""
+_PART_TYPES: Final = frozenset(
+    {"footnotes", "endnotes", "comments", "header", "footer", "styles", "numbering"}
+)
+_STRICT_NAMESPACES: Final = {
+    b"http://purl.oclc.org/ooxml/wordprocessingml/main": W.encode(),
+    b"http://purl.oclc.org/ooxml/officeDocument/relationships": R.encode(),
+}
+"""The transitional equivalent of each Strict Open XML namespace that is read."""
 
 
 def make_file_error(sentence: LazyMessage) -> ValidationError:
@@ -43,10 +51,15 @@ class DocxParts:
     comments: Any = None
     others: tuple[Any, ...] = ()
     about: Mapping[str, str] = field(default_factory=dict)
+    styles: Any = None
+    numbering: Any = None
 
 
-def open_docx(data: bytes) -> DocxParts:
-    """Parse the parts of a .docx file. Raises `ValidationError` if it is not a Word file or is unsafe."""
+def open_docx(data: bytes, *, allow_linked: bool = False) -> DocxParts:
+    """Parse the parts of a .docx file. Raises `ValidationError` if it is not a Word file or is unsafe.
+
+    A file that links to outside images or objects is rejected unless *allow_linked* is true.
+    """
     if len(data) > MAX_BYTES:
         raise make_file_error(msg("The file is larger than %(most)s MB.", most=MAX_BYTES // 2**20))
     if data.startswith(b"\xd0\xcf\x11\xe0"):
@@ -57,14 +70,14 @@ def open_docx(data: bytes) -> DocxParts:
         )
     try:
         with zipfile.ZipFile(io.BytesIO(data)) as archive:
-            return _Package(archive).opened()
+            return _Package(archive, allow_linked=allow_linked).opened()
     except (zipfile.BadZipFile, zlib.error, EOFError, NotImplementedError, OSError, ValueError) as error:
         raise make_file_error(msg("This is no Word file (.docx), or it is damaged.")) from error
 
 
 class _Package:
-    def __init__(self, archive: zipfile.ZipFile) -> None:
-        self._archive = archive
+    def __init__(self, archive: zipfile.ZipFile, *, allow_linked: bool) -> None:
+        self._archive, self._allow_linked = archive, allow_linked
         self._names = archive.namelist()
         self._left = MAX_READ
         if len(self._names) > MAX_PARTS or len(set(self._names)) != len(self._names):
@@ -75,14 +88,14 @@ class _Package:
     def opened(self) -> DocxParts:
         self._refuse_macros()
         main = next((path for kind, path in self._relations("") if kind == "officeDocument"), "")
-        document = self._xml(main) if main in self._names else None
+        document = self._xml_with_links(main) if main in self._names else None
         body = None if document is None else document.find(f"{{{W}}}body")
         if body is None:
             raise make_file_error(msg("This is no Word file (.docx), or it is damaged."))
         parts: dict[str, list[Any]] = {}
         for kind, path in self._relations(main):
-            if kind in {"footnotes", "endnotes", "comments", "header", "footer"} and path in self._names:
-                parts.setdefault(kind, []).append(self._xml(path))
+            if kind in _PART_TYPES and path in self._names:
+                parts.setdefault(kind, []).append(self._xml_with_links(path))
         notes = {
             f"{kind}/{note.get(f'{{{W}}}id')}": note
             for kind in ("footnotes", "endnotes")
@@ -90,7 +103,29 @@ class _Package:
             for note in root
         }
         others = (*parts.get("header", ()), *parts.get("footer", ()))
-        return DocxParts(body, notes, next(iter(parts.get("comments", ())), None), others, self._about())
+        comments, styles, numbering = (
+            parts.get(kind, [None])[0] for kind in ("comments", "styles", "numbering")
+        )
+        return DocxParts(body, notes, comments, others, self._about(), styles, numbering)
+
+    def _xml_with_links(self, part: str) -> Any:
+        """Parse a part, and copy each hyperlink's target to its `URL_ATTRIBUTE`."""
+        root = self._xml(part)
+        links = list(root.iter(f"{{{W}}}hyperlink"))
+        targets = (
+            {item.get("Id"): item.get("Target", "") for item in self._list_relationships(part)}
+            if links
+            else {}
+        )
+        for link in links:
+            target, anchor = targets.get(link.get(f"{{{R}}}id"), ""), link.get(f"{{{W}}}anchor")
+            link.set(URL_ATTRIBUTE, f"{target}#{anchor}" if target and anchor else target)
+        return root
+
+    def _list_relationships(self, part: str) -> list[Any]:
+        folder, name = posixpath.split(part)
+        path = posixpath.join(folder, "_rels", f"{name}.rels")
+        return list(self._xml(path).iter(f"{{{RELATIONS}}}Relationship")) if path in self._names else []
 
     def _refuse_macros(self) -> None:
         if "[Content_Types].xml" not in self._names:
@@ -109,15 +144,12 @@ class _Package:
 
         Raises `ValidationError` for an external relationship of a type that is not allowed.
         """
-        folder, name = posixpath.split(part)
-        path = posixpath.join(folder, "_rels", f"{name}.rels")
-        if path not in self._names:
-            return
-        for relationship in self._xml(path).iter(f"{{{RELATIONS}}}Relationship"):
+        folder = posixpath.dirname(part)
+        for relationship in self._list_relationships(part):
             kind, target = relationship.get("Type", "").rpartition("/")[2], relationship.get("Target", "")
             if relationship.get("TargetMode") != "External":
                 yield kind, posixpath.normpath(posixpath.join("/", folder, target)).lstrip("/")
-            elif kind not in _ALLOWED_EXTERNAL_TYPES:
+            elif kind not in _ALLOWED_EXTERNAL_TYPES and not self._allow_linked:
                 raise make_file_error(
                     msg(
                         "The file would load something from outside: %(what)s. Take it out and save again.",
@@ -142,6 +174,8 @@ class _Package:
         self._left -= len(data)  # A part that is read repeatedly counts each time.
         if self._left < 0:
             raise make_file_error(msg("The file has far more text than a letter can have."))
+        for strict, transitional in _STRICT_NAMESPACES.items():
+            data = data.replace(strict, transitional)
         parser = etree.XMLParser(
             resolve_entities=False,
             no_network=True,

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Final
@@ -12,6 +13,7 @@ from portal.drafting.docx.accepted_text import AcceptedText, ImportedChange, Unp
 from portal.drafting.docx.alignment import align_char_stream
 from portal.drafting.docx.char_stream import (
     ChangeAuthor,
+    ChangeState,
     CharStreamReader,
     DocxComment,
     FloatingContent,
@@ -20,6 +22,7 @@ from portal.drafting.docx.char_stream import (
     get_local_name,
     parse_change_author,
 )
+from portal.drafting.docx.formatting import WordFormatting
 from portal.drafting.docx.package import DocxParts, make_file_error
 from portal.drafting.docx.structure import (
     DIGEST_NAME,
@@ -28,10 +31,15 @@ from portal.drafting.docx.structure import (
     assign_bookmark_names,
     list_docx_passages,
 )
+from portal.drafting.imports.losses import LOSS_MESSAGES, Loss
 from portal.drafting.text.alignment import PassageLocation
+from portal.drafting.text.blocks import LIST_KINDS
 from portal.drafting.text.document import Document
+from portal.drafting.text.edits import ChangeKind
 
-MAX_PARAGRAPHS: Final = 5_000
+MAX_PARAGRAPHS: Final = 10_000
+MIN_RECOGNIZED_SHARE: Final = 0.25
+"""A file with less than this share of a language's blocks is another text, not an edit of this one."""
 MAX_COMMENT: Final = 4_000
 """Maximum length of a comment, in characters; the same as `policy.MAX_COMMENT_LENGTH`."""
 _FORMATTING: Final = tuple(
@@ -79,24 +87,21 @@ def read_docx_edits(file: DocxParts, document: Document, revision: int) -> DocxI
     accepted. Raises `ValidationError` if the file is too long or contains a different text.
     """
     remarks = _parse_comments(file.comments)
-    reader = CharStreamReader(file.notes, remarks)
-    try:
-        stream = reader.stream(file.body)
-    except OverflowError as error:
-        raise make_file_error(msg("The file has far more text than a letter can have.")) from error
-    if sum(char.ends is not None for char in stream) > MAX_PARAGRAPHS:
-        raise make_file_error(msg("The file has far more text than a letter can have."))
-    docx_passages = list_docx_passages(document, revision)
     untracked = ChangeAuthor(file.about.get("lastModifiedBy", ""), None, tracked=False)
+    stream, reader = read_char_stream(file, remarks, untracked)
+    docx_passages = list_docx_passages(document, revision)
     text = AcceptedText(
         docx_passages,
         align_char_stream(stream, docx_passages, assign_bookmark_names(docx_passages), untracked),
         untracked,
     )
+    text.languages = _find_recognized_languages(text)
     if not text.languages:
-        raise make_file_error(msg("This is another text: none of the letter’s passages is in the file."))
+        raise make_file_error(
+            msg("This is another text: most of the letter is not in the file. Edit the downloaded letter.")
+        )
     text.settle()
-    changes = sorted(text.changes(), key=lambda item: item[0])
+    changes = sorted(text.changes(), key=lambda item: (item[0], item[1].change.kind is ChangeKind.insert))
     comments, lost = _place_comments(remarks, text)
     return DocxImportResult(
         tuple(change for _, change in changes),
@@ -108,9 +113,52 @@ def read_docx_edits(file: DocxParts, document: Document, revision: int) -> DocxI
             *_report_header_insertions(file.others),
         ),
         tuple(language for language in document.languages if language not in text.languages),
-        sum(1 for _ in file.body.iter(*_FORMATTING)),
+        max(sum(1 for _ in file.body.iter(*_FORMATTING)), _count_restyled_passages(stream)),
         reader.hidden,
     )
+
+
+def read_char_stream(
+    file: DocxParts, remarks: Mapping[str, DocxComment], untracked: ChangeAuthor | None = None
+) -> tuple[list[TrackedChar], CharStreamReader]:
+    """Return the body's characters and the reader with its findings. Raises `ValidationError` if too long."""
+    reader = CharStreamReader(file.notes, remarks, WordFormatting(file.styles, file.numbering), untracked)
+    try:
+        stream = reader.stream(file.body)
+    except (OverflowError, RecursionError) as error:
+        raise make_file_error(msg("The file has far more text than a letter can have.")) from error
+    if sum(char.ends is not None for char in stream) > MAX_PARAGRAPHS:
+        raise make_file_error(msg("The file has far more text than a letter can have."))
+    return stream, reader
+
+
+def _find_recognized_languages(text: AcceptedText) -> set[str]:
+    blocks = [
+        (n, passage.language) for n, passage in enumerate(text.some) if passage.kind.is_block and passage.text
+    ]
+    totals = Counter(language for _, language in blocks)
+    found = Counter(language for number, language in blocks if number in text.found)
+    return {language for language, count in found.items() if count >= MIN_RECOGNIZED_SHARE * totals[language]}
+
+
+def _count_restyled_passages(stream: Sequence[TrackedChar]) -> int:
+    """Count the passages whose bold, italic or list formatting differs from the letter's."""
+    restyled = set()
+    for atom in stream:
+        if atom.passage is None or atom.passage.block is None or atom.state is not ChangeState.same:
+            continue
+        if atom.ends is not None:
+            old, new = atom.passage.block, atom.ends.format.block
+            is_same = old.level == new.level and (old.kind in LIST_KINDS) == (new.kind in LIST_KINDS)
+        else:
+            is_same = (
+                atom.text.isspace()
+                or atom.char is None
+                or (atom.bold, atom.emphasis) == (atom.char.bold, atom.char.emphasis)
+            )
+        if not is_same:
+            restyled.add(id(atom.passage))
+    return len(restyled)
 
 
 # --- Comments and content outside the body ---
@@ -172,10 +220,8 @@ def _extract_quote(atoms: Sequence[TrackedChar]) -> str:
 
 def _report_floating_content(items: Sequence[FloatingContent]) -> Iterator[UnplacedContent]:
     for item in items:
-        if item.text.strip():
-            yield UnplacedContent(item.text.strip(), msg("It stands in a text box."), item.by)
-        elif not item.text:
-            yield UnplacedContent("", msg("A letter has no pictures."), item.by)
+        if item.loss not in {Loss.struck_text, Loss.hidden_text}:  # These are proposed as deletions.
+            yield UnplacedContent(item.text.strip(), LOSS_MESSAGES[item.loss], item.by)
 
 
 def _report_header_insertions(parts: Sequence[Any]) -> Iterator[UnplacedContent]:

@@ -3,15 +3,16 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from enum import StrEnum
 from typing import Final
 
 from portal.core.i18n.messages import msg
 from portal.drafting.text.alignment import PassageLocation
-from portal.drafting.text.document import Block, BlockKind, Document
-from portal.drafting.text.markup import SpanKind, parse_spans
+from portal.drafting.text.document import Block, Document
+from portal.drafting.text.inline import Run, scan_inline
+from portal.drafting.text.plain_text import format_deadline_mark
 
 W: Final = "http://schemas.openxmlformats.org/wordprocessingml/2006/main"
 R: Final = "http://schemas.openxmlformats.org/officeDocument/2006/relationships"
@@ -19,6 +20,9 @@ RELATIONS: Final = "http://schemas.openxmlformats.org/package/2006/relationships
 CONTENT_TYPES: Final = "http://schemas.openxmlformats.org/package/2006/content-types"
 CUSTOM: Final = "http://schemas.openxmlformats.org/officeDocument/2006/custom-properties"
 VALUES: Final = "http://schemas.openxmlformats.org/officeDocument/2006/docPropsVTypes"
+URL_ATTRIBUTE: Final = "url"
+"""The attribute of a parsed hyperlink element in which `package.open_docx` puts its target."""
+
 DIGEST_NAME: Final = "Rensho digest"
 """The custom document property that holds the digest of the exported revision."""
 
@@ -31,6 +35,16 @@ class PassageKind(StrEnum):
     heading = "heading"
     paragraph = "paragraph"
     demand = "demand"
+    salutation = "salutation"
+    closing = "closing"
+    item = "item"
+    quote = "quote"
+    cell = "cell"
+
+    @property
+    def is_block(self) -> bool:
+        """Whether this is one of the `BlockKind` values, whose text has inline markup."""
+        return self not in {PassageKind.guide, PassageKind.subject, PassageKind.heading}
 
 
 @dataclass(frozen=True)
@@ -46,6 +60,8 @@ class SourceChar:
     end: int | None
     emphasis: bool = False
     note: tuple[SourceChar, ...] | None = None
+    bold: bool = False
+    link: str = ""
 
 
 @dataclass(frozen=True)
@@ -57,6 +73,7 @@ class DocxPassage:
     kind: PassageKind
     source: str
     chars: tuple[SourceChar, ...]
+    block: Block | None = None
 
     @property
     def text(self) -> str:
@@ -92,21 +109,20 @@ def _iter_language_passages(document: Document, language: str, revision: int) ->
     yield plain(("", "guide"), PassageKind.guide, render_return_instructions(language, revision))
     yield plain(("", ""), PassageKind.subject, document.subject[language])
     for section in document.sections[language]:
-        yield plain((section.id, ""), PassageKind.heading, section.heading)
+        if section.heading:
+            yield plain((section.id, ""), PassageKind.heading, section.heading)
         for block in section.blocks:
             chars = map_source_chars(block.text) + tuple(
                 SourceChar(char, None, None) for char in format_deadline_suffix(block, language)
             )
             yield DocxPassage(
-                language, (section.id, block.id), PassageKind(block.kind.value), block.text, chars
+                language, (section.id, block.id), PassageKind(block.kind.value), block.text, chars, block
             )
 
 
 def format_deadline_suffix(block: Block, language: str) -> str:
     """Return the suffix that shows a demand's deadline, as in the editing format."""
-    if block.kind is BlockKind.paragraph or block.deadline is None:
-        return ""
-    return f" [{'期限' if language == 'ja' else 'by'} {block.deadline.isoformat()}]"
+    return "" if block.deadline is None else format_deadline_mark(block.deadline, language)
 
 
 def _to_plain_chars(text: str) -> tuple[SourceChar, ...]:
@@ -115,34 +131,16 @@ def _to_plain_chars(text: str) -> tuple[SourceChar, ...]:
 
 def map_source_chars(source: str) -> tuple[SourceChar, ...]:
     """Return a paragraph's displayed characters, each with its range in *source*."""
-    chars: list[SourceChar] = []
-    at = 0
-    for span in parse_spans(source):
-        if span.kind is SpanKind.words:
-            span_chars, at = _locate_chars(source, span.text, at)
-            chars += span_chars
-            continue
-        span_chars, end = _locate_chars(source, span.text, at + (2 if span.kind is SpanKind.note else 1))
-        if span.kind is SpanKind.note:
-            chars.append(SourceChar(NOTE_MARK, at, end + 1, note=span_chars))
-        else:
-            chars += [SourceChar(char.text, char.start, char.end, emphasis=True) for char in span_chars]
-        at = end + 1
-    return tuple(chars)
+    return tuple(_iter_source_chars(scan_inline(source)))
 
 
-def _locate_chars(source: str, text: str, at: int) -> tuple[tuple[SourceChar, ...], int]:
-    """Locate the possibly escaped characters of *text* in *source* from *at*. Return them and the end."""
-    chars = []
-    for char in text:
-        end = at + 1 if source[at] == char and not _is_escape(source, at) else at + 2
-        chars.append(SourceChar(char, at, end))
-        at = end
-    return tuple(chars), at
-
-
-def _is_escape(source: str, at: int) -> bool:
-    return source[at] == "\\" and source[at + 1 : at + 2] in {"\\", "*", "^", "[", "]"}
+def _iter_source_chars(runs: Iterable[Run]) -> Iterator[SourceChar]:
+    for run in runs:
+        if run.note is not None:
+            yield SourceChar(NOTE_MARK, run.start, run.end, note=tuple(_iter_source_chars(run.note)))
+        for offset, char in enumerate(run.text):
+            end = run.end if offset == len(run.text) - 1 else run.start + offset + 1  # An escape is longer.
+            yield SourceChar(char, run.start + offset, end, run.italic, bold=run.bold, link=run.link)
 
 
 def assign_bookmark_names(some: tuple[DocxPassage, ...]) -> Mapping[tuple[str, PassageLocation], str]:
@@ -152,11 +150,13 @@ def assign_bookmark_names(some: tuple[DocxPassage, ...]) -> Mapping[tuple[str, P
     numbered.
     """
     names: dict[tuple[str, PassageLocation], str] = {}
+    used: set[str] = set()
     for number, passage in enumerate(some):
         name = re.sub(r"[^A-Za-z0-9]", "_", "_".join(filter(None, (passage.language, *passage.place))))
         if passage.kind is PassageKind.subject:
             name += "_subject"
-        if len(name) > 40 or name in names.values():
+        if len(name) > 40 or name in used:
             name = f"{name[:35]}_{number}"
         names[passage.language, passage.place] = name
+        used.add(name)
     return names

@@ -2,10 +2,17 @@
 
 from typing import Final
 
+from portal.drafting.text.document import MAX_HEADING_LEVEL
+
 _FONTS: Final = (
     'w:ascii="Times New Roman" w:hAnsi="Times New Roman" w:cs="Times New Roman" w:eastAsia="Yu Mincho"'
 )
 _HEADING_FONTS: Final = 'w:ascii="Arial" w:hAnsi="Arial" w:cs="Arial" w:eastAsia="Yu Gothic"'
+_CELL_SPACING: Final = '<w:spacing w:before="40" w:after="40" w:line="240" w:lineRule="auto"/>'
+_BORDERS: Final = "".join(
+    f'<w:{side} w:val="single" w:sz="4" w:color="9AA5B1"/>'
+    for side in ("top", "left", "bottom", "right", "insideH", "insideV")
+)
 
 
 def _build_style(kind: str, name: str, known_as: str, inside: str, *, more: str = "") -> str:
@@ -36,14 +43,34 @@ STYLES: Final = (
         f'<w:rFonts {_HEADING_FONTS}/><w:b/><w:sz w:val="30"/>',
         "BodyText",
     )
-    + _build_paragraph_style(
-        "Heading1",
-        "heading 1",
-        '<w:keepNext/><w:spacing w:before="320" w:after="120"/><w:outlineLvl w:val="0"/>',
-        f'<w:rFonts {_HEADING_FONTS}/><w:b/><w:sz w:val="23"/>',
-        "BodyText",
+    + "".join(
+        _build_paragraph_style(
+            f"Heading{level + 1}",
+            f"heading {level + 1}",
+            f'<w:keepNext/><w:spacing w:before="{320 - 60 * level}" w:after="120"/>'
+            f'<w:outlineLvl w:val="{level}"/>',
+            f'<w:rFonts {_HEADING_FONTS}/><w:b/><w:sz w:val="{23 - 2 * level}"/>',
+            "BodyText",
+        )
+        for level in range(MAX_HEADING_LEVEL)
     )
     + _build_paragraph_style("ListNumber", "List Number", "")
+    + _build_paragraph_style("ListParagraph", "List Paragraph", '<w:spacing w:after="80"/>')
+    + _build_paragraph_style("Salutation", "Salutation", "<w:keepNext/>", following="BodyText")
+    + _build_paragraph_style("Closing", "Closing", '<w:spacing w:before="240"/>')
+    + _build_paragraph_style("Quote", "Quote", '<w:ind w:left="567" w:right="567"/>')
+    + _build_paragraph_style("TableText", "Table Text", _CELL_SPACING)
+    + _build_paragraph_style("TableHeading", "Table Heading", _CELL_SPACING, "<w:b/>")
+    + _build_style(
+        "table",
+        "TableGrid",
+        "Table Grid",
+        f"<w:tblPr><w:tblBorders>{_BORDERS}</w:tblBorders><w:tblCellMar>"
+        '<w:left w:w="108" w:type="dxa"/><w:right w:w="108" w:type="dxa"/></w:tblCellMar></w:tblPr>',
+    )
+    + _build_style(
+        "character", "Hyperlink", "Hyperlink", '<w:rPr><w:color w:val="0B4F9E"/><w:u w:val="single"/></w:rPr>'
+    )
     + _build_paragraph_style(
         "Guide",
         "Guide",

@@ -6,21 +6,31 @@ text in the file.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from enum import StrEnum
-from itertools import groupby, pairwise
+from itertools import chain, groupby
 from typing import Final
 
 from portal.drafting.docx.alignment import diff_char_states
-from portal.drafting.docx.char_stream import ChangeAuthor, ChangeState, TrackedChar
-from portal.drafting.docx.structure import DocxPassage, PassageKind, SourceChar, map_source_chars
-from portal.drafting.text import markup
+from portal.drafting.docx.char_stream import ChangeAuthor, ChangeState, TrackedChar, to_accepted_runs
+from portal.drafting.docx.structure import NOTE_MARK, DocxPassage, PassageKind, SourceChar
 from portal.drafting.text.edits import ChangeKind, EditConflict, TextChange, apply_changes, make_rewording
-from portal.drafting.text.markup import Span, SpanKind
+from portal.drafting.text.inline import (
+    Run,
+    escape_inline,
+    join_text,
+    normalize_runs,
+    parse_inline,
+    write_inline,
+)
 from portal.drafting.text.plain_text import ParsedText
 
 _SUBJECT: Final = ("", "")
+_MARKUP: Final = re.compile(r"[\\*^\[\]]")
+_MAX_CHECKED_EDITS: Final = 100
+"""A passage with markup and more edits than this becomes a single change, as checking each is quadratic."""
 
 
 class MarkupMode(StrEnum):
@@ -29,7 +39,7 @@ class MarkupMode(StrEnum):
     none = "none"
     all = "all"
     inside = "inside"
-    """Inside a footnote, where all markup characters are literal."""
+    """Inside a footnote, where brackets must be escaped."""
 
 
 UNKNOWN_AUTHOR: Final = ChangeAuthor("", None, tracked=False)
@@ -45,12 +55,16 @@ class CharEdit:
     char: SourceChar | None = None
     emphasis: bool = False
     note: Sequence[TrackedChar] | None = None
+    bold: bool = False
+    link: str = ""
 
 
 def to_char_edit(atom: TrackedChar) -> CharEdit:
-    """Convert a character of the file to an edit."""
-    emphasis = atom.emphasis if atom.char is None else atom.char.emphasis
-    return CharEdit(atom.state, atom.text, atom.by, atom.char, emphasis, atom.note)
+    """Convert a character of the file to an edit. One that is in the letter keeps the letter's style."""
+    style = atom.char or atom
+    return CharEdit(
+        atom.state, atom.text, atom.by, atom.char, style.emphasis, atom.note, style.bold, style.link
+    )
 
 
 def diff_char_edits(
@@ -63,11 +77,11 @@ def diff_char_edits(
     ):
         if state is ChangeState.added:
             atom = next(after)
-            edits.append(CharEdit(state, atom.text, atom.by or by, None, atom.emphasis, atom.note))
+            edits.append(replace(to_char_edit(atom), state=state, by=atom.by or by, char=None))
         else:
             note = next(after).note if state is ChangeState.same else None
             char = chars[place]
-            edits.append(CharEdit(state, char.text, by, char, char.emphasis, note))
+            edits.append(CharEdit(state, char.text, by, char, char.emphasis, note, char.bold, char.link))
     return edits
 
 
@@ -75,23 +89,24 @@ def diff_char_edits(
 
 
 def edits_to_source(steps: Sequence[CharEdit], kind: PassageKind) -> str:
-    """Return the stripped source of the text that remains after *steps*, with emphasis and footnotes."""
-    left = [item for item in steps if item.state is not ChangeState.gone]
-    if kind in {PassageKind.subject, PassageKind.heading}:
-        return "".join(item.text for item in left if item.note is None).strip()
-    pieces: list[Span] = []
-    for (is_note, emphasis), group in groupby(left, lambda item: (item.note is not None, item.emphasis)):
-        if is_note:
-            pieces += [Span(SpanKind.note, text) for item in group if (text := get_footnote_text(item))]
-            continue
-        text = "".join(item.text for item in group)
-        inner = text.strip()
-        if not emphasis or not inner or "*" in {inner[0], inner[-1]}:  # `check_marks` would see **.
-            pieces.append(Span(SpanKind.words, text))
-            continue
-        before, after = text[: text.index(inner)], text[text.index(inner) + len(inner) :]
-        pieces += [Span(SpanKind.words, before), Span(SpanKind.emphasis, inner), Span(SpanKind.words, after)]
-    return markup.spans_to_source(tuple(item for item in pieces if item.text)).strip()
+    """Return the stripped source of the text that remains after *steps*, with its styles and footnotes."""
+    runs = _list_remaining_runs(steps)
+    return write_inline(runs) if kind.is_block else " ".join(join_text(runs).split("\n")).strip()
+
+
+def _list_remaining_runs(steps: Sequence[CharEdit]) -> list[Run]:
+    return to_accepted_runs(
+        TrackedChar(
+            step.text,
+            step.state,
+            emphasis=step.emphasis,
+            note=list(step.note) if step.note else None,
+            bold=step.bold,
+            link=step.link,
+        )
+        for step in steps
+        if step.note or step.text != NOTE_MARK
+    )
 
 
 def get_footnote_text(step: CharEdit) -> str:
@@ -101,20 +116,9 @@ def get_footnote_text(step: CharEdit) -> str:
     ).strip()
 
 
-def _list_remaining_chars(steps: Sequence[CharEdit]) -> list[str]:
-    """Return the characters that remain after *steps*, with each footnote represented by its text."""
-    left = [step for step in steps if step.state is not ChangeState.gone]
-    return [step.text if step.note is None else f"^{get_footnote_text(step)}" for step in left]
-
-
-def _list_source_chars(source: str, *, marked: bool) -> list[str]:
-    """Return the characters of *source*, in the same form as `_list_remaining_chars`."""
-    if not marked:
-        return list(source)
-    return [
-        char.text if char.note is None else "^" + "".join(inner.text for inner in char.note)
-        for char in map_source_chars(source)
-    ]
+def _displays(source: str, steps: Sequence[CharEdit]) -> bool:
+    """Return True if a block with *source* shows the text that remains after *steps*."""
+    return normalize_runs(parse_inline(source)) == normalize_runs(_list_remaining_runs(steps))
 
 
 # --- Changes ---
@@ -125,8 +129,9 @@ def extract_rewordings(
 ) -> list[tuple[TextChange, ChangeAuthor]]:
     """Convert *steps* to changes of the passage, one for each contiguous edit by the same author."""
     steps = _trim_edits(steps)
-    marked = passage.kind in {PassageKind.paragraph, PassageKind.demand}
-    changes = list(_iter_changes(passage, steps, MarkupMode.all if marked else MarkupMode.none))
+    changes = list(
+        _iter_changes(passage, steps, MarkupMode.all if passage.kind.is_block else MarkupMode.none)
+    )
     if not changes:
         return []
     try:
@@ -134,12 +139,12 @@ def extract_rewordings(
         separately = [apply_to_source(passage.source, item) for item, _ in changes]
     except EditConflict:
         after, separately = "", []
-    sound = all(
-        text.strip() and (not marked or not markup.check_marks(text)) for text in (after, *separately)
+    is_right = (
+        _displays(after, steps) if passage.kind.is_block else after == edits_to_source(steps, passage.kind)
     )
-    if sound and _list_source_chars(after, marked=marked) == _list_remaining_chars(steps):
+    if is_right and all(text.strip() for text in (after, *separately)):
         return changes
-    # Fall back to a single change: separate ones would break emphasis markup or empty the passage.
+    # Fall back to a single change: separate ones would break the markup or empty the passage.
     change = make_rewording(passage.place, passage.source, edits_to_source(steps, passage.kind))
     people = list(dict.fromkeys(by for _, by in changes))
     by = replace(
@@ -187,32 +192,75 @@ def _find_next_author(steps: Sequence[CharEdit], place: int, way: int) -> Change
 def _iter_changes(
     passage: DocxPassage, steps: Sequence[CharEdit], marks: MarkupMode
 ) -> Iterator[tuple[TextChange, ChangeAuthor]]:
-    before: SourceChar | None = None
     originals = [step.char for step in steps if step.char is not None]
+    groups = _group_edits(steps)
+    is_checked = (
+        marks is MarkupMode.all
+        and len(groups) <= 2 * _MAX_CHECKED_EDITS
+        and (_MARKUP.search(passage.source) or any(step.bold or step.emphasis or step.link for step in steps))
+    )
     at = 0
-    for by, grouped in groupby(
-        steps, lambda step: None if step.state is ChangeState.same else _get_author_key(step.by)
-    ):
-        group = list(grouped)
+    for group in groups:
         count = sum(step.char is not None for step in group)
-        if by is None:
+        if group[0].state is ChangeState.same:
             for step in group:
                 if step.char is not None and step.char.note is not None:
                     yield from _iter_footnote_changes(passage, step)
         else:
-            after = originals[at + count] if at + count < len(originals) else None
-            change = _build_change(passage, group, before, after, marks)
-            latest = max(
-                (step.by for step in group if step.by), key=lambda step: str(step.at), default=UNKNOWN_AUTHOR
+            candidates = _iter_candidates(
+                passage, group, originals[max(at - 1, 0) : at + count + 1], marks, first=not at
             )
-            yield change, latest
+            if is_checked:
+                alone = [*map(_keep, originals[:at]), *group, *map(_keep, originals[at + count :])]
+                rewritten = make_rewording(
+                    passage.place, passage.source, edits_to_source(alone, passage.kind)
+                )
+                sound = (
+                    change
+                    for change in candidates
+                    if _displays(apply_to_source(passage.source, change), alone)
+                )
+                candidates = chain(sound, [rewritten])
+            authors = (step.by for step in group if step.by)
+            yield (
+                next(candidates),
+                max(authors, key=lambda by: (by.tracked, str(by.at)), default=UNKNOWN_AUTHOR),
+            )
         at += count
-        before = originals[at - 1] if at else None
 
 
-def _get_author_key(by: ChangeAuthor | None) -> tuple[str, bool]:
-    """Return the key that groups adjacent edits by the same author into one change."""
-    return (by.author, by.tracked) if by else ("", False)
+def _keep(char: SourceChar) -> CharEdit:
+    """Return the edit that leaves *char* as it is."""
+    note = [
+        TrackedChar(c.text, ChangeState.same, emphasis=c.emphasis, bold=c.bold, link=c.link)
+        for c in char.note or ()
+    ]
+    return CharEdit(
+        ChangeState.same, char.text, None, char, char.emphasis, note or None, char.bold, char.link
+    )
+
+
+def _group_edits(steps: Sequence[CharEdit]) -> list[list[CharEdit]]:
+    """Split *steps* into unchanged runs and contiguous edits by one author.
+
+    An untracked edit joins its neighbour, because striking words through and typing others is one
+    replacement.
+    """
+    groups: list[list[CharEdit]] = []
+    for (is_same, by), group in groupby(
+        steps,
+        lambda step: (
+            step.state is ChangeState.same,
+            step.state is not ChangeState.same and step.by and (step.by.author, step.by.tracked),
+        ),
+    ):
+        last = groups[-1][-1] if groups else None
+        is_tracked = bool(by and by[1] and last and last.by and last.by.tracked)
+        if last is not None and not (is_same or last.state is ChangeState.same or is_tracked):
+            groups[-1] += group
+        else:
+            groups.append(list(group))
+    return groups
 
 
 def _iter_footnote_changes(passage: DocxPassage, step: CharEdit) -> Iterator[tuple[TextChange, ChangeAuthor]]:
@@ -243,87 +291,49 @@ def _iter_footnote_changes(passage: DocxPassage, step: CharEdit) -> Iterator[tup
         yield TextChange(ChangeKind.reword, passage.place, start, end, ""), by
 
 
-def _build_change(
+def _iter_candidates(
     passage: DocxPassage,
     group: Sequence[CharEdit],
-    before: SourceChar | None,
-    after: SourceChar | None,
+    around: Sequence[SourceChar],
     marks: MarkupMode,
-) -> TextChange:
-    """Build one replacement. *before* and *after* are the passage's characters on either side of it."""
+    *,
+    first: bool,
+) -> Iterator[TextChange]:
+    """Yield the replacements that may express *group*: with or without markup, in a style or beside it.
+
+    *around* holds the deleted characters and their neighbours. *first* means that none precedes them.
+    """
     gone = [step.char for step in group if step.char is not None]
     added = [step for step in group if step.state is ChangeState.added]
-    if marks is not MarkupMode.all:
-        start = gone[0].start if gone else before.end if before else after.start if after else 0
-        end = gone[-1].end if gone else start
-        text = "".join(step.text for step in added if step.note is None)
-        text = insertion_to_source(added, inside=True) if marks is MarkupMode.inside else text
-        return TextChange(ChangeKind.reword, passage.place, start or 0, end or 0, text)
-    start, end, closes, opens, inside = _find_source_range(
-        gone, before, after, emphasis=any(step.emphasis for step in added)
-    )
-    text = insertion_to_source(added, inside=inside)
-    return TextChange(ChangeKind.reword, passage.place, start, end, "*" * closes + text + "*" * opens)
+    plain = "".join(step.text for step in added if step.note is None)
+    if marks is MarkupMode.none:
+        texts = [plain.replace("\n", " ")]
+    else:
+        texts = [insertion_to_source(added, inside=marks is MarkupMode.inside), escape_inline(plain)]
+    if gone:
+        start, end = gone[0].start or 0, gone[-1].end or 0
+        stars = next(
+            (
+                n
+                for n in (3, 2, 1)
+                if passage.source[max(start - n, 0) : start] == "*" * n == passage.source[end : end + n]
+            ),
+            0,
+        )
+        ranges = [(start, end), (start - stars, end + stars)]
+    else:
+        offsets = [(char.start if first or n else char.end) or 0 for n, char in enumerate(around)]
+        ranges = [(offset, offset) for offset in offsets or [0]]
+    for start, end in ranges:
+        yield from (TextChange(ChangeKind.reword, passage.place, start, end, text) for text in texts)
 
 
 def insertion_to_source(added: Sequence[CharEdit], *, inside: bool) -> str:
-    """Return the source for inserted text. *inside* means within an emphasis or footnote."""
-    if inside:
-        return markup.spans_to_source((Span(SpanKind.emphasis, "".join(step.text for step in added)),))[1:-1]
+    """Return the source for inserted text. *inside* means within a footnote, where it is unstyled."""
     text = "".join(step.text for step in added)
-    if not text.strip() or all(step.note is None and not step.emphasis for step in added):
-        return markup.escape_markup(text)
+    if inside:
+        return _MARKUP.sub(r"\\\g<0>", text)
+    if not text.strip() or not any(step.note or step.emphasis or step.bold or step.link for step in added):
+        return escape_inline(text)
     lead, tail = text[: len(text) - len(text.lstrip())], text[len(text.rstrip()) :]
     return lead + edits_to_source(added, PassageKind.paragraph) + tail
-
-
-def _find_source_range(
-    gone: Sequence[SourceChar], before: SourceChar | None, after: SourceChar | None, *, emphasis: bool
-) -> tuple[int, int, bool, bool, bool]:
-    """Return (start, end, closes, opens, inside) for a replacement of the characters *gone*.
-
-    The source range includes the markers of an emphasis that is deleted entirely. The flags say whether to
-    close an emphasis that started earlier, whether to reopen one that continues, and whether the new text is
-    inside one.
-    """
-    if not gone:
-        start, inside = _find_insertion_point(before, after, emphasis=emphasis)
-        return start, start, False, False, inside
-    first, last = gone[0], gone[-1]
-    begins = first.emphasis and not _share_emphasis(before, first)
-    ends = last.emphasis and not _share_emphasis(last, after)
-    whole = all(_share_emphasis(char, other) for char, other in pairwise(gone))
-    start, end = first.start or 0, last.end or 0
-    if first.emphasis and whole:
-        return (
-            (start - 1, end + 1, False, False, False) if begins and ends else (start, end, False, False, True)
-        )
-    closes, opens = first.emphasis and not begins, last.emphasis and not ends
-    return start - begins, end + ends, closes, opens, False
-
-
-def _share_emphasis(char: SourceChar | None, other: SourceChar | None) -> bool:
-    """Return True if two adjacent characters are in the same emphasis span."""
-    return (
-        char is not None
-        and other is not None
-        and char.emphasis
-        and other.emphasis
-        and char.end == other.start
-    )
-
-
-def _find_insertion_point(
-    before: SourceChar | None, after: SourceChar | None, *, emphasis: bool
-) -> tuple[int, bool]:
-    """Return the source offset for an insertion between two characters, and whether it is in an emphasis."""
-    if before is not None and before.end is not None:
-        if before.emphasis and (emphasis or _share_emphasis(before, after)):
-            return before.end, True
-        if not (emphasis and after is not None and after.emphasis):
-            return before.end + before.emphasis, False
-    if after is not None and after.start is not None:
-        if after.emphasis and emphasis:
-            return after.start, True
-        return after.start - after.emphasis, False
-    return 0, False

@@ -124,11 +124,11 @@ CASES = {
     ),
     "emphasised words": (
         [("emphasise", "They state this", 10, " only")],
-        ["en reword facts/p3 [ *only*]"],
+        ["en reword facts/p3 [ **only**]"],
     ),
     "an emphasised asterisk": (
         [("emphasise", "They state this", 47, " *")],
-        ["en reword facts/p3 [ \\*]"],
+        ["en reword facts/p3 [ **\\***]"],
     ),
     "words of another person are changed": (
         [("type", "They state this", 0, "Today: ", AOI), ("delete", "Today: ", 0, 5, REN)],
@@ -264,20 +264,20 @@ def test_comments_come_back_with_their_passage_and_words():
 def test_what_fits_nowhere_is_listed_with_its_text():
     word = WordSimulator(FILE)
     word.add("Upload your edited Word file", "A line above the letter.")
-    word.replace("[by 2026-12-18]", "[by 2027-01-15]")
+    word.replace("2026-12-18]", "soon]")
     word.remove("What has been observed")
     word.add("Our readiness to talk", "Another heading")
     word.find("Another heading").find(qualify_name("pPr")).find(qualify_name("pStyle")).set(
         qualify_name("val"), "Heading1"
     )
-    word.type("以上は、", 0, "{名前}")
+    word.type("以上は、", 0, "🎬")
     reading = import_letter(word.save())
     assert sorted((one.text, one.by.author) for one in reading.unplaced) == [
         ("A line above the letter.", AOI),
         ("Another heading", AOI),
+        ("To stop training on their works. [by soon]", AOI),
         ("What has been observed", AOI),
-        ("[by 2026-12-18] → [by 2027-01-15]", AOI),
-        ("{名前}", AOI),
+        ("🎬", AOI),
     ]
     assert reading.changes == ()
     assert all(str(one.why) for one in reading.unplaced)
@@ -432,7 +432,7 @@ HOSTILE = {
     "comments on everything": (all_remarked, "far more text"),
     "deep": (lambda: with_body(BODY.replace("<w:body>", "<w:body>" + "<w:sdt>" * 9_000)), "cannot be read"),
     "much text": (lambda: with_body(BODY.replace("three", "x" * 1_100_000)), "far more text"),
-    "many paragraphs": (lambda: with_body(BODY.replace("<w:body>", "<w:body>" + "<w:p/>" * 6_000)), "far more text"),
+    "many paragraphs": (lambda: with_body(BODY.replace("<w:body>", "<w:body>" + "<w:p/>" * 11_000)), "far more text"),
     "macros": (lambda: with_part("word/vbaProject.bin", b"x"), "macros"),
     "macros by type": (
         lambda: with_part("[Content_Types].xml", TYPES.replace("document.main+xml", "document.macroEnabled.main+xml")),
@@ -491,8 +491,8 @@ def test_text_boxes_and_pictures_are_told():
     reading = import_letter(word.save())
     assert reading.changes == ()
     assert sorted((one.text, str(one.why)) for one in reading.unplaced) == [
-        ("", "A letter has no pictures."),
-        ("In a box", "It stands in a text box."),
+        ("", "Images and drawings were left out."),
+        ("In a box", "Text boxes were left out."),
     ]
 
 

@@ -16,6 +16,7 @@ from portal.drafting.docx.structure import (
 )
 from portal.drafting.text import markup
 from portal.drafting.text.document import Block, BlockKind
+from portal.drafting.text.inline import parse_inline
 from portal.drafting.text.markup import Span, SpanKind
 from tests.drafting.docx.word_editor import WordSimulator, qualify_name, read_part
 from tests.drafting.docx.word_letter import (
@@ -26,6 +27,7 @@ from tests.drafting.docx.word_letter import (
     list_displayed_lines,
     replace,
 )
+from tests.drafting.strategies import SOURCES
 
 
 def paragraphs(data):
@@ -55,19 +57,22 @@ def test_it_has_both_languages_one_after_the_other_and_says_first_how_it_comes_b
     assert "open revision 3" in word.live(next(word.body.iter(qualify_name("p"))))
 
 
-def test_headings_and_demands_are_numbered_by_word():
+def test_the_demands_of_each_language_are_numbered_by_word():
     found = [
         (val(one, "pPr", "pStyle"), val(one, "pPr", "numPr", "numId"))
         for one in paragraphs(export_letter())
         if one.find(f"{qualify_name('pPr')}/{qualify_name('numPr')}") is not None
     ]
-    one = [("Heading1", "1"), ("Heading1", "1"), ("ListNumber", "2"), ("ListNumber", "2"), ("Heading1", "1")]
-    assert found == one + [(style, str(int(number) + 2)) for style, number in one]
+    assert found == [("ListNumber", "1")] * 2 + [("ListNumber", "2")] * 2
 
 
 def test_emphasis_and_footnotes_are_words_own():
     english = next(one for one in paragraphs(export_letter()) if "three clips" in "".join(one.itertext()))
-    (run,) = [one for one in english.iter(qualify_name("r")) if val(one, "rPr", "rStyle") == "Emphasis"]
+    (run,) = [
+        one
+        for one in english.iter(qualify_name("r"))
+        if one.find(f"{qualify_name('rPr')}/{qualify_name('i')}") is not None
+    ]
     assert "".join(run.itertext()) == "each of them"
     notes = etree.fromstring(read_part(export_letter(), "word/footnotes.xml"))
     assert ["".join(one.itertext()).strip() for one in notes][2:] == [
@@ -126,11 +131,10 @@ SPAN = st.one_of(
 )
 
 
-@given(st.lists(SPAN, max_size=6))
-def test_every_character_knows_where_it_stands_in_the_source(spans):
-    source = markup.spans_to_source(tuple(spans))
+@given(SOURCES)
+def test_every_character_knows_where_it_stands_in_the_source(source):
     chars = map_source_chars(source)
-    read = "".join(NOTE_MARK if one.kind is SpanKind.note else one.text for one in markup.parse_spans(source))
+    read = "".join(NOTE_MARK if run.note else run.text for run in parse_inline(source))
     assert "".join(one.text for one in chars) == read
     end = 0
     for one in chars:

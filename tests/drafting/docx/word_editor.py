@@ -224,7 +224,6 @@ class WordSimulator:
             properties.find(qualify_name("pStyle")).get(qualify_name("val")) == "Heading1"
         ):  # A heading is followed by body text.
             properties.find(qualify_name("pStyle")).set(qualify_name("val"), "BodyText")
-            properties.remove(properties.find(qualify_name("numPr")))
         self.type(paragraph, 0, text, who)
 
     def remove(self, where, who="Aoi Minato"):

@@ -5,10 +5,11 @@ from datetime import UTC, date, datetime
 
 from portal.drafting.docx import package, reader, writer
 from portal.drafting.docx.writer import DocxMetadata
-from portal.drafting.text import markup
-from portal.drafting.text.document import Block, BlockKind, Document, Section, validate_document
+from portal.drafting.text.document import Block, BlockKind, Document, Section
 from portal.drafting.text.edits import apply_changes
+from portal.drafting.text.inline import to_plain_text
 from portal.drafting.text.plain_text import ParsedText
+from portal.drafting.text.validation import validate_document
 
 ABOUT = DocxMetadata(letter=1, revision=3, published_at=datetime(2026, 11, 21, 9, tzinfo=UTC))
 
@@ -95,7 +96,7 @@ def list_displayed_lines(text, language):
                 if block.deadline is None
                 else f" [{'期限' if language == 'ja' else 'by'} {block.deadline}]"
             )
-            lines.append(markup.strip_markup(block.text) + due)
+            lines.append(to_plain_text(block.text) + due)
     return lines
 
 

@@ -1,0 +1,84 @@
+"""Read a demand's deadline, which a Word file shows in brackets after the text."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from contextlib import suppress
+from dataclasses import dataclass, replace
+from datetime import date
+from typing import Final
+
+from portal.drafting.docx.char_stream import ChangeAuthor, ChangeState
+from portal.drafting.docx.structure import DocxPassage, PassageKind
+from portal.drafting.docx.tracked_changes import UNKNOWN_AUTHOR, CharEdit
+from portal.drafting.text.document import DEADLINE_MARK
+from portal.drafting.text.edits import ChangeKind, TextChange
+from portal.drafting.text.quantities import extract_quantities
+
+_BRACKETED: Final = re.compile(r"(?<!\s)\s*\[(?:by|期限)([^\[\]]*)\]\s*$")
+
+
+class UnreadableDeadline(ValueError):
+    """The brackets after a demand no longer hold a date."""
+
+
+@dataclass(frozen=True)
+class DeadlineEdit:
+    """A new deadline (ISO 8601), or "" for none. If ``is_joined``, it is part of the last text edit."""
+
+    deadline: str
+    by: ChangeAuthor
+    is_joined: bool
+
+    def add_to(
+        self, changes: Sequence[tuple[TextChange, ChangeAuthor]], passage: DocxPassage
+    ) -> list[tuple[TextChange, ChangeAuthor]]:
+        """Return *changes* with the deadline, so that a replacement that reaches into it stays whole."""
+        if self.is_joined and changes:
+            *others, (last, by) = changes
+            return [*others, (replace(last, deadline=self.deadline), by)]
+        return [*changes, (TextChange(ChangeKind.reword, passage.place, deadline=self.deadline), self.by)]
+
+
+def split_deadline_edit(
+    passage: DocxPassage, steps: Sequence[CharEdit]
+) -> tuple[list[CharEdit], DeadlineEdit | None]:
+    """Separate the edits of a demand's text from a change to its deadline. Raises `UnreadableDeadline`."""
+    if passage.kind is not PassageKind.demand or passage.block is None:
+        return list(steps), None
+    old = passage.block.deadline.isoformat() if passage.block.deadline else ""
+    marked = [n for n, step in enumerate(steps) if step.char is not None and step.char.start is None]
+    if marked and all(step.state is ChangeState.same for step in steps[marked[0] : marked[-1] + 1]):
+        return [*steps[: marked[0]], *steps[marked[-1] + 1 :]], None
+    remaining = [n for n, step in enumerate(steps) if step.state is not ChangeState.gone]
+    match = _BRACKETED.search("".join(steps[n].text for n in remaining))
+    new = _parse_date(match[1], passage.language) if match else ""
+    suffix = set(remaining[match.start() :]) if match else set()
+    by = next(
+        (step.by for step in steps[::-1] if step.by and step.state is not ChangeState.same), UNKNOWN_AUTHOR
+    )
+    text = [
+        replace(step, state=ChangeState.added, char=None, by=by) if n in marked else step
+        for n, step in enumerate(steps)
+        if (n not in suffix or (step.char is not None and n not in marked))
+        and not (n in marked and step.state is ChangeState.gone)
+    ]
+    is_joined = bool(text) and text[-1].state is not ChangeState.same
+    return text, None if new == old else DeadlineEdit(new, by, is_joined)
+
+
+def _parse_date(text: str, language: str) -> str:
+    for quantity in extract_quantities(text, language):
+        if quantity.kind == "date":
+            with suppress(ValueError):
+                return date.fromisoformat(quantity.value).isoformat()
+    raise UnreadableDeadline(text)
+
+
+def split_deadline_mark(text: str) -> tuple[str, date | None]:
+    """Return a new demand's text without its deadline, and the deadline if it has a valid one."""
+    if match := DEADLINE_MARK.search(text):
+        with suppress(ValueError):
+            return text[: match.start()], date.fromisoformat(match[1])
+    return text, None

@@ -1,0 +1,212 @@
+"""Resolve a Word file's styles and automatic numbering into the document model's terms."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from dataclasses import dataclass
+from typing import Any, Final
+
+from portal.drafting.docx.structure import W
+from portal.drafting.text import lists
+from portal.drafting.text.document import Block, BlockKind
+
+NUMBER_FORMATS: Final = {
+    "1": "decimal",
+    "a": "lowerLetter",
+    "A": "upperLetter",
+    "i": "lowerRoman",
+    "I": "upperRoman",
+    "①": "decimalEnclosedCircle",
+    "ア": "aiueoFullWidth",
+}
+"""Word's number format for each kind of numeral in `lists.STYLES`."""
+
+_NUMERALS: Final = {name: first for first, name in NUMBER_FORMATS.items()} | {"aiueo": "ア"}
+_KANJI_FORMATS: Final = frozenset({"japaneseCounting", "ideographDigital", "chineseCounting"})
+_KINDS_BY_STYLE: Final = {
+    "salutation": BlockKind.salutation,
+    "closing": BlockKind.closing,
+    **dict.fromkeys(
+        ("quote", "intense quote", "block text", "quotations", "block quotation"), BlockKind.quote
+    ),
+}
+_PARAGRAPH: Final = Block("", BlockKind.paragraph, "")
+_OFF: Final = frozenset({"0", "false", "off", "none"})
+_MAX_INHERITANCE: Final = 20
+_BODY_OUTLINE_LEVEL: Final = 9
+_QUOTE_INDENTS: Final = range(560, 1_500)
+"""The indents of a quotation, in twentieths of a point. Larger ones position a date or a signature."""
+
+
+def find_child(parent: Any, *path: str) -> Any:
+    """Return the WordprocessingML element at *path* under *parent*, or None."""
+    return None if parent is None else parent.find("/".join(f"{{{W}}}{name}" for name in path))
+
+
+def get_val_attribute(parent: Any, *path: str) -> str:
+    """Return the ``w:val`` attribute of the element at *path* under *parent*, or ""."""
+    element = find_child(parent, *path)
+    return "" if element is None else element.get(f"{{{W}}}val", "")
+
+
+def parse_number(text: str, default: int = 0) -> int:
+    """Return the non-negative integer in an attribute, or *default*."""
+    return int(text) if re.fullmatch(r"[0-9]{1,9}", text) else default
+
+
+def is_switched_on(element: Any) -> bool:
+    """Return True if an on/off property is present and not switched off."""
+    return element is not None and element.get(f"{{{W}}}val", "1") not in _OFF
+
+
+@dataclass(frozen=True)
+class ParagraphFormat:
+    """What a paragraph is: an empty ``block`` of its kind, or a ``heading`` of a level (0 for a title).
+
+    ``label`` is an automatic number that no list style can express, such as "2.1". It belongs to the text.
+    """
+
+    block: Block = _PARAGRAPH
+    heading: int | None = None
+    label: str = ""
+
+
+class WordFormatting:
+    """The styles and numbering of one file. It counts list items, so pass paragraphs in document order."""
+
+    def __init__(self, styles: Any = None, numbering: Any = None) -> None:
+        self._styles = _index_children(styles, "style", "styleId")
+        self._lists = _index_children(numbering, "num", "numId")
+        self._definitions = _index_children(numbering, "abstractNum", "abstractNumId")
+        self._counters: dict[str, dict[int, int]] = {}
+        self._restarted: set[tuple[str, int]] = set()
+
+    def _iter_styles(self, style_id: str) -> Iterator[Any]:
+        """Yield a style and those that it is based on."""
+        for _ in range(_MAX_INHERITANCE):
+            if style_id not in self._styles:
+                return
+            yield self._styles[style_id]
+            style_id = get_val_attribute(self._styles[style_id], "basedOn")
+
+    def list_run_properties(self, properties: Any, paragraph_style: str) -> dict[str, Any]:
+        """Return a run's effective property elements by name, including those of its styles."""
+        styles = (
+            *self._iter_styles(get_val_attribute(properties, "rStyle")),
+            *self._iter_styles(paragraph_style),
+        )
+        layers = (properties, *(find_child(style, "rPr") for style in styles))
+        return {
+            str(child.tag).rpartition("}")[2]: child
+            for layer in layers[::-1]
+            if layer is not None
+            for child in layer
+        }
+
+    def describe_paragraph(self, properties: Any, *, counted: bool = True) -> ParagraphFormat:
+        """Return the format of the paragraph with *properties*. A deleted paragraph is not *counted*."""
+        style_id = get_val_attribute(properties, "pStyle")
+        styles = list(self._iter_styles(style_id))
+        layers = [properties, *(find_child(style, "pPr") for style in styles)]
+        names = [get_val_attribute(style, "name").lower() for style in styles] or [style_id.lower()]
+
+        def inherited(*path: str) -> str:
+            return next(filter(None, (get_val_attribute(layer, *path) for layer in layers)), "")
+
+        heading = _find_heading_level(names, inherited("outlineLvl"))
+        list_id, level = inherited("numPr", "numId"), min(parse_number(inherited("numPr", "ilvl")), 8)
+        if counted and list_id in self._lists:
+            item, label = self._count_item(list_id, level)
+            if item is not None and heading is None:
+                return ParagraphFormat(item)
+            return ParagraphFormat(heading=heading, label=label)
+        kind = next((_KINDS_BY_STYLE[name] for name in names if name in _KINDS_BY_STYLE), None)
+        if kind is None:
+            kind = BlockKind.quote if _is_indented(properties) else BlockKind.paragraph
+        return ParagraphFormat(Block("", kind, ""), heading)
+
+    def _count_item(self, list_id: str, level: int) -> tuple[Block | None, str]:
+        """Count an item. Return it, or None if no list style fits, and its label as Word shows it.
+
+        Lists with the same definition share their counters, unless one overrides its start.
+        """
+        definition_id = get_val_attribute(self._lists[list_id], "abstractNumId")
+        counters = self._counters.setdefault(definition_id, {})
+        definition, restart = self._find_level(list_id, level)
+        if restart and (list_id, level) not in self._restarted:
+            self._restarted.add((list_id, level))
+            counters[level] = parse_number(restart, 1)
+        elif level in counters:
+            counters[level] += 1
+        else:
+            counters[level] = parse_number(get_val_attribute(definition, "start"), 1)
+        for deeper in [other for other in counters if other > level]:
+            del counters[deeper]
+        if definition is None:
+            return Block("", BlockKind.item, "", counters[level], level=level, style="(a)"), ""
+        if get_val_attribute(definition, "numFmt") == "bullet":
+            is_blank = not get_val_attribute(definition, "lvlText").strip(" ")
+            return None if is_blank else Block("", BlockKind.item, "", level=level, style=lists.BULLET), ""
+
+        def format_numeral(match: re.Match[str]) -> str:
+            other = int(match[1]) - 1
+            number_format = get_val_attribute(self._find_level(list_id, other)[0], "numFmt")
+            return _format_numeral(number_format, counters.get(other, 1))
+
+        label = re.sub(r"%([1-9])", format_numeral, get_val_attribute(definition, "lvlText")[:40]).strip()
+        first = _NUMERALS.get(get_val_attribute(definition, "numFmt"), "1")
+        plain = label.translate(str.maketrans("（）．", "()."))
+        for style in (first, f"{first}.", f"({first})"):
+            if lists.can_number(style, counters[level]):
+                expected = lists.format_label(style, counters[level])
+                if plain in {expected, expected.removeprefix("("), expected.removesuffix(".")}:
+                    return Block("", BlockKind.item, "", counters[level], level=level, style=style), label
+        return None, label
+
+    def _find_level(self, list_id: str, level: int) -> tuple[Any, str]:
+        """Return a list level's definition (or None), and the start that the list overrides (or "")."""
+        instance = self._lists[list_id]
+        override = _index_children(instance, "lvlOverride", "ilvl").get(str(level))
+        definition = self._definitions.get(get_val_attribute(instance, "abstractNumId"))
+        for style in self._iter_styles(get_val_attribute(definition, "numStyleLink")):
+            linked = self._lists.get(get_val_attribute(style, "pPr", "numPr", "numId"))
+            definition = self._definitions.get(get_val_attribute(linked, "abstractNumId"), definition)
+        found = find_child(override, "lvl")
+        if found is None:
+            found = _index_children(definition, "lvl", "ilvl").get(str(level))
+        return found, get_val_attribute(override, "startOverride")
+
+
+def _index_children(parent: Any, name: str, key: str) -> dict[str, Any]:
+    children = () if parent is None else parent.iterfind(f"{{{W}}}{name}")
+    return {child.get(f"{{{W}}}{key}", ""): child for child in children}
+
+
+def _find_heading_level(style_names: list[str], outline_level: str) -> int | None:
+    for name in style_names:
+        if name == "title":
+            return 0
+        if match := re.fullmatch(r"heading ?([1-9])", name):
+            return int(match[1])
+    level = parse_number(outline_level, _BODY_OUTLINE_LEVEL)
+    return level + 1 if level < _BODY_OUTLINE_LEVEL else None
+
+
+def _is_indented(properties: Any) -> bool:
+    indent = find_child(properties, "ind")
+    if indent is None or indent.get(f"{{{W}}}hanging", "0") != "0":
+        return False
+    return parse_number(indent.get(f"{{{W}}}left") or indent.get(f"{{{W}}}start", "")) in _QUOTE_INDENTS
+
+
+def _format_numeral(number_format: str, number: int) -> str:
+    if number_format == "none":
+        return ""
+    if number_format in _KANJI_FORMATS and 0 < number < 100:
+        tens, units = divmod(number, 10)
+        digits = " 一二三四五六七八九"
+        return ((digits[tens] if tens > 1 else "") + ("十" if tens else "") + digits[units]).strip()
+    first = _NUMERALS.get(number_format, "1")
+    style = first if first in lists.STYLES else f"{first}."
+    return lists.format_label(style, number).rstrip(".") if lists.can_number(style, number) else str(number)

@@ -1,0 +1,260 @@
+"""Reduce pasted HTML to the document model, including the dialects of Word and Google Docs."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass, replace
+from typing import Any, Final
+
+from lxml import etree, html
+
+from portal.core.errors import FieldError, ValidationError
+from portal.core.i18n.messages import msg
+from portal.drafting.imports.losses import Body, Loss, to_script_digits
+from portal.drafting.text import lists
+from portal.drafting.text.document import MAX_COLUMNS, Block, BlockKind
+from portal.drafting.text.inline import Run, clean_url, write_inline
+
+_IGNORED: Final = frozenset({"head", "script", "style", "template", "title", "xml", "rp"})
+_LOST: Final = {
+    **dict.fromkeys(("img", "svg", "canvas", "video"), Loss.image),
+    **dict.fromkeys(("iframe", "object", "embed"), Loss.embedded),
+    **dict.fromkeys(("s", "strike", "del"), Loss.struck_text),
+    "v:textbox": Loss.text_box,
+    "math": Loss.equation,
+    "rt": Loss.ruby,
+}
+_BLOCK_TAGS: Final = frozenset(
+    {"p", "div", "li", "ul", "ol", "blockquote", "pre", "section", "article", "header", "footer", "address"}
+    | {"dl", "dt", "dd", "figcaption", "caption", "hr", "table", "tr", "td", "th"}
+    | {f"h{level}" for level in range(1, 7)}
+)
+_LIST_TYPES: Final = {
+    **dict.fromkeys(("a", "lower-alpha", "lower-latin"), "a."),
+    **dict.fromkeys(("A", "upper-alpha", "upper-latin"), "A."),
+    **dict.fromkeys(("i", "lower-roman"), "i."),
+    **dict.fromkeys(("I", "upper-roman"), "I."),
+}
+_NOTE_LINK: Final = re.compile(r"#_((?:ftn|edn)\d+)$")
+_PLAIN: Final = Run("")
+_PARAGRAPH: Final = Block("", BlockKind.paragraph, "")
+
+
+@dataclass(frozen=True)
+class _Context:
+    """What an element inherits: the text's style, the kind of block, and the depth of list nesting.
+
+    Where ``is_inline`` is true (in a cell or footnote), blocks become lines.
+    """
+
+    style: Run = _PLAIN
+    block: Block = _PARAGRAPH
+    heading: int | None = None
+    depth: int = 0
+    position: str = ""
+    is_inline: bool = False
+
+
+def read_html(source: str) -> Body:
+    """Return an HTML fragment's headings, blocks and losses. Nothing is fetched or executed."""
+    parser = html.HTMLParser(remove_comments=True, remove_pis=True, no_network=True, encoding="utf-8")
+    markup = re.sub(r"<!\[(?:if [^\]]*|endif)\]>|\0", "", source)  # Word's conditional comments.
+    page = markup if re.search(r"(?i)<body", markup) else f"<html><body>{markup}"
+    root = etree.fromstring(page.encode(errors="replace"), parser)
+    if parser.error_log.filter_from_fatals():
+        sentence = msg("The pasted text is nested too deeply. Paste it as plain text.")
+        raise ValidationError([FieldError("text", sentence)], sentence)
+    return _Reader(root).body
+
+
+def _parse_css(element: Any) -> dict[str, str]:
+    declarations = (part.partition(":") for part in element.get("style", "").lower().split(";"))
+    return {name.strip(): value.strip() for name, _, value in declarations}
+
+
+class _Reader:
+    def __init__(self, root: Any) -> None:
+        self.body = Body()
+        self._runs: list[Run] = []
+        self._styles: dict[int, str] = {}
+        """The style of the last Word list item at each level."""
+        linked = {match[1] for link in root.iter("a") if (match := _NOTE_LINK.search(link.get("href", "")))}
+        self._notes = {
+            element.get("id"): element for element in root.iter("div") if element.get("id") in linked
+        }
+        self._note_elements = set(self._notes.values())
+        self._read_children(root, _Context())
+        self._end_block(_Context())
+
+    def _end_block(self, context: _Context) -> None:
+        if context.is_inline:
+            self._runs.append(Run("\n"))
+            return
+        runs, self._runs = self._runs, []
+        if context.heading is not None:
+            self.body.add_heading(runs, context.heading)
+        elif text := write_inline(runs):
+            self.body.entries.append(replace(context.block, text=text))
+
+    def _add_text(self, text: str | None, context: _Context) -> None:
+        words = self.body.clean(re.sub(r"[ \t\r\n]+", " ", text or ""))
+        if context.position in {"super", "sub"}:
+            words, is_lost = to_script_digits(words, raised=context.position == "super")
+            if is_lost:
+                self.body.lose(Loss.raised_text, words)
+        self._runs.append(replace(context.style, text=words))
+
+    def _read_children(self, element: Any, context: _Context) -> None:
+        self._add_text(element.text, context)
+        number = int(start) if re.fullmatch(r"[0-9]{1,3}", start := element.get("start", "")) else 1
+        for child in element:
+            if child.tag == "li":
+                self._read_item(child, context, number)
+                number += 1
+            else:
+                self._read(child, context)
+            self._add_text(child.tail, context)
+
+    def _read(self, element: Any, outer: _Context) -> None:
+        tag, css = str(element.tag), _parse_css(element)
+        loss = _find_loss(tag, css)
+        if tag in _IGNORED or element in self._note_elements or css.get("mso-list") == "ignore":
+            return
+        if loss is not None:
+            self.body.lose(loss, "".join(element.itertext()) or element.get("alt", ""))
+        elif tag == "br":
+            self._runs.append(Run("\n"))
+        elif tag == "a" and re.search(r"#_(?:ftn|edn)", href := element.get("href", "")):
+            if (match := _NOTE_LINK.search(href)) and (note := self._notes.pop(match[1], None)) is not None:
+                self._runs.append(Run("", note=tuple(self._read_inline(note, _Context()))))
+        elif tag == "table" and not outer.is_inline:
+            self._end_block(outer)
+            self._read_table(element, outer)
+        elif tag in _BLOCK_TAGS:
+            self._read_block(element, css, outer)
+        else:
+            self._read_children(element, self._apply_style(element, css, outer))
+
+    def _apply_style(self, element: Any, css: dict[str, str], context: _Context) -> _Context:
+        style, tag = context.style, element.tag
+        weight = css.get("font-weight", "bold" if tag in {"b", "strong"} else "")
+        slant = css.get("font-style", "italic" if tag in {"i", "em", "cite"} else "")
+        if weight:
+            style = replace(style, bold=weight in {"bold", "bolder", "600", "700", "800", "900"})
+        if slant:
+            style = replace(style, italic=slant != "normal")
+        if tag == "a" and (href := element.get("href", "")) and not href.startswith("#"):
+            style = replace(style, link=clean_url(href))
+            if not style.link:
+                self.body.lose(Loss.link, "".join(element.itertext()))
+        if (tag == "u" or "underline" in css.get("text-decoration", "")) and not style.link:
+            self.body.lose(Loss.underline, "".join(element.itertext()))
+        position = {"sup": "super", "sub": "sub"}.get(tag) or css.get("vertical-align", context.position)
+        is_note_mark = (
+            any(_NOTE_LINK.search(link.get("href", "")) for link in element.iter("a"))
+            if tag == "sup"
+            else False
+        )
+        return replace(context, style=style, position="" if is_note_mark else position)
+
+    def _read_block(self, element: Any, css: dict[str, str], outer: _Context) -> None:
+        context, tag, names = self._apply_style(element, css, outer), element.tag, element.get("class", "")
+        if tag == "table":
+            self.body.lose(Loss.nested_table)
+        if outer.block.kind is BlockKind.item and tag not in {"ul", "ol"}:
+            self._read_children(element, context)  # An item is a single block.
+            self._runs.append(Run("\n"))
+            return
+        self._end_block(outer)
+        label = (
+            " ".join(
+                "".join(span.itertext()).strip()
+                for span in element.iter("span")
+                if _parse_css(span).get("mso-list") == "ignore"
+            )
+            if "level" in css.get("mso-list", "")
+            else ""
+        )
+        if re.fullmatch(r"h[1-6]", tag) or "MsoTitle" in names:
+            context = replace(context, heading=0 if "MsoTitle" in names else int(tag[1]))
+        elif tag == "blockquote" or "Quote" in names:
+            context = replace(context, block=Block("", BlockKind.quote, ""))
+        elif tag in {"ul", "ol"}:
+            context = replace(context, block=_PARAGRAPH, depth=outer.depth + 1)
+        if label:
+            item = (
+                None
+                if context.heading is not None or context.is_inline
+                else self._parse_word_label(label, css["mso-list"])
+            )
+            context = replace(context, block=item or context.block)
+            self._add_text("" if item else f"{label} ", context)
+        self._read_children(element, context)
+        self._end_block(context)
+
+    def _parse_word_label(self, label: str, list_property: str) -> Block | None:
+        """Return the item for a paragraph of a Word list, or None if no list style has such a label."""
+        match = re.search(r"level([1-9])", list_property)
+        level = int(match[1]) - 1 if match else 0
+        is_bullet = len(label) == 1 and (label in "onlØüv§" or not label.isalnum())  # Symbol fonts.
+        marker = lists.parse_marker("- x" if is_bullet else f"{label} x", self._styles.get(level, ""))
+        if marker is None or marker.rest != "x":
+            return None
+        self._styles[level] = marker.style
+        return Block("", BlockKind.item, "", marker.number, level=level, style=marker.style)
+
+    def _read_item(self, element: Any, outer: _Context, number: int) -> None:
+        parent = element.getparent()
+        kind = _parse_css(element).get("list-style-type") or _parse_css(parent).get("list-style-type")
+        style = (
+            _LIST_TYPES.get(kind or parent.get("type", ""), lists.DECIMAL)
+            if parent.tag == "ol"
+            else lists.BULLET
+        )
+        level = element.get("aria-level", "")
+        depth = int(level) if re.fullmatch(r"[1-9]", level) else max(outer.depth, 1)
+        item = Block("", BlockKind.item, "", number, level=depth - 1, style=style)
+        self._end_block(outer)
+        if outer.is_inline:
+            self._add_text(
+                f"{lists.format_label(style if lists.can_number(style, number) else lists.BULLET, number)} ",
+                outer,
+            )
+        context = replace(self._apply_style(element, _parse_css(element), outer), block=item)
+        self._read_children(element, context)
+        self._end_block(context)
+
+    def _read_inline(self, element: Any, context: _Context) -> list[Run]:
+        outer, self._runs = self._runs, []
+        self._read_children(element, replace(context, is_inline=True, heading=None))
+        runs, self._runs = self._runs, outer
+        return runs
+
+    def _read_table(self, table: Any, context: _Context) -> None:
+        for caption in table.iterchildren("caption"):
+            self._read(caption, context)
+        covered: dict[int, int] = {}  # The last row that a merged cell covers, by column.
+        for number, row in enumerate(table.xpath("tr | */tr")):
+            cells, column = list(row.iterchildren("td", "th")), 0
+            header = row.getparent().tag == "thead" or all(cell.tag == "th" for cell in cells)
+            for cell in cells:
+                while covered.get(column, -1) >= number:
+                    column += 1
+                across, down = (_parse_span(cell.get(name, "")) for name in ("colspan", "rowspan"))
+                if across * down > 1:
+                    self.body.lose(Loss.merged_cells)
+                text = write_inline(self._read_inline(cell, context))
+                self.body.entries.append(
+                    Block("", BlockKind.cell, text, row=number, column=column, header=header)
+                )
+                covered |= dict.fromkeys(range(column, column + min(across, MAX_COLUMNS)), number + down - 1)
+
+
+def _find_loss(tag: str, css: dict[str, str]) -> Loss | None:
+    if "line-through" in css.get("text-decoration", "") + css.get("text-decoration-line", ""):
+        return Loss.struck_text
+    return Loss.hidden_text if css.get("display") == "none" and tag not in _IGNORED else _LOST.get(tag)
+
+
+def _parse_span(value: str) -> int:
+    return int(value) if re.fullmatch(r"[1-9][0-9]{0,2}", value) else 1

@@ -1,0 +1,135 @@
+"""What a letter cannot keep from an imported file or from pasted text, and how that is reported."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
+from enum import StrEnum, auto
+from typing import Final
+
+from portal.core.i18n.messages import LazyMessage, msg
+from portal.drafting.text.blocks import Entry, Heading
+from portal.drafting.text.document import find_unprintable
+from portal.drafting.text.inline import Run, iter_links, to_plain_text, write_inline
+
+MAX_EXAMPLES: Final = 20
+"""Maximum number of affected texts that a notice quotes."""
+MAX_EXAMPLE_LENGTH: Final = 300
+
+_RAISED: Final = str.maketrans("0123456789", "⁰¹²³⁴⁵⁶⁷⁸⁹")
+_LOWERED: Final = str.maketrans("0123456789", "₀₁₂₃₄₅₆₇₈₉")
+_ORDINAL: Final = re.compile(r"\s*(?:st|nd|rd|th|er|re|e|ème|o|a|[®™])?\s*")
+
+
+class Loss(StrEnum):
+    """A kind of content that is left out or changed. The values are the API's notice codes."""
+
+    tracked_changes = auto()
+    struck_text = auto()
+    hidden_text = auto()
+    comments = auto()
+    preamble = auto()
+    header = auto()
+    image = auto()
+    text_box = auto()
+    embedded = auto()
+    equation = auto()
+    symbol = auto()
+    ruby = auto()
+    link = auto()
+    underline = auto()
+    raised_text = auto()
+    merged_cells = auto()
+    nested_table = auto()
+    wide_table = auto()
+    heading_markup = auto()
+    invisible = auto()
+
+
+LOSS_MESSAGES: Final[Mapping[Loss, LazyMessage]] = {
+    Loss.tracked_changes: msg("The file has tracked changes. All of them were accepted."),
+    Loss.struck_text: msg("Text that is struck through was left out."),
+    Loss.hidden_text: msg("Hidden text was left out."),
+    Loss.comments: msg("Comments were left out."),
+    Loss.preamble: msg(
+        "The lines above the letter were left out. The date, sender and recipients are added for you."
+    ),
+    Loss.header: msg("Page headers and footers were left out."),
+    Loss.image: msg("Images and drawings were left out."),
+    Loss.text_box: msg("Text boxes were left out."),
+    Loss.embedded: msg("An embedded document was left out."),
+    Loss.equation: msg("Equations were left out."),
+    Loss.symbol: msg("Characters from symbol fonts were left out."),
+    Loss.ruby: msg("Phonetic guides (ruby) were left out."),
+    Loss.link: msg("Links other than http, https and mailto became plain text."),
+    Loss.underline: msg("Underlining was removed. Use bold or italic instead."),
+    Loss.raised_text: msg("Superscript and subscript letters became ordinary letters."),
+    Loss.merged_cells: msg("Merged table cells were split."),
+    Loss.nested_table: msg("A table inside a table became lines of text."),
+    Loss.wide_table: msg("A table with too many columns became paragraphs."),
+    Loss.heading_markup: msg("A link or footnote in a heading became plain text."),
+    Loss.invisible: msg("Invisible characters were left out."),
+}
+
+
+@dataclass
+class Body:
+    """The headings and blocks that a reader found, and the (loss, affected text) pairs that it reports."""
+
+    entries: list[Entry] = field(default_factory=list)
+    losses: list[tuple[Loss, str]] = field(default_factory=list)
+
+    def lose(self, loss: Loss, text: str = "") -> None:
+        self.losses.append((loss, text))
+
+    def add_heading(self, runs: Sequence[Run], level: int) -> None:
+        """Add a heading, which is plain text. Its footnotes are put in parentheses."""
+        text = " ".join(to_plain_text(write_inline(runs), notes=True).split("\n"))
+        if any(iter_links(runs)) or any(run.note for run in runs):
+            self.lose(Loss.heading_markup, text)
+        if text:
+            self.entries.append(Heading(text, level))
+
+    def clean(self, text: str) -> str:
+        """Return *text* without the invisible characters that a letter must not contain."""
+        if text.isprintable():
+            return text
+        kept = "".join(char for char in text if char.isspace() or find_unprintable(char) is None)
+        if kept != text:
+            self.lose(Loss.invisible)
+        return kept
+
+
+@dataclass(frozen=True)
+class ImportNotice:
+    """One kind of loss, how often it occurred, and the first texts that it affected."""
+
+    loss: Loss
+    count: int
+    examples: tuple[str, ...]
+
+    @property
+    def message(self) -> LazyMessage:
+        return LOSS_MESSAGES[self.loss]
+
+
+def summarize_losses(losses: Iterable[tuple[Loss, str]]) -> tuple[ImportNotice, ...]:
+    """Group (loss, affected text) pairs into one notice for each kind, the most important first."""
+    texts: dict[Loss, list[str]] = {loss: [] for loss in Loss}
+    for loss, text in losses:
+        words = " ".join("".join(char for char in text if char.isprintable() or char.isspace()).split())
+        texts[loss].append(words if len(words) <= MAX_EXAMPLE_LENGTH else words[:MAX_EXAMPLE_LENGTH] + "…")
+    return tuple(
+        ImportNotice(loss, len(found), tuple(dict.fromkeys(filter(None, found)))[:MAX_EXAMPLES])
+        for loss, found in texts.items()
+        if found
+    )
+
+
+def to_script_digits(text: str, *, raised: bool) -> tuple[str, bool]:
+    """Write the digits of superscript or subscript *text* as such (m², CO₂).
+
+    Also return whether other characters lose their position. That of an ordinal suffix does not matter.
+    """
+    return text.translate(_RAISED if raised else _LOWERED), not _ORDINAL.fullmatch(re.sub("[0-9]", "", text))

@@ -1,0 +1,185 @@
+"""Read Markdown and plain text.
+
+Blocks are split by the parser of the editing format, because CommonMark has no lettered lists. Inline markup
+is parsed by markdown-it, with Pandoc's two kinds of footnote added.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from functools import cache
+from typing import Any, Final
+
+from markdown_it import MarkdownIt
+from markdown_it.helpers import parseLinkLabel
+from markdown_it.rules_inline import StateInline
+from markdown_it.token import Token
+
+from portal.drafting.imports.conventions import is_closing
+from portal.drafting.imports.losses import Body, Loss
+from portal.drafting.text.blocks import Entry, Heading
+from portal.drafting.text.document import Block, BlockKind
+from portal.drafting.text.inline import Run, clean_url, write_inline
+from portal.drafting.text.lists import parse_marker
+from portal.drafting.text.plain_text import SourceParser
+
+_NOTE_DEFINITION: Final = re.compile(r"^\[\^([^\]\s]{1,40})\]:[ \t]*(.*(?:\n+(?: {2,}|\t).*)*)", re.MULTILINE)
+_NOTE_REFERENCE: Final = re.compile(r"\[\^([^\]\s]{1,40})\]")
+_LINK_DEFINITION: Final = re.compile(
+    r"^\[([^\]\n]{1,200})\]:[ \t]*<?(\w+:[^\s>]+)>?(?:[ \t]+[\"'(].*)?$", re.MULTILINE
+)
+_SETEXT_HEADING: Final = re.compile(r"^(?![|#])(\S.*)\n(?:(={3,})|-{3,})[ \t]*$", re.MULTILINE)
+_RULE_OR_FENCE: Final = re.compile(r"^ {0,3}(?:([-*_])(?: ?\1){2,}|```\w*|~~~\w*)[ \t]*$", re.MULTILINE)
+_TABLE_RULE: Final = re.compile(r"[ :|-]*-[ :]*\|[ :|-]*")
+_FRONT_MATTER: Final = re.compile(r"\A---\n((?:[\w-]+:.*\n)+)---\n")
+_CJK_BOLD: Final = re.compile(r"\*\*([^*\n]{1,500})\*\*")
+_MAX_WRAPPED_LINE: Final = 100
+"""Plain text with a longer line is not hard-wrapped, so each of its lines is a paragraph."""
+
+
+def read_markdown(source: str) -> Body:
+    """Return the headings and blocks of a Markdown text, and what was lost."""
+    body = Body()
+    if front_matter := _FRONT_MATTER.match(source):
+        title = re.search(r"(?m)^(?:title|subject):\s*[\"']?(.*?)[\"']?$", front_matter[1])
+        body.lose(Loss.preamble, front_matter[1])
+        source = (f"# {title[1]}\n\n" if title else "") + source[front_matter.end() :]
+    referenced = set(re.findall(r"\[\^([^\]\s]{1,40})\](?!:)", source))
+    notes = {name: text for name, text in _NOTE_DEFINITION.findall(source) if name in referenced}
+    source = _NOTE_DEFINITION.sub(lambda match: "" if match[1] in notes else match[0], source)
+    links = {name.upper(): {"href": url, "title": ""} for name, url in _LINK_DEFINITION.findall(source)}
+    source = _SETEXT_HEADING.sub(
+        lambda m: f"{'#' if m[2] else '##'} {m[1]}", _LINK_DEFINITION.sub("", source)
+    )
+    source = "\n".join(_prepare_lines(_RULE_OR_FENCE.sub("", source).split("\n")))
+    environment = {"references": links, "notes": notes}
+    for entry in _count_repeated_numbers(SourceParser(source, imported=True).entries):
+        text = entry.text.replace("\\|", "|")
+        runs = _to_runs(_get_parser().parseInline(text, environment)[0].children or (), body)
+        if isinstance(entry, Heading):
+            body.add_heading(runs, entry.level)
+        else:
+            body.entries.append(replace(entry, id="", text=write_inline(runs)))
+    return body
+
+
+def read_plain_text(text: str) -> Body:
+    """Like `read_markdown`, but keep the line breaks that are not the result of wrapping."""
+    lines = [line.rstrip() for line in text.split("\n")]
+    longest = max((len(line) for line in lines if not line.startswith("|")), default=0)
+    is_wrapped = longest <= _MAX_WRAPPED_LINE and "" in lines[1:-1]
+    result = []
+    for line, following in zip(lines, [*lines[1:], ""], strict=True):
+        if "\t" in line.strip() and parse_marker(line.strip()) is None:  # Copied from a table.
+            result.append("| " + line.replace("|", "\\|").replace("\t", " | ") + " |")
+        elif not following or line.startswith("|") or _SETEXT_HEADING.match(f"{line}\n{following}"):
+            result.append(line)
+        elif not is_wrapped:
+            result += [line, ""]
+        else:
+            is_full = len(line) + len(following.split()[0]) >= max(longest - 2, 38) and not is_closing(
+                following
+            )
+            result.append(line if is_full else line + "  ")
+    return read_markdown("\n".join(result))
+
+
+def _prepare_lines(lines: Sequence[str]) -> Iterator[str]:
+    """Write hard line breaks as ``<br>``, and add the outer pipes that a table may omit."""
+    in_table = False
+    for line, following in zip(lines, [*lines[1:], ""], strict=True):
+        in_table = "|" in line and (in_table or _TABLE_RULE.fullmatch(following) is not None)
+        if in_table:
+            yield "|" + line.strip().removeprefix("|").removesuffix("|") + "|"
+        elif line.strip() and following.strip() and line.endswith(("  ", "\\")):
+            yield line.rstrip().removesuffix("\\") + "<br>"
+        else:
+            yield re.sub(r"(?i)<br ?/?>", "<br>", line)
+
+
+def _count_repeated_numbers(entries: Sequence[Entry]) -> Iterator[Entry]:
+    """Renumber a list whose items are all written as "1.", as Markdown does."""
+    last: dict[int, tuple[Block, int]] = {}
+    for entry in entries:
+        if not (isinstance(entry, Block) and entry.kind is BlockKind.item):
+            last = {}
+            yield entry
+            continue
+        before, number = last.get(entry.level, (None, 0))
+        is_repeated = before is not None and (before.style, before.number) == (entry.style, entry.number)
+        number = number + 1 if is_repeated else entry.number or 0
+        last = {level: item for level, item in last.items() if level < entry.level} | {
+            entry.level: (entry, number)
+        }
+        yield replace(entry, number=number or None)
+
+
+@cache
+def _get_parser() -> MarkdownIt:
+    parser = MarkdownIt("commonmark", {"html": False}).enable("strikethrough")
+    parser.validateLink = bool  # type: ignore[method-assign,assignment]  # `_to_runs` reports unsafe links.
+    parser.inline.ruler.before("link", "footnote", _parse_footnote)
+    parser.inline.ruler.before("emphasis", "cjk_bold", _parse_cjk_bold)
+    return parser
+
+
+def _parse_footnote(state: StateInline, silent: bool) -> bool:
+    """Parse ``^[text]`` or ``[^name]`` into a token whose children are the footnote's content."""
+    reference = _NOTE_REFERENCE.match(state.src, state.pos)
+    if reference and reference[1] in state.env.get("notes", ()):
+        text, end = " ".join(state.env["notes"][reference[1]].split()), reference.end()
+    elif state.src.startswith("^[", state.pos) and (close := parseLinkLabel(state, state.pos + 1)) > 0:
+        text, end = state.src[state.pos + 2 : close], close + 1
+    else:
+        return False
+    if state.env.get("in_note"):
+        return False
+    if not silent:
+        inner: Any = {"references": state.env["references"], "in_note": True}
+        state.push("footnote", "", 0).children = state.md.parseInline(text, inner)[0].children
+    state.pos = end
+    return True
+
+
+def _parse_cjk_bold(state: StateInline, silent: bool) -> bool:
+    """Parse bold text that starts or ends with CJK punctuation, which CommonMark leaves as asterisks."""
+    match = _CJK_BOLD.match(state.src, state.pos, state.posMax)
+    if silent or match is None or not (match[1][0] in "「『（【" or match[1][-1] in "」』）】。、"):
+        return False
+    if state.src.count("**", 0, state.pos) % 2:
+        return False
+    state.push("strong_open", "", 0)
+    state.push("group", "", 0).children = state.md.parseInline(match[1], state.env)[0].children
+    state.push("strong_close", "", 0)
+    state.pos = match.end()
+    return True
+
+
+def _to_runs(tokens: Sequence[Token], body: Body) -> list[Run]:
+    runs: list[Run] = []
+    depth = {"strong": 0, "em": 0, "s": 0}
+    link = ""
+    for token in tokens:
+        name, _, edge = token.type.rpartition("_")
+        style = Run("", depth["strong"] > 0, depth["em"] > 0, link)
+        if name in depth:
+            depth[name] += 1 if edge == "open" else -1
+        elif name == "link":
+            link = clean_url(url := str(token.attrGet("href") or ""))
+            if url and not link:
+                body.lose(Loss.link, url)
+        elif token.type == "image":
+            body.lose(Loss.image, token.content)
+        elif depth["s"]:
+            body.lose(Loss.struck_text, token.content)
+        elif token.type == "footnote":
+            runs.append(Run("", note=tuple(_to_runs(token.children or (), body))))
+        elif token.type == "group":
+            runs += [replace(run, bold=True) for run in _to_runs(token.children or (), body)]
+        else:
+            runs.append(
+                replace(style, text="\n" if token.type.endswith("break") else body.clean(token.content))
+            )
+    return runs

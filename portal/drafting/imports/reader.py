@@ -1,0 +1,152 @@
+"""Import a letter from a file or from text: choose the reader, then recognize the letter's parts."""
+
+from __future__ import annotations
+
+import codecs
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
+from itertools import groupby, pairwise
+from pathlib import PurePath
+from typing import Final
+
+from portal.core.errors import FieldError, ValidationError
+from portal.core.i18n.messages import msg
+from portal.drafting.docx.package import MAX_BYTES, make_file_error, open_docx
+from portal.drafting.imports.conventions import find_letter_parts
+from portal.drafting.imports.docx import WordBody, read_docx
+from portal.drafting.imports.languages import detect_language
+from portal.drafting.imports.losses import Body, ImportNotice, Loss, summarize_losses
+from portal.drafting.imports.markdown import read_markdown, read_plain_text
+from portal.drafting.text.blocks import Entry, Heading, build_sections, fill_rows, group_rows, number_demands
+from portal.drafting.text.document import MAX_COLUMNS, MAX_LINE, MAX_TOTAL, Block, BlockKind, Document
+from portal.drafting.text.inline import Run, to_plain_text, write_inline
+from portal.drafting.text.plain_text import MAX_SOURCE, ParsedText, text_to_source
+
+FILE_SUFFIXES: Final = (".docx", ".md", ".markdown", ".txt")
+_OTHER_FORMATS: Final = {b"%PDF": "PDF", b"{\\rtf": "RTF"}
+
+
+@dataclass(frozen=True)
+class ImportedLetter:
+    """A letter's text by language, and what the import left out.
+
+    There are several languages only in a Word file that Rensho exported. A subject may be empty.
+    """
+
+    texts: Mapping[str, ParsedText]
+    notices: tuple[ImportNotice, ...] = ()
+
+    def to_document(self, default_subject: str) -> Document:
+        """Return the document, which may still have errors. Its first language prevails."""
+        return Document(
+            languages=tuple(self.texts),
+            prevails=next(iter(self.texts)),
+            subject={language: text.subject or default_subject for language, text in self.texts.items()},
+            sections={language: text.sections for language, text in self.texts.items()},
+        )
+
+
+def import_file(data: bytes, name: str, language: str | None = None) -> ImportedLetter:
+    """Import a .docx, .md or .txt file. The language is detected unless it is given.
+
+    Raises `ValidationError` if the file is damaged, encrypted, too large, empty or of another type.
+    """
+    suffix = PurePath(name).suffix.lower()
+    if len(data) > MAX_BYTES:
+        raise make_file_error(msg("The file is larger than %(most)s MB.", most=MAX_BYTES // 2**20))
+    if other := next((kind for start, kind in _OTHER_FORMATS.items() if data.startswith(start)), None):
+        raise make_file_error(
+            msg("A %(kind)s file cannot be imported. Save it as .docx, or paste its text.", kind=other)
+        )
+    if data and (suffix in {".docx", ".doc"} or data.startswith((b"PK\3\4", b"\xd0\xcf\x11\xe0"))):
+        return build_letter(read_docx(open_docx(data, allow_linked=True)), language)
+    if suffix and suffix not in FILE_SUFFIXES:
+        raise make_file_error(msg("Choose a Word (.docx), Markdown (.md) or text (.txt) file."))
+    return import_text(_decode(data), language, markdown=suffix in {".md", ".markdown"})
+
+
+def import_text(text: str, language: str | None = None, *, markdown: bool = False) -> ImportedLetter:
+    """Import Markdown or plain text. Raises `ValidationError` if empty or too long."""
+    return build_letter(read_text(text, markdown=markdown), language)
+
+
+def read_text(text: str, *, markdown: bool = False) -> Body:
+    """Return the headings and blocks of a text. Raises `ValidationError` if it is too long."""
+    if len(text) > MAX_SOURCE:
+        raise make_file_error(msg("The letter has more than %(most)s characters.", most=MAX_TOTAL))
+    lines = "\n".join(text.splitlines())
+    return read_markdown(lines) if markdown else read_plain_text(lines)
+
+
+def _decode(data: bytes) -> str:
+    """Decode UTF-8, UTF-16 with a byte order mark, or what Windows saves in Japan and in the West."""
+    encodings = (
+        ["utf-16"]
+        if data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
+        else ["utf-8-sig", "cp932", "cp1252"]
+    )
+    for encoding in encodings:
+        try:
+            text = data.decode(encoding)
+        except UnicodeDecodeError:
+            continue
+        is_plausible = {"cp932": detect_language(text) == "ja", "cp1252": _is_mostly_ascii(text)}
+        if "\0" not in text and is_plausible.get(encoding, True):
+            return text
+    raise make_file_error(msg("The file is not readable text. Save it as UTF-8 or as a Word file (.docx)."))
+
+
+def _is_mostly_ascii(text: str) -> bool:
+    return 4 * sum(not char.isascii() for char in text) < len(text)
+
+
+def build_letter(body: Body, language: str | None = None) -> ImportedLetter:
+    """Recognize the letter's language and parts. Raises `ValidationError` if empty or too long."""
+    if isinstance(body, WordBody) and 0 in body.languages:
+        texts = dict(_split_export(body))
+    else:
+        parts = find_letter_parts(body.entries)
+        for line in parts.preamble:
+            body.lose(Loss.preamble, line)
+        text = ParsedText(parts.subject, build_sections(fit_to_model(parts.entries, body)))
+        words = " ".join([text.subject, *(to_plain_text(entry.text) for entry in parts.entries)])
+        texts = {language or detect_language(words): text}
+    if not any(text.subject or text.sections for text in texts.values()):
+        sentences = [msg("There is no text to import."), *(n.message for n in summarize_losses(body.losses))]
+        raise ValidationError([FieldError("file", sentence) for sentence in sentences], sentences[0])
+    if any(len(text_to_source(text, code)) > MAX_SOURCE for code, text in texts.items()):
+        raise make_file_error(msg("The letter has more than %(most)s characters.", most=MAX_TOTAL))
+    return ImportedLetter(texts, summarize_losses(body.losses))
+
+
+def _split_export(body: WordBody) -> Iterator[tuple[str, ParsedText]]:
+    for start, end in pairwise([*body.languages, len(body.entries)]):
+        subject, *entries = body.entries[start:end]
+        fitted = number_demands(fit_to_model(entries, body, rank_headings=False))
+        yield body.languages[start], ParsedText(subject.text, build_sections(fitted))
+
+
+def fit_to_model(entries: Sequence[Entry], body: Body, *, rank_headings: bool = True) -> list[Entry]:
+    """Make the top heading level 1, and turn overlong headings and overwide tables into paragraphs."""
+    levels = sorted({entry.level for entry in entries if isinstance(entry, Heading)})
+    fitted: list[Entry] = []
+    for is_table, group in groupby(entries, lambda entry: isinstance(entry, Block) and entry.is_cell):
+        if is_table:
+            fitted += _fit_table(fill_rows(entry for entry in group if isinstance(entry, Block)), body)
+            continue
+        for entry in group:
+            if isinstance(entry, Block):
+                fitted += [entry] if entry.text else []
+            elif len(entry.text) > MAX_LINE:
+                fitted.append(Block("", BlockKind.paragraph, write_inline([Run(entry.text, bold=True)])))
+            else:
+                fitted.append(replace(entry, level=levels.index(entry.level) + 1) if rank_headings else entry)
+    return fitted
+
+
+def _fit_table(cells: list[Block], body: Body) -> list[Block]:
+    if all(cell.column < MAX_COLUMNS for cell in cells):
+        return cells
+    body.lose(Loss.wide_table)
+    rows = (" | ".join(cell.text for cell in row if cell.text) for row in group_rows(cells))
+    return [Block("", BlockKind.paragraph, text) for text in rows if text]

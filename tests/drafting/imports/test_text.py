@@ -1,0 +1,164 @@
+"""Markdown, plain text and pasted HTML become a letter, and every loss is reported."""
+
+import pytest
+
+from portal.core.errors import ValidationError
+from portal.drafting.imports.conventions import is_closing, is_salutation
+from portal.drafting.imports.html import read_html
+from portal.drafting.imports.languages import detect_language
+from portal.drafting.imports.reader import build_letter, import_file, import_text
+from tests.drafting.letters import ENGLISH, GERMAN, JAPANESE, to_source
+
+
+def losses(imported):
+    return {notice.loss.value: notice.examples for notice in imported.notices}
+
+
+def test_an_english_letter_keeps_its_structure():
+    imported = import_text(ENGLISH, markdown=True)
+    assert (list(imported.texts), imported.notices) == (["en"], ())
+    expected = (
+        ENGLISH.replace("**Re: Harbour fees for 2027**", "# Harbour fees for 2027")
+        .replace("Commissioner,", "Commissioner, {.salutation}")
+        .replace("Defer the fees.", "Defer the fees. {.list}")
+        .replace("sincerely,", "sincerely, {.closing}")
+    )
+    assert to_source(imported) == expected.replace("\n\n", "\n")
+    assert import_text(ENGLISH) == imported, "pasted as plain text"
+
+
+@pytest.mark.parametrize(
+    ("text", "language", "start", "end", "preamble"),
+    [
+        (GERMAN, "de", "# Betreff: Hafengebühren für das Jahr 2027\nSehr geehrte Frau Ministerin, {.salutation}\nwir", "Grüßen {.closing}\n", "Musterweg 1"),
+        (JAPANESE, "ja", "# 港湾使用料の改定に関する要望書\n拝啓 {.salutation}\n時下ますますご清栄のこととお慶び申し上げます。\nさて、**「新料金」**の", "以上 {.closing}\n", "2026年12月1日"),
+    ],
+    ids=["de", "ja"],
+)  # fmt: skip
+def test_the_parts_of_a_letter_are_recognized(text, language, start, end, preamble):
+    imported = import_text(text, markdown=True)
+    assert list(imported.texts) == [language]
+    assert to_source(imported).startswith(start)
+    assert to_source(imported).endswith(end)
+    assert preamble in losses(imported)["preamble"][0]
+
+
+def test_a_wrapped_email_keeps_only_its_real_line_breaks():
+    text = (
+        "Subject: Fees\nDear Sir or Madam,\nWe write about the fees that your office announced in November, which\n"
+        "our members cannot pay.\n\nKind regards,\nAiko Mori\nChair"
+    )
+    assert to_source(import_text(text)) == (
+        "# Fees\nDear Sir or Madam, {.salutation}\n"
+        "We write about the fees that your office announced in November, which our members cannot pay.\n"
+        "Kind regards,<br>Aiko Mori<br>Chair {.closing}\n"
+    )
+
+
+def test_text_without_letter_formulas_loses_nothing():
+    imported = import_text("Short first line\n\nSecond line.\n\nBerth\tFee\nNorth\t12")
+    assert to_source(imported) == "# \nShort first line\nSecond line.\n| Berth | Fee |\n| North | 12 |\n"
+
+
+def test_other_markdown_is_converted_or_reported():
+    text = (
+        "Fees\n====\n\n_One_ __two__ <https://a.example> [three][r][^n] ~~old~~ ![Map](m.png) [x](javascript:alert(1))"
+        " a\u200bb.\n\n1. a\n1. b\n\nA | B\n--|--\n1 \\| 2 | 3\n\n[r]: https://b.example\n[^n]: A *note*.\n"
+    )
+    imported = import_text(text, markdown=True)
+    assert to_source(imported) == (
+        "# Fees\n*One* **two** [https://a.example](https://a.example) [three](https://b.example)^[A *note*.] x ab.\n"
+        "1. a {.list}\n2. b\n| A | B |\n|---|---|\n| 1 &#124; 2 | 3 |\n"
+    )
+    assert losses(imported) == {
+        "struck_text": ("old",), "image": ("Map",), "link": ("javascript:alert(1)",), "invisible": (),
+    }  # fmt: skip
+
+
+def test_an_overwide_table_becomes_paragraphs():
+    imported = import_text("|" + "x|" * 13, markdown=True)
+    assert to_source(imported).count("x") == 13
+    assert list(losses(imported)) == ["wide_table"]
+
+
+WORD_HTML = """<html><head><style>p{color:red}</style></head><body><!--StartFragment-->
+<p class=MsoNormal>An area of 3 m<sup>2</sup> is <b>too
+small</b>.<a href="#_ftn1" name="_ftnref1"><span><![if !supportFootnotes]>[1]<![endif]></span></a><o:p></o:p></p>
+<p class=MsoListParagraph style='mso-list:l0 level1 lfo1'><![if !supportLists]><span style='mso-list:Ignore'>4.<span>&nbsp;</span></span><![endif]>Defer</p>
+<p class=MsoListParagraph style='mso-list:l0 level2 lfo1'><![if !supportLists]><span style='mso-list:Ignore'>a)<span>&nbsp;</span></span><![endif]>ferries</p>
+<p style='mso-list:l1 level1 lfo2'><span style='font-family:Symbol'><span style='mso-list:Ignore'>·</span></span>Meet</p>
+<div style='mso-element:footnote' id=ftn1><p><a href="#_ftnref1" name="_ftn1">[1]</a> The <i>survey</i>.</p></div></body></html>"""
+DOCS_HTML = """<meta charset="utf-8"><b style="font-weight:normal;" id="docs-internal-guid-1"><h2><span>Effect</span></h2>
+<p><span style="font-weight:400">Plain </span><span style="font-weight:700">bold</span> <a href="https://a.example"><span style="text-decoration:underline">link</span></a></p>
+<ol><li aria-level="1"><p><span>One</span></p></li><ol><li aria-level="2" style="list-style-type:lower-alpha"><p>Sub</p></li></ol><li><p>Two</p></li></ol>
+<table><tr><td colspan="2"><p>Wide</p></td><td>C</td></tr><tr><td><p>a</p><p>b</p></td><td></td><td>c</td></tr></table></b>"""
+
+
+@pytest.mark.parametrize(
+    ("html", "expected", "lost"),
+    [
+        (WORD_HTML, "An area of 3 m² is **too small**.^[The *survey*.]\n4. Defer {.list}\n    (a) ferries\n- Meet\n", []),
+        (DOCS_HTML, "Plain **bold** [link](https://a.example)\n1. One {.list}\n    a. Sub\n2. Two\n| Wide |  | C |\n| a<br>b |  | c |\n", ["merged_cells"]),
+        ('<p onclick="x()">A <script>alert(1)</script><a href="javascript:x()">b</a> <a href="data:text/html,x">c</a> <a href="mailto:d@a.example">d</a><img src="x"></p>', "A b c [d](mailto:d@a.example)\n", ["image", "link"]),
+    ],
+    ids=["Word", "Google Docs", "hostile"],
+)  # fmt: skip
+def test_pasted_html_is_reduced_to_the_model(html, expected, lost):
+    imported = build_letter(read_html(html))
+    assert to_source(imported).partition("\n")[2] == expected
+    assert list(losses(imported)) == lost
+
+
+def test_html_that_the_parser_would_cut_short_is_refused():
+    with pytest.raises(ValidationError, match="nested too deeply"):
+        read_html("<div>" * 3_000 + "The end.")
+
+
+@pytest.mark.parametrize(
+    ("text", "encoding"), [(JAPANESE, "cp932"), (GERMAN, "cp1252"), (GERMAN, "utf-16"), (JAPANESE, "utf-8-sig")], ids=lambda value: value[:9]
+)  # fmt: skip
+def test_text_files_are_read_as_windows_saves_them(text, encoding):
+    assert import_file(text.replace("\n", "\r\n").encode(encoding), "letter.md") == import_text(
+        text, markdown=True
+    )
+
+
+@pytest.mark.parametrize(
+    ("data", "name", "cause"),
+    [
+        (b"", "a.docx", "no text"),
+        (b"PK\3\4 cut off", "a.docx", "damaged"),
+        (b"\xd0\xcf\x11\xe0", "a.docx", "password"),
+        (b"x" * (10 * 2**20 + 1), "a.txt", "larger than 10 MB"),
+        (b"word " * 50_000, "a.txt", "more than 120000 characters"),
+        (b"%PDF-1.7", "a.docx", "PDF file cannot be imported"),
+        (b"a,b", "a.csv", "Choose a Word"),
+        ("안녕하세요 장관님".encode("euc-kr"), "a.txt", "Save it as UTF-8"),
+    ],
+    ids=lambda value: str(value)[:16],
+)
+def test_a_bad_file_is_refused_with_its_cause(data, name, cause):
+    with pytest.raises(ValidationError, match=cause):
+        import_file(data, name)
+
+
+@pytest.mark.parametrize(
+    ("text", "language"),
+    [
+        ("Nous vous demandons de reporter les frais pour une année.", "fr"),
+        ("Le pedimos que aplace las tasas para los puertos del norte.", "es"),
+        ("Example Motion Labs, Inc. に要望いたします。", "ja"),
+        ("我们请求推迟征收港口费用。", "zh"),
+        ("항만 요금 인상을 연기해 주십시오.", "ko"),
+        ("We write for 髙橋映像株式会社 and the other members of the association.", "en"),
+    ],
+)
+def test_the_language_is_detected(text, language):
+    assert detect_language(text) == language
+
+
+def test_ordinary_sentences_are_no_formulas():
+    assert is_salutation("Dear Mr. Mori and Dr. Okafor:")
+    assert not is_salutation("Dear prices are hurting printers. We ask you to act.")
+    assert not is_salutation("Minister Mori announced the fees in November")
+    assert not is_closing("Yours is the only office that can act.")
