@@ -9,7 +9,7 @@ import re
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final
 
-from portal.drafting.text.markup import parse_spans, strip_markup
+from portal.drafting.text.inline import to_plain_text
 
 _UNNAMED: Final[Mapping[str, str]] = {"en": "a member not named here", "ja": "ここに名を掲げない会員"}
 
@@ -70,7 +70,10 @@ def find_hidden_names(
     matches: list[str] = []
     for text in _iter_strings(value):
         # Search the source and the plain text, so that markup (*Aoba* Animation) cannot hide a name.
-        for variant in (text, strip_markup(text), *(span.text for span in parse_spans(text))):
+        for variant in (
+            text,
+            *(" ".join(to_plain_text(text, notes=notes).split("\n")) for notes in (False, True)),
+        ):
             matches += [name for name in pattern.findall(variant) if name in secret]
     return tuple(dict.fromkeys(matches))
 

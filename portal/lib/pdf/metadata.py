@@ -23,6 +23,16 @@ from portal.lib.pdf.text.font_subsets import PdfStream
 PRODUCER = "Rensho"
 
 
+@dataclass(frozen=True)
+class PdfLink:
+    """A link annotation: its page (from 1), box in points, ASCII URL, and description for screen readers."""
+
+    page: int
+    box: tuple[float, float, float, float]
+    url: str
+    description: str
+
+
 @dataclass
 class StructureNode:
     """An element of the structure tree, such as "P", "H1" or "Table" (ISO 32000-1, 14.8.4).
@@ -40,6 +50,7 @@ class StructureNode:
     box: tuple[float, float, float, float] | None = None
     kids: list[StructureNode | tuple[int, int]] = field(default_factory=list)
     name: str = ""
+    link: PdfLink | None = None
 
     def add(
         self,
@@ -88,6 +99,7 @@ class _Element(pdfdoc.PDFObject):
 
     def __init__(self, node: StructureNode, parent: Any, kids: list[Any]) -> None:
         self._node, self._parent, self._kids = node, parent, kids
+        self.annotation: Any = None
 
     def format(self, document: Any) -> bytes:
         numbers = document.idToObjectNumberAndVersion
@@ -103,7 +115,12 @@ class _Element(pdfdoc.PDFObject):
                 kids.append(str(kid[1]))
             else:
                 kids.append(f"<</Type/MCR/Pg {numbers[f'Page{kid[0]}'][0]} 0 R/MCID {kid[1]}>>")
-        out += f"/K[{' '.join(kids)}]"
+        if self.annotation is not None:
+            kids.append(f"<</Type/OBJR/Obj {numbers[self.annotation.name][0]} 0 R>>")
+        return f"{out}/K[{' '.join(kids)}]{self._format_attributes()}>>".encode("ascii")
+
+    def _format_attributes(self) -> str:
+        out = ""
         if self._node.name:
             out += f"/ID({self._node.name})"
         if self._node.scope:
@@ -115,7 +132,7 @@ class _Element(pdfdoc.PDFObject):
             out += f"/Lang({self._node.language})"
         if self._node.alternative:
             out += f"/Alt<FEFF{self._node.alternative.encode('utf-16-be').hex().upper()}>"
-        return out.encode("ascii") + b">>"
+        return out
 
 
 class StructureTree:
@@ -137,6 +154,7 @@ class StructureTree:
         root_reference = document.Reference(root)
         references: dict[int, Any] = {}
         notes: list[Any] = []
+        links: list[Any] = []  # Their entries in the parent tree, which follow those of the pages.
 
         def emit(node: StructureNode, parent: Any) -> Any:
             kids: list[Any] = []
@@ -146,6 +164,10 @@ class StructureTree:
                 # Zero-padded, because the name tree must be sorted.
                 node.name = f"note-{len(notes) // 2 + 1:06}"
                 notes.extend([PDFString(node.name), reference])
+            if node.link is not None:
+                key = len(self._pages) + len(links) // 2
+                element.annotation = _add_link_annotation(document, node.link, key)
+                links.extend([key, reference])
             kids += [kid if isinstance(kid, tuple) else emit(kid, reference) for kid in node.kids]
             return reference
 
@@ -155,14 +177,33 @@ class StructureTree:
             parents = PDFArray([references[id(node)] for node in self._pages[page]])
             numbers += [index, document.Reference(parents)]
             document.idToObject[f"Page{page}"].StructParents = index
-        root["ParentTree"] = document.Reference(PDFDictionary({"Nums": PDFArray(numbers)}))
-        root["ParentTreeNextKey"] = len(self._pages)
+        root["ParentTree"] = document.Reference(PDFDictionary({"Nums": PDFArray(numbers + links)}))
+        root["ParentTreeNextKey"] = len(self._pages) + len(links) // 2
         if notes:
             root["IDTree"] = document.Reference(PDFDictionary({"Names": PDFArray(notes)}))
         document.Catalog.StructTreeRoot = root_reference
         document.Catalog.MarkInfo = PDFDictionary({"Marked": "true"})
         for page in range(1, pages + 1):
             document.idToObject[f"Page{page}"].Tabs = PDFName("S")
+
+
+def _add_link_annotation(document: Any, link: PdfLink, parent_key: int) -> Any:
+    """Add a link annotation to its page, and return the reference to it."""
+    annotation = {
+        "Type": PDFName("Annot"),
+        "Subtype": PDFName("Link"),
+        "Rect": PDFArray([round(edge) for edge in link.box]),
+        "Border": PDFArray([0, 0, 0]),
+        "F": 4,  # Printable, as PDF/A requires.
+        "Contents": encode_pdf_string(link.description),
+        "StructParent": parent_key,
+        # Hexadecimal, so that no URL can look like a signature (see `encode_pdf_string`).
+        "A": PDFDictionary({"S": PDFName("URI"), "URI": _Hex(link.url.encode("ascii", "replace"))}),
+    }
+    reference = document.Reference(PDFDictionary(annotation))
+    page = document.idToObject[f"Page{link.page}"]
+    page.Annots = [*(page.Annots or ()), reference]
+    return reference
 
 
 def write_metadata(document: Any, about: PdfMetadata, attachments: Sequence[PdfAttachment]) -> None:

@@ -72,7 +72,8 @@ class FlowBlock(Protocol):
 class TextBlock:
     """A paragraph, heading or list item.
 
-    `label` is drawn at the left edge of the first line, and the text is indented by `indent`.
+    `label` is drawn at `label_indent` on the first line, and the text is indented by `indent`. `language_tag`
+    marks text in a language that has no font family of its own.
     """
 
     text: str
@@ -94,6 +95,8 @@ class TextBlock:
     bookmark: str = ""
     depth: int = 0  # The bookmark's level in the outline.
     parent: Callable[[PdfCanvas], StructureNode] | None = None
+    label_indent: float = 0.0
+    language_tag: str = ""
     _lines: list[tuple[tuple[GlyphRun, ...], float, float]] = field(default_factory=list)
     _node: StructureNode | None = None
 
@@ -177,7 +180,7 @@ class TextBlock:
         """Return the block's structure element, creating it when the first line is drawn."""
         if self._node is None:
             parent = self.parent(sheet) if self.parent else sheet.tags.root
-            self._node = parent.add(self.tag, language=self.style.language)
+            self._node = parent.add(self.tag, language=self.language_tag or self.style.language)
             if self.bookmark:
                 sheet.bookmark(self.bookmark, top + self.leading, self.depth)
         return self._node
@@ -189,7 +192,7 @@ class TextBlock:
     def _draw_label(self, sheet: PdfCanvas, x: float, y: float) -> None:
         if self.label:
             style = self.label_style or self.style
-            sheet.words(x, y, self.label, self.size, style=style, colour=self.colour)
+            sheet.words(x + self.label_indent, y, self.label, self.size, style=style, colour=self.colour)
 
 
 def count_stretchable_glyphs(runs: Sequence[GlyphRun]) -> int:
@@ -353,7 +356,7 @@ class _Paginator:
 
     def noted(self, block: FlowBlock, start: int, end: int) -> float:
         """Return the height that the footnotes of these slices need."""
-        return self._foot.needed(block.notes(start, end)) if isinstance(block, TextBlock) else 0.0
+        return self._foot.needed(_list_notes(block, start, end))
 
     def place(self, block: FlowBlock, heights: Sequence[float]) -> None:
         """Place the block at the current position, splitting it across pages as needed."""
@@ -376,8 +379,7 @@ class _Paginator:
                 end = max(end, min(count, start + 1))
             self.pages[-1].append(PlacedBlock(block, self._y, start, end))
             self._y -= sum(heights[start:end]) + repeated
-            if isinstance(block, TextBlock):
-                self._foot.take(block.notes(start, end), self.room)
+            self._foot.take(_list_notes(block, start, end), self.room)
             start = end
             if start < count:
                 self.turn()
@@ -389,6 +391,12 @@ class _Paginator:
             available -= heights[end]
             end += 1
         return end
+
+
+def _list_notes(block: FlowBlock, start: int, end: int) -> Sequence[TextBlock]:
+    """Return the footnotes of these slices, if the block is of a kind that has any."""
+    notes = getattr(block, "notes", None)
+    return () if notes is None else notes(start, end)
 
 
 def _longest_string(block: FlowBlock, start: int) -> str:

@@ -13,7 +13,8 @@ from dataclasses import dataclass, field
 from itertools import accumulate
 from typing import Final
 
-from portal.lib.pdf.canvas import PdfCanvas
+from portal.lib.pdf.canvas import Colour, PdfCanvas
+from portal.lib.pdf.metadata import PdfLink
 from portal.lib.pdf.pagination import TextBlock, count_stretchable_glyphs
 from portal.lib.pdf.text import line_breaks
 from portal.lib.pdf.text.bidi import find_visual_spans, has_right_to_left
@@ -29,6 +30,8 @@ _DOT_DIAMETER: Final = 0.17
 """The diameter of an emphasis dot, in ems."""
 _DOT_HEIGHT: Final = 1.04
 """The height of an emphasis dot's centre above the baseline, in ems."""
+_SLANT: Final = 0.2
+_LINK_COLOUR: Final[Colour] = (0.04, 0.25, 0.55)
 _SUPERSCRIPT_DIGITS: Final = str.maketrans("0123456789", "⁰¹²³⁴⁵⁶⁷⁸⁹")
 
 
@@ -39,16 +42,21 @@ def to_superscript(number: int) -> str:
 
 @dataclass(frozen=True)
 class TextSpan:
-    """A span of a paragraph in one style. If `note` is set, the text is that footnote's mark."""
+    """A span of a paragraph in one style. If `note` is set, the text is that footnote's mark.
+
+    `slanted` emphasizes a style that has no italic font, and `link` is an ASCII URL.
+    """
 
     text: str
     style: FontFamily
     note: TextBlock | None = None
+    slanted: bool = False
+    link: str = ""
 
     @property
     def dotted(self) -> bool:
         """Whether its Japanese characters get emphasis dots."""
-        return self.style.style == "serif-italic"
+        return self.style.style == "serif-italic" or self.slanted
 
 
 def get_emphasis_family(language: str) -> FontFamily:
@@ -85,7 +93,7 @@ class RichTextBlock(TextBlock):
         parts: list[str] = []
         at = 0
         for atom in line_breaks.split_unbreakable(self.text):
-            if at in marks and parts:
+            if at in marks and parts and not parts[-1].endswith("\n"):
                 parts[-1] += atom  # Keep a footnote mark with the preceding text.
             else:
                 parts.append(atom)
@@ -129,11 +137,35 @@ class RichTextBlock(TextBlock):
             for piece, runs in self._parts[number]:
                 if piece.note is not None:
                     piece.note.parent = lambda _: node
-                with sheet.marked(node if piece.note is None else node.add("Reference")):
-                    sheet.text(left, y, runs, self.size, colour=self.colour, extra=extra)
-                    if piece.dotted:
-                        self._dots(sheet, left, y, runs, extra)
-                left += (total_width(runs) + extra * count_stretchable_glyphs(runs)) * self.size / 1000
+                right = left + (total_width(runs) + extra * count_stretchable_glyphs(runs)) * self.size / 1000
+                element = (
+                    node.add("Link") if piece.link else node if piece.note is None else node.add("Reference")
+                )
+                with sheet.marked(element):
+                    self._draw_span(sheet, piece, runs, (left, y), extra)
+                if piece.link:
+                    box = (left, y - 0.3 * self.size, right, y + self.size)
+                    element.link = PdfLink(sheet.page, box, piece.link, piece.text)
+                    sheet.rule(left, y - 0.15 * self.size, right, weight=0.4, colour=_LINK_COLOUR)
+                left = right
+
+    def _draw_span(
+        self,
+        sheet: PdfCanvas,
+        piece: TextSpan,
+        runs: Sequence[GlyphRun],
+        origin: tuple[float, float],
+        extra: float,
+    ) -> None:
+        x, y = origin
+        is_skewed = piece.slanted and not any(map(is_full_width, piece.text))
+        if is_skewed:
+            sheet.put(f"q 1 0 {_SLANT} 1 {-_SLANT * y:.2f} 0 cm")
+        sheet.text(x, y, runs, self.size, colour=_LINK_COLOUR if piece.link else self.colour, extra=extra)
+        if is_skewed:
+            sheet.put("Q")
+        elif piece.dotted:
+            self._dots(sheet, x, y, runs, extra)
 
     def _dots(self, sheet: PdfCanvas, x: float, y: float, runs: Sequence[GlyphRun], extra: float) -> None:
         """Draw a dot above each Japanese letter or digit, as a zero-length line with round caps."""

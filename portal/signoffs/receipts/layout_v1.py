@@ -6,7 +6,7 @@ the redline PDF; ``tests/upgrade`` fails if a change to them alters a receipt.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from datetime import datetime
 from functools import partial
 from typing import Any, Final
@@ -46,19 +46,21 @@ _CHOICES: Final[Mapping[str, Mapping[Any, str]]] = {
 
 _Row = tuple[str, str]
 """A table row: the phrase key of its label, and its value."""
+LineLister = Callable[[document.Document, str], Iterable[RedlineRow]]
 
 
 def render_pdf(proof: Mapping[str, Any], language: str) -> bytes:
     """Render a proof document in one of `LANGUAGES`."""
-    return _render(proof, Wording(language))
+    return render_pages(proof, Wording(language), _list_letter_lines)
 
 
 def render_legacy_pdf(proof: Mapping[str, Any], language: str) -> bytes:
     """Reproduce a receipt that was printed from an operator's catalogue before layouts were versioned."""
-    return _render(proof, CatalogueWording(language))
+    return render_pages(proof, CatalogueWording(language), _list_letter_lines)
 
 
-def _render(proof: Mapping[str, Any], wording: Wording) -> bytes:
+def render_pages(proof: Mapping[str, Any], wording: Wording, list_lines: LineLister) -> bytes:
+    """Render a receipt, with the letter's text as *list_lines* returns it for each language."""
     receipt, language = proof["receipt"], wording.language
     title = replace_missing_glyphs(wording.format_phrase("title"), language)
     about = PdfMetadata(
@@ -72,12 +74,14 @@ def _render(proof: Mapping[str, Any], wording: Wording) -> bytes:
     sheet.attach(
         PdfAttachment(ATTACHMENT_NAME, "application/json", "Source", description, canonical_json(dict(proof)))
     )
-    pages = paginate_blocks(_build_blocks(proof, title, wording), FRAME)
+    pages = paginate_blocks(_build_blocks(proof, title, wording, list_lines), FRAME)
     draw_pages(sheet, pages, FRAME, partial(_draw_footer, f"{title} {receipt['digest'][:19]}…", wording))
     return sheet.finish()
 
 
-def _build_blocks(proof: Mapping[str, Any], title: str, wording: Wording) -> Iterator[FlowBlock | PageBreak]:
+def _build_blocks(
+    proof: Mapping[str, Any], title: str, wording: Wording, list_lines: LineLister
+) -> Iterator[FlowBlock | PageBreak]:
     receipt, language = proof["receipt"], wording.language
     act = receipt["act"]
     yield make_small_text(
@@ -119,7 +123,7 @@ def _build_blocks(proof: Mapping[str, Any], title: str, wording: Wording) -> Ite
     letter = document.document_from_json(proof["text"])
     for letter_language in letter.languages:
         yield PageBreak()
-        for line in _list_letter_lines(letter, letter_language):
+        for line in list_lines(letter, letter_language):
             yield from lay_out_redline_row(line, letter_language, language)
 
 

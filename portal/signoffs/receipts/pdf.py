@@ -3,8 +3,7 @@
 The pages depend only on that file, the layout and the language. Verification renders them again and compares
 bytes, so a released layout must never change. To change a receipt's wording, design or languages:
 
-- Copy ``layout_v1.py`` and ``layout_v1_labels.py`` to ``layout_v2…``, without the legacy renderer and
-  `CatalogueWording`, and edit the copies. Keep the attachment's name.
+- Add a module with copies of the parts that change, as ``layout_v2.py`` does. Keep the attachment's name.
 - Add the new layout to `LAYOUTS`. New receipts use the highest number; verification tries them all, so the
   PDF does not need to state its layout.
 - Add a baseline to ``tests/upgrade`` when it is released.
@@ -17,7 +16,7 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 from portal.core.i18n.messages import match_language
-from portal.signoffs.receipts import layout_v1
+from portal.signoffs.receipts import layout_v1, layout_v2
 
 PROOF_ATTACHMENT_NAME: Final = layout_v1.ATTACHMENT_NAME
 """The name of the embedded proof document."""
@@ -33,6 +32,7 @@ class ReceiptLayout:
 
 LAYOUTS: Final[Mapping[int, ReceiptLayout]] = {
     1: ReceiptLayout(layout_v1.render_pdf, layout_v1.LANGUAGES),
+    2: ReceiptLayout(layout_v2.render_pdf, layout_v2.LANGUAGES),
 }
 
 

@@ -12,6 +12,7 @@ from pyhanko.pdf_utils.reader import PdfFileReader
 
 from portal.letters.pdf.letter import render_letter_pdf
 from portal.letters.verification.pdf_reader import _serialize_object
+from tests.drafting.letters import ENGLISH, JAPANESE, import_document
 from tests.lib.pdf.examples import make_sample_letter
 
 
@@ -38,3 +39,29 @@ def document_digest(pdf):
 def test_a_letter_is_the_document_it_was(options, digest):
     record, schedule = make_sample_letter(**options)
     assert document_digest(render_letter_pdf({**record, "layout": 3}, schedule)) == digest
+
+
+@pytest.mark.parametrize(
+    ("options", "digest"),
+    [
+        ({"languages": ("en", "ja")}, "65a7e9622c3fb252e348716506e8f7b403272710810ede67f5474e7a6499f353"),
+        (
+            {"languages": ("ja",), "edition": "public", "rehearsal": True},
+            "4eecac3688c5d60edd3dc513d95213dee468acc6653948bcb14f18bb7413eb62",
+        ),
+    ],
+)
+def test_layout_4_is_frozen(options, digest):
+    record, schedule = make_sample_letter(**options)
+    assert document_digest(render_letter_pdf({**record, "layout": 4}, schedule)) == digest
+
+
+def test_layout_5_is_reproducible():
+    """Until layout 5 is released, a deliberate change may update this digest."""
+    record, schedule = make_sample_letter(languages=("en", "ja"))
+    sections = {
+        code: import_document(text).as_json()["sections"][code]
+        for code, text in (("en", ENGLISH), ("ja", JAPANESE))
+    }
+    pdf = render_letter_pdf({**record, "layout": 5, "sections": sections}, schedule)
+    assert document_digest(pdf) == "a64febb76ffc8cfcdc702a04e384ec38884c16679beb584aee3d3b4847532fe2"

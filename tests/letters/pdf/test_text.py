@@ -1,0 +1,57 @@
+"""Layout 5 prints any letter of the document model, as valid PDF/A and PDF/UA."""
+
+import subprocess
+
+import pytest
+from hypothesis import given
+
+from portal.drafting.text.plain_text import parse_source
+from portal.letters.pdf.letter import render_letter_pdf
+from tests.drafting.strategies import letter_texts
+from tests.lib.pdf.examples import make_sample_letter
+from tests.lib.pdf.poppler import extract_pdf_pages
+from tests.support.programs import require_program
+
+RECORD, SCHEDULE = make_sample_letter(languages=("en",))
+LONG_TABLE = "\n".join(
+    [
+        "# Fees\n\n### A skipped heading level\n\n***Both*** styles.\n\n- One\n    - [Two](https://a.example//ByteRange)\n",
+        "| Berth | Note |\n|---|---|",
+        *(f"| Berth {n} | Note {n}^[Source *{n}*.] |" for n in range(40)),
+        f"| Long | {'word ' * 950}end |\n|  |  |",
+    ]
+)
+
+
+def render(text):
+    sections = {"en": [section.as_json() for section in text.sections]}
+    return render_letter_pdf({**RECORD, "layout": 5, "sections": sections}, SCHEDULE)
+
+
+@given(letter_texts())
+def test_any_letter_can_be_printed(text):
+    assert render(text).startswith(b"%PDF-1.7")
+
+
+@pytest.mark.integration
+def test_a_long_table_repeats_its_header_and_keeps_its_footnotes(tmp_path):
+    pdf = render(parse_source(LONG_TABLE))
+    pages = [" ".join(page.split()) for page in extract_pdf_pages(pdf, "-layout")]
+    for number in range(40):
+        (page,) = (page for page in pages if f"Berth {number} Note" in page)
+        assert f"Source {number}." in page
+        assert "Berth Note" in page
+    assert sum(page.count("word") for page in pages) >= 950
+    assert b"/ByteRange" not in pdf, "it would look like a signature"
+    (tmp_path / "letter.pdf").write_bytes(pdf)
+    for flavour in ("3a", "ua1"):
+        command = [
+            require_program("verapdf"),
+            "-f",
+            flavour,
+            "--format",
+            "text",
+            "-v",
+            tmp_path / "letter.pdf",
+        ]
+        assert subprocess.run(command, capture_output=True, text=True, check=False).stdout.startswith("PASS")
