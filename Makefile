@@ -103,6 +103,15 @@ strings: $(VENV)/.dev ## update the translation catalogues and list untranslated
 pictures: $(VENV)/.dev $(CATALOGUES) ## take the screenshots in docs/ from a running demo
 	@$(BIN)/python -m tests.devtools.screenshots
 
+EDITOR_TOOLS := editor/node_modules/.package-lock.json
+$(EDITOR_TOOLS): editor/package-lock.json
+	@cd editor && npm ci --loglevel=error
+	@touch $@
+
+.PHONY: editor
+editor: $(EDITOR_TOOLS) ## rebuild static/editor from editor/src (needs Node.js)
+	@cd editor && npm run --silent build
+
 NPM := tests/browser/node_modules/.package-lock.json
 $(NPM): tests/browser/package-lock.json
 	@command -v npm >/dev/null 2>&1 || { echo "npm was not found; Debian, Ubuntu: apt install nodejs npm; macOS: brew install node"; exit 1; }

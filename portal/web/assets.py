@@ -9,6 +9,7 @@ from __future__ import annotations
 import gzip
 import re
 from dataclasses import dataclass
+from functools import lru_cache
 from hashlib import sha256
 from pathlib import Path
 from typing import Final
@@ -20,9 +21,11 @@ from portal.core.errors import NotFound
 from portal.web.access import public
 
 bp = Blueprint("assets", __name__)
-_BUNDLE_NAME = re.compile(r"rensho-[0-9a-f]{20}\.(css|js)")
+_BUNDLE_NAME = re.compile(r"(rensho|editor)-[0-9a-f]{20}\.(css|js)")
 
 TOKENS: Final = "vendor/design-tokens/tokens.css"
+EDITOR: Final = "editor/editor"
+"""The rich-text editor, which ``make editor`` builds. Only the pages that need it load it."""
 HTMX: Final = "vendor/htmx/htmx.min.js"
 
 _COMMENT: Final = re.compile(r"/\*.*?\*/\s*", re.DOTALL)
@@ -62,6 +65,7 @@ def bundle_js(static: Path) -> str:
     return "\n".join([(static / HTMX).read_text("utf-8"), *(f"(() => {{\n{text}}})();" for text in sources)])
 
 
+@lru_cache(maxsize=8)
 def build_asset(stem: str, kind: str, text: str) -> Asset:
     """Create an asset from *text*. Its name includes the first 80 bits of the content's SHA-256."""
     body = text.encode()
@@ -76,9 +80,11 @@ def file(name: str) -> ResponseReturnValue:
     assets: dict[str, Asset] = current_app.extensions["rensho-assets"]
     asset, is_current = assets.get(name), name in assets
     # The page came from a node with another version; ours is better than none.
-    if not is_current and _BUNDLE_NAME.fullmatch(name):
+    if not is_current and (match := _BUNDLE_NAME.fullmatch(name)):
         asset = next(
-            candidate for candidate in assets.values() if candidate.name.endswith(name.rpartition(".")[2])
+            other
+            for other in assets.values()
+            if other.name.startswith(match[1]) and other.name.endswith(match[2])
         )
     if asset is None:
         raise NotFound
@@ -92,13 +98,18 @@ def file(name: str) -> ResponseReturnValue:
 
 
 def init(app: Flask) -> None:
-    """Build the bundles and register the template globals ``style_address()`` and ``script_address()``."""
+    """Build the bundles and register the template globals that return their URLs."""
     static = Path(str(app.static_folder))
     style = build_asset("rensho", "css", bundle_css(static))
     code = build_asset("rensho", "js", bundle_js(static))
-    app.extensions["rensho-assets"] = {asset.name: asset for asset in (style, code)}
+    editor = {
+        kind: build_asset("editor", kind, (static / f"{EDITOR}.{kind}").read_text("utf-8"))
+        for kind in ("css", "js")
+    }
+    app.extensions["rensho-assets"] = {asset.name: asset for asset in (style, code, *editor.values())}
     app.register_blueprint(bp)
     app.jinja_env.globals.update(
         style_address=lambda: url_for("assets.file", name=style.name),
         script_address=lambda: url_for("assets.file", name=code.name),
+        editor_asset=lambda kind: url_for("assets.file", name=editor[kind].name),
     )

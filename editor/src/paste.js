@@ -1,0 +1,81 @@
+// Paste from other programs. The server reduces the clipboard to the document model and reports what it drops.
+import { Fragment, Slice } from "prosemirror-model";
+import { element, labels, pasteUrl } from "./labels.js";
+import { schema } from "./schema.js";
+
+/** Return form data with the hidden fields of `form` that `keep` accepts. */
+export function copyHiddenFields(form, keep = (name) => name === "csrf_token" || name === "acting_seat") {
+  const fields = [...form.querySelectorAll("input[type=hidden]")].filter((field) => keep(field.name));
+  const data = new FormData();
+  for (const field of fields) data.append(field.name, field.value);
+  return data;
+}
+
+function showNotices(target, notices) {
+  const items = notices.map(({ message, examples = [] }) =>
+    element("li", {}, message, ...examples.flatMap((text) => [" ", element("q", {}, text)])));
+  const note = element("div", { class: "note note-wait" }, element("p", {}, element("strong", {}, labels.losses)), element("ul", {}, ...items));
+  target.replaceChildren(...(items.length ? [note] : []));
+}
+
+/** Return the pasted blocks as lines, for a place that holds no blocks. */
+function toInlineSlice(content, parent) {
+  const { hard_break: lineBreak } = schema.nodes;
+  const isPlain = !parent.type.contentMatch.matchType(lineBreak);
+  const inline = [];
+  content.descendants((block) => {
+    if (!block.isTextblock) return true;
+    if (inline.length) inline.push(isPlain ? schema.text(" ") : lineBreak.create());
+    block.forEach((node) => {
+      const noteText = node.attrs.content?.map((part) => part.text ?? " ").join("");
+      const fits = parent.type.contentMatch.matchType(node.type);
+      inline.push(fits ? node.mark(isPlain ? [] : node.marks) : schema.text(noteText ? ` (${noteText})` : " "));
+    });
+    return false;
+  });
+  return new Slice(Fragment.from(inline), 0, 0);
+}
+
+function insertNodes(view, json) {
+  const content = Fragment.fromJSON(schema, json);
+  const { $from } = view.state.selection;
+  const takesBlocks = $from.parent.type === schema.nodes.paragraph && $from.node(-1).type === schema.nodes.body;
+  const isOpen = (node) => Number(node.type === schema.nodes.paragraph);
+  const slice = takesBlocks || !$from.parent.isTextblock
+    ? new Slice(content, isOpen(content.firstChild), isOpen(content.lastChild))
+    : toInlineSlice(content, $from.parent);
+  view.dispatch(view.state.tr.replaceSelection(slice).scrollIntoView());
+}
+
+/** Return the editor properties for pasting and dropping. Notices are shown in `status`. */
+export function createPasteProps(form, status) {
+  async function convert(view, html, text) {
+    const body = copyHiddenFields(form);
+    body.append(html ? "html" : "text", html || text);
+    form.setAttribute("aria-busy", "true");
+    let error = labels.paste_failed;
+    try {
+      const result = await (await fetch(pasteUrl, { method: "POST", body })).json();
+      error = result.error ?? error;
+      insertNodes(view, result.nodes);
+      showNotices(status, result.notices);
+    } catch {
+      view.pasteText(text);
+      showNotices(status, [{ message: error }]);
+    } finally {
+      form.removeAttribute("aria-busy");
+    }
+  }
+
+  function paste(view, event) {
+    const [html, text] = ["text/html", "text/plain"].map((type) => event.clipboardData.getData(type));
+    if (html.includes("data-pm-slice") || !(html || text.includes("\n"))) return false;
+    event.preventDefault();
+    if (pasteUrl && form) convert(view, html, text);
+    else if (text) insertNodes(view, text.split(/[\r\n]+/).filter(Boolean).map((line) => ({ type: "paragraph", content: [{ type: "text", text: line }] })));
+    return true;
+  }
+
+  // Handled before ProseMirror parses the clipboard, whose inline styles would violate the page's CSP.
+  return { handleDOMEvents: { paste } };
+}

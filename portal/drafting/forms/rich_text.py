@@ -1,0 +1,53 @@
+"""A form field that is a rich-text editor with JavaScript, and a Markdown text area without."""
+
+from __future__ import annotations
+
+import json
+from contextlib import suppress
+from typing import Any
+
+from werkzeug.datastructures import MultiDict
+from wtforms import TextAreaField
+from wtforms.utils import unset_value
+
+from portal.core.errors import ValidationError
+from portal.drafting.prosemirror import EditorMode, json_to_source, source_to_json
+from portal.web.context import current_language
+
+
+class RichTextField(TextAreaField):  # type: ignore[misc]  # wtforms ships no types
+    """A text in the editing format. Once it is edited, the editor submits it as JSON in ``NAME_document``."""
+
+    data: str | None
+
+    def __init__(self, label: Any = None, *, mode: EditorMode, language: str = "", **kwargs: Any) -> None:
+        super().__init__(label, **kwargs)
+        self.mode, self.language, self._is_plain = mode, language, False
+
+    def show_as(self, language: str, *, is_plain: bool = False) -> None:
+        """Set the text's language. A plain text, such as a heading, gets no editor."""
+        self.language, self._is_plain = language, is_plain
+
+    def process(self, formdata: Any, data: Any = unset_value, extra_filters: Any = None) -> None:
+        """Take the editor's document if there is one. A malformed one raises `ValidationError`."""
+        document = formdata.get(f"{self.name}_document") if formdata else None
+        if document:
+            formdata = formdata.to_dict(flat=False)
+            formdata[self.name] = [json_to_source(document, self.mode, self.language)]
+            formdata = MultiDict(formdata)
+        super().process(formdata, data, extra_filters)
+        if self.data and formdata:
+            # In a passage's text area, as in Markdown, the end of a line is only a space.
+            is_typed_passage = self.mode is EditorMode.passage and not document
+            self.data = " ".join(self.data.split()) if is_typed_passage else self.data.replace("\r\n", "\n")
+
+    def __call__(self, **kwargs: Any) -> Any:
+        kwargs["lang"] = self.language or current_language()
+        if not self._is_plain:
+            with suppress(ValidationError):  # A source with errors is corrected in the text area.
+                document = source_to_json(self.data or "", self.mode)
+                kwargs["data-document"] = json.dumps(document, ensure_ascii=False, separators=(",", ":"))
+        return super().__call__(**kwargs)
+
+    def _value(self) -> str:
+        return self.data or ""

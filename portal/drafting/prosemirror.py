@@ -1,0 +1,194 @@
+"""Convert between the document model and the JSON of the rich-text editor (``editor/src/schema.js``)."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from datetime import date
+from enum import StrEnum
+from typing import Any, Final
+
+from portal.core.errors import FieldError, ValidationError
+from portal.core.i18n.messages import msg
+from portal.drafting.text import blocks as structure
+from portal.drafting.text import lists
+from portal.drafting.text.blocks import DEMAND_STYLE, Entry, Heading, ListNode, QuoteNode, TableNode
+from portal.drafting.text.document import Block, BlockKind, Section
+from portal.drafting.text.inline import Run, join_text, parse_inline, write_inline
+from portal.drafting.text.plain_text import ParsedText, parse_source, remove_ids, text_to_source
+
+Json = dict[str, Any]
+_FIXED_KINDS: Final = (BlockKind.salutation, BlockKind.closing)
+
+
+class EditorMode(StrEnum):
+    """What an editor holds. The values name the editor's top node."""
+
+    letter = "letter"
+    """One language of a letter, with its subject, salutation and closing."""
+    body = "body"
+    """Headings and blocks only."""
+    passage = "passage"
+    """The text of one block."""
+
+
+# --- To the editor ---
+
+
+def source_to_json(source: str, mode: EditorMode) -> Json:
+    """Return the editor's document for a source in the editing format. Raises `ValidationError`."""
+    if mode is EditorMode.passage:
+        return _node(mode, [_paragraph(source)])
+    if mode is EditorMode.body:
+        return _node(mode, sections_to_json(parse_source(f"#\n\n{source}").sections))
+    text = parse_source(source)
+    fixed = {block.kind: block.text for section in text.sections for block in section.blocks}
+    salutation, closing = (_node(kind, _inline(parse_inline(fixed.get(kind, "")))) for kind in _FIXED_KINDS)
+    subject = _node("subject", _inline([Run(text.subject)]))
+    return _node(
+        mode,
+        [subject, salutation, _node("body", sections_to_json(text.sections, skip=_FIXED_KINDS)), closing],
+    )
+
+
+def sections_to_json(sections: Iterable[Section], skip: Sequence[BlockKind] = ()) -> list[Json]:
+    """Return at least one editor node for *sections*, without blocks of the kinds in *skip*."""
+    nodes = []
+    for section in sections:
+        if section.heading:
+            nodes.append(_node("heading", _inline([Run(section.heading)]), level=section.level))
+        nodes += map(
+            _block, structure.nest_blocks(block for block in section.blocks if block.kind not in skip)
+        )
+    return nodes or [_paragraph("")]
+
+
+def _node(kind: str, content: Iterable[Json], **attrs: Any) -> Json:
+    return {"type": kind, "attrs": attrs, "content": list(content)}
+
+
+def _paragraph(source: str) -> Json:
+    return _node("paragraph", _inline(parse_inline(source)))
+
+
+def _block(node: structure.Node) -> Json:
+    if isinstance(node, ListNode):
+        items = (
+            _node(
+                "list_item",
+                [_paragraph(item.block.text), *map(_block, item.lists)],
+                deadline=item.block.deadline and item.block.deadline.isoformat(),
+            )
+            for item in node.items
+        )
+        return _node("list", items, style=node.style, start=node.start)
+    if isinstance(node, TableNode):
+        rows = (
+            [_node("table_header" if cell.header else "table_cell", [_paragraph(cell.text)]) for cell in row]
+            for row in node.rows
+        )
+        return _node("table", (_node("table_row", cells) for cells in rows))
+    if isinstance(node, QuoteNode):
+        return _node("blockquote", (_paragraph(block.text) for block in node.blocks))
+    return _paragraph(node.text)
+
+
+def _inline(runs: Iterable[Run]) -> Iterator[Json]:
+    for run in runs:
+        if run.note is not None:
+            yield {"type": "footnote", "attrs": {"content": list(_inline(run.note))}}
+        marks: list[Json] = [{"type": name} for name in ("bold", "italic") if getattr(run, name)]
+        marks += [{"type": "link", "attrs": {"href": run.link}}] if run.link else []
+        for number, line in enumerate(run.text.split("\n")):
+            if number:
+                yield {"type": "hard_break", "marks": marks}
+            if line:
+                yield {"type": "text", "text": line, "marks": marks}
+
+
+# --- From the editor ---
+
+
+def json_to_source(data: str, mode: EditorMode, language: str) -> str:
+    """Return the source, without ids, of the editor's document. Raises `ValidationError` if malformed."""
+    try:
+        nodes = json.loads(data)["content"]
+        if mode is EditorMode.passage:
+            return _read_lines(nodes)
+        subject = _read_plain(nodes.pop(0)) if mode is EditorMode.letter else ""
+        entries = structure.number_demands(
+            entry
+            for entry in _read_blocks(nodes)
+            if entry.text or (isinstance(entry, Block) and entry.is_cell)
+        )
+        source = remove_ids(text_to_source(ParsedText(subject, structure.build_sections(entries)), language))
+    except (KeyError, IndexError, TypeError, ValueError, AttributeError, RecursionError) as error:
+        raise ValidationError([FieldError("document", msg("This is not the text of a letter."))]) from error
+    return source if mode is EditorMode.letter else source.removeprefix("# ").lstrip("\n")
+
+
+def _get_children(node: Mapping[str, Any]) -> list[Json]:
+    return list(node.get("content") or ())
+
+
+def _read_blocks(nodes: Iterable[Json]) -> Iterator[Entry]:
+    for node in nodes:
+        kind = node["type"]
+        if kind == "heading":
+            yield Heading(_read_plain(node), int(node["attrs"]["level"]))
+        elif kind == "body":
+            yield from _read_blocks(_get_children(node))
+        elif kind == "list":
+            yield from _read_list(node, 0)
+        elif kind == "table":
+            for row, cells in enumerate(map(_get_children, _get_children(node))):
+                for column, cell in enumerate(cells):
+                    text, header = _read_lines(_get_children(cell)), cell["type"] == "table_header"
+                    yield Block("", BlockKind.cell, text, row=row, column=column, header=header)
+        elif kind == "blockquote":
+            yield from (Block("", BlockKind.quote, _read_lines([child])) for child in _get_children(node))
+        else:
+            yield Block(
+                "", BlockKind(kind) if kind in _FIXED_KINDS else BlockKind.paragraph, _read_lines([node])
+            )
+
+
+def _read_list(node: Json, level: int) -> Iterator[Block]:
+    style, number = str(node["attrs"]["style"]), int(node["attrs"]["start"])
+    for item in _get_children(node):
+        paragraph, *nested = _get_children(item)
+        text, deadline = _read_lines([paragraph]), item.get("attrs", {}).get("deadline")
+        if style == DEMAND_STYLE and not level:
+            yield Block(
+                "", BlockKind.demand, text, deadline=date.fromisoformat(deadline) if deadline else None
+            )
+        else:
+            yield Block(
+                "",
+                BlockKind.item,
+                text,
+                number,
+                level=level,
+                style=style if style in lists.STYLES else lists.DECIMAL,
+            )
+        number += bool(text)
+        for child in nested:
+            yield from _read_list(child, level + 1)
+
+
+def _read_lines(paragraphs: Iterable[Json]) -> str:
+    return write_inline(run for node in paragraphs for run in (*_read_runs(_get_children(node)), Run("\n")))
+
+
+def _read_plain(node: Json) -> str:
+    return " ".join(join_text(_read_runs(_get_children(node))).splitlines()).strip()
+
+
+def _read_runs(nodes: Iterable[Json]) -> Iterator[Run]:
+    for node in nodes:
+        marks = {mark["type"]: mark.get("attrs", {}) for mark in node.get("marks", ())}
+        if node["type"] == "footnote":
+            yield Run("", note=tuple(_read_runs(node["attrs"]["content"])))
+        else:
+            text = "\n" if node["type"] == "hard_break" else node["text"]
+            yield Run(text, "bold" in marks, "italic" in marks, marks.get("link", {}).get("href", ""))

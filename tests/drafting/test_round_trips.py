@@ -1,0 +1,56 @@
+"""The document model survives the editing format, its canonical form, Word and the editor's JSON."""
+
+import json
+from datetime import UTC, datetime
+
+from hypothesis import given
+
+from portal.drafting.docx.package import open_docx
+from portal.drafting.docx.reader import read_docx_edits
+from portal.drafting.docx.writer import DocxMetadata, write_docx
+from portal.drafting.imports.reader import ImportedLetter, import_file
+from portal.drafting.prosemirror import EditorMode, json_to_source, source_to_json
+from portal.drafting.text.document import document_from_json
+from portal.drafting.text.inline import normalize_runs, parse_inline, write_inline
+from portal.drafting.text.plain_text import parse_source, remove_ids, text_to_source
+from tests.drafting.strategies import RUNS, letter_texts, without_ids
+
+ABOUT = DocxMetadata(1, 1, datetime(2026, 12, 1, tzinfo=UTC))
+
+
+@given(RUNS)
+def test_inline_markup_loses_nothing(runs):
+    assert parse_inline(write_inline(runs)) == normalize_runs(runs)
+    assert normalize_runs(normalize_runs(runs)) == normalize_runs(runs)
+
+
+@given(letter_texts())
+def test_the_editing_format_and_the_canonical_form_lose_nothing(text):
+    source = text_to_source(text, "en")
+    assert parse_source(source) == text
+    assert without_ids(parse_source(remove_ids(source))) == without_ids(text)
+    document = ImportedLetter({"en": text}).to_document("")
+    assert document_from_json(json.loads(json.dumps(document.as_json()))) == document
+
+
+@given(letter_texts(), letter_texts())
+def test_word_loses_nothing(german, japanese):
+    document = ImportedLetter({"de": german, "ja": japanese}).to_document("")
+    data = write_docx(document, ABOUT)
+
+    imported = import_file(data, "letter.docx")
+    assert imported.notices == ()
+    assert {code: without_ids(text) for code, text in imported.texts.items()} == {
+        "de": without_ids(german),
+        "ja": without_ids(japanese),
+    }
+
+    edits = read_docx_edits(open_docx(data), document, ABOUT.revision)
+    assert (edits.changes, edits.unplaced, edits.missing, edits.formatting) == ((), (), (), 0)
+
+
+@given(letter_texts())
+def test_the_editors_json_loses_nothing(text):
+    """``tests/browser/test_editor.py`` passes such documents through the editor itself."""
+    document = json.dumps(source_to_json(text_to_source(text, "en"), EditorMode.letter))
+    assert without_ids(parse_source(json_to_source(document, EditorMode.letter, "en"))) == without_ids(text)
