@@ -15,8 +15,11 @@ from portal.core.errors import PortalError
 @click.argument("members", type=click.Path(path_type=Path))
 @click.argument("works", type=click.Path(allow_dash=True))
 @click.argument("out", type=click.Path(path_type=Path))
+@click.option("--letter", type=click.Path(path_type=Path), help="your own letter: .docx, .md or .txt")
 @click.option(
-    "--brief", type=click.Path(path_type=Path), help="the letter's facts (default: the shipped example)"
+    "--brief",
+    type=click.Path(path_type=Path),
+    help="answers for the AI and copyright template (default: an example)",
 )
 @click.option(
     "--quorum",
@@ -36,7 +39,7 @@ from portal.core.errors import PortalError
     "recipients",
     multiple=True,
     metavar="TEXT",
-    help="a recipient; repeat for several (default: the brief's addressee)",
+    help="a recipient; repeat for several (default: the brief's, or a fictional one)",
 )
 def rehearse(
     members: Path,
@@ -47,6 +50,7 @@ def rehearse(
     approve: int | None,
     order: str,
     recipients: tuple[str, ...] = (),
+    letter: Path | None = None,
 ) -> None:
     """Rehearse a whole campaign from files.
 
@@ -66,6 +70,7 @@ def rehearse(
             approve=approve,
             order=order,
             recipients=recipients,
+            letter=letter,
             make_worker=make_worker,
             language=get_terminal_language(),
         )

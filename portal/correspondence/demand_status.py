@@ -11,7 +11,7 @@ from datetime import date, datetime
 from enum import StrEnum
 from typing import Any
 
-from portal.drafting.text.markup import strip_markup
+from portal.drafting.text.inline import to_plain_text
 
 
 class Assessment(StrEnum):
@@ -64,9 +64,10 @@ def extract_demands(record: Mapping[str, Any]) -> tuple[Demand, ...]:
             for block in section["blocks"]:
                 if block["kind"] == "demand":
                     number = int(block["number"])
-                    texts.setdefault(number, {})[language] = strip_markup(block["text"])
+                    texts.setdefault(number, {})[language] = to_plain_text(block["text"])
                     deadline = block.get("deadline")
-                    deadlines[number] = date.fromisoformat(deadline) if deadline else None
+                    if number not in deadlines or language == record.get("prevails"):
+                        deadlines[number] = date.fromisoformat(deadline) if deadline else None
     return tuple(Demand(number, texts[number], deadlines[number]) for number in sorted(texts))
 
 

@@ -115,7 +115,7 @@ def _get_drafting_step(board: CampaignStatus) -> TodoItem | None:
         return _build_campaign_todo(
             board,
             msg("Write the letter’s first draft."),
-            "drafting.brief",
+            "drafting.new",
             msg("Write the draft"),
             Permission.letter_create,
         )

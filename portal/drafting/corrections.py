@@ -16,8 +16,9 @@ from portal.drafting import service
 from portal.drafting.antitrust import holds
 from portal.drafting.models import RevisionKind, WorkingText
 from portal.drafting.text import plain_text
-from portal.drafting.text.alignment import preserve_block_ids
-from portal.drafting.text.document import Document, validate_document
+from portal.drafting.text.alignment import preserve_block_ids, restore_section_ids
+from portal.drafting.text.document import Document
+from portal.drafting.text.validation import validate_document
 
 
 def load_revision_sources(session: Session, revision_id: str) -> dict[str, str]:
@@ -32,16 +33,22 @@ def build_corrected_document(session: Session, revision_id: str, texts: Mapping[
     Raises `ValidationError` with every error that prevents publication.
     """
     old = service.load_revision(session, revision_id).document
-    sources = {**load_revision_sources(session, revision_id), **texts}
-    return _parse_preserving_ids(old, {language: sources[language] for language in old.languages})
+    sources = load_revision_sources(session, revision_id)
+    return _parse_preserving_ids(
+        old, {code: restore_section_ids(texts.get(code, source), source) for code, source in sources.items()}
+    )
 
 
 def screen_correction(session: Session, act: Actor, *, letter_id: str, document: Document) -> None:
-    """Screen the corrected text under competition law, and hold flagged passages for counsel."""
+    """Screen the corrected passages under competition law, and hold flagged ones for counsel."""
     letter = service.load_letter(session, letter_id)
     service.require_editable_text(letter)
     campaign_id = letter.campaign_id
+    latest = service.load_latest_revision(session, letter_id)
+    published = set(holds.iter_screened_texts(latest.document)) if latest else set()
     for language, text in holds.iter_screened_texts(document):
+        if (language, text) in published:
+            continue
         holds.hold_if_flagged(
             session,
             act,

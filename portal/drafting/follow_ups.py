@@ -27,7 +27,11 @@ def create_supplement_letter(
     """
     require_permission(act, Permission.letter_create)
     original = service.load_letter(session, letter_id)
-    brief = replace(briefs.brief_from_json(original.brief), coalition=briefs.Coalition())
+    brief = (
+        replace(briefs.brief_from_json(original.brief), coalition=briefs.Coalition()).as_json()
+        if original.from_template
+        else {"title": dict(text.subject)}
+    )
     new_letter = service.add_letter(
         session, act, original.campaign_id, brief, text, origins={}, supplements=of
     )
@@ -52,5 +56,5 @@ def create_follow_up_letter(session: Session, act: Actor, *, letter_id: str, tex
     require_permission(act, Permission.letter_create)
     original = service.load_letter(session, letter_id)
     campaigns.lock_campaign(session, original.campaign_id)
-    brief = replace(briefs.brief_from_json(original.brief), title=text.subject)
+    brief = {**(original.brief if original.from_template else {}), "title": dict(text.subject)}
     return service.add_letter(session, act, original.campaign_id, brief, text, origins={})

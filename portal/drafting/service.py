@@ -24,8 +24,9 @@ from portal.drafting.composition.composer import compose_draft
 from portal.drafting.composition.library import load_current_clauses
 from portal.drafting.models import Letter, ReadConfirmation, Revision, RevisionKind, WorkingText
 from portal.drafting.text import plain_text, redline
-from portal.drafting.text.alignment import PassageLocation, preserve_block_ids
-from portal.drafting.text.document import Document, document_from_json, validate_document
+from portal.drafting.text.alignment import PassageLocation, preserve_block_ids, restore_section_ids
+from portal.drafting.text.document import Document, document_from_json
+from portal.drafting.text.validation import validate_document
 from portal.members import service as members
 
 MAX_NOTE: Final = 2_000
@@ -86,6 +87,7 @@ class SupplementedLetter:
 class LetterView:
     """A letter with its brief and its revisions, newest first.
 
+    The ``brief`` of a letter that was not made from the template has only a ``title`` and import ``notices``.
     ``origins`` maps each ``section/block`` of the first draft to its clause id, or to "" for custom text.
     """
 
@@ -104,6 +106,11 @@ class LetterView:
     @property
     def latest(self) -> RevisionSummary | None:
         return self.revisions[0] if self.revisions else None
+
+    @property
+    def from_template(self) -> bool:
+        """Whether the letter was composed from the AI and copyright template."""
+        return "product" in self.brief
 
     @property
     def title(self) -> LocalizedText:
@@ -146,7 +153,7 @@ def add_letter(
     session: Session,
     act: Actor,
     campaign_id: str,
-    brief: briefs.Brief,
+    brief: briefs.Brief | Mapping[str, Any],
     document: Document,
     *,
     origins: Mapping[str, str],
@@ -158,9 +165,9 @@ def add_letter(
         id=new_id(),
         campaign_id=campaign_id,
         number=(number or 0) + 1,
-        languages=list(brief.languages),
-        prevails=brief.prevails,
-        brief=brief.as_json(),
+        languages=list(document.languages),
+        prevails=document.prevails,
+        brief=brief.as_json() if isinstance(brief, briefs.Brief) else dict(brief),
         origins=dict(origins),
         supplements=asdict(supplements) if supplements else None,
         created_at=act.at,
@@ -168,7 +175,7 @@ def add_letter(
     )
     session.add(letter)
     session.flush()
-    for language in brief.languages:
+    for language in document.languages:
         session.add(
             WorkingText(
                 letter_id=letter.id,
@@ -278,7 +285,8 @@ def save_texts(
 ) -> dict[str, WorkingCopyText]:
     """Save the languages whose text has changed. *versions* are those that the editor loaded.
 
-    Raises `StaleTextError`, and saves nothing, if another user has saved one of those languages since.
+    Headings without an id get that of the section they replace. Raises `StaleTextError`, and saves nothing,
+    if another user has saved one of those languages since.
     """
     require_permission(act, Permission.text_edit)
     row = db.lock_row(session, Letter, letter_id)
@@ -287,10 +295,12 @@ def save_texts(
     require_editable_text(view)
     for language, current in _load_working_copy(session, view).items():
         submitted = _normalize_newlines(texts.get(language, current.text))
-        if submitted == current.text:
+        if submitted in {current.text, plain_text.remove_ids(current.text)}:
             continue
         if versions.get(language) != current.version:
             raise StaleTextError(language, current, submitted)
+        if len(submitted) <= plain_text.MAX_SOURCE:
+            submitted = restore_section_ids(submitted, current.text)
         if len(submitted) > plain_text.MAX_SOURCE:
             raise ValidationError(
                 [
@@ -343,7 +353,7 @@ def publish_revision(
     """Publish the working copy as the next revision. *versions* are those that the user reviewed.
 
     Raises `StaleDataError` if the working copy has changed since, and `ValidationError` for an invalid text
-    or note. Raises `Conflict` if the text equals the latest revision or counsel has not cleared it.
+    or note. Raises `Conflict` if the text equals the latest revision or is held by counsel.
     """
     require_permission(act, Permission.revision_publish)
     view = lock_letter(session, letter_id)

@@ -17,6 +17,8 @@ from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.drafting.composition import brief as briefs
 from portal.drafting.composition.composer import compose_draft
+from portal.drafting.imports.reader import ImportedLetter, import_file
+from portal.drafting.text.validation import validate_document
 from portal.drafting.wizard import examples
 from portal.lib.pdf.text.font_fallback import require_renderable
 from portal.members import service as members
@@ -35,6 +37,7 @@ class RehearsalInput:
     ``facts`` is the brief. ``rule`` and ``lists`` (the works lists) refer to members by code. ``approve`` is
     the number of members that approve, and ``order`` the rule for sorting their names. ``lists`` is None if
     the campaign collects no works lists. ``addressee`` replaces the brief's, if it is given.
+    ``letter`` is an imported letter, which is used instead of the brief.
     """
 
     facts: briefs.Brief
@@ -44,6 +47,7 @@ class RehearsalInput:
     approve: int | None
     order: str
     addressee: Mapping[str, Any] | None = None
+    letter: ImportedLetter | None = None
 
 
 def read_rehearsal_input(
@@ -55,18 +59,23 @@ def read_rehearsal_input(
     approve: int | None,
     order: str,
     recipients: Sequence[str] = (),
+    letter: Path | None = None,
 ) -> RehearsalInput:
     """Read and validate all input. *works_folder* is None for a campaign without works lists.
 
     Raises `ValidationError`; each field error gives the file, line and column where possible.
     """
-    facts = _read_brief(brief)
+    if letter is not None and brief is not None:
+        raise _build_input_error(letter, msg("Give --letter or --brief, not both."))
+    facts, imported = _read_brief(brief), None if letter is None else _read_letter(letter)
+    if imported is not None and not recipients:
+        recipients = ["例示省" if next(iter(imported.texts)) == "ja" else "Ministry of Examples"]
     registry = _read_members(members_file, needs_codes=works_folder is not None)
     codes = [row.slug or "" for row in registry.rows]
     rule = _read_quorum_rule(quorum_rule, codes)
     lists = None if works_folder is None else _find_works_lists(works_folder, codes)
     addressee = build_addressee(recipients) if recipients else None
-    return RehearsalInput(facts, rule, registry, lists, approve, order, addressee)
+    return RehearsalInput(facts, rule, registry, lists, approve, order, addressee, imported)
 
 
 def build_addressee(recipients: Sequence[str]) -> dict[str, Any]:
@@ -120,6 +129,19 @@ def _read_bytes(path: Path) -> bytes:
 
 
 # --- Brief and quorum rule ---
+
+
+def _read_letter(path: Path) -> ImportedLetter:
+    """Import a letter and check that it can be published. Without a subject, it takes the file's name."""
+    data = _read_bytes(path)
+    try:
+        imported = import_file(data, path.name)
+        document = validate_document(imported.to_document(path.stem))
+    except ValidationError as error:
+        problems = [FieldError(str(path), problem.sentence) for problem in error.problems]
+        raise ValidationError(problems, msg("The input cannot be used; nothing was done.")) from error
+    texts = {code: replace(text, subject=document.subject[code]) for code, text in imported.texts.items()}
+    return replace(imported, texts=texts)
 
 
 def _read_brief(path: Path | None) -> briefs.Brief:

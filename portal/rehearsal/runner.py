@@ -26,6 +26,7 @@ from portal.core.errors import Conflict, PortalError
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Role
 from portal.drafting import service as drafting
+from portal.drafting.imports.service import create_imported_letter
 from portal.jobs.worker import Worker
 from portal.letters import service as letters
 from portal.letters.installation import Installation, open_installation
@@ -77,10 +78,12 @@ def run_rehearsal(
     make_worker: MakeWorker,
     language: str,
     recipients: Sequence[str] = (),
+    letter: Path | None = None,
 ) -> bool:
     """Run the campaign, write its files to *out*, and return True if the letters pass verification.
 
     *works_folder* is None for a campaign without works lists. *recipients* replace the brief's addressee.
+    *letter* is a file to import instead of composing the letter from a brief.
 
     Invalid input raises `ValidationError` (with file, line, column and reason) before anything runs, leaving
     *out* unchanged. If no letter is issued, usually because the quorum is not met, `Conflict` is raised with
@@ -95,8 +98,11 @@ def run_rehearsal(
         approve=approve,
         order=order,
         recipients=recipients,
+        letter=letter,
     )
     report = ProgressReporter(language)
+    for notice in rehearsal_input.letter.notices if rehearsal_input.letter else ():
+        report.say(" ".join([notice.message.render(language), *(f"“{text}”" for text in notice.examples)]))
     with _use_temporary_installation() as settings:
         try:
             context = _open(settings, make_worker, report)
@@ -212,18 +218,27 @@ def _create_campaign_and_draft(
 ) -> tuple[str, drafting.RevisionView]:
     """Create the campaign and publish its letter. Return the campaign's ID and the revision."""
     brief, staff = rehearsal_input.facts, context.staff()
+    invited, order, collects_works = (
+        member_ids.values(),
+        rehearsal_input.order,
+        rehearsal_input.lists is not None,
+    )
+    addressee, imported = rehearsal_input.addressee, rehearsal_input.letter
     with context.report.phase(msg("Campaign and draft"), 2) as step:
-        campaign = scenario.set_up_campaign(
-            staff,
-            brief,
-            member_ids.values(),
-            rehearsal_input.order,
-            addressee=rehearsal_input.addressee,
-            collects_works=rehearsal_input.lists is not None,
-        )
-        scenario.add_exhibits(staff, context.house, campaign.id, brief)
+        if imported is None:
+            campaign = scenario.set_up_campaign(
+                staff, brief, invited, order, addressee=addressee, collects_works=collects_works
+            )
+            scenario.add_exhibits(staff, context.house, campaign.id, brief)
+            letter = db.run(drafting.create_letter, staff, campaign_id=campaign.id, brief=brief)
+        else:
+            title = {"en": next(iter(imported.texts.values())).subject}
+            campaign = scenario.start_campaign(
+                staff, title, addressee or {}, invited, order, collects_works=collects_works
+            )
+            letter = db.run(create_imported_letter, staff, campaign_id=campaign.id, imported=imported)
         step()
-        revision = scenario.publish_draft(staff, campaign.id, brief, "予行 / rehearsal")
+        revision = scenario.publish_working_copy(staff, letter.id, "予行 / rehearsal")
         step()
     return campaign.id, revision
 

@@ -234,11 +234,16 @@ def add_exhibits(
 def publish_draft(staff: Actor, campaign_id: str, brief: briefs.Brief, note: str) -> drafting.RevisionView:
     """Compose a letter from the brief and publish it as the first revision."""
     letter = db.run(drafting.create_letter, staff, campaign_id=campaign_id, brief=brief)
+    return publish_working_copy(staff, letter.id, note)
+
+
+def publish_working_copy(staff: Actor, letter_id: str, note: str) -> drafting.RevisionView:
+    """Publish a letter's working copy as its next revision."""
     versions = {
         key: text.version
-        for key, text in db.read(drafting.get_working_copy, staff, letter_id=letter.id).items()
+        for key, text in db.read(drafting.get_working_copy, staff, letter_id=letter_id).items()
     }
-    return db.run(drafting.publish_revision, staff, letter_id=letter.id, versions=versions, note=note)
+    return db.run(drafting.publish_revision, staff, letter_id=letter_id, versions=versions, note=note)
 
 
 def submit_works_file(act: Actor, campaign_id: str, data: bytes, file_name: str) -> works.SubmissionView:

@@ -152,7 +152,7 @@ def validate_answer_content(
     section = (reservation or {}).get("section_id", "")
     text = " ".join((reservation or {}).get("text", "").split())
     document = drafting.load_revision(session, view.revision_id).document
-    section_ids = {candidate.id for candidate in document.sections[document.languages[0]]}
+    section_ids = {candidate.id for sections in document.sections.values() for candidate in sections}
     problems = []
     if section not in section_ids:
         problems.append(

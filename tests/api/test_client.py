@@ -76,7 +76,7 @@ def test_an_answer_that_is_lost_makes_nothing_twice(run, monkeypatch):
 def test_refusals_are_sentences_and_a_status(run, monkeypatch):
     monkeypatch.setattr(client, "RETRY_DELAYS", ())
     for result, said in (
-        (run("create-member", "names.en=Kumo"), "category: Please fill this in."),
+        (run("create-member", "category=games"), "names: Please fill this in."),
         (run("create-member", "weight:=x"), "cannot be read"),
         (run("list-members", "-c", "nmae"), "names.ja"),
         (run("list-members", PORTAL_TOKEN="x", LC_ALL="ja_JP.UTF-8"), "トークン"),

@@ -129,6 +129,7 @@ def test_no_pattern_is_made_of_what_is_not_escaped() -> None:
     assert found <= {
         "portal/works/fields/identifier_cleanup.py",  # the names of its own schemes
         "portal/drafting/text/markup.py",  # parts of one pattern, written above it
+        "portal/drafting/text/inline.py",  # the same
         "portal/drafting/text/diff.py",  # the same
         "portal/drafting/text/quantities.py",  # the same
     }
@@ -139,7 +140,7 @@ def test_no_script_is_written_into_a_page() -> None:
     """Scripts are files. What a page tells them stands in attributes, which are escaped as such."""
     templates = sorted((ROOT / "templates").rglob("*.html"))
     found = [path.name for path in templates if "<script" in path.read_text("utf-8")]
-    assert found == ["base.html"]
+    assert found == ["base.html", "editor_assets.html"]
     assert '<script src="{{ script_address() }}" defer></script>' in (ROOT / "templates/base.html").read_text(
         "utf-8"
     )

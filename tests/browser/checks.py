@@ -11,6 +11,8 @@ from tests.support.programs import npm_packages
 
 MAX_BYTES = 100_000
 MAX_REQUESTS = 5
+MAX_EDITOR_BYTES = 100_000
+"""The allowance for the rich-text editor, whose script and style sheet are not counted as requests."""
 OVERFLOW_RULES = {"scrolls sideways", "text is cut off", "texts overlap"}
 
 
@@ -58,13 +60,16 @@ class PageChecks:
         )
         assert heaviest[0].weight > 5_000, "nothing was weighed"
         heavy = [
-            f"{load.weight} bytes: {load.where} {load.bytes}" for load in heaviest if load.weight > MAX_BYTES
+            f"{load.weight} bytes: {load.where} {load.bytes}"
+            for load in heaviest
+            if load.weight
+            > MAX_BYTES + MAX_EDITOR_BYTES * any("/assets/editor-" in url for url in load.bytes)
         ]
         assert heavy == []
         many = [
             f"{len(load.bytes)}: {load.where} {list(load.bytes)}"
             for load in heaviest
-            if len(load.bytes) > MAX_REQUESTS
+            if sum("/assets/editor-" not in url for url in load.bytes) > MAX_REQUESTS
         ]
         assert many == []
 

@@ -1,7 +1,5 @@
 """A campaign without works lists, whose letter has one language, no demands and no template."""
 
-from types import SimpleNamespace
-
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.drafting import service as drafting
@@ -18,15 +16,11 @@ TEXTS = {
 }
 
 
-def start_own_letter(stage, language, monkeypatch, addressee=ADDRESSEE):
+def start_own_letter(stage, language, addressee=ADDRESSEE):
     """Point *stage* at a new campaign that all its members have joined, with a published letter."""
     subject, heading, text = TEXTS[language]
     sections = (Section("body", heading, (Block("p1", BlockKind.paragraph, text),)),)
     document = Document((language,), language, {language: subject}, {language: sections})
-    brief = SimpleNamespace(
-        languages=(language,), prevails=language, as_json=lambda: {"title": {language: subject}}
-    )
-    monkeypatch.setattr("portal.drafting.readiness.service.check_letter_readiness", lambda *_a, **_k: ())
     stage.campaign_id = db.run(
         campaigns.create_campaign, stage.staff,
         title={"en": "Paper duty"}, addressee=addressee, summary={}, collects_works=False,
@@ -37,7 +31,12 @@ def start_own_letter(stage, language, monkeypatch, addressee=ADDRESSEE):
             campaigns.answer_invitation, act, campaign_id=stage.campaign_id, member_id=member_id, join=True
         )
     stage.letter_id = db.run(
-        drafting.add_letter, stage.staff, stage.campaign_id, brief, document, origins={}
+        drafting.add_letter,
+        stage.staff,
+        stage.campaign_id,
+        {"title": {language: subject}},
+        document,
+        origins={},
     ).id
     stage.submissions.clear()
     stage.publish()

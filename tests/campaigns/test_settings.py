@@ -104,7 +104,7 @@ def test_recipients_must_be_printable(sqlite_database):
 
 def test_a_member_among_the_recipients_is_reported_before_the_vote(sqlite_database, monkeypatch):
     stage = build_scenario()
-    start_own_letter(stage, "de", monkeypatch, {"names": {"en": "Ministry"}, "cc": ["Company 1, Inc."]})
+    start_own_letter(stage, "de", {"names": {"en": "Ministry"}, "cc": ["Company 1, Inc."]})
     preview = db.read(
         preview_round, stage.staff, letter_id=stage.letter_id, rule="2/3", terms=RoundTerms(DEADLINE)
     )

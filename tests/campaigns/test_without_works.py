@@ -56,7 +56,7 @@ def test_nothing_mentions_works(tmp_path, sqlite_database, monkeypatch, language
         stage, worker = build_scenario(2, officers=1, at=now), make_worker(house)
         worker.drain(now)
         earlier_mail = set(house.settings.outbox_dir.glob("*.eml"))
-        start_own_letter(stage, language, monkeypatch)
+        start_own_letter(stage, language)
         home, texts = f"/campaigns/{stage.campaign_id}", {}
         signatory = stage.signatories[stage.member_ids[0]]
         for act in (stage.staff, signatory):

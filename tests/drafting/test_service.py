@@ -124,12 +124,12 @@ def test_publishing_is_refused_where_the_text_moved_or_is_not_fit(lite):
         publish()
     with pytest.raises(ValidationError):
         publish(note=" ")
-    save(lite, en=copy_of(lite)["en"].text.replace("{#law}", "{#lex}"))
+    save(lite, en=copy_of(lite)["en"].text.replace("{#law}", "{#Lex}"))
     with pytest.raises(StaleDataError):
         publish()
     with pytest.raises(ValidationError) as caught:
         publish(versions={code: one.version for code, one in copy_of(lite).items()})
-    assert caught.value.problems[0].where == "ja"
+    assert caught.value.problems[0].where == "en/Lex"
     save(lite, en="nonsense")
     with pytest.raises(ValidationError) as caught:
         db.read(drafting.parse_working_copy, lite.staff, letter_id=lite.letter_id)

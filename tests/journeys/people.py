@@ -180,6 +180,21 @@ class Person:
         return path
 
 
+def place_cursor(target: Locator, *, at_end: bool | None = True) -> None:
+    """Put the cursor at the end or the start of a part of the rich-text editor. None selects all of it."""
+    target.evaluate(
+        """(element, atEnd) => new Promise((done) => {
+            element.closest("[contenteditable=true]").focus();
+            setTimeout(() => {  // The editor restores its own selection shortly after it gets the focus.
+                getSelection().selectAllChildren(element);
+                if (atEnd !== null) atEnd ? getSelection().collapseToEnd() : getSelection().collapseToStart();
+                setTimeout(done, 50);
+            }, 50);
+        })""",
+        at_end,
+    )
+
+
 def open_user_browser(
     browser: Browser, home: str, *, width: int = 1280, height: int = 900, **who: object
 ) -> Person:

@@ -51,7 +51,11 @@ def create_officer() -> Actor:
     return _seated(OFFICER_EMAIL, "星川 誠", "代表理事", [Role.officer])
 
 
-def _seated(email: str, name: str, title: str, roles: list[Role]) -> Actor:
+def create_signatory(member_id: str) -> Actor:
+    return _seated(EMAIL, NAME, "法務部長", list(LEGAL), member_id)
+
+
+def _seated(email: str, name: str, title: str, roles: list[Role], member_id: str | None = None) -> Actor:
     act = system_actor(datetime.now(UTC))
     person = db.run(identity.create_person, act, email=email, name=name, language="en", password=PASSWORD)
     ensure_authenticator(person.id)
@@ -59,7 +63,7 @@ def _seated(email: str, name: str, title: str, roles: list[Role]) -> Actor:
         members.add_seat,
         act,
         person_id=person.id,
-        member_id=None,
+        member_id=member_id,
         roles=roles,
         title={"ja": title},
         authority=title,

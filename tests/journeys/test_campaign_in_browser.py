@@ -175,9 +175,8 @@ def staff_composes_the_letter_and_publishes_a_revision(sakura: Person, folder: P
     sakura.clicks("Write the draft")
     brief = folder / "brief.toml"
     brief.write_text(dump_toml(load_example().as_json()), encoding="utf-8")
-    sakura.page.get_by_text("Upload saved answers").click()
-    sakura.gives_the_file("Saved answers (TOML file)", brief)
-    sakura.clicks("Create letter")
+    sakura.gives_the_file("Or upload a file", brief)
+    sakura.clicks("Continue")
     sakura.sees("Letter created.")
     sakura.clicks("Add the files under Exhibits")
     sakura.gives_the_captured_files(folder, 4)

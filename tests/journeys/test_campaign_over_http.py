@@ -180,7 +180,7 @@ def publish_draft(staff: User, campaign: str) -> str:
     staff.open_page(f"{campaign}/letters/new").submit_form(text=brief)
     staff.follow_link("/exhibits/several")
     staff.submit_form(**{f"exhibit{n}-file": (io.BytesIO(b"%d" % n), f"{n}.txt") for n in range(1, 5)})
-    staff.follow_link("/publish$")
+    staff.open_page(staff.path.replace("/edit", "/publish"))
     draft = staff.path.removesuffix("/publish")
     staff.submit_form(note="First revision.")
     return draft

@@ -80,25 +80,6 @@ def test_the_board_follows_without_being_loaded_again(
     )
 
 
-def test_a_draft_is_kept_while_it_is_written_and_shown_before(staff: Person) -> None:
-    staff.opens(staff.page.locator("main a", has_text="Fable Video 2").first.get_attribute("href") or "")
-    staff.clicks("Text and vote")
-    staff.page.locator("main table a").first.click()
-    staff.clicks("Edit the text")
-    area = staff.page.get_by_label("English text")
-    area.fill(area.input_value() + "\n\nA sentence that nobody saved.\n")
-    with staff.page.expect_response(
-        lambda answer: answer.url.endswith("/edit") and answer.request.method == "POST"
-    ):
-        pass
-    staff.page.wait_for_timeout(300)
-    with staff.page.expect_response(lambda answer: answer.request.method == "POST"):
-        staff.page.get_by_role("button", name="How it will look").click()
-    expect(staff.page.locator("#preview")).to_contain_text("A sentence that nobody saved.")
-    staff.page.reload()
-    assert "A sentence that nobody saved." in staff.page.get_by_label("English text").input_value()
-
-
 def test_keys_lead_and_can_be_turned_off(staff: Person) -> None:
     page = staff.page
     page.keyboard.press("g")

@@ -260,9 +260,8 @@ def she_writes_publishes_and_opens(sakura: Person, folder: Path) -> None:
     sakura.clicks("Write the draft")
     brief = folder / "brief.toml"
     brief.write_text(dump_toml(load_example().as_json()), encoding="utf-8")
-    sakura.page.get_by_text("Upload saved answers").click()
-    sakura.gives_the_file("Saved answers (TOML file)", brief)
-    sakura.clicks("Create letter")
+    sakura.gives_the_file("Or upload a file", brief)
+    sakura.clicks("Continue")
     sakura.sees("Letter created.")
     sakura.clicks("Add the files under Exhibits")
     sakura.gives_the_captured_files(folder, 4)

@@ -9,7 +9,7 @@ from portal import db
 from portal.drafting import service as drafting
 from portal.rehearsal import scenario
 from tests.browser.site import Site
-from tests.journeys.people import Person, open_user_browser
+from tests.journeys.people import Person, open_user_browser, place_cursor
 from tests.journeys.stage import (
     COLLEAGUE_EMAIL,
     PASSWORD,
@@ -39,13 +39,13 @@ def test_nothing_is_lost(browser: Browser, portal: Site) -> None:
         one.opens(f"/drafts/{letter.id}/edit")
     they_know_of_each_other(sakura, kaede)
 
-    writes(sakura, "English text", "Sakura wrote this.", at_the_end=True)
-    writes(sakura, "Japanese text", "さくらが書きました。", at_the_end=True)
-    writes(kaede, "English text", "Kaede wrote this.", at_the_end=False, refused=True)
+    writes(sakura, "Text in English", "Sakura wrote this.", at_the_end=True)
+    writes(sakura, "Text in Japanese", "さくらが書きました。", at_the_end=True)
+    writes(kaede, "Text in English", "Kaede wrote this.", at_the_end=False, refused=True)
     kaede.sees("Press Save to see both texts.")
     puts_both_together(kaede, "Sakura wrote this.")
 
-    writes(sakura, "English text", "Sakura went on.", at_the_end=True, refused=True)
+    writes(sakura, "Text in English", "Sakura went on.", at_the_end=True, refused=True)
     puts_both_together(sakura, "Kaede wrote this.")
 
     copy = db.read(drafting.get_working_copy, staff, letter_id=letter.id)
@@ -63,15 +63,10 @@ def they_know_of_each_other(sakura: Person, kaede: Person) -> None:
 
 def writes(person: Person, label: str, words: str, *, at_the_end: bool, refused: bool = False) -> None:
     """Write a paragraph, at the end or before the first, and wait until the page has tried to keep it."""
-    area = person.page.get_by_label(label)
-    text = area.input_value()
-    if at_the_end:
-        text = f"{text.rstrip()}\n\n{words}\n"
-    else:
-        head, rest = text.split("}\n\n", 1)
-        text = f"{head}}}\n\n{words}\n\n{rest}"
+    paragraphs = person.page.get_by_role("textbox", name=label).locator(".editor-body > p")
     with person.page.expect_response(lambda answer: answer.request.method == "POST") as answer:
-        area.fill(text)
+        place_cursor(paragraphs.last if at_the_end else paragraphs.first, at_end=at_the_end)
+        person.page.keyboard.type(f"\n{words}" if at_the_end else f"{words}\n")
     assert answer.value.status == (409 if refused else 200)
     person.page.wait_for_timeout(200)  # what came back is put into the page
 

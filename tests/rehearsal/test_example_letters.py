@@ -4,7 +4,7 @@ import pytest
 
 from portal.drafting.composition.clauses import check_clause_usable, load_builtin_clauses
 from portal.drafting.composition.composer import compose_draft
-from portal.drafting.text.document import find_document_errors
+from portal.drafting.text.validation import find_document_errors
 from portal.drafting.wizard.steps import EXAMPLE_BRIEFS
 from portal.help.guide_builder import read_pdf_identifier
 from portal.letters.pdf.labels import REHEARSAL_STAMP

@@ -8,10 +8,13 @@ from click.testing import CliRunner
 from portal.cli.rehearsal import rehearse
 from portal.core.errors import ValidationError
 from portal.core.i18n.categories import is_industry_category
+from portal.drafting.text.inline import join_text, parse_inline
 from portal.members import names
 from portal.members import service as members
 from portal.rehearsal.inputs import build_addressee
 from portal.signoffs.quorum.rules import build_per_category_condition
+from tests.drafting.letters import ENGLISH, GERMAN, JAPANESE, export_to_word, import_document
+from tests.lib.pdf.poppler import extract_pdf_text, strip_whitespace
 
 TABLE = "Company,Contact,Email\nHarbour Press,Aiko Mori,aiko@harbour.example\nNorthgate Ltd,,\n"
 
@@ -59,3 +62,37 @@ def test_members_without_a_category():
     assert names.sort_members(rows, "category") == (rows[1], rows[0])
     assert build_per_category_condition(["", "music"]) == build_per_category_condition(["music"])
     assert not is_industry_category("")
+
+
+@pytest.mark.integration
+@pytest.mark.usefixtures("verify_in_process")
+@pytest.mark.parametrize("markdown", [ENGLISH, GERMAN, JAPANESE], ids=["en", "de", "ja"])
+def test_an_own_letter_is_sealed_with_every_word_in_order(tmp_path, markdown):
+    document = import_document(markdown)
+    (tmp_path / "members.csv").write_text(TABLE)
+    (tmp_path / "letter.docx").write_bytes(export_to_word(document))
+    arguments = [tmp_path / "members.csv", "-", tmp_path / "out", "--letter", tmp_path / "letter.docx"]
+    result = CliRunner().invoke(rehearse, list(map(str, arguments)))
+    assert result.exit_code == 0, result.output
+    pdf = (tmp_path / "out/letter.public.pdf").read_bytes()
+    printed = strip_whitespace(extract_pdf_text(pdf, "-raw"))
+    position = printed.index(strip_whitespace(document.subject[document.prevails]))
+    for block in document.iter_blocks(document.prevails):
+        for run in parse_inline(block.text):
+            position = printed.index(strip_whitespace(run.text), position)
+            assert strip_whitespace(join_text(run.note or ())) in printed
+            assert not run.link or run.link.encode().hex().encode() in pdf
+    assert "Annex" not in printed
+    assert "別紙" not in printed
+
+
+def test_a_letter_that_cannot_be_imported_stops_the_rehearsal(tmp_path):
+    (tmp_path / "members.csv").write_text(TABLE)
+    (tmp_path / "letter.docx").write_bytes(b"PK\3\4")
+    arguments = [tmp_path / "members.csv", "-", tmp_path / "out", "--letter", tmp_path / "letter.docx"]
+    result = CliRunner().invoke(rehearse, list(map(str, arguments)))
+    assert (result.exit_code != 0, "damaged" in result.output, (tmp_path / "out").exists()) == (
+        True,
+        True,
+        False,
+    )

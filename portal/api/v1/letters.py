@@ -18,6 +18,7 @@ from portal.api.rest.schemas import (
     RequestModel,
     ResponseModel,
     Texts,
+    Upload,
 )
 from portal.api.rest.scopes import Scope
 from portal.campaigns import service as campaigns
@@ -30,6 +31,9 @@ from portal.drafting import service as drafting
 from portal.drafting.composition import brief as briefs
 from portal.drafting.composition import library
 from portal.drafting.discussion import comments, proposal_queries
+from portal.drafting.imports import reader
+from portal.drafting.imports.service import create_imported_letter, list_import_notices
+from portal.drafting.text.document import LANGUAGE
 from portal.letters import service as letters
 
 api = OperationGroup("letters", msg("Letters"))
@@ -37,9 +41,21 @@ READ, WRITE = Scope.letters_read, Scope.letters_write
 
 
 class Briefing(RequestModel):
-    """The facts that a letter is composed from."""
+    """The letter to start from. Give exactly one of `markdown`, `file` and `brief`."""
 
-    brief: Annotated[str, Field(description="TOML, as `rensho rehearse --brief` takes it.")]
+    markdown: Annotated[str | None, Field(description="The letter as Markdown.")] = None
+    file: Annotated[Upload | None, Field(description="The letter as a .docx, .md or .txt file.")] = None
+    language: Annotated[
+        str | None,
+        Field(
+            description="The letter's language (BCP 47). Detected if omitted.",
+            pattern=f"^{LANGUAGE.pattern}$",
+        ),
+    ] = None
+    brief: Annotated[
+        str | None,
+        Field(description="The template's answers: TOML, as `rensho rehearse --brief` takes it."),
+    ] = None
 
 
 class Draft(ResponseModel):
@@ -53,6 +69,21 @@ class Draft(ResponseModel):
     prevails: str
     created_at: datetime
     abandoned_at: datetime | None
+
+
+class Notice(ResponseModel):
+    """A kind of content that an import left out or changed, with the first texts that it affected."""
+
+    code: str
+    message: str
+    count: int
+    examples: list[str]
+
+
+class NewDraft(Draft):
+    """A new draft, and what its import could not keep."""
+
+    notices: list[Notice]
 
 
 class WorkingCopy(ResponseModel):
@@ -189,13 +220,27 @@ def list_drafts(session: Session, act: Actor, campaign_id: Id, paging: Paging) -
     return paging.page(map(Draft.of, drafting.list_letters(session, act, campaign_id=campaign_id)))
 
 
-@api.at(
-    "POST /campaigns/{campaign_id}/drafts", WRITE, msg("Compose a draft from a brief"), creates="/drafts/{id}"
-)
-def create_draft(session: Session, act: Actor, campaign_id: Id, body: Briefing) -> Draft:
-    """Compose a draft from a brief. Members cannot see it until its first revision is published."""
-    brief = briefs.brief_from_toml(body.brief.encode(), "brief")
-    return Draft.of(drafting.create_letter(session, act, campaign_id=campaign_id, brief=brief))
+@api.at("POST /campaigns/{campaign_id}/drafts", WRITE, msg("Create a draft"), creates="/drafts/{id}")
+def create_draft(session: Session, act: Actor, campaign_id: Id, body: Briefing) -> NewDraft:
+    """Import or compose a draft. Members cannot see it until its first revision is published."""
+    require_permission(act, Permission.letter_create)
+    if [body.markdown, body.file, body.brief].count(None) != 2:
+        raise ValidationError([FieldError("markdown", msg("Give exactly one of markdown, file and brief."))])
+    if body.brief is not None:
+        brief = briefs.brief_from_toml(body.brief.encode(), "brief")
+        letter = drafting.create_letter(session, act, campaign_id=campaign_id, brief=brief)
+    else:
+        imported = (
+            reader.import_text(body.markdown or "", body.language, markdown=True)
+            if body.file is None
+            else reader.import_file(body.file.read(), body.file.safe_name, body.language)
+        )
+        letter = create_imported_letter(session, act, campaign_id=campaign_id, imported=imported)
+    notices = [
+        Notice.of(notice, code=notice.loss.value, message=notice.message.render(act.language))
+        for notice in list_import_notices(letter)
+    ]
+    return NewDraft.of(letter, notices=notices)
 
 
 @api.at("GET /drafts/{letter_id}", READ, msg("Read a draft"))

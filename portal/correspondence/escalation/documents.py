@@ -14,7 +14,7 @@ from typing import Any, Final
 from portal.core.i18n.messages import LazyMessage, msg, msg_plural, multilingual_message
 from portal.correspondence.demand_status import Assessment, DemandStatus
 from portal.drafting.text.document import Block, BlockKind, Document, Section, document_from_json
-from portal.drafting.text.markup import escape_markup, strip_markup
+from portal.drafting.text.inline import escape_inline, to_plain_text
 from portal.letters.pdf.labels import format_western_date
 from portal.letters.register.addenda import LetterAddenda
 
@@ -187,7 +187,7 @@ def build_follow_up_letter(case: EscalationCase, deadline: date) -> Document:
 def render_document_text(document: Document, language: str) -> str:
     """Render one language of a document as plain text, with one paragraph per line."""
     parts = (
-        "\n".join([section.heading, *(strip_markup(block.text) for block in section.blocks)])
+        "\n".join([section.heading, *(to_plain_text(block.text) for block in section.blocks)])
         for section in document.sections[language]
     )
     return "\n\n".join([document.subject[language], *parts]) + "\n"
@@ -248,7 +248,7 @@ def _describe_demand_status(status: DemandStatus) -> LazyMessage:
 def _build_section(section_id: str, part: DocumentPart, language: str) -> Section:
     heading, paragraphs = part
     blocks = (
-        Block(f"p{number}", BlockKind.paragraph, escape_markup(paragraph.render(language)))
+        Block(f"p{number}", BlockKind.paragraph, escape_inline(paragraph.render(language)))
         for number, paragraph in enumerate(paragraphs, start=1)
     )
     return Section(section_id, heading.render(language), tuple(blocks))

@@ -130,12 +130,15 @@ def iter_screened_texts(document: Document) -> Iterator[tuple[str, str]]:
 
 
 def require_cleared_text(session: Session, letter_id: str, document: Document) -> None:
-    """Raise `Conflict` if flagged text is not cleared. Published revisions are read by competitors."""
+    """Raise `Conflict` if a passage was referred to counsel, who has refused it or not yet decided.
+
+    A passage that is merely flagged does not block: `portal.drafting.readiness` warns about it.
+    """
     flagged = [text for language, text in iter_screened_texts(document) if screen_text(text, language)]
     if not flagged:
         return
     decided = load_holds_by_text(session, LETTER_KIND, letter_id)
-    blocked = [text for text in flagged if text not in decided or not decided[text].is_clear]
+    blocked = [text for text in flagged if text in decided and not decided[text].is_clear]
     if blocked:
         raise Conflict(
             msg_plural(

@@ -24,8 +24,9 @@ from portal.drafting.composition.clauses import (
     select_clauses,
 )
 from portal.drafting.composition.headings import get_section_heading
-from portal.drafting.text.document import Block, BlockKind, Document, Section, validate_document
-from portal.drafting.text.markup import escape_markup
+from portal.drafting.text.document import Block, BlockKind, Document, Section
+from portal.drafting.text.inline import escape_inline
+from portal.drafting.text.validation import validate_document
 
 MONTHS: Final = (
     "January",
@@ -156,7 +157,7 @@ class _Composer:
                 if not slots[place]:
                     self.refuse(place, msg("The letter speaks of this; say it in the brief."))
             if marks:
-                slots = {place: escape_markup(words) for place, words in slots.items()}
+                slots = {place: escape_inline(words) for place, words in slots.items()}
             result[language] = _fill_slots(clause.text[language], slots)
         return result
 
@@ -249,7 +250,7 @@ class _Composer:
             ending = self.words(self.found("facts", ClausePurpose.belief)[0])
         result = {}
         for language in self.brief.languages:
-            text = escape_markup(fact.text[language])
+            text = escape_inline(fact.text[language])
             if fact.exhibits:
                 text = _with_reference(text, format_exhibit_numbers(fact.exhibits, language), language)
             extra = ending.get(language, "")
@@ -293,7 +294,7 @@ class _Composer:
 
     def demand(self, demand: Demand, number: int) -> Mapping[str, str]:
         if demand.text is not None:
-            return {language: escape_markup(text) for language, text in demand.text.items()}
+            return {language: escape_inline(text) for language, text in demand.text.items()}
         available = self.fitting(ClausePurpose.demand, self.brief.jurisdictions)
         for clause in available:
             if clause.id == demand.clause:

@@ -38,8 +38,8 @@ from portal.drafting.discussion.policy import (
 )
 from portal.drafting.models import THREAD_TRANSITIONS, Comment, ThreadState
 from portal.drafting.service import LetterView
-from portal.drafting.text import markup
 from portal.drafting.text.alignment import PassageLocation
+from portal.drafting.text.inline import to_plain_text
 from portal.drafting.visibility import Audience, SharingState
 
 __all__ = [
@@ -231,7 +231,7 @@ def _get_parent(
 
 def _check_quote(quote: str, source: str) -> None:
     """Raise `ValidationError` unless *quote* occurs in the passage's source or displayed text."""
-    if quote not in source and not any(quote in span.text for span in markup.parse_spans(source)):
+    if quote not in source and quote not in to_plain_text(source, notes=True):
         raise ValidationError([FieldError("quote", msg("These words do not stand in the passage."))])
 
 

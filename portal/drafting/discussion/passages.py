@@ -18,7 +18,7 @@ from portal.drafting.text.plain_text import ParsedText
 
 @dataclass(frozen=True)
 class PassageText:
-    """A passage's source and the heading of its section, which is empty for the subject."""
+    """A passage's source and the title of its section, which is empty for the subject."""
 
     heading: str
     source: str
@@ -37,7 +37,7 @@ def get_passage(document: Document, language: str, place: PassageLocation) -> Pa
     source = get_passage_source(text, place)
     if source is None:
         raise NotFound
-    return PassageText(get_passage_source(text, (place[0], "")) or "" if place[0] else "", source)
+    return PassageText(document.get_section_titles(language).get(place[0], ""), source)
 
 
 class PassageTracker:
@@ -70,7 +70,7 @@ class PassageTracker:
         key = (row.revision_id, row.language, place)
         if key not in self._now:
             between = self._ids[self._ids.index(row.revision_id) :]
-            texts = [self._document(revision_id).sections[row.language] for revision_id in between]
+            texts = [self._document(revision_id).sections.get(row.language, ()) for revision_id in between]
             self._now[key] = track_passage(place, texts)
         return self._now[key]
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import datetime
 from functools import cached_property
 from typing import Any
@@ -28,7 +28,8 @@ from portal.drafting.models import Proposal, ProposalState
 from portal.drafting.service import LetterView, RevisionView
 from portal.drafting.text import redline
 from portal.drafting.text.alignment import PassageLocation
-from portal.drafting.text.edits import ChangeKind, TextChange, get_passage_source
+from portal.drafting.text.document import Block, block_from_json
+from portal.drafting.text.edits import ChangeKind, TextChange, diff_change, get_block, get_passage_source
 from portal.drafting.text.plain_text import ParsedText
 from portal.drafting.visibility import Audience, SharingState
 
@@ -67,6 +68,8 @@ class ProposalView:
     decided_at: datetime | None
     answer: str
     taken: str
+    block: Block | None = field(default=None, repr=False)
+    """The affected block, or None for the subject or a heading."""
 
     @cached_property
     def pieces(self) -> tuple[redline.DiffPiece, ...]:
@@ -75,7 +78,7 @@ class ProposalView:
         It is computed lazily, because a Word file can create thousands of proposals and most pages only count
         them.
         """
-        return redline.diff_text("" if self.change.kind is ChangeKind.insert else self.passage, self.after)
+        return diff_change(self.change, self.block or self.passage, self.language)
 
     @property
     def is_open(self) -> bool:
@@ -161,6 +164,7 @@ def _to_proposal_view(
         answer=row.answer if is_privileged else "",
         # The working copy is confidential to staff until it is published.
         taken=row.taken or "" if can_read_all(act) else "",
+        block=get_block(text, change.place),
     )
 
 
@@ -182,6 +186,8 @@ def change_to_json(change: TextChange) -> dict[str, Any]:
         "text": change.text,
         "demand": change.demand,
         "behind": None if change.behind is None else list(change.behind),
+        **({"blocks": [block.as_json() for block in change.blocks]} if change.blocks else {}),
+        **({} if change.deadline is None else {"deadline": change.deadline}),
     }
 
 
@@ -196,4 +202,6 @@ def change_from_json(kept: Mapping[str, Any]) -> TextChange:
         kept["text"],
         kept["demand"],
         None if behind is None else (behind[0], behind[1]),
+        tuple(map(block_from_json, kept.get("blocks", ()))),
+        kept.get("deadline"),
     )

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
 
+import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal.audit import log
@@ -36,19 +38,21 @@ from portal.drafting.discussion.proposal_queries import (
 )
 from portal.drafting.models import PROPOSAL_TRANSITIONS, Proposal, ProposalState
 from portal.drafting.service import LetterView
-from portal.drafting.text import markup, plain_text
+from portal.drafting.text import plain_text
 from portal.drafting.text.alignment import track_passage
-from portal.drafting.text.document import DEADLINE_MARK, MAX_LINE, MAX_TEXT, check_text
 from portal.drafting.text.edits import (
     ChangeKind,
     EditConflict,
     TextChange,
     apply_changes,
     get_passage_source,
+    make_insertion,
     make_rewording,
     rebase_change,
+    skip_blocks,
 )
 from portal.drafting.text.plain_text import ParsedText
+from portal.drafting.text.validation import check_block_text, check_heading_text
 from portal.drafting.visibility import Audience
 
 __all__ = [
@@ -144,17 +148,14 @@ def _validate_change(text: ParsedText, change: TextChange) -> None:
         apply_changes(text, [change])
     except EditConflict as error:
         raise NotFound from error
-    if change.kind is ChangeKind.insert and not change.place[0]:
-        raise NotFound  # Every block must be in a section, so none can follow the subject.
     before, after = get_passage_source(text, change.place) or "", get_source_after_change(text, change)
-    if change.kind in {ChangeKind.reword, ChangeKind.insert}:
-        is_block = change.kind is ChangeKind.insert or bool(change.place[1])
+    if change.kind is ChangeKind.insert:
+        texts = [block.text for block in change.new_blocks if block.text or not block.is_cell]
+        problem = next(filter(None, (check_block_text(text.strip()) for text in texts or [""])), None)
+    elif change.kind is ChangeKind.reword:
         # Strip first: one imported change may leave a space that another one removes.
-        problem = check_text(after.strip(), MAX_TEXT if is_block else MAX_LINE)
-        problem = problem or (markup.check_marks(after) if is_block else None)
-        if problem is None and DEADLINE_MARK.search(after):
-            problem = msg("A deadline in brackets belongs to a demand, not into its text.")
-    if change.kind is ChangeKind.reword and before == after:
+        problem = (check_block_text if change.place[1] else check_heading_text)(after.strip())
+    if change.kind is ChangeKind.reword and before == after and change.deadline is None:
         problem = msg("These are the words that stand there already.")
     if problem is not None:
         raise ValidationError([FieldError("text", problem)])
@@ -210,11 +211,38 @@ def accept_proposal(session: Session, act: Actor, *, proposal_id: str) -> None:
     rebased = rebase_change(change, published, working)
     if rebased is None:
         raise _make_conflict(change, published, working)
+    rebased = _keep_proposed_order(session, row, rebased, working)
     _save_working_text(session, act, letter, row.language, apply_changes(working, [rebased]))
     _record_decision(
         session, act, row, ProposalState.accepted, "", taken=get_source_after_change(working, rebased)
     )
     _notify_decision(session, act, row, letter)
+
+
+def _keep_proposed_order(
+    session: Session, row: Proposal, change: TextChange, working: ParsedText
+) -> TextChange:
+    """Put a new or moved block after those that were proposed earlier for the same position and accepted.
+
+    Consecutive paragraphs therefore keep their order, whichever is accepted first.
+    """
+    if change.kind not in {ChangeKind.insert, ChangeKind.move}:
+        return change
+    original = change_from_json(row.change)
+    accepted = sa.select(Proposal).where(
+        Proposal.revision_id == row.revision_id,
+        Proposal.language == row.language,
+        Proposal.id < row.id,
+        Proposal.state.in_((ProposalState.accepted, ProposalState.adapted)),
+    )
+    sources: list[str] = []
+    for other in session.scalars(accepted):
+        earlier = change_from_json(other.change)
+        is_placed = earlier.kind in {ChangeKind.insert, ChangeKind.move}
+        if is_placed and (earlier.behind or earlier.place) == (original.behind or original.place):
+            sources += [other.taken or "", *(block.text for block in earlier.blocks)]
+    position = skip_blocks(working, change.behind or change.place, sources)
+    return replace(change, behind=position) if change.behind else replace(change, place=position)
 
 
 def adapt_proposal(
@@ -229,13 +257,15 @@ def adapt_proposal(
     change, published, working = _load_texts(session, act, letter, row)
     place = track_passage(change.place, (published.sections, working.sections))
     source = None if place is None else get_passage_source(working, place)
-    if change.kind not in {ChangeKind.reword, ChangeKind.insert}:
+    if change.kind not in {ChangeKind.reword, ChangeKind.insert} or len(change.blocks) > 1:
         raise Conflict(msg("There are no words to adapt: accept the proposal or decline it."))
     if place is None or source is None or source != instead_of:
         raise _make_conflict(change, published, working)
-    adapted = TextChange(ChangeKind.insert, place, text=text.strip(), demand=change.demand)
     if change.kind is ChangeKind.reword:
-        adapted = make_rewording(place, source, text.strip())
+        adapted = replace(make_rewording(place, source, text.strip()), deadline=change.deadline)
+    else:
+        adapted = make_insertion(place, [replace(change.new_blocks[0], text=text.strip())])
+        adapted = _keep_proposed_order(session, row, adapted, working)
     _validate_change(working, adapted)
     _save_working_text(session, act, letter, row.language, apply_changes(working, [adapted]))
     reason = clean_comment_text(reason, "reason", may_be_empty=True)
@@ -292,6 +322,8 @@ def _load_texts(
     """Return the change, the published text that it refers to, and the parsed working copy."""
     published = get_language_text(service.load_revision(session, row.revision_id).document, row.language)
     copy = service.get_working_copy(session, act, letter_id=letter.id)
+    if row.language not in copy:
+        raise Conflict(msg("The letter is not written in this language."))
     return change_from_json(row.change), published, plain_text.parse_source(copy[row.language].text)
 
 

@@ -1,4 +1,7 @@
-"""Run the checks that a letter's text is complete, substantiated and safe to put to a vote."""
+"""Run the checks that a letter's text is complete, substantiated and safe to put to a vote.
+
+The checks only warn. A text is blocked only while counsel holds it.
+"""
 
 from __future__ import annotations
 
@@ -27,7 +30,7 @@ CHECKS: Final[tuple[tuple[str, LazyMessage, CheckFunction], ...]] = (
     ("facts", msg("Each fact has an exhibit, or is stated as a belief."), consistency_checks.check_facts),
     ("exhibits", msg("All exhibits that it names are there."), consistency_checks.check_exhibits),
     ("slots", msg("Nothing is left to be filled in."), consistency_checks.check_placeholders),
-    ("languages", msg("Its languages have the same parts."), consistency_checks.check_translations),
+    ("languages", msg("Its translations are complete."), consistency_checks.check_translations),
     (
         "numbers",
         msg("Dates, articles and amounts are the same in its languages."),
@@ -48,13 +51,17 @@ CHECKS: Final[tuple[tuple[str, LazyMessage, CheckFunction], ...]] = (
     ),
 )
 """Each check's code, success message and function."""
+GENERAL_CHECKS: Final = frozenset({"slots", "languages", "numbers", "deadlines", "competition"})
+"""The checks for a letter on any subject. The others apply only to the AI and copyright template."""
 
 
 def run_readiness_checks(given: ReadinessInput) -> tuple[CheckResult, ...]:
-    """Run `CHECKS` in order. Each contributes its problems, or a single success result."""
+    """Run the applicable `CHECKS` in order. Each contributes its problems, or a single success result."""
     context = CheckContext(given)
     items: list[CheckResult] = []
     for code, success_message, run_check in CHECKS:
+        if given.brief is None and code not in GENERAL_CHECKS:
+            continue
         items += tuple(_deduplicate(run_check(context))) or (
             CheckResult(code, Severity.good, success_message),
         )

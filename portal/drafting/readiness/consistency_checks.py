@@ -16,7 +16,6 @@ from portal.drafting.antitrust.screening import CONCERN_LABELS, screen_text
 from portal.drafting.composition.clauses import check_clause_usable
 from portal.drafting.readiness.context import (
     CheckContext,
-    CheckedPassage,
     CheckResult,
     ReadinessInput,
     Severity,
@@ -26,6 +25,10 @@ from portal.drafting.readiness.context import (
     matches_pattern,
     normalize_for_matching,
 )
+from portal.drafting.text.document import BlockKind
+
+_MAX_NAME_LENGTH: Final = 12
+"""A passage this short may be a name or a formula, which is the same in every language."""
 
 # --- Facts ---
 
@@ -52,7 +55,7 @@ def check_exhibits(reading: CheckContext) -> Iterator[CheckResult]:
     for passage in reading.passages:
         for number in sorted(passage.exhibits - reading.given.exhibits):
             sentence = msg("The campaign has no exhibit %(n)s.", n=number)
-            yield passage.item("exhibits", Severity.stop, sentence, "exhibits")
+            yield passage.item("exhibits", Severity.mind, sentence, "exhibits")
 
 
 def check_placeholders(reading: CheckContext) -> Iterator[CheckResult]:
@@ -61,10 +64,10 @@ def check_placeholders(reading: CheckContext) -> Iterator[CheckResult]:
     assert empty is not None
     for line in reading.lines:
         if match := empty.search(normalize_for_matching(line[1])):
-            yield make_heading_result("slots", Severity.stop, _describe_placeholder(match), line)
+            yield make_heading_result("slots", Severity.mind, _describe_placeholder(match), line)
     for passage in reading.passages:
         if match := empty.search(passage.text):
-            yield passage.item("slots", Severity.stop, _describe_placeholder(match))
+            yield passage.item("slots", Severity.mind, _describe_placeholder(match))
 
 
 def _describe_placeholder(match: re.Match[str]) -> LazyMessage:
@@ -75,39 +78,32 @@ def _describe_placeholder(match: re.Match[str]) -> LazyMessage:
 
 
 def check_translations(reading: CheckContext) -> Iterator[CheckResult]:
-    """Check that every language in the brief is present, has the same structure and is fully translated."""
+    """Check that each translation is in its language and has the same demands as the prevailing text.
+
+    A translation need not match paragraph by paragraph.
+    """
     document = reading.given.document
-    first, *others = reading.languages
-    for language in reading.given.brief.languages:
-        if language not in document.languages:
-            yield CheckResult(
-                "languages",
-                Severity.stop,
-                msg("The letter lacks a language that the brief asks for."),
-                "text",
-                None,
-                language,
-            )
-    model = {passage.place: passage for passage in reading.of(first)}
-    for language in others:
-        translated = {passage.place: passage for passage in reading.of(language)}
-        for place in dict.fromkeys([*model, *translated]):
-            original, translation = model.get(place), translated.get(place)
-            if original is None or translation is None:
-                only = original or translation
-                assert only is not None
-                yield only.item(
-                    "languages", Severity.stop, msg("This passage stands in one of the languages only.")
+    original = reading.of(document.prevails)
+    texts = {passage.text for passage in original}
+    deadlines = [passage.block.deadline for passage in original if passage.is_demand]
+    for language in reading.languages if len(reading.languages) > 1 else ():
+        demands = [passage for passage in reading.of(language) if passage.is_demand]
+        if len(demands) != len(deadlines):
+            sentence = msg("The languages have different numbers of demands.")
+            yield CheckResult("languages", Severity.mind, sentence, "text", None, language)
+        for passage, deadline in zip(demands, deadlines, strict=False):
+            if passage.block.deadline != deadline:
+                yield passage.item(
+                    "languages", Severity.mind, msg("The deadline differs between the languages.")
                 )
-            elif _get_structure(original) != _get_structure(translation):
-                sentence = msg("The number or the deadline is another one in the other language.")
-                yield translation.item("languages", Severity.stop, sentence)
-            elif original.text == translation.text or not _is_written_in(language, translation.text):
-                yield translation.item("languages", Severity.stop, msg("This passage is not translated."))
-
-
-def _get_structure(passage: CheckedPassage) -> tuple[object, ...]:
-    return passage.block.kind, passage.block.number, passage.block.deadline
+        for passage in reading.of(language):
+            is_copy = language != document.prevails and passage.text in texts
+            is_prose = (
+                passage.block.kind in {BlockKind.paragraph, BlockKind.demand}
+                and len(passage.text) > _MAX_NAME_LENGTH
+            )
+            if is_prose and (is_copy or not _is_written_in(language, passage.text)):
+                yield passage.item("languages", Severity.mind, msg("This passage is not translated."))
 
 
 def _is_written_in(language: str, text: str) -> bool:
@@ -119,30 +115,26 @@ def _is_written_in(language: str, text: str) -> bool:
 
 
 def check_quantities(reading: CheckContext) -> Iterator[CheckResult]:
-    """Check that a section's dates, articles, exhibits, amounts and periods agree in all languages."""
-    keys_by_section = {
-        (language, section.id): {
-            figure.key
-            for passage in reading.of(language)
-            if passage.section.id == section.id
-            for figure in passage.figures
-        }
-        for language in reading.languages
-        for section in reading.given.document.sections[language]
+    """Check that dates, articles, exhibits, amounts and periods agree between English and Japanese.
+
+    They are compared within a section if both languages have the same sections, and otherwise in the whole
+    text.
+    """
+    languages = [code for code in reading.languages if code.partition("-")[0] in {"en", "ja"}]
+    outlines = {tuple(section.id for section in reading.given.document.sections[code]) for code in languages}
+    passages = [
+        (passage.section.id if len(outlines) == 1 else "", passage)
+        for passage in reading.passages
+        if passage.language in languages
+    ]
+    found = {
+        (scope, passage.language, figure.key) for scope, passage in passages for figure in passage.figures
     }
-    places = [{passage.place for passage in reading.of(language)} for language in reading.languages]
-    for passage in reading.passages:
-        if not all(passage.place in language_places for language_places in places):
-            continue  # Reported by `check_translations`.
-        others = [
-            keys_by_section[language, passage.section.id]
-            for language in reading.languages
-            if language != passage.language and (language, passage.section.id) in keys_by_section
-        ]
+    for scope, passage in passages:
         for figure in passage.figures:
-            if any(figure.key not in other for other in others):
+            if any((scope, language, figure.key) not in found for language in languages):
                 sentence = msg("“%(words)s” does not stand in the other language.", words=figure.written)
-                yield passage.item("numbers", Severity.stop, sentence)
+                yield passage.item("numbers", Severity.mind, sentence)
 
 
 # --- Clauses ---
@@ -153,7 +145,7 @@ def check_source_clauses(reading: CheckContext) -> Iterator[CheckResult]:
     for passage in reading.of(reading.languages[0]):
         reason = None if passage.source is None else check_clause_usable(passage.source, reading.given.today)
         if reason is not None:
-            yield passage.item("clauses", Severity.stop, reason, "clauses")
+            yield passage.item("clauses", Severity.mind, reason, "clauses")
 
 
 def check_hedges(reading: CheckContext) -> Iterator[CheckResult]:
@@ -180,7 +172,7 @@ def check_deadlines(reading: CheckContext) -> Iterator[CheckResult]:
             continue
         if day <= inputs.today:
             sentence = msg("It is due on %(day)s, before the letter can be sent.", day=lazy_date(day))
-            yield passage.item("deadlines", Severity.stop, sentence)
+            yield passage.item("deadlines", Severity.mind, sentence)
         elif inputs.due is not None and day <= inputs.due:
             sentence = msg("It is due on %(day)s, before the vote ends.", day=lazy_date(day))
             yield passage.item("deadlines", Severity.mind, sentence)
@@ -250,10 +242,10 @@ def check_admissions(reading: CheckContext) -> Iterator[CheckResult]:
     for entry in list_admission_patterns():
         for line in reading.lines:
             if match := entry.pattern.search(normalize_for_matching(line[1])):
-                yield make_heading_result("admits", entry.standing, _describe_admission(match), line)
+                yield make_heading_result("admits", Severity.mind, _describe_admission(match), line)
         for passage in reading.passages:
             if match := entry.pattern.search(passage.text):
-                yield passage.item("admits", entry.standing, _describe_admission(match))
+                yield passage.item("admits", Severity.mind, _describe_admission(match))
 
 
 def _describe_admission(match: re.Match[str]) -> LazyMessage:
@@ -261,17 +253,20 @@ def _describe_admission(match: re.Match[str]) -> LazyMessage:
 
 
 def check_competition_law(reading: CheckContext) -> Iterator[CheckResult]:
-    """Check that counsel has cleared every passage flagged under competition law."""
+    """Warn about passages that are flagged under competition law and not cleared by counsel."""
     inputs = reading.given
     for line in reading.lines:
         if sentence := _describe_hold(line[1], line[0], inputs):
             yield make_heading_result(
-                "competition", Severity.stop, sentence, line, _get_fix_target(line[1], inputs)
+                "competition", _weigh_hold(line[1], inputs), sentence, line, _get_fix_target(line[1], inputs)
             )
     for passage in reading.passages:
         if sentence := _describe_hold(passage.block.text, passage.language, inputs):
             yield passage.item(
-                "competition", Severity.stop, sentence, _get_fix_target(passage.block.text, inputs)
+                "competition",
+                _weigh_hold(passage.block.text, inputs),
+                sentence,
+                _get_fix_target(passage.block.text, inputs),
             )
 
 
@@ -282,8 +277,13 @@ def _get_fix_target(text: str, inputs: ReadinessInput) -> str:
     return "wording" if text in inputs.asked else "counsel"
 
 
+def _weigh_hold(text: str, inputs: ReadinessInput) -> Severity:
+    """Only a person blocks a text: staff by referring it to counsel, or counsel by refusing it."""
+    return Severity.stop if text in inputs.asked or text in inputs.refused else Severity.mind
+
+
 def _describe_hold(text: str, language: str, inputs: ReadinessInput) -> LazyMessage | None:
-    """Return the reason why *text* cannot be put to a vote under competition law, or None."""
+    """Return the concern about *text* under competition law, or None."""
     findings = screen_text(text, language)
     if not findings or text in inputs.cleared:
         return None
@@ -292,12 +292,12 @@ def _describe_hold(text: str, language: str, inputs: ReadinessInput) -> LazyMess
     meaning = CONCERN_LABELS[findings[0].concerns[0]]
     if text in inputs.asked:
         return msg("This could be read as %(meaning)s; it waits for counsel.", meaning=meaning)
-    return msg("This could be read as %(meaning)s; counsel has to clear it.", meaning=meaning)
+    return msg("This could be read as %(meaning)s; consider asking counsel.", meaning=meaning)
 
 
 def check_flagships(reading: CheckContext) -> Iterator[CheckResult]:
     """Check that the brief highlights well-known members, and that they have joined the campaign."""
-    chosen = reading.given.brief.coalition.flagships
+    chosen = reading.brief.coalition.flagships
     if not chosen:
         sentence = msg("No well-known member or work is highlighted; a letter with such names is read first.")
         yield CheckResult("flagships", Severity.mind, sentence, "brief")

@@ -50,12 +50,12 @@ def check_sender(reading: CheckContext) -> Iterator[CheckResult]:
 
 def check_categories(reading: CheckContext) -> Iterator[CheckResult]:
     """Check that the members' fields of business are in the text or will be printed from the record."""
-    if reading.given.brief.coalition.categories:
+    if reading.brief.coalition.categories:
         return
 
     def has(passages: tuple[CheckedPassage, ...], language: str) -> bool:
         fields = re.split(
-            r",|、|\band\b|および|及び|・", normalize_for_matching(reading.given.brief.fields[language])
+            r",|、|\band\b|および|及び|・", normalize_for_matching(reading.brief.fields[language])
         )
         fact_sections = _sections_with_exhibits(passages)
         text = " ".join(
@@ -71,7 +71,7 @@ def check_categories(reading: CheckContext) -> Iterator[CheckResult]:
 
 def check_product(reading: CheckContext) -> Iterator[CheckResult]:
     """Check that the letter names the product together with a date."""
-    names = reading.given.brief.product.names
+    names = reading.brief.product.names
 
     def has(passages: tuple[CheckedPassage, ...], language: str) -> bool:
         return any(
@@ -100,7 +100,7 @@ def check_example(reading: CheckContext) -> Iterator[CheckResult]:
 
 def check_law(reading: CheckContext) -> Iterator[CheckResult]:
     """Check that the letter names the law and cites a provision for each jurisdiction in the brief."""
-    for jurisdiction in reading.given.brief.jurisdictions:
+    for jurisdiction in reading.brief.jurisdictions:
 
         def has(
             passages: tuple[CheckedPassage, ...], _language: str, name: str = f"laws.{jurisdiction}"
@@ -130,7 +130,7 @@ LAW_NAMES: Final = {
 
 def check_counter_arguments(reading: CheckContext) -> Iterator[CheckResult]:
     """Check that the letter answers each counter-argument in the brief, or at least one if it lists none."""
-    for wanted in reading.given.brief.frames or ("any",):
+    for wanted in reading.brief.frames or ("any",):
 
         def has(passages: tuple[CheckedPassage, ...], language: str, wanted: str = wanted) -> bool:
             fact_sections = _sections_with_exhibits(passages)
@@ -174,7 +174,7 @@ def check_demand_count(reading: CheckContext) -> Iterator[CheckResult]:
     """Check that there are demands, but not too many. Document validation checks their numbering."""
     count = len(reading.given.document.demands(reading.languages[0]))
     if not count:
-        yield CheckResult("demands", Severity.stop, msg("The letter demands nothing."), "text")
+        yield CheckResult("demands", Severity.mind, msg("The letter demands nothing."), "text")
     elif count > MAX_RECOMMENDED_DEMANDS:
         sentence = msg(
             "The letter has %(n)s demands; the fewer there are, the harder it is to pass one over.", n=count

@@ -20,7 +20,7 @@ from portal.drafting.composition.brief import Brief
 from portal.drafting.composition.clauses import SLOT, Clause, ClausePurpose
 from portal.drafting.text.alignment import PassageLocation
 from portal.drafting.text.document import Block, BlockKind, Document, Section
-from portal.drafting.text.markup import SpanKind, parse_spans
+from portal.drafting.text.inline import to_plain_text
 from portal.drafting.text.quantities import Quantity, extract_quantities
 
 FILE: Final = Path(__file__).resolve().with_name("strength.toml")
@@ -64,6 +64,7 @@ class CheckResult:
 class ReadinessInput:
     """The input to the readiness checks.
 
+    - ``brief``: None unless the letter was made from the AI and copyright template.
     - ``association``: the association's names by language.
     - ``origins``: the id of the clause that each ``section/block`` was composed from.
     - ``clauses``: the current clauses by id.
@@ -75,7 +76,7 @@ class ReadinessInput:
     """
 
     document: Document
-    brief: Brief
+    brief: Brief | None
     association: Mapping[str, str]
     origins: Mapping[str, str]
     clauses: Mapping[str, Clause]
@@ -103,7 +104,7 @@ class CheckedPassage:
     @cached_property
     def figures(self) -> tuple[Quantity, ...]:
         """The passage's dates, articles, exhibits, amounts and periods."""
-        return extract_quantities(_inline_footnotes(self.block.text), self.language)
+        return extract_quantities(to_plain_text(self.block.text, notes=True), self.language)
 
     @property
     def exhibits(self) -> frozenset[int]:
@@ -128,6 +129,8 @@ class CheckedPassage:
             msg("Demand %(n)s", n=self.block.number)
             if self.is_demand
             else msg("“%(heading)s”, paragraph %(n)s", heading=self.section.heading, n=self.number)
+            if self.section.heading
+            else msg("Paragraph %(n)s", n=self.number)
         )
         return CheckResult(code, standing, sentence, fix, where, self.language)
 
@@ -137,6 +140,12 @@ class CheckContext:
     """A letter prepared for the checks, with cached views of its text."""
 
     given: ReadinessInput
+
+    @property
+    def brief(self) -> Brief:
+        """The answers to the template's questionnaire. Only the template's checks may use it."""
+        assert self.given.brief is not None
+        return self.given.brief
 
     @cached_property
     def passages(self) -> tuple[CheckedPassage, ...]:
@@ -148,7 +157,7 @@ class CheckContext:
         for language in document.languages:
             for section in document.sections[language]:
                 for number, block in enumerate(section.blocks, 1):
-                    text = normalize_for_matching(_inline_footnotes(block.text))
+                    text = normalize_for_matching(to_plain_text(block.text, notes=True))
                     source = self._source(f"{section.id}/{block.id}", text, language)
                     yield CheckedPassage(language, section, block, number, text, source)
 
@@ -190,13 +199,6 @@ def _matches_clause(clause: str, text: str) -> bool:
     return (
         100 * matched >= MIN_CLAUSE_SIMILARITY * max(1, sum(map(len, pieces)))
         or fuzz.ratio(clause, text) >= MIN_CLAUSE_SIMILARITY
-    )
-
-
-def _inline_footnotes(source: str) -> str:
-    """Strip markup and inline the footnotes in brackets, so that they are checked too."""
-    return "".join(
-        f" ({span.text})" if span.kind is SpanKind.note else span.text for span in parse_spans(source)
     )
 
 

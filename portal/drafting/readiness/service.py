@@ -38,7 +38,7 @@ def check_letter_readiness(
         for participant in campaigns.list_participants(session, campaign.id)
         if participant.state == "joined"
     ]
-    brief = briefs.brief_from_json(letter.brief)
+    brief = briefs.brief_from_json(letter.brief) if letter.from_template else None
     decided = holds.load_holds_by_text(session, holds.LETTER_KIND, letter.id)
     return checks.run_readiness_checks(
         ReadinessInput(
@@ -49,7 +49,9 @@ def check_letter_readiness(
             clauses={clause.id: clause for clause in load_current_clauses(session)},
             exhibits=frozenset(exhibit.number for exhibit in evidence.load_exhibits(session, campaign.id)),
             members=tuple(member.names for member in members.roll_members(session, joined)),
-            country=detect_country(campaign.addressee.get("address") or brief.addressee.address),
+            country=detect_country(
+                campaign.addressee.get("address") or (brief.addressee.address if brief else {})
+            ),
             today=act.at.date(),
             due=due,
             cleared=frozenset(text for text, hold in decided.items() if hold.is_clear),

@@ -21,6 +21,8 @@ from portal.drafting.discussion import comments, policy, proposals
 from portal.drafting.discussion.comments import ThreadView
 from portal.drafting.discussion.policy import MAX_COMMENT_LENGTH
 from portal.drafting.discussion.proposals import PassageChanged, ProposalView
+from portal.drafting.forms.rich_text import RichTextField
+from portal.drafting.prosemirror import EditorMode
 from portal.drafting.service import RevisionView
 from portal.drafting.text.document import MAX_TEXT
 from portal.drafting.views.base import bp
@@ -77,16 +79,16 @@ def discussion(letter_id: str) -> ResponseReturnValue:
 def _index_passages(revision: RevisionView) -> dict[tuple[str, str], int]:
     """Map each passage's location to its position in reading order."""
     places = [("", "")]
-    for section in revision.document.sections[revision.document.languages[0]]:
+    for section in (section for sections in revision.document.sections.values() for section in sections):
         places += [(section.id, ""), *((section.id, block.id) for block in section.blocks)]
-    return {place: number for number, place in enumerate(places)}
+    return {place: number for number, place in enumerate(dict.fromkeys(places))}
 
 
 def _get_headings(revision: RevisionView) -> dict[str, str]:
     """Return the section headings by id, in the user's language if the letter has it."""
     languages = revision.document.languages
     code = current_language() if current_language() in languages else languages[0]
-    return {section.id: section.heading for section in revision.document.sections[code]}
+    return revision.document.get_section_titles(code)
 
 
 def _build_table_spec(revision: RevisionView, said: Sequence[DiscussionItem]) -> TableSpec:
@@ -219,8 +221,9 @@ _ACCEPTED_MESSAGE: Final = msg(
 class AdaptForm(Form):
     """The wording to accept instead of the proposed one."""
 
-    text = TextAreaField(
+    text = RichTextField(
         _l("The wording to accept"),
+        mode=EditorMode.passage,
         validators=[DataRequired(_l("Write the wording to accept.")), Length(max=MAX_TEXT)],
     )
     reason = TextAreaField(
@@ -241,7 +244,7 @@ def adapt(proposal_id: str) -> ResponseReturnValue:
             proposals.adapt_proposal,
             current_actor(),
             proposal_id=proposal_id,
-            text=" ".join(form.text.data.split()),
+            text=form.text.data or "",
             instead_of=form.instead_of.data or "",
             reason=form.reason.data or "",
         )
@@ -262,6 +265,7 @@ def _render_adapt_page(
     """Render the form in which staff rewrite the passage, next to its current wording."""
     view, now = db.read(proposals.get_proposal_with_passage, current_actor(), proposal_id=proposal_id)
     adapt_form = form or AdaptForm(None, text=view.after)
+    adapt_form.text.show_as(view.language, is_plain=view.block is None and view.change.kind == "reword")
     adapt_form.back.data = validate_local_path(request.values.get("back")) or ""
     adapt_form.instead_of.data = now or ""  # The next submission is checked against the wording shown here.
     revision = db.read(service.get_revision, current_actor(), revision_id=view.revision_id)

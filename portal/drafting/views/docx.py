@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import re
-from dataclasses import dataclass
-from typing import Any, Final
+from dataclasses import dataclass, replace
+from typing import Final
 
 from flask import Response, current_app, redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
@@ -19,7 +19,7 @@ from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.drafting import service
 from portal.drafting.discussion import policy
-from portal.drafting.discussion.passages import get_passage
+from portal.drafting.discussion.passages import get_language_text, get_passage
 from portal.drafting.discussion.policy import DiscussionRules
 from portal.drafting.docx import importer, package, reader, writer
 from portal.drafting.docx.accepted_text import ImportedChange
@@ -27,7 +27,8 @@ from portal.drafting.docx.reader import DocxImportResult
 from portal.drafting.docx.staging import WordUploadStore
 from portal.drafting.docx.writer import MIMETYPE, DocxMetadata
 from portal.drafting.service import RevisionView
-from portal.drafting.text.edits import ChangeKind
+from portal.drafting.text.edits import diff_change, get_block
+from portal.drafting.text.inline import to_plain_text
 from portal.drafting.text.redline import DiffKind, DiffPiece
 from portal.drafting.views.base import bp
 from portal.drafting.views.passage import AudienceForm
@@ -203,25 +204,16 @@ def _build_preview(revision: RevisionView, imported: ImportedChange) -> ChangePr
     change = imported.change
     target = get_passage(revision.document, imported.language, change.place)
     behind = ""
-    if change.kind is ChangeKind.insert:
-        pieces: tuple[Any, ...] = ((DiffKind.added, change.text),)
-    elif change.kind is ChangeKind.remove:
-        pieces = ((DiffKind.removed, target.source),)
-    elif change.kind is ChangeKind.move and change.behind is not None:
-        pieces = ((DiffKind.same, target.source),)
+    if change.behind is not None:
         after = get_passage(revision.document, imported.language, change.behind)
-        behind = after.source or after.heading
-    else:
-        before, rest = target.source[: change.start], target.source[change.end :]
-        pieces = (
-            (DiffKind.same, _truncate_start(before)),
-            (DiffKind.removed, target.source[change.start : change.end]),
-            (DiffKind.added, change.text),
-            (DiffKind.same, _truncate_start(rest[::-1])[::-1]),
-        )
-    return ChangePreview(
-        imported, target.heading, tuple(DiffPiece(*piece) for piece in pieces if piece[1]), behind
-    )
+        behind = to_plain_text(after.source) or after.heading
+    block = get_block(get_language_text(revision.document, imported.language), change.place)
+    pieces = list(diff_change(change, block or target.source, imported.language))
+    if len(pieces) > 1 and pieces[0].change is DiffKind.same:
+        pieces[0] = replace(pieces[0], text=_truncate_start(pieces[0].text))
+    if len(pieces) > 1 and pieces[-1].change is DiffKind.same:
+        pieces[-1] = replace(pieces[-1], text=_truncate_start(pieces[-1].text[::-1])[::-1])
+    return ChangePreview(imported, target.heading, tuple(pieces), behind)
 
 
 def _truncate_start(text: str) -> str:

@@ -2,31 +2,45 @@
 
 from __future__ import annotations
 
-from typing import Any
+from collections.abc import Mapping
+from dataclasses import replace
+from typing import Any, Final
 
-from flask import render_template, request
+from flask import redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 from flask_babel import lazy_gettext as _l
-from wtforms import IntegerField, StringField, TextAreaField
-from wtforms.validators import DataRequired, InputRequired, Length
-from wtforms.widgets import HiddenInput
+from wtforms import TextAreaField
+from wtforms.validators import DataRequired, Length
 
 from portal import db
 from portal.core.actor import Actor
-from portal.core.errors import Conflict, FieldError, ValidationError
+from portal.core.errors import Conflict, FieldError, StaleDataError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.parsing import parse_form_number
 from portal.core.permissions import Permission
-from portal.drafting import presence, service
+from portal.drafting import presence, service, translations
+from portal.drafting.docx.package import make_file_error
+from portal.drafting.forms.letters import build_edit_form, list_language_choices, read_upload
+from portal.drafting.imports.html import read_html
+from portal.drafting.imports.losses import summarize_losses
+from portal.drafting.imports.reader import fit_to_model, import_file, read_text
+from portal.drafting.imports.service import list_import_notices
+from portal.drafting.prosemirror import sections_to_json
+from portal.drafting.readiness.service import check_working_copy
 from portal.drafting.service import LetterView, StaleTextError, WorkingCopyText
 from portal.drafting.text import merge, plain_text
-from portal.drafting.text.plain_text import MAX_SOURCE
+from portal.drafting.text.blocks import build_sections
+from portal.drafting.text.edits import get_passage_source
+from portal.drafting.text.inline import to_plain_text
 from portal.drafting.text.redline import group_redline_rows
 from portal.drafting.views.base import bp
 from portal.web.access import route
-from portal.web.context import current_actor, is_polling_request
+from portal.web.context import current_actor, current_language, is_polling_request
 from portal.web.forms import Form
+from portal.web.jinja.filters import get_localized_language_name
 from portal.web.responses import flash_and_redirect
+
+_EXCERPT_LENGTH: Final = 40
 
 
 class PublishForm(Form):
@@ -41,62 +55,117 @@ class PublishForm(Form):
     )
 
 
-def _normalize_newlines(text: str | None) -> str | None:
-    """Convert line endings to LF, as stored; browsers send CR LF."""
-    return text and text.replace("\r\n", "\n")
-
-
-def _build_edit_form(languages: tuple[str, ...]) -> Any:
-    """Build a form class with, for each language, the text and the base version and text for merging."""
-
-    class EditForm(Form):
-        """The working copy in all languages."""
-
-    for code in languages:
-        label = {"en": _l("English text"), "ja": _l("Japanese text")}.get(code, code)
-        text = TextAreaField(
-            label,
-            filters=[_normalize_newlines],
-            validators=[InputRequired(), Length(max=MAX_SOURCE)],
-            render_kw={"lang": code, "class": "text"},
-        )
-        setattr(EditForm, f"text_{code}", text)
-        setattr(EditForm, f"version_{code}", IntegerField(validators=[InputRequired()], widget=HiddenInput()))
-        setattr(EditForm, f"began_{code}", StringField(filters=[_normalize_newlines], widget=HiddenInput()))
-    return EditForm
-
-
 @route(bp, "/drafts/<letter_id>/edit", Permission.text_edit, methods=("GET", "POST"))
 def edit(letter_id: str) -> ResponseReturnValue:
-    """Edit all languages side by side, with preview, autosave and merging."""
+    """Edit all languages side by side, with autosave and merging. A file can replace the text."""
     act = current_actor()
     view = db.read(service.get_letter, act, letter_id=letter_id)
     other_editors = db.run(presence.record_presence, act, letter_id=letter_id)
     if is_polling_request():
         return render_template("drafting/beside.html", letter=view, beside=other_editors)
-    form = _build_edit_form(view.languages)()
+    _require_same_languages(view)
+    form = build_edit_form(view.languages)()
     context: dict[str, Any] = {}
     if request.method == "GET":
         for text in db.read(service.get_working_copy, act, letter_id=letter_id).values():
             _set_base_version(form, text)
-        context["problems"] = _find_publish_errors(letter_id)
+        context = {"problems": _find_publish_errors(letter_id), "notices": list_import_notices(view)}
     elif "preview" in request.form:
         context["preview"] = {
             code: _build_preview(form[f"text_{code}"].data or "") for code in view.languages
         }
     elif "merge" in request.form:
         context["merged"] = _merge_into_form(view, form)
+    elif "import" in request.form:
+        context = _import_into_form(view, form)
     elif form.validate_on_submit():
         context = _try_save(act, view, form)
         if not context and not _is_autosave_request():
-            message = (
-                msg("Saved.") if _find_publish_errors(letter_id) else msg("Saved. The text can be published.")
-            )
-            return flash_and_redirect(message, "drafting.edit", letter_id=letter_id)
+            return _continue_after_save(act, view, form)
     copy = db.read(service.get_working_copy, act, letter_id=letter_id)
     context |= {"copy": copy, "beside": other_editors, "while_writing": _is_autosave_request()}
-    page = render_template("drafting/edit.html", letter=view, form=form, **context)
-    return page, 409 if "clash" in context else 422 if form.errors else 200
+    choices = list_language_choices(view.languages)
+    page = render_template("drafting/edit.html", letter=view, form=form, language_choices=choices, **context)
+    return page, 409 if "clash" in context else 422 if form.errors or context.get("rejected") else 200
+
+
+def _require_same_languages(view: LetterView) -> None:
+    """Raise `StaleDataError` if the form has a language that was removed, whose text would be dropped."""
+    submitted = {name.removeprefix("version_") for name in request.form if name.startswith("version_")}
+    if not submitted <= set(view.languages):
+        raise StaleDataError(
+            msg("The letter’s languages were changed while you were editing. Load the page again.")
+        )
+
+
+def _continue_after_save(act: Actor, view: LetterView, form: Any) -> ResponseReturnValue:
+    """Do what the pressed button asks for besides saving."""
+    if "publish" in request.form:
+        return redirect(url_for("drafting.publish", letter_id=view.id), 303)
+    if "languages" in request.form:
+        _save_languages(act, view, form)
+    is_valid = not _find_publish_errors(view.id)
+    message = msg("Saved. The text can be published.") if is_valid else msg("Saved.")
+    return flash_and_redirect(message, "drafting.edit", letter_id=view.id)
+
+
+def _save_languages(act: Actor, view: LetterView, form: Any) -> None:
+    chosen = [(request.form.get(f"language_{code}", code), code) for code in view.languages]
+    prevailing = request.form.get("prevails", view.prevails)
+    pairs = [pair for pair in (*chosen, (request.form.get("translation", ""), view.prevails)) if pair[0]]
+    if len(dict(pairs)) != len(pairs):
+        raise ValidationError([FieldError("languages", msg("Name each language of the letter once."))])
+    db.run(
+        translations.set_languages,
+        act,
+        letter_id=view.id,
+        sources=dict(pairs),
+        prevails=next(
+            (new for new, old in chosen if new and old == prevailing), pairs[0][0] if pairs else ""
+        ),
+        versions={code: form[f"version_{code}"].data for code in view.languages},
+    )
+
+
+def _import_into_form(view: LetterView, form: Any) -> dict[str, Any]:
+    """Replace the form's text with the uploaded file's, without saving."""
+    upload = read_upload()
+    try:
+        if upload is None:
+            raise make_file_error(msg("Choose a Word (.docx), Markdown (.md) or text (.txt) file."))
+        imported = import_file(*upload)
+        texts = dict(imported.texts)
+        if len(texts) == len(view.languages) == 1:
+            texts = dict(zip(view.languages, texts.values(), strict=True))
+        if unknown := [code for code in texts if code not in view.languages]:
+            sentence = msg(
+                "The file is in %(language)s. Add that language to the letter first.",
+                language=get_localized_language_name(unknown[0]),
+            )
+            raise make_file_error(sentence)
+    except ValidationError as error:
+        return {"rejected": error.problems}
+    for code, text in texts.items():
+        field = form[f"text_{code}"]
+        subject = text.subject or plain_text.SourceParser(field.data or "").subject or ""
+        field.data = plain_text.remove_ids(plain_text.text_to_source(replace(text, subject=subject), code))
+    return {"imported": True, "notices": imported.notices}
+
+
+@route(bp, "/editor/paste", Permission.text_edit, methods=("POST",))
+def paste() -> ResponseReturnValue:
+    """Reduce clipboard content to the editor's nodes, and list what was left out. Nothing is stored."""
+    markup, text = request.form.get("html", ""), request.form.get("text", "")
+    try:
+        body = read_html(markup) if markup else read_text(text)
+    except ValidationError as error:
+        return {"error": error.problems[0].sentence.render(current_language())}, 422
+    sections = build_sections(fit_to_model(body.entries, body))
+    notices = [
+        {"message": notice.message.render(current_language()), "examples": notice.examples}
+        for notice in summarize_losses(body.losses)
+    ]
+    return {"nodes": sections_to_json(sections), "notices": notices}
 
 
 def _try_save(act: Actor, view: LetterView, form: Any) -> dict[str, Any]:
@@ -107,10 +176,14 @@ def _try_save(act: Actor, view: LetterView, form: Any) -> dict[str, Any]:
         began = form[f"began_{error.language}"].data
         return {
             "clash": error,
-            "theirs": merge.list_changed_passages(began, error.theirs.text) if began else (),
+            "theirs": merge.list_changed_passages(
+                plain_text.remove_ids(began), plain_text.remove_ids(error.theirs.text)
+            )
+            if began
+            else (),
         }
     except ValidationError as error:
-        return {"problems": error.problems}
+        return {"rejected": error.problems}
     return {}
 
 
@@ -121,9 +194,9 @@ def _is_autosave_request() -> bool:
 
 def _set_base_version(form: Any, stored: WorkingCopyText, text: str | None = None) -> None:
     """Make *stored* the form's base version, and show *text* or, by default, the stored text."""
-    code = stored.language
-    form[f"text_{code}"].data = stored.text if text is None else text
-    form[f"began_{code}"].data = stored.text
+    code, source = stored.language, plain_text.remove_ids(stored.text)
+    form[f"text_{code}"].data = source if text is None else text
+    form[f"began_{code}"].data = source
     form[f"version_{code}"].raw_data, form[f"version_{code}"].data = None, stored.version
 
 
@@ -135,7 +208,7 @@ def _save_edited(act: Actor, view: LetterView, form: Any) -> None:
     texts = {
         code: form[f"text_{code}"].data
         for code in view.languages
-        if form[f"text_{code}"].data != form[f"began_{code}"].data
+        if form[f"text_{code}"].raw_data and form[f"text_{code}"].data != form[f"began_{code}"].data
     }
     versions = {code: form[f"version_{code}"].data for code in view.languages}
     for choice in request.form.getlist("replace"):  # Overwrite, chosen by a user who saw both texts.
@@ -152,7 +225,7 @@ def _merge_into_form(view: LetterView, form: Any) -> dict[str, merge.MergeResult
     for code, stored in db.read(service.get_working_copy, current_actor(), letter_id=view.id).items():
         began, yours = form[f"began_{code}"].data, form[f"text_{code}"].data or ""
         if began and form[f"version_{code}"].data != stored.version:
-            result[code] = merge.merge_texts(began, stored.text, yours)
+            result[code] = merge.merge_texts(*map(plain_text.remove_ids, (began, stored.text, yours)))
             _set_base_version(form, stored, result[code].text)
     return result
 
@@ -170,8 +243,21 @@ def _find_publish_errors(letter_id: str) -> tuple[FieldError, ...]:
     try:
         db.read(service.parse_working_copy, current_actor(), letter_id=letter_id)
     except ValidationError as error:
-        return error.problems
+        copy = db.read(service.get_working_copy, current_actor(), letter_id=letter_id)
+        texts = {code: plain_text.SourceParser(stored.text).text for code, stored in copy.items()}
+        return tuple(_quote_location(problem, texts) for problem in error.problems)
     return ()
+
+
+def _quote_location(problem: FieldError, texts: Mapping[str, plain_text.ParsedText]) -> FieldError:
+    """Locate an error by the first words of its passage, because the editor shows no ids."""
+    code, section_id, block_id = [*str(problem.where).split("/"), "", ""][:3]
+    source = get_passage_source(texts[code], (section_id, block_id)) if code in texts and section_id else None
+    if not source:
+        return problem
+    words = " ".join(to_plain_text(source).split())
+    excerpt = words if len(words) <= _EXCERPT_LENGTH else words[:_EXCERPT_LENGTH] + "…"
+    return FieldError(msg("“%(text)s”", text=excerpt), problem.sentence)
 
 
 @route(bp, "/drafts/<letter_id>/publish", Permission.revision_publish, methods=("GET", "POST"))
@@ -208,5 +294,10 @@ def publish(letter_id: str) -> ResponseReturnValue:
         problems=problems,
         changes={code: group_redline_rows(lines) for code, lines in (changes or {}).items()},
         conflict=conflict,
+        warnings=[]
+        if problems
+        else [
+            item for item in db.read(check_working_copy, act, letter_id=letter_id) if item.standing != "good"
+        ],
     )
     return page, 409 if conflict else 422 if form.errors else 200

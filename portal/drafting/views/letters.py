@@ -2,38 +2,20 @@
 
 from __future__ import annotations
 
-from flask import render_template, request
+from flask import render_template
 from flask.typing import ResponseReturnValue
-from flask_babel import lazy_gettext as _l
-from wtforms import FileField, TextAreaField
-from wtforms.validators import Length, Optional
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.core.errors import ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.drafting import service
-from portal.drafting.composition.brief import MAX_BYTES, brief_from_toml
 from portal.drafting.discussion.proposal_queries import count_open_by_passage
 from portal.drafting.service import order_languages
 from portal.drafting.views.base import bp
-from portal.drafting.views.wizard import redirect_after_compose
-from portal.drafting.wizard import examples
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
-from portal.web.forms import Form
 from portal.web.responses import flash_and_redirect
-
-
-class BriefForm(Form):
-    """A brief, uploaded as a file or entered as text."""
-
-    file = FileField(_l("A brief as a file (brief.toml)"), validators=[Optional()])
-    text = TextAreaField(
-        _l("Or its text"), validators=[Optional(), Length(max=MAX_BYTES)], render_kw={"spellcheck": "false"}
-    )
-
 
 # --- Letters ---
 
@@ -45,28 +27,6 @@ def letters(campaign_id: str) -> ResponseReturnValue:
     campaign = db.read(campaigns.get_campaign, act, campaign_id)
     campaign_letters = db.read(service.list_letters, act, campaign_id=campaign_id)
     return render_template("drafting/letters.html", campaign=campaign, letters=campaign_letters)
-
-
-@route(bp, "/campaigns/<campaign_id>/letters/new", Permission.letter_create, methods=("GET", "POST"))
-def new(campaign_id: str) -> ResponseReturnValue:
-    """Compose a letter from a brief."""
-    act = current_actor()
-    campaign = db.read(campaigns.get_campaign, act, campaign_id)
-    form, problems = BriefForm(), ()
-    if form.validate_on_submit():
-        upload = request.files.get("file")
-        data = upload.read(MAX_BYTES + 1) if upload is not None and upload.filename else b""
-        try:
-            brief = brief_from_toml(data or (form.text.data or "").encode(), "brief.toml")
-            letter = db.run(service.create_letter, act, campaign_id=campaign_id, brief=brief)
-        except ValidationError as error:
-            problems = error.problems  # type: ignore[assignment]  # the tuple's length differs
-        else:
-            return redirect_after_compose(letter)
-    elif request.method == "GET":
-        form.text.data = examples.load_example_brief("brief.toml", act.at.date())
-    status = 422 if problems or form.errors else 200
-    return render_template("drafting/new.html", campaign=campaign, form=form, problems=problems), status
 
 
 @route(bp, "/drafts/<letter_id>", Permission.letter_read)

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import replace
+from itertools import takewhile
 from typing import Any
 
 from flask import render_template, url_for
@@ -12,17 +14,22 @@ from wtforms import RadioField, TextAreaField
 from wtforms.validators import DataRequired, Length, Optional
 
 from portal import db
-from portal.core.errors import ValidationError
+from portal.core.errors import NotFound, ValidationError
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.drafting import service
 from portal.drafting.discussion import comments, passages, policy, proposals
 from portal.drafting.discussion.policy import MAX_COMMENT_LENGTH, DiscussionRules
+from portal.drafting.forms.rich_text import RichTextField
+from portal.drafting.prosemirror import EditorMode
 from portal.drafting.service import order_languages
 from portal.drafting.text import edits
 from portal.drafting.text.alignment import PassageLocation
-from portal.drafting.text.document import MAX_TEXT
+from portal.drafting.text.document import MAX_TEXT, BlockKind, Document
 from portal.drafting.text.edits import ChangeKind, TextChange
+from portal.drafting.text.inline import normalize_inline
+from portal.drafting.text.lists import can_number
+from portal.drafting.text.plain_text import ParsedText
 from portal.drafting.views.base import bp
 from portal.drafting.visibility import Audience, SharingMode
 from portal.web.access import route
@@ -71,15 +78,43 @@ class ProposeForm(AudienceForm):
         ],
         default=ChangeKind.reword.value,
     )
-    text = TextAreaField(_l("The wording"), validators=[Optional(), Length(max=MAX_TEXT)])
+    text = RichTextField(_l("The wording"), mode=EditorMode.passage, validators=[Length(max=MAX_TEXT)])
     reason = TextAreaField(_l("Why"), validators=[Optional(), Length(max=MAX_COMMENT_LENGTH)])
 
     def change(self, place: PassageLocation, source: str) -> TextChange:
-        """Return the submitted change to the passage at *place*. Line breaks become spaces."""
-        text, kind = " ".join((self.text.data or "").split()), ChangeKind(self.kind.data)
+        """Return the submitted change to the passage at *place*."""
+        text, kind = self.text.data or "", ChangeKind(self.kind.data)
         if kind is ChangeKind.reword:
-            return edits.make_rewording(place, source, text)
+            return edits.make_rewording(place, source, source if text == normalize_inline(source) else text)
         return TextChange(kind, place, text=text if kind is ChangeKind.insert else "")
+
+
+def _continue_list(text: ParsedText, change: TextChange) -> TextChange:
+    """Turn a paragraph that is proposed after a list item into the next item, below that item's sub-items."""
+    item = edits.get_block(text, change.place)
+    if change.kind is not ChangeKind.insert or item is None or item.kind is not BlockKind.item:
+        return change
+    blocks = next(section.blocks for section in text.sections if section.id == change.place[0])
+    last, *_ = [*takewhile(lambda block: block.level > item.level, blocks[blocks.index(item) + 1 :])][
+        ::-1
+    ] or [item]
+    number = item.number and item.number + 1
+    new_item = replace(
+        item, id="", text=change.text, number=number if can_number(item.style, number or 0) else item.number
+    )
+    return edits.make_insertion((change.place[0], last.id), [new_item])
+
+
+def _list_languages(document: Document, place: PassageLocation) -> list[str]:
+    """Return the languages that have the passage, the reader's first. Raises `NotFound` if there is none."""
+    codes = [
+        code
+        for code in order_languages(document.languages, current_language())
+        if edits.get_passage_source(passages.get_language_text(document, code), place) is not None
+    ]
+    if not codes:
+        raise NotFound
+    return codes
 
 
 def parse_passage_location(section_id: str, block_id: str) -> PassageLocation:
@@ -108,7 +143,7 @@ def comment(revision_id: str, section_id: str, block_id: str) -> ResponseReturnV
                 place=place,
                 quote="",
                 text=form.text.data,
-                language=order_languages(revision.document.languages, current_language())[0],
+                language=_list_languages(revision.document, place)[0],
                 audience=Audience(form.audience.data),
             )
         except ValidationError as error:
@@ -133,7 +168,11 @@ def propose(revision_id: str, section_id: str, block_id: str, code: str) -> Resp
                 act,
                 revision_id=revision_id,
                 language=code,
-                changes=[form.change(place, source)],
+                changes=[
+                    _continue_list(
+                        passages.get_language_text(revision.document, code), form.change(place, source)
+                    )
+                ],
                 reason=form.reason.data or "",
                 audience=Audience(form.audience.data),
             )
@@ -171,12 +210,15 @@ def _render_page(
         db.read(service.get_letter, act, letter_id=revision.letter_id),
         _get_rules(revision.letter_id),
     )
-    codes = order_languages(revision.document.languages, current_language())
+    codes = _list_languages(revision.document, place)
     texts = {code: passages.get_passage(revision.document, code, place) for code in codes}
     forms = {
         code: ProposeForm(None, prefix=f"{code}-", text=texts[code].source).heard_by(settings)
         for code in codes
     }
+    forms |= propose_forms or {}
+    for code, form in forms.items():
+        form.text.show_as(code, is_plain=not place[1])
     where: dict[str, Any] = {"section_id": place[0] or "-", "block_id": place[1] or "-"}
     page = render_template(
         "drafting/passage.html",
@@ -198,7 +240,7 @@ def _render_page(
             if proposal.place == place
         ],
         comment_form=comment_form or CommentForm(None).heard_by(settings),
-        propose_forms={**forms, **(propose_forms or {})},
+        propose_forms=forms,
         wrong=tuple(propose_forms or ()),
         problems=problems,
     )

@@ -20,7 +20,7 @@ from portal.drafting.composition.brief import (
 )
 from portal.drafting.composition.clauses import SLOT, Clause, ClausePurpose
 from portal.drafting.composition.composer import ARGUMENT_LABELS, PUBLICATION_CLAUSE_PREFIX, get_argument_name
-from portal.drafting.text.markup import strip_markup
+from portal.drafting.text.inline import to_plain_text
 from portal.drafting.wizard.fields import (
     EMPTY_CHOICE_LABEL,
     QuestionGroup,
@@ -452,7 +452,7 @@ def _ask_tone(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
 
 def _format_clause_text(clause: Clause, language: str) -> str:
     """Return a clause's text without markup and with ellipses for its placeholders."""
-    return SLOT.sub("…", strip_markup(str(get_localized_text(clause.text, language))))
+    return SLOT.sub("…", to_plain_text(str(get_localized_text(clause.text, language))))
 
 
 def _format_excerpt(clause: Clause, language: str) -> str:

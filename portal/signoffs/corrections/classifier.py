@@ -22,6 +22,8 @@ from typing import Any, Final
 
 from portal.core.digest import digest_of
 from portal.drafting.text.document import Block, BlockKind, Document
+from portal.drafting.text.inline import iter_links, parse_inline
+from portal.drafting.text.lists import format_label
 from portal.drafting.text.quantities import extract_quantities
 from portal.signoffs.corrections import punctuation
 from portal.works.fields import readings
@@ -181,15 +183,21 @@ def _build_outline(document: Document, language: str) -> dict[tuple[str, str], s
     """Return the passages in order, each with a marker for its kind, number and deadline."""
     outline = {}
     for section in document.sections[language]:
-        outline[section.id, ""] = "#"
+        outline[section.id, ""] = "#" * section.level
         outline |= {(section.id, block.id): _format_block_marker(block) for block in section.blocks}
     return outline
 
 
 def _format_block_marker(block: Block) -> str:
-    if block.kind is BlockKind.paragraph:
-        return "¶"
-    return f"{block.number}." + (f" [{block.deadline.isoformat()}]" if block.deadline else "")
+    """Describe what a correction must not change: a block's kind, position, deadline and link addresses."""
+    links = "".join(f" <{url}>" for _, url in iter_links(parse_inline(block.text)))
+    if block.kind is BlockKind.demand:
+        return f"{block.number}." + (f" [{block.deadline.isoformat()}]" if block.deadline else "") + links
+    if block.kind is BlockKind.item:
+        return "–" * block.level + format_label(block.style, block.number) + links
+    if block.is_cell:
+        return f"▦ {block.row + 1}:{block.column + 1}{links}"
+    return ("❝" if block.kind is BlockKind.quote else "¶") + links
 
 
 def _compare_passage(passage: _Passage, names: Collection[str]) -> Iterator[FlaggedChange]:

@@ -86,7 +86,7 @@ def _render_sign_page(
     # A member on the roll can read the round's text even after leaving the campaign.
     revision = db.read(lambda session, _act: drafting.load_revision(session, view.revision_id), act)
     codes = order_languages(revision.document.languages, current_language())
-    form.section.choices = [(section.id, section.heading) for section in revision.document.sections[codes[0]]]
+    form.section.choices = list(revision.document.get_section_titles(codes[0]).items())
     digests = get_current_digests(view, submission.digest if submission else None)
     signed = signed_revision(view.letter_id)
     context = db.read(

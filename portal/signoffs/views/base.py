@@ -121,4 +121,8 @@ def get_section_headings(act: Actor, revision_id: str) -> dict[str, str]:
     """Return the revision's section headings by id, in the user's language."""
     document = db.read(drafting.get_revision, act, revision_id=revision_id).document
     code = order_languages(document.languages, current_language())[0]
-    return {section.id: section.heading for section in document.sections[code]}
+    return {
+        section_id: title
+        for language in (*document.languages, code)
+        for section_id, title in document.get_section_titles(language).items()
+    }

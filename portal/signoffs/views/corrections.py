@@ -18,7 +18,9 @@ from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.drafting import corrections as draft_corrections
 from portal.drafting import service as drafting
+from portal.drafting.forms.letters import build_letter_field
 from portal.drafting.service import order_languages
+from portal.drafting.text.plain_text import remove_ids
 from portal.drafting.text.redline import group_redline_rows
 from portal.signoffs import service
 from portal.signoffs.corrections import objections
@@ -94,14 +96,16 @@ def correction_state(
 @route(bp, "/rounds/<round_id>/correct", Permission.correction_propose, methods=("GET", "POST"))
 def correct(round_id: str) -> ResponseReturnValue:
     """Propose a correction."""
-    act, form = current_actor(), ProposeCorrectionForm()
+    act = current_actor()
     view = db.read(service.get_round, act, round_id=round_id)
     texts = db.read(
         lambda session, _act: draft_corrections.load_revision_sources(session, view.revision_id), act
     )
-    sent = {
-        code: request.form.get(f"text_{code}", text).replace("\r\n", "\n") for code, text in texts.items()
-    }
+    fields = {f"text_{code}": build_letter_field(code) for code in texts}
+    form = type("CorrectionForm", (ProposeCorrectionForm,), fields)()
+    for code, text in texts.items():
+        if not form[f"text_{code}"].raw_data:
+            form[f"text_{code}"].data = remove_ids(text)
     problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
         try:
@@ -110,7 +114,7 @@ def correct(round_id: str) -> ResponseReturnValue:
                 act,
                 round_id=round_id,
                 shown=form.shown.data or "",
-                texts=sent,
+                texts={code: form[f"text_{code}"].data for code in texts},
                 reason=form.reason.data or "",
             )
             sentence = msg(
@@ -131,7 +135,6 @@ def correct(round_id: str) -> ResponseReturnValue:
         "signoffs/correct.html",
         round=view,
         form=form,
-        texts=sent,
         problems=problems,
         codes=order_languages(tuple(texts), current_language()),
         takes=view.takes_acts(act.at),

@@ -106,7 +106,7 @@ def _render_record_page(
     )
     revision = db.read(drafting.get_revision, act, revision_id=view.revision_id)
     code = order_languages(revision.document.languages, current_language())[0]
-    form.section.choices = [(section.id, section.heading) for section in revision.document.sections[code]]
+    form.section.choices = list(revision.document.get_section_titles(code).items())
     now = get_current_digests(view, submission.digest).as_json()
     stale_errors = refresh_digest_fields(
         form, {name: digest or "" for name, digest in now.items()}, STALE_CONTENT_MESSAGES

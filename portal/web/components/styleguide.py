@@ -117,14 +117,19 @@ def _build_sample_redline() -> list[Any]:
 
 
 def _build_sample_letter() -> dict[str, Any]:
-    """Return a sample letter section with emphasis, footnotes and a demand."""
-    text = "We write for *all* our members.^[They are named on the last page.]"
-    demand = {"kind": "demand", "number": 1, "text": "Answer this letter.^[In writing.]", "deadline": None}
-    blocks = [{"kind": "paragraph", "text": text}, demand]
-    return {
-        "subject": {"en": "Use of our members' works"},
-        "sections": {"en": [{"heading": "Who we are", "blocks": blocks}]},
-    }
+    """Return a sample letter section with styles, footnotes, a demand and a table, as it is stored."""
+    blocks: list[dict[str, Any]] = [
+        {
+            "kind": "paragraph",
+            "text": "We write for *all* our **members**.^[They are named on the last page.]",
+        },
+        {"kind": "demand", "number": 1, "text": "Answer this letter.^[In writing.]"},
+        {"kind": "item", "level": 1, "style": "(a)", "number": 1, "text": "Name a contact."},
+        {"kind": "cell", "text": "2026"},
+        {"kind": "cell", "column": 1, "text": "12"},
+        {"kind": "closing", "text": "Yours faithfully,"},
+    ]
+    return {"id": "sample", "heading": "Who we are", "blocks": [{"id": "", **block} for block in blocks]}
 
 
 def _build_sample_chart() -> ChartFigure:

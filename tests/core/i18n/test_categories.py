@@ -22,7 +22,6 @@ from portal.core.i18n.categories import _KNOWN_CATEGORIES, get_category_label
         ("人形劇", "人形劇", "人形劇"),
         ("100 % fiction", "100 % fiction", "100 % fiction"),
         ("%(name)s", "%(name)s", "%(name)s"),
-        ("", "", ""),
     ],
 )
 def test_words(typed: str, english: str, japanese: str) -> None:

@@ -12,8 +12,8 @@ from portal.drafting.composition.brief import Demand, Publication, Tone, brief_f
 from portal.drafting.composition.brief_parser import dump_toml
 from portal.drafting.composition.clauses import SLOT, ClausePurpose, load_builtin_clauses
 from portal.drafting.composition.composer import compose_draft, format_deadline, format_exhibit_numbers
-from portal.drafting.text.document import find_document_errors
 from portal.drafting.text.markup import strip_markup
+from portal.drafting.text.validation import find_document_errors
 from portal.drafting.wizard.fields import to_form_value
 from portal.drafting.wizard.questions import build_questions, parse_step_answers
 from portal.drafting.wizard.steps import WizardContext, WizardMember, assemble_brief, split_brief

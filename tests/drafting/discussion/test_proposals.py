@@ -215,9 +215,8 @@ def test_what_is_no_change_or_nothing_for_a_letter_is_refused(lite):
         TextChange(ChangeKind.reword, place),
         TextChange(ChangeKind.reword, place, 0, len(words), ""),
         TextChange(ChangeKind.insert, place, text="x" * 5_001),
-        TextChange(ChangeKind.insert, place, text="an *open emphasis"),
         TextChange(ChangeKind.insert, place, text="\u202eturned"),
-        TextChange(ChangeKind.insert, place, text="Answer. [by 2027-01-15]", demand=True),
+        TextChange(ChangeKind.insert, place, text="A clip 🎬"),
     ):
         with pytest.raises(ValidationError):
             propose(lite, change)

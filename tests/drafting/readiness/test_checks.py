@@ -11,6 +11,7 @@ from portal.drafting.composition.clauses import load_builtin_clauses
 from portal.drafting.composition.composer import compose_draft
 from portal.drafting.readiness.checks import (
     CHECKS,
+    GENERAL_CHECKS,
     ReadinessInput,
     Severity,
     allows_opening,
@@ -26,7 +27,6 @@ NAMES = {"en": "Fictional Content Association", "ja": "一般社団法人架空�
 TODAY = date(2026, 11, 21)
 MEMBER = {"en": "Aozora Animation Inc.", "ja": "青空アニメーション株式会社"}
 EXAMPLE = ROOT / "portal" / "rehearsal" / "example" / "brief.toml"
-STOP, MIND = Severity.stop, Severity.mind
 
 
 def given():
@@ -126,46 +126,47 @@ def brief(**change):
 
 
 BROKEN = {
-    "nobody writes": (without("standing"), {"sender", "categories"}, MIND),
-    "no name": (words("Fictional Content Association", "This association", "en"), {"sender"}, MIND),
-    "no name, Japanese": (words("一般社団法人架空コンテンツ協会", "弊協会", "ja"), {"sender"}, MIND),
-    "no fields": (words("animation, publishing, music and games", "many fields", "en"), {"categories"}, MIND),
-    "no product": (without("facts", "p1"), {"product"}, MIND),
-    "no date of the release": (words("2026年9月30日、", "", "ja"), {"product", "numbers"}, STOP),
-    "no example": (plain_facts(), {"example"}, MIND),
-    "no law": (without("law"), {"law"}, MIND),
-    "no frame": (without("frame"), {"frame"}, MIND),
-    "another frame": (brief(frames=("opt-out", "style")), {"frame"}, MIND),
-    "no demands": (without("demands"), {"demands"}, STOP),
-    "no talks": (without("talks"), {"talks"}, MIND),
-    "a demand and so on": (demand("Stop the training, the copying, etc.", "学習、複製などを中止すること。"), {"concrete"}, MIND),
-    "appropriate measures": (demand("Take appropriate measures against this.", "適切な措置を講ずること。"), {"concrete"}, MIND),
-    "no verb": (demand("Full transparency about everything.", "完全な透明性。"), {"concrete"}, MIND),
-    "a fact without exhibit": (added("facts", "The Company copied a series.", "貴社はあるシリーズを複製されました。"), {"facts"}, MIND),
-    "an exhibit that is not there": (words("Exhibit 4", "Exhibit 3", "en"), {"numbers"}, STOP),
-    "an exhibit fewer": (replace(GOOD, exhibits=frozenset({1, 2, 3})), {"exhibits"}, STOP),
-    "braces": (words("a trade association", "{kind}", "en"), {"slots"}, STOP),
-    "to be done": (added("talks", "Please call TBD.", "●●までご連絡ください。"), {"slots"}, STOP),
-    "not translated": (changed(lambda s, b: replace(b, text="We are ready to talk.") if s == "talks" else b, "ja"), {"languages", "talks"}, STOP),
-    "a paragraph less": (changed(lambda s, b: None if (s, b.id) == ("law", "p4") else b, "ja"), {"languages"}, STOP),
-    "another date": (words("2 October 2026", "3 October 2026", "en"), {"numbers"}, STOP),
-    "another date, Japanese": (words("2026年10月2日", "令和8年10月3日", "ja"), {"numbers"}, STOP),
-    "the same date in kanji": (words("2026年10月2日", "令和八年十月二日", "ja"), set(), None),
-    "another article": (words("第23条", "第24条", "ja"), {"numbers"}, STOP),
-    "another amount": (added("talks", "An expert costs 5 million yen.", "専門家の費用は50万円です。"), {"numbers"}, STOP),
-    "an unverified clause": (unverified("jp-reproduction"), {"clauses"}, STOP),
-    "no hedge": (words("may constitute", "constitutes", "en"), {"hedges"}, MIND),
-    "no hedge, Japanese": (words("原則として、", "", "ja"), {"hedges"}, MIND),
-    "due before it is sent": (due(date(2026, 11, 21)), {"deadlines"}, STOP),
-    "due before the vote ends": (due(date(2026, 12, 4)), {"deadlines"}, MIND),
-    "due on a Sunday": (due(date(2026, 12, 20)), {"deadlines"}, MIND),
-    "due on Christmas": (due(date(2026, 12, 25)), {"deadlines"}, MIND),
-    "without prejudice": (added("rights", "This letter is written without prejudice.", "本書は和解協議用の書面です。"), {"admits"}, STOP),
-    "an admission": (added("rights", "The Members accept that training was lawful.", "会員は、学習が適法であったことを認めます。"), {"admits"}, MIND),
-    "a waiver": (added("rights", "The Members waive all claims for the past.", "会員は、過去の請求を放棄いたします。"), {"admits"}, MIND),
-    "a flagship that left": (replace(GOOD, members=()), {"flagships"}, MIND),
-    "no flagship": (brief(coalition=Coalition()), {"flagships"}, MIND),
-    "a boycott": (added("talks", "Until then none of the Members will license.", "それまで会員は一致して許諾を拒否します。"), {"competition"}, STOP),
+    "nobody writes": (without("standing"), {"sender", "categories"}),
+    "no name": (words("Fictional Content Association", "This association", "en"), {"sender"}),
+    "no name, Japanese": (words("一般社団法人架空コンテンツ協会", "弊協会", "ja"), {"sender"}),
+    "no fields": (words("animation, publishing, music and games", "many fields", "en"), {"categories"}),
+    "no product": (without("facts", "p1"), {"product"}),
+    "no date of the release": (words("2026年9月30日、", "", "ja"), {"product", "numbers"}),
+    "no example": (plain_facts(), {"example"}),
+    "no law": (without("law"), {"law"}),
+    "no frame": (without("frame"), {"frame"}),
+    "another frame": (brief(frames=("opt-out", "style")), {"frame"}),
+    "no demands": (without("demands"), {"demands"}),
+    "no talks": (without("talks"), {"talks"}),
+    "a demand and so on": (demand("Stop the training, the copying, etc.", "学習、複製などを中止すること。"), {"concrete"}),
+    "appropriate measures": (demand("Take appropriate measures against this.", "適切な措置を講ずること。"), {"concrete"}),
+    "a demand in one language": (changed(lambda s, b: None if b.number == 5 else b, "ja"), {"languages"}),
+    "no verb": (demand("Full transparency about everything.", "完全な透明性。"), {"concrete"}),
+    "a fact without exhibit": (added("facts", "The Company copied a series.", "貴社はあるシリーズを複製されました。"), {"facts"}),
+    "an exhibit that is not there": (words("Exhibit 4", "Exhibit 3", "en"), {"numbers"}),
+    "an exhibit fewer": (replace(GOOD, exhibits=frozenset({1, 2, 3})), {"exhibits"}),
+    "braces": (words("a trade association", "{kind}", "en"), {"slots"}),
+    "to be done": (added("talks", "Please call TBD.", "●●までご連絡ください。"), {"slots"}),
+    "not translated": (changed(lambda s, b: replace(b, text="We are ready to talk at any time.") if s == "talks" else b, "ja"), {"languages", "talks"}),
+    "a paragraph less": (changed(lambda s, b: None if (s, b.id) == ("law", "p4") else b, "ja"), {"numbers"}),
+    "another date": (words("2 October 2026", "3 October 2026", "en"), {"numbers"}),
+    "another date, Japanese": (words("2026年10月2日", "令和8年10月3日", "ja"), {"numbers"}),
+    "the same date in kanji": (words("2026年10月2日", "令和八年十月二日", "ja"), set()),
+    "another article": (words("第23条", "第24条", "ja"), {"numbers"}),
+    "another amount": (added("talks", "An expert costs 5 million yen.", "専門家の費用は50万円です。"), {"numbers"}),
+    "an unverified clause": (unverified("jp-reproduction"), {"clauses"}),
+    "no hedge": (words("may constitute", "constitutes", "en"), {"hedges"}),
+    "no hedge, Japanese": (words("原則として、", "", "ja"), {"hedges"}),
+    "due before it is sent": (due(date(2026, 11, 21)), {"deadlines"}),
+    "due before the vote ends": (due(date(2026, 12, 4)), {"deadlines"}),
+    "due on a Sunday": (due(date(2026, 12, 20)), {"deadlines"}),
+    "due on Christmas": (due(date(2026, 12, 25)), {"deadlines"}),
+    "without prejudice": (added("rights", "This letter is written without prejudice.", "本書は和解協議用の書面です。"), {"admits"}),
+    "an admission": (added("rights", "The Members accept that training was lawful.", "会員は、学習が適法であったことを認めます。"), {"admits"}),
+    "a waiver": (added("rights", "The Members waive all claims for the past.", "会員は、過去の請求を放棄いたします。"), {"admits"}),
+    "a flagship that left": (replace(GOOD, members=()), {"flagships"}),
+    "no flagship": (brief(coalition=Coalition()), {"flagships"}),
+    "a boycott": (added("talks", "Until then none of the Members will license.", "それまで会員は一致して許諾を拒否します。"), {"competition"}),
 }  # fmt: skip
 
 
@@ -196,17 +197,17 @@ def test_every_example_passes(jurisdiction):
 
 @pytest.mark.parametrize("name", BROKEN)
 def test_what_is_broken_is_named_and_nothing_else(name):
-    letter, codes, worst = BROKEN[name]
+    letter, codes = BROKEN[name]
     items = [one for one in run_readiness_checks(letter) if one.standing is not Severity.good]
     assert {one.code for one in items} == codes, [
         (one.code, str(one.where), str(one.sentence)) for one in items
     ]
-    assert allows_opening(items) is (worst is not STOP)
+    assert allows_opening(items)
     assert all(one.fix for one in items)
 
 
 def test_the_table_breaks_everything():
-    assert {code for _, codes, _ in BROKEN.values() for code in codes} == {code for code, _, _ in CHECKS}
+    assert {code for _, codes in BROKEN.values() for code in codes} == {code for code, _, _ in CHECKS}
 
 
 def test_the_passage_is_named():
@@ -216,9 +217,24 @@ def test_the_passage_is_named():
 
 def test_what_counsel_cleared_is_clear():
     letter = added("talks", "A joint refusal is not meant.", "共同の取引拒絶を意味するものではありません。")
-    assert not allows_opening(run_readiness_checks(letter))
     texts = {one.text for some in letter.document.sections.values() for s in some for one in s.blocks}
-    assert allows_opening(run_readiness_checks(replace(letter, cleared=frozenset(texts))))
+
+    def weigh(**holds):
+        return {
+            one.standing
+            for one in run_readiness_checks(replace(letter, **holds))
+            if one.code == "competition"
+        }
+
+    assert weigh() == {Severity.mind}
+    assert weigh(asked=frozenset(texts)) == weigh(refused=dict.fromkeys(texts, "No.")) == {Severity.stop}
+    assert weigh(cleared=frozenset(texts)) == {Severity.good}
+
+
+def test_a_letter_on_another_subject_gets_only_the_general_checks():
+    items = run_readiness_checks(replace(without("demands"), brief=None))
+    assert {one.code for one in items} == GENERAL_CHECKS
+    assert {one.standing for one in items} == {Severity.good}
 
 
 def test_an_unknown_country_has_its_weekend():

@@ -44,19 +44,20 @@ def test_the_draft_is_looked_at_and_each_place_is_linked(app: Flask, stage: Sign
     assert "Nothing in the text stops a vote." in staff.get(address).text
     change(stage, "2 October 2026", "3 October 2026")
     html = staff.get(address).text
-    assert "What stops the vote" in html
+    assert "What stops the vote" not in html
     assert "“3 October 2026” does not stand in the other language." in text_of(page(html))
     assert f'href="/drafts/{stage.letter_id}/edit#text_en"' in html
-    change(stage, "Fable", "{Fable}")
+    change(stage, "Fable", "Fa\u200bble")
     assert "cannot be published yet" in staff.get(address).text
 
 
 def test_words_go_to_counsel_before_members_read_them(app: Flask, stage: SignoffScenario) -> None:
     change(stage, "The Members do not oppose", "None of the Members will license. The Members do not oppose")
+    staff = client_of(app, stage.staff)
+    assert "consider asking counsel" in staff.get(f"/drafts/{stage.letter_id}/publish").text
+    html = ask_counsel(staff, stage)
     with pytest.raises(Conflict, match="Counsel clears it"):
         stage.publish()
-    staff = client_of(app, stage.staff)
-    html = ask_counsel(staff, stage)
     assert "1 text waits for counsel." in html
     assert "it waits for counsel" in html
     assert "Ask counsel to read them" not in html, "it has been asked"

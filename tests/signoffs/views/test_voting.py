@@ -191,7 +191,12 @@ def test_what_cannot_be_published_says_why(site):
     site.post(stage.staff, f"{path}/edit", **texts, version_en="1", version_ja="1")
     assert "English, line 1" in site.get(stage.staff, f"{path}/edit")
     assert "English, line 1" in site.get(stage.staff, f"{path}/publish")
-    page = site.post(stage.staff, f"/campaigns/{stage.campaign_id}/letters/new", 422, text="languages = 3")
+    page = site.post(
+        stage.staff,
+        f"/campaigns/{stage.campaign_id}/letters/new",
+        422,
+        text='format = "rensho/brief/1"\nlanguages = 3',
+    )
     assert "languages" in page.get_data(as_text=True)
 
 

@@ -1,0 +1,74 @@
+"""The "New letter" page: paste, upload, use the template, or copy an earlier letter."""
+
+from __future__ import annotations
+
+import re
+from typing import Final
+
+from flask import render_template
+from flask.typing import ResponseReturnValue
+
+from portal import db
+from portal.campaigns import service as campaigns
+from portal.core.actor import Actor
+from portal.core.errors import FieldError, ValidationError
+from portal.core.i18n.messages import get_localized_text, msg
+from portal.core.permissions import Permission
+from portal.drafting import search, service
+from portal.drafting.composition.brief import FORMAT, brief_from_toml
+from portal.drafting.forms.letters import NewLetterForm, read_upload
+from portal.drafting.imports import service as imports
+from portal.drafting.views.base import bp
+from portal.drafting.views.wizard import redirect_after_compose
+from portal.web.access import route
+from portal.web.context import current_actor, current_language
+from portal.web.responses import flash_and_redirect
+
+_BRIEF_MARK: Final = re.compile(rf"(?m)^\W?format\s*=\s*[\"']{re.escape(FORMAT)}")
+
+
+@route(bp, "/campaigns/<campaign_id>/letters/new", Permission.letter_create, methods=("GET", "POST"))
+def new(campaign_id: str) -> ResponseReturnValue:
+    """Start a letter. Saved answers to the template's questionnaire (TOML) are accepted too."""
+    act = current_actor()
+    campaign = db.read(campaigns.get_campaign, act, campaign_id)
+    form = NewLetterForm()
+    form.copy.choices = [
+        (letter.id, get_localized_text(letter.title, current_language()))
+        for letter in db.read(search.list_letter_titles, act)
+    ]
+    problems: tuple[FieldError, ...] = ()
+    if form.validate_on_submit():
+        try:
+            return _create_letter(act, campaign_id, form)
+        except ValidationError as error:
+            problems = error.problems
+    status = 422 if problems or form.errors else 200
+    return render_template("drafting/new.html", campaign=campaign, form=form, problems=problems), status
+
+
+def _create_letter(act: Actor, campaign_id: str, form: NewLetterForm) -> ResponseReturnValue:
+    upload, text = read_upload(), form.text.data or ""
+    if brief := _find_brief(upload, text):
+        brief_letter = db.run(
+            service.create_letter, act, campaign_id=campaign_id, brief=brief_from_toml(brief)
+        )
+        return redirect_after_compose(brief_letter)
+    if form.copy.data:
+        letter = db.run(imports.copy_letter, act, campaign_id=campaign_id, letter_id=form.copy.data)
+        return flash_and_redirect(msg("The letter was copied."), "drafting.edit", letter_id=letter.id)
+    letter = db.run(
+        imports.create_imported_letter, act, campaign_id=campaign_id, imported=form.import_letter(upload)
+    )
+    message = msg("Your letter was imported. Check the subject, salutation and closing.")
+    return flash_and_redirect(message, "drafting.edit", letter_id=letter.id)
+
+
+def _find_brief(upload: tuple[bytes, str] | None, text: str) -> bytes | None:
+    """Return the submitted TOML, if that is what was submitted."""
+    if upload is None:
+        return text.encode() if _BRIEF_MARK.search(text) else None
+    data, name = upload
+    return (
+        data if name.lower().endswith(".toml") or _BRIEF_MARK.search(data.decode(errors="replace")) else None
+    )

@@ -1,0 +1,38 @@
+"""Creating a draft from Markdown or a Word file through the API."""
+
+import base64
+
+import pytest
+
+from tests.api import scenario
+from tests.drafting.letters import ENGLISH, export_to_word, import_document
+
+
+def create(api, **body):
+    campaign_id = scenario.list_path_values()["campaign_id"][0]
+    return api.post(f"/api/v1/campaigns/{campaign_id}/drafts", json=body)
+
+
+def test_markdown_and_word_give_the_same_text(api):
+    file = {
+        "name": "fees.docx",
+        "content": base64.b64encode(export_to_word(import_document(ENGLISH))).decode(),
+    }
+    drafts = [
+        create(api, file=file).json,
+        create(api, markdown=ENGLISH.replace("January.", "January.![Map](m.png)")).json,
+    ]
+    assert [draft["title"] for draft in drafts] == [{"en": "Harbour fees for 2027"}] * 2
+    assert [[(n["code"], n["examples"]) for n in draft["notices"]] for draft in drafts] == [
+        [],
+        [("image", ["Map"])],
+    ]
+    first, second = (api.get(f"/api/v1/drafts/{draft['id']}/text").json["texts"] for draft in drafts)
+    assert first == second
+    assert create(api, markdown=ENGLISH, language="en-GB").json["languages"] == ["en-GB"]
+
+
+@pytest.mark.parametrize("body", [{}, {"markdown": "A", "brief": "B"}])
+def test_exactly_one_source_is_needed(api, body):
+    answer = create(api, **body)
+    assert (answer.status_code, "exactly one" in answer.text) == (422, True)

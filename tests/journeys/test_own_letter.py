@@ -1,0 +1,242 @@
+"""The rich-text editor in a real browser, from a pasted letter to the issued PDF."""
+
+import json
+import subprocess
+from functools import partial
+from html import escape
+
+import pytest
+from hypothesis import given, settings
+from playwright.sync_api import expect
+
+from portal import db
+from portal.campaigns import service as campaigns
+from portal.drafting import service as drafting
+from portal.drafting.imports.reader import import_text
+from portal.drafting.imports.service import create_imported_letter
+from portal.drafting.prosemirror import EditorMode, json_to_source, source_to_json
+from portal.drafting.text.plain_text import parse_source, text_to_source
+from portal.members import service as members
+from portal.rehearsal import scenario
+from tests.drafting.imports.test_text import WORD_HTML
+from tests.drafting.letters import ENGLISH
+from tests.drafting.strategies import letter_texts, without_ids
+from tests.journeys import stage
+from tests.journeys.people import open_user_browser, place_cursor
+from tests.support.programs import require_program
+from tests.support.sessions import next_code
+
+pytestmark = pytest.mark.browser
+
+PASTED = (
+    "<p><b>Re: Harbour fees</b></p><p>Dear Commissioner,</p>"
+    + WORD_HTML.partition("<body>")[2].replace("</body></html>", "")
+    + '<table><tr><th>Berth</th><th>Rise</th></tr><tr><td style="color:red">North</td><td>12%</td></tr></table>'
+    + '<p>We hope to hear from you.</p><img src="logo.png"><p>Yours sincerely,</p>'
+)
+PASTE = """(target, html) => {
+    const clipboardData = new DataTransfer();
+    clipboardData.setData("text/html", html);
+    target.dispatchEvent(new ClipboardEvent("paste", { clipboardData, bubbles: true, cancelable: true }));
+}"""
+
+
+def sign_in(browser, portal, email):
+    person = open_user_browser(
+        browser, portal.url, email=email, password=stage.PASSWORD, code=partial(next_code, email)
+    )
+    person.signs_in()
+    return person
+
+
+def start_campaign(staff, member_ids=()):
+    addressee = {"names": {"en": "Harbour Commission"}}
+    return scenario.start_campaign(
+        staff, {"en": "Fees"}, addressee, member_ids, "gojuon", collects_works=False
+    ).id
+
+
+def press(person, label):
+    person.page.get_by_role("toolbar").last.get_by_role("button", name=label, exact=True).click()
+
+
+def test_a_pasted_letter_is_edited_amended_and_issued(browser, portal, tmp_path):
+    staff = stage.create_staff()
+    stage.create_officer()
+    member = db.run(
+        members.create_member, staff, row=members.MemberRow(names={"en": "Northgate Ferries Ltd"})
+    )
+    signatory = stage.create_signatory(member.id)
+    campaign_id = start_campaign(staff, [member.id])
+    db.run(campaigns.answer_invitation, signatory, campaign_id=campaign_id, member_id=member.id, join=True)
+    sakura, naoko, makoto = (
+        sign_in(browser, portal, email) for email in (stage.STAFF_EMAIL, stage.EMAIL, stage.OFFICER_EMAIL)
+    )
+
+    sakura.clicks("Write the draft")
+    sakura.page.get_by_role("textbox", name="Paste your letter").evaluate(PASTE, PASTED)
+    sakura.sees("Images and drawings were left out.", "ferries")
+    sakura.clicks("Continue")
+    edit_with_the_toolbar(sakura)
+    publish(sakura)
+
+    for old, new in (("ferries", "ferries and tugs"), ("12%", "14%")):
+        naoko.opens(sakura.page.url)
+        with naoko.page.expect_navigation():
+            naoko.page.locator("main :is(li, td)", has_text=old).last.get_by_role(
+                "link", name="Comment"
+            ).click()
+        naoko.page.get_by_text("Propose other words (English)").click()
+        place_cursor(naoko.page.get_by_role("textbox", name="The wording").locator("p"), at_end=None)
+        naoko.page.keyboard.type(new)
+        naoko.clicks("Propose")
+    sakura.clicks("All comments and proposals")
+    sakura.clicks("Accept this wording")
+    sakura.clicks("Accept this wording")
+    sakura.opens(sakura.page.url.replace("/comments", "/edit"))
+    publish(sakura)
+
+    letter_id = stage.get_only_id(portal, "letter")
+    round_ = stage.open_vote(staff, db.read(drafting.get_letter, staff, letter_id=letter_id).latest)
+    naoko.opens(f"/rounds/{round_.id}/sign")
+    for choice in ("Approve", "We approve the text.", "We give the mandate."):
+        naoko.chooses(choice)
+    naoko.chooses("Publicly", begins=True)
+    naoko.proves_who_it_is()
+    naoko.clicks("Place the decision")
+    sakura.opens(f"/rounds/{round_.id}")
+    sakura.clicks("Declare it carried now")
+    makoto.opens(f"/rounds/{round_.id}/countersign")
+    makoto.page.get_by_label("Your password", exact=True).first.fill(makoto.password)
+    makoto.clicks("Countersign")
+    sakura.clicks("Home")
+    sakura.clicks("Issue the letter")
+    sakura.proves_who_it_is()
+    sakura.clicks("Issue the letter now")
+    sakura.waits_for("Letter (PDF")
+    letter = sakura.downloads("Letter (PDF", "Public edition", tmp_path)
+
+    command = [require_program("pdftotext"), "-layout", letter, "-"]
+    text = " ".join(subprocess.run(command, capture_output=True, text=True, check=True).stdout.split())
+    assert (
+        "Re: Harbour fees Dear Commissioner, An area of 3 m² is too small.¹ 4. Defer (a) ferries and tugs • Meet"
+        " Berth Rise North 14% East 9% We hope to hear from you. 港湾² Yours sincerely,"
+    ) in text
+    assert "By March." in text
+    assert "Annex" not in text
+    assert sakura.complaints == naoko.complaints == makoto.complaints == [], "including CSP violations"
+
+
+def edit_with_the_toolbar(sakura):
+    editor, keyboard = sakura.page.get_by_role("textbox", name="Text in English"), sakura.page.keyboard
+    expect(editor.locator(".editor-salutation")).to_have_text("Dear Commissioner,")
+    place_cursor(editor.locator("td p").last)
+    press(sakura, "Add row")
+    keyboard.press("Tab")
+    keyboard.type("East")
+    keyboard.press("Tab")
+    keyboard.type("9%")
+    last = editor.locator("p", has_text="We hope")
+    place_cursor(last, at_end=None)
+    press(sakura, "Bold")
+    keyboard.press("Control+k")
+    sakura.fills("Web or email address", "javascript:alert(1)")
+    keyboard.press("Enter")
+    expect(sakura.page.get_by_role("dialog")).to_contain_text("Enter an address that starts with")
+    sakura.fills("Web or email address", "ports.example/contact")
+    keyboard.press("Enter")
+    expect(last.locator("a[href='https://ports.example/contact'] strong")).to_be_visible()
+    place_cursor(last)
+    keyboard.press("Enter")
+    ime = sakura.page.context.new_cdp_session(sakura.page)
+    for reading in ("こ", "こうわん"):
+        ime.send(
+            "Input.imeSetComposition",
+            {"text": reading, "selectionStart": len(reading), "selectionEnd": len(reading)},
+        )
+    ime.send("Input.insertText", {"text": "港湾"})
+    press(sakura, "Footnote")
+    keyboard.type("By March.")
+    sakura.page.get_by_role("button", name="Apply").click()
+    # Leaving at once must not lose the last edit.
+    address = sakura.page.url
+    sakura.clicks("Home")
+    sakura.opens(address)
+    expect(sakura.page.locator(".editor-notes")).to_contain_text("By March.")
+    assert not {"*", "{", "|"} & set(editor.inner_text())
+
+
+def publish(sakura):
+    sakura.clicks("Publish a revision")
+    sakura.fills("What changed and why", "For your comments.")
+    sakura.clicks("Publish")
+    sakura.sees("The revision is published.")
+
+
+def check_lists_and_replacing_everything(sakura):
+    editor, keyboard = sakura.page.get_by_role("textbox"), sakura.page.keyboard
+    editor.click()
+    keyboard.press("Control+a")
+    keyboard.press("Backspace")
+    place_cursor(editor.locator(".editor-subject"))
+    keyboard.type("Fees\nDear Sir,\nFirst.\n1. One\nSub")
+    press(sakura, "Indent")
+    keyboard.type("\n\n\nReply")
+    press(sakura, "Demands")
+    sakura.page.get_by_label("Deadline").fill("2030-01-31")
+    press(sakura, "Table")
+    keyboard.type("Cell")
+    source = json_to_source(
+        sakura.page.locator("[name=text_en_document]").input_value(), EditorMode.letter, "en"
+    )
+    assert source.replace("\n\n", "\n") == (
+        "# Fees\nDear Sir, {.salutation}\nFirst.\n1. One {.list}\n    (a) Sub\n1. Reply [by 2030-01-31] {.demand}\n"
+        "| Cell |  |  |\n|---|---|---|\n|  |  |  |\n|  |  |  |\n"
+    )
+    sakura.clicks("Save")
+
+
+def test_the_editor_loses_nothing_and_saves_when_its_tab_closes(browser, portal):
+    staff = stage.create_staff()
+    imported = import_text(ENGLISH, markdown=True)
+    letter = db.run(create_imported_letter, staff, campaign_id=start_campaign(staff), imported=imported)
+    sakura = sign_in(browser, portal, stage.STAFF_EMAIL)
+    page, address = sakura.page, f"{portal.url}/drafts/{letter.id}/edit"
+    page.goto(address)
+    place_cursor(page.locator(".editor-subject"))
+    page.keyboard.type(" and 2028")
+    with page.expect_navigation():
+        page.evaluate("location.assign('/')")
+    for _ in range(50):
+        if "2027 and 2028" in db.read(drafting.get_working_copy, staff, letter_id=letter.id)["en"].text:
+            break
+        page.wait_for_timeout(100)
+    else:
+        pytest.fail("the edit was not saved")
+
+    page.goto(address)
+    check_lists_and_replacing_everything(sakura)
+
+    script = (
+        page.request.get(address)
+        .text()
+        .partition('<link rel="stylesheet" href="/assets/editor')[2]
+        .partition("</script>")[0]
+    )
+
+    @settings(max_examples=25)
+    @given(letter_texts())
+    def round_trip(text):
+        document = json.dumps(source_to_json(text_to_source(text, "en"), EditorMode.letter))
+        area = f'<label for="t">Text</label><textarea id="t" name="t" data-document="{escape(document)}"></textarea>'
+        body = f'<meta charset="utf-8"><link rel="stylesheet" href="/assets/editor{script}</script><form>{area}</form>'
+        with page.route(address, lambda route: route.fulfill(body=body, content_type="text/html")):
+            page.goto(address)
+        place_cursor(page.locator(".editor-subject"))
+        page.keyboard.type("x")
+        page.keyboard.press("Backspace")
+        edited = page.locator("[name=t_document]").input_value()
+        assert without_ids(parse_source(json_to_source(edited, EditorMode.letter, "en"))) == without_ids(text)
+
+    round_trip()
+    assert sakura.complaints == []
