@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Any, Final
 
+from portal.core.assurance import Assurance
 from portal.core.digest import digest_of
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Role
@@ -100,6 +101,11 @@ class AssociationView:
     language: str
     order_rule: str
     settings: Mapping[str, Any]
+
+    @property
+    def assurance(self) -> Assurance:
+        """The assurance level. An installation that never chose one, such as an upgraded one, is strict."""
+        return Assurance(self.settings.get("assurance") or Assurance.strict)
 
     @property
     def calendar(self) -> str:

@@ -1,0 +1,14 @@
+"""Assurance levels: how much proof of identity and authority a signature needs."""
+
+from enum import StrEnum
+
+
+class Assurance(StrEnum):
+    """A setting of the association, which a campaign may raise. It is frozen with each round.
+
+    At ``standard``, a signer needs a personal link and an emailed code. At ``strict``, they need an account
+    with a second factor or single sign-on, verified authority, and step-up authentication for each answer.
+    """
+
+    standard = "standard"
+    strict = "strict"
