@@ -22,6 +22,7 @@ from portal.identity import service as identity
 from portal.letters.installation import Installation
 from portal.members import service as members
 from portal.members.invitations.sso_adapter import SsoRegistryAdapter
+from portal.members.registry.branding import load_branding
 from portal.notifications import delivery, mailer
 from portal.privacy.purge import read_retention_period
 from portal.signoffs.receipts.checkpoint import build_checkpoint_context
@@ -182,7 +183,8 @@ def describe_seal(house: Installation, at: datetime) -> SealFacts:
 
 def create_mailer(house: Installation) -> mailer.Mailer:
     later = {"signoffs/receipt": partial(build_checkpoint_context, house.log_key)}
-    return replace(delivery.create_mailer(house.settings, _get_recipient_preferences), later=later)
+    configured = delivery.create_mailer(house.settings, _get_recipient_preferences)
+    return replace(configured, later=later, branding=load_branding, files=house.files)
 
 
 def _get_recipient_preferences(email: str) -> mailer.RecipientPreferences:

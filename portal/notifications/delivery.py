@@ -1,4 +1,4 @@
-"""Render due messages from the outbox and send them by SMTP or to the local inbox.
+"""Send due messages from the outbox by SMTP or to the local inbox.
 
 The worker leases each message for one attempt and sends it outside any transaction. If the worker dies, the
 message is sent again with the same Message-ID, so that mail clients show it only once.
@@ -11,32 +11,28 @@ import os
 import smtplib
 import ssl
 import time
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator
 from contextlib import closing, contextmanager, suppress
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
-from email.headerregistry import Address
 from email.message import EmailMessage
-from email.utils import format_datetime
-from functools import cached_property, lru_cache
+from functools import cached_property
 from pathlib import Path
-from typing import Any, Final
+from typing import Final
 from urllib.parse import unquote, urlsplit
 
-import jinja2
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
 from portal.config import LOOPBACK, Settings
 from portal.core.actor import Actor, system_actor
-from portal.core.i18n.dates import DateStyle, format_instant
-from portal.core.i18n.messages import get_localized_text, msg, msg_plural
-from portal.core.i18n.salutations import build_salutation
-from portal.core.paths import TEMPLATES_DIR
+from portal.core.i18n.messages import msg
 from portal.core.state_machine import transition
 from portal.jobs.queue import get_retry_delay
-from portal.notifications import headers, mailer
+from portal.lib.storage.factory import open_file_store
+from portal.notifications import mailer
+from portal.notifications.composition import compose_email
 from portal.notifications.dsn import redact_server_text
 from portal.notifications.mailer import (
     MailBackend,
@@ -47,6 +43,7 @@ from portal.notifications.mailer import (
     configure_mailer,
 )
 from portal.notifications.models import MESSAGE_TRANSITIONS, Message, MessageState
+from portal.notifications.rendering import render_email
 
 __all__ = [
     "InboxMailer",
@@ -74,100 +71,6 @@ The job runs every second, and the rest of that second is left for web requests.
 """
 HARD_TIME_LIMIT: Final = 5.0
 """No new message is started after this many seconds."""
-TEMPLATES: Final = TEMPLATES_DIR / "mail"
-
-
-# --- Rendering ---
-
-
-@lru_cache(maxsize=64)
-def _get_environment(style: DateStyle) -> jinja2.Environment:
-    """Return the Jinja environment for one date style. Nothing is escaped; undefined values raise."""
-    environment = jinja2.Environment(
-        loader=jinja2.FileSystemLoader(TEMPLATES),
-        extensions=["jinja2.ext.i18n"],
-        undefined=jinja2.StrictUndefined,
-        auto_reload=False,
-        keep_trailing_newline=True,
-        trim_blocks=True,
-        lstrip_blocks=True,
-        autoescape=False,  # noqa: S701 - plain text
-    )
-    language = style.language
-
-    def translate(msgid: str, /, **params: object) -> str:
-        return msg(msgid, **params).render(language)
-
-    def translate_n(singular: str, plural: str, n: int, /, **params: object) -> str:
-        return msg_plural(singular, plural, n, **params).render(language)
-
-    def in_language(texts: Mapping[str, str] | None) -> str:
-        return str(get_localized_text(texts, language))
-
-    def greeting(company: Mapping[str, str] | None = None, person: str = "") -> str:
-        """Return the salutation followed by a blank line, or "" if there is no name."""
-        opening = build_salutation(in_language(company), person)
-        return f"{opening.render(language)}\n\n" if opening else ""
-
-    environment.globals.update(
-        _=translate, gettext=translate, ngettext=translate_n, language=language, greeting=greeting
-    )
-    environment.filters.update(in_language=in_language, when=lambda iso: _format_time(iso, style))
-    return environment
-
-
-def _format_time(iso: str, style: DateStyle) -> str:
-    """Format an ISO 8601 time with offset in the reader's style, including the weekday and zone."""
-    return " ".join(format_instant(datetime.fromisoformat(iso), style, weekday=True))
-
-
-def render_email(
-    template: str,
-    language: str,
-    values: Mapping[str, Any],
-    mail: Mailer,
-    to: RecipientPreferences | None = None,
-) -> tuple[str, str]:
-    """Render a message's subject and body, formatting dates as *to* prefers.
-
-    The template receives *values* and ``base_url``. Raises `PermanentMailError` if the template is missing,
-    fails to render, or has no subject or body.
-    """
-    style = DateStyle(language, (to and to.zone) or mail.timezone, era=bool(to and to.era))
-    try:
-        text = (
-            _get_environment(style).get_template(f"{template}.txt").render(**values, base_url=mail.base_url)
-        )
-    except (jinja2.TemplateError, KeyError, TypeError, ValueError) as error:
-        raise PermanentMailError(f"{template}.txt: {type(error).__name__}: {error}") from error
-    first, _, body = text.partition("\n")
-    if not first.startswith("Subject: ") or not body.strip():
-        raise PermanentMailError(f"{template}.txt must begin with a line “Subject: …” and have a text")
-    # Collapse whitespace, so that a line break in a name cannot inject a header.
-    return " ".join(first.removeprefix("Subject: ").split()), body.strip() + "\n"
-
-
-def _compose_email(due: Message, at: datetime, mail: Mailer) -> EmailMessage:
-    values = {**due.context, **(mail.decrypt(due.secret) if due.secret else {})}
-    if due.template in mail.later:
-        values |= mail.later[due.template](values)
-    subject, text = render_email(due.template, due.language, values, mail, mail.reader(due.recipient))
-    ascii_only = due.recipient.isascii() and mail.sender.isascii()
-    message = EmailMessage(policy=headers.ASCII_POLICY if ascii_only else headers.UTF8_POLICY)
-    local, _, domain = due.recipient.rpartition("@")
-    message["From"] = mail.sender
-    message["To"] = Address(username=local, domain=domain)
-    message["Subject"] = subject
-    # Our own ASCII values are set raw, which avoids parsing and refolding them.
-    message.set_raw("Date", format_datetime(at))
-    # A stable id lets recipients detect a duplicate and lets us match bounces.
-    message["Message-ID"] = f"<{due.id}@{mail.domain}>"
-    if due.request_id:
-        message.set_raw("X-Request-Id", due.request_id)  # Links the email to its request in the logs.
-    message.set_raw("Auto-Submitted", "auto-generated")  # RFC 3834: suppress auto-replies.
-    message.set_content(text, cte="base64" if not text.isascii() else None)
-    message["Content-Language"] = due.language
-    return message
 
 
 # --- Backends ---
@@ -300,7 +203,10 @@ def create_mailer(settings: Settings, reader: Callable[[str], RecipientPreferenc
     """Build the mailer for *settings*, to pass to `configure_mailer`. For *reader*, see `Mailer`."""
     inbox = settings.mail == "inbox"
     backend: MailBackend = InboxMailer(settings.outbox_dir) if inbox else SmtpMailer(settings.mail)
-    instance = Mailer(backend, settings.mail_from, settings.base_url, settings.secrets, settings.timezone)
+    files = open_file_store(settings, settings.files_dir)
+    instance = Mailer(
+        backend, settings.mail_from, settings.base_url, settings.secrets, settings.timezone, files=files
+    )
     return replace(instance, reader=reader) if reader else instance
 
 
@@ -389,7 +295,7 @@ def _try_send(due: Message, at: datetime) -> Exception | None:
     mail = mailer.get_mailer()
     error: Exception | None = None
     try:
-        mail.backend.send(due.id, _compose_email(due, at, mail))
+        mail.backend.send(due.id, compose_email(due, at, mail))
     except Exception as exc:  # noqa: BLE001 - one bad message must not block the others
         error = exc
     outcome = "sent" if error is None else "refused" if isinstance(error, PermanentMailError) else "not yet"

@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from email.message import EmailMessage
 from typing import Any, Protocol
@@ -14,6 +14,7 @@ from typing import Any, Protocol
 from cryptography.fernet import InvalidToken
 
 from portal.core.encryption import Secrets, create_cipher
+from portal.lib.storage.store import FileStore
 
 
 class MailBackend(Protocol):
@@ -42,6 +43,17 @@ class RecipientPreferences:
     era: bool = False
 
 
+@dataclass(frozen=True)
+class Branding:
+    """The association as emails present it. Names and address lines are keyed by language."""
+
+    names: Mapping[str, str] = field(default_factory=dict)
+    address: Mapping[str, Sequence[str]] = field(default_factory=dict)
+    contact: str = ""
+    logo: str | None = None
+    """The digest of the logo in the file store."""
+
+
 def _default_preferences(_email: str) -> RecipientPreferences:
     return RecipientPreferences()
 
@@ -63,6 +75,10 @@ class Mailer:
     reader: Callable[[str], RecipientPreferences] = _default_preferences
     later: Mapping[str, Callable[[Mapping[str, Any]], Mapping[str, Any]]] = field(default_factory=dict)
     """Per template, a function that supplies the values that exist only after the transaction commits."""
+    branding: Callable[[], Branding] = Branding
+    """Looks up the association when a message is sent."""
+    files: FileStore | None = None
+    """The store that holds attachments and the logo."""
 
     @property
     def domain(self) -> str:

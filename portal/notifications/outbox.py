@@ -6,7 +6,7 @@ No message is sent for an uncommitted change, and none is lost for a committed o
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass
 from datetime import datetime, timedelta
 from typing import Any, Final
 
@@ -33,6 +33,17 @@ SECRET_LINK_TEMPLATES: Final = frozenset(
     {"invitation", "invitation_reminder", "identity/reset", "identity/email_confirm"}
 )
 """Templates with a secret link. The link is erased once sent, so they must be reissued, not resent."""
+ATTACHMENTS_KEY: Final = "_attachments"
+"""The key under which a message's context stores its attachments."""
+
+
+@dataclass(frozen=True)
+class MailAttachment:
+    """A file in the file store, and the name and media type under which it is attached."""
+
+    name: str
+    mimetype: str
+    digest: str
 
 
 def enqueue_message(
@@ -45,15 +56,21 @@ def enqueue_message(
     template: str,
     context: Mapping[str, Any],
     secret: Mapping[str, str] | None = None,
+    attachments: Sequence[MailAttachment] = (),
 ) -> str:
     """Queue a message and return its id. If *key* already exists, return that message's id instead.
 
     *template* names ``templates/mail/<template>.txt``, which receives *context* (JSON) and *secret*. *secret*
     holds links that grant access; it is stored encrypted and erased once sent. If two transactions queue the
     same key concurrently, the later one waits for the earlier.
+
+    *attachments* are read when the message is sent. A file that is too large or missing is left out, and the
+    message then refers to its button, which must therefore lead to a page that offers the file.
     """
     if secret and template not in SECRET_LINK_TEMPLATES:
         raise ValueError(f"{template} is given a secret and is not among PERSONAL")
+    if attachments:
+        context = {**context, ATTACHMENTS_KEY: [asdict(attachment) for attachment in attachments]}
     message_id = new_id()
     is_new = db.insert_if_absent(
         session,

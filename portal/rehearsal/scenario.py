@@ -138,7 +138,7 @@ def _read_invitation_tokens(outbox: Path) -> dict[str, list[str]]:
 def parse_invitation_email(path: Path) -> tuple[str, str] | None:
     """Return the case-folded recipient and the token of an invitation email, or None for other mail."""
     message = email.message_from_bytes(path.read_bytes(), policy=email.policy.default)
-    body = message.get_body()
+    body = message.get_body(("plain",))
     match = re.search(r"/invitation/([\w-]+)", body.get_content() if body else "")
     return (str(message["To"]).casefold(), match[1]) if match else None
 

@@ -119,15 +119,19 @@ def queue_receipt_emails(
 def _build_recipient_context(seat: members.SeatView | members.Recipient, round_: RoundView) -> dict[str, Any]:
     """Return the template context for one recipient."""
     return {
-        **_build_round_context(round_),
+        **build_round_context(round_),
         "reader": seat.person_name,
         "member": dict(seat.member_names or {}),
     }
 
 
-def _build_round_context(round_: RoundView) -> dict[str, Any]:
+def build_round_context(round_: RoundView) -> dict[str, Any]:
+    """Return what every email about a round says: who asks, the letter, its addressees and the deadline."""
+    addressee = round_.frame["addressee"]
     return {
+        "association_names": dict(round_.frame["association"]["names"]),
         "subject": dict(round_.subject),
+        "addressees": [dict(addressee["names"]), *addressee.get("recipients", ())],
         "round_id": round_.id,
         "campaign_id": round_.campaign_id,
         "letter_id": round_.letter_id,

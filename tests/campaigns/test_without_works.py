@@ -115,7 +115,7 @@ def test_nothing_mentions_works(tmp_path, sqlite_database, monkeypatch, language
         for path in set(house.settings.outbox_dir.glob("*.eml")) - earlier_mail:
             texts[path.name] = (
                 email.message_from_bytes(path.read_bytes(), policy=email.policy.default)
-                .get_body()
+                .get_body(("plain",))
                 .get_content()
             )
 

@@ -190,7 +190,9 @@ def test_no_message_to_others_tells_anything(planted):
     mails = {True: "", False: ""}
     for path in planted.app.extensions["rensho-settings"].outbox_dir.glob("*.eml"):
         message = email.message_from_bytes(path.read_bytes(), policy=email.policy.default)
-        mails[f"To: {mine}" in path.read_text()] += f"{message['Subject']} {message.get_body().get_content()}"
+        mails[f"To: {mine}" in path.read_text()] += (
+            f"{message['Subject']} {message.get_body(('plain',)).get_content()}"
+        )
     assert found_in(mails[True]) == {"canaryreason", "canarydeclined"}
     assert mails[False]
     assert found_in(mails[False]) == set()

@@ -80,7 +80,7 @@ def read_invitation_tokens(folder: Path) -> list[str]:
 
     deliver_due(datetime(2030, 1, 1, tzinfo=UTC))
     texts = [
-        email.message_from_bytes(path.read_bytes(), policy=policy.default).get_content()
+        email.message_from_bytes(path.read_bytes(), policy=policy.default).get_body(("plain",)).get_content()
         for path in sorted(folder.glob("*.eml"))
     ]
     return [match for text in texts for match in re.findall(r"/invitation/([\w-]+)", text)]

@@ -16,7 +16,7 @@ from sqlalchemy import select
 from portal import db
 from portal.core.actor import system_actor
 from portal.core.i18n.messages import LANGUAGES
-from portal.notifications import delivery, mailer, outbox
+from portal.notifications import delivery, mailer, outbox, rendering
 from portal.notifications.delivery import InboxMailer, SmtpMailer, deliver_due, render_email
 from portal.notifications.mailer import PermanentMailError
 from portal.notifications.models import Message, MessageState
@@ -79,7 +79,7 @@ def test_a_message_is_sent_and_its_secret_wiped(database, inbox):
     assert message["From"] == "portal@alliance.example"
     assert message["Auto-Submitted"] == "auto-generated"
     assert message["Message-ID"].endswith("@alliance.example>")
-    text = message.get_content()
+    text = message.get_body(("plain",)).get_content()
     assert "http://localhost:8000/invitation/abc123" in text
     assert "水城 彩" in text
     (row,) = rows()
@@ -93,15 +93,15 @@ def test_each_language_has_a_subject_and_the_link(database, inbox, language):
     deliver_due(AT)
     (message,) = read(inbox)
     assert len(message["Subject"]) > 5
-    assert "%(" not in message["Subject"] + message.get_content()
-    assert "/invitation/abc123" in message.get_content()
+    assert "%(" not in message["Subject"] + message.get_body(("plain",)).get_content()
+    assert "/invitation/abc123" in message.get_body(("plain",)).get_content()
     assert message["Content-Language"] == language
 
 
 def test_japanese_text_comes_back_exactly(database, inbox):
     add(context={**CONTEXT, "name": "髙橋 﨑 𠮷田 é"}, language="ja")
     deliver_due(AT)
-    assert "髙橋 﨑 𠮷田 é" in read(inbox)[0].get_content()
+    assert "髙橋 﨑 𠮷田 é" in read(inbox)[0].get_body(("plain",)).get_content()
 
 
 @pytest.mark.parametrize("sign", ["\n", "\r", "\r\n", "\u2028", "\x0b", "\x85"])
@@ -165,20 +165,20 @@ def test_a_worker_that_died_while_sending_leaves_it_to_another(database, inbox):
 
 
 def test_every_template_has_a_subject_line():
-    for path in delivery.TEMPLATES.glob("*.txt"):
+    for path in rendering.TEMPLATES.glob("*.txt"):
         lines = [line for line in path.read_text().splitlines() if line and not line.startswith("{%")]
         assert lines[0].startswith("Subject: "), path.name
 
 
 def test_a_text_without_subject_is_refused(tmp_path, monkeypatch, inbox):
     (tmp_path / "odd.txt").write_text("Hello\nthere\n")
-    monkeypatch.setattr(delivery, "TEMPLATES", tmp_path)
-    delivery._get_environment.cache_clear()
+    monkeypatch.setattr(rendering, "TEMPLATES", tmp_path)
+    rendering._get_environment.cache_clear()
     try:
         with pytest.raises(PermanentMailError, match="Subject"):
             render_email("odd", "en", {}, mailer.get_mailer())
     finally:
-        delivery._get_environment.cache_clear()
+        rendering._get_environment.cache_clear()
 
 
 # --- SMTP -----------------------------------------------------------------------------------------

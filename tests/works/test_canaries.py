@@ -284,7 +284,7 @@ def test_no_message_to_others_tells_anything(planted: Planted) -> None:
     mails: dict[bool, list[str]] = {True: [], False: []}
     for path in planted.app.extensions["rensho-settings"].outbox_dir.glob("*.eml"):
         message = email.message_from_bytes(path.read_bytes(), policy=email.policy.default)
-        body = message.get_body()
+        body = message.get_body(("plain",))
         assert body is not None
         to_owner = f"To: @{mine}".encode() in path.read_bytes()  # no address that a parser would read
         mails[to_owner].append(f"{message['Subject']} {body.get_content()}")

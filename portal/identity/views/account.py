@@ -54,7 +54,6 @@ def _build_email_preview() -> dict[str, Any]:
             "member": user.member_names,
             "reader": user.person_name,
             "revision": 1,
-            "revision_digest": "",
             "subject": {user.language: msg("Subject of the letter").render(user.language)},
             "round_id": "",
             "deadline": (datetime.now(UTC) + timedelta(days=14)).replace(minute=0).isoformat(),

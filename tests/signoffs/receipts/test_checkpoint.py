@@ -27,6 +27,6 @@ def test_the_mailed_receipt_has_a_checkpoint_that_covers_it(tmp_path, database, 
         for one in tmp_path.glob("outbox/*.eml")
     )
     (text,) = [
-        one.get_content().replace("\r\n", "\n") for one in sent if one["Subject"].startswith("Receipt")
+        next(one.iter_attachments()).get_content() for one in sent if one["Subject"].startswith("Receipt")
     ]
-    assert verify_checkpoint(text[text.index(key.origin) :], key.verifier).size > position
+    assert verify_checkpoint(text, key.verifier).size > position

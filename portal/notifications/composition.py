@@ -1,0 +1,134 @@
+"""Build the MIME message for a queued email: headers, plain text, HTML, logo and attachments."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Sequence
+from datetime import datetime
+from email.header import Header
+from email.headerregistry import Address
+from email.message import EmailMessage
+from email.utils import format_datetime
+from functools import lru_cache
+from typing import Final
+
+from portal.core.errors import NotFound
+from portal.lib.pdf.image_resize import resize_to_png
+from portal.lib.pdf.images import UnusableImageError
+from portal.lib.storage.backend import StorageUnavailableError
+from portal.lib.storage.store import FileStore
+from portal.notifications import headers
+from portal.notifications.mailer import Branding, Mailer, TemporaryMailError
+from portal.notifications.models import Message
+from portal.notifications.outbox import ATTACHMENTS_KEY, MailAttachment
+from portal.notifications.rendering import LOGO_CONTENT_ID, RenderedEmail, render_message
+
+log = logging.getLogger(__name__)
+
+MAX_ATTACHMENT_BYTES: Final = 7_000_000
+"""The limit for all attachments together. In base64 that is under 10 MB, a common limit of mail servers."""
+_LOGO_SIZE: Final = (400, 96)
+"""The logo's maximum size in pixels, twice the size at which it is shown."""
+
+
+def compose_email(due: Message, at: datetime, mail: Mailer) -> EmailMessage:
+    """Render *due* and return it ready to send.
+
+    Raises `PermanentMailError` if it cannot be rendered, and `TemporaryMailError` if it has attachments and
+    the file store is unavailable.
+    """
+    values = {**due.context, **(mail.decrypt(due.secret) if due.secret else {})}
+    if due.template in mail.later:
+        values |= mail.later[due.template](values)
+    requested = [MailAttachment(**fields) for fields in values.pop(ATTACHMENTS_KEY, ())]
+    files = _load_attachments(requested, mail.files)
+    branding = mail.branding()
+    rendered = render_message(
+        due.template,
+        due.language,
+        {**values, "attached": bool(files)},
+        mail,
+        mail.reader(due.recipient),
+        branding=branding,
+        omitted_files=[attachment.name for attachment in requested if attachment not in files],
+    )
+    ascii_only = due.recipient.isascii() and mail.sender.isascii()
+    message = EmailMessage(policy=headers.ASCII_POLICY if ascii_only else headers.UTF8_POLICY)
+    _set_body(message, rendered, _find_logo(branding, mail.files))
+    for attachment, data in files.items():
+        maintype, _, subtype = attachment.mimetype.partition("/")
+        message.add_attachment(data, maintype, subtype, filename=" ".join(attachment.name.split()))
+    for name, text in rendered.text_files.items():
+        # As bytes, so that line endings survive: a signed note verifies only byte for byte.
+        message.add_attachment(text.encode(), "text", "plain", filename=name, params={"charset": "utf-8"})
+
+    local, _, domain = due.recipient.rpartition("@")
+    _set_sender(message, rendered.association if branding.names else "", mail.sender)
+    if branding.contact and branding.contact.isascii():
+        message["Reply-To"] = branding.contact
+    message["To"] = Address(username=local, domain=domain)
+    message["Subject"] = rendered.subject
+    # Our own ASCII values are set raw, which avoids parsing and refolding them.
+    message.set_raw("Date", format_datetime(at))
+    # A stable id lets recipients detect a duplicate and lets us match bounces.
+    message["Message-ID"] = f"<{due.id}@{mail.domain}>"
+    if due.request_id:
+        message.set_raw("X-Request-Id", due.request_id)  # Links the email to its request in the logs.
+    message.set_raw("Auto-Submitted", "auto-generated")  # RFC 3834: suppress auto-replies.
+    message["Content-Language"] = due.language
+    return message
+
+
+def _set_sender(message: EmailMessage, name: str, address: str) -> None:
+    if not name or not address.isascii():
+        message["From"] = address
+        return
+    # Encode the entire name. When the standard library folds one, it can leave a comma or "<" unquoted.
+    encoded = Header(name, "utf-8", maxlinelen=76, header_name="From").encode()
+    message.set_raw("From", f"{encoded}\n <{address}>")
+
+
+def _set_body(message: EmailMessage, rendered: RenderedEmail, logo: bytes | None) -> None:
+    text = rendered.as_text()
+    message.set_content(text, cte="base64" if not text.isascii() else None)
+    html = EmailMessage(policy=message.policy)
+    html.set_content(rendered.as_html(with_logo=logo is not None), subtype="html", cte="base64")
+    if logo is not None:
+        html.add_related(logo, "image", "png", cid=f"<{LOGO_CONTENT_ID}>", disposition="inline")
+    message.make_alternative()
+    message.attach(html)
+
+
+def _load_attachments(
+    requested: Sequence[MailAttachment], store: FileStore | None
+) -> dict[MailAttachment, bytes]:
+    """Read the files that exist and, in order, fit within `MAX_ATTACHMENT_BYTES`."""
+    files: dict[MailAttachment, bytes] = {}
+    if store is None:
+        return files
+    for attachment in requested:
+        try:
+            data = store.get(attachment.digest)
+        except NotFound:
+            log.warning("The attachment %s is missing or damaged", attachment.digest)
+            continue
+        except StorageUnavailableError as error:
+            raise TemporaryMailError("the file store is unavailable") from error
+        if len(data) + sum(map(len, files.values())) <= MAX_ATTACHMENT_BYTES:
+            files[attachment] = data
+    return files
+
+
+def _find_logo(branding: Branding, store: FileStore | None) -> bytes | None:
+    """Return the logo as a small PNG, or None. A logo that cannot be read must not hold up any mail."""
+    if branding.logo is None or store is None:
+        return None
+    try:
+        return _load_logo(store, branding.logo)
+    except (NotFound, StorageUnavailableError, UnusableImageError):
+        return None
+
+
+@lru_cache(maxsize=2)
+def _load_logo(store: FileStore, digest: str) -> bytes:
+    return resize_to_png(store.get(digest), _LOGO_SIZE)

@@ -1,0 +1,269 @@
+"""Render an email template into a subject and blocks, and those into plain text and HTML.
+
+A template, ``templates/mail/<name>.txt``, is plain text that starts with a ``Subject:`` line. Besides its
+context it receives:
+
+- ``association``: the association's name in the reader's language.
+- ``greeting(company, person)``: the salutation. The closing and the signature are added automatically.
+- ``button(label, path)``, ``facts((label, value), …)``, ``quote(text)`` and ``show_code(value)``: blocks.
+- ``base_url``: a line that starts with it becomes a link, or the button if the email has no other.
+- ``attached``: whether the message's stored files are attached. ``attach_text(name, text)`` adds a text file.
+
+Blocks and ``base_url`` are written into the text as markers that nobody can guess, so nothing that a user
+wrote can become a link or a button.
+"""
+
+from __future__ import annotations
+
+import secrets
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
+from datetime import datetime
+from functools import lru_cache
+from itertools import groupby
+from typing import Any, Final
+
+import jinja2
+
+from portal.core.i18n.dates import DateStyle, format_instant
+from portal.core.i18n.messages import get_localized_text, msg, msg_plural
+from portal.core.i18n.salutations import build_salutation, join_names
+from portal.core.paths import TEMPLATES_DIR
+from portal.notifications.blocks import Block, Button, Code, Facts, Link, Paragraph, Quotation
+from portal.notifications.mailer import Branding, Mailer, PermanentMailError, RecipientPreferences
+
+TEMPLATES: Final = TEMPLATES_DIR / "mail"
+LOGO_CONTENT_ID: Final = "logo@rensho.invalid"
+_BLOCK_MARKER: Final = f"block-{secrets.token_hex(16)}-"
+_URL_MARKER: Final = f"url-{secrets.token_hex(16)}"
+
+
+@dataclass(frozen=True)
+class RenderedEmail:
+    """An email in the reader's language. ``text_files`` maps the names of attachments to their content."""
+
+    subject: str
+    language: str
+    association: str
+    """The association's name, or "" before it is set up."""
+    blocks: tuple[Block, ...]
+    signature: tuple[str, ...]
+    text_files: Mapping[str, str]
+
+    def as_text(self) -> str:
+        """Return the plain-text body."""
+        parts = [block.as_text() for block in self.blocks]
+        if self.signature:
+            parts.append("\n".join(("-" * 30, *self.signature)))
+        return "\n\n".join(parts) + "\n"
+
+    def as_html(self, *, with_logo: bool = False) -> str:
+        """Return the HTML body. With *with_logo*, it shows the embedded image `LOGO_CONTENT_ID`."""
+        return _get_layout().render(mail=self, logo=f"cid:{LOGO_CONTENT_ID}" if with_logo else None)
+
+
+@dataclass
+class _TemplateHelpers:
+    """The functions that a template calls, and the blocks and files they collect during one rendering."""
+
+    language: str
+    base_url: str
+    association: str
+    blocks: list[Block] = field(default_factory=list)
+    text_files: dict[str, str] = field(default_factory=dict)
+
+    @property
+    def is_japanese(self) -> bool:
+        return self.language.partition("-")[0] == "ja"
+
+    @property
+    def colon(self) -> str:
+        return "：" if self.is_japanese else ": "
+
+    def greeting(self, company: Mapping[str, str] | None = None, person: str = "") -> str:
+        """Return the salutation and, in Japanese, the customary opening, each followed by a blank line."""
+        parts = [build_salutation(_localize(company, self.language), _to_one_line(person))]
+        if self.is_japanese and self.association:
+            parts.append(msg("This is the secretariat of %(association)s.", association=self.association))
+        return "".join(f"{part.render(self.language)}\n\n" for part in parts if part)
+
+    def button(self, label: str, path: str) -> str:
+        return self._add(Button(label, self.base_url + path, self.colon))
+
+    def facts(self, *rows: tuple[str, object]) -> str:
+        """Add labelled values, leaving out the empty ones."""
+        filled = tuple((label, _to_one_line(str(value))) for label, value in rows if value)
+        return self._add(Facts(filled, self.colon)) if filled else ""
+
+    def quote(self, text: str | None) -> str:
+        return self._add(Quotation(tuple(text.strip().splitlines()))) if text and text.strip() else ""
+
+    def show_code(self, value: str) -> str:
+        return self._add(Code(value))
+
+    def attach_text(self, name: str, text: str) -> str:
+        self.text_files[name] = text
+        return ""
+
+    def _add(self, block: Block) -> str:
+        self.blocks.append(block)
+        return f"\n{_BLOCK_MARKER}{len(self.blocks) - 1}\n"
+
+
+def render_email(
+    template: str,
+    language: str,
+    values: Mapping[str, Any],
+    mail: Mailer,
+    to: RecipientPreferences | None = None,
+) -> tuple[str, str]:
+    """Render a message's subject and plain-text body. See `render_message`."""
+    rendered = render_message(template, language, values, mail, to, branding=mail.branding())
+    return rendered.subject, rendered.as_text()
+
+
+def render_message(
+    template: str,
+    language: str,
+    values: Mapping[str, Any],
+    mail: Mailer,
+    to: RecipientPreferences | None = None,
+    *,
+    branding: Branding,
+    omitted_files: Sequence[str] = (),
+) -> RenderedEmail:
+    """Render *template* with *values*, formatting dates as *to* prefers.
+
+    *omitted_files* names the files that could not be attached. Raises `PermanentMailError` if the template is
+    missing, fails to render, or has no subject or body.
+    """
+    style = DateStyle(language, (to and to.zone) or mail.timezone, era=bool(to and to.era))
+    association = _localize(branding.names or values.get("association_names"), language)
+    helpers = _TemplateHelpers(language, mail.base_url, association)
+    variables = {
+        "attached": False,
+        "association": association or msg("The association").render(language),
+        **values,
+        "base_url": _URL_MARKER,
+        "greeting": helpers.greeting,
+        "button": helpers.button,
+        "facts": helpers.facts,
+        "quote": helpers.quote,
+        "show_code": helpers.show_code,
+        "attach_text": helpers.attach_text,
+    }
+    try:
+        text = _get_environment(style).get_template(f"{template}.txt").render(variables)
+    except (jinja2.TemplateError, KeyError, TypeError, ValueError) as error:
+        raise PermanentMailError(f"{template}.txt: {type(error).__name__}: {error}") from error
+    first, _, body = text.partition("\n")
+    if not first.startswith("Subject: ") or not body.strip():
+        raise PermanentMailError(f"{template}.txt must begin with a line “Subject: …” and have a text")
+    notes = [
+        msg("%(name)s could not be attached. You can download it from the link above.", name=name)
+        for name in omitted_files
+    ]
+    if association:
+        notes.append(msg("Kind regards,"))
+    address = get_localized_text(branding.address, language) or ()
+    return RenderedEmail(
+        # Collapse whitespace, so that a line break in a name cannot inject a header.
+        subject=" ".join(first.removeprefix("Subject: ").replace(_URL_MARKER, mail.base_url).split()),
+        language=language,
+        association=association,
+        blocks=(*_parse_blocks(body, helpers), *(Paragraph((note.render(language),)) for note in notes)),
+        signature=tuple(line for line in (association, *address, branding.contact) if line),
+        text_files=helpers.text_files,
+    )
+
+
+def _parse_blocks(body: str, helpers: _TemplateHelpers) -> Iterator[Block]:
+    """Split a rendered body at blank lines and markers."""
+    has_button = any(isinstance(block, Button) for block in helpers.blocks)
+    for is_text, group in groupby((line.strip() for line in body.splitlines()), _is_text):
+        if is_text:
+            yield Paragraph(tuple(line.replace(_URL_MARKER, helpers.base_url) for line in group))
+            continue
+        for line in filter(None, group):
+            url = line.replace(_URL_MARKER, helpers.base_url)
+            if line.startswith(_BLOCK_MARKER):
+                yield helpers.blocks[int(line.removeprefix(_BLOCK_MARKER))]
+            elif has_button:
+                yield Link(url)
+            else:
+                has_button = True
+                yield Button(msg("Open the portal").render(helpers.language), url, helpers.colon)
+
+
+def _is_text(line: str) -> bool:
+    return bool(line) and not line.startswith((_BLOCK_MARKER, _URL_MARKER))
+
+
+def _to_one_line(text: str) -> str:
+    return " ".join(text.splitlines())
+
+
+def _localize(texts: Mapping[str, str] | None, language: str) -> str:
+    return _to_one_line(str(get_localized_text(texts, language)))
+
+
+def _format_names(names: Sequence[str | Mapping[str, str]], language: str) -> str:
+    """Join names, each of which is a string or keyed by language."""
+    return join_names(
+        [name if isinstance(name, str) else _localize(name, language) for name in names], language
+    )
+
+
+def _drop_doubled_stops(text: str, params: Mapping[str, object]) -> str:
+    """Remove the sentence's full stop after a value that ends with its own, such as "Aoba Studio Inc."."""
+    for value in params.values():
+        if isinstance(value, str) and value.endswith(".") and value.strip("."):
+            text = text.replace(f"{value}.", value)
+    return text
+
+
+@lru_cache(maxsize=64)
+def _get_environment(style: DateStyle) -> jinja2.Environment:
+    """Return the Jinja environment for one date style. Nothing is escaped; undefined values raise."""
+    environment = jinja2.Environment(
+        loader=jinja2.FileSystemLoader(TEMPLATES),
+        extensions=["jinja2.ext.i18n"],
+        undefined=jinja2.StrictUndefined,
+        auto_reload=False,
+        keep_trailing_newline=True,
+        trim_blocks=True,
+        lstrip_blocks=True,
+        autoescape=False,  # noqa: S701 - plain text; the HTML layout escapes it
+    )
+    language = style.language
+
+    def translate(msgid: str, /, **params: object) -> str:
+        return _drop_doubled_stops(msg(msgid, **params).render(language), params)
+
+    def translate_n(singular: str, plural: str, n: int, /, **params: object) -> str:
+        return _drop_doubled_stops(msg_plural(singular, plural, n, **params).render(language), params)
+
+    environment.globals.update(_=translate, gettext=translate, ngettext=translate_n, language=language)
+    environment.filters.update(
+        in_language=lambda texts: _localize(texts, language),
+        name_list=lambda names: _format_names(names, language),
+        when=lambda iso: _format_time(iso, style),
+    )
+    return environment
+
+
+def _format_time(iso: str, style: DateStyle) -> str:
+    """Format an ISO 8601 time with offset in the reader's style, including the weekday and zone."""
+    return " ".join(format_instant(datetime.fromisoformat(iso), style, weekday=True))
+
+
+@lru_cache(maxsize=1)
+def _get_layout() -> jinja2.Template:
+    environment = jinja2.Environment(
+        loader=jinja2.FileSystemLoader(TEMPLATES),
+        undefined=jinja2.StrictUndefined,
+        trim_blocks=True,
+        lstrip_blocks=True,
+        autoescape=True,
+    )
+    return environment.get_template("layout.jinja")
