@@ -15,6 +15,7 @@ _PACKAGES: Final = (
     "letters",
     "members",
     "notifications",
+    "sending",
     "signoffs",
     "tasks",
     "works",

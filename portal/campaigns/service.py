@@ -208,8 +208,13 @@ def list_stage_history(session: Session, act: Actor, *, campaign_id: str) -> tup
 # --- Participation ---
 
 
-def invite_members(session: Session, act: Actor, *, campaign_id: str, member_ids: Iterable[str]) -> int:
-    """Invite members, skipping those already invited, and return the number of new invitations."""
+def invite_members(
+    session: Session, act: Actor, *, campaign_id: str, member_ids: Iterable[str], notify: bool = True
+) -> int:
+    """Invite members, skipping those already invited, and return the number of new invitations.
+
+    Without *notify*, their users get no email, because the caller sends its own.
+    """
     require_permission(act, Permission.campaign_invite)
     campaign = db.lock_row(session, Campaign, campaign_id)
     invited_ids = set(
@@ -232,7 +237,9 @@ def invite_members(session: Session, act: Actor, *, campaign_id: str, member_ids
         )
         log.append(session, act, "campaigns:participation:invited", campaign_id, {"member": member_id})
     session.flush()
-    for seat in chain.from_iterable(members.get_active_seats_by_member(session, new).values()):
+    for seat in chain.from_iterable(
+        members.get_active_seats_by_member(session, new if notify else ()).values()
+    ):
         outbox.enqueue_message(
             session,
             act,

@@ -40,6 +40,8 @@ class RollLine:
     submission_id: str | None
     submission_digest: str | None
     works: int
+    added_at: datetime | None = None
+    """When staff added the member, or None if it was on the roll from the start."""
 
 
 @dataclass(frozen=True)

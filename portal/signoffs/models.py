@@ -104,6 +104,9 @@ class Round(Base):
     consent_texts: Mapped[Any] = mapped_column(Json, comment="version and words of the consents, by language")
     consent_digest: Mapped[str] = mapped_column(Digest)
     roll_digest: Mapped[str] = mapped_column(Digest, comment="of the frozen roll, for the minutes")
+    extended_roll_digest: Mapped[str | None] = mapped_column(
+        Digest, comment="of the roll with the members added since; None if there are none"
+    )
     frame: Mapped[Any] = mapped_column(
         Json,
         comment="rensho/frame/1: addressee, association, order, delivery, exhibits, frozen when it opened",
@@ -201,7 +204,7 @@ class Reminder(Base):
 
 
 class RollEntry(Base):
-    """A member on the frozen roll, as it was when the round opened."""
+    """A member on the roll, as it was when the round opened or when staff added it."""
 
     __tablename__ = "roll_entry"
 
@@ -219,6 +222,7 @@ class RollEntry(Base):
     )
     submission_digest: Mapped[str | None] = mapped_column(Digest)
     works: Mapped[int] = mapped_column(comment="works in that submission")
+    added_at: Mapped[datetime | None] = mapped_column(Instant, comment="None: on the roll from the start")
 
 
 class Signoff(Base):
@@ -469,6 +473,7 @@ append_only(
     Round.__table__,
     but=(
         "deadline",
+        "extended_roll_digest",
         "visibility",
         "state",
         "closed_at",

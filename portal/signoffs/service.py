@@ -65,7 +65,7 @@ from portal.signoffs.rounds.extension import (
     get_deadline_extensions,
     restrict_visibility,
 )
-from portal.signoffs.rounds.opening import open_round
+from portal.signoffs.rounds.opening import add_to_roll, open_round
 from portal.signoffs.rounds.preview import OpeningDigests, RoundPreview, RoundTerms, preview_round
 from portal.signoffs.rounds.reminders import get_reminder_history
 from portal.signoffs.rounds.what_if import simulate_approvals
@@ -102,6 +102,7 @@ __all__ = [
     "Verdict",
     "Visibility",
     "abandon_letter",
+    "add_to_roll",
     "answer_reservation",
     "cancel_round",
     "close_due_rounds",

@@ -123,6 +123,7 @@ def to_roll_line(row: RollEntry) -> RollLine:
         row.submission_id,
         row.submission_digest,
         row.works,
+        row.added_at,
     )
 
 
@@ -452,7 +453,7 @@ def build_round_view(session: Session, row: Round, *, reader: str | None = None)
         rule_digest=row.rule_digest,
         consent_texts=row.consent_texts,
         consent_digest=row.consent_digest,
-        roll_digest=row.roll_digest,
+        roll_digest=row.extended_roll_digest or row.roll_digest,
         frame=row.frame,
         frame_digest=row.frame_digest,
         visibility=row.visibility,

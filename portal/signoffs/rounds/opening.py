@@ -1,8 +1,9 @@
-"""Open a voting round. See `portal.signoffs.rounds.preview` for the preview shown beforehand."""
+"""Open a voting round and add members to its roll. `portal.signoffs.rounds.preview` has the preview."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
+from dataclasses import replace
 from datetime import UTC, datetime
 from typing import Any, Final
 
@@ -19,14 +20,17 @@ from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
+from portal.members import service as members
 from portal.signoffs import consents, emails, tally
-from portal.signoffs.dto import RoundView
+from portal.signoffs.dto import RollLine, RoundView
 from portal.signoffs.models import RollEntry, Round, RoundState, Visibility
+from portal.signoffs.quorum.evaluation import LocalizedName
 from portal.signoffs.rounds import frame, readiness
 from portal.signoffs.rounds.preview import OpeningDigests, RoundTerms, compute_opening_digests
 from portal.signoffs.rounds.roll import (
     Rule,
     build_roll,
+    build_roll_lines,
     collect_readiness_facts,
     digest_roll,
     parse_rule_for_roll,
@@ -69,6 +73,9 @@ def open_round(
     officers_needed: int = 1,
     seen: OpeningDigests | None = None,
     seal: readiness.SealFacts | None = None,
+    include_invited: bool = False,
+    also: Collection[str] = (),
+    notify: bool = True,
 ) -> RoundView:
     """Open a round on the letter's latest revision for the members that have joined the campaign.
 
@@ -76,7 +83,8 @@ def open_round(
 
     *rule* is anything that `parse_rule` accepts, with members named by id. *deadline* must be timezone-aware.
     *seen* holds the digests from the preview, if there was one. *seal* describes the sealing key, if the
-    caller knows it.
+    caller knows it. *include_invited* and *also* widen the roll (see `build_roll`). Without *notify*, the
+    caller emails the members.
 
     Raises `ValidationError` for an invalid rule, `Conflict` if a readiness check blocks the round, and
     `StaleDataError` if anything in *seen* has changed.
@@ -85,7 +93,7 @@ def open_round(
     # Lock the campaign so that its participants, addressee and exhibits cannot change before they are frozen.
     campaigns.lock_campaign(session, drafting.load_letter(session, letter_id).campaign_id)
     letter = drafting.lock_letter(session, letter_id)
-    lines = build_roll(session, letter)
+    lines = build_roll(session, letter, include_invited=include_invited, also=also)
     bound = parse_rule_for_roll(rule, lines)
     if not 1 <= officers_needed <= MAX_OFFICERS:
         raise ValidationError(
@@ -131,10 +139,72 @@ def open_round(
     )
     view = tally.build_round_view(session, row)
     log.append(session, act, "signoffs:round:opened", row.id, _build_log_payload(view, len(lines)))
-    emails.notify_members(
-        session, act, template="signoffs/opened", round_=view, member_ids=[line.member_id for line in lines]
-    )
+    if notify:
+        member_ids = [line.member_id for line in lines]
+        emails.notify_members(session, act, template="signoffs/opened", round_=view, member_ids=member_ids)
     return view
+
+
+def add_to_roll(
+    session: Session, act: Actor, *, round_id: str, member_id: str, notify: bool = True
+) -> RollLine:
+    """Add a member to an open round's roll, and invite it to the campaign if necessary.
+
+    The member counts towards the quorum from now on. The round keeps the digest of its opening roll; later
+    receipts carry that of the extended roll, and the log links the two.
+
+    Raises `Conflict` if the round takes no more answers or the member cannot be added.
+    """
+    require_permission(act, Permission.round_change)
+    letter = drafting.load_letter(session, tally.get_round_row(session, round_id).letter_id)
+    campaigns.lock_campaign(session, letter.campaign_id)
+    row = db.lock_row(session, Round, round_id)
+    before = tally.build_round_view(session, row)
+    if not before.takes_acts(act.at):
+        raise Conflict(msg("This vote has ended. No more companies can be added."))
+    if session.get(RollEntry, (round_id, member_id)) is not None:
+        name = LocalizedName("—", names=members.load_member(session, member_id).names)
+        raise Conflict(msg("%(company)s has already been asked to sign.", company=name))
+    if obstacle := find_roll_obstacles(session, letter, [member_id]).get(member_id):
+        raise Conflict(obstacle)
+    campaigns.invite_members(
+        session, act, campaign_id=letter.campaign_id, member_ids=[member_id], notify=False
+    )
+    line = replace(build_roll_lines(session, letter.campaign_id, [member_id])[0], added_at=act.at)
+    lines = (*tally.get_roll(session, round_id), line)
+    session.add(RollEntry(round_id=round_id, **serialize_roll_line(line)))
+    row.extended_roll_digest = digest_roll(lines)
+    session.flush()
+    view = tally.build_round_view(session, row)
+    payload = {
+        "member": member_id,
+        "previous": before.roll_digest,
+        "roll": view.roll_digest,
+        "members": len(lines),
+    }
+    log.append(session, act, "signoffs:roll:extended", round_id, payload)
+    if notify:
+        emails.notify_members(session, act, template="signoffs/opened", round_=view, member_ids=[member_id])
+    return line
+
+
+def find_roll_obstacles(
+    session: Session, letter: drafting.LetterView, member_ids: Collection[str]
+) -> dict[str, LazyMessage]:
+    """Return the reason, by member id, for each of these members that cannot be on the letter's roll."""
+    participants = campaigns.list_participants(session, letter.campaign_id)
+    left = {participant.member_id for participant in participants if participant.state == "left"}
+    signed = set(letter.supplements.signed if letter.supplements else ())
+    obstacles = {}
+    for member in members.load_members(session, member_ids).values():
+        name = LocalizedName("—", names=member.names)
+        if member.left_at is not None:
+            obstacles[member.id] = msg("%(company)s is no longer a member.", company=name)
+        elif member.id in left:
+            obstacles[member.id] = msg("%(company)s has left this campaign.", company=name)
+        elif member.id in signed:
+            obstacles[member.id] = msg("%(company)s has already signed this letter.", company=name)
+    return obstacles
 
 
 def _require_preview_current(seen: OpeningDigests, now: OpeningDigests) -> None:

@@ -140,11 +140,12 @@ def preview_round(
     rule: Rule,
     terms: RoundTerms,
     seal: SealFacts | None = None,
+    include_invited: bool = False,
 ) -> RoundPreview:
     """Preview the round that would open now. Raises `ValidationError` for an invalid rule."""
     require_permission(act, Permission.round_open)
     letter = drafting.get_letter(session, act, letter_id=letter_id)
-    lines = build_roll(session, letter)
+    lines = build_roll(session, letter, include_invited=include_invited)
     bound = parse_rule_for_roll(rule, lines)
     letter_frame = frame.build_frame(session, act, letter, lines)
     facts = collect_readiness_facts(
@@ -158,7 +159,7 @@ def preview_round(
             EligibleMember(line, _list_member_warnings(member_facts, collects_works=facts.collects_works))
             for line, member_facts in zip(lines, facts.roll, strict=True)
         ),
-        absent=_list_ineligible_members(session, letter.campaign_id),
+        absent=_list_ineligible_members(session, letter.campaign_id, {line.member_id for line in lines}),
         earlier=_list_earlier_approvals(session, letter, lines),
         zones=_group_by_time_zone(session, lines, terms.deadline),
         revision_id=letter.latest.id if letter.latest else None,
@@ -224,11 +225,13 @@ _INELIGIBILITY_REASONS = {
 }
 
 
-def _list_ineligible_members(session: Session, campaign_id: str) -> tuple[IneligibleMember, ...]:
+def _list_ineligible_members(
+    session: Session, campaign_id: str, roll: set[str]
+) -> tuple[IneligibleMember, ...]:
     not_joined = [
         participant
         for participant in campaigns.list_participants(session, campaign_id)
-        if participant.state != "joined"
+        if participant.state != "joined" and participant.member_id not in roll
     ]
     registry = members.load_members(session, [participant.member_id for participant in not_joined])
     return tuple(

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from datetime import datetime
+from collections.abc import Collection, Iterable, Mapping
+from datetime import UTC, datetime
 from itertools import chain
 from typing import Any
 
@@ -28,20 +28,32 @@ from portal.works import service as works
 Rule = str | Mapping[str, Any]
 
 
-def build_roll(session: Session, letter: drafting.LetterView) -> tuple[RollLine, ...]:
-    """Build the roll from the members that have joined, each with its latest works submission.
+def build_roll(
+    session: Session,
+    letter: drafting.LetterView,
+    *,
+    include_invited: bool = False,
+    also: Collection[str] = (),
+) -> tuple[RollLine, ...]:
+    """Build the roll from the members that have joined and those in *also*.
 
-    A supplement's roll excludes members that signed the original letter (invariant 1).
+    *include_invited* adds the members that have not answered their invitation. A supplement's roll excludes
+    members that signed the original letter (invariant 1).
     """
-    campaign_id = letter.campaign_id
+    states = {"joined", "invited"} if include_invited else {"joined"}
     signed = set(letter.supplements.signed if letter.supplements else ())
-    joined = sorted(
+    asked = {
         participant.member_id
-        for participant in campaigns.list_participants(session, campaign_id)
-        if participant.state == "joined" and participant.member_id not in signed
-    )
+        for participant in campaigns.list_participants(session, letter.campaign_id)
+        if participant.state in states
+    }
+    return build_roll_lines(session, letter.campaign_id, sorted({*asked, *also} - signed))
+
+
+def build_roll_lines(session: Session, campaign_id: str, member_ids: Iterable[str]) -> tuple[RollLine, ...]:
+    """Return a roll line for each member, with its latest works submission."""
     lines = []
-    for member in members.roll_members(session, joined):
+    for member in members.roll_members(session, member_ids):
         submission = works.get_latest_submission(session, campaign_id, member.member_id)
         if submission is not None and submission.state == "returned":
             submission = None
@@ -70,7 +82,15 @@ def serialize_roll_line(line: RollLine) -> dict[str, Any]:
 
 def digest_roll(lines: tuple[RollLine, ...]) -> str:
     """Return the digest of the roll's lines as JSON, sorted by member id."""
-    return digest_of([serialize_roll_line(line) for line in sorted(lines, key=lambda line: line.member_id)])
+    return digest_of([_to_json(line) for line in sorted(lines, key=lambda line: line.member_id)])
+
+
+def _to_json(line: RollLine) -> dict[str, Any]:
+    """Return a line's fields. Only a member that was added later has ``added_at``."""
+    fields = serialize_roll_line(line)
+    if (added_at := fields.pop("added_at")) is not None:
+        fields["added_at"] = f"{added_at.astimezone(UTC):%Y-%m-%dT%H:%M:%SZ}"
+    return fields
 
 
 def collect_readiness_facts(
