@@ -279,6 +279,20 @@ def answer_invitation(
     return _to_participant(row)
 
 
+def ensure_joined(session: Session, act: Actor, campaign_id: str, member_id: str) -> None:
+    """Make a member that was invited or had declined a participant. The caller must check access."""
+    pending = {ParticipationState.invited, ParticipationState.declined}
+    if get_participant(session, campaign_id, member_id).state not in pending:
+        return
+    row = db.lock_row(session, Participation, (campaign_id, member_id))
+    if row.state in pending:
+        row.state, row.answered_at, row.reason = ParticipationState.joined, act.at, None
+        session.flush()
+        log.append(
+            session, act, "campaigns:participation:joined", campaign_id, {"member": member_id, "reason": None}
+        )
+
+
 def end_participation(
     session: Session, act: Actor, *, campaign_id: str, member_id: str, reason: str = ""
 ) -> Participant:

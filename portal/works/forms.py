@@ -47,6 +47,12 @@ class UploadForm(Form):
     file = FileField(_l("File"), validators=[FileRequired(_l("Choose a file."))])
 
 
+class WorksFileForm(Form):
+    """The upload form that the signing page leads to."""
+
+    file = FileField(_l("Your list of works"), validators=[FileRequired(_l("Choose a file."))])
+
+
 class PasteForm(Form):
     """The form for pasting a table copied from a spreadsheet."""
 

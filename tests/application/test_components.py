@@ -9,7 +9,14 @@ from portal.web import assets
 from tests.application.html_checks import page
 
 TEMPLATES = ROOT / "templates"
-SHOWN = ("components.html", "styleguide.html", "base.html", "drafting/macros.html", "signoffs/parts.html")
+SHOWN = (
+    "components.html",
+    "styleguide.html",
+    "base.html",
+    "drafting/macros.html",
+    "signoffs/parts.html",
+    "signoffs/signing.html",
+)
 NOT_ON_ONE_PAGE = {
     "within": "stands in the frame of a campaign's pages",
     "hint_and_errors": "a part of ui.field",

@@ -125,7 +125,7 @@ def _build_letter_content(
         rehearsal=house.settings.rehearsal,
         association=frame["association"],
         addressee=frame["addressee"],
-        delivery=_complete_delivery(frame["delivery"], languages),
+        delivery=complete_delivery(frame["delivery"], languages),
         subject=dict(document.subject),
         revision={"number": frozen.revision_number, "digest": frozen.revision_digest},
         sections=document.as_json()["sections"],
@@ -168,7 +168,7 @@ def _build_letter_content(
     )
 
 
-def _complete_delivery(delivery: Mapping[str, str], languages: tuple[str, ...]) -> dict[str, str]:
+def complete_delivery(delivery: Mapping[str, str], languages: tuple[str, ...]) -> dict[str, str]:
     """Return the delivery line with a fallback for each language that it lacks, or nothing if it is empty."""
     if not delivery:
         return {}

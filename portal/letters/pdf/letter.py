@@ -53,6 +53,17 @@ def render_letter_pdf(
     return sheet.finish()
 
 
+def render_text_pdf(projection: Mapping[str, Any], pictures: Iterable[PdfImage] = ()) -> bytes:
+    """Render only the letter's text in each language, without signatories, annexes or attachments."""
+    letter = LayoutContext(projection, {image.digest: image for image in pictures})
+    blocks: list[FlowBlock | PageBreak] = []
+    for language in letter.languages:
+        blocks += [PageBreak(), *layout_letter_body(letter, language)]
+    sheet = PdfCanvas(_build_metadata(letter), letter.size)
+    draw_pages(sheet, paginate_blocks(blocks[1:], letter.frame), letter.frame, PageDecorator(letter))
+    return sheet.finish()
+
+
 def _layout_letter(letter: LayoutContext, works: Sequence[ScheduleRow]) -> Iterator[FlowBlock | PageBreak]:
     """Yield all blocks in reading order."""
     parts = letter.languages[:1] if letter.annexed else letter.languages

@@ -5,7 +5,9 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
+from typing import Any
 
+import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal.campaigns import service as campaigns
@@ -20,6 +22,7 @@ from portal.signoffs.answers.preparation import (
     requires_two_people,
 )
 from portal.signoffs.dto import RoundView
+from portal.signoffs.models import Decision, RollEntry, Round, Signoff
 from portal.signoffs.receipts.document import DisplayedDigests
 
 
@@ -50,6 +53,7 @@ class SignoffPageContext:
     """User-specific context for the sign-off page.
 
     ``places``: the user can sign now. ``reviews``: the user can sign an answer prepared by a colleague.
+    ``last_consents``: those of the member's latest approval of this letter, in any round.
     """
 
     since: UnseenChanges | None
@@ -58,6 +62,7 @@ class SignoffPageContext:
     places: bool
     reviews: bool
     colleagues: Colleagues
+    last_consents: Mapping[str, Any] | None
 
 
 def build_signoff_page_context(
@@ -87,7 +92,48 @@ def build_signoff_page_context(
         places=may_sign and (by_another or not needs_two_people),
         reviews=may_sign and by_another,
         colleagues=_list_colleagues(session, act, member_id),
+        last_consents=get_last_consents(session, view.letter_id, member_id),
     )
+
+
+def get_last_consents(session: Session, letter_id: str, member_id: str) -> Mapping[str, Any] | None:
+    """Return the consents of the member's latest approval of a letter. The caller must check access."""
+    return session.scalar(
+        sa.select(Signoff.consents)
+        .join(Round, Signoff.round_id == Round.id)
+        .where(
+            Round.letter_id == letter_id,
+            Signoff.member_id == member_id,
+            Signoff.decision.in_((Decision.approve, Decision.approve_with_reservation)),
+        )
+        .order_by(Round.number.desc(), Signoff.sequence.desc())
+        .limit(1)
+    )
+
+
+def get_changes_since_last_round(session: Session, view: RoundView, member_id: str) -> UnseenChanges | None:
+    """Return the changes since the last round in which the member was asked, whatever it answered.
+
+    This is for personal links, which must not reveal the member's answers. The caller must check access.
+    """
+    earlier = session.scalar(
+        sa.select(Round)
+        .join(RollEntry, RollEntry.round_id == Round.id)
+        .where(
+            Round.letter_id == view.letter_id, Round.number < view.number, RollEntry.member_id == member_id
+        )
+        .order_by(Round.number.desc())
+        .limit(1)
+    )
+    base_id = view.opened_revision_id if earlier is None else earlier.revision_id
+    if base_id == view.revision_id:
+        return None
+    old, new = drafting.load_revision(session, base_id), drafting.load_revision(session, view.revision_id)
+    changes = {
+        code: redline.group_redline_rows(redline.compare_documents(old.document, new.document, code))
+        for code in new.document.languages
+    }
+    return UnseenChanges(old.number, old.id, None, changes)
 
 
 def _get_unseen_changes(

@@ -11,6 +11,7 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
+from portal.campaigns import service as campaigns
 from portal.core.actor import Actor, require_permission, step_up_binding
 from portal.core.digest import digest_of
 from portal.core.errors import Conflict, FieldError, NotFound, StaleDataError, ValidationError
@@ -362,8 +363,10 @@ def insert_signoff(
 ) -> ReceiptView:
     """Insert the member's next sign-off, log it and email the receipt. Package-internal.
 
+    Answering implies taking part in the campaign.
     *recorded* is set by `portal.signoffs.offline.service`, which sends its own notification to the member.
     """
+    campaigns.ensure_joined(session, act, view.campaign_id, line.member_id)
     last = db.first_or_none(_query_last_sequence(session, view.id, line.member_id))
     signoff_id, sequence = new_id(), last.sequence + 1 if last else 1
     consents = None if given is None else given.as_json()

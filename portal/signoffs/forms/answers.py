@@ -12,6 +12,7 @@ from wtforms import (
     HiddenField,
     RadioField,
     SelectField,
+    StringField,
     TextAreaField,
 )
 from wtforms.validators import InputRequired, Length, Optional
@@ -46,6 +47,10 @@ VISIBILITY_LABELS: Final[Mapping[Visibility, LazyMessage]] = {
     Visibility.counts: msg("how many have approved"),
     Visibility.names: msg("who has approved and may be named publicly"),
 }
+LIKE_NAMING: Final = "same"
+"""The default listing choice: works are shown wherever the member's name is."""
+_LISTING_BY_NAMING: Final = {"public": "public", "addressee": "addressee", "unnamed": "withheld"}
+MAX_TITLE: Final = 200
 
 
 class SignoffForm(StepUpForm):
@@ -59,41 +64,46 @@ class SignoffForm(StepUpForm):
     frame = HiddenField()
     key = HiddenField()
     decision = RadioField(
-        _l("What does your company decide?"),
+        _l("Your company’s answer"),
         choices=[
             (Decision.approve.value, _l("Approve")),
-            (Decision.approve_with_reservation.value, _l("Approve, with a reservation about one part")),
+            (Decision.approve_with_reservation.value, _l("Approve with a reservation")),
             (Decision.abstain.value, _l("Abstain")),
             (Decision.decline.value, _l("Decline")),
         ],
         validate_choice=False,
     )
+    title = StringField(
+        _l("Your job title"),
+        validators=[Optional(), Length(max=MAX_TITLE)],
+        render_kw={"autocomplete": "organization-title"},
+    )
+    # The page sends these two as hidden fields: its consent sentence covers both.
     text = BooleanField(_l("We approve the text."))
-    mandate = BooleanField(_l("We give the mandate."))
+    mandate = BooleanField(_l("We authorise the association to send the letter."))
     naming = RadioField(
-        _l("How may your company be named?"),
+        _l("Your company’s name in the letter"),
         choices=[
-            ("public", _l("Publicly: in the addressee’s edition and in the public one")),
-            ("addressee", _l("To the addressee only; in the public edition it is only counted")),
-            ("unnamed", _l("Not at all: it is only counted")),
+            ("public", _l("Name us publicly")),
+            ("addressee", _l("Name us to the recipients only")),
+            ("unnamed", _l("Do not name us")),
         ],
         validate_choice=False,
     )
     listing = RadioField(
-        _l("Where may your works be listed?"),
+        _l("Who may see your works?"),
         choices=[
-            ("public", _l("In both editions, where your company is named")),
-            ("addressee", _l("In the addressee’s edition only")),
-            ("withheld", _l("Nowhere")),
+            (LIKE_NAMING, _l("Everyone who sees our name")),
+            ("public", _l("The public, if we are named publicly")),
+            ("addressee", _l("The recipients only")),
+            ("withheld", _l("Nobody")),
         ],
         validate_choice=False,
     )
-    corrections = BooleanField(_l("We allow editorial corrections."))
-    section = SelectField(_l("The reservation is about"), validate_choice=False)
-    reservation = TextAreaField(
-        _l("The reservation, in your words"), validators=[Optional(), Length(max=2_000)]
-    )
-    reason = TextAreaField(_l("Reason, if you decline"), validators=[Optional(), Length(max=2_000)])
+    corrections = BooleanField(_l("Allow these corrections"))
+    section = SelectField(_l("Part of the letter"), validate_choice=False)
+    reservation = TextAreaField(_l("Your reservation"), validators=[Optional(), Length(max=2_000)])
+    reason = TextAreaField(_l("Reason for declining"), validators=[Optional(), Length(max=2_000)])
 
     @property
     def shown(self) -> DisplayedDigests:
@@ -112,12 +122,23 @@ class SignoffForm(StepUpForm):
 
     def fill(self, content: Mapping[str, Any]) -> None:
         """Populate the form from a prepared answer (see `serialize_answer`)."""
-        consents, objection = content["consents"] or {}, content["reservation"] or {}
+        objection = content["reservation"] or {}
         self.decision.data, self.reason.data = content["decision"], content["reason"]
         self.section.data, self.reservation.data = objection.get("section_id"), objection.get("text", "")
-        for name in ("text", "mandate", "corrections"):
-            self[name].data = bool(consents.get(name))
-        self.naming.data, self.listing.data = consents.get("naming"), consents.get("listing")
+        self.fill_consents(content["consents"])
+
+    def preselect(self, consents: Mapping[str, Any] | None = None) -> None:
+        """Select an approval, with the member's earlier *consents* or the defaults."""
+        self.decision.data = Decision.approve.value
+        self.fill_consents(consents)
+
+    def fill_consents(self, consents: Mapping[str, Any] | None) -> None:
+        """Select these consents, or the defaults."""
+        consents = consents or {"naming": "public", "corrections": True}
+        self.naming.data, self.corrections.data = consents["naming"], consents["corrections"]
+        implied = _LISTING_BY_NAMING[consents["naming"]]
+        listing = consents.get("listing", implied)
+        self.listing.data = LIKE_NAMING if listing == implied else listing
 
     def answer(self) -> dict[str, Any]:
         """Return the keyword arguments for `submit_signoff` and `prepare_answer`."""
@@ -129,18 +150,14 @@ class SignoffForm(StepUpForm):
             "reservation": {"section_id": self.section.data or "", "text": self.reservation.data or ""},
         }
 
-    def take_back(self) -> None:
-        """Clear the consents, because they were given for content that has since changed."""
-        self.text.data = self.mandate.data = self.corrections.data = False
-        self.naming.data = self.listing.data = None
-
     def given(self) -> dict[str, Any]:
         """Return the consents as entered."""
+        listing = self.listing.data
         return {
             "text": self.text.data,
             "mandate": self.mandate.data,
             "naming": self.naming.data,
-            "listing": self.listing.data,
+            "listing": _LISTING_BY_NAMING.get(self.naming.data) if listing == LIKE_NAMING else listing,
             "corrections": bool(self.corrections.data),
         }
 

@@ -10,6 +10,7 @@ from portal.signoffs.views import (
     round_changes,
     rounds,
     what_if,
+    works,
 )
 from portal.signoffs.views.base import bp
 
@@ -24,4 +25,5 @@ __all__ = [
     "round_changes",
     "rounds",
     "what_if",
+    "works",
 ]

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from flask import render_template, request
+from flask import redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 
 from portal import db
@@ -13,8 +13,10 @@ from portal.core.ids import new_id
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.drafting.service import order_languages
+from portal.drafting.text.document import Document
 from portal.members import names
 from portal.signoffs import service
+from portal.signoffs.answers import participation
 from portal.signoffs.answers.coalition_preview import preview_coalition_paragraph
 from portal.signoffs.answers.page_context import build_signoff_page_context
 from portal.signoffs.answers.service import RESERVATION_CHANGED_MESSAGE
@@ -56,25 +58,34 @@ def sign(round_id: str) -> ResponseReturnValue:
                 key=form.key.data or "",
                 **form.answer(),
             )
-            return flash_and_redirect(
-                msg("Your company’s answer is placed. This is the receipt."),
-                "signoffs.receipt",
-                signoff_id=receipt_.signoff.id,
-            )
+            return redirect_to_receipt(receipt_.signoff.id)
         except NotFound:
             raise
         except PortalError as error:
             problems = to_form_errors(error)
             if isinstance(error, StaleDataError):
-                form.take_back()
                 form.key.data = None  # The next submission is a new answer and needs a new key.
-    return _render_sign_page(act, round_id, form, problems)
+    return render_sign_page(act, round_id, form, problems)
 
 
-def _render_sign_page(
+def redirect_to_receipt(signoff_id: str) -> ResponseReturnValue:
+    """Confirm that an answer was recorded and show its receipt."""
+    message = msg("Your answer has been recorded. This is your receipt.")
+    return flash_and_redirect(message, "signoffs.receipt", signoff_id=signoff_id)
+
+
+def choose_text_language(document: Document) -> str:
+    """Return the language in which to show the letter: the one in ``?text=``, or else the reader's."""
+    chosen = request.args.get("text", "")
+    return (
+        chosen if chosen in document.languages else order_languages(document.languages, current_language())[0]
+    )
+
+
+def render_sign_page(
     act: Actor, round_id: str, form: SignoffForm, problems: tuple[FieldError, ...]
 ) -> ResponseReturnValue:
-    """Render the sign-off page with any errors, clearing the consents if the content has changed."""
+    """Render the sign-off page with any errors, including one for content that has changed."""
     ballot = db.read(service.get_ballot, act, round_id=round_id)
     view = ballot.round
     submission = db.read(
@@ -85,8 +96,8 @@ def _render_sign_page(
         submission = None
     # A member on the roll can read the round's text even after leaving the campaign.
     revision = db.read(lambda session, _act: drafting.load_revision(session, view.revision_id), act)
-    codes = order_languages(revision.document.languages, current_language())
-    form.section.choices = list(revision.document.get_section_titles(codes[0]).items())
+    code = choose_text_language(revision.document)
+    form.section.choices = list(revision.document.get_section_titles(code).items())
     digests = get_current_digests(view, submission.digest if submission else None)
     signed = signed_revision(view.letter_id)
     context = db.read(
@@ -97,20 +108,22 @@ def _render_sign_page(
         shown=digests,
         signed=signed,
     )
-    if context.prepared is not None and request.method == "GET":
-        form.fill(context.prepared.content)
+    if request.method == "GET":
+        form.preselect(context.last_consents)
+        if context.prepared is not None:
+            form.fill(context.prepared.content)
     now = {name: digest or "" for name, digest in digests.as_json().items()}
     stale_errors = refresh_digest_fields(form, now, STALE_CONTENT_MESSAGES)
-    if stale_errors:
-        form.take_back()
     problems = merge_form_errors(stale_errors, problems)
     form.key.data = form.key.data or new_id()
     page = render_template(
         "signoffs/sign.html",
         ballot=ballot,
         round=view,
-        revision=revision,
-        codes=codes,
+        document=revision.document,
+        code=code,
+        signature_request=None,
+        asks_title=False,
         submission=submission,
         listed=_count_works_by_listing(act, submission.id) if submission else (),
         form=form,
@@ -120,7 +133,7 @@ def _render_sign_page(
         asked=context,
         own_place=names.describe_list_position(ballot.line, view.frame["order"]),
         printed=names.printed_names(ballot.line.names, ballot.line.language),
-        behalf=db.read(preview_coalition_paragraph, act, view=view, languages=codes),
+        behalf=db.read(preview_coalition_paragraph, act, view=view, languages=[code]),
     )
     return page, 422 if problems or form.errors else 200
 
@@ -129,6 +142,13 @@ def _count_works_by_listing(act: Actor, submission_id: str) -> list[tuple[LazyMe
     """Return the number of works in the submission for each listing choice, with its label."""
     counts = db.read(lambda session, _act: works.count_works_by_consent(session, submission_id), act)
     return [(works.LISTING_LABELS[listing], number) for listing, number in counts.items()]
+
+
+@route(bp, "/rounds/<round_id>/comment", Permission.comment_write, methods=("POST",))
+def comment(round_id: str) -> ResponseReturnValue:
+    """Open the letter for comments. Commenting implies taking part in the campaign."""
+    view = db.run(participation.take_part, current_actor(), round_id=round_id)
+    return redirect(url_for("drafting.revision", revision_id=view.revision_id), 303)
 
 
 @route(bp, "/rounds/<round_id>/withdraw", Permission.signoff_withdraw, methods=("GET", "POST"))

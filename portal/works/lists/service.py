@@ -433,6 +433,20 @@ def open_list_for_editing(
     Raise `StaleDataError` if *shown* is not the current version, and `Conflict` if the list is submitted or
     accepted.
     """
+    row = lock_or_create_list(session, act, campaign_id, member_id)
+    if shown is not None and row.version != shown:
+        raise StaleDataError(msg("The list was changed meanwhile. Look at it again before you change it."))
+    if row.state in {ListState.submitted, ListState.accepted}:
+        raise Conflict(
+            msg(
+                "The list is submitted. To change it, ask the secretariat to return it; then submit it again."
+            )
+        )
+    return row
+
+
+def lock_or_create_list(session: Session, act: Actor, campaign_id: str, member_id: str) -> WorksList:
+    """Lock and return a participant's list in any state, creating it if necessary. For this package only."""
     campaigns.require_joined(session, campaign_id, member_id)
     row = find_list(session, campaign_id, member_id)
     if row is None:
@@ -451,16 +465,20 @@ def open_list_for_editing(
         campaigns.require_collects_works(session, campaign_id)
         session.add(row)
         session.flush()
-    row = db.lock_row(session, WorksList, row.id)
-    if shown is not None and row.version != shown:
-        raise StaleDataError(msg("The list was changed meanwhile. Look at it again before you change it."))
+    return db.lock_row(session, WorksList, row.id)
+
+
+def reopen_list(session: Session, act: Actor, *, campaign_id: str, member_id: str) -> None:
+    """Make a submitted or accepted list editable again. The caller decides whether that is still allowed."""
+    require_permission(act, Permission.works_submit, member_id=member_id)
+    row = lock_or_create_list(session, act, campaign_id, member_id)
     if row.state in {ListState.submitted, ListState.accepted}:
-        raise Conflict(
-            msg(
-                "The list is submitted. To change it, ask the secretariat to return it; then submit it again."
-            )
+        row.state = transition(LIST_TRANSITIONS, row.state, ListState.returned, msg("The works list"))
+        row.state = transition(LIST_TRANSITIONS, row.state, ListState.draft, msg("The works list"))
+        row.changed_at = act.at
+        log.append(
+            session, act, "works:list:reopened", row.id, {"campaign": campaign_id, "member": member_id}
         )
-    return row
 
 
 def mark_list_changed(row: WorksList, act: Actor) -> None:

@@ -41,6 +41,7 @@ from portal.works.lists.service import (
     count_rows,
     find_list,
     load_draft_works,
+    lock_or_create_list,
     mark_list_changed,
     max_row_number,
     open_list_for_editing,
@@ -134,7 +135,7 @@ def save_upload(
     compared: UploadComparison | None = None,
     staged: str | None = None,
 ) -> UploadView:
-    """Save a parsed file until it is confirmed, replacing any pending upload.
+    """Save a parsed file until it is confirmed, replacing any pending upload. The list may be submitted.
 
     Parse it first (`portal.works.formats.spreadsheet.read_works_file`), outside any transaction, as that can
     take seconds. For a large file, also compare its rows (*compared*) and stage them (under the ID *staged*)
@@ -142,7 +143,7 @@ def save_upload(
     file store.
     """
     require_permission(act, Permission.works_upload, member_id=member_id)
-    row = open_list_for_editing(session, act, campaign_id, member_id)
+    row = lock_or_create_list(session, act, campaign_id, member_id)
     _delete_upload(session, row)
     if compared is None:
         compared = compare_upload(session, act, campaign_id=campaign_id, member_id=member_id, result=result)

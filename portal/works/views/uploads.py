@@ -67,7 +67,7 @@ def upload(campaign_id: str) -> ResponseReturnValue:
     data = form.file.data.read(spreadsheet.MAX_BYTES + 1)
     name = get_upload_name(form.file.data)
     try:
-        return _start_import(act, campaign_id, name, data)
+        return start_import(act, campaign_id, name, data)
     except ReadError as error:
         return render_list_page(act, campaign_id, form, refused=error, status=422)
 
@@ -79,14 +79,14 @@ def paste(campaign_id: str) -> ResponseReturnValue:
     refused = None
     if form.validate_on_submit():
         try:
-            return _start_import(act, campaign_id, gettext("pasted table"), form.table.data.encode())
+            return start_import(act, campaign_id, gettext("pasted table"), form.table.data.encode())
         except ReadError as error:
             refused = error
     page = render_page("paste", act, campaign_id, form=form, refused=refused)
     return page, 422 if form.errors or refused else 200
 
 
-def _start_import(act: Actor, campaign_id: str, name: str, data: bytes) -> ResponseReturnValue:
+def start_import(act: Actor, campaign_id: str, name: str, data: bytes) -> ResponseReturnValue:
     """Read a file and redirect to its preview or its task's progress page. Raise `ReadError`."""
     scope = member_scope(act, campaign_id)
     # Check access first, so that unauthorized users cannot make the server parse a file. Parse outside a

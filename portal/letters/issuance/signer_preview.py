@@ -1,0 +1,45 @@
+"""Render the PDF that a signer previews: the letter's text and cover data, and nothing about any member."""
+
+from __future__ import annotations
+
+from datetime import datetime
+from zoneinfo import ZoneInfo
+
+from portal.drafting.text.document import Document
+from portal.letters.installation import Installation
+from portal.letters.issuance.snapshot import complete_delivery
+from portal.letters.pdf.letter import render_text_pdf
+from portal.letters.record import images
+from portal.letters.record import schema as records
+from portal.signoffs.dto import RoundView
+
+
+def render_signer_preview(view: RoundView, document: Document, at: datetime, house: Installation) -> bytes:
+    """Render a round's text as a draft. The roll, rule, answers and works are never read."""
+    frame, languages = view.frame, tuple(document.languages)
+    letter = records.LetterContent(
+        reference="",
+        draft=f"{at:%Y-%m-%dT%H:%M:%SZ}",
+        date=at.astimezone(ZoneInfo(house.settings.timezone)).date().isoformat(),
+        languages=languages,
+        prevails=document.prevails,
+        rehearsal=house.settings.rehearsal,
+        association=frame["association"],
+        addressee=frame["addressee"],
+        delivery=complete_delivery(frame["delivery"], languages),
+        subject=dict(document.subject),
+        revision={"number": view.revision_number, "digest": view.revision_digest},
+        sections=document.as_json()["sections"],
+        quorum={"rule": {}, "sentence": dict.fromkeys(languages, "-"), "tally": {"approved": 0}},
+        order={"rule": frame["order"], "sentence": dict.fromkeys(languages, "-")},
+        mandate={"text": view.consent_texts["texts"]["mandate"]},
+        log=house.log_facts(),
+        seal=house.seal_facts(),
+        verify_url="",
+        paper=frame.get("paper") or "a4",
+        annexed=frame.get("translation") == "annex",
+        has_schedule=False,
+    )
+    full = records.build_full_record(letter, (), (), salt="0" * 64)
+    projection, _schedule = records.project_record(full, records.EditionKind.addressee, ())
+    return render_text_pdf(projection, images.load_record_images(projection, house.files.get))

@@ -1,0 +1,37 @@
+"""The PDF preview on the signing page."""
+
+from __future__ import annotations
+
+import io
+
+from flask import send_file
+from flask.typing import ResponseReturnValue
+
+from portal import db
+from portal.core.permissions import Permission
+from portal.drafting import service as drafting
+from portal.letters.issuance.signer_preview import render_signer_preview
+from portal.letters.views.base import bp, current_installation
+from portal.signoffs import service as signoffs
+from portal.signoffs.dto import RoundView
+from portal.web.access import route
+from portal.web.context import current_actor
+
+
+@route(bp, "/rounds/<round_id>/preview.pdf", Permission.round_read)
+def signer_preview(round_id: str) -> ResponseReturnValue:
+    """Download the letter's text as a PDF, without signatories or works."""
+    return _send_preview(db.read(signoffs.get_round, current_actor(), round_id=round_id))
+
+
+def _send_preview(view: RoundView) -> ResponseReturnValue:
+    act = current_actor()
+    revision = db.read(lambda session, _act: drafting.load_revision(session, view.revision_id), act)
+    pdf = render_signer_preview(view, revision.document, act.at, current_installation())
+    return send_file(
+        io.BytesIO(pdf),
+        mimetype="application/pdf",
+        as_attachment=True,
+        download_name=f"draft.revision-{view.revision_number}.pdf",
+        max_age=0,
+    )

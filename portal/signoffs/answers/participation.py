@@ -1,0 +1,104 @@
+"""What a member on the roll can do before it answers: take part, and submit or replace its works list."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
+from portal import db
+from portal.campaigns import service as campaigns
+from portal.core.actor import Actor, require_permission
+from portal.core.errors import Conflict
+from portal.core.permissions import Permission, Role
+from portal.drafting import service as drafting
+from portal.signoffs import emails, tally
+from portal.signoffs.dto import RoundView
+from portal.signoffs.models import RollEntry, Round, RoundState
+from portal.signoffs.preconditions import lock_roll_entry, require_open
+from portal.signoffs.rounds.frame import has_schedule
+from portal.works import service as works
+from portal.works import tasks as works_tasks
+from portal.works.lists.service import reopen_list
+
+
+@dataclass(frozen=True)
+class AdoptedUpload:
+    """The result of `adopt_upload`: a background task to wait for, or whether the list was submitted."""
+
+    campaign_id: str
+    task_id: str | None = None
+    submitted: bool = False
+
+
+def take_part(session: Session, act: Actor, *, round_id: str) -> RoundView:
+    """Make the acting member a participant in the campaign of an open round, and return the round.
+
+    Raises `NotFound` if the member is not on the roll, and `Conflict` if the round accepts no answers.
+    """
+    require_permission(act, Permission.round_read)
+    row = db.lock_row_shared(session, Round, round_id)
+    line = lock_roll_entry(session, act, row)
+    view = tally.build_round_view(session, row)
+    require_open(view, act)
+    campaigns.ensure_joined(session, act, view.campaign_id, line.member_id)
+    return view
+
+
+def adopt_upload(session: Session, act: Actor, *, round_id: str, shown: str) -> AdoptedUpload:
+    """Replace the member's works list with the previewed upload *shown*, and submit it.
+
+    A long list, or one with invalid rows, is left as a draft for the member to submit. Raises `Conflict` if
+    the round accepts no answers or has no schedule of works.
+    """
+    require_permission(act, Permission.works_submit, member_id=act.member_id)
+    view = take_part(session, act, round_id=round_id)
+    if not has_schedule(view.frame):
+        raise Conflict(campaigns.NO_WORKS_MESSAGE)
+    campaign_id, member_id = view.campaign_id, act.member_id or ""
+    reopen_list(session, act, campaign_id=campaign_id, member_id=member_id)
+    task_id = works_tasks.enqueue_confirm_upload(
+        session, act, campaign_id=campaign_id, member_id=member_id, shown=shown, add=False
+    )
+    if task_id is None:
+        works.confirm_upload(session, act, campaign_id=campaign_id, member_id=member_id, shown=shown)
+    _notify_if_signed(session, act, view, member_id, shown)
+    draft = works.get_works_list(session, act, campaign_id=campaign_id, member_id=member_id)
+    if task_id is not None or draft.to_mend:
+        return AdoptedUpload(campaign_id, task_id)
+    # A first list has no limit of its own, so that the signer's listing choice decides.
+    consent = draft.consent if draft.submission else works.WorkListing.public
+    works.submit_list(session, act, campaign_id=campaign_id, member_id=member_id, consent=consent)
+    return AdoptedUpload(campaign_id, submitted=True)
+
+
+def _notify_if_signed(session: Session, act: Actor, view: RoundView, member_id: str, upload_id: str) -> None:
+    """Email the member's signatories that their approval does not cover the new list."""
+    answer = tally.get_member_signoff(session, view.id, member_id, act.at).get(member_id)
+    if answer is not None and answer.approves:
+        emails.notify_members(
+            session,
+            act,
+            template="signoffs/works_replaced",
+            round_=view,
+            member_ids=[member_id],
+            roles=(Role.signatory,),
+            about=upload_id,
+        )
+
+
+def find_open_round_id(session: Session, act: Actor, *, campaign_id: str) -> str | None:
+    """Return the id of the campaign's newest round that the acting member can still answer, if any."""
+    rounds = session.scalars(
+        sa.select(Round)
+        .join(RollEntry, RollEntry.round_id == Round.id)
+        .where(RollEntry.member_id == act.member_id, Round.state == RoundState.open)
+        .order_by(Round.id.desc())
+    )
+    for row in rounds.all():
+        if drafting.load_letter(session, row.letter_id).campaign_id != campaign_id:
+            continue
+        if tally.build_round_view(session, row).takes_acts(act.at):
+            return row.id
+    return None

@@ -1,0 +1,65 @@
+"""Pages on which a member uploads or replaces its works list while a vote is open."""
+
+from __future__ import annotations
+
+from flask import render_template
+from flask.typing import ResponseReturnValue
+
+from portal import db
+from portal.campaigns import service as campaigns
+from portal.core.errors import Conflict, FieldError
+from portal.core.i18n.messages import msg
+from portal.core.permissions import Permission
+from portal.signoffs import service
+from portal.signoffs.answers import participation
+from portal.signoffs.preconditions import require_open
+from portal.signoffs.rounds.frame import has_schedule
+from portal.signoffs.views.base import bp
+from portal.web.access import route
+from portal.web.context import current_actor
+from portal.web.parameters import get_upload_name
+from portal.web.responses import flash_and_redirect
+from portal.works.formats.spreadsheet import MAX_BYTES, ReadError
+from portal.works.forms import ConfirmUploadForm, WorksFileForm
+from portal.works.views.base import redirect_to_task
+from portal.works.views.uploads import start_import
+
+
+@bp.app_template_global()
+def open_round_id(campaign_id: str) -> str | None:
+    """Return the id of the campaign's round that the user's member can still answer, if any."""
+    act = current_actor()
+    return db.read(participation.find_open_round_id, act, campaign_id=campaign_id) if act.member_id else None
+
+
+@route(bp, "/rounds/<round_id>/works", Permission.works_upload, methods=("GET", "POST"))
+def upload_works(round_id: str) -> ResponseReturnValue:
+    """Upload a works list and preview it. The current list is unchanged until the upload is confirmed."""
+    act, form = current_actor(), WorksFileForm()
+    view = db.read(service.get_round, act, round_id=round_id)
+    require_open(view, act)
+    if not has_schedule(view.frame):
+        raise Conflict(campaigns.NO_WORKS_MESSAGE)
+    problems: tuple[FieldError, ...] = ()
+    if form.validate_on_submit():
+        db.run(participation.take_part, act, round_id=round_id)
+        upload = form.file.data
+        try:
+            return start_import(act, view.campaign_id, get_upload_name(upload), upload.read(MAX_BYTES + 1))
+        except ReadError as error:
+            problems = (FieldError("file", error.sentence),)
+    page = render_template("signoffs/sign_works.html", round=view, form=form, problems=problems)
+    return page, 422 if problems or form.errors else 200
+
+
+@route(bp, "/rounds/<round_id>/works/confirm", Permission.works_submit, methods=("POST",))
+def confirm_works(round_id: str) -> ResponseReturnValue:
+    """Replace the works list with the previewed upload, submit it and return to the letter."""
+    shown = ConfirmUploadForm().shown.data or ""
+    result = db.run(participation.adopt_upload, current_actor(), round_id=round_id, shown=shown)
+    if result.task_id is not None:
+        return redirect_to_task(result.task_id)
+    if not result.submitted:
+        message = msg("Fix or remove the rows with errors, then submit the list.")
+        return flash_and_redirect(message, "works.to_mend", campaign_id=result.campaign_id)
+    return flash_and_redirect(msg("Your list of works is submitted."), "signoffs.sign", round_id=round_id)
