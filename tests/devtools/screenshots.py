@@ -185,8 +185,6 @@ def capture_open_vote(browser: Browser, portal: RunningPortal) -> None:
     member.clicks("Sign off")
     sign = member.page.url
     capture_all_variants(member, "sign-off", lambda person: person.opens(sign), desk=1800, phone=1620)
-    member.opens(sign)
-    capture_both_languages(member, "sign-off-decision", at="#the-decision")
 
 
 def capture_issuance(browser: Browser, portal: RunningPortal, folder: Path) -> Path:
@@ -220,14 +218,9 @@ def capture_issuance(browser: Browser, portal: RunningPortal, folder: Path) -> P
 def approve_letter(member: Person) -> None:
     """Sign off, with public naming and listing."""
     member.clicks("Sign off")
-    member.chooses("Approve")
-    member.chooses("We approve the text.")
-    member.chooses("We give the mandate.")
-    member.chooses("Publicly", begins=True)
-    member.chooses("In both editions", begins=True)
     member.proves_who_it_is()
-    member.clicks("Place the decision")
-    member.sees("This is the receipt.")
+    member.clicks("Approve and sign")
+    member.sees("This is your receipt.")
 
 
 def capture_authority_claim(browser: Browser, portal: RunningPortal, manager: Person, folder: Path) -> None:

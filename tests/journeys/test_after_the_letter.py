@@ -124,14 +124,11 @@ def three_join(all_: Coalition, letter: str) -> list[str]:
     vote, joiners = staff.page.url, [all_.signatory(act) for act in all_.late]
     for one in joiners:
         one.opens(f"{vote}/sign")
+        one.page.get_by_text("About this vote").click()
         one.sees("Supplement to")
-        for label in ("Approve", "We approve the text.", "We give the mandate."):
-            one.chooses(label)
-        one.chooses("Publicly", begins=True)
-        one.chooses("In both editions", begins=True)
         one.proves_who_it_is()
-        one.clicks("Place the decision")
-        one.sees("This is the receipt.")
+        one.clicks("Approve and sign")
+        one.sees("This is your receipt.")
     carries(all_, vote)
     return [one.name for one in joiners]
 

@@ -271,7 +271,6 @@ def the_member_confirms_and_submits(naoko: Person) -> None:
     naoko.clicks("Remove")
     naoko.sees("1 row is taken out.")
     naoko.clicks("Submit the list")
-    naoko.chooses("Publicly")
     naoko.clicks("Submit")
     naoko.sees("3 works are submitted")
     naoko.clicks("Your steps")
@@ -289,20 +288,16 @@ def the_member_reads_the_text(naoko: Person) -> None:
 def the_member_signs_off(naoko: Person) -> None:
     naoko.opens_the_mail("Your company’s decision is asked")
     naoko.follows_the_link("/rounds/")
+    naoko.page.get_by_text(naoko.said("About this vote")).click()
     naoko.sees(
         "Takahashi Eizo Inc.", "髙橋映像株式会社", "General Counsel, power of attorney of 1 April 2026"
     )
-    naoko.chooses("Approve")
-    naoko.chooses("We approve the text.")
-    naoko.chooses("We give the mandate.")
-    naoko.chooses("Publicly", begins=True)
-    naoko.chooses("In both editions", begins=True)
     naoko.fills("Your password", "not her password")
-    naoko.clicks("Place the decision")
-    naoko.sees("This answer was not placed.")
+    naoko.clicks("Approve and sign")
+    naoko.sees("Your answer was not sent.")
     naoko.proves_who_it_is()  # what she chose is still there
-    naoko.clicks("Place the decision")
-    naoko.sees("This is the receipt.", "髙橋映像株式会社", "approves")
+    naoko.clicks("Approve and sign")
+    naoko.sees("This is your receipt.", "髙橋映像株式会社", "approves")
 
 
 def the_member_downloads_the_public_letter(naoko: Person, folder: Path) -> Path:
@@ -392,14 +387,10 @@ def he_reads_and_signs_off(shota: Person) -> None:
     shota.clicks("I have read it")
     shota.clicks("Home")
     shota.clicks("Sign off")
-    shota.sees("銀河ほたる動画株式会社", "What is asked of you")
-    shota.chooses("Approve")
-    shota.chooses("We approve the text.")
-    shota.chooses("We give the mandate.")
-    shota.chooses("To the addressee only; in the public edition it is only counted")
-    shota.chooses("In the addressee’s edition only")
+    shota.sees("銀河ほたる動画株式会社", "Review and sign")
+    shota.chooses("Name us to the recipients only")
     shota.proves_who_it_is()
-    shota.clicks("Place the decision")
-    shota.sees("Your company’s answer is placed. This is the receipt.", "to the addressee only")
+    shota.clicks("Approve and sign")
+    shota.sees("Your answer has been recorded. This is your receipt.", "to the addressee only")
     shota.opens_the_mail(in_japanese("Receipt"))
     shota.sees("銀河ほたる動画株式会社")

@@ -44,7 +44,7 @@ def hands(browser: Browser, voting: Site, width: int, language: str, who: str = 
     ("decision", "told", "width", "language"),
     [
         ("Approve", "approves", pages.NARROW, "en"),
-        ("Approve, with a reservation about one part", "approves with a reservation", pages.DESKTOP, "ja"),
+        ("Approve with a reservation", "approves with a reservation", pages.DESKTOP, "ja"),
         ("Abstain", "abstains", pages.NARROW, "ja"),
         ("Decline", "declines", pages.DESKTOP, "en"),
     ],
@@ -54,23 +54,18 @@ def test_a_company_decides(
 ) -> None:
     one = hands(browser, voting, width, language)
     one.opens(voting.path("/rounds/*") + "/sign")
-    one.ticks(decision)
-    if told.startswith("approves"):
-        for label in (
-            "We approve the text.",
-            "We give the mandate.",
-            "Publicly: in the addressee’s edition and in the public one",
-            "In the addressee’s edition only",
-        ):
-            one.ticks(label)
-    assert one.page.get_by_label(one.said("We approve the text.")).is_visible() == told.startswith("approves")
+    if decision != "Approve":
+        one.presses("Other answers")
+        one.ticks(decision)
+    approves = told.startswith("approves")
+    assert one.page.get_by_label(one.said("Name us publicly")).is_visible() == approves
     if "reservation" in told:
-        one.types("The reservation, in your words", "「穏やかに」")
+        one.types("Your reservation", "「穏やかに」")
     if told == "declines":
-        one.types("Reason, if you decline", "The second demand goes too far.")
+        one.types("Reason for declining", "The second demand goes too far.")
     one.types("Your password", PASSWORD)
-    one.presses("Place the decision")
-    one.sees("Your company’s answer is placed. This is the receipt.", told)
+    one.presses("Approve and sign" if approves else "Send answer")
+    one.sees("Your answer has been recorded. This is your receipt.", told)
 
 
 @pytest.mark.soak
@@ -128,9 +123,6 @@ def test_the_paper_copy_has_everything(browser: Browser, voting: Site, language:
         *(view.revision_digest, view.consent_digest, view.frame_digest),
         *(view.rule_sentence.render(language), view.subject[language], act.person_name),
         *(view.frame["addressee"]["names"].values()),
-        *(
-            one.said(label)
-            for label in ("The reservation, in your words", "Reason, if you decline", "Abstain")
-        ),
+        *(one.said(label) for label in ("Your reservation", "Reason for declining", "Abstain")),
     ]
     assert [words for words in wanted if strip_whitespace(words) not in read] == []

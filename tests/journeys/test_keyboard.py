@@ -110,7 +110,6 @@ def she_corrects_a_row_and_submits(naoko: KeyboardUser) -> None:
     naoko.presses("Save", stays=True)
     naoko.sees("saved", "川辺の白い猫")
     naoko.presses("Submit the list")
-    naoko.ticks("Publicly")
     naoko.presses("Submit")
     naoko.sees("2 works are submitted")
 
@@ -139,18 +138,14 @@ def she_has_her_say(naoko: KeyboardUser) -> None:
 def she_signs_off(naoko: KeyboardUser) -> None:
     naoko.presses("Home")
     naoko.presses("Sign off")
-    naoko.ticks("Approve")
-    naoko.ticks("We approve the text.")
-    naoko.ticks("We give the mandate.")
-    naoko.ticks("Publicly", begins=True)
-    naoko.ticks("In both editions", begins=True)
+    naoko.ticks("Name us publicly")
     naoko.types("Your password", "not her password")
-    naoko.presses("Place the decision")
-    naoko.sees("This answer was not placed.")
+    naoko.presses("Approve and sign")
+    naoko.sees("Your answer was not sent.")
     naoko.is_told_first_what_is_wrong()
     naoko.types("Your password", PASSWORD)
-    naoko.presses("Place the decision")
-    naoko.sees("This is the receipt.", "髙橋映像株式会社", "approves")
+    naoko.presses("Approve and sign")
+    naoko.sees("This is your receipt.", "髙橋映像株式会社", "approves")
 
 
 def she_reads_japanese_and_leaves(naoko: KeyboardUser) -> None:

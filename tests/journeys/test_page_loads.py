@@ -95,7 +95,6 @@ def she_accepts_and_gives_her_works(naoko: Person, link: str, folder: Path) -> N
     naoko.clicks("Read the file")
     naoko.clicks("Put these into the list")
     naoko.clicks("Submit the list")
-    naoko.chooses("Publicly")
     naoko.clicks("Submit")
     naoko.sees("2 works are submitted")
 
@@ -104,14 +103,9 @@ def she_reads_and_signs_off(naoko: Person) -> None:
     naoko.clicks("Home")
     naoko.clicks("Sign off")
     naoko.sees("Example Motion Labs", "髙橋映像株式会社")
-    naoko.chooses("Approve")
-    naoko.chooses("We approve the text.")
-    naoko.chooses("We give the mandate.")
-    naoko.chooses("Publicly", begins=True)
-    naoko.chooses("In both editions", begins=True)
     naoko.proves_who_it_is()
-    naoko.clicks("Place the decision")
-    naoko.sees("This is the receipt.", "approves")
+    naoko.clicks("Approve and sign")
+    naoko.sees("This is your receipt.", "approves")
 
 
 # --- the secretariat ------------------------------------------------------------------------------

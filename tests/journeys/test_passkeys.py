@@ -129,14 +129,9 @@ def she_invites_a_colleague_with_it(naoko: Person, member_id: str) -> None:
 def she_signs_off_with_it(naoko: Person) -> None:
     naoko.clicks("Home")
     naoko.clicks("Sign off")
-    naoko.chooses("Approve")
-    naoko.chooses("We approve the text.")
-    naoko.chooses("We give the mandate.")
-    naoko.chooses("Publicly", begins=True)
-    naoko.chooses("In both editions", begins=True)
     # She is her company's only signatory: with one thing left to do, the form goes off by itself.
     naoko.clicks("Confirm with your passkey")
-    naoko.sees("This is the receipt.", "approves")
+    naoko.sees("This is your receipt.", "approves")
 
 
 def factors_of_the_signoff(portal: Site) -> list[str]:

@@ -71,7 +71,6 @@ def she_comes_in_and_gives_her_works(naoko: Person, link: str, folder: Path) -> 
     naoko.fills("First published", "2015")
     naoko.clicks("Save")
     naoko.clicks("Submit the list")
-    naoko.chooses("Publicly")
     naoko.clicks("Submit")
     naoko.sees("1 work is submitted")
 
@@ -95,14 +94,9 @@ def she_reads_and_signs_off(naoko: Person) -> None:
     naoko.sees("Noted: you have read this revision.")
     naoko.clicks("Home")
     naoko.clicks("Sign off")
-    naoko.chooses("Approve")
-    naoko.chooses("We approve the text.")
-    naoko.chooses("We give the mandate.")
-    naoko.chooses("Publicly", begins=True)
-    naoko.chooses("In both editions", begins=True)
     naoko.proves_who_it_is()
-    naoko.clicks("Place the decision")
-    naoko.sees("This is the receipt.", "approves")
+    naoko.clicks("Approve and sign")
+    naoko.sees("This is your receipt.", "approves")
 
 
 def staff_sees_the_quorum(sakura: Person) -> None:

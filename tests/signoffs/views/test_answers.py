@@ -66,10 +66,10 @@ def test_it_shows_the_own_line_and_nobody_elses(site):
 def test_what_is_new_is_told_from_what_was_read_and_then_from_what_was_signed(site):
     first, member = open_vote(site), site.member(0)
     path = f"/rounds/{first}/sign"
-    assert "What is new to you" not in site.get(member, path)
+    assert "What has changed" not in site.get(member, path)
     known = db.read(drafting.get_letter, site.stage.staff, letter_id=site.stage.letter_id).revisions[-1].id
     site.post(member, f"/revisions/{known}/read", page=f"/revisions/{known}")
-    assert "What is new to you" not in site.get(member, path)
+    assert "What has changed" not in site.get(member, path)
     site.post(site.member(1), path, **SIGN)
     db.run(signoffs.cancel_round, site.stage.staff, round_id=first, reason="A clearer text.")
     site.stage.publish(change=lambda code, text: text.replace("Company", "Newcomer"))
@@ -78,7 +78,7 @@ def test_what_is_new_is_told_from_what_was_read_and_then_from_what_was_signed(si
     assert "You read revision 1" in page
     assert "<ins>Newcomer</ins>" in page
     assert "Your company approved revision 1" in site.get(site.member(1), path)
-    assert "What is new to you" not in site.get(site.member(2), path)
+    assert "What has changed" not in site.get(site.member(2), path)
 
 
 def test_a_colleague_prepares_and_the_signatory_confirms(site):
@@ -86,15 +86,15 @@ def test_a_colleague_prepares_and_the_signatory_confirms(site):
     path = f"/rounds/{open_vote(site)}/sign"
     me, clerk = site.member(0), colleague(site, Role.contributor)
     alone = site.get(me, path)
-    assert "Place the decision" not in alone  # it would be refused
+    assert "Approve and sign" not in alone  # it would be refused
     assert "Hand to the signatory" in alone
     asked = site.get(clerk, path)
-    assert "Place the decision" not in asked
+    assert "Approve and sign" not in asked
     assert "Signatory 0" in asked  # who can sign
     site.post(clerk, path, **{**SIGN, "naming": "addressee"}, do="prepare")
     review = site.get(me, path)
     assert "Clerk prepared this answer." in review
-    assert "Place the decision" in review
+    assert "Approve and sign" in review
     assert re.search(r'<input[^>]*checked[^>]*value="addressee"', review)
     receipt = site.post(me, path, **{**SIGN, "naming": "addressee"}).location
     assert "Clerk" in site.get(me, receipt)
@@ -168,7 +168,7 @@ def test_it_says_before_the_decision_what_others_see(site, visibility, told):
     page = site.get(site.member(0), f"/rounds/{open_vote(site, visibility=visibility)}/sign")
     assert "What other members see before the letter is issued" in page
     assert told in page
-    assert page.index(told) < page.index('id="the-decision"')
+    assert page.index(told) < page.index("Approve and sign")
 
 
 # --- what can be changed, and until when -----------------------------------------------------------------------
@@ -179,7 +179,7 @@ def test_it_promises_changes_until_the_vote_ends_and_withdrawing_until_the_numbe
     path, me, staff = f"/rounds/{round_id}/sign", site.member(0), site.stage.staff
     page = site.get(me, path)
     assert "can change or withdraw" not in page
-    assert "You can change the decision until the vote ends, and withdraw it until the letter" in page
+    assert "You can change your answer until the vote closes, and withdraw it until the letter" in page
     site.post(me, path, **SIGN)
     page = site.get(me, path)
     assert "You can change it below until the vote ends." in page
@@ -197,12 +197,12 @@ def test_it_promises_changes_until_the_vote_ends_and_withdrawing_until_the_numbe
 def test_a_refused_change_leaves_the_earlier_answer(site):
     path, me = f"/rounds/{open_vote(site)}/sign", site.member(0)
     page = site.post(me, path, 422, decision="decline").get_data(as_text=True)
-    assert "This answer was not placed." in page
-    assert "Your earlier answer stands." not in page
+    assert "Your answer was not sent." in page
+    assert "Your earlier answer still applies." not in page
     site.post(me, path, **SIGN)
     page = site.post(me, path, 422, decision="decline").get_data(as_text=True)
-    assert "This answer was not placed." in page
-    assert "Your earlier answer stands." in page
+    assert "Your answer was not sent." in page
+    assert "Your earlier answer still applies." in page
 
 
 def test_a_letter_that_went_back_is_not_called_carried(site):
@@ -212,7 +212,7 @@ def test_a_letter_that_went_back_is_not_called_carried(site):
         site.post(site.member(n), path, **SIGN)
     site.post(site.stage.staff, f"/rounds/{round_id}/close", page=f"/rounds/{round_id}")
     steps = f"/campaigns/{site.stage.campaign_id}/steps"
-    assert "Officers of the association countersign the letter" in site.get(me, path)
+    assert "An officer of the association countersigns" in site.get(me, path)
     assert "Your company has answered." in site.get(me, steps)
     db.run(
         signoffs.return_letter_to_drafting,
@@ -224,7 +224,7 @@ def test_a_letter_that_went_back_is_not_called_carried(site):
     assert "the officers of the association did not countersign it" in page
     for untrue in (
         "Not for members.",
-        "Officers of the association countersign the letter",
+        "An officer of the association countersigns",
         "can still withdraw",
     ):
         assert untrue not in page
@@ -270,8 +270,8 @@ def test_an_answer_that_may_be_placed_is_not_said_not_to_be(site, monkeypatch):
     assert (answer.status_code, answer.headers["Retry-After"]) == (503, "10")
     assert "look first whether it was done" in answer.text
     assert not re.search("not placed|Not done", answer.text)
-    assert "<dt>What does your company decide?</dt><dd>Approve</dd>" in answer.text
-    assert "<dt>We give the mandate.</dt><dd>yes</dd>" in answer.text
+    assert "<dt>Your company’s answer</dt><dd>Approve</dd>" in answer.text
+    assert "<dd>Name us publicly</dd>" in answer.text
     receipt = member.post(path, data=fields).location
     assert (
         db.read(signoffs.get_receipt, site.member(0), signoff_id=receipt.rpartition("/")[2]).signoff.sequence

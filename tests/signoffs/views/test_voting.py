@@ -205,7 +205,7 @@ def test_the_form_is_kept_and_says_what_is_missing(site):
     page = site.post(site.member(0), f"/rounds/{round_id}/sign", 422, decision="decline").get_data(
         as_text=True
     )
-    assert "This answer was not placed." in page
+    assert "Your answer was not sent." in page
     assert re.search(r'<input[^>]* checked[^>]*value="decline"', page)
 
 
