@@ -9,12 +9,14 @@ from datetime import UTC, datetime
 from functools import partial
 from typing import Any
 
-from flask import g
+from flask import g, has_request_context, request
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.core.actor import Actor, FactorKind, StepUpProof, system_actor
-from portal.core.errors import Forbidden, NotFound
+from portal.core.actor import Actor, FactorKind, StepUpProof, get_code_request_id, system_actor
+from portal.core.assurance import Assurance
+from portal.core.errors import FieldError, Forbidden, NotFound, ValidationError
+from portal.core.i18n.messages import msg
 from portal.core.permissions import TWO_FACTOR_ROLES, Permission
 from portal.dashboard import visibility
 from portal.drafting.composition.missing_exhibits import list_missing_exhibits
@@ -26,7 +28,10 @@ from portal.members.registry.branding import load_branding
 from portal.notifications import delivery, mailer
 from portal.privacy.purge import read_retention_period
 from portal.signoffs.receipts.checkpoint import build_checkpoint_context
+from portal.signoffs.requests import codes, scope
+from portal.signoffs.requests.grants import GrantedRole
 from portal.signoffs.rounds.readiness import SealFacts
+from portal.signoffs.views import link_auth
 from portal.web.context import SignedInUser, is_polling_request
 from portal.web.hooks import Hooks
 
@@ -57,6 +62,11 @@ def load_user(token: str) -> SignedInUser | None:
         view = identity.load_session(session, token, act.at, touch=not is_polling_request())
         if view is None:
             return None
+        granted = link_auth.find_role_for_url(session, act, view) if has_request_context() else None
+        if granted is not None:
+            return _build_requested_user(token, view, granted)
+        if get_code_request_id(view.factors) is not None:
+            return None  # Outside its request, a code session is anonymous.
         seat, seats = members.seat_for_session(session, view.person_id, view.seat_id)
         association = None if view.is_strong else members.find_association(session, act)
         return SignedInUser(
@@ -80,6 +90,29 @@ def load_user(token: str) -> SignedInUser | None:
         )
 
     return db.read(load, system_actor(datetime.now(UTC)))
+
+
+def _build_requested_user(token: str, view: identity.SessionView, granted: GrantedRole) -> SignedInUser:
+    """Return the user with the role of a signature request and none of their seats."""
+    return SignedInUser(
+        token=token,
+        session_id=view.id,
+        person_id=view.person_id,
+        person_name=view.person_name,
+        email=view.email,
+        language=view.language,
+        seat_id=granted.grant.request_id,
+        member_id=granted.member_id,
+        member_names=granted.member_names,
+        roles=frozenset({granted.role}),
+        factors=view.factors,
+        authority=granted.title,
+        seats=0,
+        calendar=view.calendar,
+        timezone=view.timezone,
+        appearance=view.appearance,
+        grant=granted.grant,
+    )
 
 
 def _read_association() -> None:
@@ -112,6 +145,16 @@ def verify_step_up(
     token: str, permission: Permission, about: str, given: Mapping[str, str], act: Actor
 ) -> tuple[StepUpProof, str]:
     """Verify step-up credentials for one action. Return the proof and the session's new token."""
+    if request_id := get_code_request_id(act.factors):
+        if not given["code"]:
+            db.run(codes.send_request_code, act, request_id=request_id)
+            raise ValidationError(
+                [FieldError("code", msg("We have emailed you a code. Enter it to continue."))]
+            )
+        factor, entered = codes.renew_code_session(
+            act, request_id=request_id, session_token=token, code=given["code"]
+        )
+        return StepUpProof(permission, about, factor.at, (factor,)), entered.token
     proof, entered = identity.perform_step_up(
         token, permission, about, identity.SubmittedCredentials(**given), act
     )
@@ -119,8 +162,15 @@ def verify_step_up(
 
 
 def find_recent_step_up(token: str, permission: Permission, about: str, act: Actor) -> StepUpProof | None:
-    """Return the unexpired step-up proof for exactly this action, if there is one."""
-    return db.read(identity.get_current_proof, act, token=token, permission=permission, about=about)
+    """Return the unexpired step-up proof for exactly this action or, at Standard, of a recent sign-in."""
+
+    def find(session: Session, act: Actor) -> StepUpProof | None:
+        proof = identity.get_current_proof(session, act, token=token, permission=permission, about=about)
+        if proof is None and scope.get_url_assurance(session, request.view_args or {}) is Assurance.standard:
+            return identity.get_sign_in_proof(session, act, token=token, permission=permission, about=about)
+        return proof
+
+    return db.read(find, act)
 
 
 def list_step_up_factors(token: str, permission: Permission, act: Actor) -> frozenset[FactorKind]:

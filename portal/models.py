@@ -17,6 +17,7 @@ _PACKAGES: Final = (
     "notifications",
     "sending",
     "signoffs",
+    "signoffs.requests",
     "tasks",
     "works",
 )

@@ -72,6 +72,10 @@ class Campaign(Base):
     collects_works: Mapped[bool] = mapped_column(
         server_default=sa.true(), comment="whether members submit works lists"
     )
+    strict: Mapped[bool] = mapped_column(
+        server_default=sa.false(),
+        comment="whether it requires strict assurance, whatever the association's setting",
+    )
 
 
 class Participation(Base):

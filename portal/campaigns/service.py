@@ -53,6 +53,7 @@ __all__ = [
     "get_recipient_lists",
     "has_joined",
     "invite_members",
+    "is_strict",
     "list_campaigns",
     "list_participants",
     "list_recipient_errors",
@@ -93,6 +94,7 @@ class CampaignView:
     order_rule: str
     created_at: datetime
     collects_works: bool = True
+    strict: bool = False
 
 
 @dataclass(frozen=True)
@@ -127,8 +129,12 @@ def create_campaign(
     summary: Text,
     order_rule: str = "gojuon",
     collects_works: bool = True,
+    strict: bool = False,
 ) -> CampaignView:
-    """Create a campaign in the outreach stage. Raises `ValidationError`."""
+    """Create a campaign in the outreach stage. Raises `ValidationError`.
+
+    *strict* requires strict assurance, whatever the association's setting.
+    """
     require_permission(act, Permission.campaign_create)
     addressee = normalize_addressee(addressee, {})
     _validate_campaign(title, addressee, order_rule)
@@ -143,6 +149,7 @@ def create_campaign(
         created_at=act.at,
         created_by=act.person_id,
         collects_works=collects_works,
+        strict=strict,
     )
     session.add(row)
     session.flush()
@@ -160,10 +167,11 @@ def update_campaign(
     summary: Text,
     order_rule: str,
     collects_works: bool | None = None,
+    strict: bool | None = None,
 ) -> CampaignView:
     """Update a campaign. Raises `ValidationError` or `NotFound`.
 
-    *collects_works* and the addressee's ``recipients`` and ``cc`` keep their values if they are omitted.
+    *collects_works*, *strict* and the addressee's ``recipients`` and ``cc`` keep their values if omitted.
     """
     require_permission(act, Permission.campaign_edit)
     row = db.lock_row(session, Campaign, campaign_id)
@@ -172,6 +180,7 @@ def update_campaign(
     if collects_works is not None and collects_works != row.collects_works:
         check_setting_can_change(session, campaign_id)
         row.collects_works = collects_works
+    row.strict = row.strict if strict is None else strict
     row.title, row.addressee, row.summary = dict(title), dict(addressee), dict(summary)
     row.order_rule, row.search_key = order_rule, _build_search_key(title, addressee)
     log.append(session, act, "campaigns:campaign:edited", row.id, {"content": _digest_content(row)})
@@ -318,13 +327,19 @@ def get_campaign(session: Session, act: Actor, campaign_id: str) -> CampaignView
     """Return a campaign. Raises `NotFound` unless the actor is staff or an invited member."""
     require_permission(act, Permission.campaign_read)
     row = db.get_row(session, Campaign, campaign_id)
-    if row is None:
+    if row is None or (act.grant is not None and act.grant.campaign_id != campaign_id):
         raise NotFound
     if not act.is_staff and (
         act.member_id is None or db.get_row(session, Participation, campaign_id, act.member_id) is None
     ):
         raise NotFound
     return _to_campaign_view(row)
+
+
+def is_strict(session: Session, campaign_id: str) -> bool:
+    """Return True if the campaign requires strict assurance, whatever the association's setting."""
+    row = db.get_row(session, Campaign, campaign_id)
+    return row is not None and row.strict
 
 
 def list_campaigns(session: Session, act: Actor) -> tuple[CampaignView, ...]:
@@ -467,6 +482,8 @@ def _build_search_key(title: Text, addressee: Mapping[str, Any]) -> str:
 
 def _digest_content(row: Campaign) -> str:
     content = {"title": row.title, "addressee": row.addressee, "order": row.order_rule}
+    if row.strict:
+        content["strict"] = True
     return digest_of(content if row.collects_works else {**content, "collects_works": False})
 
 
@@ -480,6 +497,7 @@ def _to_campaign_view(row: Campaign) -> CampaignView:
         row.order_rule,
         row.created_at,
         row.collects_works,
+        row.strict,
     )
 
 

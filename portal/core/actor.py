@@ -28,6 +28,7 @@ class FactorKind(StrEnum):
     totp = "totp"
     recovery = "recovery"
     oidc = "oidc"
+    email_code = "email_code"
 
 
 SECOND_FACTORS: Final = frozenset({FactorKind.passkey, FactorKind.totp, FactorKind.recovery})
@@ -44,6 +45,22 @@ class Factor:
     kind: FactorKind
     at: datetime
     detail: Mapping[str, str] = field(default_factory=dict)
+
+
+def get_code_request_id(factors: Iterable[Factor]) -> str | None:
+    """Return the id of the signature request whose emailed code is among *factors*, if any."""
+    return next(
+        (factor.detail["request"] for factor in factors if factor.kind is FactorKind.email_code), None
+    )
+
+
+@dataclass(frozen=True)
+class RequestGrant:
+    """The signature request through which an actor has its role, in place of a seat."""
+
+    request_id: str
+    round_id: str
+    campaign_id: str
 
 
 def step_up_binding(*parts: str | None) -> str:
@@ -74,13 +91,15 @@ class StepUpProof:
 
     *permission* is the action and *about* is the digest (or id) of its target, so a proof given for one text
     is not valid for another. A *permission* of None covers everything. Only a rehearsal uses that, because it
-    holds every seat in a disposable installation.
+    holds every seat in a disposable installation. With *from_sign_in*, the user was not prompted: a recent
+    sign-in was accepted instead, which only Standard assurance allows.
     """
 
     permission: Permission | None
     about: str
     at: datetime
     factors: tuple[Factor, ...] = ()
+    from_sign_in: bool = False
 
     def covers(self, permission: Permission, about: str) -> bool:
         """Return whether the proof is valid for this permission and target."""
@@ -94,6 +113,7 @@ class Actor:
     ``at`` is an aware datetime in UTC. ``member_id`` is the member being represented, or None for the
     association. ``factors`` are those used at sign-in, and ``proof`` is the step-up proof for this action.
     ``authority`` is the person's basis for acting, worded as it was recorded with the seat.
+    ``grant`` is set if the roles come from a signature request, and limits them to its campaign.
     """
 
     at: datetime
@@ -108,6 +128,7 @@ class Actor:
     authority: str = ""
     factors: tuple[Factor, ...] = ()
     proof: StepUpProof | None = None
+    grant: RequestGrant | None = None
 
     @property
     def is_staff(self) -> bool:

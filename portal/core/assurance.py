@@ -1,6 +1,10 @@
 """Assurance levels: how much proof of identity and authority a signature needs."""
 
+from collections.abc import Mapping
 from enum import StrEnum
+from typing import Final
+
+from portal.core.i18n.messages import LazyMessage, msg
 
 
 class Assurance(StrEnum):
@@ -12,3 +16,9 @@ class Assurance(StrEnum):
 
     standard = "standard"
     strict = "strict"
+
+
+ASSURANCE_LABELS: Final[Mapping[Assurance, LazyMessage]] = {
+    Assurance.standard: msg("Standard"),
+    Assurance.strict: msg("Strict"),
+}

@@ -75,6 +75,14 @@ LIMITS: Final[Mapping[str, tuple[RateLimitBucket, ...]]] = {
     # GET and POST /reset/…, /invitation/… and similar with an invalid token. 256-bit tokens cannot be
     # guessed; this only protects the database, so the delay is short.
     "link": (RateLimitBucket("link", ("site",), 30, longest=_MINUTE),),
+    # POST /sign/… to get an emailed code, and to enter one. `MAX_WRONG_CODES` also caps guesses in total.
+    "code-email": (RateLimitBucket("code-email", ("request",), 3),),
+    "code-guess": (
+        RateLimitBucket("code-guess", ("request",), 5),
+        RateLimitBucket("code-guess-from", ("site",), 50),
+    ),
+    # A signer names another signer or a colleague, which sends an email to an address of their choice.
+    "delegation": (RateLimitBucket("delegation", ("round", "member"), 5),),
     # POST /oidc and GET /oidc/…/start, which look up domains and create OIDC state.
     "oidc": (RateLimitBucket("oidc", ("site",), 30, longest=_MINUTE),),
     # POST /verify and /api/v1/verify. Each request can take seconds.

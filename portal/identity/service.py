@@ -37,6 +37,7 @@ from portal.identity.login.service import (
 from portal.identity.login.step_up import (
     create_step_up_options,
     get_current_proof,
+    get_sign_in_proof,
     get_step_up_factors,
     perform_step_up,
 )
@@ -80,6 +81,12 @@ from portal.identity.people.activity import (
     account_events,
     account_secured_since,
     record_account_event,
+)
+from portal.identity.people.credentials import (
+    has_credentials,
+    has_linked_account,
+    is_covered_by_sso,
+    set_first_password,
 )
 from portal.identity.people.service import (
     PREFERENCES,
@@ -212,12 +219,16 @@ __all__ = [
     "get_provisioning_uri",
     "get_relying_party",
     "get_second_step",
+    "get_sign_in_proof",
     "get_step_up_factors",
     "get_upgrade_purpose",
+    "has_credentials",
     "has_expired_identity_data",
+    "has_linked_account",
     "has_published_password",
     "has_second_factor",
     "hash_token",
+    "is_covered_by_sso",
     "issue_demo_code",
     "list_all_providers",
     "list_demo_codes",
@@ -254,6 +265,7 @@ __all__ = [
     "rotate_session",
     "seconds_until_next_code",
     "send_reset_link",
+    "set_first_password",
     "set_seat",
     "set_up_app",
     "sign_in",

@@ -30,7 +30,14 @@ ADDRESS_CHANGED: Final = "identity/email_changed"
 """The template of the last message to a person's former email address. Its context has ``person_id``."""
 
 SECRET_LINK_TEMPLATES: Final = frozenset(
-    {"invitation", "invitation_reminder", "identity/reset", "identity/email_confirm"}
+    {
+        "invitation",
+        "invitation_reminder",
+        "identity/reset",
+        "identity/email_confirm",
+        "signoffs/request",
+        "signoffs/code",
+    }
 )
 """Templates with a secret link. The link is erased once sent, so they must be reissued, not resent."""
 ATTACHMENTS_KEY: Final = "_attachments"

@@ -79,7 +79,7 @@ def lock_roll_entry(session: Session, act: Actor, row: Round) -> RollEntry:
     if act.member_id is None:
         raise Forbidden(msg("Sign-offs are the members’; the association cannot place one."))
     line = db.lock_row_readonly(session, RollEntry, row.id, act.member_id)
-    if line is None:
+    if line is None or (act.grant is not None and act.grant.round_id != row.id):
         raise NotFound(msg("Your company is not on the roll of this vote."))
     return line
 

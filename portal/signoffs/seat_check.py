@@ -13,6 +13,7 @@ from portal.core.i18n.messages import msg
 from portal.core.permissions import POLICY, Permission, Role
 from portal.members import service as members
 from portal.members.authority_rules import is_same_person_name
+from portal.signoffs.requests.grants import require_declared_authority
 
 
 def require_live_seat(session: Session, act: Actor, permission: Permission) -> Mapping[str, Any] | None:
@@ -22,9 +23,12 @@ def require_live_seat(session: Session, act: Actor, permission: Permission) -> M
     since. The seat's row is locked, so a concurrent revocation happens either before or after this action.
 
     Returns the authority record for the evidence, or None for the system actor or a seat without one.
+    For an actor whose role comes from a signature request, the request takes the place of the seat.
     """
     if act.person_id is None or Role.system in act.roles:
         return None
+    if act.grant is not None:
+        return require_declared_authority(session, act, permission)
     seat = members.lock_own_seat(session, act, *POLICY[permission].roles)
     if seat is None:
         raise Forbidden(

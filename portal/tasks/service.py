@@ -156,6 +156,8 @@ def _build_task(
         "request_id": act.request_id,
         "authority": act.authority,
     }
+    if act.grant is not None:
+        asker["campaign_id"] = act.grant.campaign_id
     return Task(
         id=new_id(),
         kind=kind,
@@ -185,7 +187,14 @@ def _get_own_row(session: Session, act: Actor, errand_id: str, *, lock: bool = F
     owner = None if row is None else (row.person_id, row.member_id)
     if row is None or act.person_id is None or owner != (act.person_id, act.member_id):
         raise NotFound
+    if not _is_in_scope(act, row):
+        raise NotFound
     return row
+
+
+def _is_in_scope(act: Actor, row: Task) -> bool:
+    """Return False if the actor acts under a signature request and the task is not of its campaign."""
+    return act.grant is None or row.asker.get("campaign_id") == act.grant.campaign_id
 
 
 def get_task(session: Session, act: Actor, *, errand_id: str) -> TaskView:
@@ -204,7 +213,8 @@ def list_own_tasks(session: Session, act: Actor) -> tuple[TaskView, ...]:
 
 def list_unseen_tasks(session: Session, act: Actor) -> tuple[TaskView, ...]:
     """Return the person's tasks that are unfinished or whose result is unseen, in one index lookup."""
-    return tuple(to_task_view(row) for row in _unseen_query(session, act.person_id, act.member_id))
+    rows = _unseen_query(session, act.person_id, act.member_id)
+    return tuple(to_task_view(row) for row in rows if _is_in_scope(act, row))
 
 
 @db.prepared_query

@@ -12,7 +12,7 @@ from flask import g, has_app_context, request
 from flask_babel import force_locale, get_locale, refresh
 from flask_login import UserMixin, current_user, login_user
 
-from portal.core.actor import SECOND_FACTORS, Actor, Factor
+from portal.core.actor import SECOND_FACTORS, Actor, Factor, RequestGrant, get_code_request_id
 from portal.core.errors import PortalError
 from portal.core.i18n.messages import SOURCE_LANGUAGE, msg
 from portal.core.ids import new_id
@@ -63,6 +63,13 @@ class SignedInUser(UserMixin):  # type: ignore[misc]  # flask-login ships no typ
     calendar: str | None = None
     timezone: str | None = None
     appearance: str | None = None
+    grant: RequestGrant | None = None
+    """Set if a signature request gives the roles. ``seat_id`` is then the request's id."""
+
+    @property
+    def is_code_session(self) -> bool:
+        """Whether the session was opened with an emailed code."""
+        return get_code_request_id(self.factors) is not None
 
     @property
     def is_strong(self) -> bool:
@@ -72,6 +79,8 @@ class SignedInUser(UserMixin):  # type: ignore[misc]  # flask-login ships no typ
     @property
     def lacks_factor(self) -> bool:
         """Whether the seat's roles or the association require a second factor that the session lacks."""
+        if self.grant is not None:  # The request has its own rule, which was checked when it was loaded.
+            return False
         is_required = bool(self.roles & TWO_FACTOR_ROLES) or (
             self.two_factors_for_all and self.seat_id is not None
         )
@@ -140,6 +149,7 @@ def current_actor() -> Actor:
         request_id=current_request_id(),
         authority=user.authority if user else "",
         factors=user.factors if user else (),
+        grant=user.grant if user else None,
     )
 
 

@@ -195,11 +195,23 @@ class StepUpForm(Form):
             "code": self.code.data or "",
             "passkey": self.passkey.data or "",
         }
+        if get_signed_in_user().is_code_session:
+            return self._prove_with_emailed_code(act)
         if not any(credentials.values()):
             recent_proof = self._standing(act)
             if recent_proof is None and self.leads_to_a_factor:
                 raise SecondFactorRequiredError
             return replace(act, proof=recent_proof)
+        return self._verify(act, credentials)
+
+    def _prove_with_emailed_code(self, act: Actor) -> Actor:
+        """Accept a recent code, verify the submitted one, or email one and ask for it."""
+        if recent_proof := self._standing(act):
+            return replace(act, proof=recent_proof)
+        return self._verify(act, {"code": self.code.data or ""})
+
+    def _verify(self, act: Actor, credentials: dict[str, str]) -> Actor:
+        self.code.data, self.code.raw_data = "", []  # A code never works twice.
         proof, token = get_hooks().verify_step_up(
             get_signed_in_user().token, self.permission, self.about, credentials, act
         )

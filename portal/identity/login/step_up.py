@@ -4,19 +4,20 @@ A session alone does not authorize a binding action. The user must provide a fac
 *this* digest (`portal.core.actor.StepUpProof`). An unlocked browser or a stolen cookie is therefore not
 enough to sign, and a proof for one text is not valid for another. The proof is stored, so a form that is
 rejected for another reason does not prompt again. Follows NIST SP 800-63B-4 §2.2.3 (reauthentication) and
-OWASP ASVS 5.0 V7.5.
+OWASP ASVS 5.0 V7.5. At Standard assurance, a recent sign-in is accepted instead (`get_sign_in_proof`).
 """
 
 from __future__ import annotations
 
-from datetime import datetime
+from datetime import datetime, timedelta
+from typing import Final
 
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import Actor, Factor, FactorKind, StepUpProof
+from portal.core.actor import Actor, Factor, FactorKind, StepUpProof, get_code_request_id
 from portal.core.errors import FieldError, NotFound, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
@@ -41,6 +42,24 @@ from portal.identity.sessions import (
     rotate_session,
 )
 
+SIGN_IN_GRACE: Final = timedelta(minutes=15)
+"""How long a sign-in replaces step-up authentication at Standard assurance."""
+_ALWAYS_PROMPTED: Final = frozenset({Permission.countersignature_place, Permission.factor_change})
+
+
+def get_sign_in_proof(
+    session: Session, act: Actor, *, token: str, permission: Permission, about: str
+) -> StepUpProof | None:
+    """Return a proof that rests on a recent sign-in, or None. The caller must check the assurance level."""
+    view = None if permission in _ALWAYS_PROMPTED else load_session(session, token, act.at, touch=False)
+    if view is None:
+        return None
+    # A new emailed code renews a code session, and is the only way it has of stepping up.
+    signed_in_at = view.factors[-1].at if get_code_request_id(view.factors) else view.created_at
+    if act.at - signed_in_at > SIGN_IN_GRACE:
+        return None
+    return StepUpProof(permission, about, act.at, view.factors, from_sign_in=True)
+
 
 def get_step_up_factors(
     session: Session, act: Actor, *, token: str, permission: Permission
@@ -54,6 +73,8 @@ def get_step_up_factors(
     view = load_session(session, token, act.at, touch=False)
     if view is None:
         return frozenset()
+    if get_code_request_id(view.factors) is not None:
+        return frozenset({FactorKind.email_code})
     enrolled, kinds = enrolled_factors(session, view.person_id), set[FactorKind]()
     if enrolled.passkeys:
         kinds.add(FactorKind.passkey)
@@ -169,16 +190,23 @@ def _verify_answer(
 ) -> tuple[SessionView, Factor]:
     """Return the session and the verified factor.
 
-    A passkey or code takes precedence over a password, which the browser may have autofilled.
+    A passkey or code is tried first, because the browser may have autofilled the password. Either is enough.
     """
     view = db.read(lambda session, act: load_session(session, token, act.at), act)
     if view is None:
         raise NotFound
+    accepts_password = FactorKind.password in db.read(
+        get_step_up_factors, act, token=token, permission=permission
+    )
     if answer.passkey or answer.code:
         purpose = get_step_up_purpose(view, permission, about)
         recovery = permission is Permission.factor_change
-        return view, verify_second_factor(act, answer, purpose=purpose, recovery=recovery)
-    if FactorKind.password not in db.read(get_step_up_factors, act, token=token, permission=permission):
+        try:
+            return view, verify_second_factor(act, answer, purpose=purpose, recovery=recovery)
+        except ValidationError:
+            if not (answer.password and accepts_password):
+                raise
+    if not accepts_password:
         raise ValidationError(
             [
                 FieldError(

@@ -181,6 +181,7 @@ FACTOR_LABELS: dict[FactorKind, LazyMessage] = {
     FactorKind.totp: msg("Authenticator app"),
     FactorKind.recovery: msg("Recovery code"),
     FactorKind.oidc: msg("Company’s account"),
+    FactorKind.email_code: msg("Emailed code"),
 }
 """Labels for the factors that a session was authenticated with."""
 

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
+import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal.core.permissions import Role
 from portal.identity import service as identity
 from portal.members.dto import InvitationView
 from portal.members.invitations.schedule import get_invitation_reminder_days, next_reminder
-from portal.members.models import Association, Invitation, InvitationState
+from portal.members.models import Association, Invitation, InvitationState, Seat
 from portal.members.registry.service import member_names
 from portal.notifications import outbox
 
@@ -51,7 +52,7 @@ def build_invitation_view(
         row.sendings,
         row.expires_at,
         row.reason,
-        has_account=to_holder and identity.find_person(session, row.email) is not None,
+        has_account=to_holder and find_account(session, row.email) is not None,
         message_state=outcome.state if outcome else None,
         message_error=outcome.error if outcome else None,
         remind=row.remind,
@@ -71,3 +72,14 @@ def build_invitation_views(session: Session, rows: Iterable[Invitation]) -> tupl
     keys = {row.id: message_key(row.id, row.sendings) for row in invitations}
     outcomes = outbox.get_message_statuses(session, keys=keys.values())
     return tuple(build_invitation_view(session, row, outcomes.get(keys[row.id])) for row in invitations)
+
+
+def find_account(session: Session, email: str) -> identity.PersonView | None:
+    """Return the person with this address, unless they have only used emailed codes.
+
+    Such a person has no credentials and never had a seat, so there is no access to take over.
+    """
+    person = identity.find_person(session, email)
+    if person is None or person.disabled or identity.has_credentials(session, person.id):
+        return person
+    return person if session.scalar(sa.select(sa.exists().where(Seat.person_id == person.id))) else None

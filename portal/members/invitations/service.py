@@ -37,7 +37,12 @@ from portal.core.state_machine import transition
 from portal.identity import service as identity
 from portal.identity.people.email_addresses import address_key, get_email_error
 from portal.members.dto import AcceptedInvitation, InvitationView, SeatView
-from portal.members.invitations.dto import build_invitation_view, build_invitation_views, message_key
+from portal.members.invitations.dto import (
+    build_invitation_view,
+    build_invitation_views,
+    find_account,
+    message_key,
+)
 from portal.members.models import INVITATION_MOVES, Association, Invitation, InvitationState, Member, Seat
 from portal.members.registry.service import member_names
 from portal.members.seats.service import (
@@ -128,7 +133,7 @@ def create_invitation(
         # The lock serializes concurrent invitations to the same address.
         require_current_member(db.lock_row(session, Member, member_id))
     check_not_already_invited(session, act, email, member_id)
-    row, token = _insert_invitation(
+    row, token = insert_invitation(
         session,
         act,
         email=email,
@@ -192,7 +197,7 @@ def check_not_already_invited(session: Session, act: Actor, email: str, member_i
             raise Conflict(msg("%(email)s has a seat there already. Change its roles instead.", email=email))
 
 
-def _insert_invitation(
+def insert_invitation(
     session: Session,
     act: Actor,
     *,
@@ -206,6 +211,7 @@ def _insert_invitation(
     by_staff: bool,
     follows: Invitation | None = None,
 ) -> tuple[Invitation, str]:
+    """Store an invitation without emailing it, and return it with its token. Private to this package."""
     association = session.get(Association, 1)
     chosen = language or (association.language if association else SOURCE_LANGUAGE)
     token = secrets.token_urlsafe(32)
@@ -415,7 +421,8 @@ def accept_invitation(
     """Accept an invitation, once. A new user provides a name and password and is signed in.
 
     If the invited address has an account, the user must already be signed in to it: the link alone never
-    grants access to an existing account. Raises `Conflict` with an explanation otherwise.
+    grants access to an existing account. Raises `Conflict` with an explanation otherwise. A person who has
+    only ever used emailed codes counts as new.
     """
     row = lock_open_invitation_by_token(session, act, token)
     person = identity.find_person(session, row.email)
@@ -426,9 +433,15 @@ def accept_invitation(
                 "Sign out, then open the link again."
             )
         )
-    if person is not None and act.person_id is None:
+    if act.person_id is None and find_account(session, row.email) is not None:
         raise Conflict(msg("You have an account with this address. Sign in, then open the link again."))
     grant = None
+    if person is not None and act.person_id is None:
+        if password is None:
+            raise ValidationError([FieldError("password", msg("Choose a password."))])
+        identity.set_first_password(
+            session, replace(act, person_id=person.id), person_id=person.id, password=password
+        )
     if person is None:
         if problem := get_invitee_name_error(name or row.name):
             raise ValidationError([FieldError("name", problem)])
@@ -507,7 +520,7 @@ def create_first_administrator(session: Session, act: Actor, *, email: str, name
     )
     for old in session.scalars(pending):
         old.state = transition(INVITATION_MOVES, old.state, InvitationState.revoked, describe_invitation(old))
-    _, token = _insert_invitation(
+    _, token = insert_invitation(
         session,
         act,
         email=email,

@@ -21,6 +21,7 @@ from portal.members.views.base import bp, collect_form_errors, switch_seat
 from portal.web.access import public
 from portal.web.context import current_actor, get_signed_in_user
 from portal.web.forms import Form
+from portal.web.parameters import validate_local_path
 from portal.web.responses import flash_and_redirect
 
 
@@ -103,4 +104,6 @@ def _accept(act: Actor, token: str, form: AcceptInvitationForm) -> ResponseRetur
         # The seat was created, but this SSO session is limited to another company.
         except Forbidden as error:
             return flash_and_redirect(error.sentence, "desk.home")
+    if target := validate_local_path(request.args.get("next")):
+        return redirect(target, 303)
     return flash_and_redirect(msg("Welcome. Your seat is ready."), "desk.home")

@@ -54,7 +54,7 @@ def _serialize_factor(factor: Factor) -> dict[str, Any]:
 
 def _serialize_step_up(act: Actor) -> dict[str, Any] | None:
     """Serialize this action's step-up authentication, if any. ``about`` is the digest it was bound to."""
-    if act.proof is None:
+    if act.proof is None or act.proof.from_sign_in:
         return None
     factors = [_serialize_factor(factor) for factor in act.proof.factors]
     return {"at": format_evidence_time(act.proof.at), "about": act.proof.about, "factors": factors}
@@ -67,12 +67,17 @@ def build_actor_evidence(
 
     *authority* records the basis of the person's authority, who verified it and when, and the digests of its
     files (see `portal.members.seats.authority`). *read_at* is when the person confirmed having read the text.
+
+    If the authority was only declared, *authority* holds the ``basis`` and the ``signature_request``, and the
+    evidence has no ``authority_record``.
     """
+    request = (authority or {}).get("signature_request")
     return {
+        **({} if request is None else {"signature_request": dict(request)}),
         "person": {"id": act.person_id, "name": act.person_name},
         "roles": sorted(role.value for role in act.roles),
         "authority": act.authority if authority is None else authority["basis"],
-        "authority_record": None if authority is None else dict(authority),
+        "authority_record": None if authority is None or request else dict(authority),
         "language": act.language,
         "signed_in_with": [_serialize_factor(factor) for factor in act.factors],
         "proof": _serialize_step_up(act),

@@ -15,6 +15,7 @@ from sqlalchemy.orm import Session
 
 from portal.campaigns import service as campaigns
 from portal.core.actor import Actor
+from portal.core.assurance import Assurance
 from portal.core.digest import digest_of
 from portal.core.i18n.messages import LazyMessage
 from portal.drafting.composition.composer import format_address_with_agent
@@ -60,6 +61,7 @@ def build_frame(
     - ``association``: names, address lines, contact, and any ``logo`` and ``stamp``.
     - ``addressee``: names, office, person and address lines, and any further ``recipients`` and ``cc``.
     - ``schedule``: False if the campaign collects no works lists, otherwise absent (see `has_schedule`).
+    - ``assurance``: ``standard``, or absent at Strict (see `get_assurance`).
     - ``delivery`` (empty unless the letter comes from the template).
     - ``order``: the signatory order rule.
     - ``exhibits``: number, title, url, captured_at (RFC 3339), sha256, note and any ``picture``.
@@ -68,16 +70,20 @@ def build_frame(
     Images are described as in `portal.lib.pdf.images`. A supplement reuses the original letter's frame
     without ``coalition`` and adds ``supplements`` (reference and date).
     """
+    is_standard = get_campaign_assurance(session, letter.campaign_id) is Assurance.standard
+    assurance = {"assurance": Assurance.standard.value} if is_standard else {}
     if first := letter.supplements:
         same = dict(session.get_one(Round, first.round_id).frame)
         same.pop("coalition", None)
-        return {**same, "supplements": {"reference": first.reference, "date": first.date}}
+        same.pop("assurance", None)
+        return {**same, **assurance, "supplements": {"reference": first.reference, "date": first.date}}
     bound = resolve_letter_coalition(session, letter, lines)
     campaign = campaigns.get_campaign(session, act, letter.campaign_id)
     association = members.get_association(session)
     addressee = campaign.addressee
     return {
         "format": FORMAT,
+        **assurance,
         "association": {
             "names": dict(association.names),
             "address": {language: list(lines) for language, lines in association.address.items()},
@@ -112,6 +118,18 @@ def build_frame(
         # The salt prevents guessing the featured works from the digest in `redact_frame`.
         **({} if bound is None else {"coalition": {**bound.wanted, "salt": secrets.token_hex(16)}}),
     }
+
+
+def get_campaign_assurance(session: Session, campaign_id: str) -> Assurance:
+    """Return the assurance level that a round opened now in this campaign would have."""
+    if campaigns.is_strict(session, campaign_id):
+        return Assurance.strict
+    return members.get_association(session).assurance
+
+
+def get_assurance(frame: Mapping[str, Any]) -> Assurance:
+    """Return the assurance level that was frozen with the frame."""
+    return Assurance(frame.get("assurance", Assurance.strict))
 
 
 def has_schedule(frame: Mapping[str, Any]) -> bool:

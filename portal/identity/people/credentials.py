@@ -1,0 +1,46 @@
+"""Check which ways of signing in apply to a person. The caller must check permissions."""
+
+from __future__ import annotations
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
+from portal import db
+from portal.audit import log
+from portal.core.actor import Actor
+from portal.core.errors import Conflict, FieldError, ValidationError
+from portal.core.i18n.messages import msg
+from portal.identity.mfa.service import enrolled_factors
+from portal.identity.models import OidcIdentity, OidcProvider, Person
+from portal.identity.people import passwords
+from portal.identity.people.email_addresses import get_email_domain
+
+
+def has_linked_account(session: Session, person_id: str) -> bool:
+    """Return True if the person is linked to an account at an identity provider."""
+    return bool(session.scalar(sa.select(sa.exists().where(OidcIdentity.person_id == person_id))))
+
+
+def is_covered_by_sso(session: Session, *, member_id: str, email: str) -> bool:
+    """Return True if the member has an enabled identity provider for the domain of *email*."""
+    query = sa.select(OidcProvider.domains).where(
+        OidcProvider.member_id == member_id, OidcProvider.disabled_at.is_(None)
+    )
+    return any(get_email_domain(email) in domains for domains in session.scalars(query))
+
+
+def has_credentials(session: Session, person_id: str) -> bool:
+    """Return True if the person has a password, a second factor or a linked account."""
+    factors = enrolled_factors(session, person_id)
+    return factors.has_password or factors.has_second or has_linked_account(session, person_id)
+
+
+def set_first_password(session: Session, act: Actor, *, person_id: str, password: str) -> None:
+    """Give a password to a person who has only used emailed codes. Raises `ValidationError` if it is weak."""
+    person = db.lock_row(session, Person, person_id)
+    if has_credentials(session, person_id):
+        raise Conflict(msg("You have an account with this address. Sign in, then open the link again."))
+    if problem := passwords.get_password_error(password, (person.email, person.name)):
+        raise ValidationError([FieldError("password", problem)])
+    person.password_hash = passwords.hash_password(password)
+    log.append(session, act, "identity:password:changed", "account", {})

@@ -1,0 +1,140 @@
+"""Invitations that accompany a signature request. They send no email: the request's link opens them."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Final
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
+from portal import db
+from portal.core.actor import Actor, require_permission
+from portal.core.digest import hash_token
+from portal.core.errors import Conflict, Forbidden
+from portal.core.i18n.messages import msg
+from portal.core.permissions import Permission, Role
+from portal.identity import service as identity
+from portal.identity.people.email_addresses import address_key
+from portal.members.invitations.dto import find_account
+from portal.members.invitations.service import (
+    INVITATION_LIFETIME,
+    get_invitation_binding,
+    insert_invitation,
+    require_current_member,
+    revoke_locked_invitation,
+)
+from portal.members.models import Invitation, InvitationState, Member
+from portal.members.seats.service import check_roles, list_person_seats
+
+_DEFAULT_BASIS: Final = msg("Named as the company’s signer")
+
+
+@dataclass(frozen=True)
+class Invitee:
+    """A requested signer. ``title`` is a job title and may be empty."""
+
+    member_id: str
+    name: str
+    email: str
+    language: str
+    title: str
+
+
+def is_current_member(session: Session, member_id: str) -> bool:
+    """Return True unless the member has left the association."""
+    return session.get_one(Member, member_id).left_at is None
+
+
+def has_account(session: Session, email: str) -> bool:
+    """Return True if the address has an account that is used for more than emailed codes."""
+    return find_account(session, email) is not None
+
+
+def invite_unless_seated(
+    session: Session, act: Actor, invitee: Invitee, role: Role, *, about: str | None
+) -> str | None:
+    """Invite a person who lacks *role* at the member, and return the id of the invitation, if any.
+
+    The checks are those of `invite_person`. *about* replaces its step-up binding. Raises `Conflict` if the
+    person has a seat there without the role, because adding a binding role takes a verified claim.
+    """
+    person = identity.find_person(session, invitee.email)
+    for seat in list_person_seats(session, person.id) if person else ():
+        if seat.member_id != invitee.member_id:
+            continue
+        if seat.roles & {role, Role.signatory}:
+            return None
+        raise Conflict(
+            msg(
+                "%(email)s has an account at this company, but not the role needed. "
+                "Change their role on the company’s page, or choose someone else.",
+                email=invitee.email,
+            )
+        )
+    if not act.may(Permission.invitation_send):
+        raise Forbidden(msg("This person needs an account first. Ask the association to send the request."))
+    binding = about or get_invitation_binding(invitee.member_id, invitee.email, [role])
+    require_permission(act, Permission.invitation_send, member_id=invitee.member_id, about=binding)
+    check_roles(act, invitee.member_id, [role], for_self=person is not None and person.id == act.person_id)
+    return _invite(session, act, invitee, role)
+
+
+def invite_viewer(session: Session, act: Actor, invitee: Invitee) -> str:
+    """Invite a signer who needs an account at Standard assurance, with the least role there is."""
+    require_permission(act, Permission.invitation_send, member_id=invitee.member_id, to_look=True)
+    return _invite(session, act, invitee, Role.viewer)
+
+
+def _invite(session: Session, act: Actor, invitee: Invitee, role: Role) -> str:
+    """Create an invitation. It replaces a pending one to the same address, whose roles it keeps."""
+    require_current_member(db.lock_row(session, Member, invitee.member_id))
+    roles, authority = {role}, invitee.title
+    pending = sa.select(Invitation).where(
+        Invitation.email_key == address_key(invitee.email),
+        Invitation.member_id == invitee.member_id,
+        Invitation.state == InvitationState.pending,
+        Invitation.expires_at > act.at,
+    )
+    for old in session.scalars(pending.with_for_update()).all():
+        if old.by_staff == act.is_staff:  # Never turn a manager's unverified statement into staff's.
+            roles |= set(map(Role, old.roles))
+            authority = authority or old.authority
+        revoke_locked_invitation(session, act, old)
+    row, _token = insert_invitation(
+        session,
+        act,
+        email=invitee.email,
+        name=invitee.name,
+        roles=roles,
+        member_id=invitee.member_id,
+        language=invitee.language,
+        title={},
+        authority=(authority or _DEFAULT_BASIS.render(invitee.language)) if Role.signatory in roles else "",
+        by_staff=act.is_staff,
+    )
+    row.remind = False  # The round's reminders cover it.
+    return row.id
+
+
+def _find_pending(session: Session, invitation_id: str | None, *, lock: bool) -> Invitation | None:
+    row = session.get(Invitation, invitation_id, with_for_update=lock or None) if invitation_id else None
+    return row if row is not None and row.state is InvitationState.pending else None
+
+
+def attach_token(session: Session, act: Actor, invitation_id: str | None, token: str) -> None:
+    """Make *token* the link of the invitation, if it is still pending, and restart its lifetime."""
+    if row := _find_pending(session, invitation_id, lock=True):
+        row.token_hash, row.sent_at, row.expires_at = hash_token(token), act.at, act.at + INVITATION_LIFETIME
+
+
+def is_opened_by(session: Session, act: Actor, invitation_id: str | None, token: str) -> bool:
+    """Return True if the invitation can still be accepted with *token*."""
+    row = _find_pending(session, invitation_id, lock=False)
+    return row is not None and row.token_hash == hash_token(token) and act.at < row.expires_at
+
+
+def revoke_if_pending(session: Session, act: Actor, invitation_id: str | None) -> None:
+    """Revoke the invitation unless it has been answered. The caller must check permissions."""
+    if row := _find_pending(session, invitation_id, lock=True):
+        revoke_locked_invitation(session, act, row)

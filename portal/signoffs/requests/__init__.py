@@ -1,0 +1,1 @@
+"""Signature requests: personal links, emailed codes and the limited access that they grant."""

@@ -1,0 +1,152 @@
+"""Email and verify the six-digit codes that show who holds a link.
+
+A plain hash of six digits is easily reversed, so codes are stored as an HMAC under the installation's secret.
+"""
+
+from __future__ import annotations
+
+import hmac
+import secrets
+import unicodedata
+from collections.abc import Callable
+from datetime import timedelta
+from typing import Final, TypeVar
+
+from sqlalchemy.orm import Session
+
+from portal import db
+from portal.audit import log
+from portal.core.actor import Actor, Factor, FactorKind
+from portal.core.encryption import get_current_secret
+from portal.core.errors import FieldError, Forbidden, ValidationError
+from portal.core.i18n.messages import msg
+from portal.core.ids import new_id
+from portal.identity import rate_limits
+from portal.identity import service as identity
+from portal.notifications import mailer, outbox
+from portal.signoffs.requests import links
+from portal.signoffs.requests.models import SignatureRequest
+
+CODE_LIFETIME: Final = timedelta(minutes=10)
+MAX_WRONG_CODES: Final = 20
+"""Wrong guesses in a row after which a request accepts no code, until staff send it again."""
+
+Result = TypeVar("Result")
+
+
+def send_code(session: Session, act: Actor, *, token: str) -> None:
+    """Email a code to the address that the link was sent to, replacing any earlier code.
+
+    Raises `NotFound` for an invalid link, `Forbidden` if the signer must sign in instead, and
+    `RateLimitExceeded`.
+    """
+    send_request_code(session, act, request_id=links.find_request_id(session, token))
+
+
+def send_request_code(session: Session, act: Actor, *, request_id: str | None) -> None:
+    """Like `send_code`, for a request that the caller has already identified."""
+    row = _lock_for_code(session, act, request_id)
+    limits = rate_limits.get_rate_limits("code-email", act, request=row.id)
+    rate_limits.count_attempt(session, act, limits=limits)
+    code = f"{secrets.randbelow(10**6):06}"
+    row.code_hash, row.code_sent_at = _hash_code(row, code), act.at
+    log.append(session, act, "signoffs:code:sent", row.id, {})
+    outbox.enqueue_message(
+        session,
+        act,
+        key=f"signoffs/code:{new_id()}",
+        to=row.email,
+        language=act.language,
+        template="signoffs/code",
+        context={
+            "reader": row.name,
+            "member": links.get_member_names(session, row),
+            "minutes": CODE_LIFETIME // timedelta(minutes=1),
+        },
+        secret={"code": code},
+    )
+
+
+def open_code_session(act: Actor, *, token: str, code: str) -> identity.SessionGrant:
+    """Verify a code and open a session that is limited to the request. Runs its own transactions.
+
+    An account without a password is created if the address has none. Raises `ValidationError` for a wrong,
+    used or expired code, and the errors of `send_code`.
+    """
+
+    def open_session(session: Session, act: Actor, row: SignatureRequest) -> identity.SessionGrant:
+        person = identity.find_person(session, row.email) or identity.create_person(
+            session, act, email=row.email, name=row.name, language=act.language
+        )
+        return identity.open_session(session, act, person_id=person.id, factors=[_build_factor(act, row)])
+
+    request_id = db.read(lambda session, _act: links.find_request_id(session, token), act)
+    return _use_code(act, request_id, code, open_session)
+
+
+def renew_code_session(
+    act: Actor, *, request_id: str, session_token: str, code: str
+) -> tuple[Factor, identity.SessionGrant]:
+    """Verify a new code in an existing code session and rotate its token. Runs its own transactions."""
+
+    def renew(session: Session, act: Actor, row: SignatureRequest) -> tuple[Factor, identity.SessionGrant]:
+        factor = _build_factor(act, row)
+        return factor, identity.rotate_session(session, act, token=session_token, factors=[factor])
+
+    return _use_code(act, request_id, code, renew)
+
+
+def _use_code(
+    act: Actor,
+    request_id: str | None,
+    code: str,
+    on_success: Callable[[Session, Actor, SignatureRequest], Result],
+) -> Result:
+    """Consume the code and call *on_success* in the same transaction.
+
+    The error for a wrong code is raised only after the commit. Otherwise the guess would not be counted.
+    """
+
+    def attempt(session: Session, act: Actor) -> Result | None:
+        row = _lock_for_code(session, act, request_id)
+        limits = rate_limits.get_rate_limits("code-guess", act, request=row.id)
+        rate_limits.count_attempt(session, act, limits=limits)
+        if not _is_correct(act, row, code):
+            row.wrong_codes += 1
+            return None
+        row.code_hash, row.wrong_codes = None, 0
+        rate_limits.refund_attempt(session, act, limits=limits)
+        return on_success(session, act, row)
+
+    result = db.run(attempt, act)
+    if result is None:
+        message = msg(
+            "That code is wrong or has expired. Use the code in the latest email, or get a new one."
+        )
+        raise ValidationError([FieldError("code", message)])
+    return result
+
+
+def _lock_for_code(session: Session, act: Actor, request_id: str | None) -> SignatureRequest:
+    row = links.get_request(session, act, request_id, lock=True)
+    if links.needs_sign_in(session, row):
+        raise Forbidden(msg("You cannot use an emailed code here. Sign in to continue."))
+    if row.wrong_codes >= MAX_WRONG_CODES:
+        raise Forbidden(msg("Too many wrong codes were entered. Ask the association to send a new link."))
+    return row
+
+
+def _is_correct(act: Actor, row: SignatureRequest, code: str) -> bool:
+    if row.code_hash is None or row.code_sent_at is None or act.at >= row.code_sent_at + CODE_LIFETIME:
+        return False
+    digits = "".join(unicodedata.normalize("NFKC", code).split())  # Accept full-width digits and spaces.
+    return digits.isascii() and hmac.compare_digest(row.code_hash, _hash_code(row, digits))
+
+
+def _hash_code(row: SignatureRequest, code: str) -> str:
+    key = get_current_secret(mailer.get_mailer().secret_key).encode()
+    return hmac.new(key, f"rensho/email-code/1\n{row.id}\n{code}".encode(), "sha256").hexdigest()
+
+
+def _build_factor(act: Actor, row: SignatureRequest) -> Factor:
+    return Factor(FactorKind.email_code, act.at, {"request": row.id})

@@ -1,0 +1,119 @@
+"""The role that a request grants at Standard assurance, and the evidence of its authority.
+
+A requested signer gets no seat. The role comes from the request and is checked on every use, so it ends with
+the request and cannot outgrow it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import Any
+
+from sqlalchemy.orm import Session
+
+from portal.audit import log
+from portal.core.actor import Actor, RequestGrant, get_code_request_id
+from portal.core.assurance import Assurance
+from portal.core.errors import FieldError, Forbidden, NotFound, ValidationError
+from portal.core.i18n.messages import msg
+from portal.core.permissions import POLICY, Permission, Role
+from portal.drafting import service as drafting
+from portal.drafting.text.document import check_text
+from portal.identity import service as identity
+from portal.identity.people.email_addresses import address_key
+from portal.members import service as members
+from portal.signoffs.models import Round
+from portal.signoffs.receipts.document import format_evidence_time
+from portal.signoffs.requests import links
+from portal.signoffs.requests.models import SignatureRequest
+from portal.signoffs.rounds.frame import get_assurance
+
+MAX_TITLE = 200
+"""Maximum length of a job title, in characters."""
+
+
+@dataclass(frozen=True)
+class GrantedRole:
+    """The member and role that a session may use through a request."""
+
+    grant: RequestGrant
+    member_id: str
+    member_names: Mapping[str, str]
+    role: Role
+    title: str
+
+
+def find_granted_role(
+    session: Session, act: Actor, *, request_id: str, user: identity.SessionView
+) -> GrantedRole | None:
+    """Return the role that the request grants to this session, or None if it grants nothing."""
+    row = session.get(SignatureRequest, request_id)
+    if row is None or not links.is_valid(session, act, row) or row.email_key != address_key(user.email):
+        return None
+    round_row = session.get_one(Round, row.round_id)
+    if get_assurance(round_row.frame) is Assurance.strict or not _is_strong_enough(session, row, user):
+        return None
+    grant = RequestGrant(row.id, row.round_id, drafting.load_letter(session, round_row.letter_id).campaign_id)
+    title = row.title if row.declared_at else ""
+    return GrantedRole(grant, row.member_id, links.get_member_names(session, row), _get_role(row), title)
+
+
+def _is_strong_enough(session: Session, row: SignatureRequest, user: identity.SessionView) -> bool:
+    if get_code_request_id(user.factors) is not None:
+        return not links.needs_sign_in(session, row)
+    if members.get_association(session).second_factor_for_all and not user.is_strong:
+        return False
+    return identity.may_act_for(session, session_id=user.id, member_id=row.member_id)
+
+
+def _get_role(row: SignatureRequest) -> Role:
+    return Role.contributor if row.for_works else Role.signatory
+
+
+def lock_granted_request(session: Session, act: Actor, permission: Permission) -> SignatureRequest:
+    """Lock the actor's request, to serialize this action with a revocation. Raises `Forbidden`."""
+    assert act.grant is not None
+    row = session.get_one(
+        SignatureRequest, act.grant.request_id, with_for_update=True, populate_existing=True
+    )
+    if not links.is_valid(session, act, row) or _get_role(row) not in POLICY[permission].roles:
+        raise Forbidden(msg("You are no longer the person asked to sign for this company."))
+    return row
+
+
+def declare_authority(session: Session, act: Actor, *, round_id: str, title: str) -> None:
+    """Record that the signer states this job title and confirms their authority to sign.
+
+    Does nothing for an actor with a seat, whose authority is recorded there. Raises `ValidationError`.
+    """
+    if act.grant is None:
+        return
+    if act.grant.round_id != round_id:
+        raise NotFound
+    row = lock_granted_request(session, act, Permission.signoff_place)
+    title = " ".join(title.split())
+    if error := (check_text(title, MAX_TITLE) if title else msg("Enter your job title.")):
+        raise ValidationError([FieldError("title", error)])
+    row.title, row.declared_at = title, act.at
+    session.flush()
+    log.append(session, act, "signoffs:authority:declared", row.id, {})
+
+
+def require_declared_authority(session: Session, act: Actor, permission: Permission) -> dict[str, Any]:
+    """Recheck the actor's request and return the evidence of who sent it and what the signer declared."""
+    row = lock_granted_request(session, act, permission)
+    if permission is Permission.signoff_place and row.declared_at is None:
+        raise ValidationError([FieldError("title", msg("Enter your job title."))])
+    return {
+        "basis": row.title if row.declared_at else "",
+        "signature_request": {
+            "id": row.id,
+            "channel": "email",
+            "sent_to": row.email,
+            "sent_by": links.get_sender_name(session, row),
+            "sent_by_staff": row.sent_by_staff,
+            "sent_at": format_evidence_time(row.sent_at),
+            "declared_at": row.declared_at and format_evidence_time(row.declared_at),
+        },
+    }

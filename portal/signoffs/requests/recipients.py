@@ -1,0 +1,52 @@
+"""Find the people to email about a round: the members' users and the requested signers."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
+from portal.core.permissions import Role
+from portal.identity import service as identity
+from portal.identity.people.email_addresses import address_key
+from portal.members import service as members
+from portal.signoffs.models import RollEntry
+from portal.signoffs.requests.models import SignatureRequest
+
+
+def list_round_recipients(
+    session: Session, round_id: str, member_ids: Iterable[str], *roles: Role
+) -> Mapping[str, tuple[members.Recipient, ...]]:
+    """Return each member's recipients, limited to *roles* if given. The caller must check permissions.
+
+    A requested signer counts as a signatory, and has the request's id in place of a seat's.
+    """
+    wanted = set(member_ids)
+    recipients = {
+        member_id: tuple(
+            members.Recipient(seat.id, seat.email, seat.language, seat.person_name, seat.member_names or {})
+            for seat in seats
+        )
+        for member_id, seats in members.get_active_seats_by_member(session, wanted, *roles).items()
+    }
+    if roles and Role.signatory not in roles:
+        return recipients
+    person = identity.people_subquery("signer")
+    disabled = sa.select(sa.func.lower(person.c.email)).where(person.c.disabled)
+    query = (
+        sa.select(SignatureRequest, RollEntry.names)
+        .join(RollEntry)
+        .where(SignatureRequest.round_id == round_id, SignatureRequest.revoked_at.is_(None))
+        .where(~SignatureRequest.for_works, SignatureRequest.email_key.not_in(disabled))
+    )
+    if len(wanted) == 1:
+        query = query.where(SignatureRequest.member_id.in_(wanted))
+    for row, names in session.execute(query):
+        known = recipients.get(row.member_id, ())
+        if row.member_id in wanted and all(address_key(other.email) != row.email_key for other in known):
+            recipients[row.member_id] = (
+                *known,
+                members.Recipient(row.id, row.email, row.language, row.name, names),
+            )
+    return recipients
