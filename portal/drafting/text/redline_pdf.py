@@ -181,7 +181,7 @@ class RedlineParagraph:
     after: float = 0.0
     keep: bool = False
     bar: bool = False
-    indent: float = 0.0
+    indent: float = field(default=0.0, kw_only=True)
     _lines: list[list[DiffPiece]] = field(default_factory=list)
     _node: StructureNode | None = None
 

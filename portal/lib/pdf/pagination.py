@@ -95,8 +95,8 @@ class TextBlock:
     bookmark: str = ""
     depth: int = 0  # The bookmark's level in the outline.
     parent: Callable[[PdfCanvas], StructureNode] | None = None
-    label_indent: float = 0.0
-    language_tag: str = ""
+    label_indent: float = field(default=0.0, kw_only=True)
+    language_tag: str = field(default="", kw_only=True)
     _lines: list[tuple[tuple[GlyphRun, ...], float, float]] = field(default_factory=list)
     _node: StructureNode | None = None
 
