@@ -18,6 +18,7 @@ from portal.core.errors import Conflict, FieldError, NotFound, StaleDataError, V
 from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
+from portal.drafting import emails
 from portal.drafting.antitrust import holds
 from portal.drafting.composition import brief as briefs
 from portal.drafting.composition.composer import compose_draft
@@ -349,8 +350,11 @@ def publish_revision(
     versions: Mapping[str, int],
     note: str,
     kind: RevisionKind = RevisionKind.material,
+    notify: bool = True,
 ) -> RevisionView:
     """Publish the working copy as the next revision. *versions* are those that the user reviewed.
+
+    With *notify*, the members that take part are emailed a link to it.
 
     Raises `StaleDataError` if the working copy has changed since, and `ValidationError` for an invalid text
     or note. Raises `Conflict` if the text equals the latest revision or is held by counsel.
@@ -376,7 +380,18 @@ def publish_revision(
     if view.latest is not None and view.latest.digest == document.digest:
         raise Conflict(msg("Nothing has changed since revision %(n)s.", n=view.latest.number))
     holds.require_cleared_text(session, letter_id, document)
-    return add_revision(session, act, view, document, note=note, kind=kind)
+    revision = add_revision(session, act, view, document, note=note, kind=kind)
+    if notify:
+        emails.notify_revision_published(
+            session,
+            act,
+            campaign_id=view.campaign_id,
+            revision_id=revision.id,
+            number=revision.number,
+            subject=document.subject,
+            note=note,
+        )
+    return revision
 
 
 def add_revision(

@@ -116,9 +116,11 @@ def render_email(
     values: Mapping[str, Any],
     mail: Mailer,
     to: RecipientPreferences | None = None,
+    *,
+    branding: Branding | None = None,
 ) -> tuple[str, str]:
     """Render a message's subject and plain-text body. See `render_message`."""
-    rendered = render_message(template, language, values, mail, to, branding=mail.branding())
+    rendered = render_message(template, language, values, mail, to, branding=branding or Branding())
     return rendered.subject, rendered.as_text()
 
 

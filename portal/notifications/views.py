@@ -3,15 +3,9 @@
 from __future__ import annotations
 
 import re
-from dataclasses import dataclass
-from datetime import datetime
-from email import policy
-from email.message import EmailMessage
-from email.parser import BytesParser
-from pathlib import Path
 from typing import Any
 
-from flask import Blueprint, current_app, render_template, request
+from flask import Blueprint, Response, current_app, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 from markupsafe import Markup, escape
 
@@ -22,6 +16,7 @@ from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.jobs import queue
 from portal.notifications import failed_jobs, outbox
+from portal.notifications.inbox import InboxMessage, read_inbox_message
 from portal.notifications.models import MessageState
 from portal.web.access import public, route
 from portal.web.components import tables
@@ -29,7 +24,7 @@ from portal.web.components.table_view import get_table_listing
 from portal.web.components.tables import TableColumn, TableFilter, TableSpec
 from portal.web.context import current_actor
 from portal.web.local_access import is_inbox_available
-from portal.web.responses import flash_and_redirect
+from portal.web.responses import build_content_disposition, flash_and_redirect
 
 bp = Blueprint("notifications", __name__)
 
@@ -46,6 +41,7 @@ KIND_LABELS: dict[str, LazyMessage] = {
     "campaigns/invited": msg("Asked to take part"),
     "works/returned": msg("Works list returned"),
     "works/claimed": msg("Titles in two lists"),
+    "drafting/published": msg("Draft published"),
     "drafting/answered": msg("Comment answered"),
     "drafting/decided": msg("Proposed words accepted or declined"),
     "drafting/kept": msg("Comment kept to the secretariat"),
@@ -169,40 +165,12 @@ def dismiss_jobs() -> ResponseReturnValue:
 # --- Local inbox ---
 
 
-@dataclass(frozen=True)
-class InboxMessage:
-    """A message in the local inbox."""
-
-    id: str
-    to: str
-    subject: str
-    at: datetime | None
-    path: Path
-
-    @property
-    def text(self) -> str:
-        """The plain-text body, parsed on demand because that is too slow for a list of 200 messages."""
-        body = BytesParser(policy=policy.default).parsebytes(self.path.read_bytes()).get_body(("plain",))
-        return "" if body is None else str(body.get_content())
-
-
 def require_inbox_access() -> Settings:
     """Return the settings if this request may read the inbox; raise `NotFound` otherwise."""
     if not is_inbox_available():
         raise NotFound
     settings: Settings = current_app.extensions["rensho-settings"]
     return settings
-
-
-def _read_inbox_message(path: Path) -> InboxMessage:
-    message = BytesParser(policy=policy.default).parsebytes(path.read_bytes(), headersonly=True)
-    return InboxMessage(path.stem, str(message["To"]), str(message["Subject"]), _get_sent_time(message), path)
-
-
-def _get_sent_time(message: EmailMessage) -> datetime | None:
-    """Return the time in the Date header, or None if it is missing or invalid."""
-    at: datetime | None = getattr(message["Date"], "datetime", None)
-    return at
 
 
 def linkify_text(text: str) -> Markup:
@@ -221,15 +189,34 @@ def inbox() -> ResponseReturnValue:
     settings = require_inbox_access()
     folder = settings.outbox_dir
     paths = sorted(folder.glob("*.eml"), reverse=True)[:_INBOX_LIMIT] if folder.is_dir() else []
-    mails = [_read_inbox_message(path) for path in paths]
+    mails = [read_inbox_message(path) for path in paths]
     return render_template("notifications/inbox.html", mails=mails, has_mail_server=settings.mail != "inbox")
 
 
 @public(bp, "/inbox/<message_id>")
 def mail(message_id: str) -> ResponseReturnValue:
-    """Show one message from the local inbox."""
+    """Show one message from the local inbox or, with ``?file=<index>``, download one of its files."""
     path = require_inbox_access().outbox_dir / f"{message_id}.eml"
     if not _ID.fullmatch(message_id) or not path.is_file():
         raise NotFound
-    message = _read_inbox_message(path)
-    return render_template("notifications/mail.html", mail=message, text=linkify_text(message.text))
+    message = read_inbox_message(path)
+    if "file" in request.args:
+        return _send_inbox_file(message, request.args.get("file", -1, type=int))
+
+    def file_url(index: int) -> str:
+        return url_for("notifications.mail", message_id=message_id, file=index)
+
+    return render_template(
+        "notifications/mail.html",
+        mail=message,
+        body=message.render_html(file_url) or linkify_text(message.text),
+        attachments=[(file.name, file_url(n)) for n, file in enumerate(message.files) if not file.content_id],
+    )
+
+
+def _send_inbox_file(message: InboxMessage, index: int) -> Response:
+    if not 0 <= index < len(message.files):
+        raise NotFound
+    file = message.files[index]
+    disposition = build_content_disposition(file.name)
+    return Response(file.data, mimetype=file.mimetype, headers={"Content-Disposition": disposition})

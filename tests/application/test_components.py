@@ -105,6 +105,7 @@ def test_every_class_is_styled_and_every_styled_class_is_used() -> None:
     sheet = assets.bundle_css(ROOT / "static")
     styled = set(re.findall(r"\.([a-z][\w-]*)", re.sub(r"\{[^{}]*\}", "{}", sheet)))
     written = "".join(path.read_text("utf-8") for path in TEMPLATES.rglob("*.html"))
+    written += (TEMPLATES / "mail" / "layout.jinja").read_text("utf-8")
     written += "".join(path.read_text("utf-8") for path in (ROOT / "static" / "js").glob("*.js"))
     written += "".join(path.read_text("utf-8") for path in (ROOT / "portal").rglob("*.py"))
     dead = styled - set(re.findall(r"[\w-]+", written))

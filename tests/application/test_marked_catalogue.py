@@ -86,7 +86,6 @@ def test_every_mail(installation: Installation, corpus: Corpus) -> None:
     with installation.database.read.connect() as connection:
         rows = connection.execute(sa.select(sa.text("template, context")).select_from(table)).all()
     assert len({row.template for row in rows}) >= 4
-    delivery._get_environment.cache_clear()
     with mark_translations():
         for template, context in rows:
             values = json.loads(context) if isinstance(context, str) else context

@@ -286,7 +286,7 @@ def the_member_reads_the_text(naoko: Person) -> None:
 
 
 def the_member_signs_off(naoko: Person) -> None:
-    naoko.opens_the_mail("Your company’s decision is asked")
+    naoko.opens_the_mail("Please review and sign")
     naoko.follows_the_link("/rounds/")
     naoko.page.get_by_text(naoko.said("About this vote")).click()
     naoko.sees(
@@ -392,5 +392,5 @@ def he_reads_and_signs_off(shota: Person) -> None:
     shota.proves_who_it_is()
     shota.clicks("Approve and sign")
     shota.sees("Your answer has been recorded. This is your receipt.", "to the addressee only")
-    shota.opens_the_mail(in_japanese("Receipt"))
+    shota.opens_the_mail("【回答控え】")
     shota.sees("銀河ほたる動画株式会社")

@@ -38,7 +38,8 @@ def test_the_inbox_shows_what_was_sent(send, tmp_path):
     listing = browser.get("/inbox")
     path = listing.split('href="/inbox/')[1].split('"')[0]
     text = browser.get(f"/inbox/{path}")
-    assert '<a href="http://localhost:8000/invitation/abc">' in text
+    assert 'href="http://localhost:8000/invitation/abc">View invitation</a>' in text
+    assert "style=" not in text
     assert "<script>" not in text
     for bad in ("0" * 32, "..", "%2e%2e%2frensho.db", "x" * 32):
         browser.get(f"/inbox/{bad}", 404)

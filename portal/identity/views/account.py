@@ -60,6 +60,7 @@ def _build_email_preview() -> dict[str, Any]:
         },
         mailer.get_mailer(),
         mailer.RecipientPreferences(date_style.zone, era=date_style.era),
+        branding=mailer.get_mailer().branding(),
     )
     return {"subject": subject, "parts": text.split("\n\n")[:4]}
 
