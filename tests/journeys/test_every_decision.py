@@ -54,8 +54,11 @@ def test_a_company_decides(
 ) -> None:
     one = hands(browser, voting, width, language)
     one.opens(voting.path("/rounds/*") + "/sign")
-    if decision != "Approve":
-        one.presses("Other answers")
+    if decision == "Approve":
+        one.ticks("Name us to the recipients only")
+    else:
+        one.goes_to(one.page.get_by_text(one.said("Other answers")), "the other answers")
+        one.page.keyboard.press("Enter")
         one.ticks(decision)
     approves = told.startswith("approves")
     assert one.page.get_by_label(one.said("Name us publicly")).is_visible() == approves

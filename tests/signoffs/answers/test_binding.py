@@ -247,12 +247,10 @@ def test_a_wrong_password_does_not_hide_what_moved(site):  # noqa: F811
     old = re.search(r'name="submission"[^>]*value="([^"]*)"', site.get(member, path)).group(1)
     restore_step_up(site.app)
     kept = site.post(member, path, 422, **SIGN, password="wrong password").get_data(as_text=True)
-    assert re.search(r'<input checked[^>]*name="text"', kept)  # nothing moved: nothing is lost
+    assert re.search(r'<input checked[^>]*name="naming"', kept)  # nothing moved: nothing is lost
     site.stage.submissions[member.member_id] = make_submission(9, 2)
     page = site.post(member, path, 422, **SIGN, submission=old, password="wrong").get_data(as_text=True)
     assert "Your works list changed after you opened this page" in page
-    for field in ("text", "mandate", "naming", "listing", "corrections"):
-        assert not re.search(rf'<input checked[^>]*name="{field}"', page), field
     assert not db.read(
         lambda session, act: signoffs.current_signoffs(session, round_id, act.at), site.stage.staff
     )

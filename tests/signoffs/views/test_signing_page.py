@@ -1,0 +1,124 @@
+"""The signing page: defaults, taking part by signing, replacing the works list, and the PDF preview."""
+
+import io
+import re
+
+import pytest
+import sqlalchemy as sa
+
+from portal import db
+from portal.campaigns import service as campaigns
+from portal.campaigns.models import Participation, ParticipationState
+from portal.signoffs import service as signoffs
+from portal.works import service as works
+from portal.works.service import get_latest_submission
+from tests.faults.clients import hidden_fields
+from tests.lib.pdf.poppler import extract_pdf_text
+from tests.signoffs.views import test_voting
+from tests.signoffs.views.test_voting import SIGN, open_vote
+
+site = test_voting.site  # the fixture
+
+
+def read_defaults(page):
+    """Return what a browser would post if the user changed nothing."""
+    checked = re.findall(r'<input[^>]* checked [^>]*name="(\w+)"[^>]*value="([^"]*)"', page)
+    return hidden_fields(page) | dict(checked)
+
+
+def get_answer(site, round_id, n=0):
+    return db.read(signoffs.get_ballot, site.member(n), round_id=round_id).stands
+
+
+def set_invited(site, n=0):
+    update = sa.update(Participation).where(Participation.member_id == site.stage.member_ids[n])
+    db.run(lambda s, _a: s.execute(update.values(state=ParticipationState.invited)).close(), site.stage.staff)
+
+
+def has_joined(site, n=0):
+    stage = site.stage
+    return db.read(lambda s, _a: campaigns.has_joined(s, stage.campaign_id, stage.member_ids[n]), stage.staff)
+
+
+def upload(site, round_id, text="Title\nCloud Station\nPaper Moon"):
+    """Upload a list and return the fields of its preview."""
+    me = site.member(0)
+    preview = site.post(me, f"/rounds/{round_id}/works", file=(io.BytesIO(text.encode()), "works.csv"))
+    return hidden_fields(site.get(me, preview.location))
+
+
+def test_one_press_records_each_consent_and_the_choice_is_remembered(site):
+    round_id, me = open_vote(site), site.member(0)
+    path = f"/rounds/{round_id}/sign"
+    site.post(me, path, **read_defaults(site.get(me, path)))
+    assert get_answer(site, round_id).consents.as_json() == {
+        "text": True, "mandate": True, "naming": "public", "listing": "public", "corrections": True,
+    }  # fmt: skip
+    site.post(me, path, **{**read_defaults(site.get(me, path)), "naming": "unnamed"})
+    assert get_answer(site, round_id).consents.listing == "withheld"
+    assert read_defaults(site.get(me, path))["naming"] == "unnamed"
+
+
+def test_the_letter_is_shown_in_one_language(site):
+    path, me = f"/rounds/{open_vote(site)}/sign", site.member(0)
+    for query, language in (("", "en"), ("?text=ja", "ja"), ("?text=xx", "en")):
+        assert re.findall(r'<article class="paper" lang="(\w+)"', site.get(me, path + query)) == [language]
+
+
+def test_an_invited_member_reads_without_joining_and_joins_by_signing(site):
+    path, me = f"/rounds/{open_vote(site)}/sign", site.member(0)
+    set_invited(site)
+    for link in set(
+        re.findall(r'href="(/[^"#]*)', site.get(me, path).partition("<main")[2].partition("</main")[0])
+    ):
+        assert site.client(me).get(link).status_code == 200, link
+    assert not has_joined(site)
+    site.get(me, site.post(me, path, **SIGN).location)
+    assert has_joined(site)
+
+
+def test_an_invited_member_can_comment(site):
+    round_id, me = open_vote(site), site.member(0)
+    set_invited(site)
+    site.get(me, site.post(me, f"/rounds/{round_id}/comment", page=f"/rounds/{round_id}/sign").location)
+
+
+def test_replacing_the_list_after_signing_asks_for_a_new_signature(site, monkeypatch):
+    monkeypatch.setattr(works, "get_latest_submission", get_latest_submission)  # The stage fakes it.
+    round_id, me = open_vote(site), site.member(0)
+    path, warning = f"/rounds/{round_id}/sign", "Your list of works changed after your company signed."
+    site.client(me).post(f"/rounds/{round_id}/works/confirm", data=upload(site, round_id, "Title\nFirst"))
+    site.post(me, path, **SIGN)
+    signed = get_answer(site, round_id).submission_id
+    fields = upload(site, round_id)
+    assert warning not in site.get(me, path)  # A preview changes nothing.
+    assert site.client(me).post(f"/rounds/{round_id}/works/confirm", data=fields).location == path
+    assert warning in site.get(me, path)
+    assert get_answer(site, round_id).submission_id == signed
+    message = db.Base.metadata.tables["message"].c
+    mails = sa.select(sa.func.count()).where(message.template == "signoffs/works_replaced")
+    assert db.read(lambda session, _act: session.scalar(mails), me) == 1
+    site.post(me, path, **SIGN)
+    assert get_answer(site, round_id).works == 2
+    assert warning not in site.get(me, path)
+
+
+def test_the_list_cannot_be_replaced_after_the_vote(site):
+    round_id, me = open_vote(site), site.member(0)
+    set_invited(site)
+    fields = upload(site, round_id)
+    db.run(signoffs.cancel_round, site.stage.staff, round_id=round_id, reason="A clearer text.")
+    assert site.client(me).post(f"/rounds/{round_id}/works/confirm", data=fields).status_code == 409
+    site.get(me, f"/rounds/{round_id}/works", 409)
+
+
+@pytest.mark.integration
+def test_the_pdf_preview_holds_the_letter_and_no_member(site):
+    round_id = open_vote(site, visibility="names")
+    site.post(site.member(1), f"/rounds/{round_id}/sign", **SIGN)
+    pdf = site.client(site.member(0)).get(f"/rounds/{round_id}/preview.pdf").data
+    text = extract_pdf_text(pdf)
+    assert "DRAFT" in text
+    assert "Company 1" not in text
+    assert "第1社" not in text
+    assert b"EmbeddedFile" not in pdf
