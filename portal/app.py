@@ -87,7 +87,7 @@ NAVIGATION = [
     NavigationItem(_l("Home"), "desk.home", Permission.desk_open),
     NavigationItem(_l("Campaigns"), "campaigns.index", Permission.campaign_read),
     NavigationItem(_l("Members"), "members.index", Permission.member_read, staff=True),
-    NavigationItem(_l("Messages"), "notifications.index", Permission.messages_read, staff=True),
+    NavigationItem(_l("Settings"), "members.settings", Permission.member_read, staff=True),
 ]
 
 MEBIBYTE = 1 << 20

@@ -86,6 +86,8 @@ class Settings:
     idle_seconds: int = 60
     rehearsal: bool = False
     demo: bool = False
+    is_timezone_fixed: bool = False
+    """Whether ``timezone`` overrides the association's own choice, rather than being its default."""
 
     @property
     def secrets(self) -> tuple[str, ...]:
@@ -344,6 +346,7 @@ def from_environment(env: Mapping[str, str] | None = None) -> Settings:
         anchor_urls=_read_tsa_urls(env, "RENSHO_LOG_ANCHORS"),
         witnesses=_read_witnesses(env),
         timezone=timezone,
+        is_timezone_fixed="RENSHO_TIMEZONE" in env,
         seal_p12=p12,
         seal_module=module,
         seal_token=env.get("RENSHO_SEAL_TOKEN", ""),

@@ -13,6 +13,7 @@ from flask import g, has_request_context, request
 from sqlalchemy.orm import Session
 
 from portal import db
+from portal.config import Settings
 from portal.core.actor import Actor, FactorKind, StepUpProof, get_code_request_id, system_actor
 from portal.core.assurance import Assurance
 from portal.core.errors import FieldError, Forbidden, NotFound, ValidationError
@@ -49,6 +50,7 @@ def create_hooks(installation: Installation) -> Hooks:
         can_see=can_see,
         save_language=save_language,
         get_default_calendar=get_default_calendar,
+        get_default_time_zone=partial(get_default_time_zone, installation.settings),
         read_retention_period=read_retention_period,
         list_missing_exhibits=list_missing_exhibits,
         describe_seal=partial(describe_seal, installation),
@@ -116,9 +118,10 @@ def _build_requested_user(token: str, view: identity.SessionView, granted: Grant
 
 
 def _read_association() -> None:
-    """Load the association's names, contact and calendar into ``g``, once per request."""
+    """Load the association's details into ``g``, once per request."""
     if "association_names" not in g:
         association = db.read(members.find_association, system_actor(datetime.now(UTC)))
+        g.association = association
         g.association_names = dict(association.names) if association else {}
         g.association_contact = association.contact if association else ""
         g.association_calendar = association.calendar if association else "western"
@@ -134,6 +137,12 @@ def get_default_calendar() -> str:
     """Return the calendar used for Japanese dates when the user has not chosen one."""
     _read_association()
     return str(g.association_calendar)
+
+
+def get_default_time_zone(settings: Settings) -> str:
+    """Return the association's time zone, which applies when the user has not chosen one."""
+    _read_association()
+    return members.resolve_time_zone(g.association, settings)
 
 
 def save_language(act: Actor, language: str) -> None:
@@ -233,17 +242,18 @@ def describe_seal(house: Installation, at: datetime) -> SealFacts:
 
 def create_mailer(house: Installation) -> mailer.Mailer:
     later = {"signoffs/receipt": partial(build_checkpoint_context, house.log_key)}
-    configured = delivery.create_mailer(house.settings, _get_recipient_preferences)
+    configured = delivery.create_mailer(house.settings, partial(_get_recipient_preferences, house.settings))
     return replace(configured, later=later, branding=load_branding, files=house.files)
 
 
-def _get_recipient_preferences(email: str) -> mailer.RecipientPreferences:
-    """Return the recipient's time zone and calendar. The calendar defaults to the association's."""
+def _get_recipient_preferences(settings: Settings, email: str) -> mailer.RecipientPreferences:
+    """Return the recipient's time zone and calendar. Both default to the association's."""
 
     def find(session: Session, act: Actor) -> mailer.RecipientPreferences:
         person = identity.find_person(session, email)
         association = members.find_association(session, act)
         calendar = (person and person.calendar) or (association and association.calendar)
-        return mailer.RecipientPreferences(zone=person.timezone if person else None, era=calendar == "era")
+        zone = (person and person.timezone) or members.resolve_time_zone(association, settings)
+        return mailer.RecipientPreferences(zone=zone, era=calendar == "era")
 
     return db.read(find, system_actor(datetime.now(UTC)))

@@ -29,6 +29,7 @@ from portal.cli.base import (
     print_storage_locations,
     require_database,
 )
+from portal.cli.setup import create_setup_notice
 from portal.config import ROOT, Settings
 from portal.core.actor import system_actor
 from portal.core.errors import PortalError
@@ -73,7 +74,8 @@ def worker(once: bool, again: bool, drop: bool) -> None:
 def up(workers: int) -> None:
     """Run the web server and the worker together.
 
-    With RENSHO_DEMO=yes, an empty installation is filled with demo data first. Stop with Ctrl-C.
+    An empty installation prints a one-time setup link, or with RENSHO_DEMO=yes is filled with demo data.
+    Stop with Ctrl-C.
     """
     from portal import db
 
@@ -94,6 +96,8 @@ def up(workers: int) -> None:
             )
         except PortalError as error:
             exit_with_error(error)
+    if link := create_setup_notice():
+        lines.append(link.render(get_terminal_language()))
     stop = threading.Event()
     threads = _create_worker_threads(stop)
     _install_signal_handlers()

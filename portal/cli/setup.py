@@ -9,7 +9,7 @@ import click
 from portal.cli.base import exit_with_error, get_settings, group, print_message, print_storage_locations
 from portal.core.actor import system_actor
 from portal.core.errors import PortalError
-from portal.core.i18n.messages import msg
+from portal.core.i18n.messages import LazyMessage, msg
 
 
 @group.command("init")
@@ -18,7 +18,7 @@ from portal.core.i18n.messages import msg
 def init_(admin: str | None, name: str) -> None:
     """Create or upgrade the database and keys.
 
-    With --admin, also invite the first administrator.
+    An empty installation gets a one-time setup link. With --admin, that person is invited instead.
     """
     from portal import db
     from portal.members import service as members
@@ -27,6 +27,8 @@ def init_(admin: str | None, name: str) -> None:
     db.run_migrations(db.get_database())
     print_message(msg("The database is at the newest migration."))
     if not admin:
+        if link := create_setup_notice():
+            print_message(link)
         return
     try:
         token = db.run(
@@ -36,3 +38,16 @@ def init_(admin: str | None, name: str) -> None:
         exit_with_error(error)
     url = f"{get_settings().base_url}/invitation/{token}"
     print_message(msg("%(email)s sets a password at %(address)s", email=admin, address=url))
+
+
+def create_setup_notice() -> LazyMessage | None:
+    """Create a setup link and return the line that announces it, or None if the installation is set up."""
+    from portal import db
+    from portal.identity.login.setup_link import SETUP_LINK_HOURS
+    from portal.members import service as members
+
+    token = db.run(members.create_setup_link, system_actor(datetime.now(UTC)))
+    if token is None:
+        return None
+    url = f"{get_settings().base_url}/setup/{token}"
+    return msg("Set up your portal at %(url)s (valid for %(hours)s hours)", url=url, hours=SETUP_LINK_HOURS)

@@ -67,6 +67,7 @@ class Permission(StrEnum):
     authority_verify = "members:authority:verify"
     authority_withdraw = "members:authority:withdraw"
     association_edit = "members:association:edit"
+    association_govern = "members:association:govern"
     # campaigns
     campaign_read = "campaigns:campaign:read"
     campaign_create = "campaigns:campaign:create"
@@ -206,6 +207,7 @@ POLICY: dict[Permission, PermissionRule] = {
     Permission.authority_verify: PermissionRule(_CASE_STAFF, STEP_UP_MAX_AGE),
     Permission.authority_withdraw: PermissionRule(_CASE_STAFF | {Role.manager}, STEP_UP_MAX_AGE),
     Permission.association_edit: PermissionRule(frozenset({Role.administrator})),
+    Permission.association_govern: PermissionRule(frozenset({Role.administrator}), STEP_UP_MAX_AGE),
     # campaigns
     Permission.campaign_read: PermissionRule(_EVERYONE),
     Permission.campaign_create: PermissionRule(_CASE_STAFF),

@@ -309,10 +309,10 @@ def get_member_checklist(session: Session, act: Actor, campaign_id: str) -> Memb
     letter = get_current_letter(session, act, campaign_id)
     revision = drafting.load_latest_revision(session, letter.id) if letter else None
     rounds = signoffs.list_campaign_rounds(session, act, campaign_id=campaign_id)
-    # A member that has left no longer sees letters, but still sees the votes that it was part of.
+    # A member that has not joined, or has left, sees no letters, but does see the votes that include it.
     letter_ids = (
         {round_.letter_id for round_ in rounds}
-        if participant.state == "left"
+        if participant.state != "joined"
         else {letter.id}
         if letter
         else set()

@@ -27,7 +27,8 @@ from portal.works import service as works
 class TodoItem:
     """A pending task: its description, its link (endpoint and values) and its button label.
 
-    ``permission`` is required to do it. ``overdue`` means that its deadline has passed.
+    ``permission`` is required to do it. ``overdue`` means that its deadline has passed. An
+    ``optional`` task holds nothing up, so it is never presented as the next step.
     """
 
     sentence: LazyMessage
@@ -36,6 +37,7 @@ class TodoItem:
     label: LazyMessage
     permission: Permission
     overdue: bool = False
+    optional: bool = False
 
 
 @dataclass(frozen=True)
@@ -98,76 +100,59 @@ def sort_by_urgency(lines: Iterable[CampaignTodos]) -> list[CampaignTodos]:
 
 def get_next_step(board: CampaignStatus) -> TodoItem | None:
     """Return the step that advances the campaign, or None if the association can only wait."""
-    if not board.asked:
+    if board.letter is None:
         return _build_campaign_todo(
             board,
-            msg("Ask members to take part."),
-            "campaigns.invite",
-            msg("Ask members"),
-            Permission.campaign_invite,
-        )
-    return _get_drafting_step(board) or _get_letter_step(board)
-
-
-def _get_drafting_step(board: CampaignStatus) -> TodoItem | None:
-    letter = board.letter
-    if letter is None:
-        return _build_campaign_todo(
-            board,
-            msg("Write the letter’s first draft."),
+            msg("Write or upload the letter."),
             "drafting.new",
-            msg("Write the draft"),
+            msg("Write the letter"),
             Permission.letter_create,
         )
-    if letter.latest is None:
-        return TodoItem(
-            msg("Publish the draft as the first revision."),
-            "drafting.edit",
-            {"letter_id": letter.id},
-            msg("To the draft"),
-            Permission.revision_publish,
-        )
-    return None
-
-
-def _get_letter_step(board: CampaignStatus) -> TodoItem | None:
-    """Return the next step for a letter with a revision: open or close the vote, countersign or issue."""
-    letter, round_ = board.letter, board.round
-    assert letter is not None
     if board.issue is not None:
         return None
-    over = round_ is None or round_.state in {"lapsed", "cancelled"}
-    if round_ is None or over or (round_.countersigning and round_.countersigning.state == "refused"):
+    round_ = board.round
+    if (
+        round_ is None
+        or round_.state in {"lapsed", "cancelled"}
+        or (round_.countersigning and round_.countersigning.state == "refused")
+    ):
         return TodoItem(
-            msg("Open the vote on the latest revision."),
+            msg("The letter has not been sent yet.")
+            if round_ is None
+            else msg("The letter needs a new vote."),
             "signoffs.open",
-            {"letter_id": letter.id},
-            msg("Open the vote"),
+            {"letter_id": board.letter.id},
+            msg("Review and send"),
             Permission.round_open,
         )
+    return _get_vote_step(board, round_)
+
+
+def _get_vote_step(board: CampaignStatus, round_: signoffs.RoundView) -> TodoItem | None:
+    """Return the next step for a letter that has been sent: close the vote, countersign or issue."""
     at = {"round_id": round_.id}
     if round_.state == "open":
         if not (board.verdict and board.verdict.reached):
             return None
         return TodoItem(
-            msg("The quorum is reached; the vote can be declared carried."),
+            msg("Enough members have signed."),
             "signoffs.show",
             at,
-            msg("To the vote"),
+            msg("View status"),
             Permission.round_close,
         )
     if round_.countersigning and round_.countersigning.state == "open":
         return TodoItem(
-            msg("The officers countersign."),
+            msg("The letter is waiting for an officer to countersign."),
             "signoffs.countersign",
             at,
-            msg("To the countersignatures"),
+            msg("Review and countersign"),
             Permission.countersignature_place,
         )
     return TodoItem(
         msg("Countersigned: the letter can be issued."),
         "letters.reserve",
-        {"letter_id": letter.id},
+        {"letter_id": round_.letter_id},
         msg("Issue the letter"),
         Permission.letter_issue,
     )
@@ -183,7 +168,7 @@ def _list_other_todos(session: Session, act: Actor, board: CampaignStatus) -> It
     """Yield the other tasks: works lists, claims, comments, legal review, reservations, correspondence."""
     campaign_id = board.campaign.id
     if waiting := works.count_unreviewed(session, campaign_id):
-        yield _build_campaign_todo(
+        review = _build_campaign_todo(
             board,
             msg_plural(
                 "%(n)s works list waits to be accepted.", "%(n)s works lists wait to be accepted.", waiting
@@ -192,6 +177,7 @@ def _list_other_todos(session: Session, act: Actor, board: CampaignStatus) -> It
             msg("To the works lists"),
             Permission.works_accept,
         )
+        yield replace(review, optional=True)
     if board.claims:
         yield _build_campaign_todo(
             board,
@@ -229,7 +215,7 @@ def _list_other_todos(session: Session, act: Actor, board: CampaignStatus) -> It
                 ),
                 "signoffs.show",
                 {"round_id": board.round.id},
-                msg("To the vote"),
+                msg("View status"),
                 Permission.reservation_answer,
             )
         yield from _list_offline_answer_todos(session, act, board.round)

@@ -58,6 +58,7 @@ PERMISSION_LABELS: Final[Mapping[Permission, LazyMessage]] = {
     Permission.authority_verify: msg("verify or refuse an authority"),
     Permission.authority_withdraw: msg("withdraw an authority"),
     Permission.association_edit: msg("change the association’s names and address"),
+    Permission.association_govern: msg("change the assurance level, or appoint oneself as officer"),
     Permission.campaign_read: msg("read about a campaign"),
     Permission.campaign_create: msg("set up a campaign"),
     Permission.campaign_edit: msg("change a campaign"),

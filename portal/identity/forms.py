@@ -4,18 +4,17 @@ from __future__ import annotations
 
 from typing import Any
 
-from flask import current_app
 from flask_babel import lazy_gettext as _l
 from wtforms import HiddenField, PasswordField, SelectField, StringField
 from wtforms.validators import InputRequired, Length
 
-from portal.config import Settings
 from portal.core.i18n.dates import list_time_zones
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.identity.mfa.passkeys import MAX_RESPONSE_LENGTH
 from portal.web.context import current_language, get_signed_in_user
 from portal.web.forms import Form, StepUpForm
+from portal.web.hooks import get_hooks
 from portal.web.layout import CALENDAR_CHOICES, LANGUAGE_NAMES
 
 _CODE_INPUT_ATTRS = {"autocomplete": "one-time-code", "inputmode": "numeric"}
@@ -54,10 +53,8 @@ class AccountForm(Form):
 
     def __init__(self, *args: Any, **values: Any) -> None:
         super().__init__(*args, **values)
-        settings: Settings = current_app.extensions["rensho-settings"]
-        default_label = msg("As the association has it (%(zone)s)", zone=settings.timezone).render(
-            current_language()
-        )
+        zone = get_hooks().get_default_time_zone()
+        default_label = msg("As the association has it (%(zone)s)", zone=zone).render(current_language())
         self.timezone.choices = [("", default_label), *((name, name) for name in list_time_zones())]
 
     @classmethod

@@ -44,6 +44,7 @@ class Hooks:
     # Settings
     save_language: Callable[[Actor, str], None]
     get_default_calendar: Callable[[], str]
+    get_default_time_zone: Callable[[], str]
     read_retention_period: Callable[[str], timedelta]
 
     # Campaign data owned by a higher layer

@@ -56,6 +56,24 @@ class NavigationItem:
 NAVIGATION: list[NavigationItem] = []
 """The navigation links in display order, filled by `create_app`."""
 
+_SECTIONS: tuple[tuple[str | None, tuple[str, ...]], ...] = (
+    (None, (
+        "letters.verify", "correspondence.published", "correspondence.letter", "notifications.inbox",
+        "notifications.mail", "api.docs", "api.calendar",
+    )),
+    ("members.settings", (
+        "members.association", "members.edit_association", "members.new_association_provider",
+        "members.invite_staff", "members.assurance", "members.officer", "members.reminder_settings",
+        "members.signing_rules", "letters.head", "desk.periods", "notifications.", "api.",
+    )),
+    ("members.index", ("members.", "desk.merge", "desk.erase")),
+    ("campaigns.index", (
+        "campaigns.", "drafting.", "works.", "evidence.", "correspondence.", "signoffs.", "sending.",
+        "letters.", "desk.board", "desk.figures", "desk.campaign",
+    )),
+)  # fmt: skip
+"""Navigation links and the endpoint prefixes of their pages. The first match applies."""
+
 
 @public(bp, "/language", methods=["POST"])
 def switch() -> ResponseReturnValue:
@@ -88,6 +106,7 @@ def list_navigation_items() -> list[NavigationItem]:
         not current_user.is_authenticated
         or get_signed_in_user().seat_id is None
         or get_signed_in_user().lacks_factor
+        or get_signed_in_user().grant is not None  # A signature request opens only its own campaign.
     ):
         return []
     user = get_signed_in_user()
@@ -98,6 +117,11 @@ def list_navigation_items() -> list[NavigationItem]:
         for item in NAVIGATION
         if POLICY[item.permission].roles & user.roles and item.staff in {None, user.member_id is None}
     ]
+
+
+def get_current_section() -> str | None:
+    """Return the endpoint of the navigation link that the current page belongs to, if any."""
+    return next((section for section, prefixes in _SECTIONS if is_endpoint_under(prefixes)), None)
 
 
 def is_endpoint_under(prefixes: tuple[str, ...]) -> bool:
@@ -136,6 +160,7 @@ def init(app: Flask, settings: Settings) -> None:
         current_user=current_user,  # Component macros are loaded once, without a page's context.
         shortcuts=list_shortcuts,
         navigation=list_navigation_items,
+        current_section=get_current_section,
         language=current_language,
         direction=filters.get_text_direction,
         theme=filters.get_user_theme,

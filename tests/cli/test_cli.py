@@ -144,7 +144,8 @@ def test_init_gives_the_first_administrator_a_link_that_works_once(tmp_path):
 
 def test_init_twice_changes_nothing_and_a_bad_address_is_refused(tmp_path):
     data = tmp_path / "data"
-    assert run_command(data, "init").returncode == 0
+    first = run_command(data, "init")
+    assert re.search(r"^Set up your portal at http://localhost:\d+/setup/\S{43} ", first.stdout, re.MULTILINE)
     keys = {path: path.read_bytes() for path in (data / "keys").iterdir()}
     assert run_command(data, "init").returncode == 0
     assert {path: path.read_bytes() for path in (data / "keys").iterdir()} == keys

@@ -28,7 +28,7 @@ def test_an_invited_member_sees_its_steps_and_can_go_everywhere_they_lead(app):
     client = client_with_new_seat(app, stage.asked)
     answer, text = visit(client)
     (steps,) = re.findall(r'<ol class="tasks">(.*?)</ol>', answer.text, re.DOTALL)
-    assert steps.index("Say whether your company takes part") < steps.index("Give your works")
+    assert steps.index("Say whether your company takes part") < steps.index("Upload your list of works")
     assert steps.count("To do") == 1
     assert "Companies that take part read it here." in text
     calendar = client.get("/calendar.ics")

@@ -80,6 +80,7 @@ WHY_PUBLIC: Final[Mapping[str, str]] = {
     "letters.seal_pem": "the certificate that a letter is checked with",
     "letters.verify": "whoever receives a letter checks it without an account; limited by address",
     "letters.verify_reference": "where the code on a letter leads",
+    "members.setup": "opened by the holder of the setup link: 256 bits, used once, 24 hours, only while the installation is empty",
     "members.invitation": "opened by the holder of a link: 256 bits, used once, 14 days",
     "metrics": "needs a token of the settings; without one there is no such page",
     "notifications.inbox": "in demo mode or without a mail server, for direct loopback requests; otherwise 404",

@@ -182,7 +182,7 @@ def capture_open_vote(browser: Browser, portal: RunningPortal) -> None:
     member = sign_in_demo_user(browser, portal, demo.FEATURED_EMAILS[1])
     capture_all_variants(member, "member-home", lambda person: person.opens("/"))
     member.opens("/")
-    member.clicks("Sign off")
+    member.clicks("Review and sign")
     sign = member.page.url
     capture_all_variants(member, "sign-off", lambda person: person.opens(sign), desk=1800, phone=1620)
 
@@ -217,7 +217,7 @@ def capture_issuance(browser: Browser, portal: RunningPortal, folder: Path) -> P
 
 def approve_letter(member: Person) -> None:
     """Sign off, with public naming and listing."""
-    member.clicks("Sign off")
+    member.clicks("Review and sign")
     member.proves_who_it_is()
     member.clicks("Approve and sign")
     member.sees("This is your receipt.")

@@ -92,25 +92,24 @@ def the_first_administrator_comes_in(sakura: Person, portal: RunningPortal) -> N
     link = re.search(rf"{re.escape(portal.url)}/invitation/\S+", said)
     assert link, said
     sakura.opens(link.group())
-    sakura.sees("Administrator", sakura.email)
+    sakura.sees("Set up your portal", "Administrator", sakura.email)
     sakura.accepts_the_invitation()
 
 
 def she_enters_the_association(sakura: Person) -> None:
-    sakura.clicks("Members")
-    sakura.clicks("The association")
-    sakura.clicks("Edit")
+    sakura.clicks("Name your association")
     sakura.fills("Name in Latin letters", "Fictional Content Alliance")
     sakura.fills("Name in Japanese", "架空コンテンツ連合会")
-    sakura.fills("Code that begins reference numbers", "FCA")
+    sakura.fills("Reference prefix", "FCA")
     sakura.fills("Address in Latin letters", "4-1 Sora Building\nTokyo 000-0000, Japan")
     sakura.fills("Address in Japanese", "〒000-0000 東京都三日月区雲ノ町4-1")
-    sakura.fills("E-mail address for answers", "secretariat@alliance.example")
+    sakura.fills("Email address for replies", "secretariat@alliance.example")
     sakura.clicks("Save")
-    sakura.sees("The association has been changed.", "架空コンテンツ連合会")
+    sakura.sees("Settings saved.")
 
 
 def she_invites_an_officer(sakura: Person, makoto: Person) -> None:
+    sakura.clicks("People")
     sakura.clicks("Invite a person")
     sakura.fills("E-mail address", makoto.email)
     sakura.fills("Name", makoto.name)
@@ -172,7 +171,7 @@ def staff_sets_up_a_campaign_and_asks_the_member(sakura: Person) -> None:
 
 def staff_composes_the_letter_and_publishes_a_revision(sakura: Person, folder: Path) -> None:
     sakura.clicks("Home")
-    sakura.clicks("Write the draft")
+    sakura.clicks("Write the letter")
     brief = folder / "brief.toml"
     brief.write_text(dump_toml(load_example().as_json()), encoding="utf-8")
     sakura.gives_the_file("Or upload a file", brief)
@@ -386,7 +385,7 @@ def he_reads_and_signs_off(shota: Person) -> None:
     shota.clicks("Read")
     shota.clicks("I have read it")
     shota.clicks("Home")
-    shota.clicks("Sign off")
+    shota.clicks("Review and sign")
     shota.sees("銀河ほたる動画株式会社", "Review and sign")
     shota.chooses("Name us to the recipients only")
     shota.proves_who_it_is()

@@ -62,7 +62,7 @@ def test_the_board_follows_without_being_loaded_again(
     boxes = staff.page.get_by_role("checkbox", name="Choose", exact=False)
     boxes.last.check()
     member = sitting(browser, portal, demo.FEATURED_EMAILS[1])
-    member.opens(member.page.locator("main a", has_text="Sign off").first.get_attribute("href") or "")
+    member.opens(member.page.locator("main a", has_text="Review and sign").first.get_attribute("href") or "")
     member.proves_who_it_is()
     member.clicks("Approve and sign")
     look(staff)

@@ -137,7 +137,7 @@ def she_has_her_say(naoko: KeyboardUser) -> None:
 
 def she_signs_off(naoko: KeyboardUser) -> None:
     naoko.presses("Home")
-    naoko.presses("Sign off")
+    naoko.presses("Review and sign")
     naoko.ticks("Name us publicly")
     naoko.types("Your password", "not her password")
     naoko.presses("Approve and sign")

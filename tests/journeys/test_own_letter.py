@@ -73,7 +73,7 @@ def test_a_pasted_letter_is_edited_amended_and_issued(browser, portal, tmp_path)
         sign_in(browser, portal, email) for email in (stage.STAFF_EMAIL, stage.EMAIL, stage.OFFICER_EMAIL)
     )
 
-    sakura.clicks("Write the draft")
+    sakura.clicks("Write the letter")
     sakura.page.get_by_role("textbox", name="Paste your letter").evaluate(PASTE, PASTED)
     sakura.sees("Images and drawings were left out.", "ferries")
     sakura.clicks("Continue")

@@ -101,7 +101,7 @@ def she_accepts_and_gives_her_works(naoko: Person, link: str, folder: Path) -> N
 
 def she_reads_and_signs_off(naoko: Person) -> None:
     naoko.clicks("Home")
-    naoko.clicks("Sign off")
+    naoko.clicks("Review and sign")
     naoko.sees("Example Motion Labs", "髙橋映像株式会社")
     naoko.proves_who_it_is()
     naoko.clicks("Approve and sign")
@@ -251,7 +251,7 @@ def their_people_come_in_and_take_part(portal: Site, staff: Actor, rows: list[di
 
 def she_writes_publishes_and_opens(sakura: Person, folder: Path) -> None:
     sakura.clicks("Home")
-    sakura.clicks("Write the draft")
+    sakura.clicks("Write the letter")
     brief = folder / "brief.toml"
     brief.write_text(dump_toml(load_example().as_json()), encoding="utf-8")
     sakura.gives_the_file("Or upload a file", brief)

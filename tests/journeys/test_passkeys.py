@@ -128,7 +128,7 @@ def she_invites_a_colleague_with_it(naoko: Person, member_id: str) -> None:
 
 def she_signs_off_with_it(naoko: Person) -> None:
     naoko.clicks("Home")
-    naoko.clicks("Sign off")
+    naoko.clicks("Review and sign")
     # She is her company's only signatory: with one thing left to do, the form goes off by itself.
     naoko.clicks("Confirm with your passkey")
     naoko.sees("This is your receipt.", "approves")

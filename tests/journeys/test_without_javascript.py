@@ -77,7 +77,7 @@ def she_comes_in_and_gives_her_works(naoko: Person, link: str, folder: Path) -> 
 
 def staff_looks_around_and_opens_the_vote(sakura: Person) -> None:
     sakura.signs_in()
-    for label in ("Members", "Messages", "Campaigns"):
+    for label in ("Members", "Settings", "Mail log", "Campaigns"):
         sakura.clicks(label)
     sakura.clicks("Home")
     sakura.clicks("Open the vote")
@@ -93,7 +93,7 @@ def she_reads_and_signs_off(naoko: Person) -> None:
     naoko.clicks("I have read it")
     naoko.sees("Noted: you have read this revision.")
     naoko.clicks("Home")
-    naoko.clicks("Sign off")
+    naoko.clicks("Review and sign")
     naoko.proves_who_it_is()
     naoko.clicks("Approve and sign")
     naoko.sees("This is your receipt.", "approves")

@@ -28,6 +28,7 @@ from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.correspondence import service as correspondence
 from portal.letters.installation import Installation
+from portal.members import service as members
 
 api = OperationGroup("deliveries", msg("Correspondence"))
 READ, WRITE = Scope.deliveries_read, Scope.deliveries_write
@@ -148,7 +149,7 @@ class Inquiry(ResponseModel):
 def _load_correspondence(
     session: Session, act: Actor, campaign_id: str, house: Installation
 ) -> correspondence.CorrespondenceView:
-    today = act.at.astimezone(ZoneInfo(house.settings.timezone)).date()
+    today = act.at.astimezone(ZoneInfo(members.get_time_zone(session, house.settings))).date()
     return correspondence.get_correspondence(session, act, campaign_id=campaign_id, today=today)
 
 

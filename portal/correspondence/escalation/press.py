@@ -19,6 +19,7 @@ from portal.letters import service as letters
 from portal.letters.bundles import archive
 from portal.letters.installation import Installation
 from portal.letters.service import PublicLetterPage
+from portal.members import service as members
 
 
 def build_public_case(page: PublicLetterPage) -> documents.EscalationCase:
@@ -50,7 +51,7 @@ def build_press_kit(session: Session, _act: Actor, *, page: PublicLetterPage, ho
     for language in documents.LANGUAGES:
         names = "".join(f"{get_localized_text(supporter, language)}\n" for supporter in page.sequel.backers)
         paths[f"statement.{language}.txt"] = (
-            _format_embargo_line(page, language, house.settings.timezone)
+            _format_embargo_line(page, language, members.get_time_zone(session, house.settings))
             + documents.render_document_text(statement, language)
         ).encode
         paths[f"signatories.{language}.txt"] = names.encode

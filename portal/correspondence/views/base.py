@@ -12,8 +12,8 @@ from flask import Blueprint, Response
 
 from portal.core.errors import Conflict, FieldError, StepUpRequiredError, ValidationError
 from portal.identity.views.base import attach_field_errors
-from portal.letters.views.base import current_installation
 from portal.web.forms import Form
+from portal.web.hooks import get_hooks
 from portal.web.jinja.filters import get_user_timezone
 from portal.web.responses import build_content_disposition
 
@@ -23,7 +23,7 @@ _Result = TypeVar("_Result")
 
 def get_association_date() -> date:
     """Return the current date in the association's time zone."""
-    return datetime.now(ZoneInfo(current_installation().settings.timezone)).date()
+    return datetime.now(ZoneInfo(get_hooks().get_default_time_zone())).date()
 
 
 def form_time_to_utc(local: datetime | None) -> datetime:

@@ -19,7 +19,7 @@ from portal.core.actor import Actor
 from portal.core.errors import NotFound
 from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 from portal.core.permissions import Permission
-from portal.dashboard import charts, exports, ical, progress, stats, todo
+from portal.dashboard import charts, exports, getting_started, ical, progress, stats, todo
 from portal.dashboard.progress import MemberChecklist
 from portal.dashboard.todo import CampaignTodos
 from portal.dashboard.views.base import bp
@@ -38,7 +38,12 @@ def home() -> ResponseReturnValue:
     act = current_actor()
     if not current_user.is_authenticated:
         published = db.read(lambda s, _a: letters.list_public_letters(s), act)
-        return render_template("desk/stranger.html", letters=published[:5], form=VerifyForm())
+        return render_template(
+            "desk/stranger.html",
+            letters=published[:5],
+            form=VerifyForm(),
+            needs_setup=not published and db.read(members.needs_setup, act),
+        )
     if get_signed_in_user().seat_id is None:
         return redirect(url_for("members.seats"), 303)
     if get_signed_in_user().lacks_factor:
@@ -50,6 +55,7 @@ def home() -> ResponseReturnValue:
         return render_template(
             "desk/staff.html",
             lines=todo.sort_by_urgency(lines),
+            setup_steps=db.read(getting_started.list_setup_steps, act, [line.board for line in lines]),
             stages=STAGE_LABELS,
             elsewhere=db.read(todo.list_general_todos, act),
             invitations=invitations,
@@ -71,7 +77,12 @@ def campaign(campaign_id: str) -> ResponseReturnValue:
     """Show a member's checklist for one campaign."""
     act = current_actor()
     steps = db.read(progress.get_member_checklist, act, campaign_id)
-    can_answer = steps.own.state == "invited" and campaigns.may_answer_invitation(act)
+    can_answer = (
+        steps.own.state == "invited"
+        and not _is_signature_wanted(steps)
+        and act.grant is None
+        and campaigns.may_answer_invitation(act)
+    )
     tally = steps.ballot.tally if steps.ballot else None
     return render_template(
         "desk/campaign.html",
@@ -137,7 +148,7 @@ def _build_checklist(steps: MemberChecklist) -> list[dict[str, Any]]:
     answered = steps.ballot and steps.ballot.answered and steps.ballot.round.revision_id
     read = bool(steps.read_at or (steps.revision and answered == steps.revision.id))
     works_item = {
-        "title": msg("Give your works"),
+        "title": msg("Upload your list of works"),
         "text": _describe_works_status(steps),
         "state": "done" if submitted else ("now" if joined else "later"),
         "href": url_for("works.show", campaign_id=campaign_id) if joined else None,
@@ -153,9 +164,23 @@ def _build_checklist(steps: MemberChecklist) -> list[dict[str, Any]]:
             **_build_draft_link(steps),
         },
     ]
-    items.append(_build_signoff_item(steps))
-    items.append(_build_letter_item(steps))
-    return items
+    signoff, letter = _build_signoff_item(steps), _build_letter_item(steps)
+    if _is_signature_wanted(steps):
+        # Signing implies taking part, and the signing page shows the letter and asks for the works list.
+        is_returned = steps.campaign.collects_works and steps.submission is not None and not submitted
+        return [
+            *(item for item in items if item["state"] == "done" and joined),
+            signoff,
+            *([works_item] if is_returned else []),
+            letter,
+        ]
+    return [*items, signoff, letter]
+
+
+def _is_signature_wanted(steps: MemberChecklist) -> bool:
+    """Return True if a vote is open and the member has yet to answer it."""
+    ballot = steps.ballot
+    return ballot is not None and not ballot.answered and ballot.round.takes_acts(datetime.now(UTC))
 
 
 def _build_participation_item(steps: MemberChecklist) -> dict[str, Any]:
@@ -179,7 +204,7 @@ def _build_participation_item(steps: MemberChecklist) -> dict[str, Any]:
 
 def _describe_works_status(steps: MemberChecklist) -> LazyMessage:
     if steps.submission is None:
-        return msg("A table of the works for which you ask respect; CSV or XLSX.")
+        return msg("The works that this letter covers, as a CSV or Excel file.")
     if steps.submission.state == "returned":
         return msg("The secretariat has returned your list. Mend it and submit it again.")
     if steps.claims:
@@ -218,7 +243,7 @@ def _describe_draft_status(steps: MemberChecklist) -> LazyMessage:
 
 def _build_signoff_item(steps: MemberChecklist) -> dict[str, Any]:
     ballot = steps.ballot
-    task: dict[str, Any] = {"title": msg("Sign off"), "state": "later", "href": None, "action": None}
+    task: dict[str, Any] = {"title": msg("Sign the letter"), "state": "later", "href": None, "action": None}
     if ballot is None:
         return {**task, "text": msg("You get a message when your company is asked to vote.")}
     href = url_for("signoffs.sign", round_id=ballot.round.id)
@@ -235,7 +260,7 @@ def _build_signoff_item(steps: MemberChecklist) -> dict[str, Any]:
         }
     if ballot.round.takes_acts(datetime.now(UTC)):
         text = msg("Open until %(date)s.", date=format_deadline_text(ballot.round.deadline))
-        return {**task, "state": "now", "href": href, "action": msg("Sign off"), "text": text}
+        return {**task, "state": "now", "href": href, "action": msg("Review and sign"), "text": text}
     return {
         **task,
         "href": url_for("signoffs.show", round_id=ballot.round.id),

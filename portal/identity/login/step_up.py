@@ -44,7 +44,9 @@ from portal.identity.sessions import (
 
 SIGN_IN_GRACE: Final = timedelta(minutes=15)
 """How long a sign-in replaces step-up authentication at Standard assurance."""
-_ALWAYS_PROMPTED: Final = frozenset({Permission.countersignature_place, Permission.factor_change})
+_ALWAYS_PROMPTED: Final = frozenset(
+    {Permission.association_govern, Permission.countersignature_place, Permission.factor_change}
+)
 
 
 def get_sign_in_proof(

@@ -170,7 +170,7 @@ def preview_issue(session: Session, act: Actor, *, letter_id: str) -> IssuePrevi
 
 def _assign_reference(session: Session, act: Actor, house: Installation) -> str:
     """Assign the year's next reference. The counter stays locked until commit, so there are no gaps."""
-    year = act.at.astimezone(ZoneInfo(house.settings.timezone)).year
+    year = act.at.astimezone(ZoneInfo(members.get_time_zone(session, house.settings))).year
     session.execute(
         db.dialect_insert(session, LetterNumber).values(year=year, last=0).on_conflict_do_nothing()
     )

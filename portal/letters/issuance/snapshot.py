@@ -17,6 +17,7 @@ from portal.letters.issuance.vote_summary import build_vote_summary
 from portal.letters.record import schema as records
 from portal.letters.register import queries
 from portal.members import names
+from portal.members import service as members
 from portal.signoffs.dto import IssuanceSnapshot, SignoffView
 from portal.signoffs.rounds.frame import has_schedule
 from portal.works import service as works
@@ -47,7 +48,9 @@ def build_round_record(
         for line in lines
     ]
     listed = _collect_works(session, frozen, [line.member_id for line in lines])
-    letter = _build_letter_content(act, frozen, reference, house)
+    letter = _build_letter_content(
+        act, frozen, reference, house, members.get_time_zone(session, house.settings)
+    )
     others = {line.member_id: line.names for line in frozen.roll if line.member_id not in by_member}
     full = records.build_full_record(
         letter,
@@ -110,7 +113,7 @@ _CONSENTS_BY_STRICTNESS: Final = (records.Consent.public, records.Consent.addres
 
 
 def _build_letter_content(
-    act: Actor, frozen: IssuanceSnapshot, reference: str | None, house: Installation
+    act: Actor, frozen: IssuanceSnapshot, reference: str | None, house: Installation, zone: str
 ) -> records.LetterContent:
     """Build the letter from the signed text and the cover data frozen when the round opened."""
     document, frame = frozen.document, frozen.frame
@@ -119,7 +122,7 @@ def _build_letter_content(
     return records.LetterContent(
         reference=reference or "",
         draft=None if reference else f"{act.at:%Y-%m-%dT%H:%M:%SZ}",
-        date=act.at.astimezone(ZoneInfo(house.settings.timezone)).date().isoformat(),
+        date=act.at.astimezone(ZoneInfo(zone)).date().isoformat(),
         languages=languages,
         prevails=document.prevails,
         rehearsal=house.settings.rehearsal,

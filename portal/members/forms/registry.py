@@ -9,8 +9,6 @@ from typing import Any
 from flask_babel import lazy_gettext as _l
 from flask_wtf.file import FileField, FileRequired
 from wtforms import (
-    BooleanField,
-    Field,
     HiddenField,
     IntegerField,
     PasswordField,
@@ -19,22 +17,16 @@ from wtforms import (
     StringField,
     TextAreaField,
 )
-from wtforms.validators import InputRequired, Length, NumberRange, Optional, ValidationError
+from wtforms.validators import InputRequired, Length, NumberRange, Optional
 from wtforms.widgets import CheckboxInput, ListWidget
 
 from portal.core.permissions import MEMBER_ROLES, STAFF_ROLES, Permission, Role
 from portal.members import service as members
 from portal.web.context import current_language
 from portal.web.forms import Form, StepUpForm
-from portal.web.layout import CALENDAR_CHOICES, LANGUAGE_NAMES
+from portal.web.layout import LANGUAGE_NAMES
 
 _KINDS = [("company", _l("Company")), ("association", _l("Association"))]
-_ORDERS = [
-    ("gojuon", _l("Japanese order, by reading")),
-    ("alphabetical", _l("Alphabetical, by Latin name")),
-    ("category", _l("By category, then by reading")),
-    ("associations_first", _l("Associations first, then companies by reading")),
-]
 
 
 class CheckboxesField(SelectMultipleField):  # type: ignore[misc]  # WTForms has no type hints
@@ -222,101 +214,6 @@ class ChooseSeatForm(Form):
 
     seat = HiddenField(validators=[InputRequired()])
     next = HiddenField()
-
-
-class AssociationForm(Form):
-    """The association's details and settings."""
-
-    name_en = StringField(_l("Name in Latin letters"), [Length(max=200)])
-    name_ja = StringField(_l("Name in Japanese"), [Length(max=200)], render_kw={"lang": "ja"})
-    code = StringField(_l("Code that begins reference numbers"), [InputRequired(), Length(max=12)])
-    address_en = TextAreaField(_l("Address in Latin letters"), [Length(max=1_000)])
-    address_ja = TextAreaField(_l("Address in Japanese"), [Length(max=1_000)], render_kw={"lang": "ja"})
-    contact = StringField(_l("E-mail address for answers"), [InputRequired(), Length(max=320)])
-    language = SelectField(_l("Language of mail, unless chosen"), choices=list(LANGUAGE_NAMES.items()))
-    calendar = SelectField(_l("Years in Japanese dates, unless chosen"), choices=CALENDAR_CHOICES)
-    order_rule = SelectField(_l("Order of the signatories"), [Optional()], choices=_ORDERS)
-    reminders = StringField(_l("Days after which an invitation is reminded of"), [Length(max=40)])
-    vote_reminders = StringField(
-        _l("Days before a vote’s deadline on which members are reminded"), [Length(max=40)]
-    )
-    vote_reminders_most = IntegerField(
-        _l("Reminders of one vote that one member gets at most"), [Optional(), NumberRange(min=0, max=20)]
-    )
-    addressee_edition = BooleanField(
-        _l("Members may download the addressee’s edition of a letter they signed.")
-    )
-    two_people = BooleanField(_l("Preparer and signatory must be two people."))
-    officers_apart = BooleanField(_l("Officers who countersign may not have run the campaign."))
-    second_factor_for_all = BooleanField(_l("Everybody signs in with a second factor."))
-    shown = HiddenField()
-
-    def validate_reminders(self, field: Field) -> None:
-        """Accept a list of days or an empty value."""
-        if problem := members.parse_reminder_days(field.data or "")[1]:
-            raise ValidationError(problem.render(current_language()))
-
-    def validate_vote_reminders(self, field: Field) -> None:
-        """Accept a list of days or an empty value."""
-        if problem := members.parse_reminder_days(field.data or "", members.VOTE_LAST_DAY)[1]:
-            raise ValidationError(problem.render(current_language()))
-
-    @property
-    def values(self) -> dict[str, Any]:
-        """The submitted values as keyword arguments for `set_association`."""
-        return {
-            "names": {"en": self.name_en.data or "", "ja": self.name_ja.data or ""},
-            "address": {
-                "en": [line.strip() for line in (self.address_en.data or "").splitlines()],
-                "ja": [line.strip() for line in (self.address_ja.data or "").splitlines()],
-            },
-            "code": self.code.data,
-            "contact": self.contact.data,
-            "language": self.language.data,
-            "order_rule": self.order_rule.data or "",
-            "shown": self.shown.data or None,
-            "choices": {
-                "members_get_addressee_edition": bool(self.addressee_edition.data),
-                "calendar": self.calendar.data or "western",
-                "two_people": bool(self.two_people.data),
-                "officers_apart": bool(self.officers_apart.data),
-                "second_factor_for_all": bool(self.second_factor_for_all.data),
-                "invitation_reminders": list(members.parse_reminder_days(self.reminders.data or "")[0]),
-                "vote_reminders": list(
-                    members.parse_reminder_days(self.vote_reminders.data or "", members.VOTE_LAST_DAY)[0]
-                ),
-                "vote_reminders_most": self.vote_reminders_most.data,
-            },
-        }
-
-    @classmethod
-    def showing(cls, view: members.AssociationView | None) -> AssociationForm:
-        """Return the form prefilled with the current values and digest, or with the defaults."""
-        if view is None:
-            return cls(
-                reminders=", ".join(map(str, members.get_invitation_reminder_days({}))),
-                vote_reminders=", ".join(map(str, members.get_vote_reminder_days({}))),
-                vote_reminders_most=members.get_max_vote_reminders({}),
-            )
-        return cls(
-            name_en=view.names.get("en", ""),
-            name_ja=view.names.get("ja", ""),
-            code=view.code,
-            address_en="\n".join(view.address.get("en", [])),
-            address_ja="\n".join(view.address.get("ja", [])),
-            contact=view.contact,
-            language=view.language,
-            order_rule=view.order_rule,
-            shown=view.digest,
-            calendar=view.calendar,
-            reminders=", ".join(map(str, members.get_invitation_reminder_days(view.settings))),
-            addressee_edition=bool(view.settings.get("members_get_addressee_edition")),
-            two_people=bool(view.settings.get("two_people")),
-            officers_apart=bool(view.settings.get("officers_apart")),
-            second_factor_for_all=view.second_factor_for_all,
-            vote_reminders=", ".join(map(str, members.get_vote_reminder_days(view.settings))),
-            vote_reminders_most=members.get_max_vote_reminders(view.settings),
-        )
 
 
 def _split_domains(text: str | None) -> list[str]:

@@ -105,7 +105,7 @@ def read_invitation_lines(text: str) -> tuple[tuple[InvitationLine, ...], tuple[
         if first and "@" not in raw:
             columns = _map_headers(cells) or _DEFAULT_COLUMNS
         else:
-            lines.append(_parse_line(number, columns, cells, seen))
+            lines.append(_parse_line(number, columns, _rejoin_company_name(raw, columns, cells), seen))
         first = False
         if len(lines) > MAX_LINES:
             return (), (
@@ -116,12 +116,26 @@ def read_invitation_lines(text: str) -> tuple[tuple[InvitationLine, ...], tuple[
     return tuple(lines), ()
 
 
+def _detect_delimiter(raw: str) -> str:
+    return max("\t;,", key=raw.count)
+
+
 def _split_cells(raw: str) -> list[str]:
-    delimiter = max("\t;,", key=raw.count)
+    delimiter = _detect_delimiter(raw)
     try:
         return [cell.strip() for cell in next(csv.reader([raw], delimiter=delimiter), [])]
     except csv.Error:  # A cell larger than 128 KiB.
         return [raw[:200]]
+
+
+def _rejoin_company_name(raw: str, columns: Sequence[str | None], cells: list[str]) -> list[str]:
+    """Undo the split of an unquoted name such as "Botan Co., Ltd.", which ends where the address starts."""
+    if tuple(columns[:2]) != ("member", "email") or _detect_delimiter(raw) != ",":
+        return cells
+    address_index = next((index for index, cell in enumerate(cells) if "@" in cell), 0)
+    if address_index < 2 or not all(cells[:address_index]):
+        return cells
+    return [", ".join(cells[:address_index]), *cells[address_index:]]
 
 
 def _normalize_key(text: str) -> str:

@@ -5,9 +5,11 @@ from portal.members.views import (
     accounts,
     affiliates,
     authority,
+    first_run,
     invitations,
     registry,
     seat_management,
+    settings,
     sso,
 )
 from portal.members.views.base import bp
@@ -18,8 +20,10 @@ __all__ = [
     "affiliates",
     "authority",
     "bp",
+    "first_run",
     "invitations",
     "registry",
     "seat_management",
+    "settings",
     "sso",
 ]

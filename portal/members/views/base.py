@@ -8,7 +8,7 @@ from portal import db
 from portal.core.errors import DatabaseBusyError, FieldError, PortalError, ValidationError
 from portal.identity.views.base import attach_field_errors
 from portal.members import service as members
-from portal.web.context import current_actor, get_signed_in_user, store_session_token
+from portal.web.context import current_actor, current_language, get_signed_in_user, store_session_token
 from portal.web.forms import Form
 
 bp = Blueprint("members", __name__)
@@ -17,6 +17,12 @@ bp = Blueprint("members", __name__)
 def get_seats_endpoint(member_id: str | None) -> tuple[str, dict[str, str]]:
     """Return the endpoint and URL values of the page that lists a member's or the association's seats."""
     return ("members.show", {"member_id": member_id}) if member_id else ("members.association", {})
+
+
+def get_default_mail_language() -> str:
+    """Return the language to preselect for an invitation: the association's, or else the page's."""
+    association = db.read(members.find_association, current_actor())
+    return association.language if association else current_language()
 
 
 def collect_form_errors(form: Form, error: PortalError) -> tuple[FieldError, ...]:

@@ -20,7 +20,7 @@ from portal.core.permissions import Permission
 from portal.lib.spreadsheets.table import ReadError
 from portal.members import service as members
 from portal.members.forms.registry import InvitationEmailForm, InviteManyForm, InviteReferredForm
-from portal.members.views.base import bp, collect_form_errors, get_seats_endpoint
+from portal.members.views.base import bp, collect_form_errors, get_default_mail_language, get_seats_endpoint
 from portal.web.access import route
 from portal.web.context import current_actor
 from portal.web.responses import flash_and_redirect
@@ -125,7 +125,9 @@ def address(invitation_id: str) -> ResponseReturnValue:
 @route(bp, "/members/invitations", Permission.member_import, methods=["GET", "POST"])
 def invite_many() -> ResponseReturnValue:
     """Preview and send bulk invitations from pasted text or a file."""
-    form = InviteManyForm(roles=["viewer", "contributor", "signatory", "manager"], language="ja")
+    form = InviteManyForm(
+        roles=["viewer", "contributor", "signatory", "manager"], language=get_default_mail_language()
+    )
     form.roles.offer(staff=False)
     plan: members.InvitationPlan | None = None
     problems: tuple[FieldError, ...] = ()

@@ -16,7 +16,6 @@ from portal.identity.views.base import attach_field_errors
 from portal.members import filters
 from portal.members import service as members
 from portal.members.forms.registry import (
-    AssociationForm,
     ConfirmMemberImportForm,
     MemberForm,
     MemberImportForm,
@@ -242,11 +241,10 @@ def confirm() -> ResponseReturnValue:
 
 @route(bp, "/association", Permission.member_read)
 def association() -> ResponseReturnValue:
-    """Show the association's entry, seats and invitations."""
+    """List the association's staff and officers, and their invitations."""
     act = current_actor()
     return render_template(
         "members/association.html",
-        association=db.read(members.find_association, act),
         seats=db.read(members.list_seats, act, member_id=None),
         invitations=db.read(members.list_invitations, act, member_id=None),
         words=members.ROLE_LABELS,
@@ -259,19 +257,3 @@ def _get_association_actions() -> dict[str, bool]:
     """Return the allowed actions on the association, whose seats and invitations need an administrator."""
     can = _get_allowed_actions()
     return can | {name: can[name] and can["association"] for name in ("invite", "seats")}
-
-
-@route(bp, "/association/edit", Permission.association_edit, methods=["GET", "POST"])
-def edit_association() -> ResponseReturnValue:
-    """Edit the association."""
-    form = AssociationForm.showing(db.read(members.find_association, current_actor()))
-    problems: tuple[FieldError, ...] = ()
-    if form.validate_on_submit():
-        try:
-            db.run(members.set_association, current_actor(), **form.values)
-        except (ValidationError, Conflict) as error:
-            problems = _collect_form_errors(form, error)
-        else:
-            return flash_and_redirect(msg("The association has been changed."), "members.association")
-    page = render_template("members/edit_association.html", form=form, problems=problems)
-    return page, 422 if request.method == "POST" else 200

@@ -23,7 +23,13 @@ from portal.members.authority_rules import BINDING_ROLES
 from portal.members.forms.registry import ChooseSeatForm, EndSeatForm, HandOverForm, InviteForm, SeatForm
 from portal.members.invitations.handover import HANDOVER_BINDING
 from portal.members.seats.service import CHANGE_ROLES_BINDING, END_SEAT_BINDING, require_administrator
-from portal.members.views.base import bp, collect_form_errors, get_seats_endpoint, switch_seat
+from portal.members.views.base import (
+    bp,
+    collect_form_errors,
+    get_default_mail_language,
+    get_seats_endpoint,
+    switch_seat,
+)
 from portal.web.access import route
 from portal.web.context import current_actor
 from portal.web.parameters import validate_local_path
@@ -52,7 +58,8 @@ def _invite(member_id: str | None) -> ResponseReturnValue:
         (candidate for candidate in candidates if candidate.person_id == request.args.get("person")), None
     )
     form = InviteForm(
-        language=chosen.language if chosen else "ja" if member is None or member.country == "JP" else "en",
+        language=chosen.language if chosen else get_default_mail_language(),
+        roles=request.args.getlist("role"),
         email=chosen.email if chosen else "",
         name=chosen.person_name if chosen else "",
     ).binds("invite", member_id)

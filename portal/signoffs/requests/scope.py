@@ -37,7 +37,7 @@ _ENDPOINTS: Final[Mapping[str, str]] = {
     "evidence": "index file",
     "letters": "show download signer_preview",
     "campaigns": "show",
-    "desk": "campaign",
+    "desk": "campaign letter",
     "errands": "show file seen stop",
     "shell": "switch",
     "identity": "sign_out",

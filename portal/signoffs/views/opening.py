@@ -7,7 +7,7 @@ from datetime import datetime, timedelta
 from typing import Any, Final
 from zoneinfo import ZoneInfo
 
-from flask import current_app, render_template, request
+from flask import render_template, request
 from flask.typing import ResponseReturnValue
 
 from portal import db
@@ -207,7 +207,7 @@ def _list_time_zones(
     looked: service.RoundPreview, at: datetime
 ) -> list[tuple[LazyMessage, str, tuple[Any, ...]]]:
     """Return the time zones to show the deadline in, naming members whose UTC offset differs."""
-    association_zone, user_zone = current_app.extensions["rensho-settings"].timezone, get_user_timezone().key
+    association_zone, user_zone = get_hooks().get_default_time_zone(), get_user_timezone().key
     rows = [(msg("The association"), association_zone, ()), (msg("You"), user_zone, ())]
     offset = at.astimezone(ZoneInfo(association_zone)).utcoffset()
     other = [

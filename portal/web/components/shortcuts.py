@@ -53,7 +53,7 @@ SHORTCUTS: Final[Sequence[Shortcut]] = (
     Shortcut(("g", "c"), msg("Campaigns"), endpoint="campaigns.index", permission=Permission.campaign_read),
     Shortcut(("g", "m"), msg("Members"), endpoint="members.index", permission=Permission.member_read),
     Shortcut(
-        ("g", "i"), msg("Messages"), endpoint="notifications.index", permission=Permission.messages_read
+        ("g", "i"), msg("Mail log"), endpoint="notifications.index", permission=Permission.messages_read
     ),
     Shortcut(("g", "v"), msg("Check a letter"), endpoint="letters.verify"),
     Shortcut(("g", "a"), msg("Your account"), endpoint="identity.account"),

@@ -34,7 +34,12 @@ class TemplateEnvironment(Environment):
 def translate_markup(msgid: str, /, **values: Any) -> Markup:
     """Translate *msgid* like Jinja's ``_()``: the translation is trusted and the *values* are escaped."""
     text = messages.load_catalogue(current_language()).gettext(msgid)
-    return Markup(text) % values if values else _get_cached_markup(text)  # noqa: S704 - the catalogue is trusted
+    if not values:
+        return _get_cached_markup(text)
+    for name, value in values.items():
+        if isinstance(value, str) and value.endswith("."):  # "Aoba Inc." at the end of a sentence
+            text = text.replace(f"%({name})s.", f"%({name})s")
+    return Markup(text) % values  # noqa: S704 - the catalogue is trusted
 
 
 @lru_cache(maxsize=4_096)

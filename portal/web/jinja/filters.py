@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
 from datetime import UTC, date, datetime
@@ -10,12 +11,11 @@ from typing import Any, Final
 from zoneinfo import ZoneInfo
 
 from babel import Locale, UnknownLocaleError
-from flask import current_app, g, has_request_context
+from flask import g, has_request_context
 from flask_babel import gettext, ngettext
 from flask_login import current_user
 from markupsafe import Markup, escape
 
-from portal.config import Settings
 from portal.core.i18n.categories import get_category_label
 from portal.core.i18n.dates import DateStyle, format_day, format_instant, get_babel_locale, list_time_zones
 from portal.core.i18n.messages import LazyMessage, get_localized_text
@@ -33,10 +33,15 @@ from portal.web.hooks import get_hooks
 THEMES: Final = ("light", "dark")
 """The themes that a user can choose instead of the device's setting."""
 
+_DOUBLED_FULL_STOP = re.compile(r"(?<=[A-Za-z])\.\.(?= |$)")
+"""Matches where a name such as "Aoba Inc." ends a sentence."""
+
 
 def finalize(value: Any) -> Any:
     """Render a `LazyMessage` in the page's language when Jinja prints it. Other values pass through."""
-    return value.render(current_language()) if isinstance(value, LazyMessage) else value
+    if not isinstance(value, LazyMessage):
+        return value
+    return _DOUBLED_FULL_STOP.sub(".", value.render(current_language()))
 
 
 # --- User preferences ---
@@ -46,9 +51,12 @@ def get_date_style() -> DateStyle:
     """Return the date style for the current user, falling back to the association's defaults."""
     if "date_style" not in g:
         user = get_signed_in_user() if current_user and current_user.is_authenticated else None
-        settings: Settings = current_app.extensions["rensho-settings"]
         calendar = (user.calendar if user else None) or get_hooks().get_default_calendar()
-        zone = user.timezone if user and user.timezone in list_time_zones() else settings.timezone
+        zone = (
+            user.timezone
+            if user and user.timezone in list_time_zones()
+            else get_hooks().get_default_time_zone()
+        )
         g.date_style = DateStyle(current_language(), zone, calendar == "era")
     cached: DateStyle = g.date_style
     # The page's language can change during a request, for example after a rejected sign-in.

@@ -123,7 +123,7 @@ def parse_work_kind(given: str) -> WorkKind:
     if parsed is None:
         raise CellError(
             msg(
-                "“%(text)s” is no kind of work we know. Write film, tv, manga, novel, game, music, or other.",
+                "We don’t recognise the type “%(text)s”. Use film, tv, manga, novel, game, music or other.",
                 text=given,
             )
         )

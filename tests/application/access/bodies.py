@@ -392,6 +392,8 @@ BODIES: Mapping[str, BodySource] = {
     "members.confirm": {"table": base64.b64encode(_MEMBERS.encode()).decode()},
     "members.edit": _edit_member,
     "members.edit_association": _edit_association,
+    "members.assurance": {"level": "strict"}, "members.officer": {"title": "Chair"}, "members.setup": {},
+    "members.reminder_settings": {"vote_reminders": "3"}, "members.signing_rules": {},
     "members.import": lambda _made: {"file": _file(_MEMBERS, "members.csv")},
     "members.invitation": {"answer": "decline", "reason": ""},
     "members.invite": {**_INVITED, "roles": Role.viewer.value},

@@ -66,6 +66,7 @@ IN_STATE: Final[Mapping[str, Mapping[str, str]]] = {
     "drafting.moderate_proposal": {"proposal_id": "waiting_proposal_id"},
     "drafting.reopen": {"comment_id": "resolved_comment_id"},
     "errands.file": {"errand_id": "done_errand_id"},
+    "members.setup": {"token": "mailed_token"},
     "identity.reset": {"token": "mailed_token"},
     "identity.new_address": {"token": "mailed_token"},
     "letters.download": {"kind": "file_kind"},

@@ -99,7 +99,7 @@ def test_an_administrator_sets_it_on_the_association_s_page(app):
     staff = Browser(app)
     staff.client = client_for(app, person.id, seat.id)
     text = staff.get("/association/edit")
-    assert "must have one in any case" in text
+    assert "officers always need one" in staff.get("/settings/rules")
     shown = text.split('name="shown"')[1].split('value="')[1].split('"')[0]
     fields = {"name_en": "Fictional Content Alliance", "code": "FCA", "contact": "a@alliance.example",
               "language": "en", "order_rule": "gojuon"}  # fmt: skip

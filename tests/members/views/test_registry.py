@@ -280,7 +280,7 @@ def test_reminders_can_be_switched_off_and_set(staff, tmp_path):
     assert "no reminders" in staff.get(path)
     staff.post(f"{path}/reminders", page=path, remind="yes")
     assert "next reminder:" in staff.get(f"/members/{member.id}")
-    assert 'value="3, 7, 11"' in staff.get("/association/edit")
+    assert 'value="3, 7, 11"' in staff.get("/settings/reminders")
 
 
 def test_a_wrong_address_is_mended(staff, stranger, tmp_path):
@@ -358,7 +358,7 @@ def test_whose_pages_are_whose(app, staff):
 
 
 def test_the_association(staff):
-    assert "架空コンテンツ連合会" in staff.get("/association")
+    assert "架空コンテンツ連合会" in staff.get("/association/edit")
     text = staff.get("/association/edit")
     shown = text.split('name="shown"')[1].split('value="')[1].split('"')[0]
     fields = {
@@ -370,7 +370,7 @@ def test_the_association(staff):
         "order_rule": "category",
     }
     staff.post("/association/edit", **fields, shown=shown)
-    assert "FCB" in staff.get("/association")
+    assert "FCB" in staff.get("/association/edit")
     assert "meanwhile" in staff.post("/association/edit", 422, **fields, shown=shown)
     staff.post("/association/edit", 422, **{**fields, "code": "x"})
 
@@ -378,11 +378,11 @@ def test_the_association(staff):
         return db.read(lambda s, _a: members.get_association(s).settings, system_actor(NOW))
 
     assert settings()["members_get_addressee_edition"] is False
-    assert "checked" not in staff.get("/association/edit").partition("<main")[2].partition("</main>")[0]
+    assert "checked" not in staff.get("/settings/rules").partition("<main")[2].partition("</main>")[0]
     shown = staff.get("/association/edit").split('name="shown"')[1].split('value="')[1].split('"')[0]
     staff.post("/association/edit", **fields, shown=shown, addressee_edition="y")
     assert settings()["members_get_addressee_edition"] is True
-    assert "checked" in staff.get("/association/edit").partition("<main")[2].partition("</main>")[0]
+    assert "checked" in staff.get("/settings/rules").partition("<main")[2].partition("</main>")[0]
     staff.post(
         "/association/invite", email="new@alliance.example", name="N", roles=["officer"], language="en"
     )

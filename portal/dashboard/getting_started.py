@@ -1,0 +1,66 @@
+"""The checklist that an administrator sees on the home page until the portal is ready for use."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from sqlalchemy.orm import Session
+
+from portal.core.actor import Actor
+from portal.core.i18n.messages import LazyMessage, msg
+from portal.core.permissions import Permission, Role
+from portal.dashboard.progress import CampaignStatus
+from portal.members import service as members
+from portal.signoffs import service as signoffs
+
+
+@dataclass(frozen=True)
+class SetupStep:
+    """A step of the checklist. ``note`` explains why an unfinished step is waiting."""
+
+    title: LazyMessage
+    endpoint: str
+    is_done: bool
+    note: LazyMessage | None = None
+
+
+def list_setup_steps(
+    session: Session, act: Actor, campaigns: Sequence[CampaignStatus]
+) -> tuple[SetupStep, ...]:
+    """Return the checklist, or nothing if it is complete or the actor is not an administrator."""
+    if not act.may(Permission.association_edit):
+        return ()
+    association = members.find_association(session, act)
+    has_address = association is not None and any(association.address.values())
+    has_sent = any(
+        status.round or signoffs.list_campaign_rounds(session, act, campaign_id=status.campaign.id)
+        for status in campaigns
+    )
+    steps = (
+        SetupStep(msg("Name your association"), "members.edit_association", association is not None),
+        _build_officer_step(session, act),
+        # A letter needs no postal address, so an association that sends without one is not asked again.
+        SetupStep(
+            msg("Add a postal address to your letterhead"),
+            "members.edit_association",
+            has_address or has_sent,
+        ),
+        SetupStep(msg("Send your first letter"), "campaigns.new", has_sent),
+    )
+    return () if all(step.is_done for step in steps) else steps
+
+
+def _build_officer_step(session: Session, act: Actor) -> SetupStep:
+    title = msg("Choose who countersigns")
+    if members.list_active_seats(session, None, Role.officer):
+        return SetupStep(title, "members.officer", is_done=True)
+    for invitation in members.list_invitations(session, act, member_id=None):
+        if (
+            Role.officer in invitation.roles
+            and invitation.state == "pending"
+            and not invitation.expired(act.at)
+        ):
+            note = msg("Waiting for %(email)s to accept the invitation.", email=invitation.email)
+            return SetupStep(title, "members.association", is_done=False, note=note)
+    return SetupStep(title, "members.officer", is_done=False)

@@ -1,0 +1,214 @@
+"""Forms for the association's settings."""
+
+from __future__ import annotations
+
+from typing import Any, Self
+
+from flask_babel import lazy_gettext as _l
+from wtforms import (
+    BooleanField,
+    Field,
+    HiddenField,
+    IntegerField,
+    RadioField,
+    SelectField,
+    StringField,
+    TextAreaField,
+)
+from wtforms.validators import InputRequired, Length, NumberRange, Optional, ValidationError
+
+from portal.core.assurance import Assurance
+from portal.core.i18n.dates import list_time_zones
+from portal.core.permissions import Permission
+from portal.members import service as members
+from portal.web.context import current_language
+from portal.web.forms import Form, StepUpForm
+from portal.web.layout import CALENDAR_CHOICES, LANGUAGE_NAMES
+
+_ORDERS = [
+    ("gojuon", _l("Japanese order, by reading")),
+    ("alphabetical", _l("Alphabetical, by Latin name")),
+    ("category", _l("By category, then by reading")),
+    ("associations_first", _l("Associations first, then companies by reading")),
+]
+
+
+def _format_days(days: tuple[int, ...]) -> str:
+    return ", ".join(map(str, days))
+
+
+class TimeZoneField(SelectField):  # type: ignore[misc]  # WTForms has no type hints
+    """A choice of time zone. Pages leave it out when RENSHO_TIMEZONE is set, so it is optional."""
+
+    def __init__(self, label: Any, **kwargs: Any) -> None:
+        super().__init__(label, [Optional()], choices=list(list_time_zones()), **kwargs)
+
+
+class SettingsForm(Form):
+    """A group of the association's settings. Subclasses extend `choices` and `_get_initial_values`."""
+
+    shown = HiddenField()
+
+    @property
+    def choices(self) -> dict[str, Any]:
+        """The submitted values, by their key in `AssociationView.settings`."""
+        return {}
+
+    @classmethod
+    def _get_initial_values(cls, view: members.AssociationView) -> dict[str, Any]:
+        return {"shown": view.digest}
+
+    @classmethod
+    def showing(cls, view: members.AssociationView | None) -> Self:
+        """Return the form prefilled with the current values and their digest, if there are any."""
+        return cls(**(cls._get_initial_values(view) if view else {}))
+
+
+class AssociationDetailsForm(SettingsForm):
+    """The association's name, address, language and time zone."""
+
+    section = HiddenField(default="details")  # Distinguishes this form from `AssociationForm`.
+    name_en = StringField(_l("Name in Latin letters"), [Length(max=200)])
+    name_ja = StringField(_l("Name in Japanese"), [Length(max=200)], render_kw={"lang": "ja"})
+    code = StringField(_l("Reference prefix"), [InputRequired(), Length(max=12)])
+    address_en = TextAreaField(_l("Address in Latin letters"), [Length(max=1_000)])
+    address_ja = TextAreaField(_l("Address in Japanese"), [Length(max=1_000)], render_kw={"lang": "ja"})
+    contact = StringField(_l("Email address for replies"), [InputRequired(), Length(max=320)])
+    language = SelectField(_l("Default language of emails"), choices=list(LANGUAGE_NAMES.items()))
+    timezone = TimeZoneField(_l("Time zone"))
+    calendar = SelectField(_l("Years in Japanese dates"), choices=CALENDAR_CHOICES)
+    order_rule = SelectField(_l("Order of the signatories"), [Optional()], choices=_ORDERS)
+
+    @property
+    def choices(self) -> dict[str, Any]:
+        zone = {"timezone": self.timezone.data} if self.timezone.data in list_time_zones() else {}
+        return {**super().choices, "calendar": self.calendar.data or "western", **zone}
+
+    @property
+    def values(self) -> dict[str, Any]:
+        """The submitted values as keyword arguments for `set_association`."""
+        return {
+            "names": {"en": self.name_en.data or "", "ja": self.name_ja.data or ""},
+            "address": {
+                "en": [line.strip() for line in (self.address_en.data or "").splitlines()],
+                "ja": [line.strip() for line in (self.address_ja.data or "").splitlines()],
+            },
+            "code": self.code.data,
+            "contact": self.contact.data,
+            "language": self.language.data,
+            "order_rule": self.order_rule.data or "",
+            "shown": self.shown.data or None,
+            "choices": self.choices,
+        }
+
+    @classmethod
+    def _get_initial_values(cls, view: members.AssociationView) -> dict[str, Any]:
+        return super()._get_initial_values(view) | {
+            "name_en": view.names.get("en", ""),
+            "name_ja": view.names.get("ja", ""),
+            "code": view.code,
+            "address_en": "\n".join(view.address.get("en", [])),
+            "address_ja": "\n".join(view.address.get("ja", [])),
+            "contact": view.contact,
+            "language": view.language,
+            "order_rule": view.order_rule,
+            "calendar": view.calendar,
+        }
+
+
+class ReminderSettingsForm(SettingsForm):
+    """The schedules of automatic reminders."""
+
+    vote_reminders = StringField(
+        _l("Days before the deadline on which to remind signers"),
+        [Length(max=40)],
+        default=_format_days(members.get_vote_reminder_days({})),
+    )
+    vote_reminders_most = IntegerField(
+        _l("Maximum reminders per company and vote"),
+        [Optional(), NumberRange(min=0, max=20)],
+        default=members.get_max_vote_reminders({}),
+    )
+    reminders = StringField(
+        _l("Days after an account invitation on which to remind"),
+        [Length(max=40)],
+        default=_format_days(members.get_invitation_reminder_days({})),
+    )
+
+    def validate_reminders(self, field: Field) -> None:
+        """Accept a list of days or an empty value."""
+        if problem := members.parse_reminder_days(field.data or "")[1]:
+            raise ValidationError(problem.render(current_language()))
+
+    def validate_vote_reminders(self, field: Field) -> None:
+        """Accept a list of days or an empty value."""
+        if problem := members.parse_reminder_days(field.data or "", members.VOTE_LAST_DAY)[1]:
+            raise ValidationError(problem.render(current_language()))
+
+    @property
+    def choices(self) -> dict[str, Any]:
+        vote_days = members.parse_reminder_days(self.vote_reminders.data or "", members.VOTE_LAST_DAY)[0]
+        return super().choices | {
+            "invitation_reminders": list(members.parse_reminder_days(self.reminders.data or "")[0]),
+            "vote_reminders": list(vote_days),
+            "vote_reminders_most": self.vote_reminders_most.data,
+        }
+
+    @classmethod
+    def _get_initial_values(cls, view: members.AssociationView) -> dict[str, Any]:
+        return super()._get_initial_values(view) | {
+            "reminders": _format_days(members.get_invitation_reminder_days(view.settings)),
+            "vote_reminders": _format_days(members.get_vote_reminder_days(view.settings)),
+            "vote_reminders_most": members.get_max_vote_reminders(view.settings),
+        }
+
+
+class SigningRulesForm(SettingsForm):
+    """Optional rules that apply in addition to the assurance level."""
+
+    two_people = BooleanField(_l("Preparer and signatory must be two people."))
+    officers_apart = BooleanField(_l("Officers who countersign may not have run the campaign."))
+    second_factor_for_all = BooleanField(_l("Everybody signs in with a second factor."))
+    addressee_edition = BooleanField(
+        _l("Members may download the addressee’s edition of a letter they signed.")
+    )
+
+    @property
+    def choices(self) -> dict[str, Any]:
+        return super().choices | {
+            "two_people": bool(self.two_people.data),
+            "officers_apart": bool(self.officers_apart.data),
+            "second_factor_for_all": bool(self.second_factor_for_all.data),
+            "members_get_addressee_edition": bool(self.addressee_edition.data),
+        }
+
+    @classmethod
+    def _get_initial_values(cls, view: members.AssociationView) -> dict[str, Any]:
+        return super()._get_initial_values(view) | {
+            "two_people": bool(view.settings.get("two_people")),
+            "officers_apart": bool(view.settings.get("officers_apart")),
+            "second_factor_for_all": view.second_factor_for_all,
+            "addressee_edition": bool(view.settings.get("members_get_addressee_edition")),
+        }
+
+
+class AssociationForm(AssociationDetailsForm, ReminderSettingsForm, SigningRulesForm):
+    """All three groups in one submission. No page shows it, but ``POST /association/edit`` accepts it."""
+
+
+class AssuranceForm(StepUpForm):
+    """The association's assurance level."""
+
+    permission = Permission.association_govern
+    typed = ("level",)
+    level = RadioField(
+        _l("Assurance level"),
+        choices=[(Assurance.standard.value, _l("Standard")), (Assurance.strict.value, _l("Strict"))],
+    )
+
+
+class SelfAppointmentForm(StepUpForm):
+    """The job title under which the administrator will countersign."""
+
+    permission = Permission.association_govern
+    title = StringField(_l("Your job title"), [InputRequired(), Length(max=120)])

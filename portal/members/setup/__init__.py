@@ -1,0 +1,1 @@
+"""Set up a new installation, and change the settings that need more than a plain edit."""

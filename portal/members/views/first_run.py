@@ -1,0 +1,49 @@
+"""The page that the setup link of a new installation opens."""
+
+from __future__ import annotations
+
+from flask import current_app, redirect, render_template, request, url_for
+from flask.typing import ResponseReturnValue
+
+from portal import db
+from portal.config import Settings
+from portal.core.errors import Conflict, FieldError, ValidationError
+from portal.identity.people.passwords import MIN_PASSWORD_LENGTH
+from portal.identity.views import login
+from portal.identity.views.security import hide_url_from_referrer, resolve_link_token
+from portal.members import service as members
+from portal.members.forms.first_run import SetupForm
+from portal.members.views.base import bp, collect_form_errors
+from portal.web.access import public
+from portal.web.context import current_actor, current_language
+
+
+@public(bp, "/setup/<token>", methods=["GET", "POST"])
+def setup(token: str) -> ResponseReturnValue:
+    """Create the first administrator and the association, then continue to two-step verification."""
+    act = current_actor()
+    resolve_link_token(act, members.check_setup_link, token)
+    settings: Settings = current_app.extensions["rensho-settings"]
+    form = SetupForm(
+        language=current_language(), timezone=None if settings.is_timezone_fixed else settings.timezone
+    )
+    problems: tuple[FieldError, ...] = ()
+    if form.validate_on_submit():
+        try:
+            grant = db.run(
+                members.complete_setup, act, token=token, answers=form.to_answers(settings.timezone)
+            )
+        except (ValidationError, Conflict) as error:
+            problems = collect_form_errors(form, error)
+        else:
+            login.start_browser_session(grant)
+            return redirect(url_for("identity.second_factor", next=url_for("desk.home")), 303)
+    page = render_template(
+        "settings/setup.html",
+        form=form,
+        problems=problems,
+        token=token,
+        settings=settings,
+        min_password_length=MIN_PASSWORD_LENGTH,
+    )
+    return hide_url_from_referrer((page, 422 if request.method == "POST" else 200))

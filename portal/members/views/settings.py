@@ -1,0 +1,125 @@
+"""The Settings menu and the pages that change the association's settings."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any
+
+from flask import current_app, render_template, request
+from flask.typing import ResponseReturnValue
+
+from portal import db
+from portal.core.assurance import ASSURANCE_LABELS, Assurance
+from portal.core.errors import FieldError, PortalError
+from portal.core.i18n.messages import LazyMessage, msg
+from portal.core.permissions import Permission
+from portal.members import service as members
+from portal.members.forms.settings import (
+    AssociationDetailsForm,
+    AssociationForm,
+    AssuranceForm,
+    ReminderSettingsForm,
+    SelfAppointmentForm,
+    SettingsForm,
+    SigningRulesForm,
+)
+from portal.members.views.base import bp, collect_form_errors
+from portal.web.access import route
+from portal.web.context import current_actor
+from portal.web.forms import Form
+from portal.web.hooks import get_hooks
+from portal.web.responses import flash_and_redirect
+
+
+@route(bp, "/settings", Permission.member_read)
+def settings() -> ResponseReturnValue:
+    """List the settings pages that the user may open."""
+    association = db.read(members.find_association, current_actor())
+    level = ASSURANCE_LABELS[association.assurance] if association else None
+    return render_template("settings/index.html", association=association, level=level)
+
+
+@route(bp, "/association/edit", Permission.association_edit, methods=["GET", "POST"])
+def edit_association() -> ResponseReturnValue:
+    """Enter or change the association's details."""
+    is_combined = request.method == "POST" and "section" not in request.form
+    association = db.read(members.find_association, current_actor())
+    form = (AssociationForm if is_combined else AssociationDetailsForm).showing(association)
+    zone = get_hooks().get_default_time_zone()
+    if request.method == "GET":
+        form.timezone.data = zone
+
+    def save() -> LazyMessage:
+        db.run(members.set_association, current_actor(), **form.values)
+        return msg("Settings saved.")
+
+    is_zone_fixed = current_app.extensions["rensho-settings"].is_timezone_fixed
+    return _handle_form(form, save, "settings/association.html", fixed_zone=zone if is_zone_fixed else None)
+
+
+@route(bp, "/settings/reminders", Permission.association_edit, methods=["GET", "POST"])
+def reminder_settings() -> ResponseReturnValue:
+    """Change when reminders are sent."""
+    return _handle_settings_group(ReminderSettingsForm, "settings/reminders.html")
+
+
+@route(bp, "/settings/rules", Permission.association_edit, methods=["GET", "POST"])
+def signing_rules() -> ResponseReturnValue:
+    """Change the optional signing rules."""
+    return _handle_settings_group(SigningRulesForm, "settings/rules.html")
+
+
+@route(bp, "/settings/assurance", Permission.association_govern, methods=["GET", "POST"])
+def assurance() -> ResponseReturnValue:
+    """Explain the assurance levels and change the association's."""
+    form = AssuranceForm(level=_load_association().assurance.value).binds(members.ASSURANCE_BINDING)
+
+    def save() -> LazyMessage:
+        if db.run(members.change_assurance, form.prove(), level=Assurance(form.level.data)):
+            return msg("Assurance level changed. It applies to letters that you send from now on.")
+        return msg("The assurance level is unchanged.")
+
+    return _handle_form(form, save, "settings/assurance.html")
+
+
+@route(bp, "/settings/officer", Permission.association_govern, methods=["GET", "POST"])
+def officer() -> ResponseReturnValue:
+    """Choose who countersigns: the administrator, where that is allowed, or someone to invite."""
+    form = SelfAppointmentForm().binds(members.SELF_APPOINTMENT_BINDING)
+
+    def save() -> LazyMessage:
+        db.run(members.appoint_self_as_officer, form.prove(), title=form.title.data)
+        return msg("You can now countersign letters.")
+
+    obstacle = db.read(members.get_self_appointment_error, current_actor())
+    return _handle_form(form, save, "settings/officer.html", obstacle=obstacle)
+
+
+def _load_association() -> members.AssociationView:
+    return db.read(lambda session, _act: members.get_association(session), current_actor())
+
+
+def _handle_settings_group(form_class: type[SettingsForm], template: str) -> ResponseReturnValue:
+    form = form_class.showing(_load_association())
+
+    def save() -> LazyMessage:
+        db.run(
+            members.update_association_settings, current_actor(), choices=form.choices, shown=form.shown.data
+        )
+        return msg("Settings saved.")
+
+    return _handle_form(form, save, template)
+
+
+def _handle_form(
+    form: Form, save: Callable[[], LazyMessage], template: str, **context: Any
+) -> ResponseReturnValue:
+    """Show *form*. If it was submitted and is valid, call *save* and return to Settings with its message."""
+    problems: tuple[FieldError, ...] = ()
+    if form.validate_on_submit():
+        try:
+            return flash_and_redirect(save(), "members.settings")
+        except PortalError as error:
+            problems = collect_form_errors(form, error)
+    page = render_template(template, form=form, problems=problems, **context)
+    return page, 422 if request.method == "POST" else 200

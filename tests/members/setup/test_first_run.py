@@ -1,0 +1,152 @@
+"""Setting up an empty installation from the one-time link."""
+
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
+from datetime import UTC, datetime, timedelta
+
+import pytest
+import sqlalchemy as sa
+
+from portal import db
+from portal.core.actor import system_actor
+from portal.core.assurance import Assurance
+from portal.core.digest import hash_token
+from portal.core.errors import Forbidden, NotFound, ValidationError
+from portal.core.permissions import Role
+from portal.identity.models import Challenge
+from portal.members import service as members
+from portal.members.setup.defaults import derive_reference_code
+from tests.identity.pages import Browser, small_app
+from tests.members.conftest import ASSOCIATION, PASSWORD, make_person
+
+NOW = datetime.now(UTC)
+SYSTEM = system_actor(NOW)
+VISITOR = replace(SYSTEM, roles=frozenset())
+FIELDS = {
+    "name": "Hana Sato",
+    "email": "hana@jara.example",
+    "password": PASSWORD,
+    "association": "Japan Animation Rights Association",
+    "language": "en",
+    "timezone": "Europe/Paris",
+    "officer_title": "Secretary General",
+}
+ANSWERS = members.SetupAnswers(**FIELDS)
+
+
+def create_link() -> str:
+    return db.run(members.create_setup_link, SYSTEM)
+
+
+def list_staff() -> tuple[members.SeatView, ...]:
+    return db.read(members.list_seats, SYSTEM, member_id=None)
+
+
+def test_one_page_and_a_second_factor_lead_home(sqlite_database, tmp_path):
+    browser = Browser(small_app(tmp_path))
+    assert "not set up yet" in browser.get("/")
+    path = f"/setup/{create_link()}"
+    assert browser.client.get(path).headers["Referrer-Policy"] == "strict-origin"
+    assert "Set up your portal" in browser.get(path)
+    assert "Enter a job title" in browser.post(path, 422, **{**FIELDS, "officer_title": ""})
+
+    second_factor = browser.post(path, **FIELDS)
+    assert browser.where("/settings").startswith("/account/second-factor")
+    assert 'name="password"' not in browser.get(second_factor)
+    assert browser.sets_up_a_second_factor(second_factor) == "/"
+
+    home = browser.get("/")
+    assert ">Send your first letter</a>" in home
+    assert ">Choose who countersigns</a>" not in home
+    association = db.read(members.find_association, SYSTEM)
+    assert (association.code, association.assurance) == ("JARA", Assurance.standard)
+    [seat] = list_staff()
+    assert seat.roles == {Role.administrator, Role.case_manager, Role.officer}
+    assert seat.title == {"en": "Secretary General"}
+    assert "(Europe/Paris)" in browser.get("/account")
+    Browser(browser.client.application).get(path, 404)
+
+
+def test_another_officer_is_invited(sqlite_database):
+    token = create_link()
+    answers = replace(ANSWERS, countersigns=False, officer_name="Ken Baba", officer_email="HANA@jara.example")
+    with pytest.raises(ValidationError) as error:
+        db.run(members.complete_setup, VISITOR, token=token, answers=answers)
+    assert [problem.where for problem in error.value.problems] == ["officer_email"]
+
+    db.run(
+        members.complete_setup, VISITOR, token=token, answers=replace(answers, officer_email="k@jara.example")
+    )
+    [invitation] = db.read(members.list_invitations, SYSTEM, member_id=None)
+    assert (invitation.email, set(invitation.roles)) == ("k@jara.example", {Role.officer})
+    assert Role.officer not in list_staff()[0].granted
+
+
+def test_all_errors_are_reported_together_and_nothing_is_created(sqlite_database):
+    answers = members.SetupAnswers("a\u202eb", "nobody", "short", " ", "xx", "Asia/Atlantis")
+    with pytest.raises(ValidationError) as error:
+        db.run(members.complete_setup, VISITOR, token=create_link(), answers=answers)
+    assert {problem.where for problem in error.value.problems} == set(FIELDS)
+    assert db.read(members.needs_setup, SYSTEM)
+
+
+def test_the_link_is_hashed_expires_and_comes_only_from_the_command_line(sqlite_database):
+    token = create_link()
+    assert db.read(
+        lambda session, _act: session.scalar(sa.select(Challenge.token_hash)), SYSTEM
+    ) == hash_token(token)
+    for act, given in ((VISITOR, "x" * 43), (replace(VISITOR, at=NOW + timedelta(hours=24)), token)):
+        with pytest.raises(NotFound):
+            db.read(members.check_setup_link, act, token=given)
+        with pytest.raises(NotFound):
+            db.run(members.complete_setup, act, token=given, answers=ANSWERS)
+    with pytest.raises(Forbidden):
+        db.run(members.create_setup_link, VISITOR)
+
+
+@pytest.mark.parametrize("existing", ["administrator", "association"])
+def test_the_link_dies_once_the_installation_is_in_use(sqlite_database, existing):
+    token = create_link()
+    if existing == "association":
+        db.run(members.set_association, SYSTEM, **ASSOCIATION)
+    else:
+        db.run(
+            members.add_seat, SYSTEM, person_id=make_person().id, member_id=None, roles=[Role.administrator]
+        )
+    assert create_link() is None
+    with pytest.raises(NotFound):
+        db.read(members.check_setup_link, VISITOR, token=token)
+    with pytest.raises(NotFound):
+        db.run(members.complete_setup, VISITOR, token=token, answers=ANSWERS)
+
+
+def test_concurrent_submissions_create_one_administrator(database):
+    def submit(token: str) -> bool:
+        answers = replace(ANSWERS, email=f"{hash_token(token)[:8]}@jara.example")
+        try:
+            db.run(members.complete_setup, VISITOR, token=token, answers=answers)
+        except NotFound:
+            return False
+        return True
+
+    first, second = create_link(), create_link()
+    with ThreadPoolExecutor(3) as pool:
+        assert sum(pool.map(submit, [first, second, first])) == 1
+    assert len(list_staff()) == 1
+
+
+@pytest.mark.parametrize(
+    ("name", "email", "code"),
+    [
+        ("The Association of Japanese Animations", "a@b.example", "AJA"),
+        ("Writers’ Guild, Inc.", "a@b.example", "WG"),
+        ("Société des Éditeurs", "a@b.example", "SDE"),
+        ("一般社団法人架空協会（ＣＯＤＡ）", "a@b.example", "CODA"),
+        ("Publishers", "a@b.example", "PUBL"),
+        ("架空協会", "a@kakuu-kyokai.example", "KAKUU"),
+        ("架空協会", "a@gmail.example", "REF"),
+        ("3 X", "a@9.example", "REF"),
+    ],
+)
+def test_reference_code(name, email, code):
+    assert derive_reference_code(name, email) == code
