@@ -14,7 +14,9 @@ from portal.letters.issuance.signer_preview import render_signer_preview
 from portal.letters.views.base import bp, current_installation
 from portal.signoffs import service as signoffs
 from portal.signoffs.dto import RoundView
-from portal.web.access import route
+from portal.signoffs.requests.service import LinkView
+from portal.signoffs.views.links import with_link
+from portal.web.access import public, route
 from portal.web.context import current_actor
 
 
@@ -22,6 +24,13 @@ from portal.web.context import current_actor
 def signer_preview(round_id: str) -> ResponseReturnValue:
     """Download the letter's text as a PDF, without signatories or works."""
     return _send_preview(db.read(signoffs.get_round, current_actor(), round_id=round_id))
+
+
+@public(bp, "/sign/<token>/preview.pdf")
+@with_link
+def link_preview(opened: LinkView, _token: str) -> ResponseReturnValue:
+    """Download the same PDF with a personal link."""
+    return _send_preview(opened.round)
 
 
 def _send_preview(view: RoundView) -> ResponseReturnValue:

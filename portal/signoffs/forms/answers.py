@@ -23,6 +23,7 @@ from portal.core.permissions import Permission
 from portal.signoffs.models import CloseCode, Decision, RoundState, Visibility
 from portal.signoffs.receipts.document import DisplayedDigests, build_signoff_binding
 from portal.signoffs.receipts.labels import ANSWER_LABELS
+from portal.signoffs.requests.grants import MAX_TITLE
 from portal.web.forms import Form, StepUpForm, validate_year
 
 DECISION_LABELS: Final[Mapping[Decision, tuple[LazyMessage, str]]] = {
@@ -50,7 +51,6 @@ VISIBILITY_LABELS: Final[Mapping[Visibility, LazyMessage]] = {
 LIKE_NAMING: Final = "same"
 """The default listing choice: works are shown wherever the member's name is."""
 _LISTING_BY_NAMING: Final = {"public": "public", "addressee": "addressee", "unnamed": "withheld"}
-MAX_TITLE: Final = 200
 
 
 class SignoffForm(StepUpForm):
@@ -126,6 +126,10 @@ class SignoffForm(StepUpForm):
         self.decision.data, self.reason.data = content["decision"], content["reason"]
         self.section.data, self.reservation.data = objection.get("section_id"), objection.get("text", "")
         self.fill_consents(content["consents"])
+
+    def require_title(self) -> None:
+        """Have the browser ask for the job title, on pages that show the field."""
+        self.title.flags.required = True
 
     def preselect(self, consents: Mapping[str, Any] | None = None) -> None:
         """Select an approval, with the member's earlier *consents* or the defaults."""

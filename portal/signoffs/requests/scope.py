@@ -23,7 +23,7 @@ LINK_ENDPOINT_PREFIX: Final = "signoffs.link"
 _ENDPOINTS: Final[Mapping[str, str]] = {
     "signoffs": (
         "show sign withdraw lift object_to receipt receipt_json receipt_proof receipt_paper proof_json "
-        "works confirm_works request_works change_signer comment"
+        "upload_works confirm_works request_works delegate comment"
     ),
     "works": (
         "show template files export own_work submitted_work own_changes upload paste preview read_again "

@@ -2,11 +2,15 @@
 
 from __future__ import annotations
 
+from typing import Any
+
 from flask import redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
+from sqlalchemy.orm import Session
 
 from portal import db
 from portal.core.actor import Actor
+from portal.core.assurance import Assurance
 from portal.core.errors import FieldError, NotFound, PortalError, StaleDataError
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.ids import new_id
@@ -20,13 +24,17 @@ from portal.signoffs.answers import participation
 from portal.signoffs.answers.coalition_preview import preview_coalition_paragraph
 from portal.signoffs.answers.page_context import build_signoff_page_context
 from portal.signoffs.answers.service import RESERVATION_CHANGED_MESSAGE
+from portal.signoffs.dto import ReceiptView, RoundView
 from portal.signoffs.forms.answers import LiftReservationForm, SignoffForm, WithdrawSignoffForm
+from portal.signoffs.forms.links import ColleagueForm
 from portal.signoffs.preconditions import (
     STALE_CONTENT_MESSAGES,
     WITHDRAWAL_CHANGED_MESSAGE,
     get_current_digests,
     get_withdrawal_effect,
 )
+from portal.signoffs.requests import service as requests
+from portal.signoffs.rounds.frame import get_assurance
 from portal.signoffs.views.base import (
     bp,
     merge_form_errors,
@@ -39,39 +47,52 @@ from portal.web.context import current_actor, current_language
 from portal.web.responses import flash_and_redirect
 from portal.works import service as works
 
+_UNSEEN_LIST_MESSAGE = msg(
+    "Your company has submitted a list of works. Check it below, then send your answer."
+)
+
 
 @route(bp, "/rounds/<round_id>/sign", Permission.round_read, methods=("GET", "POST"))
 def sign(round_id: str) -> ResponseReturnValue:
     """Show the sign-off page, and prepare or submit the member's answer."""
     act, form = current_actor(), SignoffForm().binds(round_id)
-    problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
-        try:
-            if request.form.get("do") == "prepare":
-                db.run(service.prepare_answer, act, round_id=round_id, **form.answer())
-                sentence = msg("The answer is prepared; your company’s signatories are told.")
-                return flash_and_redirect(sentence, "signoffs.sign", round_id=round_id)
-            receipt_ = db.run(
-                service.submit_signoff,
-                form.prove(),
-                round_id=round_id,
-                key=form.key.data or "",
-                **form.answer(),
-            )
-            return redirect_to_receipt(receipt_.signoff.id)
-        except NotFound:
-            raise
-        except PortalError as error:
-            problems = to_form_errors(error)
-            if isinstance(error, StaleDataError):
-                form.key.data = None  # The next submission is a new answer and needs a new key.
-    return render_sign_page(act, round_id, form, problems)
+        return process_answer(act, round_id, form)
+    return _render_sign_page(act, round_id, form, ())
 
 
-def redirect_to_receipt(signoff_id: str) -> ResponseReturnValue:
-    """Confirm that an answer was recorded and show its receipt."""
+def process_answer(act: Actor, round_id: str, form: SignoffForm) -> ResponseReturnValue:
+    """Prepare or record the answer in a validated form. If that fails, show the page with the errors."""
+    try:
+        if request.form.get("do") == "prepare":
+            db.run(service.prepare_answer, act, round_id=round_id, **form.answer())
+            sentence = msg("The answer is prepared; your company’s signatories are told.")
+            return flash_and_redirect(sentence, "signoffs.sign", round_id=round_id)
+        receipt = db.run(
+            _declare_and_submit,
+            form.prove(),
+            round_id=round_id,
+            title=form.title.data or "",
+            key=form.key.data or "",
+            **form.answer(),
+        )
+    except NotFound:
+        raise
+    except PortalError as error:
+        problems = to_form_errors(error)
+        if isinstance(error, StaleDataError):
+            form.key.data = None  # The next submission is a new answer and needs a new key.
+        return _render_sign_page(act, round_id, form, problems)
     message = msg("Your answer has been recorded. This is your receipt.")
-    return flash_and_redirect(message, "signoffs.receipt", signoff_id=signoff_id)
+    return flash_and_redirect(message, "signoffs.receipt", signoff_id=receipt.signoff.id)
+
+
+def _declare_and_submit(
+    session: Session, act: Actor, *, round_id: str, title: str, **answer: Any
+) -> ReceiptView:
+    """Record an answer, together with the job title of a signer who acts under a signature request."""
+    requests.declare_authority(session, act, round_id=round_id, title=title)
+    return service.submit_signoff(session, act, round_id=round_id, **answer)
 
 
 def choose_text_language(document: Document) -> str:
@@ -82,7 +103,7 @@ def choose_text_language(document: Document) -> str:
     )
 
 
-def render_sign_page(
+def _render_sign_page(
     act: Actor, round_id: str, form: SignoffForm, problems: tuple[FieldError, ...]
 ) -> ResponseReturnValue:
     """Render the sign-off page with any errors, including one for content that has changed."""
@@ -108,12 +129,22 @@ def render_sign_page(
         shown=digests,
         signed=signed,
     )
+    signature_request = db.read(requests.list_requests, act, round_id=round_id).get(ballot.line.member_id)
+    form.require_title()
     if request.method == "GET":
+        form.title.data = signature_request.title if signature_request else ""
         form.preselect(context.last_consents)
         if context.prepared is not None:
             form.fill(context.prepared.content)
     now = {name: digest or "" for name, digest in digests.as_json().items()}
-    stale_errors = refresh_digest_fields(form, now, STALE_CONTENT_MESSAGES)
+    stale_messages = STALE_CONTENT_MESSAGES
+    if not form.submission.data and submission is not None:
+        # A personal link does not show the list, so it may be unseen rather than changed.
+        stale_messages = {**stale_messages, "submission": _UNSEEN_LIST_MESSAGE}
+        problems = tuple(
+            error for error in problems if error.sentence != STALE_CONTENT_MESSAGES["submission"]
+        )
+    stale_errors = refresh_digest_fields(form, now, stale_messages)
     problems = merge_form_errors(stale_errors, problems)
     form.key.data = form.key.data or new_id()
     page = render_template(
@@ -122,8 +153,9 @@ def render_sign_page(
         round=view,
         document=revision.document,
         code=code,
-        signature_request=None,
-        asks_title=False,
+        signature_request=signature_request,
+        asks_title=act.grant is not None,
+        delegates=can_delegate(act, view),
         submission=submission,
         listed=_count_works_by_listing(act, submission.id) if submission else (),
         form=form,
@@ -142,6 +174,60 @@ def _count_works_by_listing(act: Actor, submission_id: str) -> list[tuple[LazyMe
     """Return the number of works in the submission for each listing choice, with its label."""
     counts = db.read(lambda session, _act: works.count_works_by_consent(session, submission_id), act)
     return [(works.LISTING_LABELS[listing], number) for listing, number in counts.items()]
+
+
+def can_delegate(act: Actor, view: RoundView) -> bool:
+    """Return True if the actor can send a colleague a link. At Strict assurance, colleagues are invited."""
+    return act.may(Permission.signoff_place) and get_assurance(view.frame) is Assurance.standard
+
+
+@route(bp, "/rounds/<round_id>/delegate", Permission.signoff_place, methods=("GET", "POST"))
+def delegate(round_id: str) -> ResponseReturnValue:
+    """Ask a colleague to sign instead."""
+    return _ask_colleague(round_id, for_works=False)
+
+
+@route(bp, "/rounds/<round_id>/works/request", Permission.signoff_place, methods=("GET", "POST"))
+def request_works(round_id: str) -> ResponseReturnValue:
+    """Ask a colleague to upload the works list."""
+    return _ask_colleague(round_id, for_works=True)
+
+
+def _ask_colleague(round_id: str, *, for_works: bool) -> ResponseReturnValue:
+    act, form = current_actor(), ColleagueForm()
+    view = db.read(service.get_round, act, round_id=round_id)
+    if not can_delegate(act, view):
+        return redirect(url_for("signoffs.sign", round_id=round_id, _anchor="delegate"), 303)
+    problems: tuple[FieldError, ...] = ()
+    sent = None
+    if form.validate_on_submit():
+        member_id = act.member_id or ""
+        current = db.read(requests.list_requests, act, round_id=round_id).get(member_id)
+        try:
+            sent = db.run(
+                requests.request_works if for_works else requests.request_signature,
+                act,
+                round_id=round_id,
+                member_id=member_id,
+                name=form.name.data or "",
+                email=form.email.data or "",
+                language=current.language if current else act.language,
+            )
+        except PortalError as error:
+            problems = to_form_errors(error)
+    if sent is not None and for_works:
+        message = msg("We have asked %(name)s to upload the list. Sign once it is there.", name=sent.name)
+        return flash_and_redirect(message, "signoffs.sign", round_id=round_id)
+    # No redirect after passing on the signature: that ends a code session, which could open no further page.
+    page = render_template(
+        "signoffs/sign_delegate.html",
+        round=view,
+        form=form,
+        problems=problems,
+        for_works=for_works,
+        sent=sent,
+    )
+    return page, 422 if problems or form.errors else 200
 
 
 @route(bp, "/rounds/<round_id>/comment", Permission.comment_write, methods=("POST",))

@@ -28,7 +28,12 @@ def receipt(signoff_id: str) -> ResponseReturnValue:
     round_ = db.read(service.get_round, act, round_id=view.signoff.round_id)
     proof = db.read(service.get_log_proof_text, act, signoff_id=signoff_id)
     return render_template(
-        "signoffs/receipt.html", receipt=view, round=round_, proof=proof, factors=RECEIPT_FACTOR_LABELS
+        "signoffs/receipt.html",
+        receipt=view,
+        round=round_,
+        proof=proof,
+        act=act,
+        factors=RECEIPT_FACTOR_LABELS,
     )
 
 

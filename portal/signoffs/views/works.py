@@ -14,6 +14,7 @@ from portal.signoffs import service
 from portal.signoffs.answers import participation
 from portal.signoffs.preconditions import require_open
 from portal.signoffs.rounds.frame import has_schedule
+from portal.signoffs.views.answers import can_delegate
 from portal.signoffs.views.base import bp
 from portal.web.access import route
 from portal.web.context import current_actor
@@ -48,7 +49,13 @@ def upload_works(round_id: str) -> ResponseReturnValue:
             return start_import(act, view.campaign_id, get_upload_name(upload), upload.read(MAX_BYTES + 1))
         except ReadError as error:
             problems = (FieldError("file", error.sentence),)
-    page = render_template("signoffs/sign_works.html", round=view, form=form, problems=problems)
+    page = render_template(
+        "signoffs/sign_works.html",
+        round=view,
+        form=form,
+        problems=problems,
+        delegates=can_delegate(act, view),
+    )
     return page, 422 if problems or form.errors else 200
 
 

@@ -1,0 +1,177 @@
+"""Signing from the email: the pages under a personal link."""
+
+import io
+import re
+
+import pytest
+import sqlalchemy as sa
+
+from portal import db
+from portal.campaigns import service as campaigns
+from portal.core.actor import system_actor
+from portal.members import service as members
+from portal.notifications import mailer
+from portal.signoffs import service as signoffs
+from portal.signoffs.requests import service as requests
+from portal.works import service as works
+from portal.works.service import get_latest_submission
+from tests.faults.clients import hidden_fields
+from tests.signoffs.views import test_voting
+from tests.signoffs.views.test_signing_page import get_answer, read_defaults, set_invited
+from tests.signoffs.views.test_voting import SIGN, open_vote
+
+site = test_voting.site  # the fixture
+EMAIL = "counsel@company.example"
+
+
+def read_secrets(template, email=EMAIL):
+    message = db.Base.metadata.tables["message"].c
+    query = sa.select(message.secret).where(message.template == template, message.recipient == email)
+    with db.get_database().readers() as session:
+        return [mailer.get_mailer().decrypt(secret) for secret in session.scalars(query.order_by(message.id))]
+
+
+class Signer:
+    """A browser that has only the emailed link."""
+
+    def __init__(self, site, email=EMAIL, template="signoffs/request"):
+        self.email, self.client = email, site.app.test_client()
+        self.path = re.search(r"/sign/[\w-]+", str(read_secrets(template, email)[-1]))[0]
+
+    def start(self, status=200, **answer):
+        """Press "Approve and sign" and return the next page."""
+        fields = read_defaults(self.client.get(self.path).text) | {"title": "General Counsel", "task": ""}
+        response = self.client.post(self.path, data=fields | answer)
+        assert response.status_code == status, response.text[:4000]
+        return response.text
+
+    def confirm(self, page, code=None, **more):
+        """Enter the latest code, or *code*, and follow redirects."""
+        code = code or read_secrets("signoffs/code", self.email)[-1]["code"]
+        data = hidden_fields(page) | {"email_code": code} | more
+        return self.client.post(f"{self.path}/code", data=data, follow_redirects=True)
+
+    def send(self, page, path, **fields):
+        return self.client.post(path, data=read_defaults(page.text) | fields, follow_redirects=True)
+
+
+def ask(site, round_id):
+    db.run(
+        requests.request_signature, site.stage.staff, round_id=round_id, member_id=site.stage.member_ids[0],
+        name="Aoki Ren", email=EMAIL, language="en", message="Thank you for your help.",
+    )  # fmt: skip
+    return Signer(site)
+
+
+@pytest.fixture
+def round_id(site, monkeypatch):
+    """Open a vote at Standard assurance in which the first member is only invited and has no works."""
+    monkeypatch.setattr(works, "get_latest_submission", get_latest_submission)  # The stage fakes it.
+    system = system_actor(site.stage.staff.at)
+    old = db.read(lambda session, _act: members.get_association(session), system)
+    db.run(
+        members.set_association, system, names=old.names, code=old.code, address=old.address,
+        contact=old.contact, choices={"assurance": "standard"},
+    )  # fmt: skip
+    opened = open_vote(site, visibility="names")
+    set_invited(site)
+    return opened
+
+
+def test_link_then_code_then_receipt_and_a_wrong_code_keeps_the_answer(site, round_id):
+    signer = ask(site, round_id)
+    assert "Enter your job title." in signer.start(422, title=" ")
+    assert not read_secrets("signoffs/code")
+    wrong = signer.confirm(signer.start(naming="unnamed", corrections=""), "no code")
+    assert wrong.status_code == 422
+    assert get_answer(site, round_id) is None
+    assert read_defaults(signer.confirm(wrong.text, do="change").text)["naming"] == "unnamed"
+    receipt = signer.confirm(wrong.text)
+    assert "This is your receipt." in receipt.text
+    assert "General Counsel" in receipt.text
+    assert get_answer(site, round_id).consents.as_json() == {
+        "text": True, "mandate": True, "naming": "unnamed", "listing": "withheld", "corrections": False,
+    }  # fmt: skip
+    page = signer.client.get(signer.path, follow_redirects=True).text
+    for text in (receipt.text, page):
+        for link in set(re.findall(r'href="(/[^"#]*)', text.partition("<main")[2].partition("</main")[0])):
+            assert signer.client.get(link).status_code == 200, link
+
+
+def test_the_link_alone_shows_the_letter_and_no_answers(site, round_id):
+    for n in range(2):
+        site.post(site.member(n), f"/rounds/{round_id}/sign", **{**SIGN, "naming": ("unnamed", "public")[n]})
+    signer = ask(site, round_id)
+    response = signer.client.get(signer.path)
+    assert response.headers["Referrer-Policy"] == "strict-origin"
+    assert "Thank you for your help." in response.text
+    assert read_defaults(response.text)["naming"] == "public"
+    for secret in ("Company 1", "/signoffs/", EMAIL, "Members that have approved"):
+        assert secret not in response.text
+    assert signer.client.get(f"{signer.path}/code").location == signer.path
+    assert signer.client.get(f"{signer.path}/preview.pdf").data.startswith(b"%PDF")
+    assert not read_secrets("signoffs/code")
+
+
+def test_the_code_does_not_sign_content_that_was_not_shown(site, round_id):
+    signer = ask(site, round_id)
+    page = signer.start()
+    assert "The text is not the one" in signer.confirm(page, revision="sha256:other").text
+    me = site.member(0)
+    preview = site.post(me, f"/rounds/{round_id}/works", file=(io.BytesIO(b"Title\nMoon"), "works.csv"))
+    site.post(me, f"/rounds/{round_id}/works/confirm", page=preview.location)
+    review = signer.confirm(page)
+    assert "Your company has submitted a list of works." in review.text
+    assert get_answer(site, round_id) is None
+    signer.send(review, f"/rounds/{round_id}/sign", title="Counsel")
+    assert get_answer(site, round_id).works == 1
+
+
+def test_a_signer_uploads_works_and_signs_with_one_code(site, round_id):
+    signer, vote = ask(site, round_id), f"/rounds/{round_id}"
+    page = signer.confirm(signer.start(task="works", title=""))
+    page = signer.send(page, f"{vote}/works", file=(io.BytesIO(b"Title\nMoon\nSun"), "works.csv"))
+    page = signer.send(page, f"{vote}/works/confirm")
+    assert "This is your receipt." in signer.send(page, f"{vote}/sign", title="Counsel").text
+    assert get_answer(site, round_id).works == 2
+    assert len(read_secrets("signoffs/code")) == 1
+
+
+def test_a_signer_passes_the_list_and_the_signature_on(site, round_id):
+    signer, vote = ask(site, round_id), f"/rounds/{round_id}"
+    page = signer.confirm(signer.start(task="delegate"))
+    signer.send(page, f"{vote}/works/request", name="Mori Yui", email="rights@company.example")
+    clerk = Signer(site, "rights@company.example", "signoffs/works_request")
+    assert "Approve and sign" not in clerk.client.get(clerk.path).text
+    assert "cannot sign" in clerk.start(422)
+    assert "Your list of works" in clerk.confirm(clerk.start(task="works")).text
+    assert (
+        "Request sent"
+        in signer.send(page, f"{vote}/delegate", name="Oda Jun", email="ceo@company.example").text
+    )
+    revoked = signer.client.get(signer.path)
+    assert revoked.status_code == 404
+    assert "Ask the association to send you a new link." in revoked.text
+    successor = Signer(site, "ceo@company.example")
+    assert "This is your receipt." in successor.confirm(successor.start()).text
+
+
+def test_a_returning_signer_sees_the_changes_first_and_can_comment(site, round_id):
+    db.run(signoffs.cancel_round, site.stage.staff, round_id=round_id, reason="A clearer text.")
+    site.stage.publish(change=lambda _code, text: text.replace("Company", "Newcomer"))
+    db.run(lambda s, act: campaigns.ensure_joined(s, act, site.stage.campaign_id, site.stage.member_ids[0]), site.stage.staff)  # fmt: skip
+    signer = ask(site, open_vote(site))
+    page = signer.client.get(signer.path).text
+    assert page.index("<ins>Newcomer</ins>") < page.index("The full letter")
+    comments = signer.confirm(signer.start(task="comment"))
+    assert comments.request.path.startswith("/revisions/")
+    assert comments.status_code == 200
+
+
+def test_at_strict_the_link_leads_to_signing_in(site):
+    signer = ask(site, open_vote(site))
+    page = signer.client.get(signer.path).text
+    assert "Set up your account" in page
+    assert "Approve and sign" not in page
+    assert "Six-digit code" not in signer.start(task="works")
+    assert not read_secrets("signoffs/code")
