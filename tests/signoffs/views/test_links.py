@@ -34,9 +34,9 @@ def read_secrets(template, email=EMAIL):
 class Signer:
     """A browser that has only the emailed link."""
 
-    def __init__(self, site, email=EMAIL, template="signoffs/request"):
+    def __init__(self, site, email=EMAIL):
         self.email, self.client = email, site.app.test_client()
-        self.path = re.search(r"/sign/[\w-]+", str(read_secrets(template, email)[-1]))[0]
+        self.path = re.search(r"/sign/[\w-]+", str(read_secrets("signoffs/request", email)[-1]))[0]
 
     def start(self, status=200, **answer):
         """Press "Approve and sign" and return the next page."""
@@ -141,7 +141,7 @@ def test_a_signer_passes_the_list_and_the_signature_on(site, round_id):
     signer, vote = ask(site, round_id), f"/rounds/{round_id}"
     page = signer.confirm(signer.start(task="delegate"))
     signer.send(page, f"{vote}/works/request", name="Mori Yui", email="rights@company.example")
-    clerk = Signer(site, "rights@company.example", "signoffs/works_request")
+    clerk = Signer(site, "rights@company.example")
     assert "Approve and sign" not in clerk.client.get(clerk.path).text
     assert "cannot sign" in clerk.start(422)
     assert "Your list of works" in clerk.confirm(clerk.start(task="works")).text
