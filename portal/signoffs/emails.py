@@ -125,13 +125,18 @@ def _build_recipient_context(seat: members.SeatView | members.Recipient, round_:
     }
 
 
+def list_addressees(round_: RoundView) -> list[dict[str, str] | str]:
+    """Return the addressee's names by language, followed by each further recipient."""
+    addressee = round_.frame["addressee"]
+    return [dict(addressee["names"]), *addressee.get("recipients", ())]
+
+
 def build_round_context(round_: RoundView) -> dict[str, Any]:
     """Return what every email about a round says: who asks, the letter, its addressees and the deadline."""
-    addressee = round_.frame["addressee"]
     return {
         "association_names": dict(round_.frame["association"]["names"]),
         "subject": dict(round_.subject),
-        "addressees": [dict(addressee["names"]), *addressee.get("recipients", ())],
+        "addressees": list_addressees(round_),
         "round_id": round_.id,
         "campaign_id": round_.campaign_id,
         "letter_id": round_.letter_id,

@@ -4,12 +4,14 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
+from portal.campaigns import service as campaigns
 from portal.core.errors import Conflict, Forbidden, NotFound, StaleDataError, ValidationError
 from portal.core.permissions import Role
 from portal.drafting import service as drafting
 from portal.drafting.models import RevisionKind
 from portal.drafting.service import StaleTextError
 from portal.drafting.text.redline import DiffKind
+from portal.notifications import delivery, mailer
 from tests.conftest import make_act
 from tests.signoffs.stage import AT, DUE, EXAMPLE, LATER, build_scenario
 
@@ -78,6 +80,22 @@ def test_publishing_makes_an_immutable_numbered_revision(stage):
     assert again == view
     with pytest.raises(sa.exc.DBAPIError, match="append-only"), db.transaction() as session:
         session.execute(sa.text("UPDATE revision SET note = 'x'"))
+
+
+def test_publishing_emails_the_members_that_take_part(stage):
+    leaver = stage.signatories[stage.member_ids[0]]
+    db.run(campaigns.end_participation, leaver, campaign_id=stage.campaign_id, member_id=leaver.member_id)
+    view = stage.publish("Deadline moved.", lambda code, text: text.replace(DUE, LATER))
+    messages = db.Base.metadata.tables["message"]
+    with db.transaction() as session:
+        contexts = session.scalars(
+            sa.select(messages.c.context).where(messages.c.key.contains(view.id))
+        ).all()
+    assert {context["member"]["en"] for context in contexts} == {"Company 1, Inc."}
+    subject, text = delivery.render_email("drafting/published", "en", contexts[0], mailer.get_mailer())
+    assert subject.startswith("Revised draft for your comments: ")
+    assert "> Deadline moved." in text
+    assert f"/revisions/{view.id}\n" in text
 
 
 def test_a_paragraph_keeps_its_id_while_others_come_and_go(stage):

@@ -101,6 +101,26 @@ def test_both_parts_say_who_asks_for_what_and_by_when(compose):
     assert message["Reply-To"] == BRANDING.contact
 
 
+REQUEST = {
+    "association": BRANDING.names,
+    "addressees": [{"en": "Fable AI, Inc."}],
+    "message": "Dear Aya,\nwe discussed this on Monday. See https://example.org/minutes for the minutes.",
+    "sender": "Sakura Kumono",
+    "for_works": False,
+    "collects_works": False,
+    "reminder": False,
+    "needs_sign_in": False,
+    "path": "/sign/token",
+}
+
+
+@pytest.mark.parametrize("variant", ["reminder", "for_works", "collects_works", "needs_sign_in"])
+def test_a_signature_request_has_only_the_personal_link(compose, variant):
+    message = compose("signoffs/request", **{**REQUEST, variant: True})
+    assert get_links(message) == [f"{BASE_URL}/sign/token"]
+    assert "Requested by: Sakura Kumono\n\n> Dear Aya," in get_body(message)
+
+
 def test_japanese_mail_follows_business_form(compose):
     message = compose(language="ja")
     text = get_body(message)

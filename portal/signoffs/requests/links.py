@@ -22,7 +22,7 @@ from portal.identity import service as identity
 from portal.members import service as members
 from portal.members.invitations import signers
 from portal.notifications import outbox
-from portal.signoffs import tally
+from portal.signoffs import emails, tally
 from portal.signoffs.dto import RoundView
 from portal.signoffs.models import RollEntry, Round
 from portal.signoffs.receipts.document import format_evidence_time
@@ -129,7 +129,7 @@ def send_link(
             "reader": row.name,
             "member": get_member_names(session, row),
             "association": dict(view.frame["association"]["names"]),
-            "addressee": dict(view.frame["addressee"]["names"]),
+            "addressees": emails.list_addressees(view),
             "subject": dict(view.subject),
             "deadline": format_evidence_time(view.deadline),
             "message": row.message,
