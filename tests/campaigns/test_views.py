@@ -25,6 +25,7 @@ def test_staff_set_up_and_ask_and_a_member_joins(app):
     )  # fmt: skip
     assert made.status_code == 303
     home = made.headers["Location"].removesuffix("/invite")
+    assert " required" not in staff.get(f"{home}/invite").text  # The browser must allow any subset.
     assert submit(staff, f"{home}/invite").status_code == 422
     assert submit(staff, f"{home}/invite", members=[house.one.member_id]).status_code == 303
     assert "Fable Systems Inc." in shown(staff.get(home))

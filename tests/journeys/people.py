@@ -164,7 +164,7 @@ class Person:
         self.fills("Your name", self.name)
         self.fills("Choose a password", self.password)
         self.clicks("Accept the invitation")
-        self.sees("Welcome. Your seat is ready.", "Set up a second factor")
+        self.sees("Invitation accepted.", "Set up a second factor")
         self.sets_up_an_app()
 
     def downloads(self, label: str, panel: str, folder: Path) -> Path:

@@ -131,7 +131,7 @@ def the_officer_accepts_from_the_mail(makoto: Person) -> None:
 
 def staff_enters_a_new_member(sakura: Person) -> None:
     sakura.clicks("Members")
-    sakura.clicks("Enter a member")
+    sakura.clicks("Add member")
     sakura.fills("Legal name in Latin letters", "Takahashi Eizo Inc.")
     sakura.fills("Legal name in Japanese", "髙橋映像株式会社")
     sakura.fills("Reading (katakana)", "タカハシエイゾウ")

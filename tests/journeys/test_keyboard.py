@@ -74,7 +74,7 @@ def she_accepts(naoko: KeyboardUser, link: str) -> None:
     naoko.is_told_first_what_is_wrong()
     naoko.types("Choose a password", PASSWORD)
     naoko.presses("Accept the invitation")
-    naoko.sees("Welcome. Your seat is ready.", "Set up a second factor")
+    naoko.sees("Invitation accepted.", "Set up a second factor")
     secret = naoko.page.locator("code.secret").inner_text().replace("-", "")
     naoko.types("The 6 digits that the app shows", "000 000")
     naoko.presses("Confirm and go on")

@@ -194,12 +194,12 @@ def she_enters_and_invites(sakura: Person, rows: list[dict[str, str]], folder: P
     table = folder / "members.csv"
     table.write_bytes(as_csv(rows))
     sakura.clicks("Members")
-    sakura.clicks("Import a table")
-    sakura.gives_the_file("Members table (CSV)", table)
+    sakura.clicks("Import members")
+    sakura.gives_the_file("Members table (CSV, XLSX)", table)
     sakura.clicks("Look at the table")
     sakura.clicks("Enter these members")
     sakura.sees("36 members")
-    sakura.clicks("Invite many")
+    sakura.clicks("Bulk invite")
     sakura.page.locator("#lines").fill(
         "\n".join(
             f"{row['slug']}, {row['contact_email']}, {row['name_ja']} 法務担当, General Counsel"

@@ -67,7 +67,7 @@ def test_the_invited_comes_in_and_comes_again(company: SsoWorld, somebody: Perso
     somebody.opens(f"/invitation/{TOKEN}")
     somebody.clicks("Accept with your account at Mizuki")
     signs_in_there(somebody, "aya")
-    somebody.sees("Welcome. Your seat is ready.")
+    somebody.sees("Invitation accepted.")
     is_in_as(somebody, "aya@mizuki.example")
     signs_out(somebody)
     somebody.page.context.clear_cookies(domain="localhost", name=re.compile("^_(session|interaction)"))

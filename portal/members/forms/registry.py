@@ -99,7 +99,7 @@ class MemberForm(Form):
 class MemberImportForm(Form):
     """Upload of a members CSV file for preview."""
 
-    file = FileField(_l("Members table (CSV)"), [FileRequired(_l("Choose a file."))])
+    file = FileField(_l("Members table (CSV, XLSX)"), [FileRequired(_l("Choose a file."))])
 
 
 class ConfirmMemberImportForm(Form):

@@ -106,4 +106,4 @@ def _accept(act: Actor, token: str, form: AcceptInvitationForm) -> ResponseRetur
             return flash_and_redirect(error.sentence, "desk.home")
     if target := validate_local_path(request.args.get("next")):
         return redirect(target, 303)
-    return flash_and_redirect(msg("Welcome. Your seat is ready."), "desk.home")
+    return flash_and_redirect(msg("Invitation accepted."), "desk.home")

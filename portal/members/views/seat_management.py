@@ -17,7 +17,7 @@ from portal.core.errors import (
     ValidationError,
 )
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.core.permissions import Permission
+from portal.core.permissions import Permission, Role
 from portal.members import service as members
 from portal.members.authority_rules import BINDING_ROLES
 from portal.members.forms.registry import ChooseSeatForm, EndSeatForm, HandOverForm, InviteForm, SeatForm
@@ -50,6 +50,14 @@ def invite_staff() -> ResponseReturnValue:
     return _invite(None)
 
 
+def _suggest_roles(member_id: str | None) -> list[str]:
+    """Return the roles to preselect: signatory, if the member does not have one yet."""
+    if member_id is None:
+        return []
+    seats = db.read(members.list_seats, current_actor(), member_id=member_id)
+    return [] if any(Role.signatory in seat.granted for seat in seats) else [Role.signatory.value]
+
+
 def _invite(member_id: str | None) -> ResponseReturnValue:
     act = current_actor()
     member = db.read(members.get_member, act, member_id=member_id) if member_id else None
@@ -59,7 +67,7 @@ def _invite(member_id: str | None) -> ResponseReturnValue:
     )
     form = InviteForm(
         language=chosen.language if chosen else get_default_mail_language(),
-        roles=request.args.getlist("role"),
+        roles=request.args.getlist("role") or _suggest_roles(member_id),
         email=chosen.email if chosen else "",
         name=chosen.person_name if chosen else "",
     ).binds("invite", member_id)

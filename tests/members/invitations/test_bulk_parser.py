@@ -15,6 +15,12 @@ from portal.members.invitations.bulk_parser import (
 from tests.works.workbooks import build_xlsx
 
 
+def test_an_unquoted_company_name_may_contain_commas():
+    [row], _ = read_invitation_lines("Botan Pictures Co., Ltd., gc@botan.example, Baba Ken, General Counsel")
+    assert (row.member, row.email, row.name) == ("Botan Pictures Co., Ltd.", "gc@botan.example", "Baba Ken")
+    assert (row.authority, row.problems) == ("General Counsel", ())
+
+
 def test_lines_without_headings():
     text = "code, e-mail, name\nmizuki, aya@mizuki.example, 水城 彩, General Counsel\n\nkumo\tlegal@kumo.example\n"
     rows, problems = read_invitation_lines(text)
