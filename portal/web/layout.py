@@ -64,7 +64,8 @@ _SECTIONS: tuple[tuple[str | None, tuple[str, ...]], ...] = (
     ("members.settings", (
         "members.association", "members.edit_association", "members.new_association_provider",
         "members.invite_staff", "members.assurance", "members.officer", "members.reminder_settings",
-        "members.signing_rules", "letters.head", "desk.periods", "notifications.", "api.",
+        "members.settings", "members.signing_rules", "letters.head", "desk.periods",
+        "notifications.", "api.",
     )),
     ("members.index", ("members.", "desk.merge", "desk.erase")),
     ("campaigns.index", (
