@@ -23,6 +23,7 @@ from portal.dashboard import visibility
 from portal.drafting.composition.missing_exhibits import list_missing_exhibits
 from portal.identity import service as identity
 from portal.letters.installation import Installation
+from portal.letters.issuance.download_links import build_download_context
 from portal.members import service as members
 from portal.members.invitations.sso_adapter import SsoRegistryAdapter
 from portal.members.registry.branding import load_branding
@@ -241,8 +242,11 @@ def describe_seal(house: Installation, at: datetime) -> SealFacts:
 
 
 def create_mailer(house: Installation) -> mailer.Mailer:
-    later = {"signoffs/receipt": partial(build_checkpoint_context, house.log_key)}
     configured = delivery.create_mailer(house.settings, partial(_get_recipient_preferences, house.settings))
+    later = {
+        "signoffs/receipt": partial(build_checkpoint_context, house.log_key),
+        "letters/issued": partial(build_download_context, house),
+    }
     return replace(configured, later=later, branding=load_branding, files=house.files)
 
 

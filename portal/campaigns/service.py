@@ -26,7 +26,7 @@ from portal.campaigns.models import (
 from portal.campaigns.recipients import get_recipient_lists, list_recipient_errors, normalize_addressee
 from portal.campaigns.works_setting import NO_WORKS_MESSAGE, check_setting_can_change, require_collects_works
 from portal.core import normalization
-from portal.core.actor import Actor, require_permission
+from portal.core.actor import Actor, require_permission, system_actor
 from portal.core.digest import digest_bytes, digest_of
 from portal.core.errors import Conflict, FieldError, NotFound, ValidationError
 from portal.core.i18n.messages import LazyMessage, msg
@@ -61,6 +61,7 @@ __all__ = [
     "lock_campaign",
     "may_answer_invitation",
     "move_stage",
+    "record_letter_issued",
     "require_collects_works",
     "require_joined",
     "search_campaigns",
@@ -196,12 +197,27 @@ def move_stage(
     """
     require_permission(act, Permission.stage_move)
     row = db.lock_row(session, Campaign, campaign_id)
+    if row.stage is Stage.letter and stage == Stage.letter and _was_moved_by_issue(session, campaign_id):
+        return _to_campaign_view(row)  # API clients may still make this move themselves after issuing.
     before, row.stage = row.stage, transition(STAGE_TRANSITIONS, row.stage, stage, msg("The campaign"))
     session.add(
         StageMove(campaign_id=row.id, stage=stage, reason=reason.strip(), at=act.at, moved_by=act.person_id)
     )
     log.append(session, act, "campaigns:stage:moved", row.id, {"from": before.value, "to": row.stage.value})
     return _to_campaign_view(row)
+
+
+def record_letter_issued(session: Session, act: Actor, *, campaign_id: str, reference: str) -> None:
+    """Move a campaign that is still in outreach to the letter stage. The caller checks access."""
+    if db.lock_row(session, Campaign, campaign_id).stage is Stage.outreach:
+        system = system_actor(act.at, act.language)
+        move_stage(session, system, campaign_id=campaign_id, stage=Stage.letter, reason=reference)
+        session.flush()
+
+
+def _was_moved_by_issue(session: Session, campaign_id: str) -> bool:
+    move = session.get(StageMove, (campaign_id, Stage.letter))
+    return move is not None and move.moved_by is None
 
 
 def list_stage_history(session: Session, act: Actor, *, campaign_id: str) -> tuple[StageHistoryEntry, ...]:

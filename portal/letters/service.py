@@ -360,10 +360,15 @@ def may_read_edition(session: Session, act: Actor, issue_id: str, name: str) -> 
     """
     if act.is_staff or name == "public":
         return True
+    return act.member_id in list_addressee_edition_readers(session, issue_id)
+
+
+def list_addressee_edition_readers(session: Session, issue_id: str) -> frozenset[str]:
+    """Return the ids of the members that may read the addressee edition. Internal to this package."""
     if not members.get_association(session).settings.get("members_get_addressee_edition"):
-        return False
+        return frozenset()
     signed = session.get_one(Issue, issue_id).record["signatories"]["named"]
-    return any(signatory["member"] == act.member_id for signatory in signed)
+    return frozenset(signatory["member"] for signatory in signed)
 
 
 def find_by_digest(session: Session, digest: str) -> RegisterEntry | None:

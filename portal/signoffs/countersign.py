@@ -51,12 +51,19 @@ class CountersignaturePreview:
 
 
 def countersign_letter(
-    session: Session, act: Actor, *, round_id: str, revision_digest: str, frame_digest: str
+    session: Session,
+    act: Actor,
+    *,
+    round_id: str,
+    revision_digest: str,
+    frame_digest: str,
+    ask_to_issue: bool = True,
 ) -> CountersigningView:
     """Record an officer's countersignature on a carried letter.
 
     *revision_digest* and *frame_digest* identify the text and frame that were displayed. The votes are
     recounted in the same transaction and the tally is stored in the evidence. Idempotent per officer.
+    After the last signature, staff are asked by email to issue the letter, unless *ask_to_issue* is False.
 
     Raises `StaleDataError` if a digest differs, and `Conflict` if the round is not carried, was returned to
     drafting or has lost its quorum.
@@ -113,7 +120,10 @@ def countersign_letter(
     session.flush()
     payload = {"round": round_id, "act": digest_of(document)}
     log.append(session, act, "signoffs:countersignature:placed", countersignature_id, payload)
-    _complete_if_fully_signed(session, act, row, countersigning)
+    if _complete_if_fully_signed(session, act, row, countersigning) and ask_to_issue:
+        emails.notify_staff(
+            session, act, template="signoffs/complete", round_=view, roles=(Role.case_manager,)
+        )
     return _to_countersigning_view(session, row)
 
 
@@ -203,19 +213,19 @@ def _get_printed_name_and_title(
     }
 
 
-def _complete_if_fully_signed(session: Session, act: Actor, row: Round, part: Countersigning) -> None:
+def _complete_if_fully_signed(session: Session, act: Actor, row: Round, part: Countersigning) -> bool:
+    """Complete the countersigning and return True if enough officers have signed."""
     query = sa.select(sa.func.count()).select_from(Countersignature)
     signed = session.scalar(query.where(Countersignature.round_id == row.id)) or 0
     if signed < row.officers_needed:
-        return
+        return False
     part.state = transition(
         COUNTERSIGNING_TRANSITIONS, part.state, CountersigningState.complete, msg("The officers’ part")
     )
     part.closed_at, part.closed_by = act.at, act.person_id
     session.flush()
-    view = tally.build_round_view(session, row)
     log.append(session, act, "signoffs:countersigning:completed", row.id, {"signatures": signed})
-    emails.notify_staff(session, act, template="signoffs/complete", round_=view, roles=(Role.case_manager,))
+    return True
 
 
 def _to_countersigning_view(session: Session, row: Round) -> CountersigningView:

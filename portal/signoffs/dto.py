@@ -280,6 +280,8 @@ class IssuanceSnapshot:
     mandate: Mapping[str, Any]
     frame: Mapping[str, Any]
     frame_digest: str
+    opened_by: str | None = None
+    """The id of the person who opened the round."""
 
     @property
     def tally(self) -> Tally:

@@ -1,4 +1,4 @@
-"""Background jobs for votes: close them at their deadline and send reminders."""
+"""Background jobs for votes: close them, report their progress and send reminders."""
 
 from __future__ import annotations
 
@@ -7,14 +7,21 @@ from datetime import timedelta
 from portal import db
 from portal.core.actor import Actor
 from portal.jobs.registry import JobRegistry, Lane
-from portal.signoffs.rounds import closing, reminders
+from portal.signoffs.rounds import closing, progress, reminders
 
 
 def register_jobs(jobs: JobRegistry) -> None:
     jobs.add_periodic(
         Lane.fast,
+        "signoffs.report",
+        every=timedelta(seconds=10),
+        run=progress.report_milestones,
+        due=lambda act: bool(db.read(progress.list_rounds_to_report, act)),
+    )
+    jobs.add_periodic(
+        Lane.fast,
         "signoffs.close",
-        every=timedelta(seconds=30),
+        every=timedelta(seconds=10),
         run=_close_rounds,
         due=lambda act: bool(db.read(closing.list_due_rounds, act)),
     )

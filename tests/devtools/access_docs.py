@@ -76,6 +76,7 @@ WHY_PUBLIC: Final[Mapping[str, str]] = {
     "identity.second": "the second step of sign-in, after the first",
     "identity.sign_in": "whoever signs in is not signed in yet; limited by account and address",
     "identity.sign_out": "ends one's own session, if there is one",
+    "letters.download_by_link": "gives the PDF that its email has attached; ends with the signer's request",
     "letters.log_vkey": "the key that a letter is checked with",
     "letters.seal_pem": "the certificate that a letter is checked with",
     "letters.verify": "whoever receives a letter checks it without an account; limited by address",

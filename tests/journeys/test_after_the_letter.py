@@ -65,13 +65,20 @@ def now() -> str:
     return f"{datetime.now(ZoneInfo('Asia/Tokyo')):%Y-%m-%dT%H:%M}"
 
 
-def issues_and_publishes(all_: Coalition) -> tuple[str, str, Path]:
+def staff_issue_separately(all_: Coalition) -> None:
+    """Issue a letter that was only countersigned, as in earlier releases."""
+    all_.staff.opens(all_.vote)
+    all_.staff.clicks("Issue the letter")
+    all_.staff.proves_who_it_is()
+    all_.staff.clicks("Issue the letter now")
+    all_.staff.opens(all_.vote)
+
+
+def publishes(all_: Coalition) -> tuple[str, str, Path]:
     """The letter's page, its reference, its public edition."""
     staff = all_.staff
-    staff.opens("/")
-    staff.clicks("Issue the letter")
-    staff.proves_who_it_is()
-    staff.clicks("Issue the letter now")
+    staff.page.reload()  # The status page of the vote.
+    staff.clicks("View the issued letter")
     staff.waits_for("Schedule of works (CSV)")
     staff.clicks("Publish the public edition")
     pdf = staff.downloads("Letter (PDF", "Public edition", all_.folder)
@@ -135,10 +142,10 @@ def three_join(all_: Coalition, letter: str) -> list[str]:
 
 def carries(all_: Coalition, vote: str) -> None:
     all_.staff.opens(vote)
-    all_.staff.clicks("Declare it carried now")
+    all_.staff.clicks("Close the vote now")
     all_.officer.opens(f"{vote}/countersign")
     all_.officer.page.get_by_label("Your password", exact=True).first.fill(PASSWORD)
-    all_.officer.clicks("Countersign")
+    all_.officer.clicks("Countersign and issue")
 
 
 def the_follow_up_goes_out(all_: Coalition, draft: str) -> Path:
@@ -150,7 +157,7 @@ def the_follow_up_goes_out(all_: Coalition, draft: str) -> Path:
         if act.member_id in {one.member_id for one in (*all_.early, *all_.late)} - {all_.leaver.member_id}:
             approve_round(act, vote.rpartition("/")[2])
     carries(all_, vote)
-    return issues_and_publishes(all_)[2]
+    return publishes(all_)[2]
 
 
 def one_withdraws(all_: Coalition, letter: str) -> str:
@@ -171,14 +178,15 @@ def test_everything_says_the_same(browser: Browser, tmp_path: Path) -> None:
     (tmp_path / "portal").mkdir()
     with site("in the vote", tmp_path / "portal") as portal:
         all_ = Coalition(browser, portal, tmp_path)
-        letter, first, first_pdf = issues_and_publishes(all_)
+        staff_issue_separately(all_)
+        letter, first, first_pdf = publishes(all_)
         delivers(all_, "E-mail")
         delivers(all_, "Registered post")
         a_partial_response_leads_to_a_follow_up(all_)
         follow_up = portal.path("/drafts/*")
         joined = three_join(all_, letter)
         gone = one_withdraws(all_, letter)
-        _page, second, second_pdf = issues_and_publishes(all_)
+        _page, second, second_pdf = publishes(all_)
 
         said = (
             f"3 more members joined by the supplement {second}.",

@@ -65,7 +65,7 @@ def test_the_whole_job_by_clicking(browser: Browser, empty_portal: RunningPortal
 
     staff_declares_the_letter_carried(sakura)
     the_officer_countersigns_from_the_mail(makoto)
-    staff_issues_the_letter(sakura)
+    staff_opens_the_issued_letter(sakura)
     letter = the_member_downloads_the_public_letter(naoko, tmp_path)
     it_says_who_signed_and_for_which_works(letter)
     a_stranger_finds_it_genuine(stranger, letter)
@@ -202,17 +202,13 @@ def staff_declares_the_letter_carried(sakura: Person) -> None:
     sakura.clicks("Board")
     sakura.sees("approves")
     sakura.clicks("To the vote")
-    sakura.clicks("Declare it carried now")
+    sakura.clicks("Close the vote now")
     sakura.sees("The letter is carried; the officers are asked to countersign.")
 
 
-def staff_issues_the_letter(sakura: Person) -> None:
-    sakura.clicks("Home")
-    sakura.clicks("Issue the letter")
-    sakura.sees("Named publicly")
-    sakura.proves_who_it_is()
-    sakura.clicks("Issue the letter now")
-    sakura.sees("The letter has its number.", "FCA-")
+def staff_opens_the_issued_letter(sakura: Person) -> None:
+    sakura.opens_the_mail("Issued:")
+    sakura.follows_the_link("/issues/")
     sakura.waits_for("Schedule of works (CSV)")
 
 
@@ -222,10 +218,10 @@ def staff_issues_the_letter(sakura: Person) -> None:
 def the_officer_countersigns_from_the_mail(makoto: Person) -> None:
     makoto.opens_the_mail("Please countersign")
     makoto.follows_the_link("/rounds/")
-    makoto.sees("Takahashi Eizo Inc.", "reached")
+    makoto.sees("Takahashi Eizo Inc.", "Preview the letter (PDF)")
     makoto.page.get_by_label("Your password", exact=True).first.fill(makoto.password)
-    makoto.clicks("Countersign")
-    makoto.sees("Your countersignature is placed.", "complete")
+    makoto.clicks("Countersign and issue")
+    makoto.sees("The letter is issued.", "FCA-")
 
 
 # --- the member -----------------------------------------------------------------------------------
@@ -300,7 +296,7 @@ def the_member_signs_off(naoko: Person) -> None:
 
 
 def the_member_downloads_the_public_letter(naoko: Person, folder: Path) -> Path:
-    naoko.opens_the_mail("is issued")
+    naoko.opens_the_mail("Issued:")
     naoko.follows_the_link("/issues/")
     naoko.sees("Public edition")
     letter = naoko.downloads("Letter (PDF", "Public edition", folder)

@@ -7,9 +7,9 @@ idempotent: any number of workers may repeat it, and only the first result is re
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Mapping
 from dataclasses import dataclass
-from itertools import chain
 from typing import Any, Final
 from zoneinfo import ZoneInfo
 
@@ -18,7 +18,8 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import Actor, require_permission, step_up_binding
+from portal.campaigns import service as campaigns
+from portal.core.actor import Actor, require_permission, step_up_binding, system_actor
 from portal.core.digest import digest_of
 from portal.core.errors import Conflict, NotFound
 from portal.core.i18n.messages import msg
@@ -29,6 +30,8 @@ from portal.drafting import service as drafting
 from portal.jobs import queue
 from portal.letters.installation import Installation
 from portal.letters.issuance import archive
+from portal.letters.issuance.emails import notify_issued
+from portal.letters.issuance.preview import MAX_INLINE_WORKS
 from portal.letters.issuance.snapshot import (
     build_round_record,
     deserialize_scheduled_work,
@@ -42,15 +45,17 @@ from portal.letters.record import images
 from portal.letters.record import schema as records
 from portal.letters.seal.signer import SealKeyError, seal_pdf
 from portal.letters.seal.timestamps import TimestampAuthority, TimestampError, iter_available_authorities
-from portal.letters.service import EditionView, IssueView, build_issue_view
+from portal.letters.service import EditionView, IssueView, build_issue_view, find_letter_issue
 from portal.letters.verification.steps import ISSUED_ENTRY_KIND
 from portal.lib.pdf.text.font_fallback import escape_for_message
 from portal.members import service as members
-from portal.notifications import outbox
+from portal.signoffs import service as signoffs
 from portal.signoffs import tally
 from portal.signoffs.rounds import closing
 from portal.tasks import service as tasks
 from portal.tasks.service import NextLink, TaskStep
+
+logger = logging.getLogger(__name__)
 
 SEAL_JOB: Final = "letters.seal"
 """The job kind that seals a reserved issue."""
@@ -75,6 +80,43 @@ def reserve_issue(session: Session, act: Actor, *, letter_id: str, house: Instal
     a withdrawal broke the quorum, or a countersignature is missing.
     """
     require_permission(act, Permission.letter_issue, about=step_up_binding(letter_id))
+    return _reserve(session, act, letter_id, house)
+
+
+def countersign_and_issue(
+    session: Session,
+    act: Actor,
+    *,
+    round_id: str,
+    revision_digest: str,
+    frame_digest: str,
+    house: Installation,
+) -> IssueView | None:
+    """Countersign a letter and, if that was the last signature needed, reserve it in the same transaction.
+
+    Return the issue, or None if there is none yet. Only the signature that completes the countersigning
+    issues the letter: an officer gains no general permission to issue. A repeated call changes nothing.
+    Raise the errors of `countersign_letter` and `reserve_issue`; the signature is then not recorded either.
+    """
+    about = step_up_binding(round_id, revision_digest, frame_digest)
+    require_permission(act, Permission.countersignature_place, about=about)
+    campaigns.lock_campaign(session, signoffs.get_round_unchecked(session, round_id).campaign_id)
+    closing.close_if_finished(session, act, round_id=round_id)
+    before = signoffs.get_round_unchecked(session, round_id)
+    after = signoffs.countersign_letter(
+        session,
+        act,
+        round_id=round_id,
+        revision_digest=revision_digest,
+        frame_digest=frame_digest,
+        ask_to_issue=False,
+    )
+    if after != before.countersigning and after.state == "complete":
+        return _reserve(session, act, before.letter_id, house)
+    return find_letter_issue(session, before.letter_id)
+
+
+def _reserve(session: Session, act: Actor, letter_id: str, house: Installation) -> IssueView:
     frozen = closing.freeze_for_issue(session, act, letter_id=letter_id)
     existing = session.scalars(sa.select(Issue).where(Issue.letter_id == letter_id)).one_or_none()
     if existing is not None:
@@ -87,6 +129,7 @@ def reserve_issue(session: Session, act: Actor, *, letter_id: str, house: Instal
         raise Conflict(problem)  # Fail before assigning a reference that could not be sealed.
     issue_id = new_id()
     reference = _assign_reference(session, act, house)
+    campaigns.record_letter_issued(session, act, campaign_id=frozen.campaign_id, reference=reference)
     full, listed = build_round_record(session, act, frozen, reference, house)
     if (bad := find_unprintable_name(full)) is not None:
         raise Conflict(
@@ -203,6 +246,24 @@ def seal_issue(act: Actor, *, issue_id: str, house: Installation) -> None:
     sealed = _seal_with_timestamp_failover(act, full, listed, house, progress)
     progress.step(len(SEALING_STEPS) - 1)
     db.run(_register_editions, act, issue_id=issue_id, sealed=sealed, archived=bool(house.settings.tsa_urls))
+
+
+def seal_if_quick(act: Actor, *, issue_id: str, house: Installation) -> None:
+    """Seal a short letter within the request that reserved it, so that it can be downloaded at once.
+
+    A long letter, one that needs a timestamp authority, and any failure are left to the queued job.
+    """
+    system = system_actor(act.at, act.language)
+    try:
+        if house.settings.tsa_urls or db.read(_count_works, system, issue_id=issue_id) > MAX_INLINE_WORKS:
+            return
+        seal_issue(system, issue_id=issue_id, house=house)
+    except Exception:  # The letter is issued already, so the request must not report a failure.
+        logger.exception("Sealing issue %s within the request failed; the worker will retry.", issue_id)
+
+
+def _count_works(session: Session, _act: Actor, *, issue_id: str) -> int:
+    return len(session.get_one(Issue, issue_id).works)
 
 
 def _seal_with_timestamp_failover(
@@ -335,27 +396,4 @@ def _register_editions(
         key=get_seal_job_key(issue_id),
         said=msg("%(reference)s is issued.", reference=issue.reference),
     )
-    _notify_issued(session, act, issue)
-
-
-def _notify_issued(session: Session, act: Actor, issue: Issue) -> None:
-    """Email the association's users, and those of the members on the roll, that the letter is issued."""
-    companies = members.get_active_seats_by_member(
-        session, (line.member_id for line in tally.get_roll(session, issue.round_id))
-    )
-    for seat in chain(members.list_active_seats(session, None), *companies.values()):
-        outbox.enqueue_message(
-            session,
-            act,
-            key=f"letters/issued:{issue.id}:{seat.id}",
-            to=seat.email,
-            language=seat.language,
-            template="letters/issued",
-            context={
-                "reference": issue.reference,
-                "issue_id": issue.id,
-                "subject": issue.record["subject"],
-                "member": dict(seat.member_names or {}),
-                "reader": seat.person_name,
-            },
-        )
+    notify_issued(session, act, issue, [view for view, _ in sealed])

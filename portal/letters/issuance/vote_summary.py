@@ -16,6 +16,7 @@ from sqlalchemy.orm import Session
 from portal.campaigns import service as campaigns
 from portal.core.actor import Actor
 from portal.core.i18n.messages import msg
+from portal.identity import service as identity
 from portal.letters import timeline
 from portal.letters.record.schema import ScheduledWork
 from portal.signoffs import service as signoffs
@@ -24,7 +25,7 @@ from portal.signoffs.amendment_rules import AmendmentView
 from portal.signoffs.dto import IssuanceSnapshot, RollLine, SignoffView
 from portal.signoffs.quorum.evaluation import ConditionResult
 from portal.signoffs.receipts import labels
-from portal.signoffs.rounds.frame import has_schedule
+from portal.signoffs.rounds.frame import get_assurance, has_schedule
 from portal.works.stats import submission_works_stats
 
 
@@ -57,6 +58,26 @@ def build_vote_summary(
         "answers": {member: summarize_answer(signoff, languages[0]) for member, signoff in answers.items()},
         "territories": _summarize_territories(session, frozen) if has_schedule(frozen.frame) else None,
         **_summarize_history(session, act, frozen.campaign_id, languages),
+        **_summarize_procedure(session, frozen),
+    }
+
+
+def _summarize_procedure(session: Session, frozen: IssuanceSnapshot) -> dict[str, Any]:
+    """Return the ``assurance`` level, the ``sender`` and the members ``added`` after the round opened.
+
+    ``sender`` has a ``name`` and whether that person ``countersigned``. It is null if the system opened the
+    round.
+    """
+    person = identity.get_people(session, [frozen.opened_by])[frozen.opened_by] if frozen.opened_by else None
+    officers = {signature.person_id for signature in frozen.countersignatures}
+    return {
+        "assurance": get_assurance(frozen.frame).value,
+        "sender": None if person is None else {"name": person.name, "countersigned": person.id in officers},
+        "added": [
+            {"names": dict(line.names), "at": _format_utc(line.added_at)}
+            for line in frozen.roll
+            if line.added_at is not None
+        ],
     }
 
 

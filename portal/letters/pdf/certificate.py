@@ -120,7 +120,24 @@ def _build_letter_table(letter: LayoutContext) -> TableBlock:
         )
         for amendment in (record.get("counted") or {}).get("amendments", ())
     ]
-    return build_details_table(letter, "letter", named)
+    return build_details_table(letter, "letter", [*named, *_describe_procedure(letter)])
+
+
+def _describe_procedure(letter: LayoutContext) -> Iterator[tuple[str, str]]:
+    """Yield (label, value) for the assurance level, the sender and each company that was added late."""
+    counted, languages = letter.record.get("counted") or {}, letter.languages
+    if letter.layout < 5 or "assurance" not in counted:
+        return
+    level = multilingual_label(f"assurance_{counted['assurance']}", languages, "\n")
+    yield multilingual_label("assurance", languages, "\n"), level
+    if sender := counted["sender"]:
+        lines = [replace_unprintable(sender["name"])]
+        if sender["countersigned"]:
+            lines.append(multilingual_label("sender_countersigned", languages, "\n"))
+        yield multilingual_label("sent_by", languages, "\n"), "\n".join(lines)
+    for member in counted["added"]:
+        lines = [*dict.fromkeys(member["names"].values()), format_utc_time(member["at"], letter.main)]
+        yield multilingual_label("added_late", languages, "\n"), replace_unprintable("\n".join(lines))
 
 
 def _format_amendment(letter: LayoutContext, amendment: Mapping[str, str]) -> str:

@@ -293,10 +293,30 @@ LAYOUT_5_WORDS: Mapping[str, Mapping[str, str]] = {
     "cc": {"en": "cc:", "ja": "写し送付先："},
     "recipients": {"en": "Further recipients", "ja": "その他の宛先"},
     "copies": {"en": "Copies to", "ja": "写し送付先"},
+    "assurance": {"en": "Assurance level", "ja": "本人確認の水準"},
+    "assurance_standard": {
+        "en": "Standard: a personal link and an emailed code are enough to sign. Signers declare their own"
+        " authority.",
+        "ja": "標準：専用リンクとメールの確認コードで署名できます。署名権限は署名者本人の申告によります。",
+    },
+    "assurance_strict": {
+        "en": "Strict: signers need a second factor or single sign-on. Staff verify their authority.",
+        "ja": "厳格：署名には二要素認証又はシングルサインオンが必要です。署名権限は事務局が確認します。",
+    },
+    "sent_by": {"en": "Sent for signature by", "ja": "署名の依頼者"},
+    "sender_countersigned": {
+        "en": "The same person sent the letter for signature and countersigned it.",
+        "ja": "署名の依頼と副署は同一人が行いました。",
+    },
+    "added_late": {"en": "Added after the vote opened", "ja": "採決開始後に追加"},
     "no_category": {"en": "no category", "ja": "分類なし"},
     "proves_not_text": {
         "en": "It does not prove that what the letter says is true.",
         "ja": "書簡の述べる内容が真実であることまでを証明するものではありません。",
+    },
+    "draft_banner": {
+        "en": "This is not a letter. It has no number and no seal.",
+        "ja": "書簡ではありません。文書番号もeシールもありません。",
     },
     "draft_made_members": {
         "en": "Made on {at}, from the answers and countersignatures at that time. Both may still change, and"

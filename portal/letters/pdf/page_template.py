@@ -317,7 +317,8 @@ class PageDecorator:
                 )
                 sheet.put(f"q {PALE[0]:g} {PALE[1]:g} {PALE[2]:g} rg {big} Q")
         with sheet.artifact("Pagination"):
-            notice = multilingual_label("draft" if letter.draft else "rehearsal", letter.languages, "  ")
+            draft_key = "draft_banner" if letter.layout >= 5 else "draft"
+            notice = multilingual_label(draft_key if letter.draft else "rehearsal", letter.languages, "  ")
             words = "   ".join((*letter.stamps, notice))
             size = min(8.5, 8.5 * (WIDTH - 12) / (style.width(words) * 8.5 / 1000))
             rgb = f"{ALARM[0]:g} {ALARM[1]:g} {ALARM[2]:g}"

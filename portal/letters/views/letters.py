@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import io
 import json
+from functools import partial
 
 from flask import Response, redirect, render_template, request, send_file, url_for
 from flask.typing import ResponseReturnValue
@@ -17,9 +18,10 @@ from portal.core.errors import FieldError, NotFound, PortalError, StepUpRequired
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.identity.views.base import attach_field_errors
+from portal.identity.views.security import resolve_link_token
 from portal.letters import service, supplements
 from portal.letters.bundles import tasks as bundle_tasks
-from portal.letters.issuance import preview
+from portal.letters.issuance import download_links, preview
 from portal.letters.issuance import service as issuance
 from portal.letters.record import images
 from portal.letters.register import withdrawals
@@ -242,6 +244,16 @@ def download(issue_id: str, edition: str, kind: str) -> ResponseReturnValue:
     else:
         raise NotFound
     return send_file(io.BytesIO(data), mimetype=mime, as_attachment=True, download_name=name, max_age=0)
+
+
+@public(bp, "/download/<token>")
+def download_by_link(token: str) -> ResponseReturnValue:
+    """Download the issued letter with the link that was emailed to a signer who has no account."""
+    house = current_installation()
+    resolve = partial(download_links.resolve_download, house=house)
+    name, digest = resolve_link_token(current_actor(), resolve, token)
+    data = io.BytesIO(house.files.get(digest))
+    return send_file(data, mimetype="application/pdf", as_attachment=True, download_name=name, max_age=0)
 
 
 @route(bp, "/issues/<issue_id>/certificate.pdf", Permission.record_read)

@@ -37,6 +37,7 @@ from portal.signoffs.models import (
     RoundState,
 )
 from portal.signoffs.quorum.evaluation import Verdict
+from portal.signoffs.rounds import progress
 from portal.signoffs.tally import get_round_row
 
 MAX_OFFICERS: Final = 20
@@ -51,6 +52,9 @@ Rule = str | Mapping[str, Any]
 
 def close_round(session: Session, act: Actor, *, round_id: str) -> RoundView:
     """Close the round early as carried. Raises `Conflict`, listing what is missing, without a quorum.
+
+    A round that was sent for signature also stays open while the missing answers could still defeat the
+    quorum. For a round opened with `open_round` alone, that is the caller's decision.
 
     A round that is past its deadline or superseded is handled as in `close_round_if_due`.
     """
@@ -69,6 +73,17 @@ def close_round(session: Session, act: Actor, *, round_id: str) -> RoundView:
             msg(
                 "The quorum is not reached; still missing: %(missing)s.",
                 missing=_join_messages(verdict.missing),
+            )
+        )
+    if (
+        row.state is RoundState.open
+        and progress.is_sent_for_signature(session, round_id)
+        and not progress.is_quorum_certain(session, round_id, act.at)
+    ):
+        raise Conflict(
+            msg(
+                "The companies that have not answered could still change the result. "
+                "Wait for their answers or for the deadline."
             )
         )
     return _mark_carried(session, act, row)
@@ -101,7 +116,8 @@ def cancel_round(session: Session, act: Actor, *, round_id: str, reason: str) ->
 def close_round_if_due(session: Session, act: Actor, round_id: str) -> RoundView:
     """Close a round whose deadline has passed: as carried if the quorum is met, otherwise as lapsed.
 
-    A superseded round is cancelled regardless of its deadline. Any other round is left unchanged.
+    Regardless of the deadline, a superseded round is cancelled and a finished one (`progress.is_finished`)
+    is carried. Any other round is left unchanged.
     """
     require_permission(act, Permission.round_close)
     row = db.lock_row(session, Round, round_id)
@@ -120,6 +136,14 @@ def close_if_past_deadline(session: Session, act: Actor, row: Round) -> None:
         _close_if_due(session, system_actor(act.at, act.language), row)
 
 
+def close_if_finished(session: Session, act: Actor, *, round_id: str) -> None:
+    """Carry a round that is only waiting for the worker, as the system. The caller checks access."""
+    row = db.lock_row(session, Round, round_id)
+    drafting.lock_letter(session, row.letter_id)
+    if progress.is_finished(session, tally.build_round_view(session, row), act.at):
+        _mark_carried(session, system_actor(act.at, act.language), row)
+
+
 def _close_if_due(session: Session, act: Actor, row: Round) -> RoundView:
     view = tally.build_round_view(session, row)
     if row.state is not RoundState.open:
@@ -127,7 +151,7 @@ def _close_if_due(session: Session, act: Actor, row: Round) -> RoundView:
     if view.superseded:
         abandoned = drafting.load_letter(session, row.letter_id).abandoned_at is not None
         return _mark_cancelled(session, act, row, CloseCode.abandoned if abandoned else CloseCode.superseded)
-    if act.at < row.deadline:
+    if act.at < row.deadline and not progress.is_finished(session, view, act.at):
         return view
     if tally.get_verdict(session, row.id, act.at).reached:
         return _mark_carried(session, act, row)
@@ -225,8 +249,11 @@ def list_due_rounds(session: Session, act: Actor) -> tuple[str, ...]:
     """Return the ids of the open rounds that `close_round_if_due` would close now."""
     require_permission(act, Permission.round_close)
     rows = session.scalars(sa.select(Round).where(Round.state == RoundState.open).order_by(Round.deadline))
+    views = (tally.build_round_view(session, row) for row in rows.all())
     return tuple(
-        row.id for row in rows if row.deadline <= act.at or tally.build_round_view(session, row).superseded
+        view.id
+        for view in views
+        if not view.takes_acts(act.at) or progress.is_finished(session, view, act.at)
     )
 
 
@@ -353,6 +380,7 @@ def _build_snapshot(
         mandate={"text": dict(mandate), "digest": digest_of(mandate)},
         frame=row.frame,
         frame_digest=row.frame_digest,
+        opened_by=row.opened_by,
     )
 
 

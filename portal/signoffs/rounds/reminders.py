@@ -27,6 +27,7 @@ from portal.members import service as members
 from portal.signoffs import emails, tally
 from portal.signoffs.dto import ReminderView, RoundView
 from portal.signoffs.models import Reminder, ReminderStage, RollEntry, Round, RoundState
+from portal.signoffs.requests import service as requests
 from portal.signoffs.rounds.extension import get_deadline_extensions
 from portal.signoffs.rounds.reminder_schedule import (
     MIN_MANUAL_INTERVAL,
@@ -48,7 +49,7 @@ class ReminderResult:
     recent: int = 0
     spent: int = 0
     alone: int = 0
-    """Members with no signatory or manager to email."""
+    """Members with no requested signer, signatory or manager to email."""
     left: int = 0
     """Members deferred to the next batch."""
 
@@ -156,7 +157,7 @@ def send_manual_reminder_batch(
     missing = [member_id for member_id in state.missing if member_id in requested]
     skipped = Counter(_get_skip_reason(state, member_id, act.at) for member_id in missing)
     due = [member_id for member_id in missing if not _get_skip_reason(state, member_id, act.at)]
-    people = _find_recipients(session, due)
+    people = _find_recipients(session, act, round_id, due)
     sent = _send_batch(session, act, state, people)
     return ReminderResult(
         sent,
@@ -188,10 +189,16 @@ def _get_skip_reason(state: _ReminderState, member_id: str, at: datetime) -> str
     return "recent" if sent and at < sent[-1].at + MIN_MANUAL_INTERVAL else ""
 
 
-def _find_recipients(session: Session, member_ids: Collection[str]) -> dict[str, list[members.SeatView]]:
-    """Return each member's signatories, or else its managers. Members with neither are omitted."""
-    recipients = {}
-    for member_id, seats in members.get_active_seats_by_member(session, member_ids).items():
+def _find_recipients(
+    session: Session, act: Actor, round_id: str, member_ids: Collection[str]
+) -> dict[str, list[members.SeatView] | None]:
+    """Return each member's signatories, or else its managers. Members with neither are omitted.
+
+    The value is None for a member with a signature request: only its signer is reminded, with a link.
+    """
+    requested = set(member_ids) & set(requests.list_requests(session, act, round_id=round_id))
+    recipients: dict[str, list[members.SeatView] | None] = dict.fromkeys(requested)
+    for member_id, seats in members.get_active_seats_by_member(session, set(member_ids) - requested).items():
         for role in (Role.signatory, Role.manager):
             if people := [seat for seat in seats if role in seat.roles]:
                 recipients[member_id] = people
@@ -200,13 +207,17 @@ def _find_recipients(session: Session, member_ids: Collection[str]) -> dict[str,
 
 
 def _send_batch(
-    session: Session, act: Actor, state: _ReminderState, people: Mapping[str, Sequence[members.SeatView]]
+    session: Session,
+    act: Actor,
+    state: _ReminderState,
+    people: Mapping[str, Sequence[members.SeatView] | None],
 ) -> int:
     """Remind up to `REMINDER_BATCH_SIZE` members and return how many. Requires the round's lock."""
     batch = sorted(people)[:REMINDER_BATCH_SIZE]
     read = drafting.list_revision_readers(session, state.view.revision_id) if batch else {}
     for member_id in batch:
         number = len(state.sent.get(member_id, ())) + 1
+        seats = people[member_id]
         stage = ReminderStage.read if member_id in read else ReminderStage.unread
         session.add(
             Reminder(
@@ -214,12 +225,15 @@ def _send_batch(
                 member_id=member_id,
                 number=number,
                 stage=stage,
-                people=len(people[member_id]),
+                people=1 if seats is None else len(seats),
                 at=act.at,
                 person_id=act.person_id,
             )
         )
-        emails.queue_reminder_emails(session, act, round_=state.view, number=number, seats=people[member_id])
+        if seats is None:
+            requests.remind_request(session, act, round_id=state.view.id, member_id=member_id)
+        else:
+            emails.queue_reminder_emails(session, act, round_=state.view, number=number, seats=seats)
     if batch:
         session.flush()
         log.append(session, act, "signoffs:round:reminded", state.view.id, {"members": len(batch)})
@@ -253,7 +267,8 @@ def send_scheduled_reminders(session: Session, act: Actor, *, round_id: str) -> 
         raise NotFound
     row = db.lock_row(session, Round, round_id)
     state = _load_reminder_state(session, act.at, row)
-    return _send_batch(session, act, state, _find_recipients(session, _list_due_members(state, act.at)))
+    people = _find_recipients(session, act, round_id, _list_due_members(state, act.at))
+    return _send_batch(session, act, state, people)
 
 
 def send_due_reminders(act: Actor) -> int:

@@ -10,6 +10,7 @@ from portal.signoffs.views import (
     receipts,
     round_changes,
     rounds,
+    signers,
     what_if,
     works,
 )
@@ -26,6 +27,7 @@ __all__ = [
     "receipts",
     "round_changes",
     "rounds",
+    "signers",
     "what_if",
     "works",
 ]

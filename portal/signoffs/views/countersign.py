@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from dataclasses import dataclass
 
 from flask import render_template
 from flask.typing import ResponseReturnValue
@@ -10,14 +10,16 @@ from flask.typing import ResponseReturnValue
 from portal import db
 from portal.core.actor import Actor
 from portal.core.errors import FieldError, PortalError
-from portal.core.i18n.messages import msg
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.drafting.service import order_languages
-from portal.signoffs import service
+from portal.signoffs import service, tally
 from portal.signoffs.answers.coalition_preview import preview_coalition_paragraph
+from portal.signoffs.dto import RoundView
 from portal.signoffs.forms.answers import CountersignForm, ReturnToDraftingForm
 from portal.signoffs.preconditions import STALE_CONTENT_MESSAGES
+from portal.signoffs.rounds import progress
 from portal.signoffs.views.base import (
     bp,
     get_section_headings,
@@ -27,16 +29,28 @@ from portal.signoffs.views.base import (
 )
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
-from portal.web.jinja.filters import get_localized_language_name
 from portal.web.responses import flash_and_redirect
 
 TITLE_SEPARATORS = {"ja": "　"}
 """The separator between a name and a title, for languages that do not use a comma."""
 
 
+@dataclass(frozen=True)
+class OfficerAction:
+    """The state of the countersigning form for the current officer."""
+
+    form: CountersignForm
+    signature_lines: tuple[str, ...]
+    """The officer's name and title as printed, in each language of the letter."""
+    objection: LazyMessage | None
+    has_signed: bool
+    issues: bool
+    """Whether this is the last signature needed."""
+
+
 @route(bp, "/rounds/<round_id>/countersign", Permission.countersignature_read, methods=("GET", "POST"))
 def countersign(round_id: str) -> ResponseReturnValue:
-    """Show the tally, roll, reservations and text, and record the officer's countersignature."""
+    """Show the officer's page. A POST countersigns without issuing; see `letters.countersign_and_issue`."""
     act, form = current_actor(), CountersignForm().binds(round_id)
     problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
@@ -53,9 +67,7 @@ def countersign(round_id: str) -> ResponseReturnValue:
             )
         except PortalError as error:
             problems = to_form_errors(error)
-    return _render_countersign_page(
-        act, round_id, form, ReturnToDraftingForm(formdata=None, prefix="refuse").binds(round_id), problems
-    )
+    return render_countersign_page(act, round_id, form=form, problems=problems)
 
 
 @route(bp, "/rounds/<round_id>/refuse", Permission.countersignature_refuse, methods=("POST",))
@@ -67,9 +79,7 @@ def refuse(round_id: str) -> ResponseReturnValue:
             service.return_letter_to_drafting, form.prove(), round_id=round_id, reason=form.reason.data or ""
         )
     except PortalError as error:
-        return _render_countersign_page(
-            act, round_id, CountersignForm(formdata=None).binds(round_id), form, to_form_errors(error)
-        )
+        return render_countersign_page(act, round_id, refuse_form=form, problems=to_form_errors(error))
     return flash_and_redirect(
         msg("The letter goes back to drafting; the reason is with the staff."),
         "signoffs.show",
@@ -77,13 +87,15 @@ def refuse(round_id: str) -> ResponseReturnValue:
     )
 
 
-def _render_countersign_page(
+def render_countersign_page(
     act: Actor,
     round_id: str,
-    form: CountersignForm,
-    refuse_form: ReturnToDraftingForm,
-    problems: tuple[FieldError, ...],
+    *,
+    form: CountersignForm | None = None,
+    refuse_form: ReturnToDraftingForm | None = None,
+    problems: tuple[FieldError, ...] = (),
 ) -> ResponseReturnValue:
+    """Render the officer's page, with the form that was submitted and its errors."""
     view = db.read(service.get_round, act, round_id=round_id)
     verdict, lines, signoffs = db.read(
         lambda session, _act: (
@@ -94,38 +106,57 @@ def _render_countersign_page(
         act,
     )
     revision = db.read(drafting.get_revision, act, revision_id=view.revision_id)
-    now = {"revision": view.revision_digest, "frame": view.frame_digest}
-    problems = merge_form_errors(refresh_digest_fields(form, now, STALE_CONTENT_MESSAGES), problems)
-    countersigning = view.countersigning
-    signs = act.may(Permission.countersignature_place)
-    signing = db.read(service.preview_countersignature, act, round_id=round_id) if signs else None
+    form = form or CountersignForm(formdata=None).binds(round_id)
+    problems = merge_form_errors(_refresh_digests(form, view), problems)
+    roll = sorted(lines, key=lambda line: line.reading)
+    approving = {signoff.member_id for signoff in tally.filter_approvals(view.rule, signoffs)}
     page = render_template(
         "signoffs/countersign.html",
         round=view,
         verdict=verdict,
-        lines=sorted(lines, key=lambda line: line.reading),
+        lines=roll,
+        approving=[line for line in roll if line.member_id in approving],
         stand=signoffs,
         revision=revision,
         codes=order_languages(revision.document.languages, current_language()),
         headings=get_section_headings(act, view.revision_id),
-        form=form,
-        refuse_form=refuse_form,
+        action=build_officer_action(act, view, form),
+        refuse_form=refuse_form or ReturnToDraftingForm(formdata=None, prefix="refuse").binds(round_id),
         problems=problems,
-        signing=signing,
-        printed=_format_signature_lines(signing, revision.document.languages) if signing else (),
-        mine=countersigning is not None
-        and any(signature.person_id == act.person_id for signature in countersigning.signatures),
         behalf=db.read(preview_coalition_paragraph, act, view=view, languages=revision.document.languages),
     )
     return page, 422 if problems or form.errors else 200
 
 
-def _format_signature_lines(
-    signing: service.CountersignaturePreview, languages: Iterable[str]
-) -> list[tuple[str, str]]:
-    """Return (language name, printed signature line) for each language of the letter."""
-    lines = {code: filter(None, (signing.names[code], signing.title[code])) for code in languages}
-    return [
-        (get_localized_language_name(code), TITLE_SEPARATORS.get(code, ", ").join(parts))
-        for code, parts in lines.items()
-    ]
+def build_officer_action(
+    act: Actor, view: RoundView, form: CountersignForm | None = None
+) -> OfficerAction | None:
+    """Return the officer's action, or None if the actor is no officer or there is nothing to countersign."""
+    if not act.may(Permission.countersignature_place) or view.superseded:
+        return None
+    if view.countersigning is None:
+        if not db.read(lambda session, _act: progress.is_finished(session, view, act.at), act):
+            return None
+    elif view.countersigning.state != "open":
+        return None
+    if form is None:
+        form = CountersignForm(formdata=None).binds(view.id)
+        _refresh_digests(form, view)
+    signatures = view.countersigning.signatures if view.countersigning else ()
+    preview = db.read(service.preview_countersignature, act, round_id=view.id)
+    lines = (
+        TITLE_SEPARATORS.get(code, ", ").join(filter(None, (name, preview.title[code])))
+        for code, name in preview.names.items()
+    )
+    return OfficerAction(
+        form=form,
+        signature_lines=tuple(lines),
+        objection=preview.objection,
+        has_signed=any(signature.person_id == act.person_id for signature in signatures),
+        issues=len(signatures) + 1 >= view.officers_needed,
+    )
+
+
+def _refresh_digests(form: CountersignForm, view: RoundView) -> tuple[FieldError, ...]:
+    current = {"revision": view.revision_digest, "frame": view.frame_digest}
+    return refresh_digest_fields(form, current, STALE_CONTENT_MESSAGES)

@@ -1,4 +1,4 @@
-"""Staff pages for monitoring, closing and cancelling a round, and for answering reservations."""
+"""The status page of a round, and its actions: close, cancel and answer a reservation."""
 
 from __future__ import annotations
 
@@ -12,8 +12,10 @@ from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.signoffs import service
 from portal.signoffs.forms.answers import CancelRoundForm, ReservationAnswerForm
-from portal.signoffs.rounds import reminders
+from portal.signoffs.requests import service as requests
+from portal.signoffs.rounds import progress, reminders
 from portal.signoffs.views.base import bp, get_section_headings, to_form_errors
+from portal.signoffs.views.countersign import build_officer_action
 from portal.web.access import route
 from portal.web.context import current_actor
 from portal.web.responses import flash_and_redirect
@@ -43,17 +45,29 @@ def render_round_page(act: Actor, round_id: str, problems: tuple[FieldError, ...
         ),
         act,
     )
+    is_certain, is_finished, closes_automatically = db.read(
+        lambda session, _act: (
+            progress.is_quorum_certain(session, round_id, at),
+            progress.is_finished(session, view, act.at),
+            progress.is_sent_for_signature(session, round_id),
+        ),
+        act,
+    )
     open_ = view.takes_acts(act.at)
     page = render_template(
         "signoffs/show.html",
         round=view,
         verdict=verdict,
-        lines=sorted(lines, key=lambda line: line.reading),
+        lines=sorted(lines, key=lambda line: (line.member_id in signoffs, line.reading)),
+        signers=db.read(requests.list_requests, act, round_id=round_id),
+        action=build_officer_action(act, view),
+        is_certain=is_certain,
+        is_finished=is_finished,
+        closes_automatically=closes_automatically,
         stand=signoffs,
         waiting=waiting,
         headings=get_section_headings(act, view.revision_id),
         problems=problems,
-        due=act.at >= view.deadline,
         now=act.at,
         reminded=reminded,
         upcoming=db.read(reminders.get_next_reminder_time, act, round_id=round_id) if open_ else None,

@@ -70,6 +70,8 @@ IN_STATE: Final[Mapping[str, Mapping[str, str]]] = {
     "identity.reset": {"token": "mailed_token"},
     "identity.new_address": {"token": "mailed_token"},
     "letters.download": {"kind": "file_kind"},
+    "letters.countersign_and_issue": {"round_id": "carried_round_id"},
+    "letters.download_by_link": {"token": "mailed_token"},
     "letters.draft": {"round_id": "carried_round_id"},
     "letters.publish": {"issue_id": "sealed_issue_id"},
     "members.invite_named": {"invitation_id": "named_invitation_id"},

@@ -173,10 +173,10 @@ def test_who_answers_at_that_moment_is_not_reminded_after_it(database, stage, mo
     stage.open()
     read, answered, people = threading.Event(), threading.Event(), reminders._find_recipients
 
-    def pausing(session, member_ids):
+    def pausing(*arguments):
         read.set()
         answered.wait(1 if locked else 30)
-        return people(session, member_ids)
+        return people(*arguments)
 
     monkeypatch.setattr(reminders, "_find_recipients", pausing)
     if not locked:

@@ -120,17 +120,16 @@ def test_from_the_brief_to_the_carried_letter(site):
         assert (
             site.client(site.member(n)).get(receipt + "/receipt.tlog-proof").status_code == 404
         )  # not signed yet
-    assert "Declare it carried now" in site.get(staff, f"/rounds/{round_id}")
+    assert "Close the vote now" in site.get(staff, f"/rounds/{round_id}")
     site.post(staff, f"/rounds/{round_id}/close", page=f"/rounds/{round_id}")
     officer = stage.officers[0]
     page = site.get(officer, f"/rounds/{round_id}/countersign")
     for said in (
         "Countersign",
-        "The letter as it will look",
+        "Preview the letter (PDF)",
         "2 / 2",
         "Officer 0, President",
         "株式会社第0社",
-        'href="#your-countersignature"',
         'id="your-countersignature"',
     ):
         assert said in page

@@ -1,0 +1,48 @@
+"""Download links for signers who have no account and so cannot open the issued letter's page.
+
+A link gives the same file that its email has attached, or would have if it were small enough. The token is
+created when the email is sent and is not stored. It works as long as the signer's request does.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any, Final
+
+from cryptography.fernet import InvalidToken
+from sqlalchemy.orm import Session
+
+from portal.core.actor import Actor
+from portal.core.encryption import create_cipher
+from portal.core.errors import NotFound
+from portal.letters.installation import Installation
+from portal.letters.models import Edition, Issue
+from portal.letters.service import list_addressee_edition_readers
+from portal.signoffs.requests import links
+
+_PURPOSE: Final = "letter download"
+
+
+def build_download_context(house: Installation, values: Mapping[str, Any]) -> dict[str, str]:
+    """Return the ``download_path`` for an email about an issued letter, if it goes to a requested signer."""
+    if not values.get("signature_request_id"):
+        return {}
+    claim = f"{values['issue_id']}:{values['signature_request_id']}"
+    token = create_cipher(house.settings.secrets, _PURPOSE).encrypt(claim.encode()).decode()
+    return {"download_path": f"/download/{token.rstrip('=')}"}
+
+
+def resolve_download(session: Session, act: Actor, *, token: str, house: Installation) -> tuple[str, str]:
+    """Return the file name and digest of the PDF that *token* gives. Raise `NotFound` if it is not valid."""
+    padded = token + "=" * (-len(token) % 4)
+    try:
+        claim = create_cipher(house.settings.secrets, _PURPOSE).decrypt(padded.encode()).decode()
+    except InvalidToken:
+        raise NotFound from None
+    issue_id, _, request_id = claim.partition(":")
+    request = links.get_request(session, act, request_id, lock=False)
+    edition = (
+        "addressee" if request.member_id in list_addressee_edition_readers(session, issue_id) else "public"
+    )
+    name = f"{session.get_one(Issue, issue_id).reference}.{edition}.pdf"
+    return name, session.get_one(Edition, (issue_id, edition)).file_digest

@@ -1,0 +1,57 @@
+"""The officer's single action, and the link from a round to the letter that it produced."""
+
+from __future__ import annotations
+
+from flask.typing import ResponseReturnValue
+
+from portal import db
+from portal.core.errors import PortalError
+from portal.core.i18n.messages import msg
+from portal.core.permissions import Permission
+from portal.letters import service
+from portal.letters.issuance import service as issuance
+from portal.letters.views.base import bp, current_installation
+from portal.signoffs.forms.answers import CountersignForm
+from portal.signoffs.views.base import to_form_errors
+from portal.signoffs.views.countersign import render_countersign_page
+from portal.web.access import route
+from portal.web.context import current_actor
+from portal.web.responses import flash_and_redirect
+
+
+@bp.app_template_global()
+def issue_of(letter_id: str) -> service.IssueView | None:
+    """Return the letter's issue for the staff pages of its round, or None."""
+    act = current_actor()
+    return (
+        db.read(lambda session, _act: service.find_letter_issue(session, letter_id), act)
+        if act.is_staff
+        else None
+    )
+
+
+@route(bp, "/rounds/<round_id>/issue", Permission.countersignature_place, methods=("POST",))
+def countersign_and_issue(round_id: str) -> ResponseReturnValue:
+    """Countersign the letter, and issue it if no other signature is needed."""
+    act, form, house = current_actor(), CountersignForm().binds(round_id), current_installation()
+    if not form.validate_on_submit():
+        return render_countersign_page(act, round_id, form=form)
+    try:
+        issue = db.run(
+            issuance.countersign_and_issue,
+            form.prove(),
+            round_id=round_id,
+            revision_digest=form.revision.data or "",
+            frame_digest=form.frame.data or "",
+            house=house,
+        )
+    except PortalError as error:
+        return render_countersign_page(act, round_id, form=form, problems=to_form_errors(error))
+    if issue is None:
+        return flash_and_redirect(msg("You have countersigned."), "signoffs.countersign", round_id=round_id)
+    issuance.seal_if_quick(act, issue_id=issue.id, house=house)
+    return flash_and_redirect(
+        msg("The letter is issued. Everyone who was asked to sign gets it by email."),
+        "letters.show",
+        issue_id=issue.id,
+    )

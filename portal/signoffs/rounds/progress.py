@@ -1,0 +1,106 @@
+"""Decide whether an open round can close early, and email staff when it reaches a milestone."""
+
+from __future__ import annotations
+
+from datetime import datetime
+from enum import StrEnum
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
+from portal import db
+from portal.audit import log
+from portal.core.actor import Actor, require_permission
+from portal.core.permissions import Permission, Role
+from portal.signoffs import emails, tally
+from portal.signoffs.dto import RoundView
+from portal.signoffs.models import Round, RoundState
+from portal.signoffs.quorum.evaluation import VoteChoice, evaluate_quorum
+from portal.signoffs.requests.models import SignatureRequest
+
+
+class Milestone(StrEnum):
+    """An event that is reported once per round. The value names its log entry and its email template."""
+
+    quorum_reached = "quorum_reached"
+    quorum_missed = "quorum_missed"
+    """Everyone has answered, but the quorum is not reached."""
+
+    @property
+    def log_kind(self) -> str:
+        return f"signoffs:round:{self.value}"
+
+
+@db.cached_query
+def is_sent_for_signature(session: Session, round_id: str) -> bool:
+    """Return True if the round has ever had a signature request. Such a round closes automatically."""
+    query = sa.select(SignatureRequest.id).where(SignatureRequest.round_id == round_id)
+    return session.scalar(query.limit(1)) is not None
+
+
+def is_quorum_certain(session: Session, round_id: str, at: datetime) -> bool:
+    """Return True if the quorum is met and the missing answers cannot defeat it (invariant 3).
+
+    A decline is the worst answer under every kind of condition, so it is enough to assume that all decline.
+    """
+    signoffs, lines = tally.current_signoffs(session, round_id, at), tally.get_roll(session, round_id)
+    votes = dict.fromkeys((line.member_id for line in lines), VoteChoice.decline)
+    votes |= {
+        member_id: signoff.voice for member_id, signoff in signoffs.items() if signoff.voice is not None
+    }
+    rule = tally.get_round_row(session, round_id).rule
+    return evaluate_quorum(rule, tally.build_voters(lines, signoffs), votes).reached
+
+
+def is_finished(session: Session, view: RoundView, at: datetime) -> bool:
+    """Return True if the round should close now as carried, without waiting for its deadline.
+
+    It must have been sent for signature, and everyone must have answered. Without a quorum it stays open, so
+    that members can change their answers and staff can add a company. It also stays open while an approval
+    is held by a reservation, since that member would be left off the letter.
+    """
+    if not view.takes_acts(at) or not is_sent_for_signature(session, view.id):
+        return False
+    verdict = tally.get_verdict(session, view.id, at)
+    return verdict.reached and not verdict.tally.unanswered and not verdict.tally.held
+
+
+def _find_new_milestone(session: Session, row: Round, at: datetime) -> Milestone | None:
+    if not tally.build_round_view(session, row).takes_acts(at):
+        return None
+    verdict = tally.get_verdict(session, row.id, at)
+    if not verdict.reached and verdict.tally.unanswered:
+        return None
+    milestone = Milestone.quorum_reached if verdict.reached else Milestone.quorum_missed
+    return milestone if log.find_entry_position(session, milestone.log_kind, row.id) is None else None
+
+
+def list_rounds_to_report(session: Session, act: Actor) -> tuple[str, ...]:
+    """Return the ids of the open rounds with a milestone that staff have not been told about."""
+    rows = session.scalars(sa.select(Round).where(Round.state == RoundState.open)).all()
+    return tuple(row.id for row in rows if _find_new_milestone(session, row, act.at))
+
+
+def report_milestone(session: Session, act: Actor, *, round_id: str) -> None:
+    """Log the round's new milestone, if it has one, and email the case managers."""
+    require_permission(act, Permission.round_close)
+    row = db.lock_row(session, Round, round_id)
+    milestone = _find_new_milestone(session, row, act.at)
+    if milestone is None:
+        return
+    counts = tally.get_tally(session, round_id, act.at).as_json()
+    log.append(session, act, milestone.log_kind, round_id, {"tally": counts})
+    emails.notify_staff(
+        session,
+        act,
+        template=f"signoffs/{milestone.value}",
+        round_=tally.build_round_view(session, row),
+        roles=(Role.case_manager,),
+        context={"tally": counts},
+    )
+
+
+def report_milestones(act: Actor) -> None:
+    """Report new milestones, in one transaction per round. Run by the worker."""
+    for round_id in db.read(list_rounds_to_report, act):
+        db.run(report_milestone, act, round_id=round_id)

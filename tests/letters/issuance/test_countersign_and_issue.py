@@ -1,0 +1,124 @@
+"""The officer's single action, and what follows from issuing."""
+
+from dataclasses import replace
+from types import SimpleNamespace
+
+import pytest
+
+from portal import db
+from portal.campaigns import service as campaigns
+from portal.core.errors import Conflict, Forbidden, NotFound, StepUpRequiredError
+from portal.core.i18n.messages import msg
+from portal.core.permissions import Role
+from portal.letters import service as letters
+from portal.letters.issuance import service as issuance
+from portal.letters.issuance.download_links import build_download_context, resolve_download
+from portal.letters.pdf.certificate import render_certificate_pdf
+from portal.members import service as members
+from portal.notifications.outbox import ATTACHMENTS_KEY
+from portal.signoffs.requests import service as requests
+from tests.letters.world import open_test_installation
+from tests.lib.pdf.poppler import extract_pdf_pages
+from tests.signoffs.rounds.test_progress import OUTSIDER, list_mail, send
+
+
+@pytest.fixture
+def house(tmp_path):
+    return open_test_installation(tmp_path / "house")
+
+
+@pytest.fixture
+def lite(database, stage_of):
+    return stage_of()
+
+
+def sign_and_issue(stage, house, act=None):
+    return db.run(
+        issuance.countersign_and_issue,
+        act or stage.officers[0],
+        round_id=stage.round.id,
+        revision_digest=stage.round.revision_digest,
+        frame_digest=stage.round.frame_digest,
+        house=house,
+    )
+
+
+def test_the_last_signature_issues_once_and_moves_the_stage(lite, house):
+    lite.open(officers_needed=2)
+    lite.carry()
+    assert sign_and_issue(lite, house) is None
+    assert sign_and_issue(lite, house) is None
+    issue = sign_and_issue(lite, house, lite.officers[1])
+    assert sign_and_issue(lite, house, lite.officers[1]).id == issue.id
+    assert not list_mail("signoffs/complete")
+    assert db.read(campaigns.get_campaign, lite.staff, lite.campaign_id).stage == "letter"
+    db.run(campaigns.move_stage, lite.staff, campaign_id=lite.campaign_id, stage=campaigns.Stage.letter)
+
+
+def test_an_officer_gains_no_other_way_to_issue(lite, house):
+    lite.open()
+    lite.carry()
+    with pytest.raises(Forbidden):
+        sign_and_issue(lite, house, lite.staff)
+    with pytest.raises(StepUpRequiredError):
+        sign_and_issue(lite, house, replace(lite.officers[0], proof=None))
+    lite.countersign()
+    assert sign_and_issue(lite, house) is None
+    with pytest.raises(Forbidden):
+        db.run(issuance.reserve_issue, lite.officers[0], letter_id=lite.letter_id, house=house)
+
+
+def test_the_signature_is_not_recorded_if_issuing_fails(lite, house):
+    lite.open()
+    lite.carry()
+    broken = replace(house, sealer=SimpleNamespace(problem=lambda _at: msg("The seal has expired.")))
+    with pytest.raises(Conflict):
+        sign_and_issue(lite, broken)
+    assert lite.now().countersigning.signatures == ()
+
+
+@pytest.mark.parametrize("shares_addressee_edition", [False, True])
+def test_everyone_gets_the_edition_that_they_may_see(lite, house, shares_addressee_edition):
+    choices = {"members_get_addressee_edition": shares_addressee_edition}
+    db.run(members.update_association_settings, lite.staff, choices=choices, shown="")
+    send(lite)
+    lite.sign(0)
+    lite.sign(1)
+    lite.sign(2, "decline", reason="No.")
+    issue = sign_and_issue(lite, house)  # The worker has not closed the round yet.
+    issuance.seal_if_quick(lite.officers[0], issue_id=issue.id, house=house)
+
+    editions = db.read(letters.get_issue, lite.staff, issue.id).editions
+    names = {edition.file_digest: edition.edition for edition in editions}
+    mail = list_mail("letters/issued")
+    received = {context["reader"]: names[context[ATTACHMENTS_KEY][0]["digest"]] for _, context in mail}
+    assert OUTSIDER in dict(mail)
+    assert received["Officer 0"] == "addressee"
+    assert received["Signatory 0"] == ("addressee" if shares_addressee_edition else "public")
+    assert received["Signatory 2"] == received["Outside Counsel"] == "public"
+
+    assert [recipient for recipient, context in mail if context["signature_request_id"]] == [OUTSIDER]
+    token = build_download_context(house, dict(mail)[OUTSIDER])["download_path"].rpartition("/")[2]
+    _, digest = db.read(resolve_download, lite.staff, token=token, house=house)
+    assert names[digest] == "public"
+    for forged in (token[:-4], "é", ""):
+        with pytest.raises(NotFound):
+            db.read(resolve_download, lite.staff, token=forged, house=house)
+    db.run(requests.revoke_request, lite.staff, round_id=lite.round.id, member_id=lite.member_ids[2])
+    with pytest.raises(NotFound):
+        db.read(resolve_download, lite.staff, token=token, house=house)
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("is_same_person", [False, True])
+def test_the_certificate_says_who_sent_and_at_which_level(lite, house, is_same_person):
+    if is_same_person:
+        lite.staff = replace(lite.officers[0], roles=lite.staff.roles | {Role.officer})
+    lite.open()
+    lite.carry()
+    record = db.read(letters.get_full_record, lite.staff, sign_and_issue(lite, house).id)
+    record["counted"]["added"] = [{"names": {"en": "Latecomer Ltd."}, "at": "2026-11-22T09:00:00Z"}]
+    text = " ".join(" ".join(extract_pdf_pages(render_certificate_pdf(record))).split())
+    assert "Strict: signers need" in text
+    assert "Latecomer Ltd." in text
+    assert ("The same person sent the letter" in text) == is_same_person

@@ -1,0 +1,101 @@
+"""A round that was sent for signature closes automatically, and staff hear about its milestones."""
+
+from datetime import timedelta
+
+import pytest
+import sqlalchemy as sa
+
+from portal import db
+from portal.core.actor import system_actor
+from portal.core.errors import Conflict
+from portal.members import service as members
+from portal.signoffs import service as signoffs
+from portal.signoffs.requests import service as requests
+from portal.signoffs.rounds import progress, reminders
+from tests.signoffs.stage import AT
+
+MAJORITY_OF_ANSWERS = {"kind": "share", "more_than": "1/2", "of": "answered", "by": "members"}
+OUTSIDER = "counsel@company-2.example"
+
+
+def send(stage, rule="2/3"):
+    """Open a round at Standard assurance, and ask a person without an account to sign for member 2."""
+    db.run(members.update_association_settings, stage.staff, choices={"assurance": "standard"}, shown="")
+    stage.open(rule, deadline=stage.staff.at + timedelta(days=14))
+    db.run(
+        requests.request_signature,
+        stage.staff,
+        round_id=stage.round.id,
+        member_id=stage.member_ids[2],
+        name="Outside Counsel",
+        email=OUTSIDER,
+    )
+
+
+def run_worker(stage):
+    act = system_actor(AT)
+    progress.report_milestones(act)
+    signoffs.close_due_rounds(act)
+    return stage.now().state
+
+
+def list_mail(template):
+    """Return the (recipient, context) of each queued email with this template."""
+    table = db.Base.metadata.tables["message"]
+    query = sa.select(table.c.recipient, table.c.context).where(table.c.template == template)
+    with db.get_database().readers() as session:
+        return session.execute(query).all()
+
+
+def test_it_closes_when_everyone_has_answered_even_with_a_decline(stage):
+    send(stage)
+    stage.sign(0)
+    stage.sign(1)
+    assert run_worker(stage) == run_worker(stage) == "open"
+    assert len(list_mail("signoffs/quorum_reached")) == 1
+    stage.sign(2, "decline", reason="No.")
+    assert run_worker(stage) == "carried"
+    assert len(list_mail("signoffs/countersign")) == 2
+
+
+def test_without_a_quorum_it_stays_open_for_changed_answers(lite):
+    send(lite, "unanimity")
+    lite.sign(0)
+    lite.sign(1)
+    lite.sign(2, "abstain")
+    assert run_worker(lite) == run_worker(lite) == "open"
+    assert len(list_mail("signoffs/quorum_missed")) == 1
+    lite.sign(2)
+    assert run_worker(lite) == "carried"
+
+
+def test_it_waits_for_an_approval_that_a_reservation_holds(lite):
+    condition = {"kind": "count", "at_least": 2}
+    send(lite, {"format": "rensho/quorum/1", "reservations": "hold", "condition": condition})
+    lite.sign(0)
+    lite.sign(1)
+    lite.sign(2, "approve_with_reservation", reservation={"section_id": "law", "text": "Softer."})
+    assert run_worker(lite) == "open"
+
+
+def test_a_round_that_a_program_opened_waits_for_that_program(lite):
+    lite.open("2/3")
+    for member in range(3):
+        lite.sign(member)
+    assert run_worker(lite) == "open"
+    assert db.run(signoffs.close_round, lite.staff, round_id=lite.round.id).state == "carried"
+
+
+def test_it_cannot_close_while_missing_answers_could_defeat_it(lite):
+    send(lite, MAJORITY_OF_ANSWERS)
+    with pytest.raises(Conflict, match="could still change the result"):
+        lite.carry(0)
+    assert lite.carry(1).state == "carried"
+
+
+def test_a_reminder_goes_to_the_requested_signer_only(lite):
+    send(lite)
+    result = reminders.send_manual_reminders(lite.staff, round_id=lite.round.id)
+    assert result.sent == 3
+    assert len(list_mail("signoffs/reminder")) == 2
+    assert [recipient for recipient, _ in list_mail("signoffs/request")] == [OUTSIDER, OUTSIDER]

@@ -1,0 +1,46 @@
+"""The status page and the officer's single action."""
+
+import re
+
+from tests.signoffs.rounds.test_progress import MAJORITY_OF_ANSWERS, OUTSIDER, list_mail, send
+from tests.signoffs.views.test_voting import site
+
+__all__ = ["site"]
+
+
+def test_staff_remind_resend_and_change_the_signer(site):
+    stage, staff = site.stage, site.stage.staff
+    send(stage, MAJORITY_OF_ANSWERS)
+    stage.sign(0)
+    status = f"/rounds/{stage.round.id}"
+    signer = f"{status}/signers/{stage.member_ids[2]}"
+    page = site.get(staff, status)
+    assert "Waiting for 2 companies" in page
+    assert "Close the vote now" not in page
+    assert OUTSIDER in page
+    assert "Add company" in page
+
+    site.post(staff, f"{signer}/resend", page=status)
+    site.post(staff, signer, 422, name="Someone", email="not an address")
+    site.post(staff, signer, name="New Signer", email="new@company-2.example")
+    page = site.get(staff, status)
+    assert "new@company-2.example" in page
+    assert OUTSIDER not in page
+    assert len(list_mail("signoffs/request")) == 3
+    site.get(staff, f"{status}/signers/{'0' * 32}", 404)
+    site.get(site.member(2), signer, 403)
+
+
+def test_an_officer_issues_from_the_status_page(site):
+    stage, staff = site.stage, site.stage.staff
+    send(stage)
+    for member in range(3):
+        stage.sign(member)
+    status = f"/rounds/{stage.round.id}"
+    assert "Countersign and issue" not in site.get(staff, status)
+    officer = stage.officers[0]
+    assert "Countersign and issue" in site.get(officer, status)
+    issued = site.post(officer, f"{status}/issue", page=status).location
+    download = re.search(r'href="([^"]+)">Download the letter', site.get(officer, issued))[1]
+    assert site.client(officer).get(download).data.startswith(b"%PDF-")
+    assert issued in site.get(staff, status)
