@@ -64,7 +64,8 @@ class AuthorityBasis:
 class VerifiedAuthority:
     """A verified authority: its basis, who verified it and when, and the name it was verified for.
 
-    ``verified_by`` is the verifier's name, or empty if the system vouched for it.
+    ``verified_by`` is the verifier's name, or empty if the system vouched for it. ``vouched`` means that
+    they only stated it when granting the role, without checking a claim.
     """
 
     id: str
@@ -72,6 +73,7 @@ class VerifiedAuthority:
     verified_at: datetime
     verified_name: str
     verified_by: str
+    vouched: bool = False
 
     def holds(self, name: str, at: datetime) -> bool:
         """Return whether the authority is valid for a person called *name* at *at*.

@@ -61,6 +61,7 @@ def export_personal_data(session: Session, act: Actor) -> Mapping[str, Any]:
         },
         "mail": list(_list_emails(session, addresses)),
         "invitations": list(_list_invitations(session, addresses)),
+        "signature_requests": list(_list_signature_requests(session, addresses)),
         "signed": list(_list_signoff_evidence(session, person.id)),
         "done": list(_list_references(session, person.id)),
     }
@@ -92,6 +93,13 @@ def _list_emails(session: Session, addresses: Collection[str]) -> Iterator[dict[
 def _list_invitations(session: Session, addresses: Collection[str]) -> Iterator[dict[str, Any]]:
     columns = ("email", "name", "title", "roles", "state", "created_at", "answered_at", "reason")
     return _select_rows(session, "invitation", columns, lambda c: sa.func.lower(c.email).in_(addresses))
+
+
+def _list_signature_requests(session: Session, addresses: Collection[str]) -> Iterator[dict[str, Any]]:
+    columns = ("email", "name", "title", "sent_at", "declared_at", "revoked_at")
+    return _select_rows(
+        session, "signature_request", columns, lambda c: sa.func.lower(c.email).in_(addresses)
+    )
 
 
 def _list_signoff_evidence(session: Session, person_id: str) -> Iterator[dict[str, Any]]:

@@ -33,6 +33,7 @@ from portal.privacy.inventory import (
     PERSONAL_TABLES,
     UNLINKED_NAME_COLUMNS,
 )
+from portal.signoffs.requests.privacy import erase_signer
 
 
 @dataclass(frozen=True)
@@ -154,6 +155,7 @@ def erase_account(session: Session, act: Actor, *, person_id: str, shown: str) -
         instead=_get_placeholder_email(person_id),
         signed=_has_signed(session, person_id),
     )
+    erase_signer(session, act, emails=addresses, name=ERASED_NAME, instead=_get_placeholder_email(person_id))
     outbox.delete_messages_to(session, addresses)
     _delete_stored_responses(session, addresses)
     for table, person_column, name in NAME_COLUMNS:

@@ -327,11 +327,14 @@ class Amendment(Base):
     at: Mapped[datetime] = mapped_column(Instant)
     proposed_by: Mapped[str] = mapped_column(Id, sa.ForeignKey("person.id"))
     confirmed_by: Mapped[str] = mapped_column(Id, sa.ForeignKey("person.id"))
+    sole_staff: Mapped[bool] = mapped_column(
+        server_default=sa.false(), comment="confirmed by its proposer, because nobody else could"
+    )
 
     __table_args__ = (
         # Reject concurrent confirmations, and enforce the two-person rule in the database too.
         sa.UniqueConstraint("round_id", "number"),
-        sa.CheckConstraint("proposed_by <> confirmed_by", name="two_people"),
+        sa.CheckConstraint("proposed_by <> confirmed_by OR sole_staff", name="two_people"),
     )
 
 

@@ -8,12 +8,14 @@ from typing import Any
 from sqlalchemy.orm import Session
 
 from portal.core.actor import Actor
+from portal.core.assurance import Assurance
 from portal.core.errors import Forbidden
 from portal.core.i18n.messages import msg
 from portal.core.permissions import POLICY, Permission, Role
 from portal.members import service as members
 from portal.members.authority_rules import is_same_person_name
 from portal.signoffs.requests.grants import require_declared_authority
+from portal.signoffs.rounds.frame import get_assurance
 
 
 def require_live_seat(session: Session, act: Actor, permission: Permission) -> Mapping[str, Any] | None:
@@ -43,3 +45,16 @@ def is_same_person(act: Actor, person_id: str, name: str) -> bool:
     Comparing names stops one person from using two accounts. Two people who share a name need a third.
     """
     return act.person_id == person_id or is_same_person_name(act.person_name, name)
+
+
+def needs_second_person(
+    session: Session, act: Actor, frame: Mapping[str, Any], permission: Permission
+) -> bool:
+    """Return True if someone else must confirm, with *permission*, what the actor entered in a round.
+
+    At Strict assurance that is always so. At Standard it is so only if other staff have the permission.
+    """
+    if get_assurance(frame) is Assurance.strict:
+        return True
+    seats = members.list_active_seats(session, None, *POLICY[permission].roles)
+    return any(seat.person_id != act.person_id for seat in seats)

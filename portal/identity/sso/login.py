@@ -51,6 +51,8 @@ class SsoInvitation:
     member_id: str | None
     email: str
     name: str
+    has_account: bool = True
+    """False if the address has no account, or one that has only ever used emailed codes."""
 
 
 class SsoRegistry(Protocol):
@@ -419,8 +421,11 @@ def _create_linked_person(
     session: Session, act: Actor, row: OidcProvider, invited: SsoInvitation, claims: IdentityClaims
 ) -> OidcIdentity:
     # Never link by email address: it may have been reassigned since the account was created.
-    if people.find_person(session, invited.email) is not None:
+    person = people.find_person(session, invited.email)
+    if person is not None and invited.has_account:
         raise OidcError("known-address")
     name = invited.name or claims.name or invited.email.partition("@")[0]
-    person = people.create_person(session, act, email=invited.email, name=name, language=act.language)
+    person = person or people.create_person(
+        session, act, email=invited.email, name=name, language=act.language
+    )
     return _create_link(session, act, row, session.get_one(Person, person.id), claims)

@@ -324,6 +324,12 @@ LAYOUT_5_WORDS: Mapping[str, Mapping[str, str]] = {
         "ja": "{at}の時点で有効な承認と副署から作成しました。いずれも今後変わることがあり、ここに掲げる会員"
         "及びその数もそれに伴って変わります。",
     },
+    "members_recorded_by_staff": {
+        "en": "* Given outside the association’s portal: the association’s staff recorded this approval,"
+        " with evidence, and told the member.",
+        "ja": "* この承認は本会のポータル外で示されたものです。本会事務局が証拠に基づいて記録し、"
+        "当該会員に通知しました。",
+    },
 }
 """Labels added by layout 5. `WORDS` is frozen with the released layouts."""
 

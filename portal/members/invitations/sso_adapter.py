@@ -9,6 +9,7 @@ from sqlalchemy.orm import Session
 from portal.core.actor import Actor
 from portal.core.errors import PortalError
 from portal.identity import service as identity
+from portal.members.invitations.dto import find_account
 from portal.members.invitations.service import grant_invited_seat, lock_open_invitation
 from portal.members.seats.service import list_person_seats
 
@@ -26,7 +27,9 @@ class SsoRegistryAdapter:
             row = lock_open_invitation(session, act, token_hash)
         except PortalError:
             return None
-        return identity.SsoInvitation(row.member_id, row.email, row.name)
+        return identity.SsoInvitation(
+            row.member_id, row.email, row.name, find_account(session, row.email) is not None
+        )
 
     def accept(self, session: Session, act: Actor, token_hash: str) -> str:
         """Accept the invitation for the actor and return the seat ID."""

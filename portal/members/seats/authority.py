@@ -464,5 +464,6 @@ def authority_record(session: Session, standing: VerifiedAuthority) -> dict[str,
         "verified_at": standing.verified_at.strftime(time_format),
         "verified_by": standing.verified_by,
         "verified_name": standing.verified_name,
+        **({"vouched": True} if standing.vouched else {}),
         "evidence": sorted(file_row.sha256 for file_row in _select_files(session, standing.id)),
     }

@@ -62,6 +62,7 @@ def _select_seats(*conditions: sa.ColumnElement[bool]) -> sa.Executable:
         Member.names,
         verified.verified_at,
         verified.verified_name,
+        verified.vouched,
         verifier.c.name.label("verifier"),
         *(getattr(verified, name).label(f"stands_{name}") for name in ("id", *_BASIS_COLUMNS)),
         *(getattr(pending, name).label(f"waits_{name}") for name in ("id", *_BASIS_COLUMNS)),
@@ -84,7 +85,12 @@ def _build_views(session: Session, rows: Iterable[Any]) -> tuple[SeatView, ...]:
     for row in rows:
         granted = frozenset(map(Role, row.roles))
         standing = row.stands_id and VerifiedAuthority(
-            row.stands_id, _read_basis(row, "stands"), row.verified_at, row.verified_name, row.verifier or ""
+            row.stands_id,
+            _read_basis(row, "stands"),
+            row.verified_at,
+            row.verified_name,
+            row.verifier or "",
+            row.vouched,
         )
         views.append(
             SeatView(

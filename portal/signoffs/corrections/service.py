@@ -41,7 +41,7 @@ from portal.signoffs.models import Amendment, Correction, Round
 from portal.signoffs.preconditions import MAX_REASON, STALE_CONTENT_MESSAGES
 from portal.signoffs.receipts import document as receipt_document
 from portal.signoffs.receipts.document import format_evidence_time
-from portal.signoffs.seat_check import is_same_person, require_live_seat
+from portal.signoffs.seat_check import is_same_person, needs_second_person, require_live_seat
 
 AMENDMENT_FORMAT: Final = "rensho/amendment/1"
 CHANGE_CATEGORY_LABELS: Final[Mapping[ChangeCategory, LazyMessage]] = {
@@ -185,7 +185,8 @@ def confirm_correction(
     *shown* is the digest of the corrected text that was displayed. *accepted* holds the keys of the flagged
     changes that the user confirmed as typo fixes. *window* is the length of the objection period. Idempotent.
 
-    Raises `Forbidden` for the proposer, including another account with the same name; `ValidationError` if a
+    Raises `Forbidden` for the proposer, including another account with the same name (see
+    `needs_second_person`); `ValidationError` if a
     flagged change is not accepted; `StaleDataError` if the correction or text has changed; and `Conflict` if
     the round has ended or would end before the objection period does.
     """
@@ -206,7 +207,9 @@ def confirm_correction(
     ):
         raise StaleDataError(NOT_PENDING_MESSAGE)
     correction = _to_correction_view(session, pending)
-    if is_same_person(act, correction.proposed_by, correction.proposed_by_name):
+    if is_same_person(act, correction.proposed_by, correction.proposed_by_name) and needs_second_person(
+        session, act, view.frame, Permission.correction_confirm
+    ):
         raise Forbidden(msg("You proposed this correction; another person of the association confirms it."))
     authority = require_live_seat(session, act, Permission.correction_confirm)
     missing = [finding for finding in correction.findings if finding.key not in accepted or finding.refused]
@@ -270,6 +273,7 @@ def _apply_correction(
         at=act.at,
         proposed_by=correction.proposed_by,
         confirmed_by=_require_person_id(act),
+        sole_staff=not needs_second_person(session, act, view.frame, Permission.correction_confirm),
     )
     session.add(new)
     session.flush()

@@ -53,7 +53,7 @@ from portal.signoffs.preconditions import (
     validate_answer_content,
 )
 from portal.signoffs.receipts.document import DisplayedDigests, format_evidence_time
-from portal.signoffs.seat_check import is_same_person, require_live_seat
+from portal.signoffs.seat_check import is_same_person, needs_second_person, require_live_seat
 
 OFFLINE_LOG_KIND: Final = "signoffs:act:recorded"
 """Kind of the audit log entry that is written, in addition to the usual one, for an offline sign-off."""
@@ -318,7 +318,10 @@ def _lock_offline_answer(
 
 def _require_second_person(session: Session, act: Actor, view: OfflineAnswerView) -> None:
     """Enforce the two-person rule, treating accounts with the same name as one person."""
-    if is_same_person(act, view.person_id, view.person_name):
+    frame = session.get_one(Round, view.round_id).frame
+    if is_same_person(act, view.person_id, view.person_name) and needs_second_person(
+        session, act, frame, Permission.answer_confirm
+    ):
         raise Forbidden(msg("Whoever enters an answer does not confirm it. Ask a colleague."))
     _require_independent(session, act, view.member_id, view.heard["name"])
 

@@ -28,6 +28,7 @@ RECEIPT_FACTOR_LABELS: Final[Mapping[str, LazyMessage]] = {
     "totp": msg("Authenticator app"),
     "recovery": msg("Recovery code"),
     "oidc": msg("Company’s account"),
+    "email_code": msg("Emailed code"),
 }
 """Labels for `portal.core.actor.FactorKind`."""
 _NAMING: Final[Mapping[str, LazyMessage]] = {
@@ -99,7 +100,10 @@ def describe_receipt_authority(receipt: Mapping[str, Any], language: str) -> lis
     )
     rows = [
         (msg("On what authority"), evidence.get("authority") or ""),
-        (msg("Authority verified by"), checked),
+        (msg("Authority stated by"), record["verified_by"] or msg("the association").render(language))
+        if record.get("vouched")
+        else (msg("Authority verified by"), checked),
+        *_describe_request(evidence.get("signature_request"), language),
         (
             msg("Prepared by"),
             f"{prepared['person']['name']} {_format_time(prepared['at'], language)}" if prepared else "",
@@ -108,6 +112,17 @@ def describe_receipt_authority(receipt: Mapping[str, Any], language: str) -> lis
         (msg("Confirmed for this act with"), _format_factors(proof.get("factors") or (), language)),
     ]
     return [(name, str(value)) for name, value in rows if value]
+
+
+def _describe_request(request: Mapping[str, Any] | None, language: str) -> list[tuple[LazyMessage, str]]:
+    if request is None:
+        return []
+    sender = request["sent_by"] or msg("the association").render(language)
+    declared = _format_time(request["declared_at"], language) if request["declared_at"] else ""
+    return [
+        (msg("Authority declared by the signer"), declared),
+        (msg("Request emailed by"), f"{sender} {_format_time(request['sent_at'], language)}"),
+    ]
 
 
 def _format_factors(factors: Iterable[Mapping[str, Any]], language: str) -> str:

@@ -47,20 +47,23 @@ _CHOICES: Final[Mapping[str, Mapping[Any, str]]] = {
 _Row = tuple[str, str]
 """A table row: the phrase key of its label, and its value."""
 LineLister = Callable[[document.Document, str], Iterable[RedlineRow]]
+AnswerLister = Callable[[Mapping[str, Any], Wording], Iterable[_Row]]
 
 
 def render_pdf(proof: Mapping[str, Any], language: str) -> bytes:
     """Render a proof document in one of `LANGUAGES`."""
-    return render_pages(proof, Wording(language), _list_letter_lines)
+    return render_pages(proof, Wording(language), _list_letter_lines, list_answer_rows)
 
 
 def render_legacy_pdf(proof: Mapping[str, Any], language: str) -> bytes:
     """Reproduce a receipt that was printed from an operator's catalogue before layouts were versioned."""
-    return render_pages(proof, CatalogueWording(language), _list_letter_lines)
+    return render_pages(proof, CatalogueWording(language), _list_letter_lines, list_answer_rows)
 
 
-def render_pages(proof: Mapping[str, Any], wording: Wording, list_lines: LineLister) -> bytes:
-    """Render a receipt, with the letter's text as *list_lines* returns it for each language."""
+def render_pages(
+    proof: Mapping[str, Any], wording: Wording, list_lines: LineLister, list_answer: AnswerLister
+) -> bytes:
+    """Render a receipt, with the letter's text from *list_lines* and the first table from *list_answer*."""
     receipt, language = proof["receipt"], wording.language
     title = replace_missing_glyphs(wording.format_phrase("title"), language)
     about = PdfMetadata(
@@ -74,13 +77,13 @@ def render_pages(proof: Mapping[str, Any], wording: Wording, list_lines: LineLis
     sheet.attach(
         PdfAttachment(ATTACHMENT_NAME, "application/json", "Source", description, canonical_json(dict(proof)))
     )
-    pages = paginate_blocks(_build_blocks(proof, title, wording, list_lines), FRAME)
+    pages = paginate_blocks(_build_blocks(proof, title, wording, list_lines, list_answer), FRAME)
     draw_pages(sheet, pages, FRAME, partial(_draw_footer, f"{title} {receipt['digest'][:19]}…", wording))
     return sheet.finish()
 
 
 def _build_blocks(
-    proof: Mapping[str, Any], title: str, wording: Wording, list_lines: LineLister
+    proof: Mapping[str, Any], title: str, wording: Wording, list_lines: LineLister, list_answer: AnswerLister
 ) -> Iterator[FlowBlock | PageBreak]:
     receipt, language = proof["receipt"], wording.language
     act = receipt["act"]
@@ -93,7 +96,7 @@ def _build_blocks(
     yield make_small_text(
         str(get_localized_text(receipt["subject"], language)), language, size=SIZE, colour=BLACK, after=8
     )
-    yield _build_table("answer_heading", _list_answer_rows(receipt, wording), wording)
+    yield _build_table("answer_heading", list_answer(receipt, wording), wording)
     reservation, reason = act["reservation"], act["reason"]
     if reservation or reason:
         yield _build_heading("reservation" if reservation else "reason", wording)
@@ -127,7 +130,8 @@ def _build_blocks(
             yield from lay_out_redline_row(line, letter_language, language)
 
 
-def _list_answer_rows(receipt: Mapping[str, Any], wording: Wording) -> Iterator[_Row]:
+def list_answer_rows(receipt: Mapping[str, Any], wording: Wording) -> Iterator[_Row]:
+    """Yield the rows that say who answered what, on what authority and how they signed in."""
     act = receipt["act"]
     evidence, recorded = act["evidence"], act.get("recorded")
     yield "company", " / ".join(dict.fromkeys(act["member"]["names"].values()))

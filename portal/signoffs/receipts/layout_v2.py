@@ -1,4 +1,4 @@
-"""Receipt layout 2: layout 1 for letters with lists, tables, links and text before the first heading.
+"""Receipt layout 2: layout 1 with the assurance level, declared authority and richer letter text.
 
 Verification renders a receipt again and compares bytes, so this module must not change once it is released.
 """
@@ -16,13 +16,37 @@ from portal.drafting.text.lists import format_label
 from portal.drafting.text.redline import DiffKind, DiffPiece, RedlineRow
 from portal.signoffs.receipts import layout_v1
 from portal.signoffs.receipts.layout_v1_labels import Wording
+from portal.signoffs.receipts.layout_v2_labels import WordingV2
 
 LANGUAGES = layout_v1.LANGUAGES
 
 
 def render_pdf(proof: Mapping[str, Any], language: str) -> bytes:
     """Render a proof document in one of `LANGUAGES`."""
-    return layout_v1.render_pages(proof, Wording(language), _list_letter_lines)
+    return layout_v1.render_pages(proof, WordingV2(language), _list_letter_lines, _list_answer_rows)
+
+
+def _list_answer_rows(receipt: Mapping[str, Any], wording: Wording) -> Iterator[tuple[str, str]]:
+    evidence = receipt["act"]["evidence"]
+    record, request = evidence.get("authority_record") or {}, evidence.get("signature_request")
+    for key, value in layout_v1.list_answer_rows(receipt, wording):
+        if key == "authority_verified_by" and record.get("vouched"):
+            yield "authority_stated_by", record["verified_by"] or wording.format_phrase("association")
+        else:
+            yield key, value
+        if key == "authority" and request:
+            yield from _list_request_rows(request, wording)
+    yield "assurance", wording.format_phrase(f"assurance.{receipt['frame'].get('assurance', 'strict')}")
+
+
+def _list_request_rows(request: Mapping[str, Any], wording: Wording) -> Iterator[tuple[str, str]]:
+    if request["declared_at"]:
+        yield "authority_declared", wording.format_time(request["declared_at"])
+    sender = request["sent_by"] or wording.format_phrase("association")
+    if not request["sent_by_staff"]:
+        sender = wording.format_phrase("colleague", name=sender)
+    yield "requested_by", f"{sender} {wording.format_time(request['sent_at'])}"
+    yield "requested_to", request["sent_to"]
 
 
 def _list_letter_lines(letter: Document, language: str) -> Iterator[RedlineRow]:

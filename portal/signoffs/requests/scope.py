@@ -51,6 +51,7 @@ _PARENTS: Final[Mapping[str, tuple[str, str]]] = {
     "exhibit_id": ("exhibit", "campaign_id"),
     "issue_id": ("letter_issue", "campaign_id"),
     "revision_id": ("revision", "letter_id"),
+    "since": ("revision", "letter_id"),
     "round_id": ("round", "letter_id"),
     "comment_id": ("letter_comment", "letter_id"),
     "proposal_id": ("letter_proposal", "letter_id"),
@@ -64,16 +65,16 @@ _CHECKED_BY_THE_VIEW: Final = frozenset({"section_id", "block_id", "member_id", 
 """Ids that are looked up within the URL's revision or campaign, or within the actor's own data."""
 
 
-def find_campaign_id(session: Session, name: str, value: str) -> str | None:
-    """Return the campaign of the object that the URL argument *name* identifies, or None if unknown."""
-    if name == "campaign_id":
+def _find_owner(session: Session, wanted: str, name: str, value: str) -> str | None:
+    """Follow the URL argument *name* up to the id called *wanted*. Return None if it does not lead there."""
+    if name == wanted:
         return value
     if name not in _PARENTS:
         return None
     table_name, parent = _PARENTS[name]
     table = Base.metadata.tables[table_name]
     parent_id = session.scalar(sa.select(table.c[parent]).where(table.c.id == value))
-    return None if parent_id is None else find_campaign_id(session, parent, parent_id)
+    return None if parent_id is None else _find_owner(session, wanted, parent, parent_id)
 
 
 def is_in_scope(session: Session, grant: RequestGrant, endpoint: str, arguments: Mapping[str, Any]) -> bool:
@@ -81,15 +82,15 @@ def is_in_scope(session: Session, grant: RequestGrant, endpoint: str, arguments:
     if endpoint.startswith(LINK_ENDPOINT_PREFIX):
         return links.find_request_id(session, arguments.get("token", "")) == grant.request_id
     return endpoint in ALLOWED_ENDPOINTS and all(
-        find_campaign_id(session, name, value) == grant.campaign_id
+        _find_owner(session, "campaign_id", name, value) == grant.campaign_id
         for name, value in arguments.items()
-        if name.endswith("_id") and name not in _CHECKED_BY_THE_VIEW
+        if (name in _PARENTS or name.endswith("_id")) and name not in _CHECKED_BY_THE_VIEW
     )
 
 
 def get_url_assurance(session: Session, arguments: Mapping[str, Any]) -> Assurance:
     """Return the assurance level of the URL's round, else of its campaign, else of the association."""
-    round_id = arguments.get("round_id")
+    round_id = _find_in_url(session, "round_id", arguments)
     if request_id := "token" in arguments and links.find_request_id(session, arguments["token"]):
         round_id = session.get_one(SignatureRequest, request_id).round_id
     if row := round_id and session.get(Round, round_id):
@@ -97,7 +98,10 @@ def get_url_assurance(session: Session, arguments: Mapping[str, Any]) -> Assuran
     association = members.find_association(session, None)
     if association is None or association.assurance is Assurance.strict:
         return Assurance.strict
-    for name, value in arguments.items():
-        if campaign_id := find_campaign_id(session, name, value):
-            return get_campaign_assurance(session, campaign_id)
-    return Assurance.standard
+    campaign_id = _find_in_url(session, "campaign_id", arguments)
+    return get_campaign_assurance(session, campaign_id) if campaign_id else Assurance.standard
+
+
+def _find_in_url(session: Session, wanted: str, arguments: Mapping[str, Any]) -> str | None:
+    owners = (_find_owner(session, wanted, name, value) for name, value in arguments.items())
+    return next(filter(None, owners), None)

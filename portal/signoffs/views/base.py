@@ -10,6 +10,7 @@ from flask import Blueprint
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.core.actor import Actor
+from portal.core.assurance import ASSURANCE_LABELS
 from portal.core.errors import DatabaseBusyError, FieldError, PortalError, ValidationError
 from portal.core.i18n.messages import LazyMessage
 from portal.core.permissions import Permission
@@ -25,7 +26,8 @@ from portal.signoffs.forms.answers import (
 )
 from portal.signoffs.receipts.labels import CONSENT_LABELS, CONSENT_VALUE_LABELS
 from portal.signoffs.rounds.coalition import render_coalition_paragraph
-from portal.signoffs.rounds.frame import describe_signatory_order, has_schedule
+from portal.signoffs.rounds.frame import describe_signatory_order, get_assurance, has_schedule
+from portal.signoffs.seat_check import needs_second_person
 from portal.web.context import current_actor, current_language
 from portal.web.forms import Form
 
@@ -42,6 +44,7 @@ def _words() -> dict[str, Any]:
         "states": ROUND_STATE_LABELS,
         "close_codes": CLOSE_CODE_LABELS,
         "visibilities": VISIBILITY_LABELS,
+        "describe_assurance": lambda frame: ASSURANCE_LABELS[get_assurance(frame)],
         "order_sentence": describe_signatory_order,
         "consent_names": CONSENT_LABELS,
         "consent_answers": CONSENT_VALUE_LABELS,
@@ -63,6 +66,14 @@ def extensions_of(round_id: str) -> tuple[DeadlineExtension, ...]:
         lambda session, _act: service.get_deadline_extensions(session, [round_id]), current_actor()
     )
     return by_round.get(round_id, ())
+
+
+@bp.app_template_global()
+def needs_colleague(round_: RoundView, permission: str) -> bool:
+    """Return True if another staff user must confirm, with *permission*, what the user enters."""
+    return db.read(
+        needs_second_person, current_actor(), frame=round_.frame, permission=Permission(permission)
+    )
 
 
 @bp.app_template_global()

@@ -117,9 +117,7 @@ def correct(round_id: str) -> ResponseReturnValue:
                 texts={code: form[f"text_{code}"].data for code in texts},
                 reason=form.reason.data or "",
             )
-            sentence = msg(
-                "The correction is proposed. It joins the vote once another person has confirmed it."
-            )
+            sentence = msg("The correction is proposed. It joins the vote once it is confirmed.")
             return flash_and_redirect(sentence, "signoffs.correction", round_id=round_id)
         except NotFound:
             raise

@@ -88,7 +88,7 @@ def record(round_id: str, member_id: str) -> ResponseReturnValue:
         except PortalError as error:
             problems = to_form_errors(error)
         else:
-            sentence = msg("It is written down, and counts once a colleague has confirmed it.")
+            sentence = msg("It is written down, and counts once it is confirmed.")
             return flash_and_redirect(sentence, "signoffs.heard_answer", heard_id=entered.id)
     return _render_record_page(act, round_id, member_id, form, problems)
 

@@ -1,0 +1,1 @@
+"""Tests of signature requests, links, codes and assurance levels."""

@@ -1,0 +1,94 @@
+"""Helpers for sending requests and using their links and codes."""
+
+from dataclasses import replace
+from datetime import UTC, datetime, timedelta
+
+import sqlalchemy as sa
+
+from portal import db
+from portal.core.actor import system_actor
+from portal.identity import service as identity
+from portal.members.models import Association
+from portal.notifications import mailer
+from portal.notifications.models import Message
+from portal.signoffs.requests import codes
+from portal.signoffs.requests import service as requests
+from tests.signoffs.stage import CONSENTS
+
+EMAIL = "counsel@company.example"
+PASSWORD = "kite harbour violin 57 maple"
+
+
+def visitor(**later):
+    """Return an anonymous actor, now or that much later."""
+    return replace(system_actor(datetime.now(UTC) + timedelta(**later)), roles=frozenset())
+
+
+def configure(**settings):
+    def store(session, _act):
+        row = session.get_one(Association, 1)
+        row.settings = {**row.settings, **settings}
+
+    db.run(store, visitor())
+
+
+def open_vote(stage, assurance="standard"):
+    configure(assurance=assurance)
+    stage.staff = stage.at(stage.staff, datetime.now(UTC))
+    stage.open(deadline=datetime.now(UTC) + timedelta(days=3))
+    return stage
+
+
+def read_secret(template):
+    """Return the secret of the newest queued email of this kind."""
+    query = sa.select(Message.secret).where(Message.template == template).order_by(Message.id.desc())
+    return mailer.get_mailer().decrypt(db.read(lambda session, _act: session.scalar(query), visitor()))
+
+
+def latest_token():
+    return read_secret("signoffs/request")["path"].removeprefix("/sign/")
+
+
+def ask(stage, email=EMAIL, member=0, *, act=None, use_case=requests.request_signature):
+    """Send a request and return its token."""
+    target = {"round_id": stage.round.id, "member_id": stage.member_ids[member]}
+    db.run(use_case, act or stage.staff, **target, name="Kana Mori", email=email)
+    return latest_token()
+
+
+def manage(stage, use_case):
+    return db.run(use_case, stage.staff, round_id=stage.round.id, member_id=stage.member_ids[0])
+
+
+def get_code(token, **later):
+    db.run(requests.send_code, visitor(**later), token=token)
+    return read_secret("signoffs/code")["code"]
+
+
+def enter(token, **later):
+    """Open a code session."""
+    return codes.open_code_session(visitor(**later), token=token, code=get_code(token, **later))
+
+
+def client_with(app, session_grant):
+    client = app.test_client()
+    with client.session_transaction() as cookie:
+        cookie["_user_id"] = session_grant.token
+    return client
+
+
+def create_account(email=EMAIL):
+    return db.run(
+        identity.create_person, visitor(), email=email, name="Kana Mori", language="en", password=PASSWORD
+    )
+
+
+def answer(stage, member=0, round_id=None):
+    """Return the arguments of `submit_signoff` for an approval."""
+    return {
+        "round_id": round_id or stage.round.id,
+        "decision": "approve",
+        "shown": stage.shown(stage.member_ids[member]),
+        "key": "a-form-key",
+        "consents": CONSENTS,
+    }

@@ -1,0 +1,239 @@
+"""What a request's role can and cannot reach, and the evidence that it leaves."""
+
+import json
+
+import pytest
+import sqlalchemy as sa
+from flask_login import login_user
+
+from portal import db, hooks
+from portal.campaigns import service as campaigns
+from portal.core.actor import Factor, FactorKind
+from portal.core.errors import Conflict, Forbidden, NotFound, RateLimitExceeded, ValidationError
+from portal.core.i18n.messages import msg
+from portal.core.permissions import Role
+from portal.identity import service as identity
+from portal.identity.login.password_reset import JOB
+from portal.jobs.models import Job
+from portal.members import service as members
+from portal.signoffs import service as signoffs
+from portal.signoffs.receipts import layout_v2
+from portal.signoffs.receipts.labels import describe_receipt_authority
+from portal.signoffs.receipts.layout_v2_labels import WordingV2
+from portal.signoffs.requests import scope
+from portal.signoffs.requests import service as requests
+from portal.tasks import service as tasks
+from portal.web.access import PUBLIC, get_endpoint_access
+from portal.web.context import current_actor
+from tests.application.rows import insert
+from tests.application.small_app import submit
+from tests.signoffs.requests.helpers import (
+    EMAIL,
+    PASSWORD,
+    answer,
+    ask,
+    client_with,
+    create_account,
+    enter,
+    manage,
+    open_vote,
+    read_secret,
+    visitor,
+)
+from tests.signoffs.stage import create_test_campaign
+from tests.support.sessions import ensure_authenticator
+
+
+def actor_at(app, session_grant, path):
+    """Return the session's actor at *path*, without a step-up proof."""
+    with app.test_request_context(path):
+        if user := hooks.load_user(session_grant.token):
+            login_user(user)
+        return current_actor()
+
+
+def signer(app, vote, token):
+    act = actor_at(app, enter(token), f"/rounds/{vote.round.id}/sign")
+    return vote.at(act, act.at)
+
+
+def sign(vote, act, **changes):
+    db.run(requests.declare_authority, act, round_id=vote.round.id, title="General Counsel")
+    return db.run(signoffs.submit_signoff, act, **answer(vote, **changes))
+
+
+def asks_to_sign_in(response):
+    return response.status_code == 303 and response.location.startswith("/sign-in")
+
+
+def test_the_evidence_says_declared_and_never_verified(app, vote):
+    act = signer(app, vote, ask(vote))
+    with pytest.raises(ValidationError):
+        db.run(signoffs.submit_signoff, act, **answer(vote))
+    receipt = sign(vote, act).document
+    evidence = receipt["act"]["evidence"]
+    assert (evidence["authority"], evidence["authority_record"]) == ("General Counsel", None)
+    assert [factor["kind"] for factor in evidence["signed_in_with"]] == ["email_code"]
+    assert evidence["signature_request"]["sent_by"] == "事務 局子"
+    printed = dict(layout_v2._list_answer_rows(receipt, WordingV2("en")))
+    assert printed["assurance"] == "Standard"
+    assert printed["signed_in_with"].startswith("Emailed code")
+    shown = [label.render("en") for label, _value in describe_receipt_authority(receipt, "en")]
+    assert "Authority declared by the signer" in shown
+    assert "verified" not in json.dumps([receipt, printed, shown])
+
+
+def test_a_code_session_is_anonymous_outside_the_allowlist(app, vote):
+    """The person's own seats, even as administrator, are out of reach."""
+    person = create_account()
+    db.run(members.add_seat, vote.staff, person_id=person.id, member_id=None, roles=[Role.administrator])
+    entered = enter(ask(vote))
+    ids = {"campaign_id": vote.campaign_id, "round_id": vote.round.id, "letter_id": vote.letter_id}
+    reached = set()
+    for rule in app.url_map.iter_rules():
+        with app.test_request_context() as context:
+            context.request.url_rule = rule
+            context.request.view_args = {name: ids[name] for name in rule.arguments & ids.keys()}
+            if user := hooks.load_user(entered.token):
+                assert (user.roles, user.member_id) == ({Role.signatory}, vote.member_ids[0])
+                reached.add((rule.endpoint, get_endpoint_access(rule.endpoint)))
+    assert {endpoint for endpoint, _access in reached} <= scope.ALLOWED_ENDPOINTS
+    areas = {access.partition(":")[0] for _endpoint, access in reached} - {PUBLIC}
+    assert areas == {"campaigns", "desk", "drafting", "errands", "evidence", "letters", "signoffs", "works"}
+    client = client_with(app, entered)
+    assert client.get(f"/rounds/{vote.round.id}/sign").status_code == 200
+    for path in ("/account", "/account/second-factor", "/account/email", "/seats", "/members", "/search"):
+        assert asks_to_sign_in(client.get(path)), path
+
+
+def test_a_code_session_reaches_no_other_campaign_or_company(app, vote):
+    other_receipt = db.run(
+        signoffs.submit_signoff,
+        vote.at(vote.signatories[vote.member_ids[1]], visitor().at),
+        **answer(vote, 1),
+    )
+    campaign_id, letter_id = db.run(create_test_campaign, vote.staff, member_ids=vote.member_ids)
+    token = ask(vote)
+    client = client_with(app, enter(token))
+    for path in (f"/campaigns/{campaign_id}", f"/campaigns/{campaign_id}/works", f"/drafts/{letter_id}"):
+        assert asks_to_sign_in(client.get(path)), path
+    assert client.get(f"/signoffs/{other_receipt.signoff.id}").status_code == 404
+    act = signer(app, vote, token)
+    with pytest.raises(NotFound):
+        db.read(campaigns.get_campaign, act, campaign_id)
+    with pytest.raises(NotFound):
+        ask(vote, "friend@company.example", 1, act=act)
+    ask(vote, "other@company.example", 1)
+    assert list(db.read(requests.list_requests, act, round_id=vote.round.id)) == vote.member_ids[:1]
+
+
+def test_a_code_session_sees_no_task_of_another_campaign(app, vote):
+    act = signer(app, vote, ask(vote))
+    columns = {"person_id": act.person_id, "member_id": act.member_id, "title": msg("Letter").as_json()}
+    task = db.run(lambda session, _act: insert(session, "errand", **columns, asker={}, steps=[]), act)
+    with pytest.raises(NotFound):
+        db.read(tasks.get_task, act, errand_id=task["id"])
+    assert db.read(tasks.list_unseen_tasks, act) == ()
+
+
+@pytest.mark.parametrize("change", ["revoke", "second factor"])
+def test_a_code_session_ends_with_its_conditions(app, vote, change):
+    entered = enter(ask(vote))
+    if change == "revoke":
+        manage(vote, requests.revoke_request)
+    else:
+        ensure_authenticator(entered.person_id)
+    assert asks_to_sign_in(client_with(app, entered).get(f"/rounds/{vote.round.id}/sign"))
+
+
+def test_a_revocation_stops_an_answer_in_flight(app, vote):
+    act = signer(app, vote, ask(vote))
+    db.run(requests.declare_authority, act, round_id=vote.round.id, title="General Counsel")
+    manage(vote, requests.revoke_request)
+    with pytest.raises(Forbidden):
+        db.run(signoffs.submit_signoff, act, **answer(vote))
+
+
+def test_a_request_does_not_carry_over_to_a_new_round(app, vote):
+    act = signer(app, vote, ask(vote))
+    db.run(requests.declare_authority, act, round_id=vote.round.id, title="General Counsel")
+    db.run(signoffs.cancel_round, vote.staff, round_id=vote.round.id, reason="Starting again.")
+    with pytest.raises(NotFound):
+        db.run(signoffs.submit_signoff, act, **answer(open_vote(vote)))
+
+
+def test_a_delegate_cannot_sign_and_leaves_with_the_signer(app, vote):
+    token = ask(
+        vote, "works@company.example", act=signer(app, vote, ask(vote)), use_case=requests.request_works
+    )
+    delegate = signer(app, vote, token)
+    assert delegate.roles == {Role.contributor}
+    for attempt in (lambda: sign(vote, delegate), lambda: ask(vote, "works@company.example", act=delegate)):
+        with pytest.raises(Forbidden):
+            attempt()
+    ask(vote, "other@company.example")
+    with pytest.raises(NotFound):
+        enter(token)
+
+
+def test_a_signer_hands_over_and_the_evidence_says_so(app, vote):
+    token = ask(vote, "chief@company.example", act=signer(app, vote, ask(vote)))
+    request = sign(vote, signer(app, vote, token)).document["act"]["evidence"]["signature_request"]
+    assert (request["sent_by"], request["sent_by_staff"]) == ("Kana Mori", False)
+
+
+def test_delegation_is_rate_limited(app, vote):
+    act = signer(app, vote, ask(vote))
+    for _ in range(5):
+        ask(vote, "works@company.example", act=act, use_case=requests.request_works)
+    with pytest.raises(RateLimitExceeded):
+        ask(vote, "works@company.example", act=act, use_case=requests.request_works)
+
+
+def test_only_an_invitation_gives_a_code_user_a_password(app, vote):
+    person_id = enter(ask(vote)).person_id
+    identity.request_password_reset(visitor(), email=EMAIL)
+    payload = db.read(lambda s, _act: s.scalar(sa.select(Job.payload).where(Job.kind == JOB)), visitor())
+    identity.send_reset_link(vote.staff, payload)
+    templates = db.read(lambda s, _act: set(s.scalars(sa.text("SELECT template FROM message"))), visitor())
+    assert "identity/reset" not in templates
+    assert db.read(lambda session, _act: members.list_person_seats(session, person_id), visitor()) == ()
+
+    def invite_and_accept(member):
+        invitee = {"email": EMAIL, "name": "Kana Mori", "roles": [Role.viewer]}
+        db.run(members.invite_person, vote.staff, **invitee, member_id=vote.member_ids[member])
+        token = read_secret("invitation")["path"].rpartition("/")[2]
+        return db.run(members.accept_invitation, visitor(), token=token, password=PASSWORD)
+
+    assert invite_and_accept(0).person_id == person_id
+    with pytest.raises(Conflict, match="Sign in"):
+        invite_and_accept(1)
+
+
+def test_an_invitation_does_not_take_over_a_passwordless_account_with_a_seat(vote):
+    seated = db.read(lambda s, _act: members.list_active_seats(s, vote.member_ids[1]), vote.staff)[0]
+    invitee = {"email": seated.email, "name": "Kana Mori", "roles": [Role.viewer]}
+    db.run(members.invite_person, vote.staff, **invitee, member_id=vote.member_ids[0])
+    token = read_secret("invitation")["path"].rpartition("/")[2]
+    with pytest.raises(Conflict, match="Sign in"):
+        db.run(members.accept_invitation, visitor(), token=token, password=PASSWORD)
+
+
+def test_an_ordinary_session_takes_the_role_only_with_the_requested_address(app, vote):
+    token = ask(vote)
+    for email, expected in ((EMAIL, {Role.signatory}), ("forwarded@company.example", set())):
+        factors = [Factor(FactorKind.password, visitor().at)]
+        entered = db.run(
+            identity.open_session, visitor(), person_id=create_account(email).id, factors=factors
+        )
+        assert actor_at(app, entered, f"/sign/{token}").roles == expected
+
+
+def test_an_old_code_session_confirms_with_a_new_code(app, vote):
+    token = ask(vote)
+    sign(vote, signer(app, vote, token))
+    client, path = client_with(app, enter(token, minutes=-16)), f"/rounds/{vote.round.id}/withdraw"
+    fields = {"key": "another-form-key", "shown": "undoes"}
+    assert "We have emailed you a code" in submit(client, path, **fields).text
+    assert submit(client, path, **fields, code="wrong").status_code == 422
+    assert submit(client, path, **fields, code=read_secret("signoffs/code")["code"]).status_code == 303

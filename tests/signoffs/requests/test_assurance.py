@@ -1,0 +1,135 @@
+"""The rules that differ between Standard and Strict assurance."""
+
+from dataclasses import replace
+
+import pytest
+
+from portal import db, hooks
+from portal.campaigns import service as campaigns
+from portal.core.assurance import Assurance
+from portal.core.errors import Forbidden, StepUpRequiredError
+from portal.core.permissions import Permission, Role
+from portal.identity import service as identity
+from portal.members import service as members
+from portal.signoffs import service as signoffs
+from portal.signoffs.receipts import layout_v2
+from portal.signoffs.receipts.layout_v2_labels import WordingV2
+from portal.signoffs.requests import service as requests
+from portal.signoffs.rounds.frame import get_assurance
+from portal.signoffs.seat_check import needs_second_person
+from tests.application.small_app import submit
+from tests.signoffs.corrections import test_service as corrections
+from tests.signoffs.requests.helpers import (
+    PASSWORD,
+    answer,
+    ask,
+    client_with,
+    configure,
+    create_account,
+    manage,
+    open_vote,
+    visitor,
+)
+from tests.support.sessions import ensure_authenticator, start_test_session
+
+
+def find_proof(app, stage, permission=Permission.signoff_place, minutes=1, path=None):
+    """Return the proof that a session has this many minutes after signing in."""
+    token = start_test_session(stage.staff.person_id).token
+    with app.test_request_context(path or f"/rounds/{stage.round.id}/sign"):
+        return hooks.find_recent_step_up(token, permission, "about", visitor(minutes=minutes))
+
+
+def test_an_installation_without_the_setting_is_strict(app, draft):
+    draft.open(deadline=visitor(days=3).at)
+    assert "assurance" not in draft.round.frame
+    assert get_assurance(draft.round.frame) is Assurance.strict
+    assert find_proof(app, draft) is None
+    assert find_proof(app, draft, path="/members") is None
+
+
+def test_a_campaign_raises_the_level(app, draft):
+    campaign = db.read(campaigns.get_campaign, draft.staff, draft.campaign_id)
+    fields = {name: getattr(campaign, name) for name in ("title", "addressee", "summary", "order_rule")}
+    db.run(campaigns.update_campaign, draft.staff, campaign_id=campaign.id, **fields, strict=True)
+    assert get_assurance(open_vote(draft).round.frame) is Assurance.strict
+    assert find_proof(app, draft, path=f"/drafts/{draft.letter_id}") is None
+    assert find_proof(app, draft, path="/members") is not None
+
+
+def test_the_level_is_frozen_with_the_round(app, draft):
+    open_vote(draft, "strict")
+    configure(assurance="standard")
+    assert find_proof(app, draft) is None
+
+
+def test_a_sign_in_replaces_step_up_for_15_minutes(app, vote):
+    assert find_proof(app, vote, minutes=14).from_sign_in
+    assert find_proof(app, vote, minutes=16) is None
+    for permission in (Permission.countersignature_place, Permission.factor_change):
+        assert find_proof(app, vote, permission) is None
+
+
+def test_the_evidence_claims_no_step_up_that_did_not_happen(vote):
+    act = vote.at(vote.signatories[vote.member_ids[0]], visitor().at)
+    act = replace(act, proof=replace(act.proof, from_sign_in=True))
+    receipt = db.run(signoffs.submit_signoff, act, **answer(vote)).document
+    assert receipt["act"]["evidence"]["proof"] is None
+    printed = dict(layout_v2._list_answer_rows(receipt, WordingV2("en")))
+    assert "authority_stated_by" in printed  # The seat was granted without a verified claim.
+    assert "authority_verified_by" not in printed
+
+
+def test_staff_need_a_second_factor_at_standard(app, vote):
+    entered = db.run(identity.open_session, visitor(), person_id=vote.staff.person_id, factors=[])
+    assert client_with(app, entered).get("/members").location.startswith("/account/second-factor")
+
+
+def test_a_secretariat_of_one_confirms_its_own_correction(vote):
+    assert corrections.confirm(vote, corrections.propose(vote), vote.staff).number == 1
+
+
+def test_two_staff_are_needed_at_strict_or_if_there_are_two(vote):
+    def needs_two(frame):
+        return db.read(needs_second_person, vote.staff, frame=frame, permission=Permission.answer_confirm)
+
+    assert (needs_two(vote.round.frame), needs_two({})) == (False, True)
+    db.run(
+        members.add_seat, vote.staff, person_id=create_account().id, member_id=None, roles=[Role.case_manager]
+    )
+    assert needs_two(vote.round.frame)
+    with pytest.raises(Forbidden):
+        corrections.confirm(vote, corrections.propose(vote), vote.staff)
+
+
+def test_at_strict_a_request_is_an_invitation_with_its_checks(app, draft):
+    vote = open_vote(draft, "strict")
+    with pytest.raises(StepUpRequiredError):
+        ask(vote, act=replace(vote.staff, proof=None))
+    with pytest.raises(Forbidden, match="Ask the association"):
+        ask(vote, act=vote.at(vote.signatories[vote.member_ids[0]], visitor().at))
+    token = ask(vote)
+    assert db.read(requests.open_link, visitor(), token=token).awaits_enrolment
+    client, page = app.test_client(), f"/rounds/{vote.round.id}/sign"
+    fields = {"answer": "accept", "name": "Kana Mori", "password": PASSWORD}
+    assert submit(client, f"/invitation/{token}?next={page}", **fields).location == page
+    assert client.get(f"/sign/{token}", follow_redirects=True).request.path == "/account/second-factor"
+
+
+def test_revoking_a_strict_request_revokes_its_invitation(draft):
+    token = ask(open_vote(draft, "strict"))
+    manage(draft, requests.revoke_request)
+    assert db.read(members.read_invitation, visitor(), token=token).state == "revoked"
+
+
+def test_a_right_password_is_enough_beside_a_refused_code(vote):
+    person = create_account()
+    ensure_authenticator(person.id)
+    given = identity.SubmittedCredentials(password=PASSWORD, code="00000")
+    token = start_test_session(person.id).token
+    proof, _grant = identity.perform_step_up(token, Permission.signoff_place, "about", given, visitor())
+    assert [factor.kind for factor in proof.factors] == ["password"]
+
+
+def test_the_headers_sign_in_link_keeps_the_destination(app):
+    assert 'href="/sign-in?next=/members"' in app.test_client().get("/sign-in?next=/members").text

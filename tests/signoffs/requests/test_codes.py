@@ -1,0 +1,178 @@
+"""Personal links and emailed codes: storage, expiry, revocation, rate limits and when codes are refused."""
+
+from hashlib import sha256
+
+import pytest
+import sqlalchemy as sa
+
+from portal import db
+from portal.core.errors import Forbidden, NotFound, RateLimitExceeded, ValidationError
+from portal.identity import service as identity
+from portal.signoffs.requests import codes
+from portal.signoffs.requests import service as requests
+from portal.signoffs.requests.privacy import erase_signer
+from portal.signoffs.requests.recipients import list_round_recipients
+from tests.application.rows import insert
+from tests.signoffs.requests.helpers import (
+    EMAIL,
+    ask,
+    configure,
+    create_account,
+    enter,
+    get_code,
+    latest_token,
+    manage,
+    open_vote,
+    visitor,
+)
+from tests.support.sessions import ensure_authenticator
+
+
+def open_link(token, **later):
+    return db.read(requests.open_link, visitor(**later), token=token)
+
+
+def use(token, code, **later):
+    return codes.open_code_session(visitor(**later), token=token, code=code)
+
+
+def dump_database():
+    def dump(session, _act):
+        return repr([session.execute(sa.select(table)).all() for table in db.Base.metadata.tables.values()])
+
+    return db.read(dump, visitor())
+
+
+def test_opening_a_link_changes_nothing_and_shows_no_address(vote):
+    token = ask(vote)
+    before = dump_database()
+    link = open_link(token)
+    assert dump_database() == before
+    assert (link.round_id, link.masked_email, link.needs_sign_in) == (
+        vote.round.id,
+        "c•••@company.example",
+        False,
+    )
+    assert EMAIL not in repr(link)
+
+
+@pytest.mark.asvs("6.5.2")
+def test_links_and_codes_are_stored_hashed(vote):
+    token = ask(vote)
+    code, stored = get_code(token), dump_database()
+    assert token not in stored
+    assert f"'{code}'" not in stored
+    assert sha256(code.encode()).hexdigest() not in stored
+
+
+def test_a_link_expires(vote):
+    token = ask(vote)
+    assert open_link(token, days=32)
+    with pytest.raises(NotFound):
+        open_link(token, days=34)
+
+
+@pytest.mark.parametrize("change", ["revoke", "resend", "replace", "erase"])
+def test_a_revoked_link_and_its_code_fail(vote, change):
+    token = ask(vote)
+    code = get_code(token)
+    {
+        "revoke": lambda: manage(vote, requests.revoke_request),
+        "resend": lambda: manage(vote, requests.resend_request),
+        "replace": lambda: ask(vote, "other@company.example"),
+        "erase": lambda: db.run(
+            erase_signer, vote.staff, emails=[EMAIL], name="—", instead="x@erased.invalid"
+        ),
+    }[change]()
+    for attempt in (lambda: open_link(token), lambda: get_code(token), lambda: use(token, code)):
+        with pytest.raises(NotFound):
+            attempt()
+
+
+def test_a_reminder_adds_a_link(vote):
+    first = ask(vote)
+    manage(vote, requests.remind_request)
+    assert latest_token() != first
+    assert open_link(first).id == open_link(latest_token()).id
+
+
+@pytest.mark.asvs("6.5.1", "6.6.2")
+def test_a_code_works_once_briefly_and_for_its_own_link(vote):
+    token, other = ask(vote), ask(vote, "other@company.example", 1)
+    get_code(other)
+    replaced, code = get_code(token), get_code(token)
+    for attempt in (lambda: use(token, replaced), lambda: use(other, code), lambda: use(token, "")):
+        with pytest.raises(ValidationError):
+            attempt()
+    with pytest.raises(ValidationError):
+        use(token, code, minutes=11)
+    assert use(token, code.translate(str.maketrans("0123456789", "０１２３４５６７８９")))
+    with pytest.raises(ValidationError):
+        use(token, code)
+
+
+@pytest.mark.asvs("6.6.3")
+def test_guesses_are_rate_limited(vote):
+    token, act = ask(vote), visitor()
+    code = get_code(token)
+    for _ in range(5):
+        with pytest.raises(ValidationError):
+            codes.open_code_session(act, token=token, code="wrong")
+    with pytest.raises(RateLimitExceeded):
+        codes.open_code_session(act, token=token, code=code)
+
+
+def test_slow_guessing_locks_the_link_until_it_is_sent_again(vote):
+    token = ask(vote)
+    for hours in range(codes.MAX_WRONG_CODES):
+        with pytest.raises(ValidationError):
+            use(token, "wrong", hours=2 * hours)
+    with pytest.raises(Forbidden, match="Too many"):
+        get_code(token, days=2)
+    manage(vote, requests.resend_request)
+    assert enter(latest_token())
+
+
+def test_code_requests_are_rate_limited(vote):
+    token, act = ask(vote), visitor()
+    for _ in range(3):
+        db.run(requests.send_code, act, token=token)
+    with pytest.raises(RateLimitExceeded):
+        db.run(requests.send_code, act, token=token)
+
+
+@pytest.mark.parametrize("reason", ["second factor", "everyone", "provider", "linked", "disabled"])
+def test_a_code_bypasses_nothing_stronger(vote, reason):
+    person, token = create_account(), ask(vote)
+    code = get_code(token)
+
+    def add_provider(session, _act, domain):
+        provider = insert(session, "oidc_provider", member_id=vote.member_ids[0], domains=[domain])
+        if reason == "linked":
+            insert(session, "oidc_identity", provider_id=provider["id"], person_id=person.id)
+
+    {
+        "second factor": lambda: ensure_authenticator(person.id),
+        "everyone": lambda: configure(second_factor_for_all=True),
+        "provider": lambda: db.run(add_provider, vote.staff, "company.example"),
+        "linked": lambda: db.run(add_provider, vote.staff, "elsewhere.example"),
+        "disabled": lambda: db.run(identity.disable_account, vote.staff, person_id=person.id),
+    }[reason]()
+    assert open_link(token).needs_sign_in
+    for attempt in (lambda: get_code(token), lambda: use(token, code)):
+        with pytest.raises(Forbidden):
+            attempt()
+
+
+def test_no_code_at_strict(draft):
+    token = ask(open_vote(draft, "strict"))
+    with pytest.raises(Forbidden):
+        get_code(token)
+
+
+def test_a_requested_signer_gets_the_rounds_mail(vote):
+    ask(vote)
+    ask(vote, "works@company.example", use_case=requests.request_works)
+    found = db.read(lambda s, _act: list_round_recipients(s, vote.round.id, vote.member_ids[:2]), vote.staff)
+    assert [len(found[member_id]) for member_id in vote.member_ids[:2]] == [2, 1]
+    assert found[vote.member_ids[0]][1].email == EMAIL
