@@ -48,6 +48,7 @@ from portal.notifications import views as notifications
 from portal.ops.monitoring import views as monitoring
 from portal.ops.monitoring.middleware import RequestLogMiddleware, record_route
 from portal.rehearsal import views as rehearsal
+from portal.sending import views as sending
 from portal.signoffs import views as signoffs
 from portal.tasks import views as tasks
 from portal.web import access, layout, responses
@@ -75,6 +76,7 @@ FEATURES = (
     signoffs,
     letters,
     correspondence,
+    sending,
     dashboard,
     help_pages,
     api,

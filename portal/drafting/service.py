@@ -368,7 +368,7 @@ def publish_revision(
             msg("The working copy was saved again after you opened this page. Read it again.")
         )
     note = note.strip()
-    if not note or len(note) > MAX_NOTE:
+    if (not note and view.revisions) or len(note) > MAX_NOTE:
         raise ValidationError(
             [
                 FieldError(

@@ -22,6 +22,7 @@ class Scope(StrEnum):
     letters_write = "letters:write"
     rounds_read = "rounds:read"
     rounds_write = "rounds:write"
+    requests_write = "requests:write"
     deliveries_read = "deliveries:read"
     deliveries_write = "deliveries:write"
     log_read = "log:read"
@@ -38,6 +39,7 @@ SCOPE_LABELS: Final[Mapping[Scope, LazyMessage]] = {
     Scope.letters_write: msg("Draft letters, publish revisions and issued letters"),
     Scope.rounds_read: msg("Read votes, and who has answered"),
     Scope.rounds_write: msg("Open, extend and end votes"),
+    Scope.requests_write: msg("Send letters for signature, and choose who signs"),
     Scope.deliveries_read: msg("Read deliveries, responses and inquiries"),
     Scope.deliveries_write: msg("Record deliveries and responses"),
     Scope.log_read: msg("Read the log, and to whom mail was sent"),

@@ -6,7 +6,7 @@ countersigning, issuing, withdrawing, and granting or ending seats.
 
 from typing import Final
 
-from portal.api.v1 import campaigns, deliveries, letters, log, members, public, rounds, works
+from portal.api.v1 import campaigns, deliveries, letters, log, members, public, rounds, sending, works
 
 GROUPS: Final = (
     members.api,
@@ -14,6 +14,7 @@ GROUPS: Final = (
     works.api,
     letters.api,
     rounds.api,
+    sending.api,
     deliveries.api,
     log.api,
     public.api,

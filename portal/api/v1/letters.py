@@ -203,6 +203,14 @@ class Issue(ResponseModel):
     editions: list[Edition]
 
 
+def serialize_notices(letter: drafting.LetterView, language: str) -> list[Notice]:
+    """Return what the letter's import could not keep."""
+    return [
+        Notice.of(notice, code=notice.loss.value, message=notice.message.render(language))
+        for notice in list_import_notices(letter)
+    ]
+
+
 def _serialize_working_copy(copies: dict[str, drafting.WorkingCopyText]) -> WorkingCopy:
     return WorkingCopy(
         texts={language: copy.text for language, copy in copies.items()},
@@ -236,11 +244,7 @@ def create_draft(session: Session, act: Actor, campaign_id: Id, body: Briefing) 
             else reader.import_file(body.file.read(), body.file.safe_name, body.language)
         )
         letter = create_imported_letter(session, act, campaign_id=campaign_id, imported=imported)
-    notices = [
-        Notice.of(notice, code=notice.loss.value, message=notice.message.render(act.language))
-        for notice in list_import_notices(letter)
-    ]
-    return NewDraft.of(letter, notices=notices)
+    return NewDraft.of(letter, notices=serialize_notices(letter, act.language))
 
 
 @api.at("GET /drafts/{letter_id}", READ, msg("Read a draft"))

@@ -46,13 +46,7 @@ _EXCERPT_LENGTH: Final = 40
 class PublishForm(Form):
     """The note that accompanies a new revision."""
 
-    note = TextAreaField(
-        _l("What changed and why"),
-        validators=[
-            DataRequired(_l("Say what changed and why; the members read it.")),
-            Length(max=service.MAX_NOTE),
-        ],
-    )
+    note = TextAreaField(_l("What changed and why"), validators=[Length(max=service.MAX_NOTE)])
 
 
 @route(bp, "/drafts/<letter_id>/edit", Permission.text_edit, methods=("GET", "POST"))
@@ -100,6 +94,8 @@ def _require_same_languages(view: LetterView) -> None:
 
 def _continue_after_save(act: Actor, view: LetterView, form: Any) -> ResponseReturnValue:
     """Do what the pressed button asks for besides saving."""
+    if "continue" in request.form:
+        return redirect(url_for("sending.review", letter_id=view.id), 303)
     if "publish" in request.form:
         return redirect(url_for("drafting.publish", letter_id=view.id), 303)
     if "languages" in request.form:
@@ -267,7 +263,8 @@ def publish(letter_id: str) -> ResponseReturnValue:
     view = db.read(service.get_letter, act, letter_id=letter_id)
     copy = db.read(service.get_working_copy, act, letter_id=letter_id)
     form, problems, conflict = PublishForm(), _find_publish_errors(letter_id), None
-    if form.validate_on_submit() and not problems:
+    required = [DataRequired(_l("Say what changed and why; the members read it."))] if view.revisions else []
+    if form.validate_on_submit({"note": required}) and not problems:
         try:
             versions = {code: int(request.form.get(f"version_{code}", "0")) for code in view.languages}
             revision = db.run(
@@ -275,7 +272,7 @@ def publish(letter_id: str) -> ResponseReturnValue:
                 act,
                 letter_id=letter_id,
                 versions=versions,
-                note=form.note.data,
+                note=form.note.data or "",
             )
         except ValidationError as error:
             problems = error.problems

@@ -67,6 +67,14 @@ def build_round_record(
     return full, listed
 
 
+def build_unsent_record(
+    session: Session, act: Actor, planned: IssuanceSnapshot, house: Installation
+) -> dict[str, Any]:
+    """Return a draft record, without signatories, of a letter that has no round yet."""
+    letter = _build_letter_content(act, planned, None, house, members.get_time_zone(session, house.settings))
+    return records.build_full_record(letter, [], [], salt=secrets.token_hex(32))
+
+
 def get_naming_consent(act: SignoffView) -> records.Consent:
     """Return the member's consent to be named, defaulting to ``unnamed``."""
     return records.Consent(act.consents.naming.value) if act.consents else records.Consent.unnamed

@@ -160,10 +160,15 @@ def _to_column_values(row: spreadsheet.MemberRow) -> dict[str, Any]:
     }
 
 
-def create_member(session: Session, act: Actor, *, row: spreadsheet.MemberRow) -> MemberView:
-    """Create a member. Raises `ValidationError`, or `Conflict` for a duplicate code or identifier."""
+def create_member(
+    session: Session, act: Actor, *, row: spreadsheet.MemberRow, require_reading: bool = True
+) -> MemberView:
+    """Create a member. Raises `ValidationError`, or `Conflict` for a duplicate code or identifier.
+
+    Without *require_reading*, a Japanese name may lack its reading, and sorts after those that have one.
+    """
     require_permission(act, Permission.member_edit)
-    _validate_row(row)
+    _validate_row(row, require_reading=require_reading)
     _check_unique(session, row, None)
     member = Member(id=new_id(), created_at=act.at, **_to_column_values(row))
     session.add(member)
@@ -246,8 +251,12 @@ def _index_by_name(session: Session) -> Mapping[tuple[str, ...], list[Member]]:
     return index
 
 
-def _validate_row(row: spreadsheet.MemberRow) -> None:
-    problems = spreadsheet.get_member_row_errors(row)
+def _validate_row(row: spreadsheet.MemberRow, *, require_reading: bool = True) -> None:
+    problems = [
+        problem
+        for problem in spreadsheet.get_member_row_errors(row)
+        if require_reading or row.reading or problem.where != "name_kana"
+    ]
     if problems:
         raise ValidationError(problems)
 

@@ -1,11 +1,13 @@
-"""The form for opening a round."""
+"""The forms for a round's terms, and the state of their rule editor."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from datetime import UTC, datetime
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from datetime import UTC, datetime, timedelta
 from typing import Any, Final
 
+from flask import request
 from flask_babel import lazy_gettext as _l
 from wtforms import DateTimeLocalField, HiddenField, IntegerField, RadioField, TextAreaField
 from wtforms.validators import InputRequired, Length, NumberRange, Optional
@@ -13,13 +15,20 @@ from wtforms.validators import InputRequired, Length, NumberRange, Optional
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.parsing import parse_json
+from portal.signoffs.dto import RollLine
 from portal.signoffs.models import Visibility
-from portal.signoffs.quorum.builder import RuleNode, condition_to_tree
+from portal.signoffs.quorum import builder
 from portal.signoffs.quorum.evaluation import parse_rule
+from portal.signoffs.rounds.frame import has_schedule
 from portal.signoffs.service import OpeningDigests, RoundTerms
+from portal.web.context import current_language
 from portal.web.forms import Form, validate_year
 from portal.web.jinja.filters import get_user_timezone
 
+DEFAULT_ROUND_DURATION: Final = timedelta(weeks=2)
+"""The default length of a round."""
+DEFAULT_SUPPLEMENT_RULE: Final = {"kind": "count", "at_least": 1}
+"""The default rule for a supplement: one approval is enough."""
 PRESET_LABELS: Final[Mapping[str, LazyMessage]] = {
     "simple majority": msg("Simple majority"),
     "two thirds": msg("Two thirds"),
@@ -40,20 +49,9 @@ CONDITION_KIND_LABELS: Final[Mapping[str, LazyMessage]] = {
 """Labels for the kinds of condition in the rule editor."""
 
 
-class RoundForm(Form):
-    """A round's settings. `portal.signoffs.quorum.builder` handles the fields of the rule's conditions.
+class RoundTermsForm(Form):
+    """A round's settings. `read_rule_editor` handles the fields of the rule's conditions."""
 
-    Hidden fields hold the displayed digests (`OpeningDigests`). ``members`` holds a short digest of each roll
-    entry, so that the page can highlight those that changed.
-    """
-
-    revision = HiddenField()
-    roll = HiddenField()
-    rule = HiddenField()
-    frame = HiddenField()
-    consents = HiddenField()
-    terms = HiddenField()
-    members = HiddenField()
     abstentions = RadioField(
         _l("Abstentions"),
         choices=[("against", _l("count as declining")), ("ignored", _l("are left out of the count"))],
@@ -89,11 +87,6 @@ class RoundForm(Form):
     )
 
     @property
-    def seen(self) -> OpeningDigests:
-        """The digests of the displayed content."""
-        return OpeningDigests(**{name: self[name].data or "" for name in OpeningDigests.__dataclass_fields__})
-
-    @property
     def chosen(self) -> RoundTerms:
         """The terms as entered. The deadline is interpreted in the user's time zone."""
         local: datetime = self.deadline.data
@@ -102,6 +95,40 @@ class RoundForm(Form):
             Visibility(self.visibility.data),
             self.officers_needed.data,
         )
+
+    def take_json(self) -> builder.RuleNode | None:
+        """Parse and clear the JSON rule field, returning its conditions, or None if it is empty.
+
+        Also sets the abstention and reservation fields. Raises `ValidationError`, leaving the text in its
+        field.
+        """
+        if not (self.own.data or "").strip():
+            return None
+        rule = _parse_json_rule(self.own.data)
+        self.abstentions.data, self.reservations.data = rule["abstentions"], rule["reservations"]
+        self.own.data = ""
+        return builder.condition_to_tree(rule["condition"])
+
+
+class RoundForm(RoundTermsForm):
+    """The form that opens a round on a published revision.
+
+    Hidden fields hold the displayed digests (`OpeningDigests`). ``members`` holds a short digest of each roll
+    entry, so that the page can highlight those that changed.
+    """
+
+    revision = HiddenField()
+    roll = HiddenField()
+    rule = HiddenField()
+    frame = HiddenField()
+    consents = HiddenField()
+    terms = HiddenField()
+    members = HiddenField()
+
+    @property
+    def seen(self) -> OpeningDigests:
+        """The digests of the displayed content."""
+        return OpeningDigests(**{name: self[name].data or "" for name in OpeningDigests.__dataclass_fields__})
 
     def show_members(self, digests: Mapping[str, str]) -> set[str]:
         """Store the roll's digests (by member id) in ``members`` and return the ids that changed.
@@ -113,18 +140,68 @@ class RoundForm(Form):
         self.members.data = " ".join(sorted(current))
         return {entry.partition(":")[0] for entry in previous ^ current} if previous else set()
 
-    def take_json(self) -> RuleNode | None:
-        """Parse and clear the JSON rule field, returning its conditions, or None if it is empty.
 
-        Also sets the abstention and reservation fields. Raises `ValidationError`, leaving the text in its
-        field.
-        """
-        if not (self.own.data or "").strip():
-            return None
-        rule = _parse_json_rule(self.own.data)
-        self.abstentions.data, self.reservations.data = rule["abstentions"], rule["reservations"]
-        self.own.data = ""
-        return condition_to_tree(rule["condition"])
+@dataclass
+class RuleEditorState:
+    """The rule editor's state: the conditions as entered, their errors, and the parsed rule if valid."""
+
+    tree: builder.RuleNode
+    rule: dict[str, Any] | None = None
+    wrong: dict[str, LazyMessage] = field(default_factory=dict)
+    problems: tuple[FieldError, ...] = ()
+    complete: bool = True
+    status: int = 422
+
+
+def read_rule_editor(
+    form: RoundTermsForm, lines: tuple[RollLine, ...], *, supplement: bool
+) -> RuleEditorState:
+    """Apply the pressed button and return the editor's state. Edits to the tree suppress rule errors."""
+    categories = sorted({line.category for line in lines} - {""})
+    form_data = {name: request.form.getlist(name) for name in request.form}
+    tree = builder.parse_rule_form(form_data)
+    default_tree = (
+        builder.condition_to_tree(DEFAULT_SUPPLEMENT_RULE)
+        if supplement
+        else builder.build_preset_tree("two thirds", ())
+    )
+    editor = RuleEditorState(tree if tree and tree.is_group else default_tree)
+    editor.complete = request.method == "GET" or form.validate()
+    start, do = request.form.get("start", ""), request.form.get("do", "")
+    if start in PRESET_LABELS:
+        editor.tree = builder.build_preset_tree(start, categories)
+    elif do:
+        kind = request.form.get(f"{do.partition(' ')[2]}.new", "")
+        editor.tree = builder.edit_rule_tree(editor.tree, do, kind, next(iter(categories), ""))
+    try:
+        editor.tree = form.take_json() or editor.tree
+    except ValidationError as error:
+        form.own.errors = [
+            *form.own.errors,
+            msg("Nothing of this is taken over yet.").render(current_language()),
+        ]
+        editor.problems = error.problems
+        return editor
+    try:
+        editor.rule = builder.tree_to_rule(
+            editor.tree, form.abstentions.data or "against", form.reservations.data or "count"
+        )
+    except ValidationError as error:
+        if not do:
+            editor.wrong, editor.problems = builder.map_rule_errors(error.problems)
+    return editor
+
+
+def get_default_deadline() -> datetime:
+    """Return 17:00 in the user's time zone, `DEFAULT_ROUND_DURATION` from today."""
+    five_pm = datetime.now(get_user_timezone()).replace(hour=17, minute=0, second=0, microsecond=0)
+    return five_pm + DEFAULT_ROUND_DURATION
+
+
+def list_hidden_rule_kinds(categories: Sequence[str], frame: Mapping[str, Any]) -> set[str]:
+    """Return the conditions and presets that make no sense without categories or works lists."""
+    hidden = set() if categories else {"category_at_least", "each category"}
+    return hidden if has_schedule(frame) else hidden | {"works_at_least"}
 
 
 def _parse_json_rule(text: str) -> dict[str, Any]:

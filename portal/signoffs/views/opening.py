@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
-from datetime import datetime, timedelta
-from typing import Any, Final
+from datetime import datetime
+from typing import Any
 from zoneinfo import ZoneInfo
 
 from flask import render_template, request
@@ -18,12 +17,18 @@ from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.drafting.service import order_languages
 from portal.signoffs import service
-from portal.signoffs.dto import RollLine
-from portal.signoffs.forms.opening import CONDITION_KIND_LABELS, PRESET_LABELS, RoundForm
-from portal.signoffs.quorum import builder
+from portal.signoffs.forms.opening import (
+    CONDITION_KIND_LABELS,
+    DEFAULT_ROUND_DURATION,
+    PRESET_LABELS,
+    RoundForm,
+    RuleEditorState,
+    get_default_deadline,
+    list_hidden_rule_kinds,
+    read_rule_editor,
+)
 from portal.signoffs.quorum.evaluation import VoteChoice, evaluate_quorum
 from portal.signoffs.quorum.shortfall import compute_shortfall
-from portal.signoffs.rounds.frame import has_schedule
 from portal.signoffs.rounds.opening import STALE_PREVIEW_MESSAGES
 from portal.signoffs.rounds.readiness import SealFacts
 from portal.signoffs.rounds.roll import Rule, build_roll, digest_roll
@@ -33,11 +38,6 @@ from portal.web.context import current_actor, current_language
 from portal.web.hooks import get_hooks
 from portal.web.jinja.filters import get_user_timezone
 from portal.web.responses import flash_and_redirect
-
-DEFAULT_ROUND_DURATION: Final = timedelta(weeks=2)
-"""The default length of a round."""
-DEFAULT_SUPPLEMENT_RULE: Final = {"kind": "count", "at_least": 1}
-"""The default rule for a supplement: one approval is enough."""
 
 
 @route(bp, "/drafts/<letter_id>/rounds", Permission.countersignature_read)
@@ -60,10 +60,9 @@ def open_(letter_id: str) -> ResponseReturnValue:
     """Configure, preview and open a round."""
     act = current_actor()
     letter = db.read(drafting.get_letter, act, letter_id=letter_id)
-    lines = db.read(lambda session, _act: build_roll(session, letter), act)
-    five_pm = datetime.now(get_user_timezone()).replace(hour=17, minute=0, second=0, microsecond=0)
-    form = RoundForm(deadline=five_pm + DEFAULT_ROUND_DURATION)
-    editor = _read_editor_state(form, lines, supplement=letter.supplements is not None)
+    lines = db.read(lambda session, _act: build_roll(session, letter, include_invited=True), act)
+    form = RoundForm(deadline=get_default_deadline())
+    editor = read_rule_editor(form, lines, supplement=letter.supplements is not None)
     if editor.rule is not None and editor.complete and "open" in request.form:
         terms = vars(form.chosen)
         try:
@@ -73,6 +72,7 @@ def open_(letter_id: str) -> ResponseReturnValue:
                 letter_id=letter_id,
                 rule=editor.rule,
                 seen=form.seen,
+                include_invited=True,
                 seal=_get_seal_facts(act),
                 **terms,
             )
@@ -84,57 +84,8 @@ def open_(letter_id: str) -> ResponseReturnValue:
     return _render_opening_page(act, letter, form, editor)
 
 
-@dataclass
-class _RuleEditorState:
-    """The rule editor's state: the conditions as entered, their errors, and the parsed rule if valid."""
-
-    tree: builder.RuleNode
-    rule: dict[str, Any] | None = None
-    wrong: dict[str, LazyMessage] = field(default_factory=dict)
-    problems: tuple[FieldError, ...] = ()
-    complete: bool = True
-    status: int = 422
-
-
-def _read_editor_state(form: RoundForm, lines: tuple[RollLine, ...], *, supplement: bool) -> _RuleEditorState:
-    """Apply the pressed button and return the editor's state. Edits to the tree suppress rule errors."""
-    categories = sorted({line.category for line in lines} - {""})
-    form_data = {name: request.form.getlist(name) for name in request.form}
-    tree = builder.parse_rule_form(form_data)
-    default_tree = (
-        builder.condition_to_tree(DEFAULT_SUPPLEMENT_RULE)
-        if supplement
-        else builder.build_preset_tree("two thirds", ())
-    )
-    editor = _RuleEditorState(tree if tree and tree.is_group else default_tree)
-    editor.complete = request.method == "GET" or form.validate()
-    start, do = request.form.get("start", ""), request.form.get("do", "")
-    if start in PRESET_LABELS:
-        editor.tree = builder.build_preset_tree(start, categories)
-    elif do:
-        kind = request.form.get(f"{do.partition(' ')[2]}.new", "")
-        editor.tree = builder.edit_rule_tree(editor.tree, do, kind, next(iter(categories), ""))
-    try:
-        editor.tree = form.take_json() or editor.tree
-    except ValidationError as error:
-        form.own.errors = [
-            *form.own.errors,
-            msg("Nothing of this is taken over yet.").render(current_language()),
-        ]
-        editor.problems = error.problems
-        return editor
-    try:
-        editor.rule = builder.tree_to_rule(
-            editor.tree, form.abstentions.data or "against", form.reservations.data or "count"
-        )
-    except ValidationError as error:
-        if not do:
-            editor.wrong, editor.problems = builder.map_rule_errors(error.problems)
-    return editor
-
-
 def _render_opening_page(
-    act: Actor, letter: drafting.LetterView, form: RoundForm, sheet: _RuleEditorState
+    act: Actor, letter: drafting.LetterView, form: RoundForm, sheet: RuleEditorState
 ) -> ResponseReturnValue:
     """Render the form and the preview. The roll is shown even if the form is incomplete."""
     whole = sheet.rule is not None and sheet.complete
@@ -142,7 +93,15 @@ def _render_opening_page(
     seal = _get_seal_facts(act)
 
     def look(rule: Rule) -> service.RoundPreview:
-        return db.read(service.preview_round, act, letter_id=letter.id, rule=rule, terms=terms, seal=seal)
+        return db.read(
+            service.preview_round,
+            act,
+            letter_id=letter.id,
+            rule=rule,
+            terms=terms,
+            seal=seal,
+            include_invited=True,
+        )
 
     try:
         preview = look(sheet.rule or "1")
@@ -157,9 +116,7 @@ def _render_opening_page(
     approving = set(request.form.getlist("approves"))
     votes = {line.member_id: VoteChoice.approve for line in preview.lines if line.member_id in approving}
     categories = sorted({line.category for line in preview.lines} - {""})
-    hidden = set() if categories else {"category_at_least", "each category"}
-    if not has_schedule(preview.frame):
-        hidden.add("works_at_least")
+    hidden = list_hidden_rule_kinds(categories, preview.frame)
     page = render_template(
         "signoffs/open.html",
         letter=letter,

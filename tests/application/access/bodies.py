@@ -99,7 +99,7 @@ def _open_vote(world: World) -> Body:
     rule = {"kind": "count", "at_least": 1}
     deadline = datetime.fromisoformat(_SOON).replace(tzinfo=ZoneInfo("Asia/Tokyo"))
     letter_id, terms = world.things["own"]["letter_id"], signoffs.RoundTerms(deadline)
-    outlook = _read(signoffs.preview_round, letter_id=letter_id, rule=rule, terms=terms)
+    outlook = _read(signoffs.preview_round, letter_id=letter_id, rule=rule, terms=terms, include_invited=True)
     return {
         **vars(outlook.seen), "rule.kind": "all", "rule.1.kind": "count", "rule.1.at_least": "1",
         "abstentions": "against", "reservations": "count", "deadline": _SOON, "visibility": "nothing",
@@ -405,6 +405,10 @@ BODIES: Mapping[str, BodySource] = {
     "members.seat": {"do": "save", "roles": Role.viewer.value, "authority": "Director"},
     "members.sisters": lambda world: {"do": "add", "sister": world.things["elsewhere"]["member_id"]},
     "members.seats": {"seat": "0" * 32},
+    "sending.new": {"addressee": "The Minister", "text": "Tariffs\n\nPlease lower them."},
+    "sending.signers": {"lines": "Acme Ltd, Jane Smith, jane@acme.example"},
+    "sending.review": {},
+    "sending.add_signer": {"company": "Acme Ltd", "name": "Jane Smith", "email": "jane@acme.example"},
     "shell.switch": {"language": "ja"},
     "policy_reports": {},
     "signoffs.abandon": {},

@@ -1,0 +1,140 @@
+"""API operations that send a letter for signature and add a company to its vote."""
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+from datetime import datetime
+from typing import Annotated
+
+from pydantic import Field
+from sqlalchemy.orm import Session
+
+from portal.api.rest.operations import MAX_UPLOAD_REQUEST_BYTES, OperationGroup
+from portal.api.rest.schemas import Id, RequestModel, ResponseModel, ShortText, Texts, Upload
+from portal.api.rest.scopes import Scope
+from portal.api.v1.campaigns import AddresseeEntry
+from portal.api.v1.letters import Notice, serialize_notices
+from portal.api.v1.rounds import Opening, Round
+from portal.core.actor import Actor, require_permission
+from portal.core.errors import Conflict, FieldError, StepUpRequiredError, ValidationError
+from portal.core.i18n.messages import msg
+from portal.core.permissions import Permission
+from portal.drafting import service as drafting
+from portal.drafting.imports import reader
+from portal.letters.installation import Installation
+from portal.sending import service as sending
+from portal.sending.signers import MAX_SIGNERS
+from portal.signoffs.rounds.readiness import SealFacts
+
+api = OperationGroup("sending", msg("Sending for signature"))
+
+
+class SignerEntry(RequestModel):
+    """A person who is asked to sign. Give `company`, which is matched to the registry, or `member_id`."""
+
+    company: ShortText = ""
+    member_id: Id | None = None
+    name: ShortText
+    email: Annotated[str, Field(max_length=320)]
+
+    def to_signer(self, place: str = "") -> sending.Signer:
+        """Return the signer. *place* locates it in errors."""
+        return sending.Signer(
+            self.company.strip(), self.name.strip(), self.email.strip(), self.member_id, place
+        )
+
+
+class Sending(Opening):
+    """A letter, its signers and its terms. Give exactly one of `markdown`, `file` and `letter_id`."""
+
+    markdown: Annotated[str | None, Field(description="A new letter as Markdown.")] = None
+    file: Annotated[Upload | None, Field(description="A new letter as a .docx, .md or .txt file.")] = None
+    letter_id: Annotated[Id | None, Field(description="An existing draft. Its working copy is sent.")] = None
+    addressee: Annotated[AddresseeEntry | None, Field(description="For a new letter only.")] = None
+    collects_works: Annotated[bool, Field(description="For a new letter only.")] = False
+    signers: Annotated[list[SignerEntry], Field(min_length=1, max_length=MAX_SIGNERS)]
+    message: Annotated[str, Field(max_length=2_000, description="A personal message to the signers.")] = ""
+    note: Annotated[str, Field(max_length=2_000, description="What changed since the last revision.")] = ""
+
+
+class SentLetter(Round):
+    """The vote that was opened, and what the import of a new letter could not keep."""
+
+    notices: list[Notice]
+
+
+class AddedSigner(ResponseModel):
+    """The company that was added to the roll."""
+
+    member_id: str
+    names: Texts
+    added_at: datetime
+
+
+@contextmanager
+def _reject_step_up() -> Iterator[None]:
+    """Explain the one case that needs step-up authentication, which a token cannot provide."""
+    try:
+        yield
+    except StepUpRequiredError as error:
+        raise Conflict(
+            msg("At Strict assurance the API can ask only existing signatories. Invite new ones first.")
+        ) from error
+
+
+def _get_or_create_letter(session: Session, act: Actor, body: Sending) -> drafting.LetterView:
+    if [body.markdown, body.file, body.letter_id].count(None) != 2:
+        raise ValidationError(
+            [FieldError("markdown", msg("Give exactly one of markdown, file and letter_id."))]
+        )
+    if body.letter_id is not None and body.addressee is None:
+        return drafting.get_letter(session, act, letter_id=body.letter_id)
+    if body.letter_id is not None or body.addressee is None:
+        sentence = msg("Give an addressee for a new letter, and none for an existing draft.")
+        raise ValidationError([FieldError("addressee", sentence)])
+    imported = (
+        reader.import_text(body.markdown or "", markdown=True)
+        if body.file is None
+        else reader.import_file(body.file.read(), body.file.safe_name)
+    )
+    addressee = body.addressee.model_dump(mode="json")
+    addressee |= {key: addressee[key] or None for key in ("office", "person")}
+    return sending.create_letter(
+        session, act, addressee=addressee, imported=imported, collects_works=body.collects_works
+    )
+
+
+@api.at(
+    "POST /letters/send",
+    Scope.requests_write,
+    msg("Send for signature"),
+    creates="/rounds/{id}",
+    most_bytes=MAX_UPLOAD_REQUEST_BYTES,
+)
+def send_for_signature(session: Session, act: Actor, body: Sending, house: Installation) -> SentLetter:
+    """Publish a letter, open its vote and email each signer a personal link, all or nothing.
+
+    Unknown companies become members. Send an `Idempotency-Key` so that a retry does not create a second
+    letter. Sending the same draft again to the same signers returns the same vote even without one.
+    """
+    require_permission(act, Permission.round_open)
+    letter = _get_or_create_letter(session, act, body)
+    with _reject_step_up():
+        view = sending.send_for_signature(
+            session,
+            act,
+            letter_id=letter.id,
+            signers=[entry.to_signer(f"signers.{index}") for index, entry in enumerate(body.signers)],
+            seal=SealFacts(house.sealer.not_after, house.sealer.problem(act.at)),
+            **body.model_dump(include={*Opening.model_fields, "message", "note"}),
+        )
+    return SentLetter.of(view, countersigning=None, notices=serialize_notices(letter, act.language))
+
+
+@api.at("POST /rounds/{round_id}/signers", Scope.requests_write, msg("Add a company to a vote"))
+def add_signer(session: Session, act: Actor, round_id: Id, body: SignerEntry) -> AddedSigner:
+    """Add a company to an open vote and email its signer. It counts towards the quorum from now on.
+
+    Returns 409 if the vote has ended or the company is already on the roll.
+    """
+    with _reject_step_up():
+        return AddedSigner.of(sending.add_signer(session, act, round_id=round_id, signer=body.to_signer()))

@@ -1,0 +1,147 @@
+"""Start a letter together with its campaign, and store its signers until it is sent."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
+from portal.campaigns import service as campaigns
+from portal.core.actor import Actor, require_permission
+from portal.core.i18n.messages import LANGUAGES, get_localized_text, msg
+from portal.core.permissions import Permission, Role
+from portal.drafting import service as drafting
+from portal.drafting.imports import service as imports
+from portal.drafting.imports.reader import ImportedLetter
+from portal.members import service as members
+from portal.sending.matching import match_signers
+from portal.sending.models import PlannedSigner
+from portal.sending.signers import Signer
+from portal.signoffs import service as signoffs
+from portal.signoffs.requests import service as requests
+
+
+def create_campaign(
+    session: Session,
+    act: Actor,
+    *,
+    addressee: Mapping[str, Any],
+    subject: Mapping[str, str] | None = None,
+    collects_works: bool = False,
+) -> campaigns.CampaignView:
+    """Create the campaign for a new letter, titled by its *subject* or else by its addressee."""
+    fallback = {
+        code: msg("Letter to %(name)s", name=get_localized_text(addressee["names"], code)).render(code)
+        for code in LANGUAGES
+    }
+    return campaigns.create_campaign(
+        session,
+        act,
+        title=to_campaign_title(subject or {}) or fallback,
+        addressee={"office": None, "person": None, "address": {"en": []}, "email": None, **addressee},
+        summary={},
+        order_rule=members.get_association(session).order_rule,
+        collects_works=collects_works,
+    )
+
+
+def to_campaign_title(subject: Mapping[str, str]) -> dict[str, str]:
+    """Return a letter's subject as a campaign's title, which exists only in the portal's languages."""
+    texts = {code: text[:200] for code, text in subject.items() if text}
+    known = {code: text for code, text in texts.items() if code in LANGUAGES}
+    return known if known or not texts else {"en": next(iter(texts.values()))}
+
+
+def create_letter(
+    session: Session,
+    act: Actor,
+    *,
+    addressee: Mapping[str, Any],
+    imported: ImportedLetter,
+    collects_works: bool = False,
+) -> drafting.LetterView:
+    """Create a campaign and its letter from imported text. Raises `ValidationError`."""
+    subject = {code: text.subject for code, text in imported.texts.items()}
+    campaign = create_campaign(
+        session, act, addressee=addressee, subject=subject, collects_works=collects_works
+    )
+    return imports.create_imported_letter(session, act, campaign_id=campaign.id, imported=imported)
+
+
+def copy_letter(
+    session: Session,
+    act: Actor,
+    *,
+    addressee: Mapping[str, Any],
+    letter_id: str,
+    collects_works: bool = False,
+) -> drafting.LetterView:
+    """Create a campaign with a copy of an earlier letter."""
+    subject = drafting.get_letter(session, act, letter_id=letter_id).title
+    campaign = create_campaign(
+        session, act, addressee=addressee, subject=subject, collects_works=collects_works
+    )
+    return imports.copy_letter(session, act, campaign_id=campaign.id, letter_id=letter_id)
+
+
+def save_signers(session: Session, act: Actor, *, letter_id: str, signers: Sequence[Signer]) -> None:
+    """Replace the letter's list of signers. Nobody is contacted. Raises `ValidationError`."""
+    require_permission(act, Permission.round_open)
+    letter = drafting.lock_letter(session, letter_id)
+    drafting.require_not_abandoned(letter)
+    match_signers(session, act, letter, signers)
+    delete_signers(session, letter_id)
+    session.add_all(
+        PlannedSigner(
+            letter_id=letter_id,
+            number=number,
+            company=signer.company,
+            name=signer.name,
+            email=signer.email,
+            picked_id=signer.member_id,
+        )
+        for number, signer in enumerate(signers, 1)
+    )
+
+
+def delete_signers(session: Session, letter_id: str) -> None:
+    """Delete the letter's stored list. No access check."""
+    session.execute(sa.delete(PlannedSigner).where(PlannedSigner.letter_id == letter_id))
+
+
+def list_signers(session: Session, act: Actor, *, letter_id: str) -> tuple[Signer, ...]:
+    """Return the stored list or, if there is none, the people who were asked in the letter's last vote."""
+    require_permission(act, Permission.round_open)
+    query = sa.select(PlannedSigner).where(PlannedSigner.letter_id == letter_id)
+    if rows := session.scalars(query.order_by(PlannedSigner.number)).all():
+        return tuple(Signer(row.company, row.name, row.email, row.picked_id) for row in rows)
+    last = max(signoffs.list_letter_rounds(session, letter_id), key=lambda view: view.number, default=None)
+    if last is None:
+        return ()
+    asked = requests.list_requests(session, act, round_id=last.id)
+    return tuple(
+        Signer(line.names.get(line.language, ""), request.name, request.email, line.member_id)
+        for line in signoffs.get_roll(session, last.id)
+        if (request := asked.get(line.member_id))
+    )
+
+
+def suggest_signers(session: Session, act: Actor) -> tuple[Signer, ...]:
+    """Return a signer for each member: whoever was last asked, else a signatory, else its contact address."""
+    require_permission(act, Permission.round_open)
+    registry = members.list_members(session, act)
+    latest = requests.get_latest_signers(session, act)
+    seats = members.get_active_seats_by_member(session, [member.id for member in registry], Role.signatory)
+    suggestions = []
+    for member in registry:
+        name, email = "", member.contact_email
+        if request := latest.get(member.id):
+            name, email = request.name, request.email
+        elif seat := next(iter(seats.get(member.id, ())), None):
+            name, email = seat.person_name, seat.email
+        suggestions.append(
+            Signer(str(get_localized_text(member.names, act.language)), name, email, member.id)
+        )
+    return tuple(suggestions)

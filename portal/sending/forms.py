@@ -1,0 +1,135 @@
+"""Forms for the Letter, Signers and Review pages, and for adding a company to a vote."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import replace
+from typing import Any, Final
+
+from flask import request
+from flask_babel import lazy_gettext as _l
+from wtforms import BooleanField, FileField, HiddenField, RadioField, StringField, TextAreaField
+from wtforms.validators import DataRequired, Length
+
+from portal.core.errors import FieldError, PortalError
+from portal.core.i18n.messages import msg
+from portal.core.permissions import Permission
+from portal.drafting.forms.letters import NewLetterForm, read_upload
+from portal.drafting.service import MAX_NOTE
+from portal.members.service import convert_file_to_text
+from portal.sending.signers import Signer, is_japanese, parse_signers
+from portal.signoffs.forms.opening import RoundTermsForm
+from portal.web.forms import Form, StepUpForm
+
+CUSTOM_THRESHOLD: Final = "custom"
+THRESHOLD_LABELS: Final = {
+    "simple majority": _l("More than half"),
+    "two thirds": _l("At least two thirds"),
+    "unanimity": _l("Everyone"),
+    CUSTOM_THRESHOLD: _l("A custom rule, under Advanced"),
+}
+"""Labels for the names in `RULE_PRESETS`, and for the rule builder."""
+
+
+class LetterForm(NewLetterForm):
+    """A new letter with its recipients."""
+
+    addressee = StringField(
+        _l("Recipient"), validators=[DataRequired(_l("Enter who the letter is to.")), Length(max=200)]
+    )
+    address = TextAreaField(_l("Postal address (optional)"), validators=[Length(max=1000)])
+    recipients = TextAreaField(_l("Further recipients (optional)"), validators=[Length(max=5000)])
+    cc = TextAreaField(_l("Copies to (optional)"), validators=[Length(max=5000)])
+    collects_works = BooleanField(_l("Collect works lists"))
+
+    def get_campaign_values(self) -> dict[str, Any]:
+        """Return the ``addressee`` and ``collects_works`` of the letter's campaign."""
+
+        def split(name: str) -> list[str]:
+            return [line.strip() for line in (self[name].data or "").splitlines() if line.strip()]
+
+        name = " ".join(self.addressee.data.split())
+        addressee = {
+            "names": {"ja" if is_japanese(name) else "en": name},
+            "address": {"en": split("address")},
+            "recipients": split("recipients"),
+            "cc": split("cc"),
+        }
+        return {"addressee": addressee, "collects_works": bool(self.collects_works.data)}
+
+
+class SignersForm(Form):
+    """Signers as pasted lines or a file. `read_picked` reads the members that were ticked."""
+
+    lines = TextAreaField(
+        _l("Signers, one per line"), validators=[Length(max=500_000)], render_kw={"spellcheck": "false"}
+    )
+    file = FileField(_l("Or upload a spreadsheet"), render_kw={"accept": ".csv,.tsv,.txt,.xlsx,.ods"})
+
+    def read_entries(self) -> tuple[tuple[Signer, ...], tuple[FieldError, ...]]:
+        """Return the pasted and uploaded signers, and the errors.
+
+        A file's rows are moved into the text field if that is empty, so that errors can be corrected there.
+        """
+        try:
+            upload = read_upload()
+            uploaded = convert_file_to_text(upload[0]) if upload else ""
+        except PortalError as error:
+            return (), (FieldError("file", error.sentence),)
+        if not (self.lines.data or "").strip():
+            self.lines.data, uploaded = uploaded, ""
+        pasted, pasted_errors = parse_signers(self.lines.data)
+        rows, row_errors = parse_signers(uploaded)
+
+        def in_file(place: Any) -> Any:
+            return msg("%(line)s of the file", line=place)
+
+        return (
+            (*pasted, *(replace(row, place=in_file(row.place)) for row in rows)),
+            (*pasted_errors, *(FieldError(in_file(error.where), error.sentence) for error in row_errors)),
+        )
+
+
+def read_picked(suggestions: Iterable[Signer]) -> tuple[Signer, ...]:
+    """Return the ticked members, with the name and address as edited."""
+    picked = set(request.form.getlist("picked"))
+    return tuple(
+        replace(
+            signer,
+            name=request.form.get(f"name_{signer.member_id}", signer.name).strip(),
+            email=request.form.get(f"email_{signer.member_id}", signer.email).strip(),
+        )
+        for signer in suggestions
+        if signer.member_id in picked
+    )
+
+
+class ReviewForm(RoundTermsForm, StepUpForm):
+    """The terms on which a letter is sent. Step-up is needed only to invite people to create accounts."""
+
+    permission = Permission.invitation_send
+
+    seen = HiddenField()
+    threshold = RadioField(
+        _l("How many must approve"), choices=list(THRESHOLD_LABELS.items()), default="two thirds"
+    )
+    message = TextAreaField(_l("Personal message (optional)"), validators=[Length(max=2_000)])
+    note = TextAreaField(_l("What changed and why"), validators=[Length(max=MAX_NOTE)])
+    strict = BooleanField(_l("Require Strict assurance"))
+
+
+class AddSignerForm(StepUpForm):
+    """A company and its signer. Step-up is needed only at Strict assurance."""
+
+    permission = Permission.invitation_send
+    typed = ("company", "email")
+
+    company = StringField(_l("Company"), validators=[DataRequired(), Length(max=200)])
+    name = StringField(_l("Name"), validators=[DataRequired(), Length(max=200)])
+    email = StringField(
+        _l("Email address"), validators=[DataRequired(), Length(max=320)], render_kw={"inputmode": "email"}
+    )
+
+    def get_signer(self) -> Signer:
+        """Return the signer as entered."""
+        return Signer(self.company.data.strip(), self.name.data.strip(), self.email.data.strip())

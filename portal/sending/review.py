@@ -1,0 +1,202 @@
+"""Work out what sending a letter would do, for the Review page and its PDF. Read-only."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, replace
+from typing import Any
+
+from sqlalchemy.orm import Session
+
+from portal import db
+from portal.core.actor import Actor, require_permission
+from portal.core.digest import digest_of
+from portal.core.permissions import Permission
+from portal.drafting import service as drafting
+from portal.drafting.readiness.service import check_letter_readiness
+from portal.drafting.text.document import Document
+from portal.letters.installation import Installation
+from portal.letters.issuance.snapshot import build_unsent_record
+from portal.letters.pdf.letter import render_letter_pdf
+from portal.letters.record import images
+from portal.letters.record import schema as records
+from portal.sending.matching import Match, build_member_row, match_signers
+from portal.sending.signers import Signer
+from portal.signoffs import consents, tally
+from portal.signoffs.dto import IssuanceSnapshot, RollLine, RoundView
+from portal.signoffs.quorum.evaluation import describe_quorum_rule, evaluate_quorum
+from portal.signoffs.rounds import frame, readiness
+from portal.signoffs.rounds.preview import RoundTerms
+from portal.signoffs.rounds.roll import (
+    Rule,
+    build_roll,
+    collect_readiness_facts,
+    digest_roll,
+    parse_rule_for_roll,
+)
+
+
+@dataclass(frozen=True)
+class Review:
+    """The text, signers and cover data that would be sent.
+
+    ``lines`` is the roll: the signers' companies, new ones under `Match.key`, and the other members that were
+    asked to take part. ``open_round`` is the vote that is running on the letter, if any.
+    """
+
+    letter: drafting.LetterView
+    document: Document
+    matches: tuple[Match, ...]
+    lines: tuple[RollLine, ...]
+    frame: Mapping[str, Any]
+    open_round: RoundView | None
+
+    @property
+    def is_changed(self) -> bool:
+        """Whether the text has to be published as a new revision."""
+        return self.letter.latest is None or self.letter.latest.digest != self.document.digest
+
+    @property
+    def revision_number(self) -> int:
+        """The number of the revision that would be sent."""
+        return len(self.letter.revisions) + self.is_changed
+
+    @property
+    def sent_round(self) -> RoundView | None:
+        """The vote that is already running on this very text, if any."""
+        return None if self.is_changed else self.open_round
+
+    @property
+    def others(self) -> tuple[RollLine, ...]:
+        """The members on the roll for which no signer is listed."""
+        listed = {match.key for match in self.matches}
+        return tuple(line for line in self.lines if line.member_id not in listed)
+
+    @property
+    def consent_texts(self) -> Mapping[str, Any]:
+        """The consent wording that signers would see."""
+        return consents.get_consent_texts(with_listing=frame.has_schedule(self.frame))
+
+    @property
+    def digest(self) -> str:
+        """The digest that binds sending to what the page showed."""
+        return digest_of(
+            {
+                "text": self.document.digest,
+                "signers": [[match.key, match.signer.name, match.signer.email] for match in self.matches],
+                "roll": digest_roll(self.lines),
+                "frame": frame.digest_frame_unsalted(self.frame),
+                "consents": consents.digest_consent_texts(self.consent_texts),
+                "replaces": self.open_round and self.open_round.id,
+            }
+        )
+
+
+def build_review(session: Session, act: Actor, *, letter_id: str, signers: Sequence[Signer]) -> Review:
+    """Review the working copy with these signers. Raises `ValidationError` if either is invalid."""
+    require_permission(act, Permission.round_open)
+    letter = drafting.get_letter(session, act, letter_id=letter_id)
+    matches = match_signers(session, act, letter, signers)
+    known = [match.key for match in matches if match.member]
+    lines = (
+        *build_roll(session, letter, include_invited=True, also=known),
+        *(_build_new_line(match) for match in matches if match.member is None),
+    )
+    rounds = tally.list_letter_rounds(session, letter_id)
+    return Review(
+        letter,
+        _load_document(session, act, letter),
+        matches,
+        lines,
+        frame.build_frame(session, act, letter, lines),
+        next((view for view in rounds if view.takes_acts(act.at)), None),
+    )
+
+
+def _load_document(session: Session, act: Actor, letter: drafting.LetterView) -> Document:
+    if letter.supplements and letter.latest:
+        return drafting.load_revision(session, letter.latest.id).document
+    return drafting.parse_working_copy(session, act, letter_id=letter.id)
+
+
+def _build_new_line(match: Match) -> RollLine:
+    row = build_member_row(match.signer)
+    language = next(iter(row.names))
+    return RollLine(match.key, row.kind, row.names, language, "", "", row.country, row.weight, None, None, 0)
+
+
+def check_review(
+    session: Session,
+    act: Actor,
+    *,
+    review: Review,
+    rule: Rule,
+    terms: RoundTerms,
+    seal: readiness.SealFacts | None = None,
+) -> tuple[readiness.CheckResult, ...]:
+    """Return the warnings and obstacles that sending would meet. Raises `ValidationError` for a bad rule."""
+    require_permission(act, Permission.round_open)
+    letter, lines = review.letter, review.lines
+    bound = parse_rule_for_roll(rule, lines)
+    facts = collect_readiness_facts(
+        session, act, letter, lines, bound, terms.deadline, officers_needed=terms.officers_needed, seal=seal
+    )
+    listed = {match.key for match in review.matches}
+    due = terms.deadline.date()
+    facts = replace(
+        facts,
+        revision=review.revision_number,
+        text=check_letter_readiness(session, act, letter=letter, document=review.document, due=due),
+        open_round=review.sent_round is not None,
+        roll=tuple(
+            # A signer is asked for the works list when signing, so its absence is no news.
+            replace(member, has_signatory=True, submission="submitted")
+            if line.member_id in listed
+            else member
+            for line, member in zip(lines, facts.roll, strict=True)
+        ),
+    )
+    results = readiness.check_round_readiness(facts)
+    return tuple(result for result in results if result.standing is not readiness.Severity.good)
+
+
+def render_preview(
+    act: Actor, *, letter_id: str, signers: Sequence[Signer], rule: Rule, house: Installation
+) -> bytes:
+    """Render the addressee edition of an unsent letter as a draft PDF, with no signatories yet."""
+    full = db.read(_build_preview_record, act, letter_id=letter_id, signers=signers, rule=rule, house=house)
+    projection, schedule = records.project_record(full, records.EditionKind.addressee, [])
+    return render_letter_pdf(projection, schedule, images.load_record_images(projection, house.files.get))
+
+
+def _build_preview_record(
+    session: Session,
+    act: Actor,
+    *,
+    letter_id: str,
+    signers: Sequence[Signer],
+    rule: Rule,
+    house: Installation,
+) -> Mapping[str, Any]:
+    review = build_review(session, act, letter_id=letter_id, signers=signers)
+    bound = parse_rule_for_roll(rule, review.lines)
+    mandate = review.consent_texts["texts"]["mandate"]
+    snapshot = IssuanceSnapshot(
+        round_id="",
+        letter_id=letter_id,
+        campaign_id=review.letter.campaign_id,
+        revision_id="",
+        revision_number=review.revision_number,
+        revision_digest=review.document.digest,
+        document=review.document,
+        rule=bound,
+        rule_sentence=describe_quorum_rule(bound, {line.member_id: line.names for line in review.lines}),
+        verdict=evaluate_quorum(bound, tally.build_voters(review.lines, {}), {}),
+        roll=review.lines,
+        signoffs=(),
+        countersignatures=(),
+        mandate={"text": dict(mandate), "digest": digest_of(mandate)},
+        frame=review.frame,
+        frame_digest=frame.digest_frame(review.frame),
+    )
+    return build_unsent_record(session, act, snapshot, house)

@@ -1,0 +1,306 @@
+"""Public interface of the sending package: send a letter, circulate it, and add a signer later."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from datetime import datetime
+from typing import Final
+
+from sqlalchemy.orm import Session
+
+from portal import db
+from portal.campaigns import service as campaigns
+from portal.core.actor import Actor, require_permission, system_actor
+from portal.core.errors import Conflict, StaleDataError
+from portal.core.i18n.messages import msg
+from portal.core.permissions import Permission, Role
+from portal.drafting import service as drafting
+from portal.identity.people.email_addresses import address_key
+from portal.members import service as members
+from portal.members.invitations.service import check_not_already_invited, create_invitation
+from portal.sending.drafts import (
+    copy_letter,
+    create_campaign,
+    create_letter,
+    delete_signers,
+    list_signers,
+    save_signers,
+    suggest_signers,
+    to_campaign_title,
+)
+from portal.sending.matching import Match, build_member_row, match_signers
+from portal.sending.review import Review, build_review, check_review, render_preview
+from portal.sending.signers import Signer, is_japanese
+from portal.signoffs import emails
+from portal.signoffs import service as signoffs
+from portal.signoffs.quorum.evaluation import bind_members, parse_rule
+from portal.signoffs.requests import service as requests
+from portal.signoffs.rounds.readiness import SealFacts
+from portal.signoffs.rounds.roll import Rule
+
+__all__ = [
+    "Review",
+    "Signer",
+    "add_signer",
+    "build_review",
+    "check_review",
+    "circulate_letter",
+    "copy_letter",
+    "create_campaign",
+    "create_letter",
+    "list_newcomers",
+    "list_signers",
+    "render_preview",
+    "save_signers",
+    "send_for_signature",
+    "suggest_signers",
+]
+
+STALE_REVIEW_MESSAGE: Final = msg(
+    "The letter, its recipients or its signers changed after you opened this page. Review it again."
+)
+ALREADY_SENT_MESSAGE: Final = msg("This letter has already been sent for signature.")
+_COMMENTER_ROLES: Final = frozenset({Role.contributor, Role.manager})
+"""The roles needed to join a campaign for a company and comment on its draft."""
+
+
+def send_for_signature(
+    session: Session,
+    act: Actor,
+    *,
+    letter_id: str,
+    signers: Sequence[Signer],
+    rule: Rule,
+    deadline: datetime,
+    message: str = "",
+    visibility: signoffs.Visibility = signoffs.Visibility.nothing,
+    officers_needed: int = 1,
+    strict: bool = False,
+    note: str = "",
+    seen: str | None = None,
+    seal: SealFacts | None = None,
+    about: str = "",
+) -> signoffs.RoundView:
+    """Publish the working copy, open a vote on it and ask each signer to sign, in one transaction.
+
+    Unknown companies become members. The roll is the signers' companies and every other member that was asked
+    to take part. A vote on an earlier revision is cancelled. Repeating the call returns the same round.
+
+    *rule* names members by `Match.key`. *note* says what changed, and is required from the second revision
+    on. *strict* raises the campaign to Strict assurance, where *about* is what the step-up proof is bound to.
+    *seen* is the `Review.digest` that was displayed.
+
+    Raises `ValidationError`, `StaleDataError` if *seen* is out of date, and `Conflict` if a readiness check
+    fails or the letter was already sent on other terms.
+    """
+    review = _lock_and_review(session, act, letter_id, signers)
+    if review.sent_round is not None:
+        if not _is_repeat(session, act, review.sent_round, review.matches, deadline):
+            raise Conflict(ALREADY_SENT_MESSAGE)
+        return review.sent_round
+    _require_current(review, seen)
+    member_ids = {match.key: _get_or_create_member(session, act, match) for match in review.matches}
+    campaign_id = review.letter.campaign_id
+    campaigns.invite_members(
+        session, act, campaign_id=campaign_id, member_ids=member_ids.values(), notify=False
+    )
+    _update_campaign(session, act, review, strict=strict)
+    _publish(session, act, review, note, notify=False)
+    other_ids = [line.member_id for line in review.others]
+    view = signoffs.open_round(
+        session,
+        act,
+        letter_id=letter_id,
+        rule=bind_members(parse_rule(rule), member_ids | {other: other for other in other_ids}),
+        deadline=deadline,
+        visibility=visibility,
+        officers_needed=officers_needed,
+        seal=seal,
+        include_invited=True,
+        also=member_ids.values(),
+        notify=False,
+    )
+    for match in review.matches:
+        _request_signature(
+            session, act, view, member_ids[match.key], match.signer, message=message, about=about
+        )
+    emails.notify_members(session, act, template="signoffs/opened", round_=view, member_ids=other_ids)
+    delete_signers(session, letter_id)
+    return view
+
+
+def circulate_letter(
+    session: Session,
+    act: Actor,
+    *,
+    letter_id: str,
+    signers: Sequence[Signer],
+    strict: bool = False,
+    note: str = "",
+    seen: str | None = None,
+    about: str = "",
+) -> None:
+    """Publish the working copy for comments and invite the signers' companies. No vote is opened.
+
+    A signer without an account at its company is invited to create one, which needs a step-up proof bound to
+    *about*. See `send_for_signature` for the other arguments and the errors.
+    """
+    review = _lock_and_review(session, act, letter_id, signers)
+    if review.sent_round is not None:
+        raise Conflict(ALREADY_SENT_MESSAGE)
+    _require_current(review, seen)
+    if newcomers := list_newcomers(session, act, review=review):
+        require_permission(act, Permission.invitation_send, about=about)
+    member_ids = {match.key: _get_or_create_member(session, act, match) for match in review.matches}
+    _update_campaign(session, act, review, strict=strict)
+    _publish(session, act, review, note, notify=True)
+    campaigns.invite_members(
+        session, act, campaign_id=review.letter.campaign_id, member_ids=member_ids.values()
+    )
+    # At Strict assurance a signer needs the signatory role, which cannot simply be added to a seat later.
+    is_strict = requests.needs_step_up(session, review.letter.campaign_id)
+    for match in newcomers:
+        create_invitation(
+            session,
+            act,
+            email=match.signer.email,
+            name=match.signer.name,
+            roles=_COMMENTER_ROLES | {Role.signatory} if is_strict else _COMMENTER_ROLES,
+            authority=msg("Named as the company’s signer").render(act.language) if is_strict else "",
+            member_id=member_ids[match.key],
+            language=_guess_language(match.signer, review.document.languages),
+            by_staff=True,
+        )
+
+
+def list_newcomers(session: Session, act: Actor, *, review: Review) -> tuple[Match, ...]:
+    """Return the signers who have neither an account nor a pending invitation at their company."""
+    newcomers = []
+    for match in review.matches:
+        try:
+            if match.member is not None:
+                check_not_already_invited(session, act, match.signer.email, match.member.id)
+        except Conflict:
+            continue
+        newcomers.append(match)
+    return tuple(newcomers)
+
+
+def add_signer(
+    session: Session, act: Actor, *, round_id: str, signer: Signer, about: str = ""
+) -> signoffs.RollLine:
+    """Add a company to an open vote and ask its signer to sign. An unknown company becomes a member.
+
+    At Strict assurance, *about* is what the step-up proof is bound to. Raises `ValidationError`, or
+    `Conflict` if the vote has ended or the company is already on its roll.
+    """
+    require_permission(act, Permission.round_change)
+    view = signoffs.get_round(session, act, round_id=round_id)
+    _lock_registry(session)
+    (match,) = match_signers(session, act, drafting.load_letter(session, view.letter_id), [signer])
+    member_id = _get_or_create_member(session, act, match)
+    line = signoffs.add_to_roll(session, act, round_id=round_id, member_id=member_id, notify=False)
+    _request_signature(session, act, view, member_id, signer, message="", about=about)
+    return line
+
+
+def _lock_registry(session: Session) -> None:
+    """Keep concurrent transactions from creating the same company twice."""
+    db.acquire_advisory_lock(session, "sending:members")
+
+
+def _lock_and_review(session: Session, act: Actor, letter_id: str, signers: Sequence[Signer]) -> Review:
+    require_permission(act, Permission.round_open)
+    _lock_registry(session)
+    campaigns.lock_campaign(session, drafting.load_letter(session, letter_id).campaign_id)
+    _close_due_rounds(session, act, letter_id)  # Rounds are locked before their letter.
+    drafting.require_not_abandoned(drafting.lock_letter(session, letter_id))
+    return build_review(session, act, letter_id=letter_id, signers=signers)
+
+
+def _close_due_rounds(session: Session, act: Actor, letter_id: str) -> None:
+    """Close the letter's overdue or superseded round without waiting for the worker."""
+    for view in signoffs.list_letter_rounds(session, letter_id):
+        if view.state == "open":
+            signoffs.close_round_if_due(session, system_actor(act.at, act.language), view.id)
+
+
+def _require_current(review: Review, seen: str | None) -> None:
+    if seen is not None and seen != review.digest:
+        raise StaleDataError(STALE_REVIEW_MESSAGE)
+
+
+def _is_repeat(
+    session: Session, act: Actor, view: signoffs.RoundView, matches: Sequence[Match], deadline: datetime
+) -> bool:
+    """Return True if the round has this deadline and has already asked each of these signers."""
+    asked = requests.list_requests(session, act, round_id=view.id)
+    return view.deadline == deadline and all(
+        match.key in asked and address_key(asked[match.key].email) == address_key(match.signer.email)
+        for match in matches
+    )
+
+
+def _get_or_create_member(session: Session, act: Actor, match: Match) -> str:
+    if match.member is not None:
+        return match.member.id
+    return members.create_member(session, act, row=build_member_row(match.signer), require_reading=False).id
+
+
+def _update_campaign(session: Session, act: Actor, review: Review, *, strict: bool) -> None:
+    """Apply *strict*, and keep a title that was taken from the draft in step with its corrected subject."""
+    letter = review.letter
+    campaign = campaigns.get_campaign(session, act, letter.campaign_id)
+    follows_subject = letter.latest is None and letter.number == 1 and not campaign.summary
+    is_default = set(to_campaign_title(letter.title).values()) <= set(campaign.title.values())
+    retitle = follows_subject and is_default and review.document.subject != letter.title
+    if retitle or (strict and not campaign.strict):
+        campaigns.update_campaign(
+            session,
+            act,
+            campaign_id=campaign.id,
+            title=to_campaign_title(review.document.subject) if retitle else campaign.title,
+            addressee=campaign.addressee,
+            summary=campaign.summary,
+            order_rule=campaign.order_rule,
+            strict=strict or campaign.strict,
+        )
+
+
+def _publish(session: Session, act: Actor, review: Review, note: str, *, notify: bool) -> None:
+    """Publish the working copy if it has changed, and cancel the vote on the revision that it replaces."""
+    if not review.is_changed:
+        return
+    letter_id = review.letter.id
+    copy = drafting.get_working_copy(session, act, letter_id=letter_id)
+    versions = {language: text.version for language, text in copy.items()}
+    drafting.publish_revision(session, act, letter_id=letter_id, versions=versions, note=note, notify=notify)
+    _close_due_rounds(session, act, letter_id)
+
+
+def _request_signature(
+    session: Session,
+    act: Actor,
+    view: signoffs.RoundView,
+    member_id: str,
+    signer: Signer,
+    *,
+    message: str,
+    about: str,
+) -> None:
+    requests.request_signature(
+        session,
+        act,
+        round_id=view.id,
+        member_id=member_id,
+        name=signer.name,
+        email=signer.email,
+        language=_guess_language(signer, tuple(view.subject)),
+        message=message,
+        about=about,
+    )
+
+
+def _guess_language(signer: Signer, letter_languages: Sequence[str]) -> str:
+    """Return Japanese for a name in Japanese script or a letter only in Japanese, and otherwise English."""
+    return "ja" if is_japanese(signer.name) or tuple(letter_languages) == ("ja",) else "en"

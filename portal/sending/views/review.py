@@ -1,0 +1,189 @@
+"""Step 3: review the letter and its terms, then send it for signature or circulate it for comments."""
+
+from __future__ import annotations
+
+import io
+from typing import Any
+
+from flask import redirect, render_template, request, send_file, url_for
+from flask.typing import ResponseReturnValue
+
+from portal import db
+from portal.core.actor import Actor
+from portal.core.errors import Conflict, FieldError, PortalError, ValidationError
+from portal.core.i18n.messages import msg
+from portal.core.permissions import Permission
+from portal.drafting import service as drafting
+from portal.drafting.imports.service import list_import_notices
+from portal.letters.views.base import current_installation
+from portal.sending import service
+from portal.sending.forms import CUSTOM_THRESHOLD, THRESHOLD_LABELS, ReviewForm
+from portal.sending.views.base import bp
+from portal.signoffs import service as signoffs
+from portal.signoffs.forms.opening import (
+    CONDITION_KIND_LABELS,
+    DEFAULT_ROUND_DURATION,
+    RuleEditorState,
+    get_default_deadline,
+    list_hidden_rule_kinds,
+    read_rule_editor,
+)
+from portal.signoffs.quorum import builder
+from portal.signoffs.quorum.evaluation import describe_quorum_rule
+from portal.signoffs.requests import service as requests
+from portal.signoffs.views.base import merge_form_errors, refresh_digest_fields, to_form_errors
+from portal.web.access import route
+from portal.web.context import current_actor, current_language
+from portal.web.hooks import get_hooks
+from portal.web.responses import flash_and_redirect
+
+
+@route(bp, "/drafts/<letter_id>/review", Permission.round_open, methods=("GET", "POST"))
+def review(letter_id: str) -> ResponseReturnValue:
+    """Show what would be sent, and send it."""
+    act = current_actor()
+    signers = db.read(service.list_signers, act, letter_id=letter_id)
+    try:
+        current = db.read(service.build_review, act, letter_id=letter_id, signers=signers)
+    except ValidationError:
+        return _redirect_to_errors(act, letter_id)
+    if (sent := current.sent_round or _find_carried_round(act, letter_id)) is not None:
+        return flash_and_redirect(service.ALREADY_SENT_MESSAGE, "signoffs.show", round_id=sent.id)
+    if not current.lines:
+        return redirect(url_for("sending.signers", letter_id=letter_id), 303)
+    form = ReviewForm(deadline=get_default_deadline())
+    editor = _read_rule(form, current)
+    if editor.complete and editor.rule is not None and {"send", "circulate"} & set(request.form):
+        try:
+            return _submit(act, form, current, editor.rule)
+        except PortalError as error:
+            editor.problems, editor.status = to_form_errors(error), error.status
+    return _render_review(act, form, current, editor)
+
+
+def _find_carried_round(act: Actor, letter_id: str) -> signoffs.RoundView | None:
+    return db.read(lambda session, _act: signoffs.find_carried_round(session, letter_id), act)
+
+
+def _redirect_to_errors(act: Actor, letter_id: str) -> ResponseReturnValue:
+    """Redirect to the editor if the text is invalid, and otherwise to the signers."""
+    try:
+        db.read(drafting.parse_working_copy, act, letter_id=letter_id)
+    except ValidationError:
+        return redirect(url_for("drafting.edit", letter_id=letter_id), 303)
+    return redirect(url_for("sending.signers", letter_id=letter_id), 303)
+
+
+def _read_rule(form: ReviewForm, current: service.Review) -> RuleEditorState:
+    """Return the rule of the chosen threshold, or of the rule builder once that is in use."""
+    if request.method == "GET" and current.letter.supplements:
+        form.threshold.data = CUSTOM_THRESHOLD
+    editor = read_rule_editor(form, current.lines, supplement=current.letter.supplements is not None)
+    if form.threshold.data != CUSTOM_THRESHOLD:
+        tree = builder.build_preset_tree(form.threshold.data, ())
+        rule = (
+            builder.tree_to_rule(tree, form.abstentions.data, form.reservations.data)
+            if editor.complete
+            else None
+        )
+        editor = RuleEditorState(tree, rule, complete=editor.complete)
+    if {"customize", "do"} & set(request.form):
+        form.threshold.data = CUSTOM_THRESHOLD
+    if form.threshold.data != CUSTOM_THRESHOLD:
+        form.threshold.choices = [
+            choice for choice in THRESHOLD_LABELS.items() if choice[0] != CUSTOM_THRESHOLD
+        ]
+    return editor
+
+
+def _needs_step_up(act: Actor, form: ReviewForm, current: service.Review) -> bool:
+    """Return True if sending at Strict assurance would have to invite someone."""
+    campaign_id = current.letter.campaign_id
+    is_strict = form.strict.data or db.read(
+        lambda session, _act: requests.needs_step_up(session, campaign_id), act
+    )
+    return bool(is_strict and current.matches)
+
+
+def _submit(
+    act: Actor, form: ReviewForm, current: service.Review, rule: dict[str, Any]
+) -> ResponseReturnValue:
+    seen = form.seen.data or ""
+    form.binds("send letter", seen)
+    arguments: dict[str, Any] = {
+        "letter_id": current.letter.id,
+        "signers": [match.signer for match in current.matches],
+        "note": form.note.data or "",
+        "strict": bool(form.strict.data),
+        "seen": seen,
+        "about": form.about,
+    }
+    if "circulate" in request.form:
+        db.run(service.circulate_letter, form.prove(), **arguments)
+        sentence = msg("The draft was circulated for comments. Send it for signature when it is ready.")
+        return flash_and_redirect(sentence, "drafting.letter", letter_id=current.letter.id)
+    view = db.run(
+        service.send_for_signature,
+        form.prove() if _needs_step_up(act, form, current) else act,
+        rule=rule,
+        message=(form.message.data or "").strip(),
+        seal=get_hooks().describe_seal(act.at),
+        **arguments,
+        **vars(form.chosen),
+    )
+    return flash_and_redirect(msg("The letter was sent for signature."), "signoffs.show", round_id=view.id)
+
+
+def _render_review(
+    act: Actor, form: ReviewForm, current: service.Review, editor: RuleEditorState
+) -> ResponseReturnValue:
+    stale = refresh_digest_fields(form, {"seen": current.digest}, {"seen": service.STALE_REVIEW_MESSAGE})
+    form.binds("send letter", current.digest)
+    problems: tuple[FieldError, ...] = merge_form_errors(stale, editor.problems)
+    terms = form.chosen if editor.complete else signoffs.RoundTerms(act.at + DEFAULT_ROUND_DURATION)
+    seal, sentence = get_hooks().describe_seal(act.at), None
+    try:
+        checks = db.read(
+            service.check_review, act, review=current, rule=editor.rule or "1", terms=terms, seal=seal
+        )
+    except ValidationError as error:  # The rule names a company that is no longer listed.
+        checks, problems = (), problems or error.problems
+    else:
+        names = {line.member_id: line.names for line in current.lines}
+        sentence = editor.rule and describe_quorum_rule(editor.rule, names)
+    campaign_id = current.letter.campaign_id
+    categories = sorted({line.category for line in current.lines} - {""})
+    page = render_template(
+        "sending/review.html",
+        review=current,
+        letter=current.letter,
+        form=form,
+        editor=editor,
+        problems=problems,
+        checks=checks,
+        sentence=sentence,
+        notices=list_import_notices(current.letter),
+        is_custom=form.threshold.data == CUSTOM_THRESHOLD,
+        is_strict=db.read(lambda session, _act: requests.needs_step_up(session, campaign_id), act),
+        needs_step_up=_needs_step_up(act, form, current),
+        newcomers=db.read(service.list_newcomers, act, review=current),
+        categories=categories,
+        kinds=CONDITION_KIND_LABELS,
+        hidden_kinds=list_hidden_rule_kinds(categories, current.frame),
+        codes=drafting.order_languages(current.document.languages, current_language()),
+    )
+    failed = problems or editor.wrong or form.errors
+    return page, Conflict.status if stale else editor.status if failed else 200
+
+
+@route(bp, "/drafts/<letter_id>/preview.pdf", Permission.round_open)
+def preview(letter_id: str) -> ResponseReturnValue:
+    """Download the unsent letter as a draft PDF. It is rendered with the default threshold."""
+    act = current_actor()
+    signers = db.read(service.list_signers, act, letter_id=letter_id)
+    pdf = service.render_preview(
+        act, letter_id=letter_id, signers=signers, rule="2/3", house=current_installation()
+    )
+    return send_file(
+        io.BytesIO(pdf), "application/pdf", as_attachment=True, download_name="draft.pdf", max_age=0
+    )

@@ -1,0 +1,105 @@
+"""Step 2: list the signers. Also adds a company to a vote that is already open."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Final
+
+from flask import redirect, render_template, request, url_for
+from flask.typing import ResponseReturnValue
+
+from portal import db
+from portal.core.actor import Actor
+from portal.core.errors import FieldError, PortalError, StepUpRequiredError, ValidationError
+from portal.core.i18n.messages import msg
+from portal.core.permissions import Permission
+from portal.drafting import service as drafting
+from portal.sending import service
+from portal.sending.forms import AddSignerForm, SignersForm, read_picked
+from portal.sending.matching import match_signers
+from portal.sending.signers import Signer, format_signers
+from portal.sending.views.base import bp
+from portal.signoffs import service as signoffs
+from portal.signoffs.requests import service as requests
+from portal.signoffs.rounds.roll import build_roll
+from portal.signoffs.views.base import to_form_errors
+from portal.web.access import route
+from portal.web.context import current_actor
+from portal.web.responses import flash_and_redirect
+
+MAX_EDITABLE_MEMBERS: Final = 200
+"""In a larger registry only ticked members get input fields, because a form is limited to 2,000 parts."""
+
+
+@route(bp, "/drafts/<letter_id>/signers", Permission.round_open, methods=("GET", "POST"))
+def signers(letter_id: str) -> ResponseReturnValue:
+    """Paste, upload or pick the people who will be asked to sign."""
+    act = current_actor()
+    letter = db.read(drafting.get_letter, act, letter_id=letter_id)
+    suggestions = db.read(service.suggest_signers, act)
+    form = SignersForm()
+    problems: tuple[FieldError, ...] = ()
+    if request.method == "GET":
+        stored = db.read(service.list_signers, act, letter_id=letter_id)
+        form.lines.data = format_signers(signer for signer in stored if not signer.member_id)
+        picked = tuple(signer for signer in stored if signer.member_id)
+    else:
+        picked = read_picked(suggestions)
+        if form.validate():
+            entered, problems = form.read_entries()
+            if not (problems := _save_signers(act, letter, (*entered, *picked), problems)):
+                return redirect(url_for("sending.review", letter_id=letter_id), 303)
+    page = render_template(
+        "sending/signers.html",
+        letter=letter,
+        form=form,
+        problems=problems,
+        suggestions=suggestions,
+        picked={signer.member_id: signer for signer in picked},
+        all_editable=len(suggestions) <= MAX_EDITABLE_MEMBERS,
+    )
+    return page, 422 if problems or form.errors else 200
+
+
+def _save_signers(
+    act: Actor, letter: drafting.LetterView, entered: Sequence[Signer], unread: tuple[FieldError, ...]
+) -> tuple[FieldError, ...]:
+    """Save the list unless some lines are *unread*, and return all its errors."""
+    if not (
+        entered
+        or unread
+        or db.read(lambda session, _act: build_roll(session, letter, include_invited=True), act)
+    ):
+        return (FieldError("lines", msg("Add at least one signer.")),)
+    try:
+        if unread:
+            db.read(match_signers, act, letter, entered)
+        else:
+            db.run(service.save_signers, act, letter_id=letter.id, signers=entered)
+    except ValidationError as error:
+        return (*unread, *error.problems)
+    return unread
+
+
+@route(bp, "/rounds/<round_id>/signers", Permission.round_change, methods=("POST",))
+def add_signer(round_id: str) -> ResponseReturnValue:
+    """Add a company from the status page. The form is shown on its own page for errors and step-up."""
+    act = current_actor()
+    view = db.read(signoffs.get_round, act, round_id=round_id)
+    form = AddSignerForm().binds("add signer", round_id)
+    needs_step_up = db.read(lambda session, _act: requests.needs_step_up(session, view.campaign_id), act)
+    problems: tuple[FieldError, ...] = ()
+    status = 422
+    if form.validate_on_submit():
+        try:
+            proven = form.prove() if needs_step_up else act
+            db.run(service.add_signer, proven, round_id=round_id, signer=form.get_signer(), about=form.about)
+        except StepUpRequiredError as error:
+            status = error.status
+        except PortalError as error:
+            problems, status = to_form_errors(error), error.status
+        else:
+            sentence = msg("The company was added, and %(name)s was asked to sign.", name=form.name.data)
+            return flash_and_redirect(sentence, "signoffs.show", round_id=round_id)
+    context = {"round": view, "form": form, "problems": problems, "needs_step_up": needs_step_up}
+    return render_template("sending/add_signer.html", **context), status

@@ -1,0 +1,131 @@
+"""The Letter, Signers and Review pages, and their API operations."""
+
+import io
+import re
+from datetime import timedelta
+
+import pytest
+
+from portal import db
+from portal.api.auth import tokens
+from portal.api.rest.scopes import Scope
+from tests.application.html_checks import ValidatingClient
+from tests.lib.pdf.poppler import extract_pdf_text
+from tests.sending.conftest import LETTER, LINES
+from tests.signoffs.rounds.test_opening import sent
+from tests.signoffs.views.test_voting import Site
+
+
+@pytest.fixture
+def site(app, office):
+    app.test_client_class = ValidatingClient
+    return Site(app, office)
+
+
+def press(site, page, status, **fields):
+    """Submit the Review page's form."""
+    path = re.search(r'action="(/drafts/\w+/review)"', page)[1]
+    response = site.client(site.stage.staff).post(path, data={**sent(page), **fields})
+    assert response.status_code == status, response.text[:6000]
+    return response.location or response.text
+
+
+def open_review(site):
+    staff = site.stage.staff
+    return site.get(staff, site.post(staff, f"/drafts/{site.stage.letter.id}/signers", lines=LINES).location)
+
+
+def test_three_pages_send_a_letter(site, office):
+    staff = office.staff
+    signers = site.post(staff, "/letters/new", addressee="Port Authority", text=LETTER).location
+    review = site.post(staff, signers, lines=LINES).location
+    page = site.get(staff, review)
+    assert all(text in page for text in ("Harbour fees", "Port Authority", "株式会社青空", "keep the fees"))
+    assert "Check before you send" not in page
+    pdf = site.client(staff).get(review.replace("review", "preview.pdf")).data
+    assert "keep the fees" in extract_pdf_text(pdf)
+    status = press(site, page, 303, send="1", threshold="unanimity", message="Thank you.")
+    assert press(site, page, 303, send="1") == status == f"/rounds/{office.column('SELECT id FROM round')[0]}"
+    fields = {"page": status, "company": "Zenith", "name": "Zoe"}
+    assert "zoe@" in site.post(staff, f"{status}/signers", 422, **fields, email="zoe@").text
+    assert site.post(staff, f"{status}/signers", **fields, email="zoe@zenith.example").location == status
+
+
+def test_a_letter_starts_from_the_template_or_a_copy_but_not_from_nothing(site, office):
+    site.post(office.staff, "/letters/new", 422, addressee="Ministry")
+    assert "keep the fees" in site.post(office.staff, "/letters/new", 422, text=LETTER).text
+    assert len(office.column("SELECT id FROM campaign")) == 1
+    assert "/brief" in site.post(office.staff, "/letters/new", addressee="Labs", start="template").location
+    editor = site.post(
+        office.staff, "/letters/new", addressee="Labs", start="copy", copy=office.letter.id
+    ).location
+    review = site.post(office.staff, editor, **{"continue": "yes"}).location
+    assert site.client(office.staff).get(review).location == editor.replace("edit", "signers")
+
+
+def test_signers_are_uploaded_or_picked_and_nothing_is_lost(site, office):
+    path, acme = f"/drafts/{office.letter.id}/signers", office.members["Acme, Inc."]
+    assert "at least one signer" in site.post(office.staff, path, 422).text
+    table = "会社名,氏名,メール\n青空,山田,yamada@aozora.example\n夕日,佐藤,sato".encode("cp932")
+    picked = {"picked": acme, f"name_{acme}": "Jane Smith"}
+    page = site.post(office.staff, path, 422, file=(io.BytesIO(table), "signers.csv"), **picked).text
+    assert all(
+        text in page for text in ("Line 3", "夕日\t佐藤", 'value="Jane Smith"', f'value="{acme}" checked')
+    )
+    site.post(office.staff, path, lines="Bell, Book, Bo, bo@bell.example", **picked)
+    page = site.get(office.staff, path)
+    assert all(text in page for text in ("Bell, Book", 'value="Jane Smith"', 'value="legal@acme.example"'))
+
+
+def test_a_changed_letter_is_shown_again_before_it_is_sent(site, office):
+    page = open_review(site)
+    office.edit("keep", "raise")
+    again = press(site, page, 409, send="1", message="Thank you.")
+    assert all(text in again for text in ("Review it again", "raise the fees", "Thank you."))
+    press(
+        site,
+        press(site, again, 422, send="1", deadline=""),
+        303,
+        circulate="1",
+        deadline=sent(page)["deadline"],
+    )
+
+
+def test_the_rule_builder_is_under_advanced(site, office):
+    page = press(site, open_review(site), 200, customize="1", threshold="simple majority")
+    page = press(site, page, 200, do="add rule", **{"rule.new": "count"})
+    assert "cannot be reached" in press(site, page, 409, send="1", **{"rule.2.at_least": "9"})
+    press(site, page, 422, send="1", **{"rule.2.at_least": "many"})
+    press(site, page, 303, send="1")
+    (rule,) = office.column("SELECT rule FROM round")
+    assert all(word in rule for word in ("more_than", '"count"'))
+
+
+def test_the_api_sends_once_and_adds_a_company(app, office):
+    def post(scope, path, body, key=None):
+        headers = {"Authorization": f"Bearer {secrets[scope]}", **({"Idempotency-Key": key} if key else {})}
+        return app.test_client().post(f"/api/v1{path}", json=body, headers=headers)
+
+    send, other = Scope.requests_write, Scope.rounds_write
+    secrets = {
+        scope: db.run(
+            tokens.create_token, office.staff, name="CRM", valid_for=timedelta(days=1), scopes=[scope]
+        ).secret
+        for scope in (send, other)
+    }
+    signer = {"company": "Acme", "name": "Jane Smith", "email": "jane@acme.example"}
+    terms = {
+        "signers": [signer],
+        "rule": "2/3",
+        "deadline": (office.staff.at + timedelta(days=3)).isoformat(),
+    }
+    body = {**terms, "markdown": LETTER, "addressee": {"names": {"en": "Ministry"}}}
+    assert post(other, "/letters/send", body).status_code == 403
+    for invalid in (terms, {**terms, "markdown": LETTER}, {**body, "signers": [{**signer, "email": "jane"}]}):
+        assert post(send, "/letters/send", invalid).status_code == 422
+    first, second = (post(send, "/letters/send", body, "key") for _ in range(2))
+    again = post(send, "/letters/send", {**terms, "letter_id": first.json["letter_id"]})
+    assert (first.status_code, second.json, again.json["id"]) == (201, first.json, first.json["id"])
+    path = f"/rounds/{first.json['id']}/signers"
+    assert post(send, path, signer).status_code == 409
+    assert post(send, path, {**signer, "company": "Zenith"}).json["names"] == {"en": "Zenith"}

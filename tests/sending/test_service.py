@@ -1,0 +1,156 @@
+"""Sending a letter for signature, circulating it, and adding a company later."""
+
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
+from datetime import timedelta
+
+import pytest
+
+from portal import db
+from portal.campaigns import service as campaigns
+from portal.core.actor import system_actor
+from portal.core.errors import Conflict, Forbidden, StaleDataError, StepUpRequiredError, ValidationError
+from portal.core.permissions import Role
+from portal.sending import service as sending
+from portal.sending.signers import Signer, parse_signers
+from portal.signoffs import service as signoffs
+from portal.signoffs.rounds.frame import get_assurance
+from portal.signoffs.rounds.roll import digest_roll
+from tests.sending.conftest import LINES
+
+LATE = Signer("Zenith Oy", "Zoe Berg", "zoe@zenith.example")
+
+
+def get_roll(office, view):
+    return db.read(lambda session, _act: signoffs.get_roll(session, view.id), office.staff)
+
+
+def list_mail(office):
+    return sorted(office.column("SELECT template FROM message WHERE recipient <> 'sam@ha.example'"))
+
+
+def test_a_secretariat_of_one_sends_without_step_up(office):
+    view = office.send(act=replace(office.staff, proof=None), seen=office.review().digest)
+    roll = get_roll(office, view)
+    assert [line.names for line in roll] == [{"en": "Acme, Inc."}, {"ja": "株式会社青空"}]
+    assert roll[0].member_id == office.members["Acme, Inc."]
+    assert list_mail(office) == ["signoffs/request"] * 2
+
+
+def test_sending_twice_at_once_sends_once(office):
+    seen = office.review().digest
+    with ThreadPoolExecutor(2) as pool:
+        first, second = pool.map(lambda _: office.send(seen=seen), range(2))
+    assert first.id == second.id
+    assert (len(list_mail(office)), len(office.column("SELECT id FROM member"))) == (2, 4)
+    with pytest.raises(Conflict, match="already been sent"):
+        office.send("Zenith Oy, Zoe Berg, zoe@zenith.example")
+
+
+def test_only_what_was_reviewed_is_sent(office):
+    seen = office.review().digest
+    with pytest.raises(StaleDataError):
+        office.send(LINES.replace("jane@", "joe@"), seen=seen)
+    office.edit("keep", "raise")
+    with pytest.raises(StaleDataError):
+        office.send(seen=seen)
+
+
+def test_a_failed_check_leaves_nothing_behind(office):
+    with pytest.raises(Conflict, match="cannot be reached"):
+        office.send(rule="5")
+    assert (office.column("SELECT id FROM revision"), list_mail(office)) == ([], [])
+    assert len(office.column("SELECT id FROM member")) == 3
+
+
+def test_companies_are_matched_by_name_or_contact_address(office):
+    lines = "㈱ﾃﾞﾙﾀ, A, a@x.example\nDelta, B, recht@delta.example\nAcme Holdings, C, LEGAL@acme.example"
+    matches = office.review(lines).matches
+    assert [match.names["en"] for match in matches] == ["Delta Ltd", "Delta GmbH", "Acme, Inc."]
+    assert [match.is_renamed for match in matches] == [False, True, True]
+    group = office.review("Acme Films, C, legal@acme.example\nAcme, C, legal@acme.example").matches
+    assert [match.member is None for match in group] == [True, False]
+
+
+def test_every_invalid_line_is_reported(office):
+    lines = "Delta, A, a@x.example\nNova, B, b@x.example\nNOVA Ltd, C, c@x.example\nOrbit, D, d@\nE\u202e, E, e@x.example"
+    with pytest.raises(ValidationError) as raised:
+        office.send(lines)
+    assert [str(problem.place) for problem in raised.value.problems] == [f"Line {n}" for n in (1, 3, 4, 5)]
+
+
+def test_a_rule_can_name_a_company_that_is_not_a_member_yet(office):
+    view = office.send(rule={"kind": "must_include", "members": [office.review().matches[1].key]})
+    assert view.rule["condition"]["members"] == [get_roll(office, view)[1].member_id]
+
+
+def test_a_new_revision_replaces_the_vote_and_reuses_the_signers(office):
+    db.run(sending.save_signers, office.staff, letter_id=office.letter.id, signers=parse_signers(LINES)[0])
+    first = office.send()
+    assert office.column("SELECT email FROM planned_signer") == []
+    office.edit("keep", "lower")
+    signers = db.read(sending.list_signers, office.staff, letter_id=office.letter.id)
+    with pytest.raises(ValidationError):
+        office.send(signers)
+    second = office.send(signers, note="We now ask for lower fees.")
+    assert (second.revision_number, second.roll_digest) == (2, first.roll_digest)
+    assert office.column("SELECT state FROM round ORDER BY number") == ["cancelled", "open"]
+    assert list_mail(office).count("signoffs/request") == 4
+
+
+def test_the_campaign_takes_the_corrected_subject(office):
+    office.edit("Harbour fees", "Port fees")
+    view = office.send()
+    assert db.read(campaigns.get_campaign, office.staff, view.campaign_id).title == {"en": "Port fees"}
+
+
+def test_invited_members_are_on_the_roll_but_not_those_that_left(office):
+    campaign_id, system = office.letter.campaign_id, system_actor(office.staff.at)
+    invited, left = office.members["Delta Ltd"], office.members["Delta GmbH"]
+    db.run(campaigns.invite_members, office.staff, campaign_id=campaign_id, member_ids=[invited, left])
+    db.run(campaigns.answer_invitation, system, campaign_id=campaign_id, member_id=left, join=True)
+    db.run(campaigns.end_participation, system, campaign_id=campaign_id, member_id=left)
+    with pytest.raises(ValidationError):
+        office.send("Delta GmbH, B, b@delta.example")
+    view = office.send()
+    assert {line.member_id for line in get_roll(office, view)} & {invited, left} == {invited}
+    with pytest.raises(Conflict, match="has left"):
+        db.run(signoffs.add_to_roll, office.staff, round_id=view.id, member_id=left)
+
+
+def test_strict_assurance_and_new_accounts_need_step_up(office):
+    unproven = replace(office.staff, proof=None)
+    with pytest.raises(StepUpRequiredError):
+        office.send(act=unproven, strict=True)
+    arguments = {"letter_id": office.letter.id, "signers": parse_signers(LINES)[0]}
+    with pytest.raises(StepUpRequiredError):
+        db.run(sending.circulate_letter, unproven, **arguments)
+    db.run(sending.circulate_letter, office.staff, **arguments)
+    assert (list_mail(office), office.column("SELECT id FROM round")) == (["invitation"] * 2, [])
+    assert get_assurance(office.send(strict=True).frame) == "strict"
+    assert len(office.column("SELECT id FROM member")) == 4
+
+
+def test_an_added_company_is_marked_logged_and_counted(office):
+    opened = office.send()
+    line = db.run(sending.add_signer, office.staff, round_id=opened.id, signer=LATE)
+    view, roll = db.read(signoffs.get_round, office.staff, round_id=opened.id), get_roll(office, opened)
+    assert [entry.added_at for entry in roll] == [None, None, office.staff.at]
+    assert (opened.roll_digest, view.roll_digest) == (digest_roll(roll[:2]), digest_roll(roll))
+    assert office.column("SELECT roll_digest FROM round") == [opened.roll_digest]
+    assert "signoffs:roll:extended" in office.column("SELECT kind FROM log_entry")
+    assert db.read(lambda session, act: signoffs.get_tally(session, view.id, act.at), office.staff).roll == 3
+    assert (line, list_mail(office)) == (roll[2], ["signoffs/request"] * 3)
+
+
+def test_a_company_is_added_once_by_staff_before_the_deadline(office):
+    view = office.send()
+    with pytest.raises(Conflict, match="already been asked"):
+        db.run(sending.add_signer, office.staff, round_id=view.id, signer=replace(LATE, company="Acme Inc"))
+    arguments = {"round_id": view.id, "member_id": office.members["Delta Ltd"]}
+    with pytest.raises(Conflict, match="has ended"):
+        db.run(
+            signoffs.add_to_roll, replace(office.staff, at=view.deadline + timedelta(seconds=1)), **arguments
+        )
+    with pytest.raises(Forbidden):
+        db.run(signoffs.add_to_roll, replace(office.staff, roles=frozenset({Role.officer})), **arguments)

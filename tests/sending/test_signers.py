@@ -1,0 +1,53 @@
+"""Reading lists of signers, and comparing company names."""
+
+import pytest
+
+from portal.sending.company_names import get_base_key
+from portal.sending.signers import Signer, format_signers, parse_signers
+
+JANE = ("Jane Smith", "jane@acme.example")
+
+
+@pytest.mark.parametrize(
+    ("text", "company"),
+    [
+        ("Acme, Jane Smith, jane@acme.example", "Acme"),
+        ("Acme Co., Ltd., Jane Smith, jane@acme.example", "Acme Co., Ltd."),
+        ("Bell, Book & Candle, Jane Smith, jane@acme.example", "Bell, Book & Candle"),
+        ('"Acme, Inc.","Jane Smith",jane@acme.example', "Acme, Inc."),
+        ("Acme, Inc.\tJane Smith\tjane@acme.example\t", "Acme, Inc."),
+        ("Acme; jane@acme.example; Jane Smith", "Acme"),
+        ("Acme, Jane Smith <jane@acme.example>;", "Acme"),
+        ("株式会社青空、Jane Smith、ｊａｎｅ＠acme.example", "株式会社青空"),
+        ("\nE-mail,Phone,Contact,Company\njane@acme.example,1,Jane Smith,Acme", "Acme"),
+        ("Company,Name,Email\nBell, Book, Jane Smith, jane@acme.example", "Bell, Book"),
+        ("Company\tLast name\tFirst name\tEmail\nAcme\tSmith\tJane\tjane@acme.example", "Acme"),
+        ("会社名\t担当者\tメールアドレス\nAcme\tJane Smith\tjane@acme.example", "Acme"),
+    ],
+)
+def test_a_line_is_read_in_any_usual_form(text, company):
+    signers, errors = parse_signers(text)
+    assert (signers, errors) == ((Signer(company, *JANE),), ())
+    assert parse_signers(format_signers(signers)) == (signers, ())
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        "Acme, Jane Smith",
+        "Acme, Inc., jane@acme.example",
+        "Acme, Jane, jane@acme.example, joe@acme.example",
+        "Acme\tJane\tCEO\tjane@acme.example",
+        "x" * 3_000,
+    ],
+    ids=range(5),
+)
+def test_an_unreadable_line_is_reported_with_its_number(line):
+    signers, (error,) = parse_signers(f"Beta, Bo, bo@beta.example\n\n{line}")
+    assert (len(signers), str(error.place)) == (1, "Line 3")
+
+
+def test_names_match_regardless_of_case_width_and_legal_form():
+    assert len({get_base_key(name) for name in ("Acme Co., Ltd.", "ＡＣＭＥ", "acme K.K.", "㈱Acme")}) == 1
+    assert get_base_key("青空株式会社") == get_base_key("（株）青空") != get_base_key("青空出版")
+    assert get_base_key("Limited") != get_base_key("株式会社") != ""
