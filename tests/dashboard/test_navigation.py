@@ -9,16 +9,17 @@ from portal import db
 from portal.campaigns import service as campaigns
 from portal.core.i18n.messages import msg
 from tests.application.html_checks import page, text_of
-from tests.application.small_app import client_with_new_seat, small_app
+from tests.application.small_app import client_with_new_seat
 from tests.signoffs.stage import build_scenario
+from tests.signoffs.views import test_links
 from tests.support.sessions import client_for
 from tests.works.sample_lists import make_works_scenario
 
 NOW = datetime.now(UTC)
+site, round_id = test_links.site, test_links.round_id  # fixtures
 
 
-def test_tabs_lead_straight_to_the_letter_and_its_status(sqlite_database, tmp_path):
-    app = small_app(tmp_path, sqlite_database)
+def test_tabs_lead_straight_to_the_letter_and_its_status(app):
     scenario = build_scenario(2, at=NOW - timedelta(days=1))
     staff = client_for(app, scenario.staff.person_id)
     campaign = f"/campaigns/{scenario.campaign_id}"
@@ -31,8 +32,7 @@ def test_tabs_lead_straight_to_the_letter_and_its_status(sqlite_database, tmp_pa
     assert "/review" not in staff.get("/").text
 
 
-def test_an_invited_member_reads_the_summary_before_it_answers(sqlite_database, tmp_path):
-    app = small_app(tmp_path, sqlite_database)
+def test_an_invited_member_reads_the_summary_before_it_answers(app):
     scenario = make_works_scenario()
     current = db.read(campaigns.get_campaign, scenario.staff, scenario.campaign_id)
     db.run(
@@ -48,8 +48,27 @@ def test_an_invited_member_reads_the_summary_before_it_answers(sqlite_database, 
     assert text.index("Tariffs on toys.") < text.index("Does your company take part?")
 
 
-def test_a_name_that_ends_a_sentence_has_one_full_stop(sqlite_database, tmp_path):
+def test_a_member_whose_signature_is_wanted_is_asked_for_nothing_else(site, round_id):
+    steps = client_for(site.app, site.member(0).person_id).get(f"/campaigns/{site.stage.campaign_id}/steps").text
+    assert f'href="/rounds/{round_id}/sign">Review and sign' in steps
+    assert steps.count("To do") == 1
+    for other in ("Take part", "takes part", "Upload your list"):
+        assert other not in steps
+
+
+def test_a_code_session_sees_only_links_that_it_may_follow(site, round_id):
+    signer = test_links.ask(site, round_id)
+    receipt = signer.confirm(signer.start()).text
+    campaign = f"/campaigns/{site.stage.campaign_id}"
+    pages = (receipt, signer.client.get(campaign).text, signer.client.get(f"{campaign}/steps").text)
+    assert 'aria-label="Main"' not in receipt
+    for link in set(re.findall(r'(?:<a [^>]*href|role="search"[^>]*action)="(/[^"#]*)', "".join(pages))):
+        response = signer.client.get(link, follow_redirects=True)
+        assert (response.status_code, response.request.path == "/sign-in") == (200, False), link
+
+
+def test_a_name_that_ends_a_sentence_has_one_full_stop(app):
     template = '{{ _("Signed by %(name)s.", name="Aoba Inc.") }} {{ message }}'
-    with small_app(tmp_path, sqlite_database).test_request_context():
+    with app.test_request_context():
         text = render_template_string(template, message=msg("Ask %(name)s. Wait...", name="Botan Ltd."))
     assert text == "Signed by Aoba Inc. Ask Botan Ltd. Wait..."

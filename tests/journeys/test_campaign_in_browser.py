@@ -198,10 +198,11 @@ def staff_opens_the_vote(sakura: Person) -> None:
 
 def staff_declares_the_letter_carried(sakura: Person) -> None:
     sakura.clicks("Home")
-    sakura.sees("The quorum is reached")
-    sakura.clicks("Board")
+    sakura.sees("Enough members have signed")
+    sakura.clicks("View status")
+    sakura.clicks("Overview")
     sakura.sees("approves")
-    sakura.clicks("To the vote")
+    sakura.clicks("Status")
     sakura.clicks("Close the vote now")
     sakura.sees("The letter is carried; the officers are asked to countersign.")
 

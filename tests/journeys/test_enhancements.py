@@ -54,7 +54,8 @@ def look(person: Person) -> None:
 def test_the_board_follows_without_being_loaded_again(
     browser: Browser, portal: RunningPortal, staff: Person
 ) -> None:
-    staff.clicks("Board")
+    staff.clicks("View status")
+    staff.clicks("Overview")
     figure = staff.page.locator(".figures > div").filter(has_text="Approvals").locator(".v")
     before = int(figure.inner_text())
     staff.page.evaluate("window.untouched = true")

@@ -101,6 +101,7 @@ def she_reads_and_signs_off(naoko: Person) -> None:
 
 def staff_sees_the_quorum(sakura: Person) -> None:
     sakura.clicks("Home")
-    sakura.sees("The quorum is reached")
-    sakura.clicks("Board")
+    sakura.sees("Enough members have signed")
+    sakura.clicks("View status")
+    sakura.clicks("Overview")
     sakura.sees("approves")
