@@ -46,7 +46,7 @@ def list_setup_steps(
             "members.edit_association",
             has_address or has_sent,
         ),
-        SetupStep(msg("Send your first letter"), "campaigns.new", has_sent),
+        SetupStep(msg("Send your first letter"), "sending.new", has_sent),
     )
     return () if all(step.is_done for step in steps) else steps
 

@@ -120,7 +120,7 @@ def get_next_step(board: CampaignStatus) -> TodoItem | None:
             msg("The letter has not been sent yet.")
             if round_ is None
             else msg("The letter needs a new vote."),
-            "signoffs.open",
+            "sending.review",
             {"letter_id": board.letter.id},
             msg("Review and send"),
             Permission.round_open,
