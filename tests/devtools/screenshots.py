@@ -303,16 +303,16 @@ def capture_vote_opening(browser: Browser, portal: RunningPortal) -> None:
     staff.fills("What changed and why", "A second letter.")
     staff.clicks("Publish")
 
-    def check(person: Person) -> None:
-        person.opens(f"{draft}/rounds/new")
-        person.picks("A further condition", person.said("Approvals from one category"))
-        person.clicks("Add")
-        person.fills("At least so many approvals", "1")
-        person.page.locator('[name="rule.2.category"]').select_option("publishing")
-        person.clicks("Check")
+    def review(person: Person) -> None:
+        person.opens(f"{draft}/review")
 
-    capture_both_languages(staff, "vote-opening", check, height=1700)
-    capture_both_languages(staff, "vote-opening-meaning", check, at="#meaning", height=1900)
+    def build_rule(person: Person) -> None:
+        review(person)
+        person.page.locator("details:has(#conditions) > summary").click()
+        person.clicks("Build a custom rule")
+
+    capture_both_languages(staff, "vote-opening", review, height=1700)
+    capture_both_languages(staff, "vote-opening-meaning", build_rule, at="#conditions", height=1900)
 
 
 def capture_letter_pages(letter: Path) -> None:

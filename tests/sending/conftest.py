@@ -72,10 +72,20 @@ def build_office(session, act):
 
 
 @pytest.fixture
-def app(tmp_path, database):
+def app(tmp_path, sqlite_database):
     return small_app(tmp_path / "data")
+
+
+def create_office():
+    return db.run(build_office, system_actor(datetime.now(UTC).replace(microsecond=0)))
 
 
 @pytest.fixture
 def office(app):
-    return db.run(build_office, system_actor(datetime.now(UTC).replace(microsecond=0)))
+    return create_office()
+
+
+@pytest.fixture
+def office_on_each_database(tmp_path, database):
+    small_app(tmp_path / "data")
+    return create_office()

@@ -37,7 +37,8 @@ def test_a_secretariat_of_one_sends_without_step_up(office):
     assert list_mail(office) == ["signoffs/request"] * 2
 
 
-def test_sending_twice_at_once_sends_once(office):
+def test_sending_twice_at_once_sends_once(office_on_each_database):
+    office = office_on_each_database
     seen = office.review().digest
     with ThreadPoolExecutor(2) as pool:
         first, second = pool.map(lambda _: office.send(seen=seen), range(2))
@@ -84,7 +85,8 @@ def test_a_rule_can_name_a_company_that_is_not_a_member_yet(office):
     assert view.rule["condition"]["members"] == [get_roll(office, view)[1].member_id]
 
 
-def test_a_new_revision_replaces_the_vote_and_reuses_the_signers(office):
+def test_a_new_revision_replaces_the_vote_and_reuses_the_signers(office_on_each_database):
+    office = office_on_each_database
     db.run(sending.save_signers, office.staff, letter_id=office.letter.id, signers=parse_signers(LINES)[0])
     first = office.send()
     assert office.column("SELECT email FROM planned_signer") == []
@@ -131,7 +133,8 @@ def test_strict_assurance_and_new_accounts_need_step_up(office):
     assert len(office.column("SELECT id FROM member")) == 4
 
 
-def test_an_added_company_is_marked_logged_and_counted(office):
+def test_an_added_company_is_marked_logged_and_counted(office_on_each_database):
+    office = office_on_each_database
     opened = office.send()
     line = db.run(sending.add_signer, office.staff, round_id=opened.id, signer=LATE)
     view, roll = db.read(signoffs.get_round, office.staff, round_id=opened.id), get_roll(office, opened)
