@@ -37,6 +37,12 @@ NO_PAGE = {
     "works.remarks": "the file that somebody gave, with remarks",
     "works.submitted_changes": "a file for spreadsheets",
     "signoffs.heard_file": "what shows an answer that staff recorded, always a download",
+    "letters.signer_preview": "a PDF of the letter's text",
+    "letters.link_preview": "a PDF of the letter's text",
+    **dict.fromkeys(
+        ("signoffs.link", "signoffs.link_code", "signoffs.delegate", "signoffs.request_works"),
+        "needs a personal link at Standard assurance; test_signing_link.py checks these pages",
+    ),
     "static": "a style sheet, a script or a picture, loaded by every page",
 }
 

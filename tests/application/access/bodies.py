@@ -75,6 +75,11 @@ def _upload_digest(world: World) -> str:
     return str(_read(works.get_upload_preview, **_early_scope(world)).upload.id)
 
 
+def _upload_in_vote(world: World) -> str:
+    scope = {"campaign_id": _round(world).campaign_id, "member_id": world.things["own"]["member_id"]}
+    return str(_read(works.get_upload_preview, **scope).upload.id)
+
+
 def _adapt(world: World) -> Body:
     _view, now = _read(proposals.get_proposal_with_passage, proposal_id=world.things["own"]["proposal_id"])
     return {"text": "Words of ours.", "instead_of": now}
@@ -434,6 +439,11 @@ BODIES: Mapping[str, BodySource] = {
     "signoffs.send_back": lambda world: {"back-reason": "It is another company.", "back-shown": _offline_answer_digest(world)},
     "signoffs.sign": _sign,
     "signoffs.tighten": {"visibility": "nothing"},
+    "signoffs.comment": {}, "signoffs.link": {"task": "view"}, "signoffs.link_code": {"task": "view"},
+    "signoffs.confirm_works": lambda world: {"shown": _upload_in_vote(world)},
+    "signoffs.delegate": {"name": "Colleague", "email": "colleague@company.example"},
+    "signoffs.request_works": {"name": "Colleague", "email": "colleague@company.example"},
+    "signoffs.upload_works": lambda _made: {"file": _file(_CSV, "works.csv")},
     "signoffs.withdraw": lambda _made: {"key": new_id(), "shown": "undoes"},
     "works.answer_claim": {"whose": "joint", "share": "1/2"},
     "works.accept": lambda world: {"submission": world.things["own"]["submission_id"]},

@@ -39,6 +39,7 @@ from portal.signoffs.corrections import service as corrections
 from portal.signoffs.offline import service as offline
 from portal.signoffs.offline.validation import Channel as By
 from portal.signoffs.offline.validation import OfflineAnswerSource
+from portal.signoffs.requests import service as requests
 from portal.tasks import service as tasks
 from portal.works import service as works
 
@@ -253,7 +254,26 @@ def _voting(
         own = result.of[act.member_id or ""]
         signed = _first("signoff", round_id=round_.id, member_id=act.member_id)
         own |= {"signoff_id": signed, "reservation_id": _first("reservation", signoff_id=signed)}
+        data = WORKS.format(n=3).encode()
+        db.run(
+            works.save_upload, act, campaign_id=campaign_id, member_id=act.member_id, file_name="works.csv",
+            data=data, result=works.read_works_file(data),
+        )  # fmt: skip
+    result.shared["signing_token"] = _request_signature(staff, round_.id, acts[0].member_id or "")
     result.shared |= {"round_id": round_.id, "voting_letter_id": revision.letter_id}
+
+
+def _request_signature(staff: Actor, round_id: str, member_id: str) -> str:
+    """Ask a new person to sign, and return the token of their link."""
+    email = f"signer-{member_id.lower()}@company.example"
+    db.run(
+        requests.request_signature, refresh_actor(staff), round_id=round_id, member_id=member_id, name="Signer",
+        email=email,
+    )  # fmt: skip
+    message = db.Base.metadata.tables["message"].c
+    with db.get_database().readers() as session:
+        secret = session.scalar(sa.select(message.secret).where(message.recipient == email))
+    return str(mailer.get_mailer().decrypt(secret)["path"].rpartition("/")[2])
 
 
 def _offline_answers(

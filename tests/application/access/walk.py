@@ -89,6 +89,10 @@ IN_STATE: Final[Mapping[str, Mapping[str, str]]] = {
     "signoffs.countersign": {"round_id": "carried_round_id"},
     "signoffs.confirm_heard": {"heard_id": "waiting_heard_id"},
     "signoffs.leave": _EARLY,
+    **{
+        name: {"token": "signing_token"}
+        for name in ("signoffs.link", "signoffs.link_code", "letters.link_preview")
+    },
     "signoffs.record": {"round_id": "heard_round_id"},
     "signoffs.send_back": {"heard_id": "waiting_heard_id"},
     "signoffs.refuse": {"round_id": "carried_round_id"},

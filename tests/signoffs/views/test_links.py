@@ -2,6 +2,7 @@
 
 import io
 import re
+from html import unescape
 
 import pytest
 import sqlalchemy as sa
@@ -11,6 +12,7 @@ from portal.campaigns import service as campaigns
 from portal.core.actor import system_actor
 from portal.members import service as members
 from portal.notifications import mailer
+from portal.rehearsal.scenario import PASSWORD
 from portal.signoffs import service as signoffs
 from portal.signoffs.requests import service as requests
 from portal.works import service as works
@@ -175,3 +177,12 @@ def test_at_strict_the_link_leads_to_signing_in(site):
     assert "Approve and sign" not in page
     assert "Six-digit code" not in signer.start(task="works")
     assert not read_secrets("signoffs/code")
+    enrol = unescape(re.search(r'href="([^"]*)">Set up your account', page)[1])
+    fields = hidden_fields(signer.client.get(enrol).text) | {
+        "name": "Aoki Ren",
+        "password": PASSWORD,
+        "answer": "accept",
+    }
+    page = signer.client.post(enrol, data=fields, follow_redirects=True)
+    assert page.request.path == "/account/second-factor"
+    assert page.request.args["next"].endswith("/sign")

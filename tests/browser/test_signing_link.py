@@ -1,0 +1,75 @@
+"""The pages under a personal link on a phone: accessible, uncramped, and usable without JavaScript."""
+
+import threading
+from collections.abc import Iterator
+
+import pytest
+from playwright.sync_api import Browser, Page
+from werkzeug.serving import make_server
+
+from tests.browser import pages
+from tests.signoffs import conftest
+from tests.signoffs.views import test_links
+from tests.signoffs.views.test_links import ask, read_secrets
+
+pytestmark = pytest.mark.browser
+
+stage_of, site, round_id = conftest.stage_of, test_links.site, test_links.round_id  # the fixtures
+PHONE = {"width": 390, "height": 844}
+
+
+@pytest.fixture
+def link_url(site, round_id) -> Iterator[str]:
+    server = make_server("127.0.0.1", 0, site.app, threaded=True)
+    threading.Thread(target=server.serve_forever, daemon=True).start()
+    yield f"http://localhost:{server.server_port}{ask(site, round_id).path}"
+    server.shutdown()
+    server.server_close()
+
+
+def enter_code(page: Page, button: str) -> None:
+    page.get_by_label("Six-digit code").wait_for()
+    page.get_by_label("Six-digit code").fill(read_secrets("signoffs/code")[-1]["code"])
+    page.get_by_role("button", name=button, exact=True).click()
+
+
+def test_the_button_is_in_view_and_signs_without_javascript(browser: Browser, link_url: str) -> None:
+    with browser.new_context(viewport=PHONE, java_script_enabled=False, reduced_motion="reduce") as context:
+        page = context.new_page()
+        page.goto(link_url)
+        button = page.get_by_role("button", name="Approve and sign")
+        box = button.bounding_box()
+        assert 0 < box["y"] < PHONE["height"] - box["height"]
+        page.get_by_label("Your job title").focus()
+        field, bar = page.locator("#title").bounding_box(), page.locator(".signing-action").bounding_box()
+        assert field["y"] + field["height"] <= bar["y"], "the focused field is covered"
+        page.keyboard.type("General Counsel")
+        button.click()
+        enter_code(page, "Confirm and sign")
+        page.get_by_text("This is your receipt.").wait_for()
+
+
+def test_each_page_is_accessible_and_has_room(browser: Browser, link_url: str, axe_source: str) -> None:
+    violations = []
+    with browser.new_context() as context:
+        page = context.new_page()
+
+        def check(heading: str) -> None:
+            page.get_by_role("heading", level=1, name=heading).wait_for()
+            pages.unfold(page)
+            violations.extend(pages.axe(page, axe_source, heading))
+            violations.extend(pages.check_overflow(page, heading))
+
+        page.goto(f"{link_url}x")
+        check("This link no longer works")
+        page.goto(link_url)
+        check("Review and sign")
+        page.get_by_role("button", name="Upload your list of works").click()
+        check("Check your email")
+        enter_code(page, "Continue")
+        check("Upload your list of works")
+        page.get_by_role("link", name="Ask a colleague").click()
+        check("Ask a colleague")
+        page.get_by_role("link", name="Back to the letter").click()
+        check("Review and sign")
+    assert not violations, pages.format_violations(violations)
