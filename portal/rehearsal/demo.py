@@ -1,4 +1,7 @@
-"""Demo data: a fictional association whose campaign is halfway through (example/association.toml)."""
+"""Demo data: a fictional association whose campaign is halfway through (example/association.toml).
+
+The second campaign, which has no works lists, is in `demo_letter`.
+"""
 
 from __future__ import annotations
 
@@ -27,7 +30,7 @@ from portal.drafting.wizard import examples
 from portal.identity import service as identity
 from portal.letters.installation import Installation
 from portal.members import service as members
-from portal.rehearsal import scenario
+from portal.rehearsal import demo_letter, scenario
 from portal.rehearsal.inputs import load_example_association, load_example_screenshots
 from portal.signoffs import service as signoffs
 from portal.signoffs.quorum import evaluation
@@ -71,6 +74,7 @@ def ensure_demo_data(at: datetime, house: Installation, *, language: str = SOURC
     """
     if not db.read(_is_demo_installation, system_actor(at)):
         create_demo_data(at, house)
+        demo_letter.send_demo_letter(at)
     return [line.render(language) for line in _describe_sign_in(house.settings)]
 
 
@@ -394,5 +398,10 @@ def _describe_sign_in(settings: Settings) -> list[LazyMessage]:
             email=STAFF_EMAIL,
             password=scenario.PASSWORD,
             url=f"{settings.base_url}/inbox/authenticator",
+        ),
+        msg(
+            "To sign a letter without an account, open the email to %(email)s at %(url)s",
+            email=demo_letter.SIGNER_EMAIL,
+            url=f"{settings.base_url}/inbox",
         ),
     ]

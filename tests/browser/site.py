@@ -107,7 +107,7 @@ def site(state: str, folder: Path) -> Iterator[Site]:
     database, mail = db.get_database(), mailer.get_mailer()
     db.run_migrations(database)
     if demonstrates:
-        demo.ensure_demo_data(datetime.now(UTC), app.extensions["rensho-house"])
+        demo.create_demo_data(datetime.now(UTC), app.extensions["rensho-house"])
     if state == "after the letter":
         with ThreadPoolExecutor(
             1

@@ -17,9 +17,10 @@ from portal.identity import service as identity
 from portal.letters.installation import Installation, open_installation
 from portal.members import service as members
 from portal.notifications import delivery, mailer
-from portal.rehearsal import demo, scenario
+from portal.rehearsal import demo, demo_letter, scenario
 from portal.rehearsal.inputs import EXAMPLE
 from portal.signoffs import service as signoffs
+from portal.signoffs.rounds.frame import get_assurance
 from portal.works import service as works
 from tests.conftest import make_act
 from tests.rehearsal.test_demo_sign_in import OWN_PASSWORD, create_account, now
@@ -50,7 +51,16 @@ def test_it_is_filled_once_and_says_each_time_how_to_sign_in(house: Installation
     assert demo.ensure_demo_data(datetime.now(UTC), house) == lines
     assert everything(database) == before
 
-    buttons, ordinary = lines
+    staff = make_act(Role.case_manager)
+    listed = db.read(campaigns.list_campaigns, staff)
+    assert sorted(campaign.collects_works for campaign in listed) == [False, True]
+    letter = next(campaign for campaign in listed if not campaign.collects_works)
+    (sent,) = db.read(signoffs.list_campaign_rounds, staff, campaign_id=letter.id)
+    assert get_assurance(sent.frame) == "standard"
+    assert db.read(lambda session, act: signoffs.get_tally(session, sent.id, act.at), staff).unanswered == 1
+
+    buttons, ordinary, by_link = lines
+    assert demo_letter.SIGNER_EMAIL in by_link
     assert "http://localhost:8000/sign-in" in buttons
     for detail in (demo.STAFF_EMAIL, scenario.PASSWORD, "http://localhost:8000/inbox/authenticator"):
         assert detail in ordinary

@@ -308,7 +308,7 @@ LAYOUT_5_WORDS: Mapping[str, Mapping[str, str]] = {
         "en": "The same person sent the letter for signature and countersigned it.",
         "ja": "署名の依頼と副署は同一人が行いました。",
     },
-    "added_late": {"en": "Added after the vote opened", "ja": "採決開始後に追加"},
+    "added_late": {"en": "Added after the vote opened", "ja": "承認手続の開始後に追加"},
     "no_category": {"en": "no category", "ja": "分類なし"},
     "proves_not_text": {
         "en": "It does not prove that what the letter says is true.",
