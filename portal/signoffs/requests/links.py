@@ -91,7 +91,7 @@ def open_link(session: Session, act: Actor, *, token: str) -> LinkView:
         masked_email=f"{local_part[:1]}•••@{domain}",
         language=row.language,
         message=row.message,
-        title=row.title,
+        title="" if row.declared_at else row.title,  # A declared title would reveal that there is an answer.
         sent_by_name=get_sender_name(session, row),
         for_works=row.for_works,
         assurance=get_assurance(view.frame),

@@ -41,7 +41,7 @@ from tests.signoffs.requests.helpers import (
     visitor,
 )
 from tests.signoffs.stage import create_test_campaign
-from tests.support.sessions import ensure_authenticator
+from tests.support.sessions import ensure_authenticator, start_test_session
 
 
 def actor_at(app, session_grant, path):
@@ -237,3 +237,34 @@ def test_an_old_code_session_confirms_with_a_new_code(app, vote):
     assert "We have emailed you a code" in submit(client, path, **fields).text
     assert submit(client, path, **fields, code="wrong").status_code == 422
     assert submit(client, path, **fields, code=read_secret("signoffs/code")["code"]).status_code == 303
+
+
+def test_a_forwarded_link_shows_the_letter_and_nothing_else(app, vote):
+    token = ask(vote)
+    signoff_id = sign(vote, signer(app, vote, token)).signoff.id
+    client, count = app.test_client(), sa.text("SELECT count(*) FROM message")
+    before = db.read(lambda session, _act: session.scalar(count), visitor())
+    page = client.get(f"/sign/{token}")
+    client.get(f"/sign/{token}/code")
+    assert db.read(lambda session, _act: session.scalar(count), visitor()) == before
+    assert (page.status_code, page.headers["Referrer-Policy"]) == (200, "strict-origin")
+    for private in (EMAIL, signoff_id, "General Counsel"):
+        assert private not in page.text
+    for path in (
+        f"/signoffs/{signoff_id}",
+        f"/campaigns/{vote.campaign_id}/works",
+        f"/rounds/{vote.round.id}",
+    ):
+        assert asks_to_sign_in(client.get(path)), path
+    assert submit(client, f"/rounds/{vote.round.id}/withdraw", on=f"/sign/{token}").status_code == 401
+
+
+def test_staff_who_sign_for_a_company_get_their_seat_back(app, vote):
+    person = create_account()
+    db.run(members.add_seat, vote.staff, person_id=person.id, member_id=None, roles=[Role.case_manager])
+    ensure_authenticator(person.id)
+    client, page = client_with(app, start_test_session(person.id)), f"/rounds/{vote.round.id}/sign"
+    assert client.get(f"/sign/{ask(vote)}").location == page
+    assert "Approve and sign" in client.get(page).text
+    assert client.get("/members").status_code == 200
+    assert client.get(page).status_code == 404
