@@ -33,6 +33,7 @@ from portal.letters.installation import Installation, open_installation
 from portal.letters.service import IssueView
 from portal.letters.verification import service as verification
 from portal.members import service as members
+from portal.members.registry.branding import load_branding
 from portal.notifications import delivery, mailer
 from portal.rehearsal import inputs, output, scenario
 from portal.rehearsal.inputs import RehearsalInput
@@ -147,7 +148,11 @@ def _use_temporary_installation() -> Iterator[Settings]:
         try:
             db.set_database(database)
             mailer.configure_mailer(
-                replace(delivery.create_mailer(settings), backend=_FolderMailBackend(settings.outbox_dir))
+                replace(
+                    delivery.create_mailer(settings),
+                    backend=_FolderMailBackend(settings.outbox_dir),
+                    branding=load_branding,
+                )
             )
             db.run_migrations(database)
             yield settings

@@ -94,7 +94,7 @@ class Corpus:
         for path in outbox.glob("*.eml"):  # Earlier mail, which the inbox page displays.
             mail = BytesParser(policy=policy.default).parsebytes(path.read_bytes())
             body = mail.get_body(("plain",))  # type: ignore[attr-defined]  # the policy makes it an EmailMessage
-            values.update(_leaves([str(mail["Subject"]), body.get_content()]))
+            values.update(_leaves([str(mail["From"]), str(mail["Subject"]), body.get_content()]))
         for path in (ROOT / "portal").rglob("*.toml"):
             values.update(_leaves(tomllib.loads(path.read_text(encoding="utf-8"))))
         for clause in load_builtin_clauses():

@@ -199,5 +199,5 @@ def test_a_subject_is_one_line_of_a_mail() -> None:
     mail = SimpleNamespace(base_url="https://portal.association.example", timezone="Asia/Tokyo")
     subject, text = delivery.render_email("signoffs/opened", "en", context, mail)
     assert subject.splitlines() == [subject]
-    assert "Bcc" not in subject
+    assert "A request Bcc: everybody" in subject  # The line break has become a space.
     assert "<b>%(n)s</b> {{ 7 }}" in text

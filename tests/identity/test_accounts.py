@@ -239,9 +239,9 @@ def test_seats_that_others_give_change_and_end_are_told(who):
     db.run(members.end_seat, act, seat_id=seat.id)
     told = list_identity_mails("seat")
     assert [mail.subject for mail in told] == [
-        "You have a seat",
-        "Your seat was changed",
-        "Your seat has ended",
+        "You have been added as a user",
+        "Your roles have changed",
+        "Your access has ended",
     ]
     assert all("Kaze Ltd." in mail.text for mail in told)
     kinds = [one.kind.value for one in db.read(identity.account_events, make_act(person_id=who.id))]
