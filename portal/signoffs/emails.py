@@ -8,11 +8,14 @@ from typing import Any
 from sqlalchemy.orm import Session
 
 from portal.core.actor import Actor
+from portal.core.assurance import Assurance
 from portal.core.permissions import Role
 from portal.members import service as members
 from portal.notifications import outbox
 from portal.signoffs.dto import RoundView
 from portal.signoffs.receipts.document import format_evidence_time
+from portal.signoffs.requests.recipients import RequestedSigner, list_round_recipients
+from portal.signoffs.rounds.frame import get_assurance
 
 
 def notify_members(
@@ -26,11 +29,11 @@ def notify_members(
     roles: tuple[Role, ...] = (),
     about: str = "",
 ) -> None:
-    """Queue an email to each user of these members, limited to *roles* if given.
+    """Queue an email to each user and requested signer of these members, limited to *roles* if given.
 
     Emails are deduplicated per round, template and seat. Use *about* to distinguish repeated events.
     """
-    for seats in members.get_active_seats_by_member(session, member_ids, *roles).values():
+    for seats in list_round_recipients(session, round_.id, member_ids, *roles).values():
         for seat in seats:
             outbox.enqueue_message(
                 session,
@@ -101,10 +104,14 @@ def queue_reminder_emails(
 def queue_receipt_emails(
     session: Session, act: Actor, *, round_: RoundView, signoff_id: str, context: Mapping[str, Any]
 ) -> None:
-    """Queue the receipt to every user of the acting member."""
+    """Queue the receipt to every user of the acting member and, at Standard, to its requested signer."""
     if act.member_id is None:
         return
-    for seat in members.list_member_recipients(session, act.member_id):
+    if get_assurance(round_.frame) is Assurance.strict:
+        recipients = members.list_member_recipients(session, act.member_id)
+    else:
+        recipients = list_round_recipients(session, round_.id, [act.member_id]).get(act.member_id, ())
+    for seat in recipients:
         outbox.enqueue_message(
             session,
             act,
@@ -122,6 +129,7 @@ def _build_recipient_context(seat: members.SeatView | members.Recipient, round_:
         **build_round_context(round_),
         "reader": seat.person_name,
         "member": dict(seat.member_names or {}),
+        "by_link": isinstance(seat, RequestedSigner),
     }
 
 

@@ -13,6 +13,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from email import policy
 from email.parser import BytesParser
+from html import unescape
 from pathlib import Path
 from typing import Any
 from unittest.mock import patch
@@ -95,6 +96,8 @@ class Corpus:
             mail = BytesParser(policy=policy.default).parsebytes(path.read_bytes())
             body = mail.get_body(("plain",))  # type: ignore[attr-defined]  # the policy makes it an EmailMessage
             values.update(_leaves([str(mail["From"]), str(mail["Subject"]), body.get_content()]))
+            if markup := mail.get_body(("html",)):  # type: ignore[attr-defined]
+                values.update(_leaves([unescape(text) for text in re.split("<[^>]*>", markup.get_content())]))
         for path in (ROOT / "portal").rglob("*.toml"):
             values.update(_leaves(tomllib.loads(path.read_text(encoding="utf-8"))))
         for clause in load_builtin_clauses():

@@ -20,6 +20,7 @@ def notify_issued(session: Session, act: Actor, issue: Issue, editions: Iterable
     """Queue one email per recipient, with the fullest edition that the recipient may read attached."""
     digests = {edition.edition: edition.file_digest for edition in editions}
     requested = requests.list_requests(session, act, round_id=issue.round_id)
+    addressee = issue.record["addressee"]
     request_ids = {request.id for request in requested.values()}
     for recipient, edition in _list_recipients(session, issue):
         file_name = f"{issue.reference}.{edition}.pdf"
@@ -34,6 +35,7 @@ def notify_issued(session: Session, act: Actor, issue: Issue, editions: Iterable
                 "reference": issue.reference,
                 "issue_id": issue.id,
                 "subject": issue.record["subject"],
+                "addressees": [addressee["names"], *addressee.get("recipients", ())],
                 "member": dict(recipient.member_names or {}),
                 "reader": recipient.person_name,
                 "edition": edition,

@@ -15,6 +15,10 @@ from portal.signoffs.models import RollEntry
 from portal.signoffs.requests.models import SignatureRequest
 
 
+class RequestedSigner(members.Recipient):
+    """A recipient who has no seat at the member, and reaches the round only through a personal link."""
+
+
 def list_round_recipients(
     session: Session, round_id: str, member_ids: Iterable[str], *roles: Role
 ) -> Mapping[str, tuple[members.Recipient, ...]]:
@@ -47,6 +51,6 @@ def list_round_recipients(
         if row.member_id in wanted and all(address_key(other.email) != row.email_key for other in known):
             recipients[row.member_id] = (
                 *known,
-                members.Recipient(row.id, row.email, row.language, row.name, names),
+                RequestedSigner(row.id, row.email, row.language, row.name, names),
             )
     return recipients

@@ -1,0 +1,31 @@
+"""Emails about a round reach a requested signer who has no account."""
+
+import sqlalchemy as sa
+
+from portal import db
+from portal.notifications import delivery, mailer
+from portal.notifications.models import Message
+from tests.signoffs.requests.helpers import EMAIL, ask, open_vote, visitor
+
+
+def render_for_signer(template):
+    query = sa.select(Message.context).where(Message.template == template, Message.recipient == EMAIL)
+    contexts = db.read(lambda session, _act: session.scalars(query).all(), visitor())
+    return [delivery.render_email(template, "en", context, mailer.get_mailer())[1] for context in contexts]
+
+
+def test_the_signer_gets_the_receipt_and_a_notice_that_needs_no_sign_in(lite):
+    open_vote(lite)
+    ask(lite)
+    lite.carry(0, 1, 2)
+    (receipt,), (notice,) = render_for_signer("signoffs/receipt"), render_for_signer("signoffs/carried")
+    assert "use your personal link" in receipt
+    assert "use your personal link" in notice
+    assert "/rounds/" not in notice
+
+
+def test_at_strict_only_enrolled_users_get_the_receipt(lite):
+    open_vote(lite, "strict")
+    ask(lite)
+    lite.sign(0)
+    assert render_for_signer("signoffs/receipt") == []
