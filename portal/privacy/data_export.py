@@ -61,6 +61,7 @@ def export_personal_data(session: Session, act: Actor) -> Mapping[str, Any]:
         },
         "mail": list(_list_emails(session, addresses)),
         "invitations": list(_list_invitations(session, addresses)),
+        "planned_signatures": list(_list_planned_signatures(session, addresses)),
         "signature_requests": list(_list_signature_requests(session, addresses)),
         "signed": list(_list_signoff_evidence(session, person.id)),
         "done": list(_list_references(session, person.id)),
@@ -93,6 +94,11 @@ def _list_emails(session: Session, addresses: Collection[str]) -> Iterator[dict[
 def _list_invitations(session: Session, addresses: Collection[str]) -> Iterator[dict[str, Any]]:
     columns = ("email", "name", "title", "roles", "state", "created_at", "answered_at", "reason")
     return _select_rows(session, "invitation", columns, lambda c: sa.func.lower(c.email).in_(addresses))
+
+
+def _list_planned_signatures(session: Session, addresses: Collection[str]) -> Iterator[dict[str, Any]]:
+    columns = ("company", "name", "email")
+    return _select_rows(session, "planned_signer", columns, lambda c: sa.func.lower(c.email).in_(addresses))
 
 
 def _list_signature_requests(session: Session, addresses: Collection[str]) -> Iterator[dict[str, Any]]:

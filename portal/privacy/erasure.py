@@ -33,6 +33,7 @@ from portal.privacy.inventory import (
     PERSONAL_TABLES,
     UNLINKED_NAME_COLUMNS,
 )
+from portal.sending.privacy import erase_planned_signer
 from portal.signoffs.requests.privacy import erase_signer
 
 
@@ -156,6 +157,7 @@ def erase_account(session: Session, act: Actor, *, person_id: str, shown: str) -
         signed=_has_signed(session, person_id),
     )
     erase_signer(session, act, emails=addresses, name=ERASED_NAME, instead=_get_placeholder_email(person_id))
+    erase_planned_signer(session, addresses)
     outbox.delete_messages_to(session, addresses)
     _delete_stored_responses(session, addresses)
     for table, person_column, name in NAME_COLUMNS:

@@ -36,6 +36,7 @@ NO_PAGE = {
     "identity.oidc_start": "leads away to a company's provider at once",
     "works.remarks": "the file that somebody gave, with remarks",
     "works.submitted_changes": "a file for spreadsheets",
+    "sending.preview": "a draft PDF, always a download",
     "signoffs.heard_file": "what shows an answer that staff recorded, always a download",
     "letters.signer_preview": "a PDF of the letter's text",
     "letters.link_preview": "a PDF of the letter's text",

@@ -59,7 +59,7 @@ def test_nothing_moves_on_a_slow_line(browser: Browser, demonstration: Site, who
         ("sakura", "/members", "<tbody", "</tr>"),
         ("sakura", "/authority/*", 'class="acts"', "<a "),
         ("shota", "/campaigns/*/steps", '<li class="task', "<p>"),
-        ("sakura", "/drafts/*/rounds/new", 'for="rule.1.by"', "</label>"),
+        ("sakura", "/drafts/*/rounds/new", 'for="deadline"', "</label>"),
     ],
 )
 def test_half_a_page_does_not_move(

@@ -54,7 +54,7 @@ _OF_NO_PERSON = """
 _ERASED_BY_THEIR_ROOMS = """
     authority.verified_name invitation.email invitation.email_key invitation.name invitation.title
     invitation.named_name invitation.named_email member.contact_email message.recipient person.email
-    person.email_key person.name seat.title
+    person.email_key person.name seat.title planned_signer.name planned_signer.email
     signature_request.email signature_request.email_key signature_request.name signature_request.title
 """
 

@@ -12,6 +12,7 @@ from portal.core.actor import system_actor
 from portal.core.errors import Conflict, Forbidden, StaleDataError, StepUpRequiredError, ValidationError
 from portal.core.permissions import Role
 from portal.sending import service as sending
+from portal.sending.privacy import erase_planned_signer
 from portal.sending.signers import Signer, parse_signers
 from portal.signoffs import service as signoffs
 from portal.signoffs.rounds.frame import get_assurance
@@ -157,3 +158,11 @@ def test_a_company_is_added_once_by_staff_before_the_deadline(office):
         )
     with pytest.raises(Forbidden):
         db.run(signoffs.add_to_roll, replace(office.staff, roles=frozenset({Role.officer})), **arguments)
+
+
+def test_an_erased_person_leaves_the_stored_list(office):
+    db.run(sending.save_signers, office.staff, letter_id=office.letter.id, signers=parse_signers(LINES)[0])
+    db.run(lambda session, _act: erase_planned_signer(session, ["Jane@acme.example"]), office.staff)
+    assert db.read(sending.list_signers, office.staff, letter_id=office.letter.id)[0] == Signer(
+        "ACME", "", ""
+    )

@@ -115,7 +115,8 @@ def show_vote_opening(director: Director) -> None:
     address = f"/drafts/{letter}/rounds/new"
 
     def scene(walker: Walker) -> None:
-        walker.opens(address)
+        for page in ("/letters/new", f"/drafts/{letter}/signers", f"/drafts/{letter}/review", address):
+            walker.opens(page)
         walker.page.goto(director.site.url + address)
         check_navigation(walker, walker.page.locator("main button[name=check]").click, f"{address} checked")
 
