@@ -189,11 +189,10 @@ def staff_composes_the_letter_and_publishes_a_revision(sakura: Person, folder: P
 
 def staff_opens_the_vote(sakura: Person) -> None:
     sakura.clicks("Home")
-    sakura.clicks("Open the vote")
-    sakura.clicks("Check")
-    sakura.sees("The rule in words", "Takahashi Eizo Inc.")
-    sakura.clicks("Open the vote")
-    sakura.sees("The vote is open; the members are told.", "not reached")
+    sakura.clicks("Review and send")
+    sakura.sees("Signers", "Takahashi Eizo Inc.")
+    sakura.clicks("Send for signature")
+    sakura.sees("The letter was sent for signature.")
 
 
 def staff_declares_the_letter_carried(sakura: Person) -> None:

@@ -80,11 +80,10 @@ def staff_looks_around_and_opens_the_vote(sakura: Person) -> None:
     for label in ("Members", "Settings", "Mail log", "Campaigns"):
         sakura.clicks(label)
     sakura.clicks("Home")
-    sakura.clicks("Open the vote")
-    sakura.clicks("Check")
-    sakura.sees("The rule in words")
-    sakura.clicks("Open the vote")
-    sakura.sees("The vote is open; the members are told.")
+    sakura.clicks("Review and send")
+    sakura.sees("Signers")
+    sakura.clicks("Send for signature")
+    sakura.sees("The letter was sent for signature.")
 
 
 def she_reads_and_signs_off(naoko: Person) -> None:

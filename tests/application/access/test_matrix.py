@@ -193,11 +193,12 @@ def test_every_post_is_sent_with_what_does_it(walked: Walked) -> None:
         "identity.recovery_text",  # of a page that is not open
         "identity.remove_app",  # nobody here has one
         "identity.reset",  # by a link that is none
-        "members.setup",  # The installation is set up: tests/members/setup covers it.
         "identity.second",
         "identity.second_factor",
         "identity.sign_in",
+        "members.officer",  # Strict forbids self-appointment: tests/members/setup covers it.
         "members.seats",  # nobody has seat 000…
+        "members.setup",  # The installation is set up: tests/members/setup covers it.
         "v1.access_token",  # of no client
         "v1.verify",  # of no digest
     ]
