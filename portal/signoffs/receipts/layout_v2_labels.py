@@ -11,7 +11,7 @@ _PHRASES: Final[Mapping[str, tuple[str, str]]] = {
     "assurance": ("Assurance level", "保証レベル"),
     "assurance.standard": ("Standard", "標準"),
     "assurance.strict": ("Strict", "厳格"),
-    "factor.email_code": ("Emailed code", "メールで送付した確認コード"),
+    "factor.email_code": ("Emailed code", "メールで送付した認証コード"),
     "authority_declared": ("Authority declared by the signer", "署名者本人による権限の申告"),
     "authority_stated_by": ("Authority stated by", "権限を申告した方"),
     "association": ("the association", "団体"),
