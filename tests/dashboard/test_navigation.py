@@ -49,7 +49,9 @@ def test_an_invited_member_reads_the_summary_before_it_answers(app):
 
 
 def test_a_member_whose_signature_is_wanted_is_asked_for_nothing_else(site, round_id):
-    steps = client_for(site.app, site.member(0).person_id).get(f"/campaigns/{site.stage.campaign_id}/steps").text
+    steps = (
+        client_for(site.app, site.member(0).person_id).get(f"/campaigns/{site.stage.campaign_id}/steps").text
+    )
     assert f'href="/rounds/{round_id}/sign">Review and sign' in steps
     assert steps.count("To do") == 1
     for other in ("Take part", "takes part", "Upload your list"):
