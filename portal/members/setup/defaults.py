@@ -23,14 +23,14 @@ def derive_reference_code(name: str, email: str) -> str:
     plain = "".join(c for c in unicodedata.normalize("NFKD", name) if not unicodedata.combining(c))
     if abbreviation := re.search(r"\(([A-Z][A-Z0-9]{1,11})\)", plain):
         return abbreviation[1]
-    words = [
+    words: list[str] = [
         word
         for word in re.findall(r"[A-Za-z][A-Za-z0-9]*", re.sub("['’]", "", plain))
         if word.lower() not in _MINOR_WORDS
     ]
     if len(words) > 1:
         return "".join(word[0] for word in words[:_MAX_INITIALS]).upper()
-    host = re.split(r"[.-]", email.rpartition("@")[2].lower())[0]
+    host: str = re.split(r"[.-]", email.rpartition("@")[2].lower())[0]
     for word in (*words, *(() if host in _PUBLIC_MAIL_HOSTS else (host,))):
         if re.fullmatch(r"[A-Za-z][A-Za-z0-9]+", word):
             return (word if len(word) <= _MAX_INITIALS else word[:4]).upper()
