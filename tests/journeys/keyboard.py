@@ -149,9 +149,10 @@ class KeyboardUser:
 
     def _pressable(self, label: str) -> ElementHandle | None:
         for place in ("main", "body"):
-            for role in ("button", "link"):
+            # With include_hidden, a name also contains the hidden parts of a label, so try both ways.
+            for role, hidden in (("button", True), ("button", False), ("link", True)):
                 candidates = self.page.locator(place).get_by_role(
-                    role, name=self.said(label), exact=True, include_hidden=True
+                    role, name=self.said(label), exact=True, include_hidden=hidden
                 )
                 for candidate in candidates.all():
                     if candidate.evaluate(

@@ -57,7 +57,7 @@ def test_a_company_decides(
     if decision == "Approve":
         one.ticks("Name us to the recipients only")
     else:
-        one.goes_to(one.page.get_by_text(one.said("Other answers")), "the other answers")
+        one.goes_to(one.page.get_by_text(one.said("Other answers")).element_handle(), "the other answers")
         one.page.keyboard.press("Enter")
         one.ticks(decision)
     approves = told.startswith("approves")
