@@ -266,6 +266,7 @@ def the_member_confirms_and_submits(naoko: Person) -> None:
     naoko.clicks("Remove")
     naoko.sees("1 row is taken out.")
     naoko.clicks("Submit the list")
+    naoko.chooses("Publicly")
     naoko.clicks("Submit")
     naoko.sees("3 works are submitted")
     naoko.clicks("Your steps")

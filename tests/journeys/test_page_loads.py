@@ -95,6 +95,7 @@ def she_accepts_and_gives_her_works(naoko: Person, link: str, folder: Path) -> N
     naoko.clicks("Read the file")
     naoko.clicks("Put these into the list")
     naoko.clicks("Submit the list")
+    naoko.chooses("Publicly")
     naoko.clicks("Submit")
     naoko.sees("2 works are submitted")
 

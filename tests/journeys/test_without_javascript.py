@@ -71,6 +71,7 @@ def she_comes_in_and_gives_her_works(naoko: Person, link: str, folder: Path) -> 
     naoko.fills("First published", "2015")
     naoko.clicks("Save")
     naoko.clicks("Submit the list")
+    naoko.chooses("Publicly")
     naoko.clicks("Submit")
     naoko.sees("1 work is submitted")
 
