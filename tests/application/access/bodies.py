@@ -351,6 +351,7 @@ BODIES: Mapping[str, BodySource] = {
     "drafting.edit_clause": lambda _made: {**_CLAUSE, "after": "0"},
     "drafting.new_clause": {**_CLAUSE, "id": "jp-another"},
     "drafting.new": lambda _made: {"text": examples.load_example_brief("brief.toml", datetime.now(UTC).date())},
+    "drafting.paste": {"html": "<p>Pasted text.</p>"},
     "drafting.publish": lambda world: {"note": "Clearer.", **_edit_text(world)},
     "drafting.read": {},
     "drafting.take_word": {"file": "0" * 64, "audience": "staff", "do": "discard"},
