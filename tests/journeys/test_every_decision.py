@@ -61,7 +61,7 @@ def test_a_company_decides(
         one.page.keyboard.press("Enter")
         one.ticks(decision)
     approves = told.startswith("approves")
-    assert one.page.get_by_label(one.said("Name us publicly")).is_visible() == approves
+    assert one.page.get_by_label(one.said("Name us publicly"), exact=True).is_visible() == approves
     if "reservation" in told:
         one.types("Your reservation", "「穏やかに」")
     if told == "declines":
