@@ -297,7 +297,7 @@ LAYOUT_5_WORDS: Mapping[str, Mapping[str, str]] = {
     "assurance_standard": {
         "en": "Standard: a personal link and an emailed code are enough to sign. Signers declare their own"
         " authority.",
-        "ja": "標準：専用リンクとメールの確認コードで署名できます。署名権限は署名者本人の申告によります。",
+        "ja": "標準：専用リンクとメールの認証コードで署名できます。署名権限は署名者本人の申告によります。",
     },
     "assurance_strict": {
         "en": "Strict: signers need a second factor or single sign-on. Staff verify their authority.",

@@ -37,7 +37,7 @@ bp.add_app_template_test(has_schedule, "with_schedule")
 
 
 @bp.context_processor
-def _words() -> dict[str, Any]:
+def get_template_context() -> dict[str, Any]:
     """Provide templates with labels and a permission check for showing buttons."""
     return {
         "decisions": DECISION_LABELS,

@@ -23,6 +23,7 @@ from portal.signoffs.rounds import progress
 from portal.signoffs.views.base import (
     bp,
     get_section_headings,
+    get_template_context,
     merge_form_errors,
     refresh_digest_fields,
     to_form_errors,
@@ -112,6 +113,7 @@ def render_countersign_page(
     approving = {signoff.member_id for signoff in tally.filter_approvals(view.rule, signoffs)}
     page = render_template(
         "signoffs/countersign.html",
+        **get_template_context(),  # The letters blueprint renders this page too.
         round=view,
         verdict=verdict,
         lines=roll,
