@@ -1,0 +1,143 @@
+"""A browser user who counts pages, form submissions and credential prompts, and who reads real mail."""
+
+import re
+import time
+from dataclasses import dataclass, field
+from email import message_from_bytes, policy
+from email.message import EmailMessage
+from pathlib import Path
+
+from playwright.sync_api import Locator, Page, expect
+
+from portal.core.i18n.messages import msg
+from tests.browser import pages
+
+MAIL_TIMEOUT = 30.0
+MAX_TAB_STOPS = 150
+
+
+@dataclass
+class Counts:
+    pages: int = 0
+    submissions: int = 0
+    prompts: int = 0
+
+    def is_within(self, goal: "Counts") -> bool:
+        return all(getattr(self, name) <= most for name, most in vars(goal).items())
+
+    def __str__(self) -> str:
+        return f"{self.pages} / {self.submissions} / {self.prompts}"
+
+
+@dataclass
+class CountingUser:
+    """With ``keyboard``, every control is reached with Tab. With ``axe``, every page is checked."""
+
+    page: Page
+    email: str
+    language: str = "en"
+    keyboard: bool = False
+    axe: str = ""
+    counts: Counts = field(default_factory=Counts)
+    problems: list[str] = field(default_factory=list)
+
+    def __post_init__(self) -> None:
+        self.page.on("response", self._count_response)
+        self.page.on("pageerror", lambda error: self.problems.append(str(error)))
+
+    def _count_response(self, response) -> None:
+        if not response.request.is_navigation_request():
+            return
+        self.counts.submissions += response.request.method == "POST"
+        is_redirect = 300 <= response.status < 400
+        self.counts.pages += not is_redirect and "text/html" in response.headers.get("content-type", "")
+        if response.status >= 400:
+            self.problems.append(f"{response.status} {response.url}")
+
+    def take_counts(self) -> Counts:
+        counts, self.counts = self.counts, Counts()
+        return counts
+
+    def translate(self, label: str) -> str:
+        return msg(label).render(self.language)
+
+    def open(self, url: str) -> None:
+        self.page.goto(url)
+        self._check_page()
+
+    def _check_page(self) -> None:
+        if self.axe:
+            self.page.wait_for_load_state()
+            self.problems += map(str, pages.axe(self.page, self.axe, self.page.url))
+
+    def find_control(self, label: str) -> Locator:
+        main, name = self.page.locator("main"), self.translate(label)
+        return (
+            main.get_by_role("button", name=name, exact=True)
+            .or_(main.get_by_role("link", name=name, exact=True))
+            .first
+        )
+
+    def find_field(self, label: str) -> Locator:
+        return self.page.get_by_label(self.translate(label), exact=True).first
+
+    def _reach(self, target: Locator) -> None:
+        expect(target, self.page.locator("main").inner_text()).to_be_visible()
+        for _ in range(MAX_TAB_STOPS if self.keyboard else 0):
+            if target.evaluate("(element) => element === document.activeElement"):
+                return
+            self.page.keyboard.press("Tab")
+        assert not self.keyboard, f"{target} cannot be reached with Tab"
+
+    def activate(self, target: Locator) -> None:
+        self._reach(target)
+        self.page.keyboard.press("Enter") if self.keyboard else target.click()
+
+    def press(self, label: str) -> None:
+        """Press a button or follow a link, and wait for the next page."""
+        with self.page.expect_navigation():
+            self.activate(self.find_control(label))
+        self._check_page()
+
+    def fill(self, label: str, text: str) -> None:
+        self._reach(target := self.find_field(label))
+        self.page.keyboard.insert_text(text) if self.keyboard else target.fill(text)
+
+    def tick(self, label: str) -> None:
+        self._reach(target := self.find_field(label))
+        self.page.keyboard.press("Space") if self.keyboard else target.check()
+
+    def enter_credential(self, label: str, secret: str) -> None:
+        self.counts.prompts += 1
+        self.fill(label, secret)
+
+    def download(self, label: str, file: Path) -> Path:
+        with self.page.expect_download() as download:
+            self.activate(self.find_control(label))
+        download.value.save_as(file)
+        return file
+
+    def see(self, text: str) -> None:
+        expect(self.page.locator("main")).to_contain_text(self.translate(text))
+
+
+@dataclass
+class Mailboxes:
+    """The mail that a portal without a mail server writes to its outbox folder."""
+
+    folder: Path
+    _read: set[Path] = field(default_factory=set)
+
+    def take(self, address: str, pattern: str) -> tuple[str, EmailMessage]:
+        """Wait for an unread mail to *address* whose text matches *pattern*. Return the match and the mail."""
+        until = time.monotonic() + MAIL_TIMEOUT
+        while time.monotonic() < until:
+            for path in sorted(set(self.folder.glob("*.eml")) - self._read):
+                mail = message_from_bytes(path.read_bytes(), policy=policy.default)
+                if address in mail["To"] and (
+                    match := re.search(pattern, mail.get_body(("plain",)).get_content())
+                ):
+                    self._read.add(path)
+                    return match[0].strip(), mail
+            time.sleep(0.1)
+        raise AssertionError(f"no mail to {address} matches {pattern}")

@@ -1,0 +1,206 @@
+"""The main path in a real browser, from an empty installation and the emails, within its budgets.
+
+The counts are pages shown / form submissions / credential prompts. Run with ``-s`` to see them.
+"""
+
+import re
+from datetime import UTC, datetime
+
+import pytest
+
+from portal.identity.mfa import totp
+from tests.drafting.letters import ENGLISH, JAPANESE
+from tests.journeys.counting import CountingUser, Counts, Mailboxes
+from tests.lib.pdf.poppler import extract_pdf_text
+from tests.support.programs import npm_packages
+from tests.support.servers import running_portal
+
+pytestmark = pytest.mark.browser
+
+GOALS = {
+    "Secretary, from an empty installation": Counts(12, 8, 2),
+    "Secretary, each later letter": Counts(6, 4, 1),
+    "Member without an account": Counts(3, 2, 1),
+    "Member with a works list": Counts(6, 5, 1),
+    "Officer, after signing in": Counts(2, 1, 1),
+}
+PASSWORD = "paper boats under the bridge"
+SIGNERS = {
+    "aiko@harbour.example": "Harbour Press Co., Ltd., Aiko Mori",
+    "sam@northgate.example": "Northgate Printers Ltd, Sam Okafor",
+    "helene@phare.example": "Éditions du Phare SARL, Hélène Marchand",
+}
+LATE_EMAIL, LATE_COMPANY = "ren@kumo.example", "Kumo Books Inc."
+PHONE = {"width": 390, "height": 844}
+SIGN_LINK, CODE = r"http://\S+/sign/\S+", r"(?m)^\s*\d{6}\s*$"
+
+
+class Journey:
+    """One installation, its mail, and the way in which all its users browse."""
+
+    def __init__(self, browser, portal, folder, language, *, plain):
+        self.browser, self.portal, self.folder, self.language, self.plain = (
+            browser,
+            portal,
+            folder,
+            language,
+            plain,
+        )
+        self.mail, self.users = Mailboxes(portal.data / "outbox"), []
+        self.axe = "" if plain else (npm_packages() / "axe-core" / "axe.min.js").read_text("utf-8")
+
+    def add_user(self, email, *, checked=True, **options):
+        context = self.browser.new_context(
+            locale=self.language, java_script_enabled=not self.plain, reduced_motion="reduce", **options
+        )
+        context.set_default_timeout(15_000)
+        self.users.append(
+            CountingUser(context.new_page(), email, self.language, self.plain, self.axe * checked)
+        )
+        return self.users[-1]
+
+    def set_up(self, *, officer=None):
+        secretary = self.add_user("sakura@printers.example")
+        secretary.open(re.search(r"http://\S+/setup/\S+", self.portal.said)[0])
+        secretary.fill("Your full name", "Sakura Kumono")
+        secretary.fill("Your email address", secretary.email)
+        secretary.enter_credential("Choose a password", PASSWORD)
+        secretary.fill("Association name", "Fictional Printers Guild")
+        secretary.fill("Job title of the person who countersigns", "Secretary General")
+        if officer:
+            secretary.tick("Someone else")
+            secretary.fill("Their full name", "Makoto Hoshikawa")
+            secretary.fill("Their email address", officer)
+        secretary.press("Create portal")
+        enrol_authenticator(secretary)
+        return secretary
+
+    def send_letter(self, secretary, signers, *, works=False):
+        letter = self.folder / "letter.md"
+        letter.write_text(JAPANESE if self.language == "ja" else ENGLISH, "utf-8")
+        secretary.press("New letter")
+        secretary.fill("Recipient", "Harbour Commission")
+        if self.plain:
+            secretary.fill("Paste your letter", letter.read_text("utf-8"))
+        else:
+            secretary.find_field("Or upload a file").set_input_files(letter)
+        if works:
+            secretary.tick("Collect works lists")
+        secretary.press("Continue")
+        secretary.fill("Signers, one per line", "\n".join(f"{SIGNERS[email]}, {email}" for email in signers))
+        secretary.press("Continue")
+        secretary.fill("Personal message (optional)", "Please reply this week.")
+        secretary.press("Send for signature")
+
+    def sign(self, email, *, works=False, checked=False):
+        member = self.add_user(email, checked=checked, viewport=PHONE)
+        member.open(self.mail.take(email, SIGN_LINK)[0])
+        box = member.find_control("Approve and sign").bounding_box()
+        assert 0 <= box["y"] <= PHONE["height"] - box["height"], "the button needs scrolling"
+        if works:
+            member.press("Upload your list of works")
+            member.enter_credential("Six-digit code", self.mail.take(email, CODE)[0])
+            member.press("Continue")
+            table = self.folder / "works.csv"
+            table.write_text("Title,Type,Year\nThe Lighthouse Keeper,anime,2014\n")
+            member.find_field("Your list of works").set_input_files(table)
+            member.press("Upload")
+            member.press("Use this list")
+        member.fill("Your job title", "General Counsel")
+        member.press("Approve and sign")
+        if not works:
+            member.enter_credential("Six-digit code", self.mail.take(email, CODE)[0])
+            member.press("Confirm and sign")
+        member.see("Your answer has been recorded. This is your receipt.")
+        return member.take_counts()
+
+    def countersign(self, officer, *, mistype=False):
+        officer.open(self.mail.take(officer.email, r"http://\S+/countersign")[0])
+        if mistype:
+            officer.enter_credential("Your password", PASSWORD[:-1])
+            officer.press("Countersign and issue")
+            assert officer.problems.pop().startswith("422 ")
+        officer.enter_credential("Your password", PASSWORD)
+        officer.press("Countersign and issue")
+        return self._read_letter(officer)
+
+    def download(self, secretary):
+        secretary.open(self.mail.take(secretary.email, r"http://\S+/issues/\S+")[0])
+        return self._read_letter(secretary)
+
+    def _read_letter(self, user):
+        return extract_pdf_text(
+            user.download("Download the letter (PDF)", self.folder / "letter.pdf").read_bytes()
+        )
+
+
+def enrol_authenticator(user):
+    secret = user.page.locator("code.secret").inner_text().replace("-", "")
+    code = totp.generate_code(secret, totp.get_time_step(datetime.now(UTC)))
+    user.enter_credential("The 6 digits that the app shows", code)
+    user.press("Confirm and go on")
+
+
+def report(row, counts):
+    print(f"\n{row}: {counts} (goal {GOALS[row]})")
+    assert counts.is_within(GOALS[row]), f"{row}: {counts}"
+
+
+@pytest.fixture
+def start(browser, tmp_path):
+    journeys = []
+    with running_portal(tmp_path / "portal") as portal:
+
+        def start(language="en", *, plain=False):
+            journeys.append(Journey(browser, portal, tmp_path, language, plain=plain))
+            return journeys[-1]
+
+        yield start
+    assert [problem for journey in journeys for user in journey.users for problem in user.problems] == []
+
+
+def test_every_role_stays_within_its_budget(start):
+    journey = start()
+    officer = journey.add_user("makoto@printers.example")
+    secretary = journey.set_up(officer=officer.email)
+    officer.open(journey.mail.take(officer.email, r"http://\S+/invitation/\S+")[0])
+    officer.enter_credential("Choose a password", PASSWORD)
+    officer.press("Accept the invitation")
+    enrol_authenticator(officer)
+    officer.take_counts()
+
+    journey.send_letter(secretary, SIGNERS)
+    for number, email in enumerate(SIGNERS):
+        report("Member without an account", journey.sign(email, checked=not number))
+    journey.countersign(officer)
+    report("Officer, after signing in", officer.take_counts())
+    text = journey.download(secretary)
+    report("Secretary, from an empty installation", secretary.take_counts())
+    assert all(signer.rpartition(", ")[0] in text for signer in SIGNERS.values())
+    _, issued = journey.mail.take("aiko@harbour.example", r"/download/")
+    assert [part.get_content_type() for part in issued.iter_attachments()] == ["application/pdf"]
+
+    secretary.open(journey.portal.url)
+    journey.send_letter(secretary, ["aiko@harbour.example"], works=True)
+    report("Member with a works list", journey.sign("aiko@harbour.example", works=True, checked=True))
+    journey.countersign(officer)
+    assert "The Lighthouse Keeper" in journey.download(secretary)
+    report("Secretary, each later letter", secretary.take_counts())
+
+
+@pytest.mark.parametrize(
+    ("language", "plain"),
+    [("ja", False), ("en", True)],
+    ids=["in Japanese", "by keyboard without JavaScript"],
+)
+def test_a_secretariat_of_one_adds_a_late_signer(start, language, plain):
+    journey = start(language, plain=plain)
+    secretary = journey.set_up()
+    journey.send_letter(secretary, ["aiko@harbour.example"], works=True)
+    secretary.activate(secretary.page.locator("summary", has_text=secretary.translate("Add company")))
+    for label, text in (("Company", LATE_COMPANY), ("Name", "Ren Aoki"), ("Email address", LATE_EMAIL)):
+        secretary.fill(label, text)
+    secretary.press("Add and send request")
+    journey.sign("aiko@harbour.example", works=True, checked=True)
+    journey.sign(LATE_EMAIL, checked=True)
+    assert LATE_COMPANY in journey.countersign(secretary, mistype=plain)
