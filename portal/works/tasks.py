@@ -63,6 +63,7 @@ def enqueue_read_upload(
     file_name: str,
     given: str,
     wanted: WorksImportOptions | None = None,
+    allow_submitted: bool = False,
 ) -> str:
     """Enqueue reading the temporary file with digest *given*, and return the task ID.
 
@@ -84,6 +85,7 @@ def enqueue_read_upload(
             "file_name": file_name,
             "file": given,
             "wanted": options,
+            "allow_submitted": allow_submitted,
         },
         onward=NextLink(f"/campaigns/{campaign_id}/works/preview", msg("Look at the preview")),
         given=given,
@@ -117,6 +119,7 @@ def make_read_upload_handler(files: TempFileStore) -> TaskHandler:
                 result=result,
                 compared=compared,
                 staged=upload_id,
+                allow_submitted=payload.get("allow_submitted", False),
             )
             return _read_summary_message(upload.rows, upload.left_out)
 

@@ -89,7 +89,7 @@ def staff_looks_around_and_opens_the_vote(sakura: Person) -> None:
 
 def she_reads_and_signs_off(naoko: Person) -> None:
     naoko.clicks("Home")
-    naoko.clicks("Read")
+    naoko.clicks("Letter")
     naoko.clicks("I have read it")
     naoko.sees("Noted: you have read this revision.")
     naoko.clicks("Home")

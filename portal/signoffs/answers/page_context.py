@@ -62,7 +62,7 @@ class SignoffPageContext:
     places: bool
     reviews: bool
     colleagues: Colleagues
-    last_consents: Mapping[str, Any] | None
+    last_consents: Mapping[str, Any] | None = None
 
 
 def build_signoff_page_context(

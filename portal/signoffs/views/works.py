@@ -46,7 +46,13 @@ def upload_works(round_id: str) -> ResponseReturnValue:
         db.run(participation.take_part, act, round_id=round_id)
         upload = form.file.data
         try:
-            return start_import(act, view.campaign_id, get_upload_name(upload), upload.read(MAX_BYTES + 1))
+            return start_import(
+                act,
+                view.campaign_id,
+                get_upload_name(upload),
+                upload.read(MAX_BYTES + 1),
+                allow_submitted=True,
+            )
         except ReadError as error:
             problems = (FieldError("file", error.sentence),)
     page = render_template(

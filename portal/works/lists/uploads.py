@@ -134,8 +134,11 @@ def save_upload(
     result: ReadResult,
     compared: UploadComparison | None = None,
     staged: str | None = None,
+    allow_submitted: bool = False,
 ) -> UploadView:
-    """Save a parsed file until it is confirmed, replacing any pending upload. The list may be submitted.
+    """Save a parsed file until it is confirmed, replacing any pending upload.
+
+    Raise `Conflict` if the list is submitted, unless *allow_submitted*. The list itself is not changed.
 
     Parse it first (`portal.works.formats.spreadsheet.read_works_file`), outside any transaction, as that can
     take seconds. For a large file, also compare its rows (*compared*) and stage them (under the ID *staged*)
@@ -143,7 +146,8 @@ def save_upload(
     file store.
     """
     require_permission(act, Permission.works_upload, member_id=member_id)
-    row = lock_or_create_list(session, act, campaign_id, member_id)
+    lock_list = lock_or_create_list if allow_submitted else open_list_for_editing
+    row = lock_list(session, act, campaign_id, member_id)
     _delete_upload(session, row)
     if compared is None:
         compared = compare_upload(session, act, campaign_id=campaign_id, member_id=member_id, result=result)

@@ -25,7 +25,7 @@ from portal.works import service, tasks
 from portal.works.dto import UploadPreview
 from portal.works.fields.columns import WorkField, normalize_header
 from portal.works.formats import error_report, spreadsheet
-from portal.works.formats.spreadsheet import ReadError, ReadOptions, ReadResult, WorksImportOptions
+from portal.works.formats.spreadsheet import ReadError, ReadOptions, WorksImportOptions
 from portal.works.forms import ConfirmUploadForm, PasteForm, UploadForm
 from portal.works.lists import uploads
 from portal.works.views.base import (
@@ -86,7 +86,9 @@ def paste(campaign_id: str) -> ResponseReturnValue:
     return page, 422 if form.errors or refused else 200
 
 
-def start_import(act: Actor, campaign_id: str, name: str, data: bytes) -> ResponseReturnValue:
+def start_import(
+    act: Actor, campaign_id: str, name: str, data: bytes, *, allow_submitted: bool = False
+) -> ResponseReturnValue:
     """Read a file and redirect to its preview or its task's progress page. Raise `ReadError`."""
     scope = member_scope(act, campaign_id)
     # Check access first, so that unauthorized users cannot make the server parse a file. Parse outside a
@@ -95,20 +97,29 @@ def start_import(act: Actor, campaign_id: str, name: str, data: bytes) -> Respon
     if not spreadsheet.is_small_file(data) and len(data) <= spreadsheet.MAX_BYTES:
         digest = get_temp_file_store().put(data)
         return redirect_to_task(
-            db.run(tasks.enqueue_read_upload, act, **scope, file_name=name[:200], given=digest)
+            db.run(
+                tasks.enqueue_read_upload,
+                act,
+                **scope,
+                file_name=name[:200],
+                given=digest,
+                allow_submitted=allow_submitted,
+            )
         )
     saved_columns = db.read(service.get_column_choices, act, member_id=scope["member_id"])
     result = spreadsheet.read_works_file(data, wanted=WorksImportOptions(remembered=saved_columns))
-    return _save_and_preview(act, campaign_id, name, data, result)
-
-
-def _save_and_preview(
-    act: Actor, campaign_id: str, name: str, data: bytes, result: ReadResult
-) -> ResponseReturnValue:
-    """Save the upload and redirect to its preview. Compare first, so as not to block other writers."""
-    scope = member_scope(act, campaign_id)
+    # Compare before the transaction, so as not to block other writers.
     compared = db.read(uploads.compare_upload, act, **scope, result=result)
-    db.run(service.save_upload, act, **scope, file_name=name, data=data, result=result, compared=compared)
+    db.run(
+        service.save_upload,
+        act,
+        **scope,
+        file_name=name,
+        data=data,
+        result=result,
+        compared=compared,
+        allow_submitted=allow_submitted,
+    )
     return _redirect_to_preview(campaign_id)
 
 
@@ -197,7 +208,7 @@ def _reread_upload(
 
     def with_columns(session: Session, act: Actor, /, use_case: Callable[..., Any], **more: Any) -> Any:
         service.save_column_choices(session, act, member_id=scope["member_id"], said=said)
-        return use_case(session, act, **scope, file_name=upload.file_name, **more)
+        return use_case(session, act, **scope, file_name=upload.file_name, allow_submitted=True, **more)
 
     if data is None:
         return redirect_to_task(
