@@ -86,7 +86,7 @@ def issued(tmp_path_factory: pytest.TempPathFactory) -> Path:
 def in_use_with_demo(data: Path) -> Installation:
     assert run_command(data, "init").returncode == 0
     house = in_use(data)
-    demo.ensure_demo_data(datetime.now(UTC), house)
+    demo.create_demo_data(datetime.now(UTC), house)
     return house
 
 

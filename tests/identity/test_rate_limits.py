@@ -160,15 +160,17 @@ def at_door(name, address="192.0.2.7", at=AT, **given):
 def test_every_count_has_a_name_of_its_own_and_parts_that_are_known():
     kinds = [count.kind for counts in LIMITS.values() for count in counts]
     assert len(kinds) == len(set(kinds))
-    known = {"account", "corner", "site", "session"}
+    known = {"account", "corner", "site", "session", "request", "round", "member"}
     assert {part for counts in LIMITS.values() for count in counts for part in count.by} <= known
 
 
 OF_WHO_IS_SIGNED_IN = {"email"}
+OF_A_SIGNATURE_REQUEST = {"code-email", "code-guess", "delegation"}
+"""These need a personal link. They are tested in tests/signoffs/requests."""
 
 
 @pytest.mark.asvs("6.3.1")
-@pytest.mark.parametrize("name", LIMITS)
+@pytest.mark.parametrize("name", [name for name in LIMITS if name not in OF_A_SIGNATURE_REQUEST])
 def test_no_limit_lets_one_corner_shut_out_another(database, name):
     """After a thousand wrong sign-ins from one network, whoever comes from another waits for nothing."""
     parts = {"account": "aya@mizuki.example"}

@@ -379,8 +379,14 @@ def _describe_share(condition: Json) -> LazyMessage:
     if "more_than" in condition:
         return msg("more than %(part)s of %(base)s approve", part=part, base=base)
     if part == "1":
-        return msg("the whole of %(base)s approve", base=base)
+        return msg("the whole of %(base)s approve", base=base) if weight else _describe_unanimity(condition)
     return msg("at least %(part)s of %(base)s approve", part=part, base=base)
+
+
+def _describe_unanimity(condition: Json) -> LazyMessage:
+    if condition["of"] == "roll":
+        return msg("all members on the roll approve")
+    return msg("all those who answered approve")
 
 
 def join_clauses(sentences: Sequence[LazyMessage], *, together: bool) -> LazyMessage:

@@ -10,7 +10,7 @@ from collections.abc import Mapping
 from portal.signoffs.quorum.evaluation import Voter
 
 _SHARE = re.compile(
-    r"(?:(at least|more than) (\d+)(?:/(\d+))? of|the whole of) (the weight of )?(all members on the roll|those who answered) approve"
+    r"(?:(at least|more than) (\d+)(?:/(\d+))? of |the whole of |all (?=those)|(?=all))(the weight of )?(all members on the roll|those who answered) approve"
 )
 _CATEGORY = re.compile(r"at least (\d+) members? of the category “([^”]*)” approves?")
 _COUNT = re.compile(r"at least (\d+) members? approves?")
