@@ -27,6 +27,7 @@ from tests.devtools.camera import (
     save_screenshot,
     switch_language,
 )
+from tests.drafting.letters import ENGLISH
 from tests.journeys.people import Person, open_user_browser
 from tests.support.servers import ROOT, RunningPortal, launch_browser, running_portal
 
@@ -297,7 +298,10 @@ def capture_vote_opening(browser: Browser, portal: RunningPortal) -> None:
     staff.clicks("View status")
     staff.clicks("Overview")
     staff.opens(staff.page.url.removesuffix("/board") + "/letters/new")
-    staff.clicks("Compose")
+    staff.page.get_by_label("Or upload a file").set_input_files(
+        {"name": "letter.md", "mimeType": "text/markdown", "buffer": ENGLISH.encode()}
+    )
+    staff.clicks("Continue")
     draft = staff.page.url.removesuffix("/edit")
     staff.clicks("Publish a revision")
     staff.fills("What changed and why", "A second letter.")
