@@ -197,8 +197,6 @@ def move_stage(
     """
     require_permission(act, Permission.stage_move)
     row = db.lock_row(session, Campaign, campaign_id)
-    if row.stage is Stage.letter and stage == Stage.letter and _was_moved_by_issue(session, campaign_id):
-        return _to_campaign_view(row)  # API clients may still make this move themselves after issuing.
     before, row.stage = row.stage, transition(STAGE_TRANSITIONS, row.stage, stage, msg("The campaign"))
     session.add(
         StageMove(campaign_id=row.id, stage=stage, reason=reason.strip(), at=act.at, moved_by=act.person_id)
@@ -213,11 +211,6 @@ def record_letter_issued(session: Session, act: Actor, *, campaign_id: str, refe
         system = system_actor(act.at, act.language)
         move_stage(session, system, campaign_id=campaign_id, stage=Stage.letter, reason=reference)
         session.flush()
-
-
-def _was_moved_by_issue(session: Session, campaign_id: str) -> bool:
-    move = session.get(StageMove, (campaign_id, Stage.letter))
-    return move is not None and move.moved_by is None
 
 
 def list_stage_history(session: Session, act: Actor, *, campaign_id: str) -> tuple[StageHistoryEntry, ...]:

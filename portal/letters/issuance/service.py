@@ -112,7 +112,9 @@ def countersign_and_issue(
         ask_to_issue=False,
     )
     if after != before.countersigning and after.state == "complete":
-        return _reserve(session, act, before.letter_id, house)
+        issue = _reserve(session, act, before.letter_id, house)
+        campaigns.record_letter_issued(session, act, campaign_id=issue.campaign_id, reference=issue.reference)
+        return issue
     return find_letter_issue(session, before.letter_id)
 
 
@@ -129,7 +131,6 @@ def _reserve(session: Session, act: Actor, letter_id: str, house: Installation) 
         raise Conflict(problem)  # Fail before assigning a reference that could not be sealed.
     issue_id = new_id()
     reference = _assign_reference(session, act, house)
-    campaigns.record_letter_issued(session, act, campaign_id=frozen.campaign_id, reference=reference)
     full, listed = build_round_record(session, act, frozen, reference, house)
     if (bad := find_unprintable_name(full)) is not None:
         raise Conflict(

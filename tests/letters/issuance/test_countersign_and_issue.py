@@ -52,7 +52,6 @@ def test_the_last_signature_issues_once_and_moves_the_stage(lite, house):
     assert sign_and_issue(lite, house, lite.officers[1]).id == issue.id
     assert not list_mail("signoffs/complete")
     assert db.read(campaigns.get_campaign, lite.staff, lite.campaign_id).stage == "letter"
-    db.run(campaigns.move_stage, lite.staff, campaign_id=lite.campaign_id, stage=campaigns.Stage.letter)
 
 
 def test_an_officer_gains_no_other_way_to_issue(lite, house):
