@@ -133,7 +133,7 @@ def capture_onboarding(browser: Browser, portal: RunningPortal, folder: Path) ->
     table = folder / "works.csv"
     table.write_text(WORKS, encoding="utf-8-sig")
     giving = sign_in_demo_user(browser, portal, GIVES_WORKS)
-    giving.clicks("Open the works list")
+    giving.clicks("Works")
     giving.gives_the_file("File", table)
     giving.clicks("Read the file")
     shown = giving.page.url

@@ -275,7 +275,7 @@ def the_member_confirms_and_submits(naoko: Person) -> None:
 
 def the_member_reads_the_text(naoko: Person) -> None:
     naoko.clicks("Home")
-    naoko.clicks("Read")
+    naoko.clicks("Letter")
     naoko.sees("Example Motion Labs", "Fable Video 2")
     naoko.clicks("I have read it")
     naoko.sees("Noted: you have read this revision.")
@@ -379,7 +379,7 @@ def he_finds_his_works(shota: Person) -> None:
 
 
 def he_reads_and_signs_off(shota: Person) -> None:
-    shota.clicks("Read")
+    shota.clicks("Letter")
     shota.clicks("I have read it")
     shota.clicks("Home")
     shota.clicks("Review and sign")

@@ -257,7 +257,7 @@ def _voting(
         data = WORKS.format(n=3).encode()
         db.run(
             works.save_upload, act, campaign_id=campaign_id, member_id=act.member_id, file_name="works.csv",
-            data=data, result=works.read_works_file(data),
+            data=data, result=works.read_works_file(data), allow_submitted=True,
         )  # fmt: skip
     result.shared["signing_token"] = _request_signature(staff, round_.id, acts[0].member_id or "")
     result.shared |= {"round_id": round_.id, "voting_letter_id": revision.letter_id}
