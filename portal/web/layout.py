@@ -167,6 +167,7 @@ def init(app: Flask, settings: Settings) -> None:
         theme=filters.get_user_theme,
         zone=lambda: filters.get_date_style().zone,
         readable_path=get_return_path,
+        validate_local_path=validate_local_path,
         seat_field=render_seat_field,
         languages=LANGUAGE_NAMES,
         rehearsal=settings.rehearsal,
