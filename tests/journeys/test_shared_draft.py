@@ -78,8 +78,8 @@ def she_proposes(naoko: Person, passage: str, old: str, new: str) -> None:
     with naoko.page.expect_navigation():
         naoko.page.locator(".paper p").filter(has_text=passage).locator("a").last.click()
     naoko.page.get_by_text("Propose other words (English)").click()
-    wording = naoko.page.get_by_label("The wording").first
-    wording.fill(wording.input_value().replace(old, new, 1))
+    wording = naoko.page.get_by_role("textbox", name="The wording").first
+    wording.fill(wording.inner_text().strip().replace(old, new, 1))
     naoko.clicks("Propose")
     naoko.sees("Kept.", "not decided yet")
     goes_back(naoko, passage)

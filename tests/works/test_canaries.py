@@ -310,7 +310,7 @@ def test_the_log_tells_nothing(planted: Planted) -> None:
 
 
 def test_the_sign_off_page_names_the_list_that_is_signed_for(planted: Planted) -> None:
-    """Its number, its digest, and how many works may be listed where; each where it is read and where it is placed."""
+    """Its number, its digest, and how many works may be listed where."""
     place = planted.places[-1]
     here = {name: place[name] for name in ("campaign_id", "member_id")}
     found = db.read(lambda session, _act: works.get_latest_submission(session, **here), planted.stage.one)
@@ -319,5 +319,5 @@ def test_the_sign_off_page_names_the_list_that_is_signed_for(planted: Planted) -
     assert found is not None
     assert f"Submission {found.number}" in text
     assert "Publicly 1 · To the addressee only 1" in text
-    assert "<dt>Works</dt><dd>2</dd>" in "".join(shown.split())
-    assert shown.count(f'title="{found.digest}"') == 2
+    assert "Your list has 2 works." in text
+    assert f'value="{found.digest}"' in shown

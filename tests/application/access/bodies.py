@@ -26,6 +26,7 @@ from portal.drafting.wizard import examples
 from portal.drafting.wizard import service as wizard
 from portal.members import service as members
 from portal.privacy import erasure, retention
+from portal.sending import service as sending
 from portal.signoffs import service as signoffs
 from portal.signoffs.corrections import service as corrections
 from portal.signoffs.offline import service as offline
@@ -177,6 +178,20 @@ def _waiting_correction(world: World) -> Body:
 def _countersign(world: World) -> Body:
     round_ = _round(world, "carried_round_id")
     return {"revision": round_.revision_digest, "frame": round_.frame_digest}
+
+
+_TERMS = {"abstentions": "against", "reservations": "count", "visibility": "nothing", "officers_needed": "1"}
+
+
+def _send_for_signature(world: World) -> Body:
+    review = _read(sending.build_review, letter_id=world.things["own"]["letter_id"], signers=())
+    return {
+        "send": "1",
+        "deadline": _SOON,
+        "threshold": "unanimity",
+        "seen": review.digest,
+        "note": "Clearer.",
+    } | _TERMS
 
 
 def _edit_text(world: World) -> Body:
@@ -413,7 +428,7 @@ BODIES: Mapping[str, BodySource] = {
     "members.seats": {"seat": "0" * 32},
     "sending.new": {"addressee": "The Minister", "text": "Tariffs\n\nPlease lower them."},
     "sending.signers": {"lines": "Acme Ltd, Jane Smith, jane@acme.example"},
-    "sending.review": {},
+    "sending.review": _send_for_signature,
     "sending.add_signer": {"company": "Acme Ltd", "name": "Jane Smith", "email": "jane@acme.example"},
     "shell.switch": {"language": "ja"},
     "policy_reports": {},

@@ -259,12 +259,14 @@ def _voting(
             works.save_upload, act, campaign_id=campaign_id, member_id=act.member_id, file_name="works.csv",
             data=data, result=works.read_works_file(data), allow_submitted=True,
         )  # fmt: skip
-    result.shared["signing_token"] = _request_signature(staff, round_.id, acts[0].member_id or "")
     result.shared |= {"round_id": round_.id, "voting_letter_id": revision.letter_id}
 
 
-def _request_signature(staff: Actor, round_id: str, member_id: str) -> str:
-    """Ask a new person to sign, and return the token of their link."""
+def request_signature(staff: Actor, round_id: str, member_id: str) -> str:
+    """Ask a new person to sign, and return the token of their link.
+
+    Run no worker afterwards: it would close the round, in which everyone has answered.
+    """
     email = f"signer-{member_id.lower()}@company.example"
     db.run(
         requests.request_signature, refresh_actor(staff), round_id=round_id, member_id=member_id, name="Signer",

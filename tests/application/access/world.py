@@ -190,6 +190,10 @@ def _fill(made: World) -> None:
     )
     first = campaign.build_campaign(made.app, staff, [acting["own"], acting["other"]], facts)
     second = campaign.build_campaign(made.app, staff, [acting["other"], acting["elsewhere"]], facts)
+    for ids, whose in ((first, "own"), (second, "other")):
+        ids.shared["signing_token"] = campaign.request_signature(
+            staff, ids.shared["round_id"], companies[whose]
+        )
     made.things = {
         "own": {**first.shared, **first.of[companies["own"]], "member_id": companies["own"]},
         "other": {**first.shared, **first.of[companies["other"]], "member_id": companies["other"]},

@@ -348,7 +348,7 @@ REPORTED = {
     "a title that is turned by itself": ("A\u2066B", "invisible control characters"),
     "a title that no typeface has": ("A\U0001f3f4B", "No typeface"),
     "a title without end": ("A" * 501, "longer than 500"),
-    "an unknown kind": ("A,unheard of", "no kind of work"),
+    "an unknown kind": ("A,unheard of", "don’t recognise the type"),
     "a month too many": ("A,,2001-13", "no possible date"),
     "a day too many": ("A,,2001-02-29", "no possible date"),
     "a year that is none": ("A,,20x1", "is not a date"),
