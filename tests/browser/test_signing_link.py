@@ -40,10 +40,11 @@ def test_the_button_is_in_view_and_signs_without_javascript(browser: Browser, li
         button = page.get_by_role("button", name="Approve and sign")
         box = button.bounding_box()
         assert 0 < box["y"] < PHONE["height"] - box["height"]
-        page.get_by_label("Your job title").focus()
-        field, bar = page.locator("#title").bounding_box(), page.locator(".signing-action").bounding_box()
+        assert 0 < page.get_by_label("Your job title").bounding_box()["y"] < box["y"]
+        page.get_by_label("Name us publicly").focus()
+        field, bar = page.locator("#naming-0").bounding_box(), page.locator(".signing-action").bounding_box()
         assert field["y"] + field["height"] <= bar["y"], "the focused field is covered"
-        page.keyboard.type("General Counsel")
+        page.get_by_label("Your job title").fill("General Counsel")
         button.click()
         enter_code(page, "Confirm and sign")
         page.get_by_text("This is your receipt.").wait_for()

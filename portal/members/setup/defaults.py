@@ -33,7 +33,7 @@ def derive_reference_code(name: str, email: str) -> str:
     host: str = re.split(r"[.-]", email.rpartition("@")[2].lower())[0]
     for word in (*words, *(() if host in _PUBLIC_MAIL_HOSTS else (host,))):
         if re.fullmatch(r"[A-Za-z][A-Za-z0-9]+", word):
-            return (word if len(word) <= _MAX_INITIALS else word[:4]).upper()
+            return str(word if len(word) <= _MAX_INITIALS else word[:4]).upper()
     return _FALLBACK_CODE
 
 

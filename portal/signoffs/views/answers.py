@@ -88,7 +88,7 @@ def process_answer(act: Actor, round_id: str, form: SignoffForm) -> ResponseRetu
 
 
 def _declare_and_submit(
-    session: Session, act: Actor, *, round_id: str, title: str, **answer: Any
+    session: Session, act: Actor, /, *, round_id: str, title: str, **answer: Any
 ) -> ReceiptView:
     """Record an answer, together with the job title of a signer who acts under a signature request."""
     requests.declare_authority(session, act, round_id=round_id, title=title)

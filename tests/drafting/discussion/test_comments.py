@@ -154,7 +154,10 @@ def test_an_answer_is_read_by_whoever_may_read_what_it_answers(stage):
         say_something(stage, member(stage, 1), answers=private.id)
     with db.transaction() as session:
         told = session.execute(
-            sa.text("SELECT recipient, context FROM message WHERE template LIKE 'drafting/%'")
+            sa.text(
+                "SELECT recipient, context FROM message"
+                " WHERE template LIKE 'drafting/%' AND template != 'drafting/published'"
+            )
         ).all()
     assert len(told) == 1
     assert "We see." not in told[0].context

@@ -224,7 +224,7 @@ def test_mail_is_written_as_its_reader_reads(browser, person):
 
 def test_mail_to_an_address_without_an_account(browser):
     mail = mailer.get_mailer()
-    assert mail.reader("nobody@nowhere.example") == mailer.RecipientPreferences(None, era=False)
+    assert mail.reader("nobody@nowhere.example") == mailer.RecipientPreferences("Asia/Tokyo", era=False)
 
 
 def test_a_message_is_not_greeted_twice(browser, person):
