@@ -437,7 +437,7 @@ def test_emphasis_and_footnotes_are_set_and_come_back_in_a_sane_order(tmp_path):
     assert pdf == render_letter_pdf(*marked())
     first, second, *_ = extract_pdf_pages(pdf, "-raw")
     assert "We write for all of our members.¹ A star: * and a note²." in first
-    assert first.index("note²") < first.index("The law") < first.index("¹ Named overleaf, *see there*.")
+    assert first.index("note²") < first.index("The law") < first.index("¹ Named overleaf, see there.")
     assert first.index("¹ Named") < first.index("² The second.")
     assert "Stop.³" in second  # numbered through the letter, at the foot of their own page
     assert second.index("Stop.³") < second.index("³ At once.")
