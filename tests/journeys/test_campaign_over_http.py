@@ -102,7 +102,7 @@ def test_a_campaign_from_setup_to_a_verified_letter(installation):
     vote = open_vote(staff, publish_draft(staff, campaign))
     for signer in signers:
         signer.follow_mail("/rounds/").submit_form(**APPROVAL, password=PASSWORD)
-        assert "This is the receipt" in signer.text
+        assert "This is your receipt" in signer.text
     staff.open_page(vote).submit_form(f"{vote}/close")
     officer.follow_mail("/rounds/").submit_form(password=PASSWORD)
     staff.open_page("/").follow_link("/issue$").submit_form(password=PASSWORD)

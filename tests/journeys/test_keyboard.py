@@ -110,6 +110,7 @@ def she_corrects_a_row_and_submits(naoko: KeyboardUser) -> None:
     naoko.presses("Save", stays=True)
     naoko.sees("saved", "川辺の白い猫")
     naoko.presses("Submit the list")
+    naoko.ticks("Publicly")
     naoko.presses("Submit")
     naoko.sees("2 works are submitted")
 

@@ -163,7 +163,7 @@ def oidc_callback(provider_id: str) -> ResponseReturnValue:
         return flash_and_redirect(msg("Your company’s account is linked."), "identity.company_links")
     start_browser_session(result.entered)
     if result.accepted:
-        return flash_and_redirect(msg("Welcome. Your seat is ready."), "desk.home")
+        return flash_and_redirect(msg("Invitation accepted."), "desk.home")
     return redirect(validate_local_path(result.next) or url_for("desk.home"), 303)
 
 

@@ -68,7 +68,8 @@ def test_a_company_that_signed_gets_what_changed_since_then_first(app: Flask, st
     )
     stage.open()
     assert (
-        f'href="{address}">Why, and the whole comparison' in signed.get(f"/rounds/{stage.round.id}/sign").text
+        f'href="{address}">See the reasons and the full comparison'
+        in signed.get(f"/rounds/{stage.round.id}/sign").text
     )
     notes = text_of(page(signed.get(address).text))
     assert "Another deadline." in notes

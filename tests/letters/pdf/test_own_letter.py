@@ -5,7 +5,7 @@ from datetime import date
 
 import pytest
 
-from portal.letters.issuance.snapshot import _complete_delivery
+from portal.letters.issuance.snapshot import complete_delivery
 from portal.letters.pdf.letter import render_letter_pdf
 from portal.letters.pdf.page_template import LayoutContext, layout_cc
 from portal.letters.record import schema
@@ -73,7 +73,7 @@ def test_no_category_headings_if_no_member_has_one():
 
 
 def test_delivery_line_falls_back_to_english():
-    assert _complete_delivery({"en": "By post"}, ("de",)) == {"de": "By post", "en": "By post"}
+    assert complete_delivery({"en": "By post"}, ("de",)) == {"de": "By post", "en": "By post"}
 
 
 def test_a_schedule_that_the_record_does_not_declare_is_rejected(monkeypatch):
