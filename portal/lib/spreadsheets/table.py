@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from dataclasses import dataclass
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
 from typing import Final
 
 from portal.core.errors import PortalError
 from portal.core.i18n.messages import LazyMessage
+from portal.lib.spreadsheets.notices import Notice
 
 MAX_BYTES: Final = 64 << 20
 
@@ -29,11 +30,18 @@ class Grid:
 
     ``lines`` gives each row's line number in the file (from 1). ``lengths`` gives each row's number of cells
     for CSV, and is empty for workbooks, whose rows are all the same length.
+
+    Workbooks also give the lines that are ``hidden`` (or filtered out) and ``struck`` out, the ``banners``
+    (one cell merged across the table), and the ``links`` of cells by line and column index.
     """
 
     columns: tuple[Sequence[str], ...]
     lines: Sequence[int]
     lengths: Sequence[int] = ()
+    hidden: frozenset[int] = frozenset()
+    struck: frozenset[int] = frozenset()
+    banners: frozenset[int] = frozenset()
+    links: Mapping[tuple[int, int], str] = field(default_factory=dict)
 
     def rows(self, first: int, last: int) -> tuple[tuple[str, ...], ...]:
         """Return the rows from index *first* up to, but not including, *last*."""
@@ -54,9 +62,20 @@ class ReadOptions:
 
 
 @dataclass(frozen=True)
+class SheetSummary:
+    """A visible sheet with content: its first non-empty rows, and whether it was active when saved."""
+
+    name: str
+    top: tuple[tuple[str, ...], ...]
+    active: bool = False
+
+
+@dataclass(frozen=True)
 class Table:
     """A parsed file. ``sheets`` lists the names of the selectable sheets, in order."""
 
     grid: Grid
     how: ReadOptions
     sheets: tuple[str, ...] = ()
+    summaries: tuple[SheetSummary, ...] = ()
+    notices: tuple[Notice, ...] = ()

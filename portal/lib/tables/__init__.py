@@ -1,0 +1,1 @@
+"""The import pipeline that works, members, invitations and signers share."""

@@ -1,0 +1,53 @@
+"""The account of an import that the preview page, the API and ``rehearse`` show."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from portal.core.i18n.messages import LazyMessage
+from portal.lib.spreadsheets.notices import Notice
+from portal.lib.spreadsheets.table import ReadOptions
+from portal.lib.tables.choices import Question
+
+
+@dataclass(frozen=True)
+class SkippedRow:
+    """A non-empty row that holds no data, such as a caption, a header or a total."""
+
+    line: int
+    reason: LazyMessage
+    text: str = ""
+
+
+@dataclass(frozen=True)
+class CellIssue:
+    """An error or a warning about a cell. ``column`` is its heading, or empty for the whole row."""
+
+    line: int
+    column: str
+    message: LazyMessage
+
+
+@dataclass(frozen=True)
+class ImportReport:
+    """How a table was read. ``total`` non-empty rows = ``imported`` + ``failed`` + ``len(skipped)``.
+
+    ``headings`` and ``fields`` give each column's heading and field key (None if ignored), and ``guessed``
+    the positions that were mapped without an exact heading. ``top`` holds the first rows as they are in the
+    file. ``warnings`` concern rows that are imported nevertheless.
+    """
+
+    file: ReadOptions = ReadOptions()
+    sheets: tuple[str, ...] = ()
+    top: tuple[tuple[str, ...], ...] = ()
+    header_row: int = -1
+    headings: tuple[str, ...] = ()
+    fields: tuple[str | None, ...] = ()
+    guessed: frozenset[int] = frozenset()
+    total: int = 0
+    imported: int = 0
+    failed: int = 0
+    skipped: tuple[SkippedRow, ...] = ()
+    warnings: tuple[CellIssue, ...] = ()
+    notices: tuple[Notice, ...] = ()
+    questions: tuple[Question, ...] = ()
