@@ -26,8 +26,13 @@ _SAMPLE_LINES: Final = 50
 def read_csv(data: bytes, how: ReadOptions, *, max_rows: int) -> Table:
     """Parse a CSV-like file. Raises `ReadError` with the line (and column) of the problem."""
     text, encoding = _decode_as(data, how.encoding) if how.encoding else detect_and_decode(data)
+    return parse_text(text, how.separator, max_rows=max_rows, encoding=encoding)
+
+
+def parse_text(text: str, separator: str, *, max_rows: int, encoding: str = "") -> Table:
+    """Split decoded text into cells. An empty *separator* is detected. Raises `ReadError`."""
     declaration = _SEP_DECLARATION.match(text)
-    separator = how.separator or (declaration[1] if declaration else _detect_separator(text))
+    separator = separator or (declaration[1] if declaration else _detect_separator(text))
     if len(separator) != 1 or separator in '"\r\n':
         raise ReadError(msg("“%(text)s” cannot part cells.", text=separator))
     rows, lines = _parse_rows(text, separator, max_rows)

@@ -5,11 +5,11 @@ from __future__ import annotations
 from typing import Final
 
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.lib.spreadsheets.csv_reader import read_csv
+from portal.lib.spreadsheets.csv_reader import parse_text, read_csv
 from portal.lib.spreadsheets.table import MAX_BYTES, Grid, ReadError, ReadOptions, Table
 from portal.lib.spreadsheets.workbook_reader import read_workbook
 
-__all__ = ["MAX_BYTES", "Grid", "ReadError", "ReadOptions", "Table", "open_table"]
+__all__ = ["MAX_BYTES", "Grid", "ReadError", "ReadOptions", "Table", "open_table", "open_text"]
 
 
 def open_table(data: bytes, how: ReadOptions | None = None, *, max_rows: int) -> Table:
@@ -37,6 +37,16 @@ def open_table(data: bytes, how: ReadOptions | None = None, *, max_rows: int) ->
         if start.startswith(magic):
             raise ReadError(message)
     return read_csv(data, how, max_rows=max_rows)
+
+
+def open_text(text: str, how: ReadOptions | None = None, *, max_rows: int) -> Table:
+    """Read a pasted table. Only the separator of *how* applies, and the result's encoding is empty.
+
+    Raises `ReadError` like `open_table`.
+    """
+    if len(text) > MAX_BYTES:
+        raise ReadError(msg("The file is larger than %(most)s MB. Divide it.", most=MAX_BYTES >> 20))
+    return parse_text(text.removeprefix("\ufeff"), how.separator if how else "", max_rows=max_rows)
 
 
 _IMAGE_ERROR: Final = msg("This is a picture, not a table. Save the table as XLSX or CSV.")
