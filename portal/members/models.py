@@ -328,3 +328,15 @@ class Merged(Base):
     )
     at: Mapped[datetime] = mapped_column(Instant, comment="merged at")
     by: Mapped[str | None] = mapped_column(Id, sa.ForeignKey("person.id"), comment="by whom")
+
+
+class SavedColumn(Base):
+    """The field that staff chose for a column heading, reused for the next table of the same type."""
+
+    __tablename__ = "saved_column"
+
+    table_type: Mapped[str] = mapped_column(
+        sa.String(32), primary_key=True, comment="name of the import schema"
+    )
+    heading: Mapped[str] = mapped_column(sa.String(200), primary_key=True, comment="normalized")
+    field: Mapped[str | None] = mapped_column(sa.String(32), comment="null: the column is ignored")

@@ -78,6 +78,7 @@ from portal.members.member_merge import (
 from portal.members.names import OrderRule
 from portal.members.registry.importer import import_members, plan_import
 from portal.members.registry.logos import MAX_LOGO_BYTES, find_logo_file, prepare_logo, set_member_logo
+from portal.members.registry.saved_columns import get_saved_columns, save_columns
 from portal.members.registry.service import (
     DuplicateMemberError,
     create_member,
@@ -241,6 +242,7 @@ __all__ = [
     "get_member",
     "get_pending_successor",
     "get_referral_binding_parts",
+    "get_saved_columns",
     "get_seat",
     "get_seats_by_person",
     "get_self_appointment_error",
@@ -299,6 +301,7 @@ __all__ = [
     "revoke_invitation",
     "revoke_person_sessions",
     "roll_members",
+    "save_columns",
     "seat_for_session",
     "send_due_invitation_reminders",
     "send_expiry_warnings",

@@ -1,0 +1,32 @@
+"""Store the columns that staff choose for their tables. The caller must check permissions."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Final
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
+from portal import db
+from portal.members.models import SavedColumn
+
+_MAX_HEADING_LENGTH: Final = 200
+
+
+def get_saved_columns(session: Session, schema_name: str) -> Mapping[str, str | None]:
+    """Return the saved field keys by normalized heading, for `ImportChoices.saved_columns`."""
+    rows = session.scalars(sa.select(SavedColumn).where(SavedColumn.table_type == schema_name))
+    return {row.heading: row.field for row in rows}
+
+
+def save_columns(session: Session, schema_name: str, columns: Mapping[str, str | None]) -> None:
+    """Save field keys by normalized heading, replacing earlier choices. None ignores the column."""
+    for heading, key in sorted(columns.items()):
+        if 0 < len(heading) <= _MAX_HEADING_LENGTH and heading.isprintable():
+            insert = db.dialect_insert(session, SavedColumn).values(
+                table_type=schema_name, heading=heading, field=key
+            )
+            session.execute(
+                insert.on_conflict_do_update(index_elements=["table_type", "heading"], set_={"field": key})
+            )
