@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import datetime
 
 from portal.core.digest import digest_of
 from portal.core.i18n.messages import LazyMessage
+from portal.lib.tables.report import ImportReport
 from portal.works.claim_rules import ClaimAnswer, ClaimResolution, MemberClaimStatus
 from portal.works.fields.columns import ColumnMapping, WorkField
 from portal.works.fields.work import WorkListing, WorkRow
@@ -54,7 +55,7 @@ class UploadPreview:
     ``sample`` holds the first parsed rows, ``top`` the first raw rows of the file, and ``mapping`` its
     columns. ``new`` counts the rows that are not in the list, ``changed`` those that differ from it, and
     ``gone`` the listed works that are missing from the file. ``moved`` means that the list has changed since
-    the comparison.
+    the comparison. ``report`` accounts for every row of the file.
     """
 
     upload: UploadView
@@ -70,6 +71,7 @@ class UploadPreview:
     changed: int
     gone: int
     moved: bool
+    report: ImportReport = field(default_factory=ImportReport)
 
 
 @dataclass(frozen=True)

@@ -100,6 +100,11 @@ def load_synonyms(table: str) -> Mapping[str, str]:
     }
 
 
+def list_synonyms(table: str, value: str) -> tuple[str, ...]:
+    """Return the synonyms of *value* in a table of ``words.toml``, best first."""
+    return tuple(_SYNONYMS[table].get(value, "").split())
+
+
 def normalize_header(text: str) -> str:
     """Normalize *text* for lookup: apply NFKC, fold case, and remove spaces and punctuation.
 

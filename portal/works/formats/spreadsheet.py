@@ -7,21 +7,19 @@ or every row is imported into ``rows`` or counted in ``left_out`` and, up to `MA
 
 from __future__ import annotations
 
-import csv
 import io
 import zipfile
 import zlib
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Mapping
 from dataclasses import dataclass, field
-from itertools import chain
 from typing import Any, Final
 
 from portal.core.errors import FieldError
 from portal.core.gc_pause import pause_gc
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.lib.spreadsheets.formulas import escape_formula
 from portal.lib.spreadsheets.reader import MAX_BYTES, Grid, ReadError, ReadOptions, open_table
-from portal.lib.spreadsheets.writer import write_workbook
+from portal.lib.tables.choices import ImportChoices
+from portal.lib.tables.report import ImportReport
 from portal.works.fields.columns import (
     COLUMN_HEADERS,
     HEADER_SEARCH_ROWS,
@@ -32,16 +30,25 @@ from portal.works.fields.columns import (
     map_header_row,
     normalize_header,
 )
-from portal.works.fields.identifiers import SCHEME_NAMES, IdentifierScheme
-from portal.works.fields.territories import format_territories
+from portal.works.fields.schema import MAX_ROWS, WORKS_SCHEMA
 from portal.works.fields.validation import WorkColumns, parse_work_columns
-from portal.works.fields.work import WorkRow, escape_cell_entries, format_share
 from portal.works.formats import column_detection
+from portal.works.formats.progress import RowProgressCallback, ignore_progress, iter_with_progress
+from portal.works.formats.spreadsheet_export import (
+    EXPORTED_COLUMNS,
+    template_csv,
+    work_to_cells,
+    write_csv,
+    write_safe_csv,
+    write_xlsx,
+)
 
 __all__ = [
+    "EXPORTED_COLUMNS",
     "MAX_BYTES",
     "MAX_ROWS",
     "SMALL_ROWS",
+    "WORKS_SCHEMA",
     "ColumnMapping",
     "RawInvalidRow",
     "ReadError",
@@ -57,12 +64,12 @@ __all__ = [
     "iter_with_progress",
     "read_works_file",
     "template_csv",
+    "work_to_cells",
     "write_csv",
     "write_safe_csv",
     "write_xlsx",
 ]
 
-MAX_ROWS: Final = 100_000
 SMALL_ROWS: Final = 2_000
 SMALL_BYTES: Final = 512 << 10
 MAX_PROBLEMS: Final = 20_000
@@ -110,13 +117,28 @@ class WorksImportOptions:
     """The user's options for reading a file. Anything unspecified is detected.
 
     ``head`` is the index of the header among the non-empty rows, or -1 if there is none. ``columns`` maps
-    positions to fields, and ``remembered`` holds the column choices saved from other files.
+    positions to fields, and ``remembered`` holds the column choices saved from other files. ``answers`` maps
+    the keys of the report's questions to the chosen values.
     """
 
     how: ReadOptions = field(default_factory=ReadOptions)
     head: int | None = None
     columns: Mapping[int, WorkField | None] | None = None
     remembered: SavedColumnChoices = field(default_factory=dict)
+    answers: Mapping[str, str] = field(default_factory=dict)
+
+    @classmethod
+    def from_choices(cls, choices: ImportChoices) -> WorksImportOptions:
+        """Convert the pipeline's choices, whose field keys are the values of `WorkField`."""
+        columns = None
+        if choices.columns is not None:
+            columns = {position: WorkField(key) if key else None for position, key in choices.columns.items()}
+        saved = {name: WorkField(key) if key else None for name, key in choices.saved_columns.items()}
+        return cls(choices.file, choices.header_row, columns, saved, choices.answers)
+
+    def as_choices(self) -> ImportChoices:
+        """Convert to the pipeline's choices."""
+        return ImportChoices(self.how, self.head, self.columns, self.remembered, self.answers)
 
     def as_json(self) -> dict[str, Any]:
         """Serialize the options, except ``remembered``. `import_options_from_json` is the inverse."""
@@ -129,6 +151,7 @@ class WorksImportOptions:
             "how": [self.how.encoding, self.how.separator, self.how.sheet],
             "head": self.head,
             "columns": columns,
+            **({"answers": dict(self.answers)} if self.answers else {}),
         }
 
 
@@ -137,7 +160,9 @@ def import_options_from_json(value: Mapping[str, Any], remembered: SavedColumnCh
     columns = value["columns"]
     if columns is not None:
         columns = {position: WorkField(column) if column else None for position, column in columns}
-    return WorksImportOptions(ReadOptions(*value["how"]), value["head"], columns, remembered)
+    return WorksImportOptions(
+        ReadOptions(*value["how"]), value["head"], columns, remembered, value.get("answers", {})
+    )
 
 
 @dataclass(frozen=True)
@@ -157,18 +182,13 @@ class ReadResult:
     how: ReadOptions
     sheets: tuple[str, ...]
     top: tuple[tuple[str, ...], ...]
+    report: ImportReport = field(default_factory=ImportReport)
 
 
-RowProgressCallback = Callable[[int, int], None]
-"""Called periodically with the number of rows done and the total."""
 VALIDATION_BATCH_SIZE: Final = 10_000
 """Rows validated per batch."""
 RAW_PREVIEW_ROWS: Final = 12
 """Number of raw rows from the top of a file that the preview shows."""
-
-
-def ignore_progress(_done: int, _total: int) -> None:
-    """Discard a progress report."""
 
 
 def is_small_file(data: bytes) -> bool:
@@ -311,92 +331,3 @@ _TOO_MANY_CELLS: Final = msg(
     "This row has more cells than there are columns. A cell with a separator in it needs "
     'quotation marks (") around it.'
 )
-
-
-# --- Export ---
-
-
-def write_safe_csv(rows: Iterable[Sequence[str | int]]) -> bytes:
-    """Write any table, header row first, as CSV (UTF-8 with BOM, CRLF) with formulas escaped."""
-    return _encode_csv(
-        [escape_formula(cell) if isinstance(cell, str) else cell for cell in row] for row in rows
-    )
-
-
-EXPORTED_COLUMNS: Final = tuple(
-    column for column in WorkField if column.value not in frozenset(IdentifierScheme)
-)
-"""The columns of the template and of exports. All identifier schemes share one column."""
-
-
-def template_csv(language: str) -> bytes:
-    """Return an empty works list as CSV, with a UTF-8 BOM so that spreadsheets display it correctly."""
-    return _encode_csv([_header_row(language)])
-
-
-def write_csv(rows: Sequence[WorkRow], language: str, told: RowProgressCallback = ignore_progress) -> bytes:
-    """Write works as CSV (UTF-8 with BOM, CRLF, formulas escaped) that `read_works_file` can import."""
-    return _encode_csv(
-        chain([_header_row(language)], (_escaped_cells(row) for row in iter_with_progress(rows, told)))
-    )
-
-
-def iter_with_progress(rows: Sequence[WorkRow], told: RowProgressCallback) -> Iterator[WorkRow]:
-    """Yield the rows, reporting progress to *told*."""
-    for number, row in enumerate(rows):
-        if number % 1_000 == 0:
-            told(number, len(rows))
-        yield row
-
-
-def write_xlsx(rows: Sequence[WorkRow], language: str, told: RowProgressCallback = ignore_progress) -> bytes:
-    """Write works as a workbook. Every cell is text, so none can be a formula."""
-    return write_workbook(
-        "works", _header_row(language), (_escaped_cells(row) for row in iter_with_progress(rows, told))
-    )
-
-
-def _header_row(language: str) -> list[str]:
-    return [COLUMN_HEADERS[column][1 if language == "ja" else 0] for column in EXPORTED_COLUMNS]
-
-
-def _escaped_cells(row: WorkRow) -> list[str]:
-    cells = work_to_cells(row)
-    return [escape_formula(cells[column]) for column in EXPORTED_COLUMNS]
-
-
-def work_to_cells(row: WorkRow) -> Mapping[WorkField, str]:
-    """Return a work's cell texts for `EXPORTED_COLUMNS`, in a form that can be imported again."""
-    return {
-        WorkField.code: row.code,
-        WorkField.title_main: row.title,
-        WorkField.reading: row.reading,
-        WorkField.title_ja: row.title_ja,
-        WorkField.title_en: row.title_en,
-        WorkField.romanised: row.romanised,
-        WorkField.kind: row.kind.value,
-        WorkField.published: row.published,
-        WorkField.territories: format_territories(row.territories),
-        WorkField.co_owners: " | ".join(escape_cell_entries(row.co_owners)),
-        WorkField.url: row.url,
-        WorkField.consent: "" if row.consent is None else row.consent.value,
-        WorkField.other_titles: " | ".join(escape_cell_entries(row.other_titles)),
-        WorkField.origin: format_territories(row.origin),
-        WorkField.role: row.role.value if row.role else "",
-        WorkField.rights: " | ".join(row.rights),
-        WorkField.share: format_share(row.share) if row.share else "",
-        WorkField.since: row.since,
-        WorkField.until: row.until,
-        WorkField.notice: row.notice,
-        WorkField.reserved: {True: "yes", False: "no", None: ""}[row.reserved],
-        WorkField.reservation: row.reservation,
-        WorkField.identifiers: " | ".join(
-            f"{SCHEME_NAMES[identifier.scheme]} {identifier.value}" for identifier in row.identifiers
-        ),
-    }
-
-
-def _encode_csv(rows: Iterable[Sequence[str | int]]) -> bytes:
-    text = io.StringIO(newline="")
-    csv.writer(text, lineterminator="\r\n").writerows(rows)
-    return b"\xef\xbb\xbf" + text.getvalue().encode()

@@ -1,0 +1,119 @@
+"""The works list as a table type of the import pipeline: its fields, their headings and their values."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Mapping
+from functools import partial
+from typing import Final
+
+from portal.core.i18n.messages import LazyMessage, msg
+from portal.lib.spreadsheets.table import MAX_BYTES
+from portal.lib.tables.schema import TableField, TableSchema
+from portal.works.fields import cell_parsers
+from portal.works.fields.cell_parsers import CellError
+from portal.works.fields.columns import TITLE_FIELDS, WorkField, list_synonyms
+from portal.works.fields.identifiers import SCHEME_NAMES
+
+MAX_ROWS: Final = 100_000
+
+FIELD_LABELS: Final[Mapping[WorkField, LazyMessage]] = {
+    WorkField.code: msg("Your own code"),
+    WorkField.title_main: msg("Title of the work"),
+    WorkField.reading: msg("Reading (kana)"),
+    WorkField.title_ja: msg("Japanese title"),
+    WorkField.title_en: msg("English title"),
+    WorkField.romanised: msg("Romanised title"),
+    WorkField.kind: msg("Kind"),
+    WorkField.published: msg("First published"),
+    WorkField.territories: msg("Territories of your rights"),
+    WorkField.co_owners: msg("Co-owners"),
+    WorkField.url: msg("Web address"),
+    WorkField.consent: msg("May be listed"),
+    WorkField.identifiers: msg("Identifiers"),
+    WorkField.other_titles: msg("Other titles"),
+    WorkField.origin: msg("Country of origin"),
+    WorkField.role: msg("Your role"),
+    WorkField.rights: msg("Rights"),
+    WorkField.share: msg("Your share"),
+    WorkField.since: msg("Rights from"),
+    WorkField.until: msg("Rights until"),
+    WorkField.notice: msg("Copyright notice"),
+    WorkField.reserved: msg("Data mining reserved"),
+    WorkField.reservation: msg("Reserved where"),
+    **{WorkField(scheme.value): LazyMessage(name) for scheme, name in SCHEME_NAMES.items()},
+}
+
+_CHECKSUM_FIELDS: Final = (
+    WorkField.isbn,
+    WorkField.issn,
+    WorkField.ismn,
+    WorkField.isan,
+    WorkField.eidr,
+    WorkField.iswc,
+    WorkField.grid,
+    WorkField.isni,
+    WorkField.gtin,
+)
+"""Schemes that can be recognised by their check character."""
+_KANA = re.compile(r"[ァ-ヺー・ぁ-ゖ゛゜ｦ-ﾟ\s0-9０-９]*[ァ-ヺぁ-ゖｦ-ﾟ][ァ-ヺー・ぁ-ゖ゛゜ｦ-ﾟ\s0-9０-９!！?？]*")
+_FOUR_DIGITS = re.compile(r"(?<!\d)\d{4}(?!\d)|年")
+
+
+def _can_parse(parse: Callable[[str], object], text: str) -> bool:
+    try:
+        parse(text)
+    except CellError:
+        return False
+    return True
+
+
+def _has_check_character(column: WorkField, text: str) -> bool:
+    try:
+        identifiers = cell_parsers.parse_identifiers(column, text)
+    except CellError:
+        return False
+    return bool(identifiers) and identifiers[0].checked
+
+
+def _is_date(text: str) -> bool:
+    """Require a written year, because any five digits also parse as a serial date."""
+    return bool(_FOUR_DIGITS.search(text)) and _can_parse(cell_parsers.parse_partial_date, text)
+
+
+def _has_letters(text: str) -> bool:
+    return any(map(str.isalpha, text))
+
+
+_VALUE_TESTS: Final[Mapping[WorkField, Callable[[str], bool]]] = {
+    **dict.fromkeys(TITLE_FIELDS, _has_letters),
+    WorkField.reading: lambda text: len(text) <= cell_parsers.MAX_TEXT and bool(_KANA.fullmatch(text)),
+    WorkField.kind: partial(_can_parse, cell_parsers.parse_work_kind),
+    WorkField.published: _is_date,
+    WorkField.url: lambda text: text.startswith(("http://", "https://", "www.")),
+    WorkField.consent: partial(_can_parse, cell_parsers.parse_listing),
+    WorkField.origin: partial(_can_parse, cell_parsers.parse_territories),
+    WorkField.role: partial(_can_parse, cell_parsers.parse_holder_role),
+    **{column: partial(_has_check_character, column) for column in _CHECKSUM_FIELDS},
+}
+_GUESSED_FIELDS: Final = frozenset(
+    {*_CHECKSUM_FIELDS, WorkField.url, WorkField.published, WorkField.kind, WorkField.reading}
+)
+
+WORKS_SCHEMA: Final = TableSchema(
+    name="works",
+    fields=tuple(
+        TableField(
+            column.value,
+            FIELD_LABELS[column],
+            list_synonyms("columns", column),
+            list_synonyms("weak_columns", column),
+            _VALUE_TESTS.get(column),
+            guess=column in _GUESSED_FIELDS,
+        )
+        for column in WorkField
+    ),
+    required=(tuple(column.value for column in TITLE_FIELDS),),
+    max_rows=MAX_ROWS,
+    max_bytes=MAX_BYTES,
+)
