@@ -39,6 +39,7 @@ _INTERNAL_FIELDS: Final = frozenset(
         "submission",
         "consents",
         "table",
+        "import-state",
     }
 )
 _ID_OR_DIGEST: Final = re.compile(r"(?:sha256:)?[0-9a-f]{32,64}")

@@ -1,0 +1,215 @@
+"""The import preview that all table types share: what its macros show, and how its forms are parsed.
+
+The macros are in ``templates/imports/_preview.html``. Each of their forms has a hidden field that holds the
+choices made so far and how the table was read, so the server needs no state between requests.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from functools import cached_property
+from typing import Final
+
+from portal.core.errors import FieldError, ValidationError
+from portal.core.i18n.messages import LazyMessage, msg
+from portal.lib.spreadsheets.table import ReadOptions
+from portal.lib.tables.choices import ImportChoices
+from portal.lib.tables.report import ImportReport, SkippedRow
+from portal.lib.tables.schema import TableSchema
+from portal.lib.tables.serialization import choices_from_json, choices_to_json
+
+STATE_FIELD: Final = "import-state"
+TABLE_FILE_TYPES: Final = ".csv,.tsv,.txt,.xlsx,.xls,.ods"
+"""The ``accept`` attribute of a file input for tables."""
+SEPARATORS: Final = {",": msg("comma"), ";": msg("semicolon"), "\t": msg("tab")}
+ENCODINGS: Final = {
+    "utf-8": "UTF-8",
+    "cp932": "Shift_JIS (Windows)",
+    "euc_jp": "EUC-JP",
+    "utf-16-le": "UTF-16 LE",
+    "utf-16-be": "UTF-16 BE",
+    "cp1252": "Windows-1252",
+}
+EXAMPLES: Final = 3
+"""Number of example values shown for each column."""
+_MAX_LISTED_RUN: Final = 10
+_MAX_HEADER_ROWS: Final = 100
+_HEADER_ROWS: Final = frozenset(str(number) for number in range(-1, _MAX_HEADER_ROWS))
+
+Options = Sequence[tuple[str, LazyMessage | str]]
+
+
+@dataclass(frozen=True)
+class SkippedRange:
+    """Skipped rows on consecutive lines, with one reason. ``text`` is the content of the first."""
+
+    first: int
+    last: int
+    reason: LazyMessage
+    text: str
+
+
+@dataclass(frozen=True)
+class ImportPreview:
+    """What the preview macros show: the *report* of reading a table of type *schema* with *choices*."""
+
+    report: ImportReport
+    schema: TableSchema
+    choices: ImportChoices = field(default_factory=ImportChoices)
+
+    @property
+    def state(self) -> str:
+        """The value of `STATE_FIELD`."""
+        report = self.report
+        shown = ImportChoices(
+            report.file,
+            report.header_row,
+            dict(enumerate(report.fields)),
+            answers={question.key: question.answer for question in report.questions},
+        )
+        chosen = replace(self.choices, saved_columns={})
+        return json.dumps([choices_to_json(chosen), choices_to_json(shown)], separators=(",", ":"))
+
+    @cached_property
+    def skipped_groups(self) -> Sequence[SkippedRange]:
+        """The skipped rows. Long runs are collapsed, so that they do not push other rows off the page."""
+        runs: list[list[SkippedRow]] = []
+        for row in self.report.skipped:
+            if runs and runs[-1][-1].line + 1 == row.line and runs[-1][-1].reason == row.reason:
+                runs[-1].append(row)
+            else:
+                runs.append([row])
+        groups = []
+        for run in runs:
+            if len(run) > _MAX_LISTED_RUN:
+                groups.append(SkippedRange(run[0].line, run[-1].line, run[0].reason, run[0].text))
+            else:
+                groups += [SkippedRange(row.line, row.line, row.reason, row.text) for row in run]
+        return groups
+
+    @property
+    def sheets(self) -> Options:
+        """The selectable sheets."""
+        return [(name, name) for name in self.report.sheets]
+
+    @property
+    def encodings(self) -> Options:
+        """The selectable encodings, including the one in use."""
+        return _with_current(ENCODINGS, self.report.file.encoding)
+
+    @property
+    def separators(self) -> Options:
+        """The selectable separators, including the one in use."""
+        return _with_current(SEPARATORS, self.report.file.separator)
+
+    @property
+    def header_rows(self) -> Options:
+        """The rows that can be chosen as the header, each with its first cells."""
+        rows = {
+            str(index): f"{index + 1}: " + " · ".join([cell[:30] for cell in row if cell][:3])
+            for index, row in enumerate(self.report.top)
+        }
+        return _with_current({"-1": msg("No header row"), **rows}, str(self.report.header_row))
+
+    @property
+    def fields(self) -> Options:
+        """The fields that a column can be mapped to."""
+        return [("", msg("Do not import")), *((entry.key, entry.label) for entry in self.schema.fields)]
+
+    def get_examples(self, position: int) -> list[str]:
+        """Return the first values of the column at *position*."""
+        rows = self.report.top[self.report.header_row + 1 :]
+        return [row[position] for row in rows if position < len(row) and row[position]][:EXAMPLES]
+
+
+def _with_current(options: Mapping[str, LazyMessage | str], current: str) -> Options:
+    return list(options.items()) if current in options else [(current, current), *options.items()]
+
+
+def read_import_choices(
+    form: Mapping[str, str],
+    schema: TableSchema,
+    saved_columns: Mapping[str, str | None] | None = None,
+    *,
+    state: str = "",
+) -> ImportChoices:
+    """Return the choices made so far, updated with the preview's controls that are in *form*.
+
+    A form without the preview's fields gives the default choices. *state* (`ImportPreview.state`) overrides
+    the form's own, for pages that store their preview. Raise `ValidationError` if two columns are mapped to
+    the same field.
+    """
+    chosen, shown = _parse_state(state or form.get(STATE_FIELD, ""), schema)
+    answers = dict(chosen.answers)
+    for index, key in enumerate(shown.answers):
+        if (answer := form.get(f"answer-{index}")) is not None:
+            answers[key] = answer
+    answers = {key: answer for key, answer in answers.items() if answer}
+    chosen = replace(chosen, saved_columns=saved_columns or {}, answers=answers)
+
+    changes = {
+        name: form[name]
+        for name in ("encoding", "separator", "sheet")
+        if name in form and form[name] != getattr(shown.file, name)
+    }
+    if changes:  # The rows and columns may be different ones now, so detect them again.
+        return ImportChoices(replace(chosen.file, **changes), saved_columns=chosen.saved_columns)
+    # A row or column index only means something on the sheet that was shown.
+    file = replace(chosen.file, sheet=shown.file.sheet)
+    if form.get("head") in _HEADER_ROWS and int(form["head"]) != shown.header_row:
+        return replace(chosen, file=file, header_row=int(form["head"]), columns=None)
+    if shown.columns and any(f"column-{position}" in form for position in shown.columns):
+        columns = _parse_columns(form, schema, shown.columns)
+        return replace(chosen, file=file, header_row=shown.header_row, columns=columns)
+    return chosen
+
+
+def read_previous_choices(
+    form: Mapping[str, str], schema: TableSchema, saved_columns: Mapping[str, str | None] | None = None
+) -> ImportChoices:
+    """Return the choices with which the submitted preview was shown, to show it again after an error."""
+    return read_import_choices({STATE_FIELD: form.get(STATE_FIELD, "")}, schema, saved_columns)
+
+
+def get_chosen_columns(report: ImportReport, choices: ImportChoices) -> dict[str, str | None]:
+    """Return the columns that the user mapped, by heading, to be saved for the next file.
+
+    A repeated heading gets the first field that any of its columns is mapped to.
+    """
+    columns: dict[str, str | None] = {}
+    for position, heading in enumerate(report.headings):
+        if heading and choices.columns and position in choices.columns:
+            columns[heading] = columns.get(heading) or choices.columns[position]
+    return columns
+
+
+def _parse_state(text: str, schema: TableSchema) -> tuple[ImportChoices, ImportChoices]:
+    """Return the user's choices and the values that the preview showed. A malformed state is ignored."""
+    try:
+        chosen, shown = map(choices_from_json, json.loads(text))
+    except (ValueError, TypeError, RecursionError):
+        return ImportChoices(), ImportChoices(ReadOptions(), -1)
+    if not set((chosen.columns or {}).values()) <= {None, *(entry.key for entry in schema.fields)}:
+        chosen = replace(chosen, columns=None)
+    return chosen, shown
+
+
+def _parse_columns(
+    form: Mapping[str, str], schema: TableSchema, shown: Mapping[int, str | None]
+) -> dict[int, str | None]:
+    labels = {entry.key: entry.label for entry in schema.fields}
+    columns: dict[int, str | None] = {}
+    problems = []
+    for position in shown:
+        key = form.get(f"column-{position}", "")
+        if key in labels and key in columns.values():
+            message = msg(
+                "Two columns are imported as “%(field)s”. Choose it for one column only.", field=labels[key]
+            )
+            problems.append(FieldError(f"column-{position}", message))
+        columns[position] = key if key in labels else None
+    if problems:
+        raise ValidationError(problems)
+    return columns
