@@ -1,0 +1,1 @@
+"""Parse the text of single cells: placeholders, dates, numbers and countries."""
