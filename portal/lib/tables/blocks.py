@@ -1,0 +1,95 @@
+"""Split a table at repeated headers, so that each block of rows is read by its own headings."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from itertools import compress, count
+from typing import Final
+
+from portal.core.i18n.messages import msg
+from portal.lib.spreadsheets.table import Grid, ReadError
+from portal.lib.tables.header import count_texts, weigh_row
+from portal.lib.tables.headings import HeadingMatcher, normalize_header
+from portal.lib.tables.mapping import SAMPLE_SIZE, map_columns, sample_values
+
+MAX_LAYOUTS: Final = 30
+"""Maximum number of different headers in one sheet."""
+_MAX_ROWS_WEIGHED: Final = 2_000
+"""Limits the time spent on a file in which many different rows contain a heading."""
+
+
+@dataclass(frozen=True)
+class Block:
+    """The grid rows below one header (-1 if there is none), and the field key of each column."""
+
+    header: int
+    rows: range
+    fields: tuple[str | None, ...]
+
+
+def get_row(grid: Grid, index: int) -> tuple[str, ...]:
+    """Return the trimmed cells of a row, or empty cells for index -1."""
+    return tuple(column[index].strip() if index >= 0 else "" for column in grid.columns)
+
+
+def find_later_headers(matcher: HeadingMatcher, grid: Grid, header: int) -> list[int]:
+    """Return the indexes of the rows below *header* that repeat it or start another table."""
+    headings = get_row(grid, header)
+    words = {text for text in headings if any(m.key in matcher.required_keys for m in matcher.match(text))}
+    for key in matcher.required_keys:
+        for word in (*matcher.fields[key].synonyms, *matcher.fields[key].weak_synonyms):
+            words |= {word, word.title(), word.upper()}
+    words = words or set(headings) - {""}
+    candidates: set[int] = set()
+    for column in grid.columns:
+        if not words.isdisjoint(column[header + 1 :]):
+            candidates.update(compress(count(), map(words.__contains__, column)))
+    # In a single column, a title that equals the heading cannot be told from a repeated header.
+    verdicts = {headings: count_texts(headings) > 1}
+    found = []
+    for index in sorted(candidates):
+        if index <= header:
+            continue
+        row = get_row(grid, index)
+        if row not in verdicts and len(verdicts) < _MAX_ROWS_WEIGHED:
+            evidence = weigh_row(matcher, index, row)
+            is_mostly_known = evidence.known >= max(2, evidence.width / 2)
+            verdicts[row] = (
+                is_mostly_known and bool(evidence.required) and evidence.is_clear and not evidence.values
+            )
+        if verdicts.get(row):
+            found.append(index)
+    return found
+
+
+def split_blocks(
+    matcher: HeadingMatcher, grid: Grid, headers: Sequence[int], fields: tuple[str | None, ...]
+) -> list[Block]:
+    """Return a block for each of *headers*. *fields* is the mapping of the first.
+
+    A heading that the first header also has keeps its mapping, which the user may have chosen.
+    """
+    first = get_row(grid, headers[0])
+    inherited = {
+        normalize_header(text): key for text, key in zip(first[::-1], fields[::-1], strict=True) if text
+    }
+    layouts = {first: fields}
+    blocks = []
+    for header, end in zip(headers, [*headers[1:], len(grid.lines)], strict=True):
+        headings = get_row(grid, header)
+        if headings not in layouts:
+            if len(layouts) >= MAX_LAYOUTS:
+                raise ReadError(
+                    msg("The sheet holds too many different tables. Put all rows under one header row."),
+                    line=grid.lines[header],
+                )
+            stop = min(end, header + SAMPLE_SIZE)
+            samples = [sample_values(column[header + 1 : stop]) for column in grid.columns]
+            detected = map_columns(matcher, headings, get_row(grid, -1), samples).fields
+            layouts[headings] = tuple(
+                inherited.get(normalize_header(text), key)
+                for text, key in zip(headings, detected, strict=True)
+            )
+        blocks.append(Block(header, range(header + 1, end), layouts[headings]))
+    return blocks

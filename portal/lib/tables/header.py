@@ -1,0 +1,145 @@
+"""Find the header row of a table, which may have captions and notes above it."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import Final
+
+from portal.lib.tables.headings import Exactness, HeadingMatcher
+
+HEADER_SEARCH_ROWS: Final = 25
+"""Number of leading rows searched for the header."""
+
+_EMAIL: Final = re.compile(r"[^\s@＠][@＠][^\s@＠.．]+[.．]\w")
+_VALUE: Final = re.compile(r"\d[-\d\s/.,:%年月日]*|[A-Za-z]{1,6}[-_]?\d{3}[-\dA-Z]*|[A-Z]+-\d+|https?://\S+")
+
+Rows = Sequence[Sequence[str]]
+
+
+@dataclass(frozen=True)
+class HeaderEvidence:
+    """What suggests that a row is a header.
+
+    ``known`` counts the fields that it names, and ``width`` its distinct texts. ``required`` is 2 if it
+    clearly names a required field, 1 if it does so vaguely, and otherwise 0. ``values`` holds the positions
+    of cells that look like data.
+    """
+
+    index: int
+    known: int
+    width: int
+    required: int
+    is_clear: bool
+    values: tuple[int, ...]
+
+
+def count_texts(row: Sequence[str]) -> int:
+    """Count the distinct texts in a row. A merged cell repeats its text, and so counts once."""
+    return len({text.strip() for text in row} - {""})
+
+
+def weigh_row(
+    matcher: HeadingMatcher, index: int, row: Sequence[str], above: Sequence[str] = ()
+) -> HeaderEvidence:
+    """Collect the evidence that *row* is a header."""
+    best: dict[str, Exactness] = {}
+    for position, text in enumerate(row):
+        match = min(matcher.match(text.strip(), above[position] if above else ""), default=None)
+        if match and match.exactness < Exactness.partial:
+            best[match.key] = min(match.exactness, best.get(match.key, match.exactness))
+    required = [1 + (best[key] < Exactness.weak) for key in matcher.required_keys & best.keys()]
+    return HeaderEvidence(
+        index,
+        len(best),
+        count_texts(row),
+        max(required, default=0),
+        any(exactness < Exactness.weak for exactness in best.values()),
+        tuple(position for position, text in enumerate(row) if _is_value(text)),
+    )
+
+
+def find_header(matcher: HeadingMatcher, rows: Rows) -> HeaderEvidence | None:
+    """Return the header among the leading *rows*, or None if the table has none.
+
+    The first plausible row wins, unless it turns out to be a caption or the upper half of the header.
+    """
+    best: HeaderEvidence | None = None
+    for index, row in enumerate(rows[:HEADER_SEARCH_ROWS]):
+        evidence = weigh_row(matcher, index, row, rows[index - 1] if index else ())
+        if _is_plausible(evidence, rows) and (best is None or _supersedes(evidence, best, rows)):
+            best = evidence
+    if best is not None and (best.required or best.width > 1):
+        return best
+    return _find_unknown_header(matcher, rows) or (best if best and best.index == 0 else None)
+
+
+def _is_plausible(evidence: HeaderEvidence, rows: Rows) -> bool:
+    """Return False for a row of data that happens to contain a heading, such as a song called "Work"."""
+    index, row = evidence.index, rows[evidence.index]
+    if not evidence.known or any(_EMAIL.search(row[position]) for position in evidence.values):
+        return False
+    others = [*rows[:index], *rows[index + 1 :]]
+    typical_values = sum(
+        any(_shape(other[position]) == _shape(row[position]) for other in others)
+        for position in evidence.values
+    )
+    if typical_values and (typical_values >= evidence.known or evidence.required < 2):
+        return False
+    if evidence.known > 1 and evidence.is_clear:
+        return True
+    rows_above = [other for other in rows[:index] if count_texts(other) >= evidence.width]
+    if not rows_above:
+        return True
+    repeats_data = any(
+        text and text == other[position]
+        for other in rows_above
+        if other != row and other is not rows[index - 1]
+        for position, text in enumerate(row)
+    )
+    return not repeats_data and (evidence.required == 2 or evidence.known > 1)
+
+
+def _supersedes(later: HeaderEvidence, best: HeaderEvidence, rows: Rows) -> bool:
+    upper, lower = rows[best.index], rows[later.index]
+    if later.index == best.index + 1:
+        # A header merged over two rows appears in both, and the data starts below the lower one.
+        is_merged = any(text and text == upper[position] for position, text in enumerate(lower))
+        if is_merged and later.known >= best.known and later.width > 1:
+            return True
+    if later.required and not best.required:
+        return later.required == 2 or later.known > best.known
+    if later.known <= best.known:
+        return best.width == 1 < later.width and later.required >= best.required
+    has_data = any(count_texts(row) > 1 for row in rows[best.index + 1 : later.index])
+    return bool(later.required) and (not has_data or (best.known == 1 and best.width < later.width))
+
+
+def _find_unknown_header(matcher: HeadingMatcher, rows: Rows) -> HeaderEvidence | None:
+    """Recognise unknown headings: words above columns of numbers, or an ending such as "… Title"."""
+    if matcher.schema.default_order:
+        return None  # Such lists often have no header, and a mistyped first row must be reported.
+    widest = max(map(count_texts, rows), default=0)
+    index = next((i for i, row in enumerate(rows) if count_texts(row) >= max(2, widest / 2)), None)
+    if index is None or index + 1 == len(rows):
+        return None
+    evidence = weigh_row(matcher, index, rows[index])
+    if evidence.values:
+        return None
+    for position, text in enumerate(rows[index]):
+        below = [row[position] for row in rows[index + 1 :] if row[position].strip()]
+        is_label = any(map(str.isalpha, text)) and not any(map(str.isdigit, text))
+        if is_label and below and sum(map(_is_value, below)) >= 0.8 * len(below):
+            return evidence
+        if any(match.key in matcher.required_keys for match in matcher.match(text.strip())):
+            return evidence
+    return None
+
+
+def _is_value(text: str) -> bool:
+    return len(text) < 500 and bool(_VALUE.fullmatch(text.strip()) or _EMAIL.search(text))
+
+
+def _shape(text: str) -> str:
+    return re.sub(r"\d", "0", text.strip()[:40])

@@ -1,0 +1,118 @@
+"""Match column headings to the fields of a schema."""
+
+from __future__ import annotations
+
+import re
+import unicodedata
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+from enum import IntEnum
+from typing import Final
+
+from portal.lib.tables.schema import TableSchema
+
+MAX_HEADING_LENGTH: Final = 60
+
+_BRACKETS: Final = re.compile(r"[(\[【「〔].*?[)\]】」〕]")
+_REQUIRED_MARK: Final = re.compile(r"※.*|必須$|任意$")
+_NUMBER_SIGN: Final = re.compile(r"(?<=\w)\s*\(?#")
+_CAMEL_CASE: Final = re.compile(r"(?<=[a-z])(?=[A-Z])")
+
+
+def normalize_header(text: str) -> str:
+    """Normalize *text* for lookup: apply NFKC, fold case, and remove spaces and punctuation.
+
+    Text that consists only of punctuation keeps it.
+    """
+    normal = unicodedata.normalize("NFKC", text).casefold()
+    return re.sub(r"[\W_]", "", normal) or normal.strip()
+
+
+class Exactness(IntEnum):
+    """How well a heading names a field, best first."""
+
+    saved = 0
+    exact = 1
+    annotated = 2
+    """A synonym with a remark or a translation: "Title (required)", "題名 / Title"."""
+    weak = 3
+    partial = 4
+    """A longer heading that ends in a synonym: "Track Title"."""
+
+
+@dataclass(frozen=True, order=True)
+class HeadingMatch:
+    """A field that a heading may mean. ``rank`` is the synonym's position in the field's list."""
+
+    exactness: Exactness
+    rank: int
+    key: str
+
+
+class HeadingMatcher:
+    """Look up headings among a schema's synonyms and the user's saved choices, which take precedence."""
+
+    def __init__(self, schema: TableSchema, saved: Mapping[str, str | None]) -> None:
+        self.schema = schema
+        self.fields = {field.key: field for field in schema.fields}
+        self.required_keys = frozenset(key for group in schema.required for key in group)
+        self._saved = {name: key for name, key in saved.items() if key is None or key in self.fields}
+        self._synonyms: dict[str, list[HeadingMatch]] = {}
+        for field in schema.fields:
+            for exactness, words in (Exactness.exact, field.synonyms), (Exactness.weak, field.weak_synonyms):
+                for rank, word in enumerate(words):
+                    match = HeadingMatch(exactness, rank, field.key)
+                    self._synonyms.setdefault(_lookup_key(word), []).append(match)
+
+    def is_ignored(self, heading: str) -> bool:
+        """Return True if the user chose to ignore this heading in an earlier file."""
+        return bool(heading) and self._saved.get(normalize_header(heading), "") is None
+
+    def match(self, heading: str, above: str = "") -> list[HeadingMatch]:
+        """Return the fields that *heading* may mean. An unknown one is retried with the cell *above*."""
+        if not 0 < len(heading) <= MAX_HEADING_LENGTH:
+            return []
+        name = normalize_header(heading)
+        if name in self._saved:
+            key = self._saved[name]
+            if key is None:
+                return []
+            # "Title #" and "Title" are saved under one name, so the number column must rank second.
+            return [HeadingMatch(Exactness.saved, int(name != _lookup_key(heading)), key)]
+        if matches := self._match_whole(heading):
+            return matches
+        is_subheading = name.isalnum() and 0 < len(above) <= MAX_HEADING_LENGTH
+        if is_subheading and (matches := self._synonyms.get(_lookup_key(f"{above} {heading}"), [])):
+            return matches
+        return self._match_ending(heading)
+
+    def _match_whole(self, heading: str) -> list[HeadingMatch]:
+        if matches := self._synonyms.get(_lookup_key(heading)):
+            return matches
+        normal = _NUMBER_SIGN.sub(" no", unicodedata.normalize("NFKC", heading))
+        bare = _REQUIRED_MARK.sub("", _BRACKETS.sub("", normal).lstrip("※"))
+        for text in (bare, *re.split(r"[/|\n]", bare)):
+            if matches := self._synonyms.get(normalize_header(text)):
+                return [HeadingMatch(max(m.exactness, Exactness.annotated), m.rank, m.key) for m in matches]
+        return []
+
+    def _match_ending(self, heading: str) -> list[HeadingMatch]:
+        for ending in _iter_endings(heading):
+            matches = [m for m in self._synonyms.get(ending, ()) if m.exactness is Exactness.exact]
+            if matches:
+                return [HeadingMatch(Exactness.partial, m.rank, m.key) for m in matches]
+        return []
+
+
+def _lookup_key(heading: str) -> str:
+    """Normalize a heading, keeping "Title #" distinct from "Title"."""
+    return normalize_header(_NUMBER_SIGN.sub(" no", unicodedata.normalize("NFKC", heading)))
+
+
+def _iter_endings(heading: str) -> Iterator[str]:
+    """Yield the normalized endings of a heading, longest first: whole words, or characters in Japanese."""
+    normal = _BRACKETS.sub("", _NUMBER_SIGN.sub(" no", unicodedata.normalize("NFKC", heading)))
+    words = re.findall(r"[a-z0-9]+|[^\W_]", _CAMEL_CASE.sub(" ", normal).casefold())
+    for start in range(1, len(words)):
+        if len(ending := "".join(words[start:])) > 2:
+            yield ending

@@ -1,0 +1,199 @@
+"""Read a table of any type: open the file, choose the sheet, find the header and map the columns."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from typing import Final, TypeVar
+
+from portal.core.i18n.messages import msg
+from portal.lib.spreadsheets.notices import Notice
+from portal.lib.spreadsheets.reader import open_table, open_text
+from portal.lib.spreadsheets.table import Grid, ReadError, ReadOptions, Table
+from portal.lib.tables.blocks import Block, find_later_headers, get_row, split_blocks
+from portal.lib.tables.choices import ImportChoices
+from portal.lib.tables.header import HEADER_SEARCH_ROWS, find_header
+from portal.lib.tables.headings import HeadingMatcher
+from portal.lib.tables.mapped_table import MappedTable
+from portal.lib.tables.mapping import ColumnMap, map_by_position, map_columns, sample_values
+from portal.lib.tables.report import CellIssue, ImportReport
+from portal.lib.tables.row_selection import RowSelection
+from portal.lib.tables.schema import TableSchema
+from portal.lib.tables.sheets import choose_sheet, report_other_sheets
+
+__all__ = ["MappedTable", "ReadError", "map_table", "read_table"]
+
+PREVIEW_ROWS: Final = 12
+"""Number of raw rows from the top of a file that the preview shows."""
+TOO_MANY_CELLS: Final = msg(
+    "This row has more cells than there are columns. A cell with a separator in it needs "
+    'quotation marks (") around it.'
+)
+
+T = TypeVar("T")
+
+
+def read_table(source: bytes | str, schema: TableSchema, choices: ImportChoices | None = None) -> MappedTable:
+    """Read a file (bytes) or pasted text (str) as a table of the type *schema*.
+
+    Raises `ReadError` if it is unreadable or exceeds the schema's limits. A table without data rows or
+    without a required column is returned: see ``lines`` and ``missing``.
+    """
+    choices = choices or ImportChoices()
+    if len(source) > schema.max_bytes:
+        if schema.max_bytes < 1 << 20:
+            raise ReadError(
+                msg("The file is larger than %(most)s KB. Divide it.", most=schema.max_bytes >> 10)
+            )
+        raise ReadError(msg("The file is larger than %(most)s MB. Divide it.", most=schema.max_bytes >> 20))
+    table = _open_source(source, choices.file, schema.max_rows)
+    if not choices.file.sheet:
+        sheet = choose_sheet(HeadingMatcher(schema, choices.saved_columns), table)
+        if sheet != table.how.sheet:
+            table = _open_source(source, replace(choices.file, sheet=sheet), schema.max_rows)
+    return map_table(table, schema, choices)
+
+
+def map_table(table: Table, schema: TableSchema, choices: ImportChoices | None = None) -> MappedTable:
+    """Find the header, columns and data rows of a table that is already open. See `read_table`."""
+    choices = choices or ImportChoices()
+    grid, matcher = table.grid, HeadingMatcher(schema, choices.saved_columns)
+    header, header_notices = _resolve_header(matcher, grid, choices.header_row)
+    headers = [header, *find_later_headers(matcher, grid, header)]
+    columns = _resolve_columns(matcher, grid, headers, choices.columns)
+    blocks = split_blocks(matcher, grid, headers, columns.fields)
+    selection = RowSelection(grid, blocks, schema.required[0] if schema.required else (), choices.answers)
+    if choices.header_row is None:
+        selection.report_rows_above(header)
+    runs = _find_runs(blocks, selection)
+    lines = _join([grid.lines[rows] for _, rows in runs])
+    if len(lines) > schema.max_rows:
+        message = msg("The file has more than %(most)s rows. Divide it.", most=schema.max_rows)
+        raise ReadError(message, line=lines[schema.max_rows])
+    layout = ImportReport(
+        file=table.how,
+        sheets=table.sheets,
+        top=grid.rows(0, max(PREVIEW_ROWS, header + 2)),
+        header_row=header,
+        headings=get_row(grid, header),
+        fields=columns.fields,
+        guessed=columns.guessed,
+        total=len(grid.lines),
+        skipped=selection.list_skipped(),
+        notices=(
+            *table.notices,
+            *report_other_sheets(matcher, table),
+            *header_notices,
+            *columns.notices,
+            *selection.notices,
+        ),
+        questions=tuple(selection.questions),
+    )
+    keys = dict.fromkeys(key for block in blocks for key in block.fields if key)
+    return MappedTable(
+        schema,
+        {key: _join([_slice_field(grid, block, key, rows) for block, rows in runs]) for key in keys},
+        lines,
+        _find_long_rows(grid, runs),
+        _map_links(grid, runs),
+        tuple(group for group in schema.required if set(group).isdisjoint(columns.fields)),
+        layout,
+    )
+
+
+def _open_source(source: bytes | str, how: ReadOptions, max_rows: int) -> Table:
+    if isinstance(source, str):
+        return open_text(source, how, max_rows=max_rows)
+    return open_table(source, how, max_rows=max_rows)
+
+
+def _resolve_header(matcher: HeadingMatcher, grid: Grid, chosen: int | None) -> tuple[int, list[Notice]]:
+    if chosen is not None:
+        return max(-1, min(chosen, HEADER_SEARCH_ROWS - 1, len(grid.lines) - 1)), []
+    header = find_header(matcher, grid.rows(0, HEADER_SEARCH_ROWS + 10))
+    if header is None:
+        return -1, []
+    if header.is_clear or header.known > 1:
+        return header.index, []
+    message = msg(
+        "We guessed that line %(line)s is the header row. If it holds data, change the header row.",
+        line=grid.lines[header.index],
+    )
+    return header.index, [Notice("guessed-header", message)]
+
+
+def _resolve_columns(
+    matcher: HeadingMatcher, grid: Grid, headers: Sequence[int], chosen: Mapping[int, str | None] | None
+) -> ColumnMap:
+    if chosen is not None:
+        fields: list[str | None] = []
+        for position in range(len(grid.columns)):
+            key = chosen.get(position)
+            fields.append(key if key in matcher.fields and key not in fields else None)
+        return ColumnMap(tuple(fields))
+    header = headers[0]
+    headings = get_row(grid, header)
+    end = next((index for index in headers[1:] if get_row(grid, index) != headings), len(grid.lines))
+    samples = [
+        [text for text in sample_values(column[header + 1 : end]) if text != heading or len(headers) == 1]
+        for column, heading in zip(grid.columns, headings, strict=True)
+    ]
+    if header < 0 and matcher.schema.default_order:
+        return map_by_position(matcher.schema.default_order, samples, offset=not grid.lengths)
+    return map_columns(matcher, headings, get_row(grid, max(-1, header - 1)), samples)
+
+
+def _find_runs(blocks: Sequence[Block], selection: RowSelection) -> list[tuple[Block, slice]]:
+    """Return the runs of consecutive data rows, so that columns can be copied by slicing."""
+    runs = []
+    skipped = sorted(selection.reasons, reverse=True)
+    for block in blocks:
+        start = block.rows.start
+        while skipped and skipped[-1] < block.rows.stop:
+            index = skipped.pop()
+            if index > start:
+                runs.append((block, slice(start, index)))
+            start = max(start, index + 1)
+        if start < block.rows.stop:
+            runs.append((block, slice(start, block.rows.stop)))
+    return runs
+
+
+def _slice_field(grid: Grid, block: Block, key: str, rows: slice) -> Sequence[str]:
+    if key not in block.fields:
+        return [""] * int(rows.stop - rows.start)
+    return grid.columns[block.fields.index(key)][rows]
+
+
+def _join(parts: Sequence[Sequence[T]]) -> Sequence[T]:
+    return parts[0] if len(parts) == 1 else [item for part in parts for item in part]
+
+
+def _find_long_rows(grid: Grid, runs: Sequence[tuple[Block, slice]]) -> dict[int, CellIssue]:
+    """Return an error for each row of a text file that has values beyond the end of its header."""
+    errors = {}
+    offset = 0
+    for block, rows in runs if grid.lengths else ():
+        width = grid.lengths[block.header] if block.header >= 0 else len(grid.columns)
+        for column in grid.columns[width:]:
+            for index, text in enumerate(column[rows]):
+                if text.strip():
+                    heading = grid.columns[width - 1][block.header].strip()
+                    errors[offset + index] = CellIssue(
+                        grid.lines[rows.start + index], heading, TOO_MANY_CELLS
+                    )
+        offset += rows.stop - rows.start
+    return errors
+
+
+def _map_links(grid: Grid, runs: Sequence[tuple[Block, slice]]) -> dict[tuple[int, str], str]:
+    if not grid.links:
+        return {}
+    data_rows = [(line, block) for block, rows in runs for line in grid.lines[rows]]
+    by_line = {line: (index, block.fields) for index, (line, block) in enumerate(data_rows)}
+    links = {}
+    for (line, position), target in grid.links.items():
+        index, fields = by_line.get(line, (0, ()))
+        if position < len(fields) and (key := fields[position]):
+            links[index, key] = target
+    return links

@@ -1,0 +1,146 @@
+"""Decide which rows of a table are read, and account for each of the others."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping, Sequence
+from typing import Final
+
+from portal.core.i18n.messages import LazyMessage, msg
+from portal.lib.spreadsheets.notices import Notice
+from portal.lib.spreadsheets.table import Grid
+from portal.lib.tables.blocks import Block, get_row
+from portal.lib.tables.choices import Question
+from portal.lib.tables.header import count_texts
+from portal.lib.tables.report import SkippedRow
+from portal.lib.tables.skipped_rows import ROW_NUMBER, find_non_data_rows
+
+_OPTIONS: Final = (("include", msg("Import these rows")), ("skip", msg("Skip these rows")))
+_MAX_LISTED_LINES: Final = 10
+_MAX_TEXT_LENGTH: Final = 120
+
+
+class RowSelection:
+    """The rows to skip, with their reasons by grid index, and the notices and questions about them."""
+
+    def __init__(
+        self, grid: Grid, blocks: Sequence[Block], key_fields: Sequence[str], answers: Mapping[str, str]
+    ) -> None:
+        self.reasons: dict[int, LazyMessage] = {}
+        self.notices: list[Notice] = []
+        self.questions: list[Question] = []
+        self._grid, self._answers = grid, answers
+        self._skip_headers(blocks)
+        self._skip_non_data(blocks, key_fields)
+        self._ask_about_marked_rows()
+
+    def list_skipped(self) -> tuple[SkippedRow, ...]:
+        """Return the skipped rows in file order."""
+        return tuple(
+            SkippedRow(self._grid.lines[index], reason, self._summarize(index))
+            for index, reason in sorted(self.reasons.items())
+        )
+
+    def _skip_headers(self, blocks: Sequence[Block]) -> None:
+        header = blocks[0].header
+        self.reasons.update(dict.fromkeys(range(header), msg("Above the header row")))
+        self.reasons.update({block.header: msg("Repeated header row") for block in blocks[1:]})
+        if header >= 0:
+            self.reasons[header] = msg("Header row")
+        headings = get_row(self._grid, header)
+        different = [block.header for block in blocks[1:] if get_row(self._grid, block.header) != headings]
+        if different:
+            message = msg(
+                "The sheet holds more than one table. Each was read by its own header row "
+                "(lines: %(lines)s). Check the rows below them.",
+                lines=self._format_lines([header, *different] if header >= 0 else different),
+            )
+            self.notices.append(Notice("several-tables", message))
+
+    def report_rows_above(self, header: int) -> None:
+        """Add a notice if rows above a detected header are wide enough to be data."""
+        headings = get_row(self._grid, header)
+        width = count_texts(headings)
+        rows = {index: get_row(self._grid, index) for index in range(header)}
+        if rows and any(
+            text and text == headings[position] for position, text in enumerate(rows[header - 1])
+        ):
+            del rows[header - 1]  # The upper half of a merged header.
+        wide = [index for index, row in rows.items() if count_texts(row) >= min(width, max(2, width / 2))]
+        if wide or len(rows) > 3:
+            message = msg(
+                "Rows above the header row were not read (lines: %(lines)s). "
+                "If they hold data, move them below it or choose another header row.",
+                lines=self._format_lines(rows),
+            )
+            self.notices.append(Notice("rows-above-header", message))
+
+    def _skip_non_data(self, blocks: Sequence[Block], key_fields: Sequence[str]) -> None:
+        found = find_non_data_rows(self._grid, blocks, key_fields)
+        notes = {index: reason for index, reason in found.reasons.items() if reason is not ROW_NUMBER}
+        self.reasons.update({index: reason for index, reason in found.reasons.items() if index not in notes})
+        if notes:
+            message = msg(
+                "Some rows look like totals, notes or section headings, such as “%(text)s” (lines: %(lines)s).",
+                text=self._summarize(min(notes)),
+                lines=self._format_lines(notes),
+            )
+            self._ask(
+                "note-rows", message, msg("Import the totals, notes and section headings?"), notes, "skip"
+            )
+        if doubtful := found.doubtful - found.reasons.keys():
+            message = msg(
+                "Some rows have only one cell and may be notes, such as “%(text)s” (lines: %(lines)s).",
+                text=self._summarize(min(doubtful)),
+                lines=self._format_lines(doubtful),
+            )
+            reasons = dict.fromkeys(doubtful, msg("Note or footer"))
+            self._ask("doubtful-rows", message, msg("Import the rows that may be notes?"), reasons, "include")
+
+    def _ask_about_marked_rows(self) -> None:
+        hidden, struck = self._find_rows(self._grid.hidden), self._find_rows(self._grid.struck)
+        if hidden:
+            message = msg(
+                "Some rows are hidden or filtered out in the sheet (lines: %(lines)s).",
+                lines=self._format_lines(hidden),
+            )
+            reasons = dict.fromkeys(hidden, msg("Hidden row"))
+            self._ask("hidden-rows", message, msg("Import the hidden rows?"), reasons, "include")
+        if struck:
+            message = msg(
+                "Some rows are struck out in the sheet (lines: %(lines)s).", lines=self._format_lines(struck)
+            )
+            reasons = dict.fromkeys(struck, msg("Struck-out row"))
+            self._ask("struck-rows", message, msg("Import the struck-out rows?"), reasons, "include")
+
+    def _ask(
+        self,
+        key: str,
+        finding: LazyMessage,
+        prompt: LazyMessage,
+        rows: Mapping[int, LazyMessage],
+        default: str,
+    ) -> None:
+        """Add a notice and a question about *rows*, and skip them if that is the answer."""
+        answer = self._answers.get(key, default)
+        if answer not in dict(_OPTIONS):
+            answer = default
+        if answer == "skip":
+            self.reasons.update(rows)
+            message = msg("%(finding)s They are skipped.", finding=finding)
+        else:
+            message = msg("%(finding)s They are included.", finding=finding)
+        self.notices.append(Notice(key, message))
+        self.questions.append(Question(key, prompt, _OPTIONS, answer))
+
+    def _find_rows(self, lines: frozenset[int]) -> list[int]:
+        if not lines:
+            return []
+        return [i for i, line in enumerate(self._grid.lines) if line in lines and i not in self.reasons]
+
+    def _format_lines(self, indexes: Collection[int]) -> str:
+        listed = ", ".join(str(self._grid.lines[index]) for index in sorted(indexes)[:_MAX_LISTED_LINES])
+        more = len(indexes) - _MAX_LISTED_LINES
+        return f"{listed}, … (+{more})" if more > 0 else listed
+
+    def _summarize(self, index: int) -> str:
+        return ", ".join(dict.fromkeys(filter(None, get_row(self._grid, index))))[:_MAX_TEXT_LENGTH]
