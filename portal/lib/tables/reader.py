@@ -21,7 +21,7 @@ from portal.lib.tables.row_selection import RowSelection
 from portal.lib.tables.schema import TableSchema
 from portal.lib.tables.sheets import choose_sheet, report_other_sheets
 
-__all__ = ["MappedTable", "ReadError", "map_table", "read_table"]
+__all__ = ["MappedTable", "ReadError", "map_table", "open_source", "read_table"]
 
 PREVIEW_ROWS: Final = 12
 """Number of raw rows from the top of a file that the preview shows."""
@@ -39,6 +39,11 @@ def read_table(source: bytes | str, schema: TableSchema, choices: ImportChoices 
     Raises `ReadError` if it is unreadable or exceeds the schema's limits. A table without data rows or
     without a required column is returned: see ``lines`` and ``missing``.
     """
+    return map_table(open_source(source, schema, choices), schema, choices)
+
+
+def open_source(source: bytes | str, schema: TableSchema, choices: ImportChoices | None = None) -> Table:
+    """Open a file or pasted text at the sheet that best fits *schema*. Raises `ReadError`."""
     choices = choices or ImportChoices()
     if len(source) > schema.max_bytes:
         if schema.max_bytes < 1 << 20:
@@ -46,12 +51,12 @@ def read_table(source: bytes | str, schema: TableSchema, choices: ImportChoices 
                 msg("The file is larger than %(most)s KB. Divide it.", most=schema.max_bytes >> 10)
             )
         raise ReadError(msg("The file is larger than %(most)s MB. Divide it.", most=schema.max_bytes >> 20))
-    table = _open_source(source, choices.file, schema.max_rows)
+    table = _open(source, choices.file, schema.max_rows)
     if not choices.file.sheet:
         sheet = choose_sheet(HeadingMatcher(schema, choices.saved_columns), table)
         if sheet != table.how.sheet:
-            table = _open_source(source, replace(choices.file, sheet=sheet), schema.max_rows)
-    return map_table(table, schema, choices)
+            table = _open(source, replace(choices.file, sheet=sheet), schema.max_rows)
+    return table
 
 
 def map_table(table: Table, schema: TableSchema, choices: ImportChoices | None = None) -> MappedTable:
@@ -101,7 +106,7 @@ def map_table(table: Table, schema: TableSchema, choices: ImportChoices | None =
     )
 
 
-def _open_source(source: bytes | str, how: ReadOptions, max_rows: int) -> Table:
+def _open(source: bytes | str, how: ReadOptions, max_rows: int) -> Table:
     if isinstance(source, str):
         return open_text(source, how, max_rows=max_rows)
     return open_table(source, how, max_rows=max_rows)

@@ -80,7 +80,8 @@ class RowSelection:
         self.reasons.update({index: reason for index, reason in found.reasons.items() if index not in notes})
         if notes:
             message = msg(
-                "Some rows look like totals, notes or section headings, such as “%(text)s” (lines: %(lines)s).",
+                "Some rows look like totals, notes or section headings, such as “%(text)s” "
+                "(lines: %(lines)s).",
                 text=self._summarize(min(notes)),
                 lines=self._format_lines(notes),
             )

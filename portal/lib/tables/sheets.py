@@ -13,7 +13,8 @@ from portal.lib.tables.headings import HeadingMatcher
 
 _AUXILIARY_NAME: Final = re.compile(
     r"記入例|入力例|記載例|見本|サンプル|^例|説明|記入方法|記入要領|注意|凡例|履歴|表紙|目次|選択肢|はじめに|旧"
-    r"|\b(examples?|samples?|instructions?|read ?me|notes?|help|guide|legend|cover|(change ?)?log|history|old)\b",
+    r"|\b(examples?|samples?|instructions?|read ?me|notes?|help|guide"
+    r"|legend|cover|(change ?)?log|history|old)\b",
     re.IGNORECASE,
 )
 

@@ -29,15 +29,18 @@ _TOTAL_WORD: Final = (
     r"(?:[総合小]\s*計|総合計|累計|計|総数|件数|作品数|(?:grand |sub-?)?totals?|(?:record |row )count)"
 )
 _TOTAL: Final = re.compile(
-    rf"[(【]?(?:\w{{1,10}} ?(?=[合小]計|subtotal))?{_TOTAL_WORD}[)】]?(?: {_UNIT})?[\s:=]*(?:\(?[\d,]+\s*{_UNIT}?\)?)?"
+    rf"[(【]?(?:\w{{1,10}} ?(?=[合小]計|subtotal))?{_TOTAL_WORD}[)】]?(?: {_UNIT})?"
+    rf"[\s:=]*(?:\(?[\d,]+\s*{_UNIT}?\)?)?"
     rf"|(?:全|以上、?\s*)[\d,]+\s*{_UNIT}|[\d,]+ {_UNIT} (?:in total|total|found|selected)",
     re.IGNORECASE,
 )
 _QUANTITY: Final = re.compile(rf"[-¥$€]?[\d,.]*\s*(?:%|円|{_UNIT})?", re.IGNORECASE)
 _YEAR: Final = re.compile(r"(?:1[89]|20)\d\d")
 _NOTE: Final = re.compile(
-    r"※|\*+ |\(注\d*\)|(?:注\d*|注記|備考|出典|出所|作成者?|作成日|出力日時?|更新日|notes?|source|last updated)\s*:"
-    r"|(?:以上|以下余白)。?$|(?:generated|exported|printed|prepared|updated) (?:by|on|at)\b.*[:\d]|as of .*\d{4}"
+    r"※|\*+ |\(注\d*\)|(?:注\d*|注記|備考|出典|出所|作成者?|作成日|出力日時?|更新日"
+    r"|notes?|source|last updated)\s*:"
+    r"|(?:以上|以下余白)。?$|(?:generated|exported|printed|prepared|updated) (?:by|on|at)\b.*[:\d]"
+    r"|as of .*\d{4}"
     r"|\(?(?:\d{4}|令和).{1,12}(?:現在|時点)\)?$|page \d+ ?(?:of|/) ?\d+$|©|copyright (?:©|\(c\)|\d{4})"
     r"|confidential information|[-=* ]*end of (?:list|report|file)[-=* ]*$|[-=_]{4,}$",
     re.IGNORECASE,
@@ -47,8 +50,10 @@ _BRACKETED: Final = re.compile(r"[【<〈《\[].*[】>〉》\]]")
 _ZERO: Final = re.compile(r"0(?:\.0+)?%?|0?0:00(?::00)?|1899-12-3[01]|1900[-/]0?1[-/]0?0")
 _ROW_NUMBER_HEADINGS: Final = frozenset({"no", "#", "番号", "連番", "通番", "項番"})
 _SUSPECT: Final = re.compile(
-    r"\s*(?:$|[^\w\s]|\d|[総合小累計件全以注備出更令]|作[品成]|.{1,11}[合小]計|.{1,11}subtotal|grand |sub-?t|total|record |row "
-    r"|note|source|last up|generated|exported|printed|prepared|updated|as of|page |copyright|confidential|end of)",
+    r"\s*(?:$|[^\w\s]|\d|[総合小累計件全以注備出更令]|作[品成]|.{1,11}[合小]計|.{1,11}subtotal"
+    r"|grand |sub-?t|total|record |row "
+    r"|note|source|last up|generated|exported|printed|prepared|updated|as of"
+    r"|page |copyright|confidential|end of)",
     re.IGNORECASE,
 )
 """A cheap first test of a row's key cell, which spares ordinary rows the full check."""
@@ -139,9 +144,7 @@ class _BlockScanner:
         if any(self.block.fields[position] and _YEAR.fullmatch(text) for position, text in others.items()):
             return False
         is_bare_word = first.isascii() and first.isalpha() and not others
-        if is_bare_word and not self.is_dense and index != self.block.rows[-1]:
-            return False
-        return True
+        return not is_bare_word or self.is_dense or index == self.block.rows[-1]
 
     def _is_row_number(self, position: int, text: str) -> bool:
         if position in self.keys or not text.rstrip(".").isdecimal() or len(text) > 6:
