@@ -131,7 +131,7 @@ REFUSED = {
     # text that cannot be read
     "only names of columns": (b"Title,Year\n", "no row below"),
     "quotation mark never closed": (b'Title\nA\n"B\nC\n', "line 3 a quotation mark"),
-    "quotation mark in the middle": (b'Title\nA\n"B" C\nD\n', "stands alone"),
+    "quotation mark in the middle": (b'Title\nA\n"B" C"D\nD\n', "stands alone"),
     "damaged UTF-8": ("題名\nあ".encode() + b"\xff\xfe\xfd\x80", "line 2 cannot be read"),
     "cut in the middle of a character": ("題名\n霧".encode()[:-1], "cannot be read"),
     "half of a pair in UTF-16": (b"\xff\xfeT\0\n\0\0\xd8A\0", "line 2 cannot be read"),

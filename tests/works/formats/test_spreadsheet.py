@@ -143,7 +143,7 @@ def test_a_bad_row_is_named_and_left_out_and_the_others_are_taken(cells, column)
         (b"\xef\xbb\xbf\r\n", 0, "empty"),
         (b"Title\n", 2, "no row below"),
         (b'Title\nA\n"B\nC\n', 3, "not closed"),
-        (b'Title\nA\n"B" C\nD\n', 3, "stands alone"),
+        (b'Title\nA\n"B" C"D\nD\n', 3, "stands alone"),
         ("題名\nあ".encode() + b"\xff\xfe\xfd\x80", 2, "cannot be read"),
         (b"%PDF-1.7\n", 0, "PDF"),
         (b"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1", 0, "old Excel"),
