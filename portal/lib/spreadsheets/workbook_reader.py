@@ -1,4 +1,4 @@
-"""Read XLSX and ODS files in a sandboxed subprocess (`portal.lib.spreadsheets.sandbox`)."""
+"""Read XLSX, XLS and ODS files in a sandboxed subprocess (`portal.lib.spreadsheets.sandbox`)."""
 
 from __future__ import annotations
 
@@ -9,7 +9,9 @@ from pathlib import Path
 from typing import Any, Final
 
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.lib.spreadsheets.table import Grid, ReadError, ReadOptions, Table
+from portal.lib.spreadsheets.notices import Notice
+from portal.lib.spreadsheets.sandbox.protocol import SUMMARY_ROWS
+from portal.lib.spreadsheets.table import Grid, ReadError, ReadOptions, SheetSummary, Table
 
 SANDBOX_TIMEOUT: Final = 90.0
 # The subprocess runs in isolated mode, ignoring the environment. Only the folder passed here is added to its
@@ -23,11 +25,9 @@ _ERROR_MESSAGES: Final[dict[str, LazyMessage]] = {
     "parts": msg("The file has too many parts, or two of the same name, for a workbook."),
     "xlsb": msg("This is a binary Excel workbook (.xlsb). Save it as XLSX."),
     "not-a-workbook": msg("This is a ZIP file but not a workbook. Save the table as XLSX or CSV."),
+    "other-document": msg("This is an Office document but not a workbook. Save the table as XLSX or CSV."),
     "macros": msg("The workbook contains macros. Save it as XLSX, without macros."),
     "links": msg("The workbook has links to other files. Save it with values only."),
-    "formulas": msg(
-        "The workbook has formulas that were never worked out. Open it, save it again, and try once more."
-    ),
     "password": msg("The workbook is protected with a password. Save it without one."),
     "empty": msg("No sheet of the workbook has any content."),
     "no-sheet": msg("There is no sheet “%(name)s” with any content. There is: %(names)s."),
@@ -41,6 +41,25 @@ _ERROR_MESSAGES: Final[dict[str, LazyMessage]] = {
         "Clear what stands far from the table."
     ),
 }
+_NOTICE_MESSAGES: Final[dict[str, LazyMessage]] = {
+    "uncalculated-formulas": msg(
+        "Some formulas have no saved result and were read as #CALC! (rows: %(rows)s). "
+        "Open the workbook, save it, and upload it again."
+    ),
+    "formula-zeros": msg(
+        "Some rows contain only formulas that give 0, and were treated as empty (rows: %(rows)s). "
+        "If they should have values, open the workbook, save it, and upload it again."
+    ),
+    "years-in-date-cells": msg(
+        "Some date cells appear to contain only a year, and were read as that year (rows: %(rows)s). "
+        "A spreadsheet shows 2015 as 7 July 1905, for example. If you meant the early date, enter it as text."
+    ),
+    "early-dates": msg(
+        "Check the early dates (rows: %(rows)s). "
+        "A spreadsheet turns a year typed into a date cell, such as 2015, into a date such as 7 July 1905."
+    ),
+}
+_MAX_LISTED_ROWS: Final = 10
 
 
 def read_workbook(data: bytes, sheet: str = "") -> Table:
@@ -84,16 +103,42 @@ def _decode_table(output: bytes) -> Table:
     """Decode the output of `portal.lib.spreadsheets.sandbox.protocol`."""
     end = output.index(b"\n")
     header = json.loads(output[:end])
+    trailer: dict[str, Any] = {}
     lines: list[int] = []
     columns: list[list[str]] = []
     while end + 1 < len(output):
         begin, end = end + 1, output.index(b"\n", end + 1)
-        numbers, sizes = json.loads(output[begin:end])
+        record = json.loads(output[begin:end])
+        if isinstance(record, dict):
+            trailer = record
+            break
+        numbers, sizes = record
         lines += numbers
         columns = columns or [[] for _ in sizes]
         for column, size in zip(columns, sizes, strict=True):
             column.extend(output[end + 1 : end + 1 + size].decode().split("\0"))
             end += size
-    return Table(
-        Grid(tuple(columns), lines), ReadOptions(header["kind"], "", header["sheet"]), tuple(header["sheets"])
+    grid = Grid(
+        tuple(columns),
+        lines,
+        hidden=frozenset(trailer["hidden"]),
+        struck=frozenset(trailer["struck"]),
+        banners=frozenset(trailer["banners"]),
+        links={(line, column): target for line, column, target in trailer["links"]},
     )
+    tops = trailer["summaries"] | {header["sheet"]: grid.rows(0, SUMMARY_ROWS)}
+    return Table(
+        grid,
+        ReadOptions(header["kind"], "", header["sheet"]),
+        tuple(header["sheets"]),
+        tuple(
+            SheetSummary(name, tuple(map(tuple, tops.get(name, ()))), active=name == header["active"])
+            for name in header["sheets"]
+        ),
+        tuple(_build_notice(code, rows) for code, rows in trailer["findings"].items()),
+    )
+
+
+def _build_notice(code: str, lines: list[int]) -> Notice:
+    rows = ", ".join(map(str, lines[:_MAX_LISTED_ROWS])) + (", …" if len(lines) > _MAX_LISTED_ROWS else "")
+    return Notice(code, msg(_NOTICE_MESSAGES[code].msgid, rows=rows))

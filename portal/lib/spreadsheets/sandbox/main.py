@@ -11,6 +11,8 @@ import sys
 
 from . import ods, xlsx
 from .safe_zip import WorkbookRejectedError, read_zip_parts
+from .xls.container import OLE_SIGNATURE
+from .xls.reader import read_xls
 
 CPU_LIMIT_SECONDS = 60
 MEMORY_LIMIT_BYTES = 1536 << 20
@@ -33,6 +35,9 @@ def main(wanted: str) -> int:
 
 
 def _read_workbook(data: bytes, sheet_name: str) -> None:
+    if data.startswith(OLE_SIGNATURE):
+        read_xls(data, sheet_name)
+        return
     parts = read_zip_parts(data)
     if "xl/workbook.bin" in parts:
         raise WorkbookRejectedError("xlsb")

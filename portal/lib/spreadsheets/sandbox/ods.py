@@ -6,16 +6,19 @@ merged cells. Guarding it would require parsing the sheet first anyway.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from dataclasses import dataclass, field
+from html import unescape
 from itertools import islice
 
+from .layout import SheetLayout
+from .ods_values import get_cell_value
 from .protocol import (
     ROWS_PER_BLOCK,
     SAMPLE_ROWS,
     TableOutput,
     choose_sheet,
-    format_cell,
     get_character_budget,
 )
 from .safe_xml import Attributes, parse_xml
@@ -38,9 +41,10 @@ _NOT_SHOWN = frozenset(
         _TABLE + "tracked-changes",
     }
 )
-_EXTERNAL_LINKS = frozenset(
-    {_TABLE + "table-source", _TABLE + "cell-range-source", _OFFICE + "dde-source", _TABLE + "dde-link"}
-)
+_DDE_LINKS = frozenset({_OFFICE + "dde-source", _TABLE + "dde-link"})
+_LINK_TARGET = "http://www.w3.org/1999/xlink}href"
+_LINK_FORMULA = re.compile(r'HYPERLINK\("([^"]*)"\s*[;)]')
+_ACTIVE_SHEET = re.compile(rb'"ActiveTable"[^<>]*>([^<]*)<')
 
 
 def read_ods(parts: dict[str, ZipPart], wanted: str) -> None:
@@ -61,8 +65,16 @@ def read_ods(parts: dict[str, ZipPart], wanted: str) -> None:
     sheets = [sheet for sheet in reader.sheets if sheet.rows and sheet.shown]
     sheet = sheets[choose_sheet([(candidate.name, candidate.side_by_side()) for candidate in sheets], wanted)]
     output = TableOutput(
-        "ods", sheet.name, [candidate.name for candidate in sheets], get_character_budget(content.size)
+        "ods",
+        sheet.name,
+        [candidate.name for candidate in sheets],
+        get_character_budget(content.size),
+        active=_find_active_sheet(parts),
+        layout=sheet.layout,
     )
+    for other in sheets:
+        if other is not sheet:
+            output.add_summary(other.name, (cells for _, cells in other.numbered()))
     width = max(len(cells) for _, _, cells in sheet.rows)
     count = sum(times for _, times, _ in sheet.rows)
     check_area(count, width, sum(times * len(cells) for _, times, cells in sheet.rows))
@@ -75,6 +87,12 @@ def read_ods(parts: dict[str, ZipPart], wanted: str) -> None:
     output.finish()
 
 
+def _find_active_sheet(parts: dict[str, ZipPart]) -> str:
+    settings = parts.get("settings.xml")
+    match = _ACTIVE_SHEET.search(settings.small()) if settings else None
+    return unescape(match[1].decode("utf-8", "replace")) if match else ""
+
+
 @dataclass
 class _Sheet:
     name: str
@@ -83,6 +101,7 @@ class _Sheet:
     """The non-blank rows as (row number from 1, repeat count, cells up to the last filled one)."""
     next: int = 1
     """The number of the next row."""
+    layout: SheetLayout = field(default_factory=SheetLayout)
 
     def side_by_side(self) -> int:
         return max(sum(map(bool, cells)) for _, _, cells in self.rows[:SAMPLE_ROWS])
@@ -112,6 +131,11 @@ class _ContentHandler:
         self._cell: Attributes | None = None
         self._text: list[str] = []
         self._in_paragraph = False
+        self._struck_styles: set[str] = set()
+        self._column_styles: list[str] = []
+        self._row_attributes: Attributes = {}
+        self._row_struck: set[int] = set()
+        self._row_links: dict[int, str] = {}
 
     def start(self, name: str, about: Attributes) -> None:
         """Handle a start tag."""
@@ -123,27 +147,39 @@ class _ContentHandler:
             self._cell, self._text = about, []
         elif name == _TABLE + "table-row":
             self._row, self._blank, self._rows = [], 0, _get_count(about, "number-rows-repeated")
+            self._row_attributes, self._row_struck, self._row_links = about, set(), {}
+        elif name == _TABLE + "table-column":
+            count = min(_get_count(about, "number-columns-repeated"), MAX_COLUMNS - len(self._column_styles))
+            self._column_styles += [about.get(_TABLE + "default-cell-style-name", "")] * count
         elif name == _TABLE + "table":
             is_visible = about.get(_TABLE + "style-name") not in self._hidden
             self.sheets.append(_Sheet(about.get(_TABLE + "name", ""), is_visible))
-            self._merged = {}
-        elif name in _EXTERNAL_LINKS:
+            self._merged, self._column_styles = {}, []
+        elif name in _DDE_LINKS:
             raise WorkbookRejectedError("links")
-        elif name == _STYLE + "style":
+        else:
+            self._start_style(name, about)
+
+    def _start_style(self, name: str, about: Attributes) -> None:
+        if name == _STYLE + "style":
             self._style = about.get(_STYLE + "name", "")
         elif name == _STYLE + "table-properties" and about.get(_TABLE + "display") == "false":
             self._hidden.add(self._style)
+        elif about.get(_STYLE + "text-line-through-style", "none") != "none":
+            self._struck_styles.add(self._style)
 
     def _start_in_cell(self, name: str, attributes: Attributes) -> None:
         if name == _TEXT + "p":
             if self._text:
                 self._text.append("\n")
             self._in_paragraph = True
+        elif name == _TEXT + "a":
+            self._row_links[len(self._row) + self._blank] = attributes.get(_LINK_TARGET, "")
         elif name == _TEXT + "s":
             self._text.append(" " * min(_get_count(attributes, "c", _TEXT), 100))
         elif name in {_TEXT + "tab", _TEXT + "line-break"}:
             self._text.append("\t" if name.endswith("tab") else "\n")
-        elif name in _EXTERNAL_LINKS:
+        elif name in _DDE_LINKS:
             raise WorkbookRejectedError("links")
         elif name.startswith((_DRAWING, _TABLE)):
             self._skipped = 1
@@ -172,8 +208,12 @@ class _ContentHandler:
             for column in range(start_column, min(start_column + count, MAX_COLUMNS)):
                 self._add(self._merged.get(column, (0, ""))[1], 1)
             return
-        text = _get_cell_value(attributes, "".join(self._text))
+        text = get_cell_value(attributes, "".join(self._text))
         self._add(text, count)
+        if text and self._struck_styles:
+            self._find_struck_cells(attributes, range(start_column, start_column + count))
+        if (formula := attributes.get(_TABLE + "formula")) and (link := _LINK_FORMULA.search(formula)):
+            self._row_links[start_column] = link[1]
         down, right = (
             _get_count(attributes, "number-rows-spanned"),
             _get_count(attributes, "number-columns-spanned"),
@@ -181,6 +221,18 @@ class _ContentHandler:
         if text and (down > 1 or right > 1):
             for column in range(start_column, min(start_column + right, MAX_COLUMNS)):
                 self._merged[column] = (down, text)
+            if right > 1 and self.sheets:
+                sheet = self.sheets[-1]
+                for line in range(sheet.next, sheet.next + min(down, SAMPLE_ROWS)):
+                    sheet.layout.spans.setdefault(line, (start_column, start_column + right - 1))
+
+    def _find_struck_cells(self, attributes: Attributes, columns: range) -> None:
+        style = attributes.get(_TABLE + "style-name") or self._row_attributes.get(
+            _TABLE + "default-cell-style-name"
+        )
+        for column in columns:
+            if (style or "".join(self._column_styles[column : column + 1])) in self._struck_styles:
+                self._row_struck.add(column)
 
     def _add(self, text: str, count: int) -> None:
         if not text:
@@ -199,6 +251,7 @@ class _ContentHandler:
             if self._filled > MAX_CELLS:
                 raise WorkbookRejectedError("memory")
             sheet.rows.append((sheet.next, self._rows, self._row))
+            self._record_layout(sheet.layout, range(sheet.next, sheet.next + self._rows))
         sheet.next += self._rows
         self._merged = {
             column: (down - self._rows, text)
@@ -206,26 +259,15 @@ class _ContentHandler:
             if down > self._rows
         }
 
+    def _record_layout(self, layout: SheetLayout, lines: range) -> None:
+        if self._row_attributes.get(_TABLE + "visibility", "visible") != "visible":
+            layout.hidden.update(lines)
+        if self._row_struck:
+            layout.struck_cells.update(dict.fromkeys(lines, self._row_struck))
+        for column, target in self._row_links.items():
+            layout.add_links(lines, range(column, column + 1), target)
+
 
 def _get_count(attributes: Attributes, name: str, namespace: str = _TABLE) -> int:
     value = attributes.get(namespace + name, "1")
     return int(value) if value.isdecimal() and 0 < len(value) < 10 else 1
-
-
-def _get_cell_value(attributes: Attributes, text: str) -> str:
-    """Return a cell's value: dates as ISO 8601, and numbers in full even if displayed rounded."""
-    kind = attributes.get(_OFFICE + "value-type")
-    formula = attributes.get(_TABLE + "formula", "")
-    if formula:
-        if "'file:" in formula or "DDE(" in formula:
-            raise WorkbookRejectedError("links")
-        if kind is None and not text:
-            raise WorkbookRejectedError("formulas")
-    if kind == "date":
-        return attributes.get(_OFFICE + "date-value", text).removesuffix("T00:00:00").replace("T", " ")
-    if kind == "float" and not (text.isdecimal() and text.startswith("0")):  # 00012 is a code, not a number.
-        try:
-            return format_cell(float(attributes[_OFFICE + "value"]))
-        except (KeyError, ValueError):
-            return text
-    return text or attributes.get(_OFFICE + "string-value", "")

@@ -1,37 +1,69 @@
-"""The sandbox's output format: a JSON line describing the table, then blocks of rows.
+"""The sandbox's output format: a JSON line describing the table, blocks of rows, and a trailer.
 
 Each block is a JSON line, ``[row numbers, [byte length of each column]]``, followed by the columns. A column
-is its cells joined by U+0000, in UTF-8.
+is its cells joined by U+0000, in UTF-8. The trailer is a JSON object with the layout, the findings that need
+a notice, and the first rows of the other sheets.
 """
 
 from __future__ import annotations
 
 import json
 import sys
-from collections.abc import Sequence
+from collections import defaultdict
+from collections.abc import Iterable, Sequence
 from datetime import date, datetime, time
-from itertools import compress
+from itertools import compress, islice, zip_longest
 from typing import Any
 
+from .ambiguous_cells import Findings, resolve_marks
+from .layout import LayoutReport, SheetLayout
 from .safe_zip import WorkbookRejectedError
 
 ROWS_PER_BLOCK = 5_000
 """The number of rows in a block."""
 SAMPLE_ROWS = 50
 """The number of leading rows that are inspected to choose a sheet."""
+SUMMARY_ROWS = 30
+_SUMMARY_COLUMNS = 64
+_SUMMARY_CELL_LENGTH = 200
 SEPARATOR = "\0"
 
 
 class TableOutput:
     """Writes a table to stdout, within a budget of characters (see `get_character_budget`)."""
 
-    def __init__(self, kind: str, sheet: str, sheets: Sequence[str], room: int) -> None:
-        self.about = {"kind": kind, "sheet": sheet, "sheets": sheets}
+    def __init__(
+        self,
+        kind: str,
+        sheet: str,
+        sheets: Sequence[str],
+        room: int,
+        *,
+        active: str = "",
+        layout: SheetLayout | None = None,
+    ) -> None:
+        self.about = {"kind": kind, "sheet": sheet, "sheets": sheets, "active": active}
         self.room = room
         self.begun = False
+        self._layout = LayoutReport(layout or SheetLayout())
+        self._findings: Findings = defaultdict(list)
+        self._summaries: dict[str, list[list[str]]] = {}
+
+    def add_summary(self, sheet: str, rows: Iterable[Sequence[str]]) -> None:
+        """Record the first of another sheet's non-blank *rows*."""
+        top = [row[:_SUMMARY_COLUMNS] for row in islice(rows, SUMMARY_ROWS)]
+        columns: list[Sequence[str]] = list(zip_longest(*top, fillvalue=""))
+        resolve_marks(range(len(top)), columns, defaultdict(list))
+        self._summaries[sheet] = [
+            [cell[:_SUMMARY_CELL_LENGTH] for cell in row] for row in zip(*columns, strict=True)
+        ]
 
     def block(self, numbers: Sequence[int], columns: Sequence[Sequence[str]]) -> None:
         """Write a block of rows with these row *numbers*, skipping blank rows."""
+        if sum(sum(map(len, column)) for column in columns) > self.room:
+            raise WorkbookRejectedError("memory")
+        columns = list(columns)
+        resolve_marks(numbers, columns, self._findings)
         if not any("" not in column for column in columns):
             filled = [bool(text.strip()) for text in map("".join, zip(*columns, strict=True))]
             if not all(filled):
@@ -40,6 +72,7 @@ class TableOutput:
         if not numbers:
             return
         texts = [self._joined(column) for column in columns]
+        self._layout.add_block(numbers, columns)
         if not self.begun:
             self._line(self.about)
             self.begun = True
@@ -51,12 +84,17 @@ class TableOutput:
         """Finish the table. Raises `WorkbookRejectedError` if no row was written."""
         if not self.begun:
             raise WorkbookRejectedError("empty")
+        layout = self._layout.as_json()
+        if sum(len(target) for _, _, target in layout["links"]) > self.room:
+            raise WorkbookRejectedError("memory")
+        findings = {code: sorted(set(lines)) for code, lines in self._findings.items() if lines}
+        self._line({**layout, "findings": findings, "summaries": self._summaries})
 
     def _joined(self, column: Sequence[str]) -> bytes:
-        self.room -= sum(map(len, column)) + len(column)
+        text = SEPARATOR.join(column)
+        self.room -= len(text) + 1
         if self.room < 0:
             raise WorkbookRejectedError("memory")
-        text = SEPARATOR.join(column)
         # A workbook can contain any character, even the separator.
         if text.count(SEPARATOR) != len(column) - 1:
             text = SEPARATOR.join(cell.replace(SEPARATOR, "\ufffd") for cell in column)

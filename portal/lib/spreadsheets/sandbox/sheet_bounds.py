@@ -18,10 +18,6 @@ _ATTRIBUTE = rb"""\s+[^\s=<>"'/]+\s*=\s*(?:"[^"<]*"|'[^'<]*')"""
 _TAG = re.compile(rb"<(?:[^\s<>/:]+:)?(row|c)((?:" + _ATTRIBUTE + rb")*)\s*/?>")
 _REFERENCE_ATTRIBUTE = re.compile(rb"(?:" + _ATTRIBUTE + rb""")*?\s+r\s*=\s*(?:"([^"]*)"|'([^']*)')""")
 _REFERENCE = re.compile(rb"([A-Za-z]*)([0-9]{1,9})")
-_FORMULA = re.compile(rb"<f[\s/>]")
-_NO_VALUE = re.compile(
-    rb"""<c\b(?![^>]*\st=["']str["'])[^>]*>\s*<f\b(?:[^>]*/>|[^>]*>[^<]*</f>)\s*(?:<v\s*/>|<v>\s*</v>)?\s*</c>"""
-)
 _DDE_FORMULA = re.compile(rb"<f\b[^>]*>[=+@\s]*[\w.]+\|[^<]*!")
 """Matches a DDE formula, ``program|topic!item``, which runs a program."""
 
@@ -37,17 +33,13 @@ class SheetExtent:
         self.closely = closely
         self.rows = self.columns = self.cells = self.inflated = 0
         self.errors = self.counted = False
-        self._formulas = self._without_value = 0
         self._row = self._column = 0
 
     def look(self, text: bytes) -> None:
         """Scan a chunk that ends before a tag. Raises `WorkbookRejectedError` if the sheet is too big."""
         self.inflated += len(text)
-        if b"<f" in text:
-            if _DDE_FORMULA.search(text):
-                raise WorkbookRejectedError("links")
-            self._formulas += len(_FORMULA.findall(text))
-            self._without_value += len(_NO_VALUE.findall(text))
+        if b"<f" in text and _DDE_FORMULA.search(text):
+            raise WorkbookRejectedError("links")
         self.errors = self.errors or b't="e"' in text
         cells = _CELL.findall(text)
         # Tags may have a prefix (<x:c …>), and the fast pattern must account for every <c.
@@ -55,15 +47,13 @@ class SheetExtent:
             self._look_closely(text)
         elif cells:
             letters, digits = zip(*cells, strict=True)
-            self._reach(max(map(int, set(digits))), max(map(_column_number, set(letters))))
+            self._reach(max(map(int, set(digits))), max(map(get_column_number, set(letters))))
             self.cells += len(cells)
         if self.cells > MAX_CELLS:
             raise WorkbookRejectedError("memory")
 
     def finish(self) -> None:
-        """Reject the finished sheet if it is too sparse or its formulas were never calculated."""
-        if self._formulas and self._formulas == self._without_value:
-            raise WorkbookRejectedError("formulas")
+        """Reject the finished sheet if it is too sparse."""
         check_area(self.rows, self.columns, self.cells)
 
     def _look_closely(self, text: bytes) -> None:
@@ -81,7 +71,7 @@ class SheetExtent:
                 continue
             self.cells += 1
             self.counted = self.counted or not reference
-            self._column = _column_number(reference[1]) if reference else self._column + 1
+            self._column = get_column_number(reference[1]) if reference else self._column + 1
             self._reach(int(reference[2]) if reference else self._row, self._column)
 
     def _reach(self, row: int, column: int) -> None:
@@ -92,7 +82,8 @@ class SheetExtent:
             raise WorkbookRejectedError("columns", most=MAX_COLUMNS)
 
 
-def _column_number(letters: bytes) -> int:
+def get_column_number(letters: bytes) -> int:
+    """Return the number of the column named *letters*, counting from 1."""
     number = 0
     for char in letters[:4].upper():
         number = number * 26 + char - 64

@@ -5,37 +5,37 @@ from __future__ import annotations
 import io
 import re
 from array import array
-from collections.abc import Sequence
-from dataclasses import dataclass
-from itertools import islice
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from posixpath import join, normpath, split
-from typing import Any
 
-from .cell_formats import find_padded_styles, preserve_displayed_values
-from .protocol import (
-    ROWS_PER_BLOCK,
-    SAMPLE_ROWS,
-    TableOutput,
-    choose_sheet,
-    format_cell,
-    get_character_budget,
-)
+from .ambiguous_cells import EPOCH_1900, EPOCH_1904
+from .calamine_rows import iter_rows, iter_text_rows, write_rows
+from .cell_formats import CellStyles, preserve_displayed_values, read_styles
+from .number_formats import Formatter
+from .protocol import SAMPLE_ROWS, TableOutput, choose_sheet, get_character_budget
 from .safe_xml import find_elements
 from .safe_zip import MAX_TAG_GAP, WorkbookRejectedError, ZipPart, make_stored_part, repack_zip
 from .sheet_bounds import SheetExtent
+from .xlsx_layout import LayoutScanner
 
 MAX_STRINGS = 2_000_000
 _VALUE = re.compile(rb"<(?:[^\s<>/:]+:)?(?:v|is)>")
+_ROW_START = re.compile(rb"<(?:[^\s<>/:]+:)?row(?=[\s>])")
+_ROW_END = re.compile(rb"</(?:[^\s<>/:]+:)?row>")
+_EMPTY_CELL = re.compile(rb'<(\w+:|)c(?=[^<>]*\sr=")\s[^<>]*(?:/>|>\s*(?:<\1v\s*/>\s*)?</\1c>)')
 _STRING = re.compile(rb"<(?:[^\s<>/:]+:)?si(?=[\s/>])")
 _WORKBOOK_XML = (
     '<workbook xmlns="http://schemas.openxmlformats.org/spreadsheetml/2006/main" '
     'xmlns:r="http://schemas.openxmlformats.org/officeDocument/2006/relationships">'
-    '<workbookPr date1904="{}"/><sheets><sheet name="s" sheetId="1" r:id="r1"/></sheets></workbook>'
+    '<workbookPr date1904="{}"/><sheets>{}</sheets></workbook>'
+)
+_RELATIONSHIPS_XML = (
+    '<Relationships xmlns="http://schemas.openxmlformats.org/package/2006/relationships">{}</Relationships>'
 )
 _RELATIONSHIP_XML = (
-    '<Relationships xmlns="http://schemas.openxmlformats.org/package/2006/relationships">'
-    '<Relationship Id="r1" Type="http://schemas.openxmlformats.org/officeDocument/2006/relationships/{}" '
-    'Target="{}"/></Relationships>'
+    '<Relationship Id="r{}" Type="http://schemas.openxmlformats.org/officeDocument/2006/relationships/{}" '
+    'Target="{}"/>'
 )
 
 
@@ -46,45 +46,86 @@ def read_xlsx(parts: dict[str, ZipPart], wanted: str) -> None:
     """
     if any(name.endswith("vbaproject.bin") or "/macrosheets/" in name for name in parts):
         raise WorkbookRejectedError("macros")
-    if any(name.startswith("xl/externallinks/") for name in parts):
-        raise WorkbookRejectedError("links")
     book = _WorkbookIndex(parts)
-    candidates = [(name, part, width) for name, part in book.sheets if (width := _sample_width(part))]
-    number = choose_sheet([(name, width) for name, _, width in candidates], wanted)
-    name, sheet, _ = candidates[number]
-    extent = _measure_extent(sheet)
-    styles = book.parts["styles"].small() if "styles" in book.parts else b""
-    padded = find_padded_styles(styles)
-    if extent.errors or padded:
-        sheet = make_stored_part(preserve_displayed_values(b"".join(sheet.pieces()), padded))
+    samples = {name: rows for name, path in book.sheets.items() if (rows := _sample_rows(parts[path]))}
+    widths = [(name, max(len(_VALUE.findall(row)) for row in rows)) for name, rows in samples.items()]
+    name = widths[choose_sheet(widths, wanted)][0]
+    epoch = EPOCH_1904 if book.since_1904 else EPOCH_1900
+    styles_xml = book.parts["styles"].small() if "styles" in book.parts else b""
+    styles = read_styles(styles_xml)
+    formatters = styles.get_formatters(epoch)
+    sheet, extent, scanner = _prepare_sheet(parts[book.sheets[name]], styles, formatters)
+    scanner.resolve_links(_get_relationships_part(parts, book.sheets[name]))
+    others = {other: _build_sample_sheet(rows) for other, rows in samples.items() if other != name}
+    sheets = [sheet, *others.values()]
+    shared = {"xl/styles.xml": make_stored_part(styles_xml)} if styles_xml else {}
     strings = book.parts.get("sharedStrings")
     budget = get_character_budget(extent.inflated + (strings.size if strings else 0))
     if strings:
-        _check_strings(strings, sheet, extent.cells, budget)
-    safe_parts = {
-        "_rels/.rels": make_stored_part(
-            _RELATIONSHIP_XML.format("officeDocument", "xl/workbook.xml").encode()
-        ),
-        "xl/workbook.xml": make_stored_part(_WORKBOOK_XML.format(int(book.since_1904)).encode()),
-        "xl/_rels/workbook.xml.rels": make_stored_part(
-            _RELATIONSHIP_XML.format("worksheet", "worksheets/sheet1.xml").encode()
-        ),
-        "xl/worksheets/sheet1.xml": sheet,
-    }
-    if strings:
-        safe_parts["xl/sharedStrings.xml"] = strings
-    if styles:
-        safe_parts["xl/styles.xml"] = make_stored_part(styles)
-    output = TableOutput("xlsx", name, [sheet_name for sheet_name, _, _ in candidates], budget)
-    _write_cells(repack_zip(safe_parts), output)
+        _check_strings(strings, sheets, extent.cells + sum(part.size // 10 for part in sheets[1:]), budget)
+        shared["xl/sharedStrings.xml"] = strings
+    output = TableOutput("xlsx", name, list(samples), budget, active=book.active, layout=scanner.layout)
+
+    import python_calamine as calamine
+
+    package = io.BytesIO(_build_package(sheets, shared, since_1904=book.since_1904))
+    try:
+        with calamine.CalamineWorkbook.from_filelike(package) as workbook:
+            loaded = workbook.get_sheet_by_index(0)
+            write_rows(loaded, iter_rows(loaded), epoch, scanner.layout, output)
+            for index, other in enumerate(others, start=1):
+                with suppress(calamine.CalamineError):  # Damage in another sheet does not affect this one.
+                    output.add_summary(other, iter_text_rows(workbook.get_sheet_by_index(index)))
+    except (calamine.CalamineError, ValueError, OSError) as error:
+        raise WorkbookRejectedError("damaged") from error
     output.finish()
 
 
-def _measure_extent(sheet: ZipPart) -> SheetExtent:
+def _build_package(sheets: Sequence[ZipPart], shared: Mapping[str, ZipPart], *, since_1904: bool) -> bytes:
+    """Build a workbook of only these scanned parts. Links to other files are among those left out."""
+    numbers = range(1, len(sheets) + 1)
+    entries = "".join(f'<sheet name="s{n}" sheetId="{n}" r:id="r{n}"/>' for n in numbers)
+    links = "".join(_RELATIONSHIP_XML.format(n, "worksheet", f"worksheets/sheet{n}.xml") for n in numbers)
+    texts = {
+        "_rels/.rels": _RELATIONSHIPS_XML.format(
+            _RELATIONSHIP_XML.format(1, "officeDocument", "xl/workbook.xml")
+        ),
+        "xl/workbook.xml": _WORKBOOK_XML.format(int(since_1904), entries),
+        "xl/_rels/workbook.xml.rels": _RELATIONSHIPS_XML.format(links),
+    }
+    return repack_zip(
+        {path: make_stored_part(text.encode()) for path, text in texts.items()}
+        | {f"xl/worksheets/sheet{n}.xml": sheet for n, sheet in enumerate(sheets, start=1)}
+        | dict(shared)
+    )
+
+
+def _prepare_sheet(
+    sheet: ZipPart, styles: CellStyles, formatters: Mapping[bytes, Formatter]
+) -> tuple[ZipPart, SheetExtent, LayoutScanner]:
+    """Scan a sheet, and rewrite the cells that python-calamine would misread."""
+    scanner = LayoutScanner(styles, list(formatters))
+    try:
+        extent = _measure_extent(sheet, scanner)
+    except WorkbookRejectedError as error:
+        if error.code not in {"rows", "columns", "sparse", "memory"}:
+            raise
+        # Cells with nothing but a border or a colour do not count.
+        sheet = make_stored_part(_EMPTY_CELL.sub(b"", b"".join(sheet.pieces())))
+        scanner = LayoutScanner(styles, list(formatters))
+        extent = _measure_extent(sheet, scanner)
+    if extent.errors or scanner.needs_rewriting:
+        sheet = make_stored_part(preserve_displayed_values(b"".join(sheet.pieces()), formatters))
+    return sheet, extent, scanner
+
+
+def _measure_extent(sheet: ZipPart, scanner: LayoutScanner | None = None) -> SheetExtent:
     """Measure the sheet. Raises `WorkbookRejectedError` if it is too large."""
     extent = SheetExtent()
     for text in sheet.tags():
         extent.look(text)
+        if scanner:
+            scanner.scan(text)
     if extent.counted:
         extent = SheetExtent(closely=True)
         for text in sheet.tags():
@@ -94,7 +135,7 @@ def _measure_extent(sheet: ZipPart) -> SheetExtent:
 
 
 class _WorkbookIndex:
-    """A workbook's metadata: its visible sheets, in order, and its other parts.
+    """A workbook's metadata: the paths of its visible sheets, the active one, and its other parts.
 
     ``parts`` is keyed by relationship type, because part names differ between programs. ``since_1904`` is set
     if dates use the 1904 epoch of old Macintosh versions.
@@ -107,21 +148,35 @@ class _WorkbookIndex:
             raise WorkbookRejectedError("not-a-workbook")
         links = _read_relationships(parts, path)
         self.parts = {kind: parts[target] for kind, target in links.values() if target in parts}
-        self.sheets: list[tuple[str, ZipPart]] = []
+        self.sheets: dict[str, str] = {}
         self.since_1904 = False
-        for name, attributes in find_elements(parts[path].small(), "workbookPr", "sheet"):
-            if name == "workbookPr":
-                self.since_1904 = attributes.get("date1904") in {"1", "true"}
-            elif attributes.get("state", "visible") == "visible":
+        names, tabs = [], []
+        for name, attributes in find_elements(parts[path].small(), "workbookPr", "workbookView", "sheet"):
+            if name == "workbookPr":  # Newer versions of Excel add a second one, without the attribute.
+                self.since_1904 |= attributes.get("date1904") in {"1", "true"}
+            elif name == "workbookView":
+                tabs.append(attributes.get("activeTab", "0"))
+            else:
+                names.append(attributes.get("name", ""))
                 kind, target = links.get(attributes.get("id", ""), ("", ""))
-                if kind == "worksheet" and target in parts:
-                    self.sheets.append((attributes.get("name", ""), parts[target]))
+                if (
+                    attributes.get("state", "visible") == "visible"
+                    and kind == "worksheet"
+                    and target in parts
+                ):
+                    self.sheets.setdefault(names[-1], target)
+        self.active = next((name for tab, name in enumerate(names) if [str(tab)] == tabs[:1]), "")
+
+
+def _get_relationships_part(parts: dict[str, ZipPart], path: str) -> ZipPart | None:
+    folder, name = split(path)
+    return parts.get(join(folder, "_rels", f"{name}.rels"))
 
 
 def _read_relationships(parts: dict[str, ZipPart], path: str) -> dict[str, tuple[str, str]]:
     """Return a part's relationships by id, each as (type, lowercase target path)."""
-    folder, name = split(path)
-    part = parts.get(join(folder, "_rels", f"{name}.rels"))
+    folder = split(path)[0]
+    part = _get_relationships_part(parts, path)
     if part is None:
         return {}
     return {
@@ -133,18 +188,39 @@ def _read_relationships(parts: dict[str, ZipPart], path: str) -> dict[str, tuple
     }
 
 
-def _sample_width(sheet: ZipPart) -> int:
-    """Return the most filled cells in any of the first non-blank rows, or 0 for a blank sheet."""
-    sample = b""
+def _sample_rows(sheet: ZipPart) -> list[bytes]:
+    """Return the XML of the first non-blank rows, without their end tags."""
+    rows: list[bytes] = []
+    rest = b""
     for text in sheet.tags():
-        if sample or _VALUE.search(text):
-            sample += text
-            if sample.count(b"row>") > SAMPLE_ROWS or len(sample) > MAX_TAG_GAP:
+        *complete, rest = _ROW_END.split(rest + text)
+        rows += filter(_VALUE.search, complete)
+        if len(rows) >= SAMPLE_ROWS or sum(map(len, rows)) > MAX_TAG_GAP:
+            return rows[:SAMPLE_ROWS]
+        if len(rest) > MAX_TAG_GAP:
+            if _VALUE.search(rest):
                 break
-    return max(len(_VALUE.findall(row)) for row in sample.split(b"row>")[:SAMPLE_ROWS])
+            rest = b""
+    return [*rows, rest] if _VALUE.search(rest) else rows
 
 
-def _check_strings(strings: ZipPart, sheet: ZipPart, cells: int, budget: int) -> None:
+def _build_sample_sheet(rows: Sequence[bytes]) -> ZipPart:
+    """Build a sheet from the output of `_sample_rows`. It is blank if the rows exceed the limits."""
+    body = b""
+    for row in rows:
+        if starts := list(_ROW_START.finditer(row)):
+            start = starts[-1]
+            body += b"%s</%s>" % (_EMPTY_CELL.sub(b"", row[start.start() :]), start[0][1:])
+    template = b"<worksheet><sheetData>%s</sheetData></worksheet>"
+    sheet = make_stored_part(template % body)
+    try:
+        _measure_extent(sheet)
+    except WorkbookRejectedError:
+        return make_stored_part(template % b"")
+    return sheet
+
+
+def _check_strings(strings: ZipPart, sheets: Sequence[ZipPart], cells: int, budget: int) -> None:
     """Reject a sheet that would exceed its budget by repeating long shared strings in many cells."""
     lengths = array("L", [0])  # The first item is the XML before the first string.
     for piece in strings.tags():
@@ -156,7 +232,7 @@ def _check_strings(strings: ZipPart, sheet: ZipPart, cells: int, budget: int) ->
     if max(lengths) * cells <= budget:
         return
     total = 0
-    for text in sheet.tags():
+    for text in (text for sheet in sheets for text in sheet.tags()):
         for value in _NUMBER.findall(text):
             index = int(value) + 1 if value and len(value) < 10 else len(lengths)
             total += lengths[index] if index < len(lengths) else 0
@@ -165,79 +241,3 @@ def _check_strings(strings: ZipPart, sheet: ZipPart, cells: int, budget: int) ->
 
 
 _NUMBER = re.compile(rb"<(?:[^\s<>/:]+:)?v(?:\s[^<>]*)?>\s*([0-9]*)")
-
-
-# --- Cells ---
-
-
-@dataclass
-class _MergedRange:
-    """A merged cell range. Rows and columns count from 0, and the bounds are inclusive."""
-
-    top: int
-    left: int
-    bottom: int
-    right: int
-    text: str = ""
-
-
-def _write_cells(data: bytes, output: TableOutput) -> None:
-    import python_calamine as calamine
-
-    try:
-        with calamine.CalamineWorkbook.from_filelike(io.BytesIO(data)) as book:
-            sheet = book.get_sheet_by_index(0)
-            merged = [_MergedRange(*begin, *end) for begin, end in sheet.merged_cell_ranges or ()]
-            merged = _clip_merged_ranges(merged, *(sheet.end or (0, 0)))
-            rows = sheet.iter_rows()
-            first = 0
-            while block := list(islice(rows, ROWS_PER_BLOCK)):
-                columns = _to_text_columns(block)
-                if merged:
-                    merged = _fill_merged_ranges(merged, first, columns)
-                output.block(range(first + 1, first + 1 + len(block)), columns)
-                first += len(block)
-    except (calamine.CalamineError, ValueError, OSError) as error:
-        raise WorkbookRejectedError("damaged") from error
-
-
-def _clip_merged_ranges(merged: list[_MergedRange], last_row: int, last_column: int) -> list[_MergedRange]:
-    """Clip merged ranges to the sheet, and reject them if their total area proves an overlap."""
-    clipped = [
-        _MergedRange(span.top, span.left, min(span.bottom, last_row), min(span.right, last_column))
-        for span in merged
-        if span.top <= last_row and span.left <= last_column
-    ]
-    area = sum((span.bottom - span.top + 1) * (span.right - span.left + 1) for span in clipped)
-    if area > (last_row + 1) * (last_column + 1):
-        raise WorkbookRejectedError("damaged")
-    return sorted(clipped, key=lambda span: span.top)
-
-
-def _fill_merged_ranges(
-    merged: list[_MergedRange], first: int, columns: list[Sequence[str]]
-) -> list[_MergedRange]:
-    """Copy each merged range's text to all its cells. Return the ranges that reach later rows."""
-    count = len(columns[0])
-    remaining = []
-    for span in merged:
-        if span.top < first + count:
-            begin, end = max(span.top - first, 0), min(span.bottom + 1 - first, count)
-            if span.top >= first:
-                span.text = columns[span.left][begin]
-            for index in range(span.left, span.right + 1):
-                column = columns[index] = (
-                    list(columns[index]) if isinstance(columns[index], tuple) else columns[index]
-                )
-                column[begin:end] = [span.text] * (end - begin)  # type: ignore[index]
-        if span.bottom >= first + count:
-            remaining.append(span)
-    return remaining
-
-
-def _to_text_columns(rows: list[list[Any]]) -> list[Sequence[str]]:
-    """Transpose *rows* into columns of text, leaving columns that are already text unchanged."""
-    return [
-        column if set(map(type, column)) == {str} else [format_cell(cell) for cell in column]
-        for column in zip(*rows, strict=True)
-    ]

@@ -1,0 +1,1 @@
+"""Legacy Excel workbooks (.xls)."""
