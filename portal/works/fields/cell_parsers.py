@@ -1,15 +1,15 @@
 """Parse the text of a cell according to its column: dates, kinds, shares, names and so on.
 
 Each parser returns the value, or raises `CellError` with a message that says what is wrong and what to write
-instead. Empty text gives the field's empty value, because members are not expected to know every field.
+instead. Empty text and placeholders such as "N/A" give the field's empty value, because members are not
+expected to know every field.
 """
 
 from __future__ import annotations
 
 import re
 import unicodedata
-from collections.abc import Iterable, Iterator, Mapping
-from datetime import date, timedelta
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from fractions import Fraction
 from typing import Final
 
@@ -17,7 +17,20 @@ from babel.core import Locale
 
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.lib.pdf.text.font_fallback import describe_unprintable_char
-from portal.works.fields.columns import WorkField, load_synonyms, normalize_header
+from portal.lib.tables.values import dates
+from portal.lib.tables.values.numbers import is_scientific_notation, parse_share
+from portal.lib.tables.values.text import (
+    IGNORABLE,
+    clean_text,
+    fold_text,
+    has_formula_guard,
+    is_ditto,
+    is_error_value,
+    is_negation,
+    is_placeholder,
+    strip_formula_guard,
+)
+from portal.works.fields.columns import WorkField, load_synonyms
 from portal.works.fields.identifiers import (
     Identifier,
     IdentifierScheme,
@@ -27,6 +40,7 @@ from portal.works.fields.identifiers import (
 )
 from portal.works.fields.territories import UnknownTerritoryError, parse_territory_list
 from portal.works.fields.work import (
+    CO_OWNER_SEPARATOR,
     CoOwner,
     HolderRole,
     OtherTitle,
@@ -50,8 +64,9 @@ MAX_URL: Final = 1_000
 MAX_MULTI_VALUE: Final = 5_000
 MAX_CO_OWNERS: Final = 50
 MAX_TITLES: Final = 50
-FIRST_YEAR: Final = 1400
-LAST_YEAR: Final = 2100
+MAX_TERRITORY_TEXT: Final = 2_000
+FIRST_YEAR: Final = dates.FIRST_YEAR
+LAST_YEAR: Final = dates.LAST_YEAR
 
 PRINTED_COLUMNS: Final = frozenset({WorkField.title_main, WorkField.title_ja, WorkField.title_en})
 MULTI_VALUE_COLUMNS: Final = frozenset({WorkField.co_owners, WorkField.identifiers, WorkField.other_titles})
@@ -62,7 +77,6 @@ MULTI_VALUE_COLUMNS: Final = frozenset({WorkField.co_owners, WorkField.identifie
 INVISIBLE: Final = re.compile(
     r"[\x00-\x08\x0b\x0c\x0e-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069\ufffe\uffff\ud800-\udfff]"
 )
-_ESCAPED_FORMULA = re.compile(r"'+[=+\-@\t\r＝＋－＠]")
 
 
 # --- Text ---
@@ -70,19 +84,40 @@ _ESCAPED_FORMULA = re.compile(r"'+[=+\-@\t\r＝＋－＠]")
 
 def max_cell_length(column: WorkField) -> int:
     """Return the maximum number of characters in a cell of *column*."""
+    if column in {WorkField.territories, WorkField.origin}:
+        return MAX_TERRITORY_TEXT
     return (
         MAX_MULTI_VALUE if column in MULTI_VALUE_COLUMNS else MAX_URL if column is WorkField.url else MAX_TEXT
     )
 
 
+def needs_cell_checks(characters: str, cells: Sequence[str]) -> bool:
+    """Return True if any of *cells* may hold invisible characters, a formula guard or an error value.
+
+    *characters* holds each character that occurs in the cells.
+    """
+    return bool(
+        INVISIBLE.search(characters)
+        or IGNORABLE.search(characters)
+        or (("'" in characters or "=" in characters) and has_formula_guard(cells))
+        or ("#" in characters and any(is_error_value(cell) for cell in cells if "#" in cell))
+        or (":" in characters and "E" in characters and "Err:" in "".join(cells))
+    )
+
+
 def parse_cell_text(column: WorkField, cell: str) -> str:
     """Validate a cell's text and trim it. Collapse whitespace unless the column is multi-valued."""
-    if _ESCAPED_FORMULA.match(cell):
-        # Undo the escaping that exports add (`portal.works.formats.spreadsheet.escape_formula`).
-        cell = cell[1:]
+    if is_error_value(cell):
+        raise CellError(
+            msg(
+                "This cell shows the spreadsheet error “%(text)s”. Correct the formula or type the value.",
+                text=cell.strip()[:80],
+            )
+        )
+    cell = strip_formula_guard(cell)
     if INVISIBLE.search(cell):
         raise CellError(msg("There are invisible control characters in this cell. Type the text again."))
-    cleaned = cell.strip() if column in MULTI_VALUE_COLUMNS else " ".join(cell.split())
+    cleaned = clean_text(cell, multiline=column in MULTI_VALUE_COLUMNS)
     if len(cleaned) > max_cell_length(column):
         raise CellError(msg("This is longer than %(most)s characters.", most=max_cell_length(column)))
     if (
@@ -96,11 +131,32 @@ def parse_cell_text(column: WorkField, cell: str) -> str:
     return cleaned
 
 
+def _is_blank(given: str) -> bool:
+    """Return True for an empty cell or a placeholder, in a column in which "NA" cannot be Namibia."""
+    return not given.strip() or given in {"NA", "na"} or is_placeholder(given)
+
+
+_URL: Final = re.compile(r"https?://[^\s/?#\"'<>]+[^\s\"'<>]*")
+_URL_WITHOUT_SCHEME: Final = re.compile(
+    r"(?:www(?:\.[a-z0-9-]+){2,}|(?:[a-z0-9-]+\.)+(?:com|net|org|jp|[a-z]{2,}(?=/)))(?:[/?#].*)?",
+    re.IGNORECASE,
+)
+"""A host name that cannot be mistaken for a file name such as ``poster.jpg``."""
+
+
 def parse_work_url(given: str) -> str:
-    """Validate an HTTP or HTTPS URL and return it unchanged."""
-    if given and not re.fullmatch(r"https?://[^\s/?#\"'<>]+[^\s\"'<>]*", given):
+    """Validate an HTTP or HTTPS URL. Add ``https://`` to an address such as ``www.example.com``."""
+    if _URL.fullmatch(given):
+        return given
+    if _is_blank(given):
+        return ""
+    url = unicodedata.normalize("NFKC", given).removeprefix("<").removesuffix(">")
+    url = re.sub(r"(?i)^https?:", lambda scheme: scheme[0].lower(), url)
+    if _URL_WITHOUT_SCHEME.fullmatch(url):
+        url = f"https://{url}"
+    if not _URL.fullmatch(url) or len(url) > MAX_URL:
         raise CellError(msg("“%(text)s” is no web address. It begins with https://.", text=given[:80]))
-    return given
+    return url
 
 
 # --- Choices ---
@@ -115,11 +171,35 @@ _YES_NO: Final = {word: value == "yes" for word, value in load_synonyms("reserve
 _AGREES: Final = {word: value == "yes" for word, value in load_synonyms("agrees").items()}
 
 
+_WORD_WITH_NOTE: Final = re.compile(r"([^(（]+)[(（]([^()（）]+)[)）]")
+
+
+def _find_kind(text: str) -> WorkKind | None:
+    """Look up a word, its singular, or either part of a text such as ``Film (short)`` or アニメ（TV）."""
+    word = fold_text(text)
+    if (
+        kind := _KINDS.get(word)
+        or _KINDS.get(word.removesuffix("s"))
+        or _KINDS.get(word.removesuffix("作品"))
+    ):
+        return kind
+    if (match := _WORD_WITH_NOTE.fullmatch(text)) and (kind := _find_kind(match[1])):
+        return (_find_kind(match[2]) or kind) if kind is WorkKind.other else kind
+    return None
+
+
+def _fold_answer(given: str) -> str:
+    """Fold a yes-or-no answer. Keep the marks that negate or question a word, as in 公開× or "yes?"."""
+    text = given.replace("\ufe0f", "")  # Selects the emoji form of a mark.
+    has_mark = any(char in "?？" or unicodedata.category(char) in {"Sm", "So"} for char in text)
+    return text.strip() if has_mark else fold_text(text)
+
+
 def parse_work_kind(given: str) -> WorkKind:
     """Parse the kind of work. Empty text means ``other``."""
-    if not given:
+    if _is_blank(given):
         return WorkKind.other
-    parsed = _KINDS.get(normalize_header(given))
+    parsed = _find_kind(given)
     if parsed is None:
         raise CellError(
             msg(
@@ -131,10 +211,10 @@ def parse_work_kind(given: str) -> WorkKind:
 
 
 def parse_listing(given: str) -> WorkListing | None:
-    """Parse the consent that specifies where a work may be listed."""
+    """Parse the consent that specifies where a work may be listed. A placeholder is an error."""
     if not given:
         return None
-    parsed = _LISTINGS.get(normalize_header(given))
+    parsed = _LISTINGS.get(_fold_answer(given))
     if parsed is None:
         raise CellError(
             msg("“%(text)s” is not understood. Write public, addressee, or withheld.", text=given)
@@ -144,9 +224,9 @@ def parse_listing(given: str) -> WorkListing | None:
 
 def parse_holder_role(given: str) -> HolderRole | None:
     """Parse the capacity in which the member represents the work."""
-    if not given:
+    if _is_blank(given):
         return None
-    parsed = _ROLES.get(normalize_header(given))
+    parsed = _ROLES.get(fold_text(given))
     if parsed is None:
         raise CellError(
             msg(
@@ -159,7 +239,9 @@ def parse_holder_role(given: str) -> HolderRole | None:
 
 def parse_rights(given: str) -> tuple[WorkRight, ...]:
     """Parse the rights that the member holds, in enum order. An empty tuple means all rights."""
-    parts = [normalize_header(part) for part in re.split(r"[|;,、，；\n/・]", given) if part.strip()]
+    if _is_blank(given) and not is_negation(given):
+        return ()
+    parts = [fold_text(part) for part in re.split(r"[|;,、，；\n/・]", given) if part.strip()]
     if any(part in _ALL_RIGHTS for part in parts):
         return ()
     parsed = {_RIGHTS.get(part) for part in parts}
@@ -176,92 +258,48 @@ def parse_rights(given: str) -> tuple[WorkRight, ...]:
 
 def parse_reserved(given: str) -> bool | None:
     """Parse whether text and data mining is reserved."""
-    if not given:
-        return None
-    parsed = _YES_NO.get(normalize_header(given))
-    if parsed is None:
+    parsed = _YES_NO.get(_fold_answer(given))
+    if parsed is None and not _is_blank(given):
         raise CellError(msg("“%(text)s” is not understood. Write yes or no.", text=given[:80]))
     return parsed
 
 
 # --- Numbers and dates ---
 
-_ERAS: Final = {
-    "明治": 1867,
-    "大正": 1911,
-    "昭和": 1925,
-    "平成": 1988,
-    "令和": 2018,
-    "m": 1867,
-    "t": 1911,
-    "s": 1925,
-    "h": 1988,
-    "r": 2018,
-}
-_DATE = re.compile(
-    r"(?P<y>[0-9]{4})(?:年|[-‐/.])?(?:\s*(?P<m>[0-9]{1,2})(?:月|[-‐/.])?(?:\s*(?P<d>[0-9]{1,2})日?)?)?"
-    r"(?:[ t][0-9:.z+]+)?"
-)
-_ERA_DATE = re.compile(
-    r"(?P<era>明治|大正|昭和|平成|令和|[mtshr])\.?\s*(?P<y>[0-9]{1,2}|元)(?:年|[-‐/.])?"
-    r"(?:\s*(?P<m>[0-9]{1,2})(?:月|[-‐/.])?(?:\s*(?P<d>[0-9]{1,2})日?)?)?"
-)
-_SERIAL = re.compile(r"[2-7][0-9]{4}")
-_DAY_ZERO: Final = date(1899, 12, 30)
 
+def parse_partial_date(
+    given: str, order: dates.DateOrder | None = None, *, serials: bool | None = None, end: bool = False
+) -> str:
+    """Parse a full or partial date into ISO 8601. See `dates.parse_date` for the forms and the options.
 
-def parse_partial_date(given: str) -> str:
-    """Parse a full or partial date into ISO 8601, converting Japanese era years to Gregorian.
-
-    Five digits are read as a spreadsheet serial date: days since 1899-12-30.
+    Words for "no end", such as 無期限 or 9999-12-31, give an empty date.
     """
-    if not given:
-        return ""
-    normal = unicodedata.normalize("NFKC", given).casefold().strip()
-    if _SERIAL.fullmatch(normal):
-        return (_DAY_ZERO + timedelta(days=int(normal))).isoformat()
-    if match := _ERA_DATE.fullmatch(normal):
-        year = _ERAS[match["era"]] + (1 if match["y"] == "元" else int(match["y"]))
-    elif match := _DATE.fullmatch(normal):
-        year = int(match["y"])
-    else:
-        raise CellError(msg("“%(text)s” is not a date. Write 2012, 2012-04-13 or 平成24年.", text=given[:80]))
-    month, day_of_month = int(match["m"] or 0), int(match["d"] or 0)
-    if not _is_valid_date(year, month, day_of_month, has_month=bool(match["m"])):
-        raise CellError(msg("“%(text)s” is no possible date.", text=given[:80]))
-    return (
-        f"{year:04d}" + (f"-{month:02d}" if month else "") + (f"-{day_of_month:02d}" if day_of_month else "")
-    )
-
-
-def _is_valid_date(year: int, month: int, day_of_month: int, *, has_month: bool) -> bool:
-    if not FIRST_YEAR <= year <= LAST_YEAR or month > 12 or (has_month and not month):
-        return False
-    if not day_of_month:
-        return True
     try:
-        date(year, month, day_of_month)
-    except ValueError:
-        return False
-    return True
+        return dates.parse_date(given, order, serials=serials, end=end) if given else ""
+    except dates.DateError as error:
+        if _is_blank(given) or dates.is_null_date(given) or dates.is_open_ended(given):
+            return ""
+        raise CellError(_describe_date_error(error, given[:80])) from error
 
 
-_FRACTION = re.compile(r"([0-9]{1,6})\s*/\s*([0-9]{1,6})")
-_PERCENT = re.compile(r"([0-9]{1,3}(?:\.[0-9]{1,6})?|\.[0-9]{1,6})\s*(%?)")
+def _describe_date_error(error: dates.DateError, text: str) -> LazyMessage:
+    if isinstance(error, dates.AmbiguousDateError):
+        return msg(
+            "The order of day and month in “%(text)s” is unclear. Write the year first, as in 2012-04-13.",
+            text=text,
+        )
+    if isinstance(error, dates.ImpossibleDateError):
+        return msg("“%(text)s” is no possible date.", text=text)
+    return msg("“%(text)s” is not a date. Write 2012, 2012-04-13 or 平成24年.", text=text)
 
 
-def parse_ownership_share(given: str) -> Fraction | None:
-    """Parse a share as a fraction of 1: ``50%``, ``50``, ``1/3`` or ``0.5`` (a spreadsheet's 50%)."""
-    if not given.strip():
-        return None
-    normal = unicodedata.normalize("NFKC", given).strip().removesuffix("パーセント").strip()
-    parsed = None
-    if (fraction := _FRACTION.fullmatch(normal)) and int(fraction[2]):
-        parsed = Fraction(int(fraction[1]), int(fraction[2]))
-    elif number := _PERCENT.fullmatch(normal):
-        value = Fraction(number[1])
-        parsed = value if value <= 1 and not number[2] else value / 100
-    if parsed is None or not 0 < parsed <= 1:
+def parse_ownership_share(given: str, *, percent: bool = False) -> Fraction | None:
+    """Parse a share as a fraction of 1: ``50%``, ``50``, ``1/3`` or ``0.5`` (a spreadsheet's 50%).
+
+    If *percent* is true, the column holds percentages, so ``0.5`` is 0.5%.
+    """
+    parsed = parse_share(given, percent=percent)
+    if parsed is None and not _is_blank(given):
         raise CellError(msg("“%(text)s” is no share. Write 50%% or 1/3.", text=given[:80]))
     return parsed
 
@@ -278,7 +316,7 @@ _NAME_SEPARATOR = re.compile(r"(?<!\\)[|;；]|\n")
 def _split_entries(cell: str, separator: re.Pattern[str]) -> Iterator[str]:
     """Split a cell into entries. A backslash escapes a separator, as in `work.escape_cell_entries`."""
     for part in separator.split(cell):
-        if entry := _SPACES.sub(" ", re.sub(r"\\([|;；])", r"\1", part)).strip():
+        if entry := _SPACES.sub(" ", re.sub(r"\\([|;；、，／/])", r"\1", part)).strip():
             yield entry
 
 
@@ -288,15 +326,23 @@ def _split_annotations(entry: str) -> tuple[str, list[str]]:
     if match is None:
         return entry, []
     return match["text"], [
-        annotation.strip() for annotation in re.split(r"[,、，]", match["about"]) if annotation.strip()
+        annotation.strip()
+        for annotation in re.split(r"[、，]|(?<![0-9]),|,(?![0-9])", match["about"])
+        if annotation.strip()
     ]
 
 
 def parse_co_owners(given: str) -> tuple[CoOwner, ...]:
     """Parse co-owner names, each with an optional share and agreement in square brackets.
 
-    Commas are not separators: "Example Co., Ltd." is one name.
+    Commas are not separators: "Example Co., Ltd." is one name. 、 and slashes are, unless the cell uses "|".
     """
+    if _is_blank(given):
+        return ()
+    if is_ditto(given):
+        raise CellError(msg("“%(text)s” refers to another row. Write the names in full.", text=given))
+    if "|" not in given:
+        given = CO_OWNER_SEPARATOR.sub(lambda match: "\n" if match["separator"] else match[0], given)
     by_name: dict[str, CoOwner] = {}
     for entry in _split_entries(given, _NAME_SEPARATOR):
         owner = _parse_co_owner(entry)
@@ -314,12 +360,9 @@ def _parse_co_owner(entry: str) -> CoOwner:
     name, annotations = _split_annotations(entry)
     part, agrees = None, None
     for word in annotations:
-        if normalize_header(word) in _AGREES:
-            agrees = _AGREES[normalize_header(word)]
-            continue
-        try:
-            part = parse_ownership_share(word)
-        except CellError:
+        if fold_text(word) in _AGREES:
+            agrees = _AGREES[fold_text(word)]
+        elif (part := parse_share(word)) is None:
             return CoOwner(entry)
     return CoOwner(name, part, agrees) if annotations else CoOwner(entry)
 
@@ -338,6 +381,9 @@ def parse_other_titles(given: str) -> tuple[OtherTitle, ...]:
 
     Semicolons are not separators: STEINS;GATE is one title.
     """
+    # An English word such as "Unknown" or "Blank" may well be a title.
+    if is_placeholder(given) and (is_negation(given) or not (given.isascii() and given.isalpha())):
+        return ()
     titles = dict.fromkeys(_parse_other_title(entry) for entry in _split_entries(given, _TITLE_SEPARATOR))
     if len(titles) > MAX_TITLES:
         raise CellError(msg("There are more than %(most)s titles.", most=MAX_TITLES))
@@ -351,8 +397,8 @@ def _parse_other_title(entry: str) -> OtherTitle:
     title, annotations = _split_annotations(entry)
     type_, language = None, ""
     for word in annotations:
-        if normalize_header(word) in _TITLE_TYPES:
-            type_ = _TITLE_TYPES[normalize_header(word)]
+        if fold_text(word) in _TITLE_TYPES:
+            type_ = _TITLE_TYPES[fold_text(word)]
         elif _is_language(word) and not language:
             language = word
         else:
@@ -376,10 +422,16 @@ def parse_territories(given: str) -> tuple[str, ...]:
 def parse_identifiers(column: WorkField, given: str) -> tuple[Identifier, ...]:
     """Parse the identifiers in a cell of a single scheme's column or the mixed identifiers column."""
     scheme = _SCHEMES.get(column)
+    if not given.isdecimal():
+        if not given[-2:].isdecimal() and _is_blank(given):
+            return ()
+        given = given.removeprefix("'")  # Typed to keep the number as text.
     parts = (_PARTS if scheme in _WITH_COMMAS else _ALL_PARTS).split(given)
+    if len(parts) > 1 and is_scientific_notation(given):
+        parts = [given]  # With a decimal comma.
     try:
         parsed = [
-            parse_prefixed_identifier(part) if scheme is None else parse_identifier(scheme, part)
+            parse_prefixed_identifier(part) if scheme is None else _parse_number(scheme, part)
             for part in parts
             if part and not part.isspace()
         ]
@@ -388,6 +440,21 @@ def parse_identifiers(column: WorkField, given: str) -> tuple[Identifier, ...]:
     return dedupe_identifiers(parsed)
 
 
+def _parse_number(scheme: IdentifierScheme, text: str) -> Identifier:
+    """Parse an identifier. Restore leading zeros that a spreadsheet dropped, if the check digit agrees."""
+    try:
+        return parse_identifier(scheme, text)
+    except InvalidIdentifierError as error:
+        length = _PADDED_LENGTHS.get(scheme, 0)
+        if not text.isdecimal() or text.startswith("0") or not 0 < length - len(text) <= 2:
+            raise
+        try:
+            return parse_identifier(scheme, text.zfill(length))
+        except InvalidIdentifierError:
+            raise error from None
+
+
+_PADDED_LENGTHS: Final = {IdentifierScheme.gtin: 12, IdentifierScheme.issn: 8, IdentifierScheme.isbn: 10}
 _SCHEMES: Final = {WorkField(scheme.value): scheme for scheme in IdentifierScheme}
 _PARTS = re.compile(r"[|;\n；、，]|,(?=\s)|\s/\s")
 _ALL_PARTS = re.compile(r"[|;\n；、，,]|\s/\s")

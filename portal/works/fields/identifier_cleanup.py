@@ -28,6 +28,7 @@ def extract_identifier(scheme: str, text: str) -> str:
         return _DOI_URL.sub("", text)  # A DOI can contain brackets or any other character.
     if scheme in _URL_PREFIXES and (address := _URL_PREFIXES[scheme].match(text)):
         return re.split(r"-00$|[/?#]", text[address.end() :], maxsplit=1)[0]
+    text = text.replace("ー", "-") if re.search(r"[0-9A-Z]ー[0-9A-Z]", text) else text  # Typed for a hyphen.
     if scheme == "isbn":
         text = _BOOK_CODE.sub("", text)
     if text.endswith(".0") and text[:-2].isdecimal():

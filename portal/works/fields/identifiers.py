@@ -25,6 +25,7 @@ from stdnum.exceptions import InvalidChecksum, InvalidLength, ValidationError
 from stdnum.iso7064 import mod_37_36
 
 from portal.core.i18n.messages import LazyMessage, msg
+from portal.lib.tables.values.numbers import is_scientific_notation
 from portal.works.fields import identifier_fast_path
 from portal.works.fields.identifier_cleanup import detect_scheme, extract_identifier
 
@@ -177,15 +178,11 @@ def _try_fast_path(scheme: IdentifierScheme, text: str) -> Identifier | None:
     return Identifier(scheme, *parsed) if parsed else None
 
 
-_SCIENTIFIC_NOTATION: Final = re.compile(r"[0-9](?:\.[0-9]+)?E\+?[0-9]{1,2}", re.IGNORECASE)
-"""A long number that a spreadsheet has turned into scientific notation: 9.78409E+12."""
-
-
 def parse_identifier_slow(scheme: IdentifierScheme, plain: str) -> Identifier:
     """Parse the output of `extract_identifier` in any format. This slow path is authoritative."""
     if len(plain) > 300:
         raise _format_error(scheme, plain[:40] + "…")
-    if _SCIENTIFIC_NOTATION.fullmatch(plain):
+    if is_scientific_notation(plain):
         raise InvalidIdentifierError(
             msg(
                 "A spreadsheet has shortened this number to “%(text)s”. "
@@ -230,7 +227,7 @@ def parse_prefixed_identifier(text: str) -> Identifier:
 
 
 def _compact(text: str) -> str:
-    return re.sub(r"[\s.\-‐‑‒–—−/]", "", text).upper()  # Users type every kind of dash.
+    return re.sub(r"[\s.\-‐‑‒–—―−/]", "", text).upper()  # Users type every kind of dash.
 
 
 def _format_error(scheme: IdentifierScheme, text: str) -> InvalidIdentifierError:

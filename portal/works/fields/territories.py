@@ -3,25 +3,46 @@
 from __future__ import annotations
 
 import re
+import unicodedata
 from collections.abc import Iterable
-from functools import cache
 from typing import Final
 
-from babel.core import Locale, get_global
-
 from portal.core.i18n.dates import get_babel_locale
-from portal.works.fields.columns import load_synonyms, normalize_header
+from portal.lib.tables.values.countries import find_country, find_successors
+from portal.lib.tables.values.countries import get_country_codes as get_country_codes  # noqa: PLC0414
+from portal.lib.tables.values.regions import find_region
+from portal.lib.tables.values.text import fold_text, is_placeholder
+from portal.works.fields.columns import load_synonyms
 
 WORLD: Final = "001"
 """The UN M.49 code for the whole world, as used by CLDR."""
 
-# CLDR territories that are not ISO 3166-1 countries: reserved codes, unions, subregions and pseudo-codes.
-_NON_COUNTRIES: Final = frozenset(
-    {"AC", "CP", "CQ", "DG", "EA", "EU", "EZ", "IC", "QO", "TA", "UN", "XA", "XB", "ZZ"}
-)
 MAX_TERRITORIES: Final = 250
-_SEPARATORS: Final = re.compile(r"[|;,\n；，、]")
-_AMBIGUOUS_SEPARATORS: Final = re.compile(r"[/・＋+&\s]+|\band\b|及び|および")
+_MAX_EXCEPTIONS: Final = 50
+"""A list that lacks at most this many countries is written as "worldwide except …"."""
+
+_WORLD_NAMES: Final = frozenset(load_synonyms("territories"))
+_OUTSIDE_JAPAN: Final = frozenset({"海外", "国外", "日本国外"})
+_SEPARATORS: Final = re.compile(r"[|;\n、]")
+_AMBIGUOUS_SEPARATORS: Final = (
+    re.compile(r"[/・+&]|\band\b|及び|および|と", re.IGNORECASE),
+    re.compile(r"\s+"),
+)
+_QUALIFIER: Final = re.compile(
+    r"^only\s|(?:\sonly|\(only\)|のみ|限定|全域|全土|地域|諸国|各国)$", re.IGNORECASE
+)
+_EXCEPT: Final = (
+    r"(?:\b(?:except(?: for)?|excluding|excl|exc|ex|without|minus|but not|other than|outside(?: of)?)\b[.:-]?"
+    r"|除く:?)"
+)
+_BRACKETED_EXCEPTION: Final = re.compile(
+    rf"(?<![^|;\n、,])(?P<area>[^|;\n、,()]+)\(\s*(?:{_EXCEPT}(?P<after>[^()]+)|(?P<before>[^()]+?)(?:[をは]?除く|以外))\)",
+    re.IGNORECASE,
+)
+_EXCEPTIONS: Final = (
+    re.compile(r"(?P<excluded>.+?)(?:[をは]除く|以外の?)(?P<area>.*)", re.DOTALL),
+    re.compile(rf"(?P<area>.+?){_EXCEPT}(?P<excluded>.+)", re.IGNORECASE | re.DOTALL),
+)
 
 
 class UnknownTerritoryError(ValueError):
@@ -32,35 +53,25 @@ class UnknownTerritoryError(ValueError):
         self.text = text
 
 
-@cache
-def get_country_codes() -> frozenset[str]:
-    """Return all country codes (ISO 3166-1 alpha-2, plus XK)."""
-    return frozenset(
-        code for code in map(str, Locale("en").territories) if len(code) == 2 and code not in _NON_COUNTRIES
-    )
-
-
-@cache
-def _load_territory_lookup() -> dict[str, str]:
-    """Map normalized English and Japanese names and two- and three-letter codes to territory codes."""
-    lookup = {}
-    # Include the names used in exports and pages.
-    for locale in (Locale("en"), get_babel_locale("en"), get_babel_locale("ja")):
-        for code, name in locale.territories.items():
-            if code in get_country_codes():
-                lookup[normalize_header(name)] = lookup[normalize_header(name.replace("&", "and"))] = code
-                lookup.setdefault(normalize_header(re.sub(r"\(.*?\)", "", name)), code)
-    for alias, targets in get_global("territory_aliases").items():
-        if len(alias) == 3 and alias.isalpha() and targets[0] in get_country_codes():
-            lookup.setdefault(normalize_header(alias), targets[0])
-    lookup |= {normalize_header(code): code for code in get_country_codes()}
-    return lookup | dict(load_synonyms("territories"))
-
-
 def parse_territory_list(text: str) -> tuple[str, ...]:
-    """Return the sorted codes in a cell, or only `WORLD` if present. Raise `UnknownTerritoryError`."""
-    parsed = {code for part in _SEPARATORS.split(text) if part.strip() for code in _parse_part(part)}
-    return normalize_territories(parsed)
+    """Return the sorted codes in a cell, or only `WORLD` if present. Raise `UnknownTerritoryError`.
+
+    Regions, divided countries and exceptions ("worldwide except Japan") are expanded into countries.
+    """
+    if is_placeholder(text):
+        return ()
+    normal = unicodedata.normalize("NFKC", text)
+    codes: set[str] = set()
+    for match in _BRACKETED_EXCEPTION.finditer(normal):
+        codes |= _subtract(match["area"], match["after"] or match["before"], match[0])
+    rest = _BRACKETED_EXCEPTION.sub("|", normal)
+    for pattern in _EXCEPTIONS:
+        if exception := pattern.fullmatch(rest):
+            codes |= _subtract(exception["area"].strip() or "world", exception["excluded"], rest)
+            break
+    else:
+        codes |= _parse_list(rest)
+    return normalize_territories(codes)
 
 
 def normalize_territories(found: Iterable[str]) -> tuple[str, ...]:
@@ -69,21 +80,69 @@ def normalize_territories(found: Iterable[str]) -> tuple[str, ...]:
     return (WORLD,) if WORLD in unique else tuple(sorted(unique))
 
 
-def _parse_part(part: str) -> set[str]:
-    """Parse one name, or several separated by characters that also occur in names (・, &, spaces)."""
-    whole = _load_territory_lookup().get(normalize_header(part))
-    if whole is not None:
-        return {whole}
-    pieces = [piece for piece in _AMBIGUOUS_SEPARATORS.split(part) if piece.strip()]
-    code_by_piece = {piece: _load_territory_lookup().get(normalize_header(piece)) for piece in pieces}
-    if len(pieces) < 2 or None in code_by_piece.values():
-        raise UnknownTerritoryError(part.strip())
-    return {code for code in code_by_piece.values() if code is not None}
+def _subtract(area: str, excluded: str, whole: str) -> set[str]:
+    """Return the countries of *area* without *excluded*."""
+    codes = _parse_list(area)
+    if WORLD in codes:
+        codes = set(get_country_codes())
+    removed = _parse_list(excluded)
+    # In "Asia except Japan, France", France is more likely an addition than an exception.
+    if not removed or not removed < codes:
+        raise UnknownTerritoryError(whole.strip())
+    return codes - removed
+
+
+def _parse_list(text: str) -> set[str]:
+    codes: set[str] = set()
+    for group in _SEPARATORS.split(text):
+        parts = [part.strip() for part in group.split(",") if part.strip()]
+        while parts:
+            part = parts.pop(0)
+            # A comma can be part of a name: "Korea, Republic of".
+            if parts and not _find_area(parts[0]) and (code := find_country(f"{part}, {parts[0]}")):
+                codes.add(code)
+                del parts[0]
+            elif found := _parse_part(part):
+                codes |= found
+            else:
+                raise UnknownTerritoryError(part)
+    return codes
+
+
+def _parse_part(part: str, level: int = 0) -> frozenset[str]:
+    """Parse one name, or several separated by characters that also occur in names (・, &, spaces).
+
+    Return an empty set if any is unknown.
+    """
+    if (found := _find_area(part)) or level == len(_AMBIGUOUS_SEPARATORS):
+        return found
+    pieces = [piece for piece in _AMBIGUOUS_SEPARATORS[level].split(part) if piece.strip()]
+    areas = [_parse_part(piece, level + 1) for piece in pieces]
+    # Words are not a list if they include "world", as in "All Asia".
+    if not all(areas) or (level and any(WORLD in area for area in areas)):
+        return frozenset()
+    return frozenset().union(*areas)
+
+
+def _find_area(text: str) -> frozenset[str]:
+    name = _QUALIFIER.sub("", text.strip())
+    if fold_text(text) in _WORLD_NAMES or fold_text(name) in _WORLD_NAMES:
+        return frozenset({WORLD})
+    if name in _OUTSIDE_JAPAN:
+        return get_country_codes() - {"JP"}
+    if code := find_country(text) or find_country(name):
+        return frozenset({code})
+    return find_region(name) or find_successors(name)
 
 
 def format_territories(found: Iterable[str]) -> str:
     """Format codes for exports and forms. `parse_territory_list` reads the result back."""
-    return " | ".join("worldwide" if code == WORLD else code for code in found)
+    codes = list(found)
+    if len(codes) >= len(get_country_codes()) - _MAX_EXCEPTIONS and (
+        missing := get_country_codes().difference(codes)
+    ):
+        return "worldwide except " + " | ".join(sorted(missing))
+    return " | ".join("worldwide" if code == WORLD else code for code in codes)
 
 
 def get_territory_name(code: str, language: str) -> str:

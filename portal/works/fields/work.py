@@ -151,9 +151,24 @@ class CoOwner:
         return f"{self.name} [{', '.join(annotations)}]" if annotations else self.name
 
 
+CO_OWNER_SEPARATOR: Final = re.compile(
+    r"[(（\[［【「『“][^)）\]］】」』”\n]{0,200}[)）\]］】」』”]"
+    r"|(?<!\\)(?P<separator>、|(?<![!-~Ａ-ｚ])[／/，]|[／/，](?![!-~Ａ-ｚ]))(?!\s*(?i:ltd|inc|llc)\b)"
+)
+"""Matches 、 or a slash between names as ``separator``, but not in brackets, in "A/S" or before "Ltd."."""
+
+
 def escape_cell_entries(some: Iterable[OtherTitle | CoOwner]) -> list[str]:
-    """Format titles or co-owners for a cell, escaping the separators ``|`` and ``;``."""
-    return [re.sub(r"([|;；])", r"\\\1", str(entry)) for entry in some]
+    """Format titles or co-owners for a cell, escaping the characters that would split them."""
+    entries = []
+    for entry in some:
+        text = re.sub(r"([|;；])", r"\\\1", str(entry))
+        if isinstance(entry, CoOwner):
+            text = CO_OWNER_SEPARATOR.sub(
+                lambda match: f"\\{match[0]}" if match["separator"] else match[0], text
+            )
+        entries.append(text)
+    return entries
 
 
 def format_share(share: Fraction) -> str:

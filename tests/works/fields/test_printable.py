@@ -7,7 +7,7 @@ from portal.works.formats import spreadsheet
 
 
 @pytest.mark.parametrize(
-    ("title", "code"), [("Rocket 𠀀", "U+20000"), ("zero\u200bwidth", "U+200B"), ("\u120d", "U+120D")]
+    ("title", "code"), [("Rocket 𠀀", "U+20000"), ("private\ue000use", "U+E000"), ("\u120d", "U+120D")]
 )
 def test_a_title_that_no_typeface_has(title, code):
     read = spreadsheet.read_works_file(f"title,kind,year\n{title},tv,2001\n髙橋の森,tv,2002\n".encode())

@@ -44,7 +44,7 @@ def test_what_people_write(text, found):
     assert parse_territory_list(text) == found
 
 
-@pytest.mark.parametrize("text", ["Atlantis", "Japan, Atlantis", "JP-Atlantis", "EU", "ZZ", "日本と雲の国"])
+@pytest.mark.parametrize("text", ["Atlantis", "Japan, Atlantis", "JP-Atlantis", "UN", "ZZ", "日本と雲の国"])
 def test_what_is_no_country_is_refused_by_name(text):
     with pytest.raises(UnknownTerritoryError) as refused:
         parse_territory_list(text)

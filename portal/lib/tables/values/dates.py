@@ -66,6 +66,8 @@ _MONTH_AND_DAY: Final = (
 )
 _YEAR_FIRST: Final = re.compile(rf"(?:(?P<y>[0-9]{{4}})|{_ERA}){_MONTH_AND_DAY}")
 _THREE_NUMBERS: Final = re.compile(r"([0-9]{1,2}) ?([-/.]) ?([0-9]{1,2}) ?\2 ?([0-9]{4}|[0-9]{2})")
+_PLAIN_DATE: Final = re.compile(r"([0-9]{4})[-/]([0-9]{1,2})[-/](0?[1-9]|[1-3][0-9])")
+_YEAR_AND_MONTH: Final = re.compile(r"[0-9]{4}[-/年][0-9]")
 _MONTH_YEAR: Final = re.compile(r"([0-9]{1,2}) ?[-/.] ?([0-9]{4})")
 _SHORT_MONTH_YEAR: Final = re.compile(r"(?:([0-9]{1,2})[-/ ])?([^\W\d]+)\.?(?:[-/]|(?(1) | ?'))([0-9]{2})")
 _SERIAL: Final = re.compile(r"([0-9]{5})(?:\.[0-9]+)?")
@@ -85,8 +87,9 @@ _PREFIX: Final = re.compile(
     r"^(?:西暦|©|℗|circa|ca?\.?|spring|summer|autumn|fall|winter|early|mid|late|q[1-4]|fy)[ -]?"
 )
 _SUFFIX: Final = re.compile(
-    r"(?: ?(?:度|[春夏秋冬][季期号]?|[上中下初]旬|[上下]半?期|頃|ごろ|末日?|号|初版|発売|発行|刊行?|公開|放送|配信|開始|予定"
-    r"|から|より|まで|spring|summer|autumn|fall|winter|-?q[1-4]|\?))+$"
+    r"(?: ?(?:度|[春夏秋冬][季期号]?|[上中下初]旬|[上下]半?期|頃|ごろ|末日?|号|初版"
+    r"|発売|発行|刊行?|公開|放送|配信|開始"
+    r"|予定|から|より|まで|spring|summer|autumn|fall|winter|-?q[1-4]|\?))+$"
 )
 _RANGE: Final = re.compile(r" ?~ ?| (?:-|to) |から|(?<=[年月日])-|(?<=[0-9]{4})-(?=[0-9]{4}|present|$)")
 _OPEN_END: Final = re.compile(
@@ -116,6 +119,8 @@ def parse_date(
     """
     if len(text) > 100:
         raise DateError(text)
+    if match := _PLAIN_DATE.fullmatch(text):
+        return _format_date(int(match[1]), int(match[2]), int(match[3]))
     normal = _normalize(text)
     limit = SHORT_YEAR_LIMIT + 50 * end
     if match := _SERIAL.fullmatch(normal):
@@ -144,21 +149,17 @@ def is_null_date(text: str) -> bool:
 
 def infer_date_style(texts: Iterable[str]) -> DateStyle:
     """Infer the order of day and month, and the meaning of five digits, from all the values of a column."""
-    possible = set(DateOrder)
-    ambiguous, short_year = "", ""
-    offered: set[DateOrder] = set()
-    years = serials = 0
-    for text in dict.fromkeys(texts):
-        if not text or len(text) > 100 or (text[4:5] == "-" and text[:4].isdecimal()):
-            continue
-        normal = _RANGE.split(_normalize(text))[0]
-        if match := _SERIAL.fullmatch(normal):
-            serials += not _resembles_year(int(match[1]))
-        elif re.fullmatch("[0-9]{4}年?", normal):
-            years += 1
-        elif match := _THREE_NUMBERS.fullmatch(normal):
-            if not (readings := _list_readings(match, SHORT_YEAR_LIMIT)):
-                continue
+    normal_by_text = {
+        text: _RANGE.split(_normalize(text))[0]
+        for text in dict.fromkeys(texts)
+        if len(text) <= 100 and not _YEAR_AND_MONTH.match(text)
+    }
+    possible, offered = set(DateOrder), set[DateOrder]()
+    ambiguous = short_year = ""
+    for text, normal in normal_by_text.items():
+        if (match := _THREE_NUMBERS.fullmatch(normal)) and (
+            readings := _list_readings(match, SHORT_YEAR_LIMIT)
+        ):
             possible &= readings.keys()
             if len(set(readings.values())) > 1:
                 ambiguous = ambiguous or text
@@ -167,11 +168,24 @@ def infer_date_style(texts: Iterable[str]) -> DateStyle:
                 short_year = short_year or text
         elif (match := _SHORT_MONTH_YEAR.fullmatch(normal)) and match[2] in _load_month_names():
             short_year = short_year or text
-    has_serials = True if serials > years else False if years > serials else None
+    serials = _holds_serials(normal_by_text.values())
     if len(possible) == 1:
-        return DateStyle(possible.pop(), serials=has_serials, short_year=short_year)
+        return DateStyle(possible.pop(), serials=serials, short_year=short_year)
     options = tuple(order for order in DateOrder if order in offered & (possible or offered))
-    return DateStyle(None, ambiguous, options, has_serials, short_year)
+    return DateStyle(None, ambiguous, options, serials, short_year)
+
+
+def _holds_serials(normals: Iterable[str]) -> bool | None:
+    """Return whether five digits are day counts rather than mistyped years, or None without evidence."""
+    years = serials = 0
+    for normal in normals:
+        if match := _SERIAL.fullmatch(normal):
+            serials += not _resembles_year(int(match[1]))
+        elif re.fullmatch("[0-9]{4}年?", normal):
+            years += 1
+    if serials > years:
+        return True
+    return False if years > serials else None
 
 
 def _normalize(text: str) -> str:
@@ -193,7 +207,7 @@ def _parse_single(normal: str, order: DateOrder | None, limit: int) -> str:
             year = int(match["y"])
         else:
             year = _ERA_OFFSETS[match["era"][0]] + int(match["era_year"].replace("元", "1"))
-        if match["y"] and normal.isdecimal() and len(normal) in {5, 7}:
+        if normal.isdecimal() and len(normal) in {5, 7}:
             raise DateError(normal)
         return _format_date(year, int(match["m"]) if match["m"] else None, int(match["d"] or 0) or None)
     if match := _THREE_NUMBERS.fullmatch(normal):
@@ -244,13 +258,17 @@ def _parse_named_month(normal: str, limit: int) -> str:
 
 def _parse_serial(days: int, *, serials: bool | None) -> str:
     """Convert days since 1899-12-30. Without evidence from the column, reject what may be a mistyped year."""
-    if serials is False or (serials is None and _resembles_year(days)) or not 10_000 <= days < 80_000:
+    if not 10_000 <= days < 80_000 or (not serials and _resembles_year(days, among_years=serials is False)):
         raise DateError(str(days))
     return (_DAY_ZERO + timedelta(days=days)).isoformat()
 
 
-def _resembles_year(days: int) -> bool:
-    return days < 21_000
+def _resembles_year(days: int, *, among_years: bool = False) -> bool:
+    """Return True for a year with one digit too many at the end or, *among_years*, anywhere."""
+    digits = str(days)
+    return days < 21_000 or (
+        among_years and any(1900 <= int(digits[:index] + digits[index + 1 :]) < 2040 for index in range(5))
+    )
 
 
 def _expand_year(short_year: int, limit: int) -> int:

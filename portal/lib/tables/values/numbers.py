@@ -26,7 +26,10 @@ def parse_share(text: str, *, percent: bool = False) -> Fraction | None:
     A bare number up to 1 is a fraction of 1, as in a spreadsheet, unless *percent* says that its column
     holds percentages.
     """
-    normal = replace_kanji_numbers(unicodedata.normalize("NFKC", text).casefold().strip())
+    # Separate "33⅓" first, which NFKC would turn into 331/3.
+    normal = unicodedata.normalize("NFKC", re.sub(r"(?<=\d)(?=[¼-¾⅐-⅞])", " ", text)).casefold().strip()
+    if "分の" in normal or "割" in normal:
+        normal = replace_kanji_numbers(normal)
     share = None
     if (match := _FRACTION.fullmatch(normal)) and int(match[2]):
         share = Fraction(int(match[1]), int(match[2]))

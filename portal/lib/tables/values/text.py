@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 import unicodedata
+from collections.abc import Iterable
 from typing import Final
 
 IGNORABLE: Final = re.compile(r"[\u00ad\u200b\u200e\u200f\u2060\ufeff]")
@@ -81,6 +82,12 @@ def strip_formula_guard(text: str) -> str:
     if match := _TEXT_FORMULA.fullmatch(text):
         return match[1].replace('""', '"')
     return text
+
+
+def has_formula_guard(cells: Iterable[str]) -> bool:
+    """Return True if `strip_formula_guard` may change any of *cells*."""
+    joined = "\n" + "\n".join(cells)
+    return "\n'" in joined or '\n="' in joined
 
 
 def fold_text(text: str) -> str:
