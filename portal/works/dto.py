@@ -8,6 +8,7 @@ from datetime import datetime
 
 from portal.core.digest import digest_of
 from portal.core.i18n.messages import LazyMessage
+from portal.lib.tables.choices import ImportChoices
 from portal.lib.tables.report import ImportReport
 from portal.works.claim_rules import ClaimAnswer, ClaimResolution, MemberClaimStatus
 from portal.works.fields.columns import ColumnMapping, WorkField
@@ -55,7 +56,7 @@ class UploadPreview:
     ``sample`` holds the first parsed rows, ``top`` the first raw rows of the file, and ``mapping`` its
     columns. ``new`` counts the rows that are not in the list, ``changed`` those that differ from it, and
     ``gone`` the listed works that are missing from the file. ``moved`` means that the list has changed since
-    the comparison. ``report`` accounts for every row of the file.
+    the comparison. ``report`` accounts for every row of the file, and ``choices`` are the user's.
     """
 
     upload: UploadView
@@ -72,6 +73,7 @@ class UploadPreview:
     gone: int
     moved: bool
     report: ImportReport = field(default_factory=ImportReport)
+    choices: ImportChoices = field(default_factory=ImportChoices)
 
 
 @dataclass(frozen=True)

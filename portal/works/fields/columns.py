@@ -1,16 +1,21 @@
-"""The columns of a works list, their English and Japanese headers, and header detection in files."""
+"""The columns of a works list, their English and Japanese headers, and their synonyms."""
 
 from __future__ import annotations
 
-import re
 import tomllib
-import unicodedata
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from enum import StrEnum
 from pathlib import Path
 from typing import Final
 
+from portal.core.i18n.messages import LazyMessage
+from portal.lib.tables.header import HEADER_SEARCH_ROWS, find_header
+from portal.lib.tables.headings import HeadingMatcher
+from portal.lib.tables.headings import normalize_header as normalize_header  # noqa: PLC0414 - re-export
+from portal.lib.tables.mapping import map_columns
+from portal.lib.tables.report import ImportReport
+from portal.lib.tables.schema import TableField, TableSchema
 from portal.works.fields.identifiers import SCHEME_NAMES, IdentifierScheme
 
 
@@ -105,20 +110,6 @@ def list_synonyms(table: str, value: str) -> tuple[str, ...]:
     return tuple(_SYNONYMS[table].get(value, "").split())
 
 
-def normalize_header(text: str) -> str:
-    """Normalize *text* for lookup: apply NFKC, fold case, and remove spaces and punctuation.
-
-    Text that consists only of punctuation keeps it.
-    """
-    normal = unicodedata.normalize("NFKC", text).casefold()
-    return re.sub(r"[\W_]", "", normal) or normal.strip()
-
-
-_FIELD_BY_HEADER: Final = {word: WorkField(value) for word, value in load_synonyms("columns").items()}
-HEADER_SEARCH_ROWS: Final = 25
-"""Number of leading rows searched for the header, which may have captions and notes above it."""
-
-
 @dataclass(frozen=True)
 class ColumnMapping:
     """The mapping from a file's columns to work fields.
@@ -132,6 +123,12 @@ class ColumnMapping:
     names: tuple[str, ...]
     columns: tuple[WorkField | None, ...]
     guessed: frozenset[int] = frozenset()
+
+    @classmethod
+    def from_report(cls, report: ImportReport) -> ColumnMapping:
+        """Return the mapping that the pipeline used for a works list."""
+        columns = tuple(WorkField(key) if key else None for key in report.fields)
+        return cls(report.header_row, report.headings, columns, report.guessed)
 
     @property
     def taken(self) -> tuple[tuple[str, WorkField], ...]:
@@ -161,52 +158,43 @@ SavedColumnChoices = Mapping[str, WorkField | None]
 """Saved column choices, keyed by `normalize_header` name. None means that the column is ignored."""
 
 
+# --- Header lookups without values. Importing uses `portal.works.fields.schema.WORKS_SCHEMA` instead. ---
+
+_HEADINGS_SCHEMA: Final = TableSchema(
+    "works",
+    [TableField(column, LazyMessage(column), list_synonyms("columns", column)) for column in WorkField],
+    required=[TITLE_FIELDS],
+    max_rows=0,
+    max_bytes=0,
+)
+
+
 def field_for_header(name: str) -> WorkField | None:
     """Return the field for the header *name*, which may be bilingual (``題名 / Title``), or None."""
-    normal = unicodedata.normalize("NFKC", name)
-    without_brackets = re.sub(r"[(\[【「〔].*?[)\]】」〕]", "", normal)
-    for text in (normal, without_brackets, *re.split(r"[/|\n]", without_brackets)):
-        column = _FIELD_BY_HEADER.get(normalize_header(text))
-        if column is not None:
-            return column
-    return None
+    return map_header_row(0, [name]).columns[0]
 
 
 def find_mapping(
     rows: Sequence[Sequence[str]], remembered: SavedColumnChoices | None = None
 ) -> ColumnMapping | None:
-    """Find the header row among the first 25 and map its columns. Return None if none names a title.
-
-    Saved choices in *remembered* take precedence over the built-in headers. If two columns map to the same
-    field, the first is used.
-    """
-    best: ColumnMapping | None = None
-    for number, row in enumerate(rows[:HEADER_SEARCH_ROWS]):
-        mapping = map_header_row(number, row, rows[number - 1] if number else (), remembered)
-        if not mapping.has_title:
-            continue
-        # Headers merged over two rows appear in both. Take the lower row, as the data starts below it.
-        if best is None or len(mapping.taken) > len(best.taken) or mapping.names == best.names:
-            best = mapping
-    return best
+    """Find the header row among the first 25 and map its columns. Return None if none names a title."""
+    width = max(map(len, rows), default=0)
+    padded = [(*row, *[""] * (width - len(row))) for row in rows[:HEADER_SEARCH_ROWS]]
+    header = find_header(HeadingMatcher(_HEADINGS_SCHEMA, remembered or {}), padded)
+    if header is None:
+        return None
+    index = header.index
+    mapping = map_header_row(index, rows[index], rows[index - 1] if index else (), remembered)
+    return mapping if mapping.has_title else None
 
 
 def map_header_row(
     number: int, row: Sequence[str], above: Sequence[str] = (), remembered: SavedColumnChoices | None = None
 ) -> ColumnMapping:
     """Map the columns using *row* as the header. An unknown name is retried with the cell *above*."""
-    columns: list[WorkField | None] = []
-    for position, name in enumerate(row):
-        column = None
-        if 0 < len(name) <= _MAX_HEADER_LENGTH:
-            if remembered and normalize_header(name) in remembered:
-                column = remembered[normalize_header(name)]
-            else:
-                column = field_for_header(name) or (
-                    field_for_header(f"{above[position]} {name}") if position < len(above) else None
-                )
-        columns.append(None if column in columns else column)
-    return ColumnMapping(number, tuple(name.strip() for name in row), tuple(columns))
-
-
-_MAX_HEADER_LENGTH: Final = 60
+    names = tuple(name.strip() for name in row)
+    upper = [*above, *[""] * len(row)][: len(row)]
+    keys = map_columns(
+        HeadingMatcher(_HEADINGS_SCHEMA, remembered or {}), names, upper, [()] * len(row)
+    ).fields
+    return ColumnMapping(number, names, tuple(WorkField(key) if key else None for key in keys))

@@ -97,7 +97,14 @@ _VALUE_TESTS: Final[Mapping[WorkField, Callable[[str], bool]]] = {
     **{column: partial(_has_check_character, column) for column in _CHECKSUM_FIELDS},
 }
 _GUESSED_FIELDS: Final = frozenset(
-    {*_CHECKSUM_FIELDS, WorkField.url, WorkField.published, WorkField.kind, WorkField.reading}
+    {
+        *_CHECKSUM_FIELDS,
+        WorkField.title_main,
+        WorkField.url,
+        WorkField.published,
+        WorkField.kind,
+        WorkField.reading,
+    }
 )
 
 WORKS_SCHEMA: Final = TableSchema(

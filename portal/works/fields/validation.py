@@ -16,13 +16,31 @@ from portal.core.i18n.messages import LazyMessage, msg
 from portal.lib.pdf.text.font_fallback import are_chars_printable
 from portal.works.fields import cell_parsers
 from portal.works.fields.cell_parsers import CellError
-from portal.works.fields.columns import WorkField
+from portal.works.fields.columns import TITLE_FIELDS, WorkField
 from portal.works.fields.identifiers import Identifier, IdentifierScheme
 from portal.works.fields.work import WORK_FIELD_NAMES, WorkKind, WorkRow
 
 Value = TypeVar("Value", bound=Hashable)
 CellErrorReporter = Callable[[int, WorkField, LazyMessage], None]
 """Called for each error with the zero-based row index, the column and the message."""
+
+ESSENTIAL_FIELDS: Final = frozenset(
+    {
+        *TITLE_FIELDS,
+        WorkField.consent,
+        WorkField.territories,
+        WorkField.rights,
+        WorkField.share,
+        WorkField.since,
+        WorkField.until,
+        WorkField.co_owners,
+    }
+)
+"""The fields whose invalid cells cannot be dropped.
+
+Apart from the titles, they limit a claim. Empty means the list's default consent, every territory, all
+rights, no stated share, no time limit and no other owner.
+"""
 
 
 class WorkColumns(Sequence[WorkRow]):
@@ -78,18 +96,27 @@ class WorkColumns(Sequence[WorkRow]):
 
 
 def parse_work_columns(
-    cells: Mapping[WorkField, Sequence[str]], lines: Sequence[int], report: CellErrorReporter
+    cells: Mapping[WorkField, Sequence[str]],
+    lines: Sequence[int],
+    report: CellErrorReporter,
+    *,
+    warn: CellErrorReporter | None = None,
+    parsers: Mapping[WorkField, Callable[[str], Any]] | None = None,
 ) -> tuple[WorkColumns, list[bool]]:
     """Parse a table and return its works with a validity flag for each. Pass errors to *report*.
 
     *cells* holds the texts of the columns that are present, each as long as *lines*. An invalid cell leaves
-    its field empty.
+    its field empty. With *warn*, one that is outside `ESSENTIAL_FIELDS` is passed to it instead, and its row
+    stays valid. *parsers* replace the default parsers of their columns.
     """
     valid = [True] * len(lines)
 
     def reject(index: int, column: WorkField, sentence: LazyMessage) -> None:
-        valid[index] = False
-        report(index, column, sentence)
+        if warn is not None and column not in ESSENTIAL_FIELDS:
+            warn(index, column, sentence)
+        else:
+            valid[index] = False
+            report(index, column, sentence)
 
     texts = {column: _clean_column(column, column_cells, reject) for column, column_cells in cells.items()}
     blanks = [""] * len(lines)
@@ -99,7 +126,7 @@ def parse_work_columns(
 
     def parse_column(column: WorkField, rule: Callable[[str], Value], empty: Value) -> list[Value]:
         return (
-            _parse_column(column, texts_of(column), rule, empty, reject)
+            _parse_column(column, texts_of(column), (parsers or {}).get(column, rule), empty, reject)
             if column in texts
             else [empty] * len(lines)
         )
@@ -131,7 +158,7 @@ def parse_work_columns(
             "rights": parse_column(WorkField.rights, cell_parsers.parse_rights, ()),
             "share": parse_column(WorkField.share, cell_parsers.parse_ownership_share, None),
             "since": parse_column(WorkField.since, cell_parsers.parse_partial_date, ""),
-            "until": parse_column(WorkField.until, cell_parsers.parse_partial_date, ""),
+            "until": parse_column(WorkField.until, partial(cell_parsers.parse_partial_date, end=True), ""),
             "notice": texts_of(WorkField.notice),
             "reserved": parse_column(WorkField.reserved, cell_parsers.parse_reserved, None),
             "reservation": texts_of(WorkField.reservation),
@@ -195,8 +222,7 @@ def _is_clean_column(column: WorkField, cells: Sequence[str]) -> bool:
     return (
         column not in cell_parsers.MULTI_VALUE_COLUMNS
         and max(map(len, cells), default=0) <= cell_parsers.max_cell_length(column)
-        and not cell_parsers.INVISIBLE.search(characters)
-        and not ("'" in characters and any(text.startswith("'") for text in cells))
+        and not cell_parsers.needs_cell_checks(characters, cells)
         and not (
             column in cell_parsers.PRINTED_COLUMNS
             and not characters.isascii()

@@ -1,39 +1,49 @@
-"""Import works lists from spreadsheets (column mapping, validation), and export them as CSV or XLSX.
+"""Import works lists through the shared table pipeline.
 
 An import never loses rows silently. Either the file cannot be read at all (`ReadError`, with the location),
-or every row is imported into ``rows`` or counted in ``left_out`` and, up to `MAX_PROBLEMS`, described in
-``problems``.
+or every row is imported into ``rows``, listed as skipped in ``report``, or counted in ``left_out`` and, up to
+`MAX_PROBLEMS`, described in ``problems``.
+
+The export functions are defined in `portal.works.formats.spreadsheet_export`.
 """
 
 from __future__ import annotations
 
 import io
+import re
 import zipfile
 import zlib
-from collections.abc import Mapping
+from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass, field
+from itertools import compress
+from statistics import median_low
 from typing import Any, Final
 
-from portal.core.errors import FieldError
 from portal.core.gc_pause import pause_gc
-from portal.core.i18n.messages import LazyMessage, msg
-from portal.lib.spreadsheets.reader import MAX_BYTES, Grid, ReadError, ReadOptions, open_table
+from portal.core.i18n.messages import msg
+from portal.lib.spreadsheets.notices import Notice
+from portal.lib.spreadsheets.reader import MAX_BYTES, ReadError, ReadOptions
+from portal.lib.spreadsheets.table import Grid
 from portal.lib.tables.choices import ImportChoices
+from portal.lib.tables.reader import map_table, open_source
 from portal.lib.tables.report import ImportReport
 from portal.works.fields.columns import (
     COLUMN_HEADERS,
-    HEADER_SEARCH_ROWS,
     ColumnMapping,
     SavedColumnChoices,
     WorkField,
-    find_mapping,
-    map_header_row,
-    normalize_header,
 )
 from portal.works.fields.schema import MAX_ROWS, WORKS_SCHEMA
-from portal.works.fields.validation import WorkColumns, parse_work_columns
-from portal.works.formats import column_detection
+from portal.works.fields.validation import WorkColumns
+from portal.works.formats.column_rules import ResolvedColumns, resolve_columns
 from portal.works.formats.progress import RowProgressCallback, ignore_progress, iter_with_progress
+from portal.works.formats.row_validation import (
+    MAX_INVALID_ROWS,
+    MAX_PROBLEMS,
+    RawInvalidRow,
+    RowProblem,
+    RowValidator,
+)
 from portal.works.formats.spreadsheet_export import (
     EXPORTED_COLUMNS,
     template_csv,
@@ -46,6 +56,8 @@ from portal.works.formats.spreadsheet_export import (
 __all__ = [
     "EXPORTED_COLUMNS",
     "MAX_BYTES",
+    "MAX_INVALID_ROWS",
+    "MAX_PROBLEMS",
     "MAX_ROWS",
     "SMALL_ROWS",
     "WORKS_SCHEMA",
@@ -72,11 +84,6 @@ __all__ = [
 
 SMALL_ROWS: Final = 2_000
 SMALL_BYTES: Final = 512 << 10
-MAX_PROBLEMS: Final = 20_000
-"""Further errors are counted but not described: nobody would read them, and they would fill memory."""
-MAX_INVALID_ROWS: Final = 2_000
-"""Maximum number of invalid rows retained for manual fixing. With more, the user must fix the file."""
-
 
 NO_TITLES: Final = msg(
     "No column says that it holds titles. Call one “%(ja)s” or “%(en)s”; the template has the others.",
@@ -84,32 +91,6 @@ NO_TITLES: Final = msg(
     en=COLUMN_HEADERS[WorkField.title_main][0],
 )
 """The error for callers that cannot prompt the user to choose the title column."""
-
-
-@dataclass(frozen=True)
-class RowProblem:
-    """An error that keeps a row from being imported.
-
-    ``line`` is one-based, ``column`` is the header in the file, and ``holds`` is the column's field (None if
-    the error concerns the whole row).
-    """
-
-    line: int
-    column: str
-    sentence: LazyMessage
-    holds: WorkField | None = None
-
-    def as_problem(self) -> FieldError:
-        """Convert to a `FieldError`. Its location is in English, for use outside web pages."""
-        return FieldError(f"line {self.line}, column {self.column}", self.sentence)
-
-
-@dataclass(frozen=True)
-class RawInvalidRow:
-    """The original cell texts of an invalid row, for the user to fix."""
-
-    line: int
-    cells: Mapping[WorkField, str]
 
 
 @dataclass(frozen=True)
@@ -172,6 +153,9 @@ class ReadResult:
     ``rows`` holds the valid rows. ``left_out`` counts the invalid ones, and ``unread`` has the texts of at
     most `MAX_INVALID_ROWS` of them. ``top`` holds the first raw rows. If ``mapping`` has no title column, no
     rows are read: the user must choose one.
+
+    ``ignored_cells`` gives, by line, the cells of valid rows that were not read. ``options`` are the user's.
+    ``fields`` are all that were read, including those that only a later header row names.
     """
 
     rows: WorkColumns
@@ -183,6 +167,9 @@ class ReadResult:
     sheets: tuple[str, ...]
     top: tuple[tuple[str, ...], ...]
     report: ImportReport = field(default_factory=ImportReport)
+    ignored_cells: Mapping[int, Collection[WorkField]] = field(default_factory=dict)
+    options: WorksImportOptions = field(default_factory=WorksImportOptions)
+    fields: frozenset[WorkField] = frozenset()
 
 
 VALIDATION_BATCH_SIZE: Final = 10_000
@@ -226,108 +213,68 @@ def read_works_file(
     *told* receives the progress in rows. Raise `ReadError` if the file cannot be read at all.
     """
     wanted = wanted or WorksImportOptions()
-    table = open_table(data, wanted.how, max_rows=MAX_ROWS)
-    mapping = _resolve_mapping(table.grid, wanted)
-    first = mapping.row + 1
-    total = len(table.grid.lines) - first
-    if total > MAX_ROWS:
-        raise ReadError(
-            msg("The file has more than %(most)s rows. Divide it.", most=MAX_ROWS), line=MAX_ROWS + 1
-        )
-    if total <= 0:
-        last = table.grid.lines[mapping.row] if mapping.row >= 0 else 0
+    source = open_source(data, WORKS_SCHEMA, wanted.as_choices())
+    table = map_table(source, WORKS_SCHEMA, wanted.as_choices())
+    mapping, total = ColumnMapping.from_report(table.layout), len(table.lines)
+    if not total and table.layout.total <= mapping.row + 1:
+        last = source.grid.lines[mapping.row] if mapping.row >= 0 else 0
         raise ReadError(msg("There is no row below the column names."), line=last + 1, column=1)
-    results = _ReadAccumulator()
-    for start in range(first, first + total, VALIDATION_BATCH_SIZE) if mapping.has_title else ():
-        told(start - first, total)
-        _validate_rows(
-            table.grid, mapping, slice(start, min(start + VALIDATION_BATCH_SIZE, first + total)), results
-        )
+    resolved = ResolvedColumns({})
+    if mapping.has_title:
+        told(0, total)
+        resolved = resolve_columns(table, wanted.answers)
+    validator = RowValidator(table, resolved, _find_long_lines(source.grid, mapping.row))
+    for start in range(0, total, VALIDATION_BATCH_SIZE) if mapping.has_title else ():
+        if start:
+            told(start, total)
+        validator.validate(slice(start, start + VALIDATION_BATCH_SIZE))
     told(total, total)
+    report = table.build_report(
+        failed=validator.left_out if mapping.has_title else total,
+        warnings=validator.warnings,
+        notices=[*resolved.notices, *_check_ignored_columns(table.layout)],
+        questions=resolved.questions,
+    )
     return ReadResult(
-        WorkColumns.joined(results.works),
-        tuple(results.problems),
-        tuple(results.unread),
+        WorkColumns.joined(validator.works),
+        tuple(validator.problems),
+        tuple(validator.unread),
         mapping,
-        results.left_out,
-        table.how,
-        table.sheets,
-        table.grid.rows(0, RAW_PREVIEW_ROWS),
+        validator.left_out,
+        report.file,
+        report.sheets,
+        report.top,
+        report,
+        validator.ignored_cells,
+        wanted,
+        frozenset(resolved.cells),
     )
 
 
-def _resolve_mapping(grid: Grid, wanted: WorksImportOptions) -> ColumnMapping:
-    """Map columns to fields by the user's choices, then by headers, then by values."""
-    top = grid.rows(0, HEADER_SEARCH_ROWS)
-    if wanted.head is None:
-        mapping = find_mapping(top, wanted.remembered)
-        if mapping is None:
-            mapping = column_detection.guess_headerless_mapping(grid.columns)
-    elif wanted.head < 0:
-        mapping = column_detection.guess_headerless_mapping(grid.columns)
-    else:
-        header_row = min(wanted.head, len(top) - 1)
-        mapping = map_header_row(
-            header_row, top[header_row], top[header_row - 1] if header_row else (), wanted.remembered
-        )
-    if wanted.columns is not None:
-        columns = tuple(wanted.columns.get(position) for position in range(len(mapping.names)))
-        return ColumnMapping(mapping.row, mapping.names, columns)
-    ignored_names = {name for name, column in wanted.remembered.items() if column is None}
-    ignored_positions = frozenset(
-        position
-        for position, name in enumerate(mapping.names)
-        if name and normalize_header(name) in ignored_names
-    )
-    return column_detection.guess_columns(mapping, grid.columns, ignored_positions)
+def _find_long_lines(grid: Grid, header_row: int) -> frozenset[int]:
+    """Return the lines of a text file that have more cells than both the header and most other lines."""
+    if not grid.lengths or header_row < 0:
+        return frozenset()
+    usual = max(grid.lengths[header_row], median_low(grid.lengths))
+    return frozenset(compress(grid.lines, map(usual.__lt__, grid.lengths)))
 
 
-@dataclass
-class _ReadAccumulator:
-    works: list[WorkColumns] = field(default_factory=list)
-    problems: list[RowProblem] = field(default_factory=list)
-    unread: list[RawInvalidRow] = field(default_factory=list)
-    left_out: int = 0
+def _check_ignored_columns(report: ImportReport) -> Iterator[Notice]:
+    """Point out a column that is not read although its first rows mark a work as confidential."""
+    for position, key in enumerate(report.fields):
+        cells = (row[position] for row in report.top[report.header_row + 1 :] if position < len(row))
+        if key is None and (mark := next(filter(_CONFIDENTIAL_MARK.fullmatch, cells), None)):
+            message = msg(
+                "The column “%(column)s” is not read, but it contains “%(text)s”. "
+                "Check whether those works may be listed.",
+                column=report.headings[position] or position + 1,
+                text=mark,
+            )
+            yield Notice("ignored-listing-column", message)
 
 
-def _validate_rows(grid: Grid, mapping: ColumnMapping, rows: slice, results: _ReadAccumulator) -> None:
-    """Validate a slice of rows and add the results to the accumulator."""
-    lines = grid.lines[rows]
-    cells = {
-        column: grid.columns[index][rows]
-        for index, column in enumerate(mapping.columns)
-        if column is not None
-    }
-    names = dict(reversed([(column, name) for name, column in mapping.taken]))
-    errors: dict[int, list[RowProblem]] = {}
-
-    def report(index: int, column: WorkField, sentence: LazyMessage) -> None:
-        name = names.get(column) or COLUMN_HEADERS[column][0]
-        errors.setdefault(index, []).append(RowProblem(lines[index], name, sentence, column))
-
-    works, valid = parse_work_columns(cells, lines, report)
-    named = grid.lengths[mapping.row] if grid.lengths and mapping.row >= 0 else len(mapping.names)
-    for index, length in enumerate(grid.lengths[rows]):
-        if length > named and any(column[rows][index].strip() for column in grid.columns[named:]):
-            valid[index] = False
-            errors[index] = [RowProblem(lines[index], mapping.names[named - 1], _TOO_MANY_CELLS)]
-    if errors:
-        results.left_out += len(errors)
-        for index in sorted(errors):
-            if len(results.problems) < MAX_PROBLEMS:
-                results.problems += errors[index]
-            if len(results.unread) < MAX_INVALID_ROWS:
-                texts = {
-                    column: column_cells[index]
-                    for column, column_cells in cells.items()
-                    if column_cells[index]
-                }
-                results.unread.append(RawInvalidRow(lines[index], texts))
-        works = works.only(valid)
-    results.works.append(works)
-
-
-_TOO_MANY_CELLS: Final = msg(
-    "This row has more cells than there are columns. A cell with a separator in it needs "
-    'quotation marks (") around it.'
+_CONFIDENTIAL_MARK: Final = re.compile(
+    r"非公開|非公表|非掲載|掲載不可|公開不可|社外秘|未発表"
+    r"|withheld|confidential|private|unannounced|do not (?:list|publish)",
+    re.IGNORECASE,
 )

@@ -10,7 +10,7 @@ from __future__ import annotations
 import json
 import zlib
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import timedelta
 from typing import Any, Final
 
@@ -26,6 +26,13 @@ from portal.core.gc_pause import pause_gc
 from portal.core.i18n.messages import message_from_json, msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
+from portal.lib.tables.report import ImportReport
+from portal.lib.tables.serialization import (
+    choices_from_json,
+    choices_to_json,
+    report_from_json,
+    report_to_json,
+)
 from portal.works.dto import UploadPreview, UploadView
 from portal.works.fields.columns import TITLE_FIELDS, ColumnMapping, WorkField, normalize_header
 from portal.works.fields.validation import WorkColumns
@@ -92,7 +99,11 @@ def compare_upload(
     repeated = keys.find_repeated_rows(rows)
     lines = rows.fields["line"]
     pairs = match_imported_works(
-        existing, numbers, rows, frozenset(column for _, column in result.mapping.taken)
+        existing,
+        numbers,
+        rows,
+        result.fields.union(column for _, column in result.mapping.taken),
+        result.ignored_cells,
     )
     return UploadComparison(
         pairs,
@@ -206,6 +217,8 @@ def get_upload_preview(
         content["changed"],
         content["gone"],
         row.version != upload.version,
+        _load_report(upload, content),
+        choices_from_json(content.get("choices", {})),
     )
 
 
@@ -394,6 +407,8 @@ def _pack_content(result: ReadResult, compared: UploadComparison) -> bytes:
         "how": [result.how.encoding, result.how.separator, result.how.sheet],
         "sheets": result.sheets,
         "top": result.top,
+        "choices": choices_to_json(replace(result.options, remembered={}).as_choices()),
+        "report": report_to_json(result.report),
         "repeated": compared.repeated,
         "new": compared.pairs.new,
         "changed": compared.pairs.changed,
@@ -405,6 +420,25 @@ def _pack_content(result: ReadResult, compared: UploadComparison) -> bytes:
 def _unpack_content(upload: Upload) -> dict[str, Any]:
     content: dict[str, Any] = json.loads(zlib.decompress(upload.content))
     return content
+
+
+def _load_report(upload: Upload, content: Mapping[str, Any]) -> ImportReport:
+    """Return the stored report. For an upload from before reports existed, build one from what was stored."""
+    if "report" in content:
+        return report_from_json(content["report"])
+    header_row, headings, fields, guessed = content["mapping"]
+    return ImportReport(
+        file=ReadOptions(*content["how"]),
+        sheets=tuple(content["sheets"]),
+        top=tuple(tuple(cells) for cells in content["top"]),
+        header_row=header_row,
+        headings=tuple(headings),
+        fields=tuple(fields),
+        guessed=frozenset(guessed),
+        total=upload.rows + upload.left_out,
+        imported=upload.rows,
+        failed=upload.left_out,
+    )
 
 
 def _mapping_from_json(value: Sequence[Any]) -> ColumnMapping:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from difflib import SequenceMatcher
 from typing import Any, Final
@@ -51,6 +51,7 @@ def match_imported_works(
     numbers: Sequence[int],
     given: WorkColumns,
     columns: frozenset[WorkField] = ALL_COLUMNS,
+    ignored_cells: Mapping[int, Collection[WorkField]] | None = None,
 ) -> ImportMatches:
     """Match the imported works *given* one-to-one to the existing works *there*, numbered *numbers*.
 
@@ -58,6 +59,8 @@ def match_imported_works(
     by the member's own code, an identifier, the URL, or title, kind and year, in that order of reliability. A
     key that several works share is ignored. If the table has no kind or no year, a unique title is
     sufficient.
+
+    *ignored_cells* gives, by line, the cells that could not be read. A matched work keeps its values there.
     """
     if not there or not given:
         return ImportMatches(given, (None,) * len(given), (False,) * len(given))
@@ -65,18 +68,16 @@ def match_imported_works(
         there, given, [name for name in COMPARED_FIELDS if _specifies_field(name, columns)]
     )
     by_title = not {WorkField.kind, WorkField.published} <= columns
-    left = sorted(set(range(len(there))) - set(matches))
-    new = [index for index, position in enumerate(matches) if position is None]
-    if left and new:
-        unmatched_existing, unmatched_imported = (
-            WorkColumns.of(there[position] for position in left),
-            WorkColumns.of(given[index] for index in new),
-        )
-        for index, position in zip(
-            new, _match_by_keys(unmatched_existing, unmatched_imported, by_title=by_title), strict=True
-        ):
-            matches[index] = None if position is None else left[position]
-    works = _fill_missing_fields(there, given, matches, columns)
+    _match_remaining(there, given, matches, range(len(given)), by_title=by_title)
+    ignored = {}
+    if ignored_cells:
+        lines = given.fields["line"]
+        ignored = {index: ignored_cells[line] for index, line in enumerate(lines) if line in ignored_cells}
+        # The unreadable cell may be the one that would have identified the work.
+        _match_remaining(there, given, matches, ignored, by_title=True)
+    works = _restore_ignored_cells(
+        there, _fill_missing_fields(there, given, matches, columns), matches, ignored
+    )
     old, current = (
         [there.fields[name] for name in COMPARED_FIELDS],
         [works.fields[name] for name in COMPARED_FIELDS],
@@ -88,6 +89,51 @@ def match_imported_works(
     return ImportMatches(
         works, tuple(None if position is None else numbers[position] for position in matches), same
     )
+
+
+def _match_remaining(
+    existing: WorkColumns,
+    imported: WorkColumns,
+    matches: list[int | None],
+    indexes: Iterable[int],
+    *,
+    by_title: bool,
+) -> None:
+    """Match by key those of the imported works at *indexes* that have no entry in *matches* yet."""
+    left = sorted(set(range(len(existing))) - set(matches))
+    new = [index for index in indexes if matches[index] is None]
+    if left and new:
+        positions = _match_by_keys(
+            WorkColumns.of(existing[position] for position in left),
+            WorkColumns.of(imported[index] for index in new),
+            by_title=by_title,
+        )
+        for index, position in zip(new, positions, strict=True):
+            matches[index] = None if position is None else left[position]
+
+
+def _restore_ignored_cells(
+    existing: WorkColumns,
+    imported: WorkColumns,
+    matches: Sequence[int | None],
+    ignored: Mapping[int, Collection[WorkField]],
+) -> WorkColumns:
+    """Give matched works their existing values in place of the cells that could not be read."""
+    if not ignored:
+        return imported
+    fields = {name: list(values) for name, values in imported.fields.items()}
+    for index, columns in ignored.items():
+        if (position := matches[index]) is None:
+            continue
+        for column in columns:
+            if column.value in fields and column is not WorkField.identifiers:
+                fields[column.value][index] = existing.fields[column.value][position]
+                continue
+            old = existing.fields["identifiers"][position]
+            retained = [item for item in old if column.value in {"identifiers", item.scheme.value}]
+            merged = dedupe_identifiers((*fields["identifiers"][index], *retained))
+            fields["identifiers"][index] = old if set(merged) == set(old) else merged
+    return WorkColumns(fields)
 
 
 def _match_identical(existing: WorkColumns, imported: WorkColumns, names: Sequence[str]) -> list[int | None]:

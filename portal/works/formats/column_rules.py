@@ -1,0 +1,373 @@
+"""Decide what only a whole column can show: its date order, its unit, ditto marks and unknown words.
+
+Where the column gives no evidence, the user is asked once for all its rows. Until then, the narrowest reading
+applies: a work with unclear consent is withheld, and a claim that cannot be read is an error.
+"""
+
+from __future__ import annotations
+
+import re
+import unicodedata
+from collections import Counter
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
+from functools import partial
+from typing import Any, Final
+
+from portal.core.digest import digest_of
+from portal.core.i18n.messages import LazyMessage, msg, msg_plural
+from portal.lib.spreadsheets.notices import Notice
+from portal.lib.tables.choices import Question
+from portal.lib.tables.reader import MappedTable
+from portal.lib.tables.values.dates import DateOrder, infer_date_style
+from portal.lib.tables.values.text import is_ditto, is_negation, is_placeholder
+from portal.works.fields import cell_parsers
+from portal.works.fields.cell_parsers import CellError
+from portal.works.fields.columns import (
+    COLUMN_HEADERS,
+    TITLE_FIELDS,
+    WorkField,
+    load_synonyms,
+    normalize_header,
+)
+from portal.works.fields.work import KIND_LABELS, LISTING_LABELS, RIGHT_LABELS, ROLE_LABELS, WorkListing
+
+MAX_QUESTIONS_PER_COLUMN: Final = 12
+"""Only the most frequent unknown words are asked about at a time. Answering them brings up the next ones."""
+
+_MAY_BE_MARK: Final = re.compile(r"\D{1,20}")
+"""A fast filter for the cells that could be placeholders or ditto marks."""
+_BARE_NUMBER: Final = re.compile(r"\s*(\d{0,3}[.,．]\d{1,20}|\d{1,3})\s*")
+_PERCENT_HEADING: Final = re.compile(r"[%％]|per ?cent|pct|パーセント|百分率", re.IGNORECASE)
+_FREE_TEXT_FIELDS: Final = (
+    WorkField.code,
+    WorkField.reading,
+    WorkField.title_ja,
+    WorkField.title_en,
+    WorkField.romanised,
+    WorkField.notice,
+    WorkField.reservation,
+)
+_NEGATED_HEADINGS: Final = frozenset(load_synonyms("negated_columns"))
+
+_DATE_ORDER_LABELS: Final = {
+    DateOrder.day_first: msg("Day, month, year"),
+    DateOrder.month_first: msg("Month, day, year"),
+    DateOrder.year_first: msg("Year, month, day"),
+}
+_IGNORE: Final = "ignore"
+_IGNORE_OPTION: Final = {_IGNORE: msg("Import the works without this value")}
+_WORD_RULES: Final[Mapping[WorkField, tuple[Callable[[str], object], Mapping[Any, LazyMessage]]]] = {
+    WorkField.kind: (cell_parsers.parse_work_kind, KIND_LABELS),
+    WorkField.role: (cell_parsers.parse_holder_role, {**ROLE_LABELS, **_IGNORE_OPTION}),
+    WorkField.reserved: (cell_parsers.parse_reserved, {"yes": msg("Yes"), "no": msg("No")}),
+    WorkField.rights: (cell_parsers.parse_rights, {"all": msg("All rights"), **RIGHT_LABELS}),
+    WorkField.territories: (cell_parsers.parse_territories, _IGNORE_OPTION),
+    WorkField.share: (cell_parsers.parse_ownership_share, _IGNORE_OPTION),
+}
+"""For each column whose unknown words are asked about, its parser and the possible answers."""
+
+
+@dataclass
+class ResolvedColumns:
+    """A table's cells with the decisions applied, and what to tell or ask the user.
+
+    ``parsers`` replace the default parsers of their columns. ``warnings`` and ``invalid`` cells are given
+    as (row index, column, message). ``ignored`` lists the cells that were emptied although they had a value.
+    """
+
+    cells: dict[WorkField, Sequence[str]]
+    parsers: dict[WorkField, Callable[[str], Any]] = field(default_factory=dict)
+    warnings: list[tuple[int, WorkField, LazyMessage]] = field(default_factory=list)
+    invalid: list[tuple[int, WorkField, LazyMessage]] = field(default_factory=list)
+    ignored: list[tuple[int, WorkField]] = field(default_factory=list)
+    notices: list[Notice] = field(default_factory=list)
+    questions: list[Question] = field(default_factory=list)
+
+
+def resolve_columns(table: MappedTable, answers: Mapping[str, str]) -> ResolvedColumns:
+    """Apply the column rules and the user's *answers* to the cells of a works list."""
+    return _ColumnResolver(table, answers).resolve()
+
+
+class _ColumnResolver:
+    def __init__(self, table: MappedTable, answers: Mapping[str, str]) -> None:
+        self.table, self.answers = table, answers
+        self.result = ResolvedColumns({WorkField(key): cells for key, cells in table.cells.items()})
+        self.cells = self.result.cells
+
+    def resolve(self) -> ResolvedColumns:
+        self._use_links()
+        for column in self.cells:
+            if column not in self.table.layout.fields:
+                # Only a later header row has this column, so the file says nothing about the other rows.
+                self._ignore(column, {""})
+            marks = list(filter(_MAY_BE_MARK.fullmatch, dict.fromkeys(self.cells[column])))
+            self._fill_dittos(column, marks)
+            self._handle_placeholders(column, marks)
+            if column in {WorkField.published, WorkField.since, WorkField.until}:
+                self._resolve_dates(column)
+            elif column is WorkField.consent:
+                self._resolve_consent()
+            elif column is WorkField.share:
+                self._resolve_share_unit()
+            if column in _WORD_RULES:
+                self._resolve_words(column, *_WORD_RULES[column])
+        return self.result
+
+    # --- Helpers ---
+
+    def _heading(self, column: WorkField) -> str:
+        return self.table.heading(column) or COLUMN_HEADERS[column][0]
+
+    def _find_cells(self, column: WorkField, texts: Collection[str]) -> Iterator[tuple[int, str]]:
+        if texts:
+            yield from ((index, text) for index, text in enumerate(self.cells[column]) if text in texts)
+
+    def _replace(self, column: WorkField, replacements: Mapping[str, str]) -> None:
+        if replacements:
+            self.cells[column] = [replacements.get(text, text) for text in self.cells[column]]
+
+    def _ignore(self, column: WorkField, texts: Collection[str]) -> None:
+        self.result.ignored += [(index, column) for index, _ in self._find_cells(column, texts)]
+        self._replace(column, dict.fromkeys(texts, ""))
+
+    def _warn(self, column: WorkField, messages: Mapping[str, LazyMessage]) -> None:
+        self.result.warnings += [
+            (index, column, messages[text]) for index, text in self._find_cells(column, messages)
+        ]
+
+    def _notify(self, code: str, message: LazyMessage) -> None:
+        self.result.notices.append(Notice(code, message))
+
+    def _get_answer(self, key: str, options: Collection[str]) -> str:
+        answer = self.answers.get(key, "")
+        return answer if answer in options else ""
+
+    def _ask(
+        self, key: str, prompt: LazyMessage, options: Mapping[Any, LazyMessage], default: str = ""
+    ) -> str:
+        """Add a question and return the answer in effect."""
+        answer = self._get_answer(key, options) or default
+        pairs = tuple((str(value), label) for value, label in options.items())
+        self.result.questions.append(Question(key, prompt, pairs, answer))
+        return answer
+
+    def _ask_about_words(
+        self, column: WorkField, texts: Collection[str], options: Mapping[Any, LazyMessage]
+    ) -> dict[str, str]:
+        """Ask once about each of the *texts*, whatever its case or width. Return the answers by text."""
+        words = {text: " ".join(unicodedata.normalize("NFKC", text).casefold().split()) for text in texts}
+        spellings = {word: text for text, word in reversed(words.items())}
+        counts = Counter(words[text] for _, text in self._find_cells(column, words))
+        answers, open_questions = {}, 0
+        for word, count in counts.most_common():
+            key = f"{column.value}-{digest_of(word)[-16:]}"
+            if not self._get_answer(key, options):
+                open_questions += 1
+                if open_questions > MAX_QUESTIONS_PER_COLUMN:
+                    continue
+            prompt = msg_plural(
+                "What does “%(text)s” mean in the column “%(column)s”? It appears in %(n)s row.",
+                "What does “%(text)s” mean in the column “%(column)s”? It appears in %(n)s rows.",
+                count,
+                text=spellings[word].strip()[:80],
+                column=self._heading(column),
+            )
+            answers[word] = self._ask(key, prompt, options)
+        return {text: answers[word] for text, word in words.items() if answers.get(word)}
+
+    # --- Rules ---
+
+    def _use_links(self) -> None:
+        """Read the target of a link whose text, such as "Official site", is not itself a URL."""
+        targets = {index: url for (index, key), url in self.table.links.items() if key == WorkField.url}
+        if targets:
+            self.cells[WorkField.url] = [
+                targets[index] if index in targets and not text.startswith(("http://", "https://")) else text
+                for index, text in enumerate(self.cells[WorkField.url])
+            ]
+
+    def _fill_dittos(self, column: WorkField, marks: Sequence[str]) -> None:
+        dittos = set(filter(is_ditto, marks))
+        if column in TITLE_FIELDS or column in {WorkField.romanised, WorkField.other_titles}:
+            # "Ditto" can be a real title, so only the signs count.
+            dittos &= {"〃", "同上", "仝"}
+        if not dittos:
+            return
+        filled = list(self.cells[column])
+        for index, text in self._find_cells(column, dittos):
+            if index:
+                filled[index] = filled[index - 1]
+            if filled[index] in dittos or not filled[index].strip():
+                filled[index] = ""
+                message = msg(
+                    "“%(text)s” repeats the cell above, which has no value. Write it out.", text=text
+                )
+                self.result.invalid.append((index, column, message))
+            elif column in TITLE_FIELDS:
+                message = msg("“%(text)s” was read as the title above it.", text=text)
+                self.result.warnings.append((index, column, message))
+        self.cells[column] = filled
+
+    def _handle_placeholders(self, column: WorkField, marks: Sequence[str]) -> None:
+        """Handle the placeholders that the cell parsers leave as text, or that could be meant literally."""
+        placeholders = [text for text in marks if text.strip() and is_placeholder(text)]
+        if column in {WorkField.territories, WorkField.share}:
+            self._warn(
+                column,
+                {
+                    text: msg(
+                        "“%(text)s” was read as not specified. If you hold no rights, remove the work.",
+                        text=text,
+                    )
+                    for text in filter(is_negation, placeholders)
+                },
+            )
+        if column not in _FREE_TEXT_FIELDS:
+            return
+        if column in TITLE_FIELDS or column is WorkField.romanised:
+            # "Unknown" and "Empty" are real titles.
+            placeholders = [
+                text for text in placeholders if not (text.isascii() and text.istitle() and text.isalpha())
+            ]
+        titles = self.cells.get(WorkField.title_main)
+        others = [self.cells[other] for other in TITLE_FIELDS if other in self.cells and other is not column]
+        emptied = {
+            index: text
+            for index, text in self._find_cells(column, set(placeholders))
+            if column not in TITLE_FIELDS
+            or (any(cells[index].strip() for cells in others) and not (titles and titles[index] == text))
+        }
+        if not emptied:
+            return
+        self.cells[column] = [
+            "" if index in emptied else text for index, text in enumerate(self.cells[column])
+        ]
+        if column in TITLE_FIELDS:
+            message = msg_plural(
+                "In the column “%(column)s”, %(n)s placeholder such as “%(text)s” was read as empty.",
+                "In the column “%(column)s”, %(n)s placeholders such as “%(text)s” were read as empty.",
+                len(emptied),
+                column=self._heading(column),
+                text=next(iter(emptied.values())),
+            )
+            self._notify("placeholder-titles", message)
+
+    def _resolve_dates(self, column: WorkField) -> None:
+        style, heading = infer_date_style(self.cells[column]), self._heading(column)
+        order = style.order
+        if style.ambiguous:
+            prompt = msg(
+                "In which order are dates such as “%(text)s” written in the column “%(column)s”?",
+                text=style.ambiguous,
+                column=heading,
+            )
+            options = {option: _DATE_ORDER_LABELS[option] for option in style.options}
+            answer = self._ask(f"date-order-{column.value}", prompt, options)
+            order = DateOrder(answer) if answer else None
+        if style.short_year:
+            message = msg(
+                "The column “%(column)s” has two-digit years, as in “%(text)s”. Check the century.",
+                column=heading,
+                text=style.short_year,
+            )
+            self._notify("two-digit-years", message)
+        parse = partial(
+            cell_parsers.parse_partial_date, order=order, serials=style.serials, end=column is WorkField.until
+        )
+        self.result.parsers[column] = parse
+        if column is not WorkField.published:
+            # Offer to ignore words such as "by contract", but not dates that need correcting.
+            words = [text for text in dict.fromkeys(self.cells[column]) if not re.search(r"\d", text)]
+            self._resolve_words(column, parse, _IGNORE_OPTION, words)
+
+    def _resolve_share_unit(self) -> None:
+        """Decide whether a bare 1 or 0.5 is a percentage or a fraction of the whole."""
+        column = WorkField.share
+        heading, texts = self._heading(column), dict.fromkeys(self.cells[column])
+        numbers = {
+            text: float(re.sub("[,．]", ".", match[1]))
+            for text in texts
+            if (match := _BARE_NUMBER.fullmatch(text))
+        }
+        small = [text for text, number in numbers.items() if 0 < number <= 1]
+        if not small:
+            return
+        says_percent = bool(_PERCENT_HEADING.search(heading))
+        has_large = any(1 < number <= 100 for number in numbers.values())
+        unit = "percent" if says_percent or has_large else "fraction"
+        if says_percent != has_large:
+            prompt = msg(
+                "How is a share such as “%(text)s” meant in the column “%(column)s”?",
+                text=small[0],
+                column=heading,
+            )
+            options = {
+                "percent": msg("As a percentage: 1 is 1%"),
+                "fraction": msg("As a fraction: 1 is 100%"),
+            }
+            unit = self._ask("share-unit", prompt, options, unit)
+        if unit == "percent":
+            self._replace(column, {text: f"{text.strip()}%" for text in small})
+
+    def _resolve_words(
+        self,
+        column: WorkField,
+        parse: Callable[[str], object],
+        options: Mapping[Any, LazyMessage],
+        texts: Sequence[str] | None = None,
+    ) -> None:
+        """Apply the answers about unknown words. The rest are left for validation to report."""
+        distinct = dict.fromkeys(self.cells[column] if texts is None else texts)
+        unknown = [text for text in distinct if _try_parse(column, parse, text) is _UNREADABLE]
+        answers = self._ask_about_words(column, unknown, options)
+        self._ignore(column, {text for text, answer in answers.items() if answer == _IGNORE})
+        self._replace(column, answers)
+
+    def _resolve_consent(self) -> None:
+        column = WorkField.consent
+        heading = self._heading(column)
+        names = {normalize_header(part) for part in (heading, re.split(r"[(（\[【\n]", heading)[0])}
+        listings = {
+            text: _try_parse(column, cell_parsers.parse_listing, text)
+            for text in dict.fromkeys(self.cells[column])
+            if text.strip()
+        }
+        # Under a heading such as "Confidential", "yes" and "no" may be reversed. The heading is not known
+        # here if only a later header row has the column.
+        layout = self.table.layout
+        is_negated = column not in layout.fields or not names.isdisjoint(_NEGATED_HEADINGS)
+        is_guessed = any(layout.fields[position] == column for position in layout.guessed)
+        unclear = [
+            text for text, listing in listings.items() if is_negated or not isinstance(listing, WorkListing)
+        ]
+        answers = self._ask_about_words(column, unclear, LISTING_LABELS)
+        undecided = {
+            text: msg(
+                "It is unclear whether “%(text)s” allows listing, so the work is withheld until you decide.",
+                text=text[:80],
+            )
+            for text in unclear
+            if text not in answers
+        }
+        self._warn(column, undecided)
+        public = {text for text, listing in listings.items() if listing is WorkListing.public}
+        if public and is_guessed:
+            # 公開 under 状態 may only mean that the work has been released.
+            prompt = msg(
+                "Does the column “%(column)s” say which works may be listed publicly?", column=heading
+            )
+            if self._ask("listing-column", prompt, {"yes": msg("Yes"), "no": msg("No")}) != "yes":
+                self._ignore(column, public)
+        self._replace(column, dict.fromkeys(undecided, WorkListing.withheld.value) | answers)
+
+
+_UNREADABLE: Final = object()
+
+
+def _try_parse(column: WorkField, parse: Callable[[str], object], text: str) -> object:
+    try:
+        return parse(cell_parsers.parse_cell_text(column, text))
+    except CellError:
+        return _UNREADABLE

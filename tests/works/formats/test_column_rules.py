@@ -1,0 +1,207 @@
+"""Column-level decisions in a works list, and which bad cells keep their row."""
+
+from fractions import Fraction
+
+import pytest
+
+from portal.works.fields.columns import ColumnMapping, WorkField, find_mapping
+from portal.works.fields.validation import parse_work_row
+from portal.works.fields.work import WorkRow
+from portal.works.formats.column_detection import guess_columns, guess_headerless_mapping
+from portal.works.formats.column_rules import MAX_QUESTIONS_PER_COLUMN
+from portal.works.formats.spreadsheet import (
+    WorksImportOptions,
+    import_options_from_json,
+    read_works_file,
+    write_csv,
+)
+from portal.works.matching.diff import match_imported_works
+from tests.works.formats.test_good_files import by_program
+
+
+def read(text, answers=None):
+    result = read_works_file(text.encode(), wanted=WorksImportOptions(answers=answers or {}))
+    report = result.report
+    assert report.total == len(result.rows) + result.left_out + len(report.skipped)
+    return result
+
+
+def read_column(heading, *cells, answer=None):
+    """Read one work per cell, giving *answer* to every question."""
+    text = f"Title\t{heading}\n" + "".join(f"Fog {number}\t{cell}\n" for number, cell in enumerate(cells))
+    result = read(text)
+    return read(text, {question.key: answer for question in result.report.questions}) if answer else result
+
+
+def values(result, name):
+    return list(result.rows.fields[name])
+
+
+OPTIONAL = [
+    ("Year", "someday"), ("Kind", "diorama"), ("ISBN", "9784088725094"), ("URL", "javascript:alert(1)"),
+    ("Country of origin", "Atlantis"), ("Your role", "friend"), ("Reading", "a\x07b"), ("Your code", "#REF!"),
+]  # fmt: skip
+
+
+@pytest.mark.parametrize(("heading", "cell"), OPTIONAL)
+def test_bad_optional_cell_warns_and_keeps_the_row(heading, cell):
+    result = read_column(heading, cell)
+    assert list(result.rows) == [WorkRow("Fog 0", line=2)]
+    assert [(warning.line, warning.column) for warning in result.report.warnings] == [(2, heading)]
+
+
+@pytest.mark.parametrize("column", [WorkField.published, WorkField.kind, WorkField.consent, WorkField.url])
+def test_forms_stay_strict(column):
+    assert parse_work_row({WorkField.title_main: "Fog", column: "diorama"}, lambda *_: None) is None
+
+
+@pytest.mark.parametrize(
+    ("heading", "cell"),
+    [
+        ("Territories", "Atlantis"), ("Rights", "stage only"), ("Your share", "some"), ("Rights from", "20x1"),
+        ("Rights until", "by contract"), ("Co-owners", "#N/A"), ("Co-owners", "〃"), ("Rights until", "3/4/2031"),
+    ],
+)  # fmt: skip
+def test_unreadable_limit_of_a_claim_is_an_error(heading, cell):
+    result = read_column(heading, cell)
+    assert (len(result.rows), [problem.column for problem in result.problems]) == (0, [heading])
+
+
+def test_member_can_choose_to_ignore_a_limit():
+    result = read_column("Territories", "Atlantis", "JP", answer="ignore")
+    assert values(result, "territories") == [(), ("JP",)]
+
+
+def test_no_share_is_not_silently_unspecified():
+    assert len(read_column("Your share", "なし", "不明").report.warnings) == 1
+
+
+@pytest.mark.parametrize("cell", ["ask legal", "-", "不明", "△", "#N/A"])
+def test_unclear_consent_is_withheld_until_decided(cell):
+    result = read_column("Listing", cell, "public", "", cell)
+    assert values(result, "consent") == ["withheld", "public", None, "withheld"]
+    assert (len(result.report.questions), len(result.report.warnings)) == (1, 2)
+    decided = read_column("Listing", cell, answer="addressee")
+    assert (values(decided, "consent"), decided.report.warnings) == (["addressee"], ())
+    assert values(read_column("Listing", cell, answer="no such option"), "consent") == ["withheld"]
+
+
+@pytest.mark.parametrize("heading", ["Confidential?", "非公開", "掲載NG（○を記入）"])
+def test_yes_under_a_negative_heading_does_not_publish(heading):
+    assert values(read_column(heading, "yes", "○", ""), "consent") == ["withheld", "withheld", None]
+
+
+def test_vague_heading_can_withhold_but_not_publish():
+    assert values(read_column("状態", "公開", "非公開"), "consent") == [None, "withheld"]
+    assert values(read_column("状態", "公開", "非公開", answer="yes"), "consent") == ["public", "withheld"]
+
+
+def test_confidential_mark_in_an_ignored_column_is_pointed_out():
+    assert "ignored-listing-column" in [
+        notice.code for notice in read_column("備考", "社外秘").report.notices
+    ]
+
+
+def test_row_to_fix_keeps_the_decisions_and_names_every_bad_cell():
+    result = read("Title,Listing,Share %,Territories,Year\nFog,perhaps,1,Atlantis,someday\n")
+    cells = result.unread[0].cells
+    assert (cells[WorkField.consent], cells[WorkField.share]) == ("withheld", "1%")
+    assert [problem.column for problem in result.problems] == ["Territories", "Year"]
+    assert result.report.warnings == ()
+
+
+def test_unknown_word_is_asked_once():
+    result = read_column("Kind", "Diorama", "film", "ＤＩＯＲＡＭＡ", answer="illustration")
+    assert values(result, "kind") == ["illustration", "film", "illustration"]
+    assert [question.answer for question in result.report.questions] == ["illustration"]
+
+
+def test_questions_are_limited_to_the_most_frequent_words():
+    questions = read_column("Kind", *(f"zq{n}" for n in range(40)), "zq39").report.questions
+    assert len(questions) == MAX_QUESTIONS_PER_COLUMN
+    assert "zq39" in str(questions[0].prompt)
+
+
+def test_date_order_comes_from_the_column_or_the_member():
+    assert values(read_column("Year", "3/4/2001", "25/4/2001"), "published") == ["2001-04-03", "2001-04-25"]
+    undecided = read_column("Year", "3/4/2001", "5/6/2002")
+    assert (values(undecided, "published"), len(undecided.report.questions)) == (["", ""], 1)
+    assert values(read_column("Year", "3/4/2001", answer="month-first"), "published") == ["2001-03-04"]
+
+
+@pytest.mark.parametrize(
+    ("heading", "cells", "answer", "share", "asks"),
+    [
+        ("持分（％）", ["1", "40"], None, "1/100", False),
+        ("Share", ["1", "40"], None, "1/100", True),
+        ("Share", ["1", "40"], "fraction", "1", True),
+        ("Share %", ["0,5", "0,25"], None, "1/200", True),
+        ("Share", ["0.5", "1"], None, "1/2", False),
+    ],
+)
+def test_unit_of_shares(heading, cells, answer, share, asks):
+    result = read_column(heading, *cells, answer=answer)
+    assert (result.rows[0].share, bool(result.report.questions)) == (Fraction(share), asks)
+
+
+def test_ditto_marks_repeat_the_cell_above():
+    result = read_column("Listing", "withheld", "〃", "同上")
+    assert (values(result, "consent"), result.report.questions) == (["withheld"] * 3, ())
+
+
+def test_placeholders_are_empty_but_titles_are_not():
+    assert values(read_column("Your code", "-", "N/A", "c1"), "code") == ["", "", "c1"]
+    result = read_column("English title", "N/A", "Unknown")
+    assert values(result, "title_en") == ["", "Unknown"]
+    assert [notice.code for notice in result.report.notices] == ["placeholder-titles"]
+    titles = ["Fog", "Ditto", "-", "N/A", "Work", "1917", "Total Recall"]
+    exported = read_works_file(write_csv([WorkRow(title, title_en=title) for title in titles], "en"))
+    assert values(exported, "title") == values(exported, "title_en") == titles
+
+
+def test_link_text_is_read_as_its_target():
+    def write(book):
+        sheet = book.add_worksheet()
+        sheet.write_row("A1", ["Title", "URL"])
+        sheet.write("A2", "Fog")
+        sheet.write_url("B2", "https://c.example/fog", string="Details")
+
+    assert values(read_works_file(by_program(write)), "url") == ["https://c.example/fog"]
+
+
+def update(old, new):
+    existing, result = read(old).rows, read(new)
+    numbers = range(1, len(existing) + 1)
+    return match_imported_works(existing, numbers, result.rows, result.fields, result.ignored_cells)
+
+
+def test_warning_does_not_erase_an_existing_value():
+    header = "Title,Kind,Year,ISBN,URL\n"
+    matches = update(
+        header + "Fog,film,2001,9784088725093,https://c.example/1\nHaze,tv,2002,,\n",
+        header + "Fog,diorama,someday,978,nowhere\nHaze,tv,,,https://c.example/2\n",
+    )
+    assert (matches.targets[0], matches.same[0], matches.works[1].published) == (1, True, "")
+
+
+def test_listing_column_of_a_later_table_updates_only_its_rows():
+    matches = update(
+        "Title,Year,Listing\nFog,2001,addressee\nHaze,2002,public\n",
+        "Title,Year,\nFog,2001,\nTitle,Year,Listing\nHaze,2002,withheld\n",
+    )
+    assert list(matches.works.fields["consent"]) == ["addressee", "withheld"]
+
+
+def test_answers_survive_a_background_task():
+    options = WorksImportOptions(answers={"share-unit": "percent"})
+    assert import_options_from_json(options.as_json(), {}) == options
+
+
+def test_detection_wrappers():
+    assert find_mapping([["Our list"], ["題名", "Year"], ["Fog", "2001"]]) == ColumnMapping(
+        1, ("題名", "Year"), (WorkField.title_main, WorkField.published)
+    )
+    columns = [["Fog", "Haze"], ["https://c.example/1", "https://c.example/2"]]
+    assert guess_headerless_mapping(columns).columns == (WorkField.title_main, WorkField.url)
+    named = ColumnMapping(-1, ("", ""), (WorkField.title_en, None))
+    assert guess_columns(named, columns, frozenset({1})) == named
