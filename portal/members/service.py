@@ -76,7 +76,15 @@ from portal.members.member_merge import (
     resolve_merged_member,
 )
 from portal.members.names import OrderRule
-from portal.members.registry.importer import import_members, plan_import
+from portal.members.registry.columns import MEMBERS_SCHEMA
+from portal.members.registry.export import write_members_csv
+from portal.members.registry.importer import (
+    ImportPlan,
+    apply_import,
+    import_members,
+    plan_import,
+    save_import_columns,
+)
 from portal.members.registry.logos import MAX_LOGO_BYTES, find_logo_file, prepare_logo, set_member_logo
 from portal.members.registry.saved_columns import get_saved_columns, save_columns
 from portal.members.registry.service import (
@@ -100,13 +108,8 @@ from portal.members.registry.service import (
     set_association,
     update_association_settings,
 )
-from portal.members.registry.spreadsheet import (
-    MemberRow,
-    ParsedMembersFile,
-    member_row,
-    read_members_csv,
-    write_members_csv,
-)
+from portal.members.registry.spreadsheet import ParsedMembersFile, read_members_csv
+from portal.members.registry.validation import MemberRow, member_row
 from portal.members.reminder_settings import VOTE_LAST_DAY, get_max_vote_reminders, get_vote_reminder_days
 from portal.members.search import (
     find_members,
@@ -172,6 +175,7 @@ __all__ = [
     "BULK_INVITE_BINDING",
     "KIND_LABELS",
     "MAX_LOGO_BYTES",
+    "MEMBERS_SCHEMA",
     "MOST_BYTES",
     "ROLE_LABELS",
     "SELF_APPOINTMENT_BINDING",
@@ -185,6 +189,7 @@ __all__ = [
     "DuplicateMemberError",
     "EvidenceUpload",
     "EvidenceView",
+    "ImportPlan",
     "InvitationLine",
     "InvitationPlan",
     "InvitationView",
@@ -203,6 +208,7 @@ __all__ = [
     "add_affiliate",
     "add_evidence",
     "add_seat",
+    "apply_import",
     "appoint_self_as_officer",
     "ask_about_authority",
     "authority_record",
@@ -302,6 +308,7 @@ __all__ = [
     "revoke_person_sessions",
     "roll_members",
     "save_columns",
+    "save_import_columns",
     "seat_for_session",
     "send_due_invitation_reminders",
     "send_expiry_warnings",

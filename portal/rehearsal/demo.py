@@ -260,7 +260,7 @@ def _create_members(
             slug=entry["slug"],
             contact_email=entry["person"]["email"],
         )
-        member = db.run(members.create_member, staff, row=row)
+        member = db.run(members.create_member, staff, row=row, require_reading=False)
         rows.append({**entry, "id": member.id})
         if entry["person"]["name"]:
             people[entry["slug"]] = _create_user(staff, member.id, entry["person"], _ROLES)

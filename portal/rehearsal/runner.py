@@ -212,7 +212,7 @@ def _create_members(context: _RehearsalContext, registry: members.ParsedMembersF
     with context.report.phase(msg("Members and invitations"), len(registry.rows)) as step:
         for number, row in enumerate(registry.rows, 1):
             code = row.slug or ""
-            ids[code] = db.run(members.create_member, context.staff(), row=row).id
+            ids[code] = db.run(members.create_member, context.staff(), row=row, require_reading=False).id
             person = scenario.SimulatedUser(
                 name=f"Signatory of {code}",
                 email=row.contact_email or f"signatory-{number}@members.example",

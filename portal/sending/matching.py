@@ -16,7 +16,7 @@ from portal.identity.people.email_addresses import address_key, get_email_error
 from portal.lib.company_names import get_base_key, get_exact_key
 from portal.members import service as members
 from portal.members.invitations.service import get_invitee_name_error
-from portal.members.registry.spreadsheet import get_member_row_errors
+from portal.members.registry.validation import get_member_row_errors
 from portal.sending.signers import MAX_SIGNERS, Signer, is_japanese
 from portal.signoffs.rounds.opening import find_roll_obstacles
 

@@ -48,11 +48,11 @@ def without_english(text: str, *allowed: str) -> None:
 
 def test_the_members_import(app):
     client = japanese(app, administrator())
-    table = "name_ja,name_kana,category,country\n架空映像,カクウ,animation,XQ\n"
+    table = "name_ja,name_kana,category,議決権\n架空映像,カクウ,animation,0\n"
     answer = submit(client, "/members/import", file=(io.BytesIO(table.encode()), "members.csv"))
     text = problems_on(answer)
     assert "2行目" in text
-    assert "国" in text
+    assert "議決権" in text
     assert not re.search(r"line \d|column", text)
 
 

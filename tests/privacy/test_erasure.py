@@ -48,7 +48,6 @@ _OF_NO_PERSON = """
     log_attestation.name
     member.legal_name roll_entry.legal_name
     member.names oidc_provider.name reminder.people response.from_text response.file_name roll_entry.names
-    saved_column.table_type saved_column.heading saved_column.field
     works_column.name works_row.title works_row.title_ja works_row.title_en works_staged_row.title
     works_staged_row.title_ja works_staged_row.title_en works_submitted_row.title works_submitted_row.title_ja
     works_submitted_row.title_en works_upload.file_name delivery.slip_name inquiry_exhibit.file_name

@@ -21,6 +21,7 @@ from portal.api.rest.schemas import (
     Upload,
 )
 from portal.api.rest.scopes import Scope
+from portal.api.v1.table_imports import TableOptions, TableReport, serialize_report
 from portal.core.actor import Actor
 from portal.core.errors import NotFound, ValidationError
 from portal.core.i18n.messages import msg
@@ -80,9 +81,10 @@ class Member(ResponseModel):
 
 
 class RegistryFile(RequestModel):
-    """A table of members in CSV or XLSX format."""
+    """A table of members in CSV, XLSX, XLS or ODS format."""
 
     file: Upload
+    options: TableOptions = Field(default_factory=TableOptions)
 
 
 class RegistryImport(RegistryFile):
@@ -115,12 +117,14 @@ class Difference(ResponseModel):
     digest: str
     lines: list[ImportLine]
     absent: Annotated[list[str], Field(description="Ids of members that the file lacks; they stay.")]
+    report: TableReport
 
 
 class Imported(ResponseModel):
     """The members that were created or updated."""
 
     members: list[Member]
+    report: TableReport
 
 
 class Seat(ResponseModel):
@@ -170,6 +174,11 @@ class Invitation(ResponseModel):
 
 def _serialize_member(view: members.MemberView) -> Member:
     return Member.of(view, code=view.slug)
+
+
+def _plan_import(session: Session, act: Actor, body: RegistryFile) -> members.ImportPlan:
+    choices = body.options.to_choices(members.MEMBERS_SCHEMA)
+    return members.plan_import(session, act, data=body.file.read(), choices=choices)
 
 
 def _list_seat_models(session: Session, act: Actor, member_id: str | None) -> list[Seat]:
@@ -226,21 +235,30 @@ def edit_member(session: Session, act: Actor, member_id: Id, body: MemberEntry, 
 )
 def compare_registry(session: Session, act: Actor, body: RegistryFile) -> Difference:
     """Preview an import without changing anything. A 422 response gives each error's line and column."""
-    plan = members.plan_import(session, act, data=body.file.read())
+    plan = _plan_import(session, act, body)
     if plan.problems:
         raise ValidationError(plan.problems)
     lines = [
         ImportLine.of(item, names=item.row.names, member_id=item.member and item.member.id)
         for item in plan.lines
     ]
-    return Difference.of(plan, lines=lines, absent=[item.id for item in plan.absent])
+    return Difference.of(
+        plan,
+        lines=lines,
+        absent=[item.id for item in plan.absent],
+        report=serialize_report(plan.report, act.language),
+    )
 
 
 @api.at("POST /registry/import", WRITE, msg("Import members"), most_bytes=6 << 20)
 def import_registry(session: Session, act: Actor, body: RegistryImport) -> Imported:
     """Import all rows or none. Returns 409 if the difference no longer matches `digest`."""
-    imported = members.import_members(session, act, data=body.file.read(), shown=body.digest)
-    return Imported(members=[_serialize_member(member) for member in imported])
+    plan = _plan_import(session, act, body)
+    imported = members.apply_import(session, act, plan=plan, shown=body.digest)
+    return Imported(
+        members=[_serialize_member(member) for member in imported],
+        report=serialize_report(plan.report, act.language),
+    )
 
 
 @api.at("GET /members/{member_id}/seats", READ, msg("List a member’s seats"))

@@ -24,6 +24,7 @@ from portal.core.permissions import MEMBER_ROLES, STAFF_ROLES, Permission, Role
 from portal.members import service as members
 from portal.web.context import current_language
 from portal.web.forms import Form, StepUpForm
+from portal.web.imports import TABLE_FILE_TYPES
 from portal.web.layout import LANGUAGE_NAMES
 
 _KINDS = [("company", _l("Company")), ("association", _l("Association"))]
@@ -101,7 +102,11 @@ class MemberForm(Form):
 class MemberImportForm(Form):
     """Upload of a members CSV file for preview."""
 
-    file = FileField(_l("Members table (CSV, XLSX)"), [FileRequired(_l("Choose a file."))])
+    file = FileField(
+        _l("Members table (CSV, XLSX)"),
+        [FileRequired(_l("Choose a file."))],
+        render_kw={"accept": TABLE_FILE_TYPES},
+    )
 
 
 class ConfirmMemberImportForm(Form):

@@ -9,6 +9,7 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
+from portal.lib.tables.headings import normalize_header
 from portal.members.models import SavedColumn
 
 _MAX_HEADING_LENGTH: Final = 200
@@ -21,8 +22,9 @@ def get_saved_columns(session: Session, schema_name: str) -> Mapping[str, str | 
 
 
 def save_columns(session: Session, schema_name: str, columns: Mapping[str, str | None]) -> None:
-    """Save field keys by normalized heading, replacing earlier choices. None ignores the column."""
-    for heading, key in sorted(columns.items()):
+    """Save field keys by heading, replacing earlier choices. None ignores the column."""
+    normalized = {normalize_header(heading): key for heading, key in columns.items()}
+    for heading, key in sorted(normalized.items()):
         if 0 < len(heading) <= _MAX_HEADING_LENGTH and heading.isprintable():
             insert = db.dialect_insert(session, SavedColumn).values(
                 table_type=schema_name, heading=heading, field=key

@@ -20,7 +20,7 @@ from portal.core.permissions import Permission
 from portal.members.dto import AssociationView, MemberView, RollMember, original_language
 from portal.members.models import Association, Member, MemberKind, Merged
 from portal.members.names import OrderRule, sort_members
-from portal.members.registry import spreadsheet
+from portal.members.registry import validation
 
 # --- Association ---
 
@@ -64,7 +64,7 @@ def set_association(
     date.
     """
     require_permission(act, Permission.association_edit)
-    problems = spreadsheet.get_association_errors(names, code, contact, order_rule, address)
+    problems = validation.get_association_errors(names, code, contact, order_rule, address)
     if problems:
         raise ValidationError(problems)
     row = session.get(Association, 1, with_for_update=True)
@@ -139,7 +139,7 @@ def member_view(row: Member) -> MemberView:
     )
 
 
-def build_member_search_key(row: spreadsheet.MemberRow | Member) -> str:
+def build_member_search_key(row: validation.MemberRow | Member) -> str:
     """Return the normalized search text for a member. Private to this package."""
     names = [*row.names.values(), *filter(None, [row.legal_name])]
     return normalization.build_search_text(
@@ -147,7 +147,7 @@ def build_member_search_key(row: spreadsheet.MemberRow | Member) -> str:
     )
 
 
-def _to_column_values(row: spreadsheet.MemberRow) -> dict[str, Any]:
+def _to_column_values(row: validation.MemberRow) -> dict[str, Any]:
     return {
         "kind": MemberKind(row.kind),
         "slug": row.slug,
@@ -165,7 +165,7 @@ def _to_column_values(row: spreadsheet.MemberRow) -> dict[str, Any]:
 
 
 def create_member(
-    session: Session, act: Actor, *, row: spreadsheet.MemberRow, require_reading: bool = True
+    session: Session, act: Actor, *, row: validation.MemberRow, require_reading: bool = True
 ) -> MemberView:
     """Create a member. Raises `ValidationError`, or `Conflict` for a duplicate code or identifier.
 
@@ -182,11 +182,20 @@ def create_member(
 
 
 def edit_member(
-    session: Session, act: Actor, *, member_id: str, row: spreadsheet.MemberRow, shown: str
+    session: Session,
+    act: Actor,
+    *,
+    member_id: str,
+    row: validation.MemberRow,
+    shown: str,
+    require_reading: bool = True,
 ) -> MemberView:
-    """Update a member. *shown* is the digest that the form displayed. Signatures keep the old names."""
+    """Update a member. *shown* is the digest that the form displayed. Signatures keep the old names.
+
+    See `create_member` for *require_reading*.
+    """
     require_permission(act, Permission.member_edit)
-    _validate_row(row)
+    _validate_row(row, require_reading=require_reading)
     member = db.lock_row(session, Member, member_id)
     if member_view(member).digest != shown:
         raise StaleDataError(msg("Somebody changed this member meanwhile. Read again what it is now."))
@@ -230,7 +239,7 @@ def find_members_by_name(
 
 
 def find_import_name_clashes(
-    session: Session, act: Actor, *, rows: Sequence[spreadsheet.MemberRow]
+    session: Session, act: Actor, *, rows: Sequence[validation.MemberRow]
 ) -> Mapping[int, MemberView]:
     """Map indexes of import *rows* to existing members with the same name but a different code or none."""
     require_permission(act, Permission.member_import)
@@ -255,17 +264,12 @@ def _index_by_name(session: Session) -> Mapping[tuple[str, ...], list[Member]]:
     return index
 
 
-def _validate_row(row: spreadsheet.MemberRow, *, require_reading: bool = True) -> None:
-    problems = [
-        problem
-        for problem in spreadsheet.get_member_row_errors(row)
-        if require_reading or row.reading or problem.where != "name_kana"
-    ]
-    if problems:
+def _validate_row(row: validation.MemberRow, *, require_reading: bool = True) -> None:
+    if problems := validation.get_member_row_errors(row, require_reading=require_reading):
         raise ValidationError(problems)
 
 
-def _check_unique(session: Session, row: spreadsheet.MemberRow, own: str | None) -> None:
+def _check_unique(session: Session, row: validation.MemberRow, own: str | None) -> None:
     for column, value in (
         (Member.slug, row.slug),
         (Member.corporate_number, row.corporate_number),

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import base64
+from dataclasses import replace
 
 from flask import Response, redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
@@ -21,13 +22,14 @@ from portal.members.forms.registry import (
     MemberImportForm,
 )
 from portal.members.names import get_order_rule_for_language
-from portal.members.registry.spreadsheet import get_member_row_errors
+from portal.members.registry.validation import get_member_row_errors
 from portal.members.views.base import bp
 from portal.web.access import route
 from portal.web.components import tables
 from portal.web.components.table_view import TableListing, get_table_listing
 from portal.web.context import current_actor, current_language
 from portal.web.forms import Form
+from portal.web.imports import ImportPreview, get_chosen_columns, read_import_choices, read_previous_choices
 from portal.web.responses import flash_and_redirect
 
 
@@ -195,26 +197,56 @@ def edit(member_id: str) -> ResponseReturnValue:
 
 @route(bp, "/members/import", Permission.member_import, methods=["GET", "POST"])
 def import_() -> ResponseReturnValue:
-    """Preview the changes that a members CSV file would make."""
-    form = MemberImportForm()
-    if not form.validate_on_submit():
+    """Preview the changes that a members table would make, or read it again with other choices."""
+    is_reread = "table" in request.form and not request.files.get("file")
+    form = MemberImportForm(formdata=None) if is_reread else MemberImportForm()
+    if not is_reread and not form.validate_on_submit():
         return render_template("members/import.html", form=form, plan=None), 422 if form.errors else 200
-    data = form.file.data.read()
-    plan = db.read(members.plan_import, current_actor(), data=data)
+    data = _decode_table(request.form["table"]) if is_reread else form.file.data.read()
+    act, schema = current_actor(), members.MEMBERS_SCHEMA
+    previous = read_previous_choices(request.form, schema)
+    errors: tuple[FieldError, ...] = ()
+    try:
+        choices = read_import_choices(request.form, schema)
+    except ValidationError as error:
+        choices, errors = previous, tuple(error.problems)
+    plan = db.read(members.plan_import, act, data=data, choices=choices)
+    if not plan.report.fields and choices != previous:
+        # The chosen encoding or sheet is unreadable. Keep the controls on the page, to choose another.
+        choices, errors = previous, plan.problems
+        plan = db.read(members.plan_import, act, data=data, choices=choices)
+    if choices.columns not in (None, previous.columns) and plan.lines:
+        # Save only corrections: a vague heading that was right here must not outrank a better one later.
+        detected = db.read(members.plan_import, act, data=data, choices=replace(choices, columns=None)).report
+        corrections = {
+            position: key
+            for position, (key, default) in enumerate(zip(plan.report.fields, detected.fields, strict=True))
+            if key != default
+        }
+        columns = get_chosen_columns(plan.report, replace(choices, columns=corrections))
+        db.run(members.save_import_columns, act, columns=columns)
     new_lines = [line for line in plan.lines if line.member is None]
+    table = base64.b64encode(data).decode() if plan.report.fields else ""
     return render_template(
         "members/import.html",
         form=form,
         plan=plan,
+        errors=errors,
+        preview=ImportPreview(plan.report, schema, choices) if table else None,
+        carry={"table": table},
         new=new_lines,
         fields=MemberForm(formdata=None),
-        taken=db.read(
-            members.find_import_name_clashes, current_actor(), rows=[line.row for line in new_lines]
-        ),
-        confirm=ConfirmMemberImportForm(
-            formdata=None, table=base64.b64encode(data).decode(), shown=plan.digest
-        ),
-    ), 422 if plan.problems else 200
+        taken=db.read(members.find_import_name_clashes, act, rows=[line.row for line in new_lines]),
+        confirm=ConfirmMemberImportForm(formdata=None, table=table, shown=plan.digest),
+    ), 422 if plan.problems or errors else 200
+
+
+def _decode_table(text: str) -> bytes:
+    """Return the file that the preview page carries in a hidden field."""
+    try:
+        return base64.b64decode(text, validate=True)
+    except ValueError as error:  # Invalid base64 or non-ASCII input.
+        raise NotFound from error
 
 
 @route(bp, "/members/import/confirm", Permission.member_import, methods=["POST"])
@@ -223,11 +255,13 @@ def confirm() -> ResponseReturnValue:
     form = ConfirmMemberImportForm()
     if not form.validate_on_submit():
         return redirect(url_for("members.import"), 303)
-    try:
-        data = base64.b64decode(form.table.data, validate=True)
-    except ValueError as error:  # Invalid base64 or non-ASCII input.
-        raise NotFound from error
-    imported = db.run(members.import_members, current_actor(), data=data, shown=form.shown.data)
+    imported = db.run(
+        members.import_members,
+        current_actor(),
+        data=_decode_table(form.table.data),
+        shown=form.shown.data,
+        choices=read_import_choices(request.form, members.MEMBERS_SCHEMA),
+    )
     message = msg_plural(
         "%(n)s member has been entered or changed.",
         "%(n)s members have been entered or changed.",

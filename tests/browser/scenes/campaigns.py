@@ -27,6 +27,7 @@ WORKS = """作品名,英題,種別,発表年,備考
 MEMBERS = """slug,name_en,name_ja,name_kana,category,country,contact_email,remark
 kaze,Kaze Works Inc.,風工房株式会社,カゼコウボウ,games,JP,legal@kaze.example,x
 nami,Nami Studio Inc.,,,,ZZ,nowhere,x
+sora,#REF!,,,,JP,,x
 """
 
 

@@ -51,7 +51,7 @@ def test_nothing_is_overwritten_unseen(database):
     [
         (f"a,Aoba,film,{NUMBER}", "line 2, column corporate_number"),
         (f"b,Biwa,music,\nz,Zao,film,{NUMBER}", "line 3"),
-        (f"z,Zao,{'x' * 65},", "line 2, column category"),
+        (f"z,{'Z' * 201},film,", "line 2, column name"),
     ],
 )
 def test_what_the_registry_cannot_take_is_said_with_its_line(database, rows, where):
@@ -60,3 +60,34 @@ def test_what_the_registry_cannot_take_is_said_with_its_line(database, rows, whe
     with pytest.raises(ValidationError) as refusal:
         take(text, plan(text).digest)
     assert [one.where for one in refusal.value.problems] == [where]
+    assert plan(text).report.failed == 1
+
+
+@pytest.mark.parametrize(
+    "cells", ["a,Aoba,#N/A,Atlantis,12", "a,Aoba,-,不明,N/A", "a 1,Aoba,film,US,", "b,Biwa,music,JP,8E+12"]
+)
+def test_an_unusable_cell_keeps_the_stored_value(database, cells):
+    take(THERE)
+    found = plan(f"code,name,category,country,corporate number\n{cells}\n")
+    assert (found.problems, [line.outcome for line in found.lines]) == ((), ["same"])
+
+
+def test_a_reading_is_optional_and_never_erased(database):
+    roster = "コード,社名,フリガナ,業種\nk,楓出版,{},{}\n"
+    assert [notice.code for notice in plan(roster.format("", "")).report.notices] == ["missing-readings"]
+    take(roster.format("", ""))
+    for text in (roster.format("", "出版"), roster.format("カエデ", "出版")):
+        take(text, plan(text).digest)
+    found = plan(roster.format("", "出版"))
+    assert (found.lines[0].outcome, found.report.notices) == ("same", ())
+
+
+def test_a_japanese_name_stored_as_english_is_moved(database):
+    take("name_en\nかえで書房\n")
+    text = "Company\nかえで書房\n"
+    assert [member.names for member in take(text, plan(text).digest)] == [{"ja": "かえで書房"}]
+
+
+def test_a_code_stored_in_full_width_still_matches(database):
+    db.run(members.create_member, STAFF, row=members.MemberRow({"en": "Aoba"}, slug="０７"))
+    assert plan("code,name\n０７,Aoba\n").lines[0].outcome == "same"

@@ -7,13 +7,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from portal.members.registry.spreadsheet import (
-    COLUMNS,
-    get_member_country_codes,
-    get_member_row_errors,
-    member_row,
-    read_members_csv,
-)
+from portal.members.registry.columns import COLUMNS
+from portal.members.registry.spreadsheet import read_members_csv
+from portal.members.registry.validation import get_member_country_codes, get_member_row_errors, member_row
 
 HEADER = "slug,name_en,name_ja,name_kana,category,country,contact_email\n"
 GOOD = "mizuki,Mizuki Music Publishing Inc.,水城音楽出版株式会社,ミズキオンガクシュッパン,music,JP,aya@mizuki.example\n"
@@ -60,8 +56,9 @@ def test_every_synonym_finds_its_column():
     for column, headings in COLUMNS.items():
         for heading in headings:
             name = "" if column in {"name_en", "name_ja"} else ",name_en"
-            read = read_members_csv(f"{heading.upper()}{name}\nx{',X' if name else ''}\n".encode())
-            assert read.ignored == (), heading
+            value = {"country": "JP", "kind": "company", "contact_email": "a@a.example"}.get(column, "x")
+            read = read_members_csv(f"{heading.upper()}{name}\n{value}{',X' if name else ''}\n".encode())
+            assert read.columns[0] == column, heading
 
 
 def test_characters_outside_the_bmp_and_variants_stay():
@@ -77,17 +74,16 @@ def test_characters_outside_the_bmp_and_variants_stay():
     ("rows", "where"),
     [
         (",,,,music,JP,\n", []),  # only separators would be an empty line; this one has a category
-        ("a,A Inc.,,,music,XX,\n", ["line 2, column country"]),
-        ("a,A Inc.,甲社,,music,JP,\n", ["line 2, column name_kana"]),
-        ("a,A Inc.,甲社,甲社,music,JP,\n", ["line 2, column name_kana"]),
-        ("a b,A Inc.,,,music,JP,\n", ["line 2, column slug"]),
-        ("a,A Inc.,,,music,JP,not an address\n", ["line 2, column contact_email"]),
+        ("a,#REF!,甲社,コウシャ,music,JP,\n", ["line 2, column name_en"]),
+        ("a,-,なし,,music,JP,\n", ["line 2, column name_en"]),
+        ("a,A Inc.,,,music,JP,\nb,同上,,,music,JP,\n", ["line 3, column name_en"]),
+        ("a,Aoba, Inc.,,,music,JP,\n", ["line 2, column name_en"]),
         ("a,A\u202eInc.,,,music,JP,\n", ["line 2, column name_en"]),
-        ("a,A Inc.,,,music,JP,,extra\n", ["line 2, column 8"]),
+        ("a,A Inc.,,,music,JP,,extra\n", ["line 2, column contact_email"]),
         ("a,A Inc.,,,music,JP,\n\na,B Inc.,,,music,JP,\n", ["line 4, column slug"]),
         ("a,A Inc.,,,music,JP,\nb,A Inc.,,,music,JP,\n", ["line 3, column name_en"]),
         (f"a,{'A' * 201},,,music,JP,\n", ["line 2, column name_en"]),
-        ('a,"A\nInc.",,,music,JP,\nb,B,,,music,ZZ,\n', ["line 2, column name_en", "line 4, column country"]),
+        ('a,"A\nInc.",,,music,JP,\nb,,,,music,JP,\n', ["line 4, column name_en"]),
     ],
 )
 def test_problems_name_line_and_column(rows, where):
@@ -101,12 +97,11 @@ def test_problems_name_line_and_column(rows, where):
         (b"", "line 1"),
         (b"\n\n", "line 1"),
         (b"what,ever\n1,2\n", "line 1"),
-        (b"name_en,english name\nA,A\n", "line 1"),
         (b"\x89PNG\r\n\x1a\n\x00\x00", "line 1"),
         (b"\xff\xff\xff", "line 1"),
         ((HEADER + 'a,"A Inc.,,,music,JP,\n').encode(), "line 2"),
         (b"x" * (5 << 20), "line 1"),
-        (("name_en\n" + "A\n" * 5_002).encode(), "line 1"),
+        (("name_en\n" + "A\n" * 5_002).encode(), "line 5002"),
     ],
 )
 def test_files_that_cannot_be_read(data, where):
@@ -131,12 +126,14 @@ def test_identifiers_are_checked_by_their_check_digits():
     assert [problem.where for problem in get_member_row_errors(bad)] == ["corporate_number", "lei"]
 
 
-@pytest.mark.parametrize(("text", "weight"), [("", 1), ("3", 3), ("１２", 12)])
+@pytest.mark.parametrize(
+    ("text", "weight"), [("", 1), ("3", 3), ("１２", 12), ("2口", 2), ("4.0", 4), ('"1,200"', 1200)]
+)
 def test_weights(text, weight):
     assert read_members_csv(f"name_en,category,weight\nA,x,{text}\n".encode()).rows[0].weight == weight
 
 
-@pytest.mark.parametrize("text", ["0", "-1", "1.5", "many", "99999999"])
+@pytest.mark.parametrize("text", ["0", "-1", "1.5", "many", "なし", "-", "1.000", "#N/A", "99999999"])
 def test_bad_weights(text):
     assert wheres(f"name_en,category,weight\nA,x,{text}\n") == ["line 2, column weight"]
 
@@ -156,7 +153,7 @@ def test_any_text_gives_rows_or_problems(text):
     read = read_members_csv((HEADER + text).encode("utf-8", "surrogatepass"))
     assert len(read.rows) == len(read.lines)
     for row in read.rows:
-        assert get_member_row_errors(row) == ()
+        assert get_member_row_errors(row, require_reading=False) == ()
 
 
 def test_countries_are_countries():

@@ -1,5 +1,6 @@
 """Pages of the registry, seats and invitations, as people use them."""
 
+import html
 import io
 import re
 from datetime import UTC, datetime
@@ -96,7 +97,8 @@ def test_import_shows_before_it_enters(staff):
         PageValidator(answer.get_data(as_text=True))
         return answer.get_data(as_text=True)
 
-    assert "line 2, column country" in upload(CSV.replace(",JP,", ",XX,"), 422)
+    assert "line 2, column name_en" in upload(CSV.replace("Kumo Toys Inc.", "#REF!"), 422)
+    assert "recognise the country “XX”" in upload(CSV.replace(",JP,", ",XX,"), 200)
     text = upload(CSV, 200)
     assert "Columns left out: works" in text
     assert "No member was found" in staff.get("/members")
@@ -116,6 +118,34 @@ def test_import_shows_before_it_enters(staff):
         ).status_code
         == 404
     )
+
+
+def test_the_import_mapping_can_be_changed_and_is_remembered(staff):
+    data = "Rights holder,Email\nÉtoile Films,a@etoile.example\n".encode("cp1252")
+
+    def send(status, previous="", path="/members/import", **fields):
+        hidden = re.findall(r'name="(table|shown|import-state)"[^>]*? value="([^"]*)"', previous)
+        sent = {name: html.unescape(value) for name, value in hidden} or {"file": (io.BytesIO(data), "m.csv")}
+        answer = staff.client.post(
+            path, data={"csrf_token": staff.token("/members/import"), **sent, **fields}
+        )
+        assert answer.status_code == status
+        if status != 303:
+            PageValidator(answer.text)
+        return answer.text
+
+    page = send(422)
+    assert "no column with the members’ names" in page
+    assert 'name="encoding"' in send(422, page, encoding="utf-8")
+    assert "Two columns" in send(422, page, **{"column-0": "name_en", "column-1": "name_en"})
+    page = send(422, page, encoding="cp1252")
+    page = send(200, page, **{"column-0": "name_en", "column-1": "contact_email"})
+    send(303, page, "/members/import/confirm")
+    assert "Étoile Films" in staff.get("/members")
+    saved = db.read(lambda session, _: members.get_saved_columns(session, "members"), system_actor(NOW))
+    assert saved == {"rightsholder": "name_en"}
+    data = b"Rights holder\nLune Films\n"
+    assert "Lune Films" in send(200)
 
 
 def test_from_invitation_to_seat(app, staff, stranger, tmp_path):

@@ -2,7 +2,7 @@
 
 import pytest
 
-from portal.members.registry.spreadsheet import MemberRow, get_member_row_errors
+from portal.members.registry.validation import MemberRow, get_member_row_errors
 from portal.works.formats import spreadsheet
 
 

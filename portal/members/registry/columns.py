@@ -1,0 +1,152 @@
+"""The fields of a members table, and the headings that associations' rosters and CRM exports give them."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Final
+
+from portal.core.i18n.messages import msg
+from portal.lib.tables.schema import TableField, TableSchema
+from portal.members.registry import cells
+
+MAX_ROWS: Final = 5_000
+MAX_BYTES: Final = 4 << 20
+
+_JAPANESE_NAMES: Final = (
+    *("正式名称", "商号", "会社名", "法人名", "社名", "企業名", "団体名", "会員社名", "会員企業名", "組織名"),
+    *(
+        "商号又は名称",
+        "会社・団体名",
+        "企業・団体名",
+        "法人・団体名",
+        "事業者名",
+        "取引先名",
+        "会員名",
+        "名称",
+    ),
+)
+_READINGS: Final = (
+    "フリガナ",
+    "ふりがな",
+    "カナ",
+    "かな",
+    "ヨミ",
+    "よみ",
+    "読み",
+    "読み仮名",
+    "ヨミガナ",
+    "よみがな",
+)
+
+
+def _qualify_names(*qualifiers: str) -> tuple[str, ...]:
+    """Return each Japanese heading for a name with each qualifier, as in 社名カナ and 社名(カナ)."""
+    return tuple(
+        heading
+        for name in _JAPANESE_NAMES
+        for qualifier in qualifiers
+        for heading in (f"{name}{qualifier}", f"{name}({qualifier})")
+    )
+
+
+ENGLISH_NAME_HEADINGS: Final = (
+    *("name_en", "name english", "english name", "name (en)", "name (english)", "name in english"),
+    *("company name (english)", "english company name", "legal name in latin letters"),
+    *(
+        "英語名",
+        "英文名",
+        "英文名称",
+        "英名",
+        "英文商号",
+        "英文社名",
+        "英語社名",
+        "英文会社名",
+        "英語表記",
+        "英文表記",
+    ),
+    *_qualify_names("英", "英語", "英文", "英語表記", "English"),
+)
+"""Headings that specify the language, so their cells are English names whatever their script."""
+
+JAPANESE_NAME_HEADINGS: Final = (
+    *("name_ja", "japanese name", "name japanese", "name (ja)", "name (japanese)", "name in japanese"),
+    *("company name (japanese)", "legal name in japanese", "日本語名", "和名", "和文社名"),
+    *_qualify_names("日", "日本語", "和文", "漢字"),
+)
+"""Headings that specify the language, and so imply that a column "Name" beside them is the English name."""
+
+# fmt: off
+_FIELDS: Final = (
+    TableField(
+        "slug", msg("Code"),
+        ("slug", "member code", "member id", "member number", "member no", "membership number", "code",
+         "company code", "account number", "会員コード", "会員番号", "会員ID", "会員No", "企業コード",
+         "会社コード", "コード"),
+        ("id", "account id", "番号"),
+    ),
+    TableField(
+        "name_en", msg("Legal name in Latin letters"),
+        (*ENGLISH_NAME_HEADINGS, "company name", "company", "organization name", "organisation name",
+         "organization", "organisation", "account name", "business name", "corporate name", "entity name",
+         "member company", "member name"),
+        ("name", "member", "publisher", "studio", "firm"),
+    ),
+    TableField(
+        "name_ja", msg("Legal name in Japanese"),
+        (*JAPANESE_NAME_HEADINGS, *_JAPANESE_NAMES),
+        ("会社", "企業", "会員社", "会員", "出版社名", "出版社"),
+    ),
+    TableField(
+        "name_kana", msg("Reading (katakana)"),
+        ("name_kana", *_qualify_names(*_READINGS), "reading", "kana", "furigana", *_READINGS, "カナ名称"),
+    ),
+    TableField(
+        "category", msg("Category"),
+        ("category", "sector", "industry", "business type", "業種", "業種名", "業種区分", "業界", "分類",
+         "カテゴリ", "カテゴリー", "分野", "事業分野"),
+        ("区分",),
+    ),
+    TableField(
+        "country", msg("Country"),
+        ("country", "country code", "country name", "country/region", "billing country", "mailing country",
+         "国", "国名", "国コード", "所在国", "国・地域", "本社所在国"),
+        ("nation", "国籍"), cells.is_country,
+    ),
+    TableField(
+        "contact_email", msg("E-mail address"),
+        ("contact_email", "contact e-mail", "email", "e-mail", "email address", "e-mail address", "mail",
+         "mail address", "メール", "メールアドレス", "Eメール", "Eメールアドレス", "電子メール",
+         "連絡先メール", "連絡先メールアドレス", "担当メール", "担当者メール", "担当者メールアドレス"),
+        ("contact", "連絡先"), cells.is_email,
+    ),
+    TableField(
+        "weight", msg("Weight"),
+        ("weight", "votes", "vote weight", "voting weight", "number of votes", "重み", "議決権", "議決権数",
+         "票数", "口数"),
+    ),
+    TableField(
+        "corporate_number", msg("Corporate number (法人番号)"),
+        ("corporate_number", "corporate number", "法人番号"),
+    ),
+    TableField(
+        "lei", msg("Legal entity identifier (LEI)"),
+        ("lei", "legal entity identifier", "lei code", "LEIコード"),
+    ),
+    TableField(
+        "kind", msg("Company or association"),
+        ("kind",),
+        ("type", "organization type", "entity type", "種別", "種類", "法人種別", "法人格"), cells.is_kind,
+    ),
+    TableField(
+        "legal_name", msg("Legal name in another script"),
+        ("legal_name", "name in original script", "現地語名", "現地語の名称", "原語名"),
+    ),
+)
+# fmt: on
+
+MEMBERS_SCHEMA: Final = TableSchema("members", _FIELDS, (("name_en", "name_ja"),), MAX_ROWS, MAX_BYTES)
+
+COLUMNS: Final[Mapping[str, tuple[str, ...]]] = {
+    field.key: (*field.synonyms, *field.weak_synonyms) for field in _FIELDS
+}
+"""Accepted headings for each field."""

@@ -1,0 +1,70 @@
+"""Write the members as a CSV file that can be imported again."""
+
+from __future__ import annotations
+
+import csv
+import io
+from collections.abc import Iterable, Mapping
+from typing import Protocol
+
+from portal.lib.spreadsheets.formulas import escape_formula
+from portal.members.registry.validation import MEMBER_FIELDS
+
+
+class ExportableMember(Protocol):
+    """The attributes needed to export a member. `portal.members.dto.MemberView` provides them."""
+
+    @property
+    def names(self) -> Mapping[str, str]: ...
+    @property
+    def reading(self) -> str: ...
+    @property
+    def category(self) -> str: ...
+    @property
+    def country(self) -> str: ...
+    @property
+    def kind(self) -> str: ...
+    @property
+    def slug(self) -> str | None: ...
+    @property
+    def weight(self) -> int: ...
+    @property
+    def corporate_number(self) -> str | None: ...
+    @property
+    def lei(self) -> str | None: ...
+    @property
+    def contact_email(self) -> str: ...
+    @property
+    def legal_name(self) -> str: ...
+
+
+def get_member_cells(one: ExportableMember) -> dict[str, str]:
+    """Return a member's cell values, keyed by the names in `MEMBER_FIELDS`."""
+    return {
+        "slug": one.slug or "",
+        "name_en": one.names.get("en", ""),
+        "name_ja": one.names.get("ja", ""),
+        "name_kana": one.reading,
+        "category": one.category,
+        "country": one.country,
+        "contact_email": one.contact_email,
+        "weight": str(one.weight),
+        "corporate_number": one.corporate_number or "",
+        "lei": one.lei or "",
+        "kind": one.kind,
+        "legal_name": one.legal_name,
+    }
+
+
+def write_members_csv(members: Iterable[ExportableMember]) -> bytes:
+    """Write members as a CSV file that `read_members_csv` accepts, in UTF-8 with a BOM for spreadsheets.
+
+    Cells that look like formulas are escaped with an apostrophe. An empty ``legal_name`` column is omitted.
+    """
+    rows = [get_member_cells(member) for member in members]
+    columns = [key for key in MEMBER_FIELDS if key != "legal_name" or any(cells[key] for cells in rows)]
+    text = io.StringIO(newline="")
+    writer = csv.writer(text)
+    writer.writerow(columns)
+    writer.writerows([escape_formula(cells[key]) for key in columns] for cells in rows)
+    return text.getvalue().encode("utf-8-sig")

@@ -1,0 +1,163 @@
+"""Normalize and validate the details of members and of the association. No I/O."""
+
+from __future__ import annotations
+
+import re
+import unicodedata
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from functools import lru_cache
+from typing import Final
+
+from babel import Locale
+from stdnum import lei as lei_number
+from stdnum.jp import cn as corporate
+
+from portal.core.errors import FieldError
+from portal.core.i18n.messages import LazyMessage, msg
+from portal.core.normalization import to_katakana
+from portal.identity.people.email_addresses import get_email_error
+from portal.lib.pdf.text.sequences import remove_joiners
+from portal.members.names import OrderRule
+from portal.members.registry.printing import check_address, check_printable
+
+_MAX_TEXT_LENGTH: Final = 200
+
+MEMBER_FIELDS: Final = (
+    *("slug", "name_en", "name_ja", "name_kana", "category", "country", "contact_email", "weight"),
+    *("corporate_number", "lei", "kind", "legal_name"),
+)
+"""The keys of a member's values in forms and tables, in the order of the export."""
+
+_COMPANY: Final = {"", "company", "会社", "企業", "法人"}
+_ASSOCIATION: Final = {"association", "団体", "協会", "組合", "連盟"}
+
+
+@dataclass(frozen=True)
+class MemberRow:
+    """A member as entered or imported, normalized by `member_row` but not yet validated."""
+
+    names: Mapping[str, str]
+    reading: str = ""
+    category: str = ""
+    country: str = "JP"
+    kind: str = "company"
+    slug: str | None = None
+    weight: int = 1
+    corporate_number: str | None = None
+    lei: str | None = None
+    contact_email: str = ""
+    legal_name: str = ""
+
+
+def member_row(values: Mapping[str, str], *, weight: int = 1) -> MemberRow:
+    """Build a normalized row from values keyed by `MEMBER_FIELDS`, without validating it."""
+    text = {key: (values.get(key) or "").strip() for key in MEMBER_FIELDS}
+    kind = unicodedata.normalize("NFKC", text["kind"]).casefold()
+    names = {"en": text["name_en"], "ja": text["name_ja"]}
+    return MemberRow(
+        names={key: name for key, name in names.items() if name},
+        reading=to_katakana(text["name_kana"]).strip(),
+        category=text["category"],
+        country=unicodedata.normalize("NFKC", text["country"]).upper() or "JP",
+        kind="company" if kind in _COMPANY else "association" if kind in _ASSOCIATION else kind,
+        slug=text["slug"] or None,
+        weight=weight,
+        corporate_number=re.sub(r"[\s-]", "", unicodedata.normalize("NFKC", text["corporate_number"]))
+        or None,
+        lei=unicodedata.normalize("NFKC", text["lei"]).upper() or None,
+        contact_email=text["contact_email"],
+        legal_name=text["legal_name"],
+    )
+
+
+def get_member_row_errors(row: MemberRow, *, require_reading: bool = True) -> tuple[FieldError, ...]:
+    """Return all validation errors of a row. Each error's ``where`` is one of `MEMBER_FIELDS`."""
+    return tuple(
+        FieldError(where, message)
+        for where, message in _iter_row_errors(row, require_reading=require_reading)
+    )
+
+
+def lacks_reading(row: MemberRow) -> bool:
+    """Return True if a member in Japan has a Japanese name but no reading to sort it by."""
+    return bool(row.names.get("ja")) and not row.reading and row.country == "JP"
+
+
+def _iter_row_errors(row: MemberRow, *, require_reading: bool) -> Iterator[tuple[str, LazyMessage]]:
+    if not row.names:
+        yield "name_en", msg("Give the legal name, in Latin letters, in Japanese script, or in both.")
+    for where, text in (
+        ("name_en", row.names.get("en", "")),
+        ("name_ja", row.names.get("ja", "")),
+        ("legal_name", row.legal_name),
+        ("name_kana", row.reading),
+        ("category", row.category),
+    ):
+        if len(text) > (
+            max_length := 64 if where == "category" else _MAX_TEXT_LENGTH
+        ):  # The database column's length.
+            yield where, msg("At most %(n)s characters.", n=max_length)
+        if any(unicodedata.category(c) in {"Cc", "Cf", "Cs"} for c in remove_joiners(text)):
+            # Bidirectional marks could disguise a printed name as another.
+            yield where, msg("There are invisible control characters in this text; type it again.")
+        elif where != "name_kana" and (message := check_printable(text)):
+            yield where, message
+    if require_reading and lacks_reading(row):
+        yield "name_kana", msg("Give the reading in katakana; the Japanese order of names rests on it.")
+    if any("CJK" in unicodedata.name(c, "") for c in row.reading):
+        yield "name_kana", msg("A reading is written in katakana, without kanji.")
+    yield from _iter_attribute_errors(row)
+
+
+def _iter_attribute_errors(row: MemberRow) -> Iterator[tuple[str, LazyMessage]]:
+    if row.country not in get_member_country_codes():
+        yield "country", msg("“%(code)s” is not a country code like JP, US or FR.", code=row.country)
+    if row.kind not in {"company", "association"}:
+        yield "kind", msg("A member is a company or an association.")
+    if row.slug is not None and not re.fullmatch(r"[\w.-]{1,64}", row.slug):
+        yield "slug", msg("A code has letters, digits, hyphens and dots only.")
+    if not 1 <= row.weight <= 1_000_000:
+        yield "weight", msg("The weight is a whole number from 1.")
+    if row.corporate_number is not None and not corporate.is_valid(row.corporate_number):
+        yield (
+            "corporate_number",
+            msg("This is not a 法人番号: 13 digits, the first of which checks the others."),
+        )
+    if row.lei is not None and not lei_number.is_valid(row.lei):
+        yield "lei", msg("This is not an LEI: 20 letters and digits, the last two of which check the others.")
+    if row.contact_email and (problem := get_email_error(row.contact_email)):
+        yield "contact_email", problem
+
+
+@lru_cache(maxsize=1)
+def get_member_country_codes() -> frozenset[str]:
+    """Return the ISO 3166-1 alpha-2 codes from CLDR, without its groupings and private-use codes."""
+    codes = {str(code) for code in Locale("en").territories if re.fullmatch("[A-Z]{2}", str(code))}
+    return frozenset(codes - {"EU", "EZ", "UN", "QO", "ZZ", "XA", "XB"})
+
+
+def get_association_errors(
+    names: Mapping[str, str],
+    code: str,
+    contact: str,
+    order_rule: str,
+    address: Mapping[str, Sequence[str]] | None = None,
+) -> tuple[FieldError, ...]:
+    """Return all validation errors of the association's details."""
+    problems = []
+    if not any(name.strip() for name in names.values()):
+        problems.append(FieldError("names", msg("Give the association’s name.")))
+    for language, name in names.items():
+        if problem := check_printable(name):
+            problems.append(FieldError(f"name_{language}", problem))
+    for language, lines in (address or {}).items():
+        if problem := check_address({language: lines}):
+            problems.append(FieldError(f"address_{language}", problem))
+    if not re.fullmatch(r"[A-Z][A-Z0-9]{1,11}", code):
+        problems.append(FieldError("code", msg("The code has 2 to 12 capital letters and digits, like FCA.")))
+    if problem := get_email_error(contact) or check_printable(contact):
+        problems.append(FieldError("contact", problem))
+    if order_rule not in set(OrderRule):
+        problems.append(FieldError("order_rule", msg("There is no such order of names.")))
+    return tuple(problems)

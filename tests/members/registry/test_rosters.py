@@ -1,0 +1,90 @@
+"""Everyday rosters: other people's headings, untidy cells, and warnings that keep the row."""
+
+import pytest
+
+from portal.lib.tables.choices import ImportChoices
+from portal.members.registry.export import get_member_cells, write_members_csv
+from portal.members.registry.spreadsheet import read_members_csv
+from portal.members.registry.validation import MemberRow
+
+
+def read(text, **choices):
+    parsed = read_members_csv(text.encode(), ImportChoices(**choices))
+    report = parsed.report
+    assert parsed.problems == ()
+    assert report.total == report.imported + report.failed + len(report.skipped)
+    return parsed
+
+
+@pytest.mark.parametrize(
+    ("text", "expected"),
+    [
+        ("加盟社一覧,\n企業名,企業名（カナ）\n楓出版,かえで", {"name_ja": "楓出版", "name_kana": "カエデ"}),
+        ("商号,商号(英語)\n楓出版,Kaede", {"name_ja": "楓出版", "name_en": "Kaede"}),
+        ("Name,Organisation\nJo Bell,Wren Books", {"name_en": "Wren Books"}),
+        ("Legal Name,Country\nWren Books,ドイツ", {"name_en": "Wren Books", "country": "DE"}),
+        ("Account Name\n有限会社かえで", {"name_ja": "有限会社かえで", "name_en": ""}),
+        ("Company,Country\n枫叶出版,China", {"name_en": "枫叶出版", "country": "CN"}),
+        ("社名,Name\n楓出版,Kaede Ltd.", {"name_en": "Kaede Ltd."}),
+        ("name_ja,name\n楓出版,Kaede", {"name_en": "Kaede"}),
+        ("区分,分野,name\n準会員,音楽,Wren", {"category": "音楽"}),
+        ("name,法人格\nWren,一般社団法人", {"kind": "association"}),
+        ("name,email\nWren,Jo <ｊｏ＠wren.example>;", {"contact_email": "jo@wren.example"}),
+        ("name,法人番号\nWren,T8000000000001", {"corporate_number": "8000000000001"}),
+        ('name,country\n"\u2060Wren\r\n Books",NA', {"name_en": "Wren Books", "country": "NA"}),
+        ("name,country,lei,code\nNil,N/A,なし,-", {"name_en": "Nil", "country": "JP", "lei": "", "slug": ""}),
+        ("name,country\nLark,France\nWren,〃", {"country": "FR"}),
+    ],
+)
+def test_a_roster_is_read_without_warnings(text, expected):
+    parsed = read(text)
+    assert expected.items() <= get_member_cells(parsed.rows[-1]).items()
+    assert parsed.report.warnings == ()
+
+
+@pytest.mark.parametrize(
+    ("heading", "cell", "cause"),
+    [
+        ("country", "Atlantis", "will be Japan"),
+        ("email", "ask Jo", "not an e-mail address"),
+        ("法人番号", "8.01E+12", "shortened"),
+        ("lei", "12345", "not an LEI"),
+        ("kana", "楓", "without kanji"),
+        ("code", "a b", "A code has"),
+        ("category", "#N/A", "spreadsheet error"),
+        ("kind", "gold", "neither"),
+        ("name_ja", "TBD", "placeholder"),
+    ],
+)
+def test_a_bad_optional_cell_warns_and_keeps_the_row(heading, cell, cause):
+    parsed = read(f"name_en,{heading}\nWren,{cell}")
+    (warning,) = parsed.report.warnings
+    assert parsed.rows == (MemberRow({"en": "Wren"}),)
+    assert (warning.line, warning.column) == (2, heading)
+    assert cause in str(warning.message)
+
+
+def test_a_column_that_may_name_people_is_left_out_until_it_is_chosen():
+    text = "法人名,カナ,Name\n楓出版,カエデ,Jo Bell"
+    parsed = read(text)
+    assert parsed.rows[0].names == {"ja": "楓出版"}
+    assert [notice.code for notice in parsed.report.notices] == ["ambiguous-column"]
+    for choices in ({"columns": {0: "name_ja", 2: "name_en"}}, {"saved_columns": {"name": "name_en"}}):
+        assert read(text, **choices).rows[0].names["en"] == "Jo Bell"
+
+
+def test_an_unknown_word_is_answered_once():
+    text = "name,country\nWren,Albion\nLark,Albion"
+    (question,) = read(text).report.questions
+    assert [row.country for row in read(text, answers={question.key: "GB"}).rows] == ["GB", "GB"]
+    assert len(read(text, answers={question.key: "nonsense"}).report.warnings) == 2
+
+
+def test_the_export_is_read_back_unchanged():
+    rows = (
+        MemberRow({"en": "=Equals  Ltd.", "ja": "株式会社\u3000楓"}, "カエデ", slug="-k"),
+        MemberRow({"en": "かえで書房"}, kind="association", weight=3),
+        MemberRow({"en": "Total"}, country="FR"),
+    )
+    parsed = read_members_csv(write_members_csv(rows))
+    assert (parsed.rows, parsed.report.notices, parsed.report.warnings) == (rows, (), ())
