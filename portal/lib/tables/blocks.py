@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass
 from itertools import compress, count
@@ -15,6 +16,7 @@ from portal.lib.tables.mapping import SAMPLE_SIZE, map_columns, sample_values
 
 MAX_LAYOUTS: Final = 30
 """Maximum number of different headers in one sheet."""
+_MAX_HEADING_REPEATS: Final = 200
 _MAX_ROWS_WEIGHED: Final = 2_000
 """Limits the time spent on a file in which many different rows contain a heading."""
 
@@ -36,31 +38,39 @@ def get_row(grid: Grid, index: int) -> tuple[str, ...]:
 def find_later_headers(matcher: HeadingMatcher, grid: Grid, header: int) -> list[int]:
     """Return the indexes of the rows below *header* that repeat it or start another table."""
     headings = get_row(grid, header)
-    words = {text for text in headings if any(m.key in matcher.required_keys for m in matcher.match(text))}
-    for key in matcher.required_keys:
-        for word in (*matcher.fields[key].synonyms, *matcher.fields[key].weak_synonyms):
-            words |= {word, word.title(), word.upper()}
-    words = words or set(headings) - {""}
-    candidates: set[int] = set()
-    for column in grid.columns:
-        if not words.isdisjoint(column[header + 1 :]):
-            candidates.update(compress(count(), map(words.__contains__, column)))
     # In a single column, a title that equals the heading cannot be told from a repeated header.
     verdicts = {headings: count_texts(headings) > 1}
     found = []
-    for index in sorted(candidates):
-        if index <= header:
-            continue
+    for index in sorted(_find_candidates(matcher, grid, header)):
         row = get_row(grid, index)
         if row not in verdicts and len(verdicts) < _MAX_ROWS_WEIGHED:
             evidence = weigh_row(matcher, index, row)
-            is_mostly_known = evidence.known >= max(2, evidence.width / 2)
-            verdicts[row] = (
-                is_mostly_known and bool(evidence.required) and evidence.is_clear and not evidence.values
-            )
+            is_mostly_known = evidence.clear > 1 and evidence.known >= evidence.width / 3
+            verdicts[row] = is_mostly_known and bool(evidence.required) and not evidence.values
         if verdicts.get(row):
             found.append(index)
     return found
+
+
+def _find_candidates(matcher: HeadingMatcher, grid: Grid, header: int) -> set[int]:
+    """Find the rows that contain a heading, by set lookups only, because every cell is searched."""
+    synonyms = {
+        spelling
+        for field in matcher.schema.fields
+        for word in field.synonyms
+        for spelling in (word, word.title(), word.upper())
+    }
+    candidates: set[int] = set()
+    for column in grid.columns:
+        own = {column[header]} if header >= 0 and column[header].strip() else set()
+        cells = column[header + 1 :]
+        words = (synonyms | own).intersection(cells)
+        if words:
+            # A word that fills its column is a value, even if it could be a heading.
+            counts = Counter(filter(words.__contains__, cells))
+            words = {word for word in words if word in own or counts[word] <= _MAX_HEADING_REPEATS}
+            candidates.update(compress(count(header + 1), map(words.__contains__, cells)))
+    return candidates
 
 
 def split_blocks(

@@ -8,9 +8,12 @@ from dataclasses import dataclass
 from typing import Final
 
 from portal.lib.tables.headings import Exactness, HeadingMatcher
+from portal.lib.tables.values.text import is_placeholder
 
 HEADER_SEARCH_ROWS: Final = 25
 """Number of leading rows searched for the header."""
+_USUAL_SYNONYMS: Final = 5
+"""Below rows that may be data, only a field's first synonyms make a header: "Title", but not "Work"."""
 
 _EMAIL: Final = re.compile(r"[^\s@＠][@＠][^\s@＠.．]+[.．]\w")
 _VALUE: Final = re.compile(r"\d[-\d\s/.,:%年月日]*|[A-Za-z]{1,6}[-_]?\d{3}[-\dA-Z]*|[A-Z]+-\d+|https?://\S+")
@@ -22,16 +25,16 @@ Rows = Sequence[Sequence[str]]
 class HeaderEvidence:
     """What suggests that a row is a header.
 
-    ``known`` counts the fields that it names, and ``width`` its distinct texts. ``required`` is 2 if it
-    clearly names a required field, 1 if it does so vaguely, and otherwise 0. ``values`` holds the positions
-    of cells that look like data.
+    ``known`` counts the fields that it names, ``clear`` those named by more than a weak synonym, and
+    ``width`` its distinct texts. ``required`` is 2 if it clearly names a required field, 1 if it does so
+    vaguely, and otherwise 0. ``values`` holds the positions of cells that look like data.
     """
 
     index: int
     known: int
     width: int
     required: int
-    is_clear: bool
+    clear: int
     values: tuple[int, ...]
 
 
@@ -55,7 +58,7 @@ def weigh_row(
         len(best),
         count_texts(row),
         max(required, default=0),
-        any(exactness < Exactness.weak for exactness in best.values()),
+        sum(exactness < Exactness.weak for exactness in best.values()),
         tuple(position for position, text in enumerate(row) if _is_value(text)),
     )
 
@@ -68,14 +71,14 @@ def find_header(matcher: HeadingMatcher, rows: Rows) -> HeaderEvidence | None:
     best: HeaderEvidence | None = None
     for index, row in enumerate(rows[:HEADER_SEARCH_ROWS]):
         evidence = weigh_row(matcher, index, row, rows[index - 1] if index else ())
-        if _is_plausible(evidence, rows) and (best is None or _supersedes(evidence, best, rows)):
+        if _is_plausible(matcher, evidence, rows) and (best is None or _supersedes(evidence, best, rows)):
             best = evidence
     if best is not None and (best.required or best.width > 1):
         return best
     return _find_unknown_header(matcher, rows) or (best if best and best.index == 0 else None)
 
 
-def _is_plausible(evidence: HeaderEvidence, rows: Rows) -> bool:
+def _is_plausible(matcher: HeadingMatcher, evidence: HeaderEvidence, rows: Rows) -> bool:
     """Return False for a row of data that happens to contain a heading, such as a song called "Work"."""
     index, row = evidence.index, rows[evidence.index]
     if not evidence.known or any(_EMAIL.search(row[position]) for position in evidence.values):
@@ -87,8 +90,10 @@ def _is_plausible(evidence: HeaderEvidence, rows: Rows) -> bool:
     )
     if typical_values and (typical_values >= evidence.known or evidence.required < 2):
         return False
-    if evidence.known > 1 and evidence.is_clear:
+    if evidence.clear > 1:
         return True
+    if not evidence.clear and evidence.known == 1 and _is_category_value(matcher, index, rows):
+        return False
     rows_above = [other for other in rows[:index] if count_texts(other) >= evidence.width]
     if not rows_above:
         return True
@@ -98,7 +103,38 @@ def _is_plausible(evidence: HeaderEvidence, rows: Rows) -> bool:
         if other != row and other is not rows[index - 1]
         for position, text in enumerate(row)
     )
-    return not repeats_data and (evidence.required == 2 or evidence.known > 1)
+    is_usual = any(
+        match.exactness < Exactness.weak and match.rank < _USUAL_SYNONYMS
+        for text in row
+        for match in matcher.match(text.strip())
+    )
+    return not repeats_data and (is_usual or _has_labelled_values(index, rows))
+
+
+def _is_category_value(matcher: HeadingMatcher, index: int, rows: Rows) -> bool:
+    """Return True if a vague heading ("Film", "Public") is a value like those below it."""
+    tests = [
+        field.accepts
+        for field in matcher.schema.fields
+        if field.accepts and field.key not in matcher.required_keys
+    ]
+    for position, text in enumerate(rows[index]):
+        if matcher.match(text.strip()):
+            column = [cell for row in rows[index:] if (cell := row[position].strip())]
+            if any(all(map(accepts, column)) and not accepts("Some Words") for accepts in tests):
+                return True
+    return False
+
+
+def _has_labelled_values(index: int, rows: Rows) -> bool:
+    """Return True if the row has a word above a column of numbers, dates, codes or links."""
+    for position, text in enumerate(rows[index]):
+        below = [row[position] for row in rows[index + 1 :] if row[position].strip()]
+        is_label = any(map(str.isalpha, text)) and not any(map(str.isdigit, text))
+        is_label = is_label and not is_placeholder(text) and not _is_value(text)
+        if is_label and below and sum(map(_is_value, below)) >= 0.8 * len(below):
+            return True
+    return False
 
 
 def _supersedes(later: HeaderEvidence, best: HeaderEvidence, rows: Rows) -> bool:
@@ -110,7 +146,7 @@ def _supersedes(later: HeaderEvidence, best: HeaderEvidence, rows: Rows) -> bool
             return True
     if later.required and not best.required:
         return later.required == 2 or later.known > best.known
-    if later.known <= best.known:
+    if later.clear <= best.clear and (best.clear or later.known <= best.known):
         return best.width == 1 < later.width and later.required >= best.required
     has_data = any(count_texts(row) > 1 for row in rows[best.index + 1 : later.index])
     return bool(later.required) and (not has_data or (best.known == 1 and best.width < later.width))
@@ -127,14 +163,13 @@ def _find_unknown_header(matcher: HeadingMatcher, rows: Rows) -> HeaderEvidence 
     evidence = weigh_row(matcher, index, rows[index])
     if evidence.values:
         return None
-    for position, text in enumerate(rows[index]):
-        below = [row[position] for row in rows[index + 1 :] if row[position].strip()]
-        is_label = any(map(str.isalpha, text)) and not any(map(str.isdigit, text))
-        if is_label and below and sum(map(_is_value, below)) >= 0.8 * len(below):
-            return evidence
-        if any(match.key in matcher.required_keys for match in matcher.match(text.strip())):
-            return evidence
-    return None
+    keys = {
+        match.key
+        for text in rows[index]
+        for match in matcher.match(text.strip())
+        if match.exactness is Exactness.partial
+    }
+    return evidence if keys & matcher.required_keys or _has_labelled_values(index, rows) else None
 
 
 def _is_value(text: str) -> bool:

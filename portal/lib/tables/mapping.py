@@ -122,7 +122,7 @@ class _Mapper:
 
     def guess_optional_fields(self) -> None:
         for position in self._free_positions():
-            if len(self.samples[position]) >= 2 or self.headings[position]:
+            if len(self.samples[position]) >= 2:
                 for field in self._guessable_fields(position):
                     self._guess(position, field.key)
 
@@ -158,7 +158,9 @@ class _Mapper:
             is_repeated = self.headings[position] == self.headings[winner]
             if is_repeated and self.samples[position] == self.samples[winner]:
                 continue  # One column merged over two.
-            is_rival = match.exactness <= max(best.exactness, Exactness.annotated)
+            is_rival = match.exactness <= max(best.exactness, Exactness.annotated) or (
+                match.exactness is Exactness.weak and not self.samples[winner]
+            )
             if is_repeated or (is_rival and best.exactness is not Exactness.saved):
                 message = msg(
                     "Columns %(used)s and %(unused)s could both hold “%(field)s”. Only %(used)s was read. "
@@ -173,7 +175,7 @@ class _Mapper:
     def _rank(self, position: int, match: HeadingMatch) -> tuple[int, ...]:
         """Order candidates: saved choices, then columns whose values fit, then the better heading."""
         is_empty = not self.samples[position]
-        # An empty column with an exact heading still rules out a vague one: "Name" beside a blank "Title".
+        # An empty column with an exact heading rules out a vague one: "Name" beside a blank "Title".
         return (
             match.exactness is not Exactness.saved,
             self._is_unfit(position, match.key) or (match.exactness is Exactness.weak),

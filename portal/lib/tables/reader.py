@@ -118,7 +118,7 @@ def _resolve_header(matcher: HeadingMatcher, grid: Grid, chosen: int | None) -> 
     header = find_header(matcher, grid.rows(0, HEADER_SEARCH_ROWS + 10))
     if header is None:
         return -1, []
-    if header.is_clear or header.known > 1:
+    if header.clear or header.known > 1:
         return header.index, []
     message = msg(
         "We guessed that line %(line)s is the header row. If it holds data, change the header row.",

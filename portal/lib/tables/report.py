@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from portal.core.i18n.messages import LazyMessage
 from portal.lib.spreadsheets.notices import Notice
@@ -37,7 +37,7 @@ class ImportReport:
     file. ``warnings`` concern rows that are imported nevertheless.
     """
 
-    file: ReadOptions = ReadOptions()
+    file: ReadOptions = field(default_factory=ReadOptions)
     sheets: tuple[str, ...] = ()
     top: tuple[tuple[str, ...], ...] = ()
     header_row: int = -1

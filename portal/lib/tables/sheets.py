@@ -30,9 +30,9 @@ def choose_sheet(matcher: HeadingMatcher, table: Table) -> str:
         header = find_header(matcher, sheet.top)
         has_rows = len(sheet.top) > (header.index + 1 if header else 0)
         return (
-            has_rows,
             bool(header and header.required),
             not _AUXILIARY_NAME.search(sheet.name),
+            has_rows,
             bool(header and header.required == 2),
             any(count_texts(row) > 1 for row in sheet.top),
             sheet.active,

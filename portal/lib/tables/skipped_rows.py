@@ -21,6 +21,7 @@ from portal.lib.tables.headings import normalize_header
 TOTAL: Final = msg("Total or count")
 NOTE: Final = msg("Note or footer")
 SECTION: Final = msg("Section heading")
+EXAMPLE: Final = msg("Example row")
 ZEROS: Final = msg("Only zeros, as from formulas over empty cells")
 ROW_NUMBER: Final = msg("Only a row number")
 
@@ -34,7 +35,7 @@ _TOTAL: Final = re.compile(
     rf"|(?:全|以上、?\s*)[\d,]+\s*{_UNIT}|[\d,]+ {_UNIT} (?:in total|total|found|selected)",
     re.IGNORECASE,
 )
-_QUANTITY: Final = re.compile(rf"[-¥$€]?[\d,.]*\s*(?:%|円|{_UNIT})?", re.IGNORECASE)
+_QUANTITY: Final = re.compile(rf"-|[-¥$€]?\d[\d,.]*\s*(?:%|円|{_UNIT})?", re.IGNORECASE)
 _YEAR: Final = re.compile(r"(?:1[89]|20)\d\d")
 _NOTE: Final = re.compile(
     r"※|\*+ |\(注\d*\)|(?:注\d*|注記|備考|出典|出所|作成者?|作成日|出力日時?|更新日"
@@ -44,6 +45,14 @@ _NOTE: Final = re.compile(
     r"|\(?(?:\d{4}|令和).{1,12}(?:現在|時点)\)?$|page \d+ ?(?:of|/) ?\d+$|©|copyright (?:©|\(c\)|\d{4})"
     r"|confidential information|[-=* ]*end of (?:list|report|file)[-=* ]*$|[-=_]{4,}$",
     re.IGNORECASE,
+)
+_FOOTER_LABEL: Final = re.compile(
+    r"(?:作成者|作成日|出力日時?|更新日|(?:generated|exported|printed|prepared) (?:by|on|at)|last updated):?"
+    r"|(?:注記?|備考|出典|notes?|source):",
+    re.IGNORECASE,
+)
+_EXAMPLE: Final = re.compile(
+    r"[(【\[](?:記入例|入力例|例|example)[)】\]]|(?:記入|入力)?例(?:[):]|$)|e\.g\. ", re.IGNORECASE
 )
 _SECTION: Final = re.compile(r"[■□◆◇●▼▽▶◎]|(?:--+|==+) ?\w.*(?:--|==)$")
 _BRACKETED: Final = re.compile(r"[【<〈《\[].*[】>〉》\]]")
@@ -96,8 +105,22 @@ class _BlockScanner:
         for index in suspects:
             if reason := self._classify(index):
                 self.found.reasons[index] = reason
+        self._scan_edges()
         if self.is_dense:
             self._scan_footer()
+        elif count_texts(self.headings) == 1:
+            heading = self.headings[self.keys[0]]
+            self.found.doubtful.update(compress(rows, (text == heading != "" for text in cells)))
+
+    def _scan_edges(self) -> None:
+        """Find a form's example rows at the top, and labelled footer rows ("Printed on", date) at the end."""
+        rows = self.block.rows
+        for index in {*rows[:3], *rows[-_MAX_FOOTER_ROWS:]}:
+            texts = [unicodedata.normalize("NFKC", text) for text in get_row(self.grid, index) if text]
+            if texts and index in rows[:3] and _EXAMPLE.match(texts[0]):
+                self.found.reasons[index] = EXAMPLE
+            elif len(texts) == 2 and _FOOTER_LABEL.fullmatch(texts[0]):
+                self.found.reasons[index] = NOTE
 
     def _classify(self, index: int) -> LazyMessage | None:
         cells = {
