@@ -22,13 +22,15 @@ from portal.drafting.imports.reader import ImportedLetter, import_file
 from portal.drafting.text.validation import validate_document
 from portal.drafting.wizard import examples
 from portal.lib.pdf.text.font_fallback import require_renderable
+from portal.lib.tables.report import ImportReport
 from portal.members import service as members
+from portal.rehearsal.import_notices import describe_import, prefix_with_path
 from portal.signoffs.quorum import evaluation
 from portal.works.fields.columns import TITLE_FIELDS, WorkField
 from portal.works.formats import spreadsheet
 
 EXAMPLE: Final = Path(__file__).resolve().parent / "example"
-SUFFIXES: Final = (".csv", ".xlsx", ".ods", ".tsv")
+SUFFIXES: Final = (".csv", ".xlsx", ".ods", ".tsv", ".xls", ".txt")
 MAX_OPTIONS_BYTES: Final = 10_000
 
 
@@ -40,7 +42,7 @@ class RehearsalInput:
     the number of members that approve, and ``order`` the rule for sorting their names. ``lists`` is None if
     the campaign collects no works lists. ``addressee`` replaces the brief's, if it is given.
     ``letter`` is an imported letter, which is used instead of the brief. ``logos`` holds re-encoded
-    images by member code.
+    images by member code. ``notices`` describe how the members table and the works lists were read.
     """
 
     facts: briefs.Brief
@@ -53,6 +55,7 @@ class RehearsalInput:
     letter: ImportedLetter | None = None
     logos: Mapping[str, bytes] = field(default_factory=dict)
     options: campaigns.LetterOptions = field(default_factory=campaigns.LetterOptions)
+    notices: Sequence[LazyMessage] = ()
 
 
 def read_rehearsal_input(
@@ -81,13 +84,16 @@ def read_rehearsal_input(
     registry = _read_members(members_file, needs_codes=works_folder is not None)
     codes = [row.slug or "" for row in registry.rows]
     rule = _read_quorum_rule(quorum_rule, codes)
-    lists = None if works_folder is None else _find_works_lists(works_folder, codes)
+    lists, list_notices = (None, []) if works_folder is None else _find_works_lists(works_folder, codes)
+    notices = (*describe_import(members_file, registry.report), *list_notices)
     addressee = build_addressee(recipients) if recipients else None
     chosen = _read_options(options)
     style = signatories or (chosen.signatories.value if logos is None else "logos")
     chosen = replace(chosen, signatories=campaigns.SignatoryStyle(style))
     images = {} if logos is None else _read_logos(logos, codes)
-    return RehearsalInput(facts, rule, registry, lists, approve, order, addressee, imported, images, chosen)
+    return RehearsalInput(
+        facts, rule, registry, lists, approve, order, addressee, imported, images, chosen, notices
+    )
 
 
 def build_addressee(recipients: Sequence[str]) -> dict[str, Any]:
@@ -229,6 +235,7 @@ def _read_members(path: Path, *, needs_codes: bool = True) -> members.ParsedMemb
     if not read.rows and not problems:
         problems = [FieldError(str(path), msg("There is no member in this file."))]
     if problems:
+        problems += _list_possible_causes(path, read.report)
         raise ValidationError(problems, msg("The members table cannot be used; nothing was done."))
     taken = {row.slug for row in read.rows}
     unused = (code for number in count(1) if (code := f"member-{number}") not in taken)
@@ -251,31 +258,57 @@ def _read_logos(folder: Path, codes: list[str]) -> dict[str, bytes]:
     return logos
 
 
-def _find_works_lists(folder: Path, codes: list[str]) -> dict[str, Path]:
-    """Find and validate each member's works list: ``<code>.csv``, ``.xlsx``, ``.ods`` or ``.tsv``."""
+def _find_works_lists(folder: Path, codes: list[str]) -> tuple[dict[str, Path], list[LazyMessage]]:
+    """Find and validate each member's works list, named ``<code>`` plus one of `SUFFIXES` in either case.
+
+    Return the paths by code, and the notices about them.
+    """
     if not folder.is_dir():
         raise _build_input_error(folder, msg("There is no such folder."))
-    lists, problems = {}, []
+    lists: dict[str, Path] = {}
+    problems, notices = [], []
     for code in codes:
-        paths = [folder / f"{code}{suffix}" for suffix in SUFFIXES]
-        path = next((candidate for candidate in paths if candidate.is_file()), None)
-        if path is None:
-            problems.append(FieldError(str(paths[0]), msg("There is no works list of this member.")))
-        else:
-            lists[code] = path
-    problems += [problem for path in lists.values() for problem in _check_works_list(path)]
+        paths = _list_candidate_files(folder, code)
+        if not paths:
+            message = msg("There is no works list of this member.")
+            problems.append(FieldError(str(folder / f"{code}{SUFFIXES[0]}"), message))
+            continue
+        lists[code] = paths[0]
+        unused = msg("This file is not read, because the member also has “%(name)s”.", name=paths[0].name)
+        notices += [prefix_with_path(path, unused) for path in paths[1:]]
+    for path in lists.values():
+        try:
+            read = spreadsheet.read_works_file(_read_bytes(path))
+        except spreadsheet.ReadError as error:
+            where = f"{path}, line {error.line}, column {error.column}" if error.line else str(path)
+            problems.append(FieldError(where, error.sentence))
+            continue
+        if errors := _check_works_list(path, read):
+            problems += [*errors, *_list_possible_causes(path, read.report)]
+        notices += describe_import(path, read.report)
     if problems:
         raise ValidationError(problems, msg("The works lists cannot be used; nothing was done."))
-    return lists
+    return lists, notices
 
 
-def _check_works_list(path: Path) -> list[FieldError]:
-    try:
-        read = spreadsheet.read_works_file(_read_bytes(path))
-    except spreadsheet.ReadError as error:
-        where = f"{path}, line {error.line}, column {error.column}" if error.line else str(path)
-        return [FieldError(where, error.sentence)]
-    if not read.mapping.names_title:  # A guessed title column would need a person to confirm it.
+def _list_candidate_files(folder: Path, code: str) -> list[Path]:
+    """Return the files that could be a member's works list, best first."""
+    paths: list[Path] = []
+    for suffix in (*SUFFIXES, *map(str.upper, SUFFIXES)):
+        path = folder / f"{code}{suffix}"
+        # On a case-insensitive file system, both spellings name the same file.
+        if path.is_file() and not any(map(path.samefile, paths)):
+            paths.append(path)
+    return paths
+
+
+def _list_possible_causes(path: Path, report: ImportReport) -> list[FieldError]:
+    """Return a rejected file's notices, because a wrong sheet or encoding may explain its errors."""
+    return [FieldError(str(path), notice.message) for notice in report.notices]
+
+
+def _check_works_list(path: Path, read: spreadsheet.ReadResult) -> list[FieldError]:
+    if not (read.mapping.names_title or _has_plausible_titles(read)):
         return [FieldError(str(path), spreadsheet.NO_TITLES)]
     problems = [
         FieldError(f"{path}, line {problem.line}, column {problem.column}", problem.sentence)
@@ -293,6 +326,11 @@ def _check_works_list(path: Path) -> list[FieldError]:
             if column in headers:
                 problems += _check_printable(where, text[column])
     return problems
+
+
+def _has_plausible_titles(read: spreadsheet.ReadResult) -> bool:
+    """Return True if most titles contain a letter, so that a guessed title column only needs a notice."""
+    return 2 * sum(any(map(str.isalpha, row.title)) for row in read.rows) > len(read.rows)
 
 
 def _check_printable(where: str, *texts: str) -> list[FieldError]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import secrets
 import tempfile
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -110,6 +111,9 @@ def run_rehearsal(
         options=options,
     )
     report = ProgressReporter(language)
+    for message in rehearsal_input.notices:
+        # Notices quote cells, which may hold line breaks or terminal escape sequences.
+        report.say(re.sub(r"[\x00-\x1f\x7f-\x9f]", " ", message.render(language)))
     for notice in rehearsal_input.letter.notices if rehearsal_input.letter else ():
         report.say(" ".join([notice.message.render(language), *(f"“{text}”" for text in notice.examples)]))
     with _use_temporary_installation() as settings:

@@ -15,7 +15,7 @@ from typing import Final
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.lib.spreadsheets.table import ReadOptions
-from portal.lib.tables.choices import ImportChoices
+from portal.lib.tables.choices import ImportChoices, Question
 from portal.lib.tables.report import ImportReport, SkippedRow
 from portal.lib.tables.schema import TableSchema
 from portal.lib.tables.serialization import choices_from_json, choices_to_json
@@ -34,6 +34,7 @@ ENCODINGS: Final = {
 }
 EXAMPLES: Final = 3
 """Number of example values shown for each column."""
+_MAX_BUTTONS: Final = 3
 _MAX_LISTED_RUN: Final = 10
 _MAX_HEADER_ROWS: Final = 100
 _HEADER_ROWS: Final = frozenset(str(number) for number in range(-1, _MAX_HEADER_ROWS))
@@ -117,6 +118,16 @@ class ImportPreview:
     def fields(self) -> Options:
         """The fields that a column can be mapped to."""
         return [("", msg("Do not import")), *((entry.key, entry.label) for entry in self.schema.fields)]
+
+    @property
+    def has_long_question(self) -> bool:
+        """Whether any question is shown as a drop-down list."""
+        return any(map(self.is_long, self.report.questions))
+
+    @staticmethod
+    def is_long(question: Question) -> bool:
+        """Return True if *question* has too many options for a row of buttons."""
+        return len(question.options) > _MAX_BUTTONS
 
     def get_examples(self, position: int) -> list[str]:
         """Return the first values of the column at *position*."""

@@ -24,6 +24,7 @@ from wtforms.widgets import CheckboxInput, HiddenInput, ListWidget
 from portal.lib.spreadsheets.formulas import escape_formula
 from portal.web.context import current_language
 from portal.web.forms import Form
+from portal.web.imports import TABLE_FILE_TYPES
 from portal.works.claim_rules import NOT_OURS, ClaimAnswer
 from portal.works.dto import OwnClaim
 from portal.works.fields import cell_parsers, readings
@@ -44,13 +45,19 @@ from portal.works.fields.work import (
 class UploadForm(Form):
     """The form for uploading a file of works."""
 
-    file = FileField(_l("File"), validators=[FileRequired(_l("Choose a file."))])
+    file = FileField(
+        _l("File"), validators=[FileRequired(_l("Choose a file."))], render_kw={"accept": TABLE_FILE_TYPES}
+    )
 
 
 class WorksFileForm(Form):
     """The upload form that the signing page leads to."""
 
-    file = FileField(_l("Your list of works"), validators=[FileRequired(_l("Choose a file."))])
+    file = FileField(
+        _l("Your list of works"),
+        validators=[FileRequired(_l("Choose a file."))],
+        render_kw={"accept": TABLE_FILE_TYPES},
+    )
 
 
 class PasteForm(Form):

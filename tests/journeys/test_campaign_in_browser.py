@@ -250,7 +250,7 @@ def the_member_uploads_its_works_and_sees_what_is_wrong(naoko: Person, folder: P
     naoko.gives_the_file("File", table)
     naoko.clicks("Read the file")
     naoko.sees(
-        "1 row has something that is not understood",
+        "1 row has errors",
         "20x1",
         "髙橋さんの灯台",
         "𠮷田屋の猫",
@@ -259,7 +259,7 @@ def the_member_uploads_its_works_and_sees_what_is_wrong(naoko: Person, folder: P
 
 
 def the_member_confirms_and_submits(naoko: Person) -> None:
-    naoko.clicks("Put these into the list")
+    naoko.clicks("Import works")
     naoko.sees("3 works are in your list now.", "髙橋さんの灯台")
     naoko.clicks("Mend them")
     naoko.sees("20x1")

@@ -93,7 +93,7 @@ def she_accepts_and_gives_her_works(naoko: Person, link: str, folder: Path) -> N
     table.write_text(WORKS, encoding="utf-8-sig")
     naoko.gives_the_file("File", table)
     naoko.clicks("Read the file")
-    naoko.clicks("Put these into the list")
+    naoko.clicks("Import works")
     naoko.clicks("Submit the list")
     naoko.chooses("Publicly")
     naoko.clicks("Submit")

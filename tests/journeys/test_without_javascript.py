@@ -66,7 +66,7 @@ def she_comes_in_and_gives_her_works(naoko: Person, link: str, folder: Path) -> 
     table.write_text(WORKS, encoding="utf-8-sig")
     naoko.gives_the_file("File", table)
     naoko.clicks("Read the file")
-    naoko.clicks("Put these into the list")
+    naoko.clicks("Import works")
     naoko.clicks("Edit 星空の灯台")
     naoko.fills("First published", "2015")
     naoko.clicks("Save")

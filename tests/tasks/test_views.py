@@ -95,7 +95,7 @@ def test_a_large_file_is_read_and_confirmed_by_the_worker(app, stage):
     )
     assert f'href="{home}/preview"' in done.text
     preview = shown(one.get(f"{home}/preview"))
-    assert "3 rows have something that is not understood" in preview
+    assert "3 rows have errors" in preview
     assert "Work 4" in preview
     digest = re.search(r'name="shown"[^>]*value="([^"]+)"', one.get(f"{home}/preview").text).group(1)
     answer = submit(one, f"{home}/confirm", on=f"{home}/preview", do="replace", shown=digest)

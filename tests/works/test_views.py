@@ -47,7 +47,7 @@ def test_a_member_uploads_looks_confirms_mends_and_submits(app, stage):
     assert answer.headers["Location"].endswith("/works/preview")
     preview = shown(one.get(f"{home}/preview"))
     for words in (
-        "1 row has something that is not understood",
+        "1 row has errors",
         "20x1",
         "Shift_JIS",
         "備考",

@@ -11,12 +11,11 @@ from portal import db
 from portal.campaigns import service as campaigns
 from portal.core.actor import Actor
 from portal.core.errors import Conflict, NotFound
-from portal.core.i18n.messages import LazyMessage, msg
+from portal.core.i18n.messages import LazyMessage
 from portal.tasks.service import TempFileStore
 from portal.web.context import current_actor
 from portal.web.responses import build_content_disposition
-from portal.works.fields.columns import WorkField
-from portal.works.fields.identifiers import SCHEME_NAMES
+from portal.works.fields.schema import FIELD_LABELS
 from portal.works.fields.work import (
     KIND_LABELS,
     LISTING_LABELS,
@@ -29,32 +28,7 @@ from portal.works.filters import STATE_LABELS
 
 bp = Blueprint("works", __name__)
 
-COLUMN_LABELS: dict[str, LazyMessage | str] = {
-    WorkField.code: msg("Your own code"),
-    WorkField.title_main: msg("Title of the work"),
-    WorkField.reading: msg("Reading (kana)"),
-    WorkField.title_ja: msg("Japanese title"),
-    WorkField.title_en: msg("English title"),
-    WorkField.romanised: msg("Romanised title"),
-    WorkField.kind: msg("Kind"),
-    WorkField.published: msg("First published"),
-    WorkField.territories: msg("Territories of your rights"),
-    WorkField.co_owners: msg("Co-owners"),
-    WorkField.url: msg("Web address"),
-    WorkField.consent: msg("May be listed"),
-    WorkField.identifiers: msg("Identifiers"),
-    WorkField.other_titles: msg("Other titles"),
-    WorkField.origin: msg("Country of origin"),
-    WorkField.role: msg("Your role"),
-    WorkField.rights: msg("Rights"),
-    WorkField.share: msg("Your share"),
-    WorkField.since: msg("Rights from"),
-    WorkField.until: msg("Rights until"),
-    WorkField.notice: msg("Copyright notice"),
-    WorkField.reserved: msg("Data mining reserved"),
-    WorkField.reservation: msg("Reserved where"),
-    **{scheme.value: name for scheme, name in SCHEME_NAMES.items()},
-}
+COLUMN_LABELS: dict[str, LazyMessage | str] = {field.value: label for field, label in FIELD_LABELS.items()}
 
 
 @bp.before_request

@@ -19,17 +19,18 @@ from portal.core.i18n.messages import msg, msg_plural
 from portal.core.permissions import Permission
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
+from portal.web.imports import ImportPreview, get_chosen_columns, read_import_choices
 from portal.web.parameters import get_upload_name
 from portal.web.responses import flash_and_redirect
 from portal.works import service, tasks
 from portal.works.dto import UploadPreview
 from portal.works.fields.columns import WorkField, normalize_header
+from portal.works.fields.schema import WORKS_SCHEMA
 from portal.works.formats import error_report, spreadsheet
-from portal.works.formats.spreadsheet import ReadError, ReadOptions, WorksImportOptions
+from portal.works.formats.spreadsheet import ReadError, WorksImportOptions
 from portal.works.forms import ConfirmUploadForm, PasteForm, UploadForm
 from portal.works.lists import uploads
 from portal.works.views.base import (
-    COLUMN_LABELS,
     bp,
     download_response,
     get_temp_file_store,
@@ -39,20 +40,8 @@ from portal.works.views.base import (
 )
 from portal.works.views.lists import redirect_to_list_with_undo, render_list_page
 
-SEPARATORS: Final = {",": msg("comma"), ";": msg("semicolon"), "\t": msg("tab")}
-ENCODINGS: Final = {
-    "utf-8": "UTF-8",
-    "cp932": "Shift_JIS (Windows)",
-    "euc_jp": "EUC-JP",
-    "utf-16-le": "UTF-16 LE",
-    "utf-16-be": "UTF-16 BE",
-    "cp1252": "Windows-1252",
-}
 MAX_PREVIEW_ERRORS: Final = 50
 """Number of errors shown in the preview. The error report has all of them."""
-EXAMPLES: Final = 3
-"""Number of example values shown for each column in the preview."""
-TOP: Final = spreadsheet.RAW_PREVIEW_ROWS
 
 
 # --- Upload ---
@@ -149,32 +138,14 @@ def _render_preview(
         form=ConfirmUploadForm(data={"shown": upload_preview.upload.id}),
         list=db.read(service.get_works_list, act, **scope),
         problems=problems,
-        most_to_mend=spreadsheet.MAX_INVALID_ROWS,
-        **_build_option_choices(upload_preview),
+        max_invalid_rows=spreadsheet.MAX_INVALID_ROWS,
+        import_preview=_build_import_preview(upload_preview),
     )
     return page, 422 if problems else 200
 
 
-def _build_option_choices(upload_preview: UploadPreview) -> dict[str, Any]:
-    """Return the choices for the import options, and example values for each column."""
-    below = upload_preview.top[upload_preview.mapping.row + 1 :]
-    encoding = upload_preview.how.encoding
-    return {
-        "sheets": [(name, name) for name in upload_preview.sheets],
-        "encodings": list({encoding: encoding, **ENCODINGS}.items()),
-        "separators": list(SEPARATORS.items()),
-        "heads": [
-            ("-1", msg("no row: there are none")),
-            *(
-                (str(n), f"{n + 1}: " + " · ".join([cell for cell in row if cell][:3]))
-                for n, row in enumerate(upload_preview.top)
-            ),
-        ],
-        "held": [("", msg("not read")), *((column.value, COLUMN_LABELS[column]) for column in WorkField)],
-        "examples": [
-            [row[n] for row in below if row[n]][:EXAMPLES] for n in range(len(upload_preview.mapping.names))
-        ],
-    }
+def _build_import_preview(upload_preview: UploadPreview) -> ImportPreview:
+    return ImportPreview(upload_preview.report, WORKS_SCHEMA, upload_preview.choices)
 
 
 @route(bp, "/campaigns/<campaign_id>/works/read", Permission.works_upload, methods=("POST",))
@@ -185,29 +156,27 @@ def read_again(campaign_id: str) -> ResponseReturnValue:
     upload_preview = db.read(service.get_upload_preview, act, **scope)
     if not form.validate_on_submit() or form.shown.data != upload_preview.upload.id:
         return _redirect_to_preview(campaign_id)
+    state = _build_import_preview(upload_preview).state
     try:
-        options = _parse_import_options(upload_preview, request.form)
+        choices = read_import_choices(request.form, WORKS_SCHEMA, state=state)
     except ValidationError as error:
         return _render_preview(act, campaign_id, error.problems)
-    column_choices = {}
-    if options.columns is not None:
-        column_choices = {
-            name: options.columns[position]
-            for position, name in enumerate(upload_preview.mapping.names)
-            if name
-        }
-    return _reread_upload(act, campaign_id, options, column_choices)
+    column_choices = {
+        heading: WorkField(key) if key else None
+        for heading, key in get_chosen_columns(upload_preview.report, choices).items()
+    }
+    return _reread_upload(act, campaign_id, WorksImportOptions.from_choices(choices), column_choices)
 
 
 def _reread_upload(
-    act: Actor, campaign_id: str, wanted: WorksImportOptions, said: Mapping[str, WorkField | None]
+    act: Actor, campaign_id: str, wanted: WorksImportOptions, column_choices: Mapping[str, WorkField | None]
 ) -> ResponseReturnValue:
     """Read the file again. Save the column choices in the same transaction as the upload or task."""
     scope = member_scope(act, campaign_id)
     upload, data = db.read(service.get_upload_file, act, **scope)
 
     def with_columns(session: Session, act: Actor, /, use_case: Callable[..., Any], **more: Any) -> Any:
-        service.save_column_choices(session, act, member_id=scope["member_id"], said=said)
+        service.save_column_choices(session, act, member_id=scope["member_id"], said=column_choices)
         return use_case(session, act, **scope, file_name=upload.file_name, allow_submitted=True, **more)
 
     if data is None:
@@ -216,7 +185,7 @@ def _reread_upload(
         )
     saved_columns = dict(db.read(service.get_column_choices, act, member_id=scope["member_id"]))
     saved_columns |= {
-        normalize_header(name): column for name, column in said.items() if normalize_header(name)
+        normalize_header(name): column for name, column in column_choices.items() if normalize_header(name)
     }
     try:
         result = spreadsheet.read_works_file(data, wanted=replace(wanted, remembered=saved_columns))
@@ -225,39 +194,6 @@ def _reread_upload(
     compared = db.read(uploads.compare_upload, act, **scope, result=result)
     db.run(with_columns, act, service.save_upload, data=data, result=result, compared=compared)
     return _redirect_to_preview(campaign_id)
-
-
-def _parse_import_options(upload_preview: UploadPreview, given: Mapping[str, str]) -> WorksImportOptions:
-    """Parse the import options. Raise `ValidationError` if two columns map to the same field."""
-    read_options = ReadOptions(
-        *(given.get(name, getattr(upload_preview.how, name)) for name in ("encoding", "separator", "sheet"))
-    )
-    header_row = (
-        int(given["head"]) if given.get("head") in _HEADER_ROW_CHOICES else upload_preview.mapping.row
-    )
-    if read_options != upload_preview.how or header_row != upload_preview.mapping.row:
-        return WorksImportOptions(
-            read_options, header_row if read_options == upload_preview.how else None
-        )  # The columns may have changed.
-    columns: dict[int, WorkField | None] = {}
-    problems = []
-    for position in range(len(upload_preview.mapping.names)):
-        holds = given.get(f"column-{position}", "")
-        column = WorkField(holds) if holds in set(WorkField) else None
-        if column is not None and column in columns.values():
-            problems.append(
-                FieldError(
-                    f"column-{position}",
-                    msg("Two columns are said to hold “%(what)s”.", what=COLUMN_LABELS[column]),
-                )
-            )
-        columns[position] = column
-    if problems:
-        raise ValidationError(problems)
-    return WorksImportOptions(read_options, header_row, columns)
-
-
-_HEADER_ROW_CHOICES: Final = frozenset(str(number) for number in range(-1, TOP))
 
 
 @route(bp, "/campaigns/<campaign_id>/works/remarks", Permission.works_upload, methods=("GET", "POST"))
@@ -288,7 +224,7 @@ def confirm(campaign_id: str) -> ResponseReturnValue:
     if action == "discard":
         db.run(service.discard_upload, act, **scope)
         return flash_and_redirect(
-            msg("The file is thrown away; your list is as it was."), ".show", campaign_id=campaign_id
+            msg("The file was discarded. Your list has not changed."), ".show", campaign_id=campaign_id
         )
     if not form.validate_on_submit() or action not in {"replace", "add"}:
         return _redirect_to_preview(campaign_id)

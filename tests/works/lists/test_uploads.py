@@ -74,10 +74,10 @@ def test_a_column_is_corrected_and_remembered_for_the_next_file(member):
     assert member.preview().upload.rows == 3  # no name is known, so the first row is taken for a work
     assert member.sends("/read", head="0").status_code == 303
     assert [row.title for row in member.preview().sample] == ["霧", "潮騒"]
-    assert "told by its values" in member.reads("/preview")
+    assert "guessed" in member.reads("/preview")
     twice = member.sends("/read", head="0", **{"column-0": "title", "column-1": "title"})
     assert twice.status_code == 422
-    assert "Two columns are said to hold" in twice.text
+    assert "Two columns are imported as" in twice.text
     assert member.sends("/read", head="0", **{"column-0": "title", "column-1": "code"}).status_code == 303
     assert [(row.title, row.code) for row in member.preview().sample] == [("霧", "塩"), ("潮騒", "塔")]
     assert member.sends("/confirm", do="discard").status_code == 303
@@ -133,7 +133,7 @@ def test_a_list_that_moved_is_not_updated_by_what_was_compared_before(member):
     member.stage.fill(member.stage.one, WorkRow("霧", code="1"))
     member.gives("作品番号,題名\n1,雲\n".encode())
     member.stage.fill(member.stage.one, WorkRow("潮", code="1"), WorkRow("塩", code="2"))
-    assert "Your list was changed since the file was read." in member.reads("/preview")
+    assert "Your list has changed since this file was read." in member.reads("/preview")
     assert member.sends("/confirm", do="add").status_code == 409
     assert member.sends("/confirm", do="replace").status_code == 409  # it was filled up from the old list
     assert member.works() == [("潮", ""), ("塩", "")]

@@ -1,0 +1,78 @@
+"""Describe how a rehearsal's tables were read, with the same notices as the preview page."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Final
+
+from portal.core.i18n.messages import LazyMessage, msg, msg_plural
+from portal.lib.tables.choices import Question
+from portal.lib.tables.report import ImportReport
+
+MAX_LISTED_ROWS: Final = 20
+"""Number of warnings, and of skipped rows, that are listed for each file."""
+
+
+def describe_import(path: Path, report: ImportReport) -> list[LazyMessage]:
+    """Return one line for each notice, question, warning and skipped row, then the row counts.
+
+    A table with nothing to report but its header row gives no lines.
+    """
+    skipped = sorted(report.skipped, key=lambda row: row.line)
+    if 0 <= report.header_row < len(skipped):  # Every row above the header is skipped too.
+        del skipped[report.header_row]
+    warnings = [
+        msg(
+            "Line %(line)s, column %(column)s: %(warning)s",
+            line=warning.line,
+            column=warning.column,
+            warning=warning.message,
+        )
+        if warning.column
+        else msg("Line %(line)s: %(warning)s", line=warning.line, warning=warning.message)
+        for warning in report.warnings[:MAX_LISTED_ROWS]
+    ]
+    skips = [
+        msg("Skipped line %(line)s (“%(text)s”): %(why)s", line=row.line, text=row.text[:60], why=row.reason)
+        for row in skipped[:MAX_LISTED_ROWS]
+    ]
+    lines = [
+        *(notice.message for notice in report.notices),
+        *map(_describe_question, report.questions),
+        *_add_remainder(warnings, len(report.warnings)),
+        *_add_remainder(skips, len(skipped)),
+    ]
+    if lines:
+        lines.append(
+            msg(
+                "Rows: %(total)s. Imported: %(imported)s. With errors: %(failed)s. Skipped: %(skipped)s.",
+                total=report.total,
+                imported=report.imported,
+                failed=report.failed,
+                skipped=len(report.skipped),
+            )
+        )
+    return [prefix_with_path(path, line) for line in lines]
+
+
+def prefix_with_path(path: Path, message: LazyMessage) -> LazyMessage:
+    """Return *message* with the path of the file that it is about."""
+    return msg("%(file)s: %(notice)s", file=str(path), notice=message)
+
+
+def _describe_question(question: Question) -> LazyMessage:
+    """Return a question with the answer in effect, since a rehearsal cannot prompt for one."""
+    answer = dict(question.options).get(question.answer)
+    if answer is None:
+        return msg("%(question)s Not answered. Edit the file to make this clear.", question=question.prompt)
+    return msg("%(question)s Answer used: %(answer)s", question=question.prompt, answer=answer)
+
+
+def _add_remainder(listed: Sequence[LazyMessage], total: int) -> list[LazyMessage]:
+    if total == len(listed):
+        return list(listed)
+    return [
+        *listed,
+        msg_plural("%(n)s more is not listed.", "%(n)s more are not listed.", total - len(listed)),
+    ]

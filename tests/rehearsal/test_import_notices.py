@@ -1,0 +1,66 @@
+"""A rehearsal finds text lists too, and reports how its tables were read."""
+
+from pathlib import Path
+
+import pytest
+
+from portal.core.i18n.messages import msg
+from portal.lib.tables.choices import Question
+from portal.lib.tables.report import CellIssue, ImportReport
+from portal.rehearsal.import_notices import MAX_LISTED_ROWS, describe_import
+from portal.rehearsal.inputs import read_rehearsal_input
+from tests.rehearsal.files import rehearse, write_inputs
+
+
+@pytest.fixture
+def given(tmp_path):
+    return write_inputs(tmp_path)
+
+
+def read(given):
+    return read_rehearsal_input(
+        given.members, given.works, brief=None, quorum_rule="2/3", approve=None, order="gojuon"
+    )
+
+
+def test_clean_tables_give_no_notices(given):
+    assert read(given).notices == ()
+
+
+def test_text_lists_are_found_and_a_second_file_is_reported(given):
+    (given.works / "eclair.csv").unlink()
+    (given.works / "eclair.TXT").write_text("Title\tYear\nQuiet Pier\t2019\n", encoding="utf-16")
+    (given.works / "yoshida.txt").write_text("Title\nOld Draft\n")
+    result = read(given)
+    assert result.lists["eclair"].name.lower() == "eclair.txt"
+    (notice,) = result.notices
+    assert "yoshida.txt: This file is not read" in str(notice)
+
+
+def test_a_guessed_title_column_is_reported(given):
+    (given.works / "eclair.csv").write_text("Quiet Pier,2019\nNight Ferry,2020\nSalt Road,2021\n")
+    assert any("eclair.csv" in str(notice) for notice in read(given).notices)
+
+
+def test_skipped_rows_are_printed_without_control_characters(given, monkeypatch, capsys):
+    (given.works / "eclair.csv").write_text("Our \x9b2J films,\nTitle,Year\nQuiet Pier,2019\nTotal,\n")
+    monkeypatch.setattr("portal.rehearsal.runner._use_temporary_installation", lambda: 1 / 0)
+    with pytest.raises(ZeroDivisionError):
+        rehearse(given)
+    output = capsys.readouterr().out
+    assert "Skipped line 1" in output
+    assert "Skipped line 2" not in output
+    assert "Rows: 4. Imported: 1. With errors: 0. Skipped: 3." in output
+    assert "\x9b" not in output
+
+
+def test_questions_name_the_answer_used_and_long_lists_are_cut():
+    options = (("include", msg("Keep")),)
+    report = ImportReport(
+        questions=(Question("a", msg("Hidden?"), options, "include"), Question("b", msg("Order?"), options)),
+        warnings=(CellIssue(2, "Year", msg("odd")),) * (MAX_LISTED_ROWS + 5),
+    )
+    lines = [str(line) for line in describe_import(Path("a.csv"), report)]
+    assert lines[0] == "a.csv: Hidden? Answer used: Keep"
+    assert "Order? Not answered." in lines[1]
+    assert lines[-2] == "a.csv: 5 more are not listed."

@@ -1,0 +1,139 @@
+"""The shared import preview: its state, its form parsing and its macros."""
+
+import json
+from dataclasses import replace
+
+import pytest
+from flask import render_template_string
+
+from portal.core.errors import ValidationError
+from portal.core.i18n.messages import msg, msg_plural
+from portal.lib.spreadsheets.notices import Notice
+from portal.lib.spreadsheets.table import ReadOptions
+from portal.lib.tables.choices import ImportChoices, Question
+from portal.lib.tables.report import CellIssue, ImportReport, SkippedRow
+from portal.lib.tables.schema import TableField, TableSchema
+from portal.lib.tables.serialization import (
+    choices_from_json,
+    choices_to_json,
+    report_from_json,
+    report_to_json,
+)
+from portal.web.imports import (
+    STATE_FIELD,
+    ImportPreview,
+    get_chosen_columns,
+    read_import_choices,
+    read_previous_choices,
+)
+
+SCHEMA = TableSchema(
+    "pets", [TableField("name", msg("Name")), TableField("kind", msg("Kind"))], [["name"]], 100, 1000
+)
+REPORT = ImportReport(
+    file=ReadOptions("cp1252", ";"),
+    top=(("Pet", "<b>Sort</b>"), ("Rex", "dog")),
+    header_row=0,
+    headings=("Pet", "<b>Sort</b>"),
+    fields=("name", None),
+    guessed=frozenset({0}),
+    total=3,
+    imported=1,
+    skipped=(SkippedRow(1, msg("header"), "Pet"), SkippedRow(3, msg("total"), "<i>Sum</i>")),
+    warnings=(CellIssue(2, "Pet", msg("Odd: %(text)s", text="<u>")),),
+    notices=(Notice("hidden-rows", msg_plural("%(n)s is hidden", "%(n)s are hidden", 2)),),
+    questions=(
+        Question("hidden-rows", msg("Hidden?"), (("include", msg("In")), ("skip", msg("Out"))), "include"),
+        Question('word:"犬"\n', msg("Which?"), tuple((kind, msg(kind)) for kind in "abcd")),
+    ),
+)
+CHOSEN = ImportChoices(ReadOptions("cp1252"), 0, {0: "name", 1: None}, answers={"hidden-rows": "skip"})
+
+
+def post(fields, choices=CHOSEN):
+    return read_import_choices({STATE_FIELD: ImportPreview(REPORT, SCHEMA, choices).state, **fields}, SCHEMA)
+
+
+def test_reports_and_choices_survive_json():
+    assert report_from_json(json.loads(json.dumps(report_to_json(REPORT)))) == REPORT
+    assert choices_from_json(json.loads(json.dumps(choices_to_json(CHOSEN)))) == CHOSEN
+
+
+def test_a_form_without_the_previews_fields_gives_the_defaults():
+    saved = {"pet": "name"}
+    assert read_import_choices({}, SCHEMA, saved) == ImportChoices(saved_columns=saved)
+
+
+def test_confirming_uses_the_choices_that_were_previewed():
+    assert post({}) == CHOSEN
+    assert post({}, ImportChoices()) == ImportChoices()
+
+
+def test_an_answer_changes_nothing_else():
+    answers = {"hidden-rows": "skip", 'word:"犬"\n': "c"}
+    assert post({"answer-1": "c"}) == replace(CHOSEN, answers=answers)
+    assert post({"answer-0": ""}).answers == {}
+
+
+def test_another_encoding_or_header_row_resets_the_columns():
+    assert post({"encoding": "cp932", "head": "0", "column-0": "kind"}) == ImportChoices(ReadOptions("cp932"))
+    assert post({"head": "-1", "column-0": "kind"}) == replace(CHOSEN, header_row=-1, columns=None)
+
+
+def test_columns_are_mapped_and_an_unchanged_encoding_is_still_detected():
+    choices = post({"encoding": "cp1252", "head": "0", "column-0": "x", "column-1": "name"}, ImportChoices())
+    assert choices == ImportChoices(ReadOptions(), 0, {0: None, 1: "name"})
+    assert get_chosen_columns(REPORT, choices) == {"Pet": None, "<b>Sort</b>": "name"}
+    assert get_chosen_columns(REPORT, ImportChoices()) == {}
+
+
+def test_an_ignored_column_does_not_override_another_with_its_heading():
+    assert get_chosen_columns(replace(REPORT, headings=("Pet", "Pet")), CHOSEN) == {"Pet": "name"}
+
+
+def test_two_columns_cannot_have_one_field():
+    form = {STATE_FIELD: ImportPreview(REPORT, SCHEMA, CHOSEN).state, "column-0": "name", "column-1": "name"}
+    with pytest.raises(ValidationError) as error:
+        read_import_choices(form, SCHEMA)
+    assert error.value.problems[0].where == "column-1"
+    assert read_previous_choices(form, SCHEMA) == CHOSEN
+
+
+@pytest.mark.parametrize(
+    "state",
+    [
+        "{",
+        "7",
+        "[1, 2]",
+        pytest.param("[" * 5000, id="nested"),
+        '[{"header_row": -2}, {}]',
+        '[{"header_row": "1"}, {}]',
+        '[{"columns": [[-1, "name"]]}, {}]',
+        '[{"columns": [[0, "unknown"]]}, {}]',
+        '[{"file": {"sheet": 1}}, {}]',
+        '[{"answers": {"a": "\\ud800"}}, {}]',
+    ],
+)
+def test_a_malformed_state_is_ignored(state):
+    assert read_import_choices({STATE_FIELD: state}, SCHEMA) == ImportChoices()
+
+
+def test_a_long_run_of_skipped_rows_is_collapsed():
+    skipped = (*(SkippedRow(line, msg("empty")) for line in range(2, 500)), SkippedRow(500, msg("total")))
+    groups = ImportPreview(replace(REPORT, skipped=skipped), SCHEMA).skipped_groups
+    assert [(group.first, group.last) for group in groups] == [(2, 499), (500, 500)]
+
+
+def test_the_macros_put_notices_first_and_escape_the_files_text(app):
+    with app.test_request_context():
+        app.preprocess_request()
+        html = render_template_string(
+            '{% import "imports/_preview.html" as imports with context %}'
+            '{{ imports.summary(p, "/x") }}{{ imports.details(p) }}{{ imports.options(p, "/x") }}',
+            p=ImportPreview(REPORT, SCHEMA),
+        )
+    order = ["2 are hidden", "Hidden?", "Rows in the table", "Odd:", "Sum", "How the table was read"]
+    assert sorted(order, key=html.index) == order
+    assert 'name="answer-0" value="skip"' in html
+    assert '<select id="answer-1"' in html
+    assert not any(tag in html for tag in ("<b>", "<i>", "<u>"))
