@@ -71,6 +71,9 @@ def rehearse(
     Reads the table MEMBERS and the folder of works lists WORKS, and writes both editions of the letter,
     marked as a rehearsal, to the folder OUT. Give - as WORKS for a letter without works lists.
 
+    A works list is named after the member's code and ends in .csv, .xlsx, .ods, .tsv, .xls or .txt. Notices
+    about how a table was read are printed first.
+
     The exit status is 3 if the letter was written but could not be checked.
     """
     from portal.letters.verification.service import NotCheckedError

@@ -14,6 +14,7 @@ from typing import Final
 
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import LazyMessage, msg
+from portal.lib.spreadsheets.encodings import ENCODING_LABELS
 from portal.lib.spreadsheets.table import ReadOptions
 from portal.lib.tables.choices import ImportChoices, Question
 from portal.lib.tables.report import ImportReport, SkippedRow
@@ -24,14 +25,6 @@ STATE_FIELD: Final = "import-state"
 TABLE_FILE_TYPES: Final = ".csv,.tsv,.txt,.xlsx,.xls,.ods"
 """The ``accept`` attribute of a file input for tables."""
 SEPARATORS: Final = {",": msg("comma"), ";": msg("semicolon"), "\t": msg("tab")}
-ENCODINGS: Final = {
-    "utf-8": "UTF-8",
-    "cp932": "Shift_JIS (Windows)",
-    "euc_jp": "EUC-JP",
-    "utf-16-le": "UTF-16 LE",
-    "utf-16-be": "UTF-16 BE",
-    "cp1252": "Windows-1252",
-}
 EXAMPLES: Final = 3
 """Number of example values shown for each column."""
 _MAX_BUTTONS: Final = 3
@@ -98,7 +91,7 @@ class ImportPreview:
     @property
     def encodings(self) -> Options:
         """The selectable encodings, including the one in use."""
-        return _with_current(ENCODINGS, self.report.file.encoding)
+        return _with_current(ENCODING_LABELS, self.report.file.encoding)
 
     @property
     def separators(self) -> Options:
