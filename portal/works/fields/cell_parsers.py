@@ -277,7 +277,7 @@ def parse_partial_date(
     try:
         return dates.parse_date(given, order, serials=serials, end=end) if given else ""
     except dates.DateError as error:
-        if _is_blank(given) or dates.is_null_date(given) or dates.is_open_ended(given):
+        if _is_blank(given) or dates.is_null_date(given) or dates.is_open_ended(given, end=end):
             return ""
         raise CellError(_describe_date_error(error, given[:80])) from error
 

@@ -64,6 +64,12 @@ def test_no_end_date(text):
     assert parsers.parse_partial_date(text, end=True) == ""
 
 
+@pytest.mark.parametrize("text", ["5/6/2007 - present", "2007/13/45～", "（要確認）"])
+def test_an_unclear_date_is_not_dropped_silently(text):
+    with pytest.raises(CellError):
+        parsers.parse_partial_date(text)
+
+
 @pytest.mark.parametrize(
     ("text", "kind"),
     [

@@ -91,9 +91,9 @@ _SUFFIX: Final = re.compile(
     r"|発売|発行|刊行?|公開|放送|配信|開始"
     r"|予定|から|より|まで|spring|summer|autumn|fall|winter|-?q[1-4]|\?))+$"
 )
-_RANGE: Final = re.compile(r" ?~ ?| (?:-|to) |から|(?<=[年月日])-|(?<=[0-9]{4})-(?=[0-9]{4}|present|$)")
+_RANGE: Final = re.compile(r" ?~ ?| (?:-|to) |から|(?<=[年月日])-|(?<=\b[0-9]{4})-(?=[0-9]{4}|present|$)")
 _OPEN_END: Final = re.compile(
-    r"|9999(?:[-/.年]?(?:12|99)[-/.月]?(?:31|99)日?)?|(?:12[-/.]31|31[-/.]12)[-/.]9999|2958465|∞"
+    r"9999(?:[-/.年]?(?:12|99)[-/.月]?(?:31|99)日?)?|(?:12[-/.]31|31[-/.]12)[-/.]9999|2958465|∞"
     r"|(?:in )?perpetu(?:al|ity)|indefinite(?:ly)?|unlimited|permanent|forever|open[- ]ended|ongoing|present"
     r"|no (?:end|expiry|expiration|limit)(?: date)?|無期限|無制限|永久|永続|永年|現在|継続中?|放送中|連載中"
     r"|(?:期限|期間の定め|定め)(?:なし|無し)"
@@ -132,14 +132,22 @@ def parse_date(
         raise DateError(text)
     if end:
         return _parse_single(rest[0], order, limit)
-    if not (_OPEN_END.fullmatch(rest[0]) or re.search("[0-9]", rest[0])):
+    if rest[0] and not (_OPEN_END.fullmatch(rest[0]) or re.search("[0-9]", rest[0])):
         raise DateError(text)
     return _parse_single(start, order, limit)
 
 
-def is_open_ended(text: str) -> bool:
-    """Return True for an end date that means "no end", such as 無期限, ``perpetual`` or 9999-12-31."""
-    return len(text) <= 100 and _OPEN_END.fullmatch(_RANGE.split(_normalize(text))[-1]) is not None
+def is_open_ended(text: str, *, end: bool = False) -> bool:
+    """Return True for text that means "no end", such as 無期限, ``perpetual`` or 9999-12-31.
+
+    If *end* is true, a range without an end also counts, such as ``2020～``.
+    """
+    if len(text) > 100:
+        return False
+    *start, last = _RANGE.split(_normalize(text))
+    if start:
+        return end and (not last or _OPEN_END.fullmatch(last) is not None)
+    return _OPEN_END.fullmatch(last) is not None
 
 
 def is_null_date(text: str) -> bool:
