@@ -26,6 +26,7 @@ _MAX_REREAD_CHARS: Final = 2_000_000
 
 _SEP_DECLARATION: Final = re.compile(r"\"?sep=([^\w\s\"]|\t)\"?[,;\t]*(?:\r\n?|\n)", re.IGNORECASE)
 """The optional first line in which spreadsheet programs declare the separator."""
+_CODE_FENCE: Final = re.compile(r"([\r\n]*+)```\w*(?=[\r\n])")
 _JSON_START: Final = re.compile(r'[\s\[]*+\{\s*"[^"\n]*"\s*:|\s*\[[\s\[]*+"[^"\n]*"\s*(?:,\s*["\d]|\]\s*\])')
 
 
@@ -46,8 +47,7 @@ def detect_and_decode(data: bytes) -> tuple[str, str]:
 
 def parse_text(text: str, separator: str, *, max_rows: int, encoding: str = "") -> Table:
     """Split decoded text into cells. An empty *separator* is detected. Raises `ReadError`."""
-    if "\x1a" in text[-200:] or text.endswith("\0"):
-        text = text.rstrip("\x1a\0\r\n")  # The end-of-file mark of DOS, and padding.
+    text = _remove_wrapping(text)
     if _JSON_START.match(text, 0, 2_000):
         raise ReadError(msg("This is JSON, not a table. Save the table as XLSX or CSV."))
     declaration = _SEP_DECLARATION.match(text)
@@ -77,6 +77,16 @@ def parse_text(text: str, separator: str, *, max_rows: int, encoding: str = "") 
         ReadOptions(encoding, separator),
         notices=(*find_garbled_text(text), *notices, *parser.notices.values()),
     )
+
+
+def _remove_wrapping(text: str) -> str:
+    """Remove the end-of-file mark of DOS, padding and a Markdown code fence. Line numbers do not change."""
+    if "\x1a" in text[-200:] or text.endswith("\0"):
+        text = text.rstrip("\x1a\0\r\n")
+    fence = _CODE_FENCE.match(text)
+    if fence and text.rstrip().endswith("```"):
+        return fence[1] + text[fence.end() :].rstrip().removesuffix("```")
+    return text
 
 
 def _collect_rows(parser: _RowParser, max_rows: int) -> tuple[list[Sequence[str]], list[int]]:

@@ -79,7 +79,7 @@ def find_garbled_text(text: str) -> tuple[Notice, ...]:
 
 _GARBLED: Final = re.compile(
     # The replacement character, a run of substitutes, and UTF-8 that was read as Windows-1252 or Shift_JIS.
-    r"\ufffd|\?\?\?\?|Ã[¡-¼]|â€|ã[ƒ‚][^\x00-\x7f]|[縺繧繝][^\x00-\x7f][縺繧繝]"
+    r"\ufffd|\?\?\?\?|Ã[¡-¼]|â€|ã[ƒ‚][^\x00-\x7f]|[縺繧繝][^\x00-\x7f]{1,2}[縺繧繝]"
 )
 _BYTE_ORDER_MARKS: Final = (
     (codecs.BOM_UTF8, "utf-8"),
@@ -181,14 +181,19 @@ _CANDIDATES: Final = (
     _Candidate("cp1250", "central", 9),
     _Candidate("cp1251", "cyrillic", 9),
     _Candidate("cp1254", "central", 10),
+    _Candidate("koi8_r", "cyrillic", 12),
     _Candidate("cp850", "western", 10),
+    # A Korean or Chinese licensee lists Japanese titles in its own encoding.
+    _Candidate("cp949", "japanese", 9),
+    _Candidate("gb18030", "japanese", 9),
+    _Candidate("cp950", "japanese", 10),
 )
 _UNCOMMON_PRIOR: Final = 9
-"""An encoding with at least this prior always gets a notice, because its relatives are not candidates."""
+"""An encoding with at least this prior always gets a notice, because similar ones are not candidates."""
 _SAFE_MARGIN: Final = 7.0
 """The bits by which the best reading must beat every other one to be accepted without a notice."""
 _DETECTOR_BONUS: Final = 2.0
-_MAX_BITS_PER_BYTE: Final = 7.5
+_MAX_BITS_PER_BYTE: Final = 6.8
 """A long text that costs more than this is hardly better than random bytes."""
 _SAMPLE_BYTES: Final = 4_000
 _NON_ASCII_WORD: Final = re.compile(rb"[\x80-\xff][0-9@-\xff]*")
@@ -204,7 +209,7 @@ def _decode_legacy(data: bytes) -> DecodedText:
         return DecodedText(_decode_strictly(data, "utf-8"), "utf-8")  # Raises, with the line.
     sample = b" ".join(words)[:_SAMPLE_BYTES] + b" "
     (cost, reading, best), *others = _rank_readings(sample)
-    if len(sample) > 60 and cost > _MAX_BITS_PER_BYTE * len(sample):
+    if len(sample) > 40 and cost > _MAX_BITS_PER_BYTE * len(sample):
         name = _ask_detector(data[:100_000])
         if name not in _CODECS or _try_decode(data, name) is None:
             name = best.encoding
@@ -255,7 +260,7 @@ def _rank_readings(sample: bytes) -> list[tuple[float, str, _Candidate]]:
     """Return the cost and text of *sample* in each candidate encoding, best first."""
     from portal.lib.spreadsheets.plausibility import score_text  # Slow to import, and most files are UTF-8.
 
-    suggested = _ask_detector(sample, [candidate.encoding for candidate in _CANDIDATES])
+    suggested = _ask_detector(sample, sorted({candidate.encoding for candidate in _CANDIDATES}))
     suggestion = sample.decode(suggested, "replace") if suggested else None
     readings = []
     for candidate in _CANDIDATES:
@@ -284,7 +289,7 @@ def _with_notice(text: str, encoding: str, alternative: str = "") -> DecodedText
         message = msg(
             "The encoding is uncertain. The file was read as %(name)s, which gives “%(text)s”, but it could "
             "be %(other)s. If the text is wrong, choose another encoding or save the file as “CSV UTF-8”.",
-            other=ENCODING_LABELS[alternative],
+            other=ENCODING_LABELS.get(alternative, alternative),
             **values,
         )
     else:

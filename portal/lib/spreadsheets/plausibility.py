@@ -104,7 +104,10 @@ _ACCENTED: Final = f"[{_UPPER}{_LOWER}]"
 _LETTER: Final = r"[^\W\d_]"
 _PUNCTUATION_RULES: Final = (
     # An apostrophe where English or French has one.
-    (r"(?<=[A-Za-z])’(?=(?:[stdmST]|ll|re|ve)\b)|(?<=\b[cdjlmnstCDJLOS])’(?=\w)|(?<=s)’(?!\w)", -6),
+    (
+        r"(?<=[A-Za-z])’(?=(?:[stdmST]|ll|re|ve)\b)|(?<=\b[cdjlmnstCDJLS])’(?=(?i:[aeiouyhàâéèêîôœ]))|(?<=\bO)’(?=[A-Z])|(?<=s)’(?!\w)",
+        -6,
+    ),
     (rf"(?<={_LETTER})[^\w\x00-\x7f’´\xa0\xad·](?={_LETTER})", 6),  # A symbol inside a word.
     (rf"[©®™°£¥²³¹¼½¾±§](?={_LETTER})|(?<={_LETTER})[¿¡£¥«“‘„¹³±]", 4),
     (r"[^\w\x00-\x7f](?=[^\w\x00-\x7f])", 3),
@@ -115,7 +118,7 @@ _LATIN_RULES: Final = _compile(
     (rf"(?<=[A-Z]{{2}})(?!ß)[{_LOWER}]", 8),
     (rf"{_ACCENTED}(?={_ACCENTED})", 2),
     (rf"{_ACCENTED}(?={_ACCENTED}{{2}})", 6),
-    (rf"(?<![A-Za-z{_UPPER}{_LOWER}])(?![àÀéÉèÈåóáí]\s){_ACCENTED}++(?![A-Za-z])", 8),  # No plain letter.
+    (rf"(?<![A-Za-z{_UPPER}{_LOWER}])(?![àÀéèÈåóáí]\s){_ACCENTED}++(?![A-Za-z])", 8),  # No plain letter.
 )
 _CYRILLIC_RULES: Final = _compile(
     *_PUNCTUATION_RULES,
@@ -192,7 +195,7 @@ def _get_traditional_cost(char: str) -> float:
 
 def _get_korean_cost(char: str) -> float:
     if not "가" <= char <= "힣":
-        return 18 if _is_ideograph(char) else _get_wide_symbol_cost(char)
+        return 18 if _is_ideograph(char) else 13 if "ぁ" <= char <= "ヶ" else _get_wide_symbol_cost(char)
     if char in _COMMON_HANGUL:
         return 7.5
     if _get_code(char, "euc_kr") > 0xFFFF:  # Not among the 2,350 syllables of KS X 1001.
@@ -215,6 +218,7 @@ _WIDE_RULES: Final = _compile(
 )
 _JAPANESE_RULES: Final = _WIDE_RULES + _compile(
     ("[｡-ﾟ]+", 3),
+    ("(?<![ぁ-ヿ])[ぁ-ヿ](?=[a-z])", 7),
     ("(?<![｡-ﾟ])[｡-ﾟ](?![｡-ﾟ])", 8),
     ("[｡-ﾟ](?=[一-鿿])|[一-鿿](?=[｡-ﾟ])", 4),
     # Voicing marks and small kana follow only certain kana.

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections import Counter
 from collections.abc import Sequence
-from itertools import pairwise
+from itertools import groupby, pairwise
 from typing import Final
 
 from portal.core.i18n.messages import msg
@@ -103,8 +103,15 @@ def _separates_cells(lines: Sequence[str], separator: str) -> bool:
     # Few lines have it. They may still be a header above short rows, or a small table among captions.
     if max(counts) > 1 or (separator == "," and counts[0]):
         return True
-    has_block = any(one and other for one, other in pairwise(counts))
-    return (has_block and separator == ",") or (typed > 0 and sum(map(bool, counts)) > 1)
+    # Titles such as "Mind;Field" and its sequels are adjacent too, but start alike.
+    starts = [
+        line.partition(separator)[0] if count else None for line, count in zip(lines, counts, strict=True)
+    ]
+    has_block = any(None not in pair and pair[0] != pair[1] for pair in pairwise(starts))
+    is_one_block = sum(is_row for is_row, _ in groupby(map(bool, counts))) == 1
+    if has_block and (separator == "," or (is_one_block and 3 * len(rows) >= len(lines))):
+        return True
+    return typed > 0 and sum(map(bool, counts)) > 1
 
 
 def _check_split(lines: Sequence[str], separator: str) -> tuple[Notice, ...]:
@@ -122,8 +129,9 @@ def _check_split(lines: Sequence[str], separator: str) -> tuple[Notice, ...]:
 def _check_whole_lines(lines: Sequence[str], separator: str) -> tuple[Notice, ...]:
     """Return a notice if a list that is read as one column might as well have two."""
     rows = [line for line in lines if separator in line]
+    is_frequent = separator == "," or 3 * len(rows) >= len(lines)
     is_suspect = any(
-        _has_typed_cell(row, separator) or (separator == "," and _count_unlike_punctuation(row, separator))
+        _has_typed_cell(row, separator) or (is_frequent and _count_unlike_punctuation(row, separator))
         for row in rows
     )
     if not is_suspect and (len(rows) < 2 or 2 * len(rows) < len(lines)):

@@ -1,0 +1,12 @@
+"""The real catalogue reads the same in Japanese encodings. The command also checks workbooks, which are slow."""
+
+import pytest
+
+from tests.devtools.catalogue_formats import check_format
+
+
+@pytest.mark.shared
+@pytest.mark.parametrize("encoding", ["cp932", "euc_jp"])
+def test_the_catalogue_gives_the_same_works(shared_data, encoding):
+    result = check_format(shared_data / "catalogue", encoding)
+    assert (result.lists, result.rows, len(result.works), result.failures) == (36, 2070, 2030, [])
