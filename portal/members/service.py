@@ -39,7 +39,7 @@ from portal.members.invitations.bulk import (
     plan_invitations,
 )
 from portal.members.invitations.bulk_parser import MAX_BYTES as MOST_BYTES
-from portal.members.invitations.bulk_parser import InvitationLine, convert_file_to_text, read_invitation_lines
+from portal.members.invitations.bulk_parser import INVITATIONS_SCHEMA, InvitationLine, ParsedInvitations, convert_file_to_text, read_invitation_lines, read_invitation_table
 from portal.members.invitations.handover import get_pending_successor, hand_over
 from portal.members.invitations.referrals import (
     dismiss_invitation_answer,
@@ -296,6 +296,9 @@ __all__ = [
     "read_evidence",
     "read_invitation",
     "read_invitation_lines",
+    "read_invitation_table",
+    "ParsedInvitations",
+    "INVITATIONS_SCHEMA",
     "read_members_csv",
     "redirect_invitation",
     "refuse_authority",

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from typing import Any, Final
 
 from flask import request
@@ -12,13 +12,16 @@ from wtforms import BooleanField, FileField, HiddenField, RadioField, SelectFiel
 from wtforms.validators import DataRequired, Length
 
 from portal.campaigns.forms import ORDER_LABELS, LetterOptionsForm
-from portal.core.errors import FieldError, PortalError
-from portal.core.i18n.messages import msg
+from portal.core.errors import FieldError
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
-from portal.drafting.forms.letters import NewLetterForm, read_upload
+from portal.drafting.forms.letters import NewLetterForm
 from portal.drafting.service import MAX_NOTE
-from portal.members.service import convert_file_to_text
-from portal.sending.signers import Signer, is_japanese, parse_signers
+from portal.lib.contacts.addresses import has_address
+from portal.lib.spreadsheets.table import ReadError
+from portal.members.forms.contact_lists import SubmittedList, read_submitted_list
+from portal.sending.signers import SIGNERS_SCHEMA, ParsedSigners, Signer, is_japanese, read_signer_table
+from portal.web.imports import TABLE_FILE_TYPES
 from portal.signoffs.forms.opening import RoundTermsForm
 from portal.web.forms import Form, StepUpForm
 
@@ -59,36 +62,58 @@ class LetterForm(NewLetterForm):
         return {"addressee": addressee, "collects_works": bool(self.collects_works.data)}
 
 
+@dataclass(frozen=True)
+class SignerEntries:
+    """The signers in a `SignersForm`. With ``needs_preview``, the user must check them before they are saved."""
+
+    signers: tuple[Signer, ...] = ()
+    problems: tuple[FieldError, ...] = ()
+    submitted: SubmittedList[ParsedSigners] | None = None
+    needs_preview: bool = False
+
+
 class SignersForm(Form):
     """Signers as pasted lines or a file. `read_picked` reads the members that were ticked."""
 
     lines = TextAreaField(
         _l("Signers, one per line"), validators=[Length(max=500_000)], render_kw={"spellcheck": "false"}
     )
-    file = FileField(_l("Or upload a spreadsheet"), render_kw={"accept": ".csv,.tsv,.txt,.xlsx,.ods"})
+    file = FileField(_l("Or upload a spreadsheet"), render_kw={"accept": TABLE_FILE_TYPES})
 
-    def read_entries(self) -> tuple[tuple[Signer, ...], tuple[FieldError, ...]]:
-        """Return the pasted and uploaded signers, and the errors.
+    def read_entries(self) -> SignerEntries:
+        """Return the pasted and uploaded signers.
 
         A file's rows are moved into the text field if that is empty, so that errors can be corrected there.
         """
         try:
-            upload = read_upload()
-            uploaded = convert_file_to_text(upload[0]) if upload else ""
-        except PortalError as error:
-            return (), (FieldError("file", error.sentence),)
-        if not (self.lines.data or "").strip():
-            self.lines.data, uploaded = uploaded, ""
-        pasted, pasted_errors = parse_signers(self.lines.data)
-        rows, row_errors = parse_signers(uploaded)
+            submitted = read_submitted_list(
+                self.lines.data or "", SIGNERS_SCHEMA, read_signer_table, keep_text=True
+            )
+        except ReadError as error:
+            return SignerEntries((), (FieldError("file" if self.file.data else "lines", error.sentence),))
+        self.lines.data, parsed = submitted.text, submitted.parsed
+        signers, problems = parsed.signers, parsed.problems
+        if submitted.is_separate:
+            pasted, pasted_problems = _read_beside_file(submitted.text)
+            signers = (*pasted, *(replace(row, place=_in_file(row.place)) for row in signers))
+            problems = (*pasted_problems, *(FieldError(_in_file(p.where), p.sentence) for p in problems))
+        is_confirmed = submitted.was_previewed and "checked" in request.form
+        needs_preview = not is_confirmed and (parsed.needs_preview or submitted.was_previewed)
+        return SignerEntries(signers, (*submitted.problems, *problems), submitted, needs_preview)
 
-        def in_file(place: Any) -> Any:
-            return msg("%(line)s of the file", line=place)
 
-        return (
-            (*pasted, *(replace(row, place=in_file(row.place)) for row in rows)),
-            (*pasted_errors, *(FieldError(in_file(error.where), error.sentence) for error in row_errors)),
-        )
+def _in_file(place: str | LazyMessage) -> str | LazyMessage:
+    return msg("%(line)s of the file", line=place) if isinstance(place, LazyMessage) else "file"
+
+
+def _read_beside_file(text: str) -> tuple[tuple[Signer, ...], tuple[FieldError, ...]]:
+    """Read text that comes with a file. The preview shows the file, so skipped people are errors here."""
+    try:
+        parsed = read_signer_table(text)
+    except ReadError as error:
+        return (), (FieldError("lines", error.sentence),)
+    skipped = [row for row in parsed.report.skipped if has_address(row.text)]
+    return parsed.signers, (*parsed.problems, *(FieldError(msg("Line %(n)s", n=r.line), r.reason) for r in skipped))
 
 
 def read_picked(suggestions: Iterable[Signer]) -> tuple[Signer, ...]:

@@ -2,33 +2,34 @@
 
 from __future__ import annotations
 
-import csv
-import io
 import re
-import unicodedata
-from collections.abc import Iterable, Sequence
-from dataclasses import dataclass, field
+from collections.abc import Iterable
+from dataclasses import dataclass, field, replace
 from typing import Final
 
-from portal.core.errors import FieldError, ValidationError
+from portal.core.errors import FieldError
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.lib.company_names import is_legal_form
+from portal.lib.company_names import get_base_key, get_exact_key
+from portal.lib.contacts.addresses import has_address
+from portal.lib.contacts.fields import COMPANY_HEADINGS, EMAIL_FIELD, NAME_FIELDS, WEAK_COMPANY_HEADINGS
+from portal.lib.contacts.reader import count_failures, read_contacts
+from portal.lib.contacts.rows import ContactRow
+from portal.lib.spreadsheets.notices import Notice
+from portal.lib.spreadsheets.table import ReadError
+from portal.lib.tables.choices import ImportChoices
+from portal.lib.tables.report import ImportReport
+from portal.lib.tables.schema import TableField, TableSchema
 
 MAX_SIGNERS: Final = 500
 
-_HEADINGS: Final = {
-    "company": "company|companyname|member|membername|organi[sz]ation"
-    "|会社名?|会員名?|企業名|社名|団体名|法人名",
-    "name": "(full|contact|signer)?name|contact(person)?|person|signer|signatory"
-    "|氏名|お?名前|ご?担当者名?|署名者名?",
-    "given": "(first|given)name|名",
-    "family": "(last|family)name|surname|姓",
-    "email": "(contact|signer)?e?mail(address)?|e?メール(アドレス)?",
-}
-"""Patterns for the column headings, in lower case and without spaces or punctuation."""
-_EMAIL: Final = re.compile(r"(?:mailto:)?([^\s<>()\[\],;\"、]{0,320}@[^\s<>()\[\],;\"、]*)")
-_PERSON_SUFFIX: Final = re.compile(r"(?i)jr\.?|sr\.?|esq\.?|ph\.?d\.?|ii|iii")
-_MAX_LINE_LENGTH: Final = 2_000
+SIGNERS_SCHEMA: Final = TableSchema(
+    "signers",
+    (TableField("company", msg("Company"), COMPANY_HEADINGS, WEAK_COMPANY_HEADINGS), *NAME_FIELDS, EMAIL_FIELD),
+    required=(("company",), ("email",)),
+    max_rows=MAX_SIGNERS,
+    max_bytes=4 << 20,
+    default_order=("company", "name", "email"),
+)
 
 
 @dataclass(frozen=True)
@@ -45,28 +46,79 @@ class Signer:
     place: str | LazyMessage = field(default="", compare=False)
 
 
-def parse_signers(text: str) -> tuple[tuple[Signer, ...], tuple[FieldError, ...]]:
-    """Return the signers in *text*, and an error for each line that could not be read.
+@dataclass(frozen=True)
+class ParsedSigners:
+    """The signers that could be read, and the errors. ``text`` is the list in editable form."""
 
-    Cells are separated by tabs, semicolons or commas. Without a heading row, the company comes before the
-    name, the address may be anywhere, and a company's name may contain commas.
+    signers: tuple[Signer, ...] = ()
+    problems: tuple[FieldError, ...] = ()
+    report: ImportReport = field(default_factory=ImportReport)
+    text: str = ""
+
+    @property
+    def needs_preview(self) -> bool:
+        """Whether there is anything to check: errors, notices, questions, or skipped rows but the header."""
+        report = self.report
+        has_skipped_data = len(report.skipped) > (report.header_row >= 0)
+        return bool(self.problems or report.notices or report.questions or has_skipped_data)
+
+
+def read_signer_table(source: bytes | str, choices: ImportChoices | None = None) -> ParsedSigners:
+    """Read a file or pasted text. Raises `ReadError`.
+
+    Without a header row, the company comes before the name, the address may be anywhere, and a company's name
+    may contain commas.
     """
+    if isinstance(source, str) and not source.strip(" \t\r\n,;\u3000"):
+        return ParsedSigners()
+    table = read_contacts(source, SIGNERS_SCHEMA, choices)
+    if table.problems:
+        return ParsedSigners((), table.problems, table.report, table.text)
     signers, errors = [], []
-    columns: list[str] | None = None
-    lines = [(number, line) for number, line in enumerate(text.splitlines(), 1) if line.strip(" \t,;　")]
-    for index, (number, line) in enumerate(lines):
-        place = msg("Line %(n)s", n=number)
-        if len(line) > _MAX_LINE_LENGTH:
-            errors.append(FieldError(place, msg("At most %(n)s characters.", n=_MAX_LINE_LENGTH)))
-            continue
-        cells, by_comma = _split_line(line)
-        if index == 0 and (columns := _read_headings(cells)):
-            continue
-        try:
-            signers.append(Signer(*_read_cells(cells, columns, by_comma=by_comma), place=place))
-        except ValidationError as error:
-            errors.append(FieldError(place, error.sentence))
-    return tuple(signers), tuple(errors)
+    for row in table.rows:
+        place = msg("Line %(n)s", n=row.line)
+        if error := _get_row_error(row, has_header=table.report.header_row >= 0):
+            errors.append(FieldError(place, error))
+        else:
+            signers.append(Signer(row.values["company"], row.values["name"], row.values["email"], place=place))
+    report = count_failures(table.report, len(errors))
+    report = replace(report, notices=(*report.notices, *_check_column_order(signers)))
+    return ParsedSigners(tuple(signers), tuple(errors), report, table.text)
+
+
+def parse_signers(text: str) -> tuple[tuple[Signer, ...], tuple[FieldError, ...]]:
+    """Return the signers and the errors of `read_signer_table`, without its report."""
+    try:
+        parsed = read_signer_table(text)
+    except ReadError as error:
+        return (), (FieldError("lines", error.sentence),)
+    return parsed.signers, parsed.problems
+
+
+def _get_row_error(row: ContactRow, *, has_header: bool) -> LazyMessage | None:
+    if row.problems:
+        return row.problems[0]
+    if not has_address(row.values["email"]):
+        return msg("Enter one email address on each line.")
+    if not has_header and not (row.values["company"] and row.values["name"]):
+        return msg("Enter the company, the person’s name and the email address.")
+    return None
+
+
+def _check_column_order(signers: Iterable[Signer]) -> list[Notice]:
+    """Warn if a person's name has a legal form and the company's has none."""
+    for signer in signers:
+        if _has_legal_form(signer.name) and not _has_legal_form(signer.company):
+            message = msg(
+                "“%(name)s” is read as a person’s name but looks like a company. Check the order of the columns.",
+                name=signer.name,
+            )
+            return [Notice("swapped-columns", message)]
+    return []
+
+
+def _has_legal_form(name: str) -> bool:
+    return get_base_key(name) != get_exact_key(name)
 
 
 def format_signers(signers: Iterable[Signer]) -> str:
@@ -77,77 +129,7 @@ def format_signers(signers: Iterable[Signer]) -> str:
 
 
 def _quote(cell: str) -> str:
-    return '"{}"'.format(cell.replace('"', '""')) if re.search(r'[,;"、，；]', cell) else cell
-
-
-def _split_line(line: str) -> tuple[list[str], bool]:
-    """Return a line's cells, and whether commas separated them."""
-    line = line.rstrip(" ;")
-    unquoted = re.sub(r'"[^"]*"', "", line)
-    delimiter = next((mark for mark in "\t;" if mark in unquoted), ",")
-    if delimiter == "," and unquoted.count(",") < 2:
-        line = re.sub("[、，]", ",", line)
-    cells = next(csv.reader(io.StringIO(line), delimiter=delimiter, skipinitialspace=True))
-    return [cell.strip() for cell in cells], delimiter == ","
-
-
-def _read_headings(cells: Sequence[str]) -> list[str] | None:
-    """Return each column's meaning ("" if unknown), or None if this is not a heading row."""
-    keys = [re.sub(r"[\W_]", "", unicodedata.normalize("NFKC", cell).casefold()) for cell in cells]
-    columns = [
-        next((column for column, pattern in _HEADINGS.items() if re.fullmatch(pattern, key)), "")
-        for key in keys
-    ]
-    return columns if {"company", "email"} <= set(columns) else None
-
-
-def _read_cells(
-    cells: Sequence[str], columns: Sequence[str] | None, *, by_comma: bool
-) -> tuple[str, str, str]:
-    """Return the company, name and email address. Raises `ValidationError`."""
-    if columns is not None and len(cells) > len(columns) and by_comma:
-        cells = _rejoin_names(cells)
-    if columns is not None and not any(cells[len(columns) :]):
-        row = dict(reversed(list(zip(columns, cells, strict=False))))
-        parts = [row.get("given", ""), row.get("family", "")]
-        name = row.get("name") or " ".join(reversed(parts) if is_japanese("".join(parts)) else parts).strip()
-        emails, _ = _extract_emails([row.get("email", "")])
-        return row.get("company", ""), name, emails[0] if len(emails) == 1 else row.get("email", "")
-    if columns is not None and [column for column in columns if column != "email"] != ["company", "name"]:
-        raise ValidationError((), msg("The line has more cells than there are columns."))
-    emails, rest = _extract_emails(cells)
-    if len(emails) != 1:
-        raise ValidationError((), msg("Enter one email address on each line."))
-    rest = _rejoin_names(rest) if by_comma else rest
-    if len(rest) < 2:
-        raise ValidationError((), msg("Enter the company, the person’s name and the email address."))
-    if len(rest) > 2 and not by_comma:
-        sentence = msg("There are more than three columns. Add a first line with the column headings.")
-        raise ValidationError((), sentence)
-    return ", ".join(rest[:-1]), rest[-1], emails[0]
-
-
-def _extract_emails(cells: Iterable[str]) -> tuple[list[str], list[str]]:
-    """Return the email addresses in *cells*, and the non-empty text that is left, as in "Name <address>"."""
-    emails, rest = [], []
-    for cell in cells:
-        text = unicodedata.normalize("NFKC", cell) if "＠" in cell else cell
-        if found := _EMAIL.findall(text):
-            emails += found
-            text = re.sub(r"<\s*>|\(\s*\)|\[\s*\]", "", _EMAIL.sub("", text)).strip(' "')
-        rest += [text] if text else []
-    return emails, rest
-
-
-def _rejoin_names(cells: Iterable[str]) -> list[str]:
-    """Undo the split of "Acme, Inc." and "John Smith, Jr."."""
-    joined: list[str] = []
-    for cell in cells:
-        if joined and (is_legal_form(cell) or _PERSON_SUFFIX.fullmatch(cell)):
-            joined[-1] += f", {cell}"
-        else:
-            joined.append(cell)
-    return joined
+    return '"{}"'.format(cell.replace('"', '""')) if re.search(r'[,;"、，；|]', cell) else cell
 
 
 def is_japanese(text: str) -> bool:

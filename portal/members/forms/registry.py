@@ -23,6 +23,7 @@ from wtforms.widgets import CheckboxInput, ListWidget
 from portal.core.permissions import MEMBER_ROLES, STAFF_ROLES, Permission, Role
 from portal.members import service as members
 from portal.web.context import current_language
+from portal.web.imports import TABLE_FILE_TYPES
 from portal.web.forms import Form, StepUpForm
 from portal.web.imports import TABLE_FILE_TYPES
 from portal.web.layout import LANGUAGE_NAMES
@@ -140,7 +141,7 @@ class InviteManyForm(StepUpForm):
 
     permission = Permission.invitation_send
     lines = TextAreaField(_l("A line for each person"), [Length(max=1_000_000)])
-    file = FileField(_l("Or a file (CSV, XLSX)"))
+    file = FileField(_l("Or a file (CSV, XLSX)"), render_kw={"accept": TABLE_FILE_TYPES})
     roles = CheckboxesField(_l("Roles of those whose line names none"))
     language = SelectField(_l("Language of the mail"), choices=list(LANGUAGE_NAMES.items()))
 

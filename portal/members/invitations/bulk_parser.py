@@ -2,53 +2,79 @@
 
 from __future__ import annotations
 
-import csv
-import io
 import re
 import unicodedata
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import lru_cache
 from typing import Final
 
 from babel import Locale
 
+from portal.core.digest import digest_of
 from portal.core.errors import FieldError
 from portal.core.i18n.messages import LANGUAGES, LazyMessage, msg
 from portal.core.permissions import MEMBER_ROLES, Role
 from portal.identity.people.email_addresses import address_key, get_email_error
-from portal.lib.spreadsheets.reader import ReadError, open_table
+from portal.lib.contacts.fields import (
+    COMPANY_HEADINGS,
+    EMAIL_FIELD,
+    NAME_FIELDS,
+    WEAK_COMPANY_HEADINGS,
+    is_honorific,
+    split_headings,
+)
+from portal.lib.contacts.reader import count_failures, read_contacts
+from portal.lib.contacts.rows import ContactRow
+from portal.lib.spreadsheets.table import ReadError
+from portal.lib.tables.choices import ImportChoices, Question
+from portal.lib.tables.report import ImportReport
+from portal.lib.tables.schema import TableField, TableSchema
 from portal.members.dto import ROLE_LABELS
 
 MAX_LINES: Final = 2_000
 MAX_BYTES: Final = 4 << 20
+_MAX_QUESTIONS: Final = 20
+_USE_DEFAULT: Final = "default"
 
-COLUMNS: Final[Mapping[str, tuple[str, ...]]] = {
-    "member": (
-        "member",
-        "code",
-        "slug",
-        "company",
-        "member code",
-        "corporate number",
-        "lei",
-        "会員",
-        "会社",
-        "会社名",
-        "会員コード",
-        "コード",
-        "法人番号",
-        "会員名",
+INVITATIONS_SCHEMA: Final = TableSchema(
+    "invitations",
+    (
+        TableField("member", msg("Member"), COMPANY_HEADINGS, WEAK_COMPANY_HEADINGS),
+        TableField(
+            "member_code",
+            msg("Member code, corporate number or LEI"),
+            split_headings("member code|slug|code|corporate number|lei|会員コード|コード|法人番号"),
+        ),
+        EMAIL_FIELD,
+        *NAME_FIELDS,
+        TableField(
+            "authority",
+            msg("Authority"),
+            split_headings(
+                "basis of authority|authority|signing authority|basis|権限の根拠|署名権限の根拠|署名権限|権限"
+            ),
+        ),
+        TableField("roles", msg("Roles"), split_headings("roles|role|役割|権限区分|ロール")),
+        TableField(
+            "title",
+            msg("Job title"),
+            split_headings(
+                "job title|organization title|organization 1 - title|position|designation|title"
+                "|役職|役職名|肩書|肩書き|職名|職位"
+            ),
+        ),
+        TableField("language", msg("Language"), split_headings("language|lang|preferred language|言語|使用言語")),
     ),
-    "email": ("email", "e-mail", "mail", "e-mail address", "address", "メール", "メールアドレス"),
-    "name": ("name", "person", "氏名", "名前", "担当者", "担当者名", "お名前"),
-    "authority": ("authority", "basis", "basis of authority", "権限", "権限の根拠", "署名権限"),
-    "roles": ("roles", "role", "役割", "権限区分"),
-    "title": ("title", "position", "役職", "肩書", "職名"),
-    "language": ("language", "lang", "言語"),
+    required=(("member", "member_code"), ("email",)),
+    max_rows=MAX_LINES,
+    max_bytes=MAX_BYTES,
+    default_order=("member", "email", "name", "authority"),
+)
+COLUMNS: Final[Mapping[str, tuple[str, ...]]] = {
+    entry.key: (*entry.synonyms, *entry.weak_synonyms) for entry in INVITATIONS_SCHEMA.fields
 }
-"""Accepted headers for each column. Without a header row, the first four columns apply in this order."""
-_DEFAULT_COLUMNS: Final = ("member", "email", "name", "authority")
+"""The accepted headings by field."""
 
 
 @dataclass(frozen=True)
@@ -72,114 +98,106 @@ class InvitationLine:
     problems: tuple[LazyMessage, ...] = ()
 
 
-# --- Splitting the input ---
+@dataclass(frozen=True)
+class ParsedInvitations:
+    """A list of people to invite. ``problems`` concern the whole list; ``text`` is its editable form."""
+
+    lines: tuple[InvitationLine, ...]
+    problems: tuple[FieldError, ...] = ()
+    report: ImportReport = field(default_factory=ImportReport)
+    text: str = ""
+
+
+def read_invitation_table(source: bytes | str, choices: ImportChoices | None = None) -> ParsedInvitations:
+    """Read a file or pasted text. Each line carries its own errors. Raises `ReadError`.
+
+    Without a header row, the columns are member, email address, name and basis of authority.
+    """
+    table = read_contacts(source, INVITATIONS_SCHEMA, choices)
+    questions = _ask_about_unknown_words(table.rows, choices.answers if choices else {})
+    answers = {question.key: question.answer for question in questions}
+    seen: dict[tuple[str, str], int] = {}
+    lines = tuple(_parse_line(row, answers, seen) for row in table.rows)
+    report = replace(table.report, questions=(*table.report.questions, *questions))
+    if lines:
+        report = count_failures(report, sum(bool(line.problems) for line in lines))
+    return ParsedInvitations(lines, table.problems, report, table.text)
 
 
 def convert_file_to_text(data: bytes) -> str:
-    """Convert a CSV (any common encoding), XLSX or ODS file to tab-separated text. Raises `ReadError`."""
-    if len(data) > MAX_BYTES:
-        raise ReadError(msg("The file is larger than %(most)s MB. Divide it.", most=MAX_BYTES >> 20))
-    grid = open_table(data, max_rows=MAX_LINES).grid
-    out = io.StringIO(newline="")
-    writer = csv.writer(out, delimiter="\t", lineterminator="\n")
-    for cells in grid.rows(0, len(grid.lines)):
-        # A line break inside a cell would split the row in two.
-        writer.writerow([" ".join(cell.split()) for cell in cells])
-    return out.getvalue().rstrip("\n")
+    """Convert a spreadsheet file to tab-separated text for `read_invitation_lines`. Raises `ReadError`."""
+    return read_invitation_table(data).text
 
 
 def read_invitation_lines(text: str) -> tuple[tuple[InvitationLine, ...], tuple[FieldError, ...]]:
-    """Parse *text* and return its lines and any list-level errors. Each line carries its own errors.
-
-    Cells are separated by commas, tabs or semicolons, and empty lines are skipped. A first line without an @
-    is a header row. If its headers are not recognized, the columns are member, email, name and authority.
-    """
-    columns: Sequence[str | None] = _DEFAULT_COLUMNS
-    lines: list[InvitationLine] = []
-    seen: dict[tuple[str, str], int] = {}
-    first = True
-    for number, raw in enumerate(text.splitlines(), start=1):
-        cells = _split_cells(raw)
-        if not any(cells):
-            continue
-        if first and "@" not in raw:
-            columns = _map_headers(cells) or _DEFAULT_COLUMNS
-        else:
-            lines.append(_parse_line(number, columns, _rejoin_company_name(raw, columns, cells), seen))
-        first = False
-        if len(lines) > MAX_LINES:
-            return (), (
-                FieldError("lines", msg("The list has more than %(n)s lines. Divide it.", n=MAX_LINES)),
-            )
-    if not lines:
-        return (), (FieldError("lines", msg("There is no line with an e-mail address.")),)
-    return tuple(lines), ()
-
-
-def _detect_delimiter(raw: str) -> str:
-    return max("\t;,", key=raw.count)
-
-
-def _split_cells(raw: str) -> list[str]:
-    delimiter = _detect_delimiter(raw)
+    """Return the lines and the list-level errors of `read_invitation_table`, without its report."""
     try:
-        return [cell.strip() for cell in next(csv.reader([raw], delimiter=delimiter), [])]
-    except csv.Error:  # A cell larger than 128 KiB.
-        return [raw[:200]]
-
-
-def _rejoin_company_name(raw: str, columns: Sequence[str | None], cells: list[str]) -> list[str]:
-    """Undo the split of an unquoted name such as "Botan Co., Ltd.", which ends where the address starts."""
-    if tuple(columns[:2]) != ("member", "email") or _detect_delimiter(raw) != ",":
-        return cells
-    address_index = next((index for index, cell in enumerate(cells) if "@" in cell), 0)
-    if address_index < 2 or not all(cells[:address_index]):
-        return cells
-    return [", ".join(cells[:address_index]), *cells[address_index:]]
+        parsed = read_invitation_table(text)
+    except ReadError as error:
+        return (), (FieldError("lines", error.sentence),)
+    return parsed.lines, parsed.problems
 
 
 def _normalize_key(text: str) -> str:
     return re.sub(r"[\s_]+", " ", unicodedata.normalize("NFKC", text).casefold()).strip()
 
 
-_BY_HEADING: Final = {_normalize_key(name): column for column, names in COLUMNS.items() for name in names}
+# --- Unknown words ---
 
 
-def _map_headers(cells: Sequence[str]) -> list[str | None] | None:
-    """Map headers to columns. Return None unless they include the member and the email address."""
-    columns = [_BY_HEADING.get(_normalize_key(cell)) for cell in cells]
-    if columns == list(_DEFAULT_COLUMNS[: len(columns)]):
-        return list(_DEFAULT_COLUMNS)  # The default order, with trailing headers omitted.
-    return columns if {"member", "email"} <= set(columns) else None
+def _get_question_key(kind: str, word: str) -> str:
+    return f"{kind}-{digest_of(_normalize_key(word))[-12:]}"
+
+
+def _ask_about_unknown_words(rows: Sequence[ContactRow], answers: Mapping[str, str]) -> list[Question]:
+    """Ask once about each unknown role and language. Roles grant access, so nothing is assumed."""
+    default = (_USE_DEFAULT, msg("Use the default for this list"))
+    roles = (default, *((role.value, ROLE_LABELS[role][0]) for role in sorted(MEMBER_ROLES)))
+    languages = (default, ("ja", msg("Japanese")), ("en", msg("English")))
+    questions: dict[str, Question] = {}
+    for row in rows:
+        for word in read_roles(row.values.get("roles", ""))[1][:_MAX_QUESTIONS]:
+            key = _get_question_key("role", word)
+            questions.setdefault(key, Question(key, msg("Which role is “%(word)s”?", word=word), roles))
+        if (word := row.values.get("language", "")) and not _find_language(word):
+            key = _get_question_key("language", word)
+            prompt = msg("Which language should be used for “%(word)s”?", word=word)
+            questions.setdefault(key, Question(key, prompt, languages))
+    return [
+        replace(question, answer=answers[key]) if answers.get(key) in dict(question.options) else question
+        for key, question in list(questions.items())[:_MAX_QUESTIONS]
+    ]
 
 
 # --- Parsing a line ---
 
 
 def _parse_line(
-    number: int, columns: Sequence[str | None], cells: Sequence[str], seen: dict[tuple[str, str], int]
+    row: ContactRow, answers: Mapping[str, str], seen: dict[tuple[str, str], int]
 ) -> InvitationLine:
-    values = {column: cell for column, cell in zip(columns, cells, strict=False) if column and cell}
-    problems: list[LazyMessage] = []
-    if len(cells) > len(columns) and any(cells[len(columns) :]):
-        problems.append(msg("The line has more cells than there are columns."))
+    values, problems = row.values, list(row.problems)
     roles, unknown = read_roles(values.get("roles", ""))
-    problems += [msg("“%(word)s” is not a role of a member’s people.", word=word) for word in unknown]
-    language = _get_languages_by_name().get(_normalize_key(values.get("language", "")))
-    if values.get("language") and language is None:
-        problems.append(msg("“%(word)s” is not a language of the portal.", word=values["language"]))
+    for word in unknown:
+        answer = answers.get(_get_question_key("role", word))
+        if not answer:
+            problems.append(msg("“%(word)s” is not a role of a member’s people.", word=word))
+        elif answer != _USE_DEFAULT:
+            roles = (roles or frozenset()) | {Role(answer)}
+    word = values.get("language", "")
+    language = word and (_find_language(word) or answers.get(_get_question_key("language", word)))
+    if word and not language:
+        problems.append(msg("“%(word)s” is not a language of the portal.", word=word))
     line = InvitationLine(
-        number,
-        values.get("member", ""),
-        values.get("email", ""),
-        values.get("name", ""),
+        row.line,
+        values.get("member_code") or values.get("member", ""),
+        values["email"],
+        values["name"],
         values.get("authority", ""),
         roles,
         _parse_title(values.get("title", "")),
-        language,
+        language if language in LANGUAGES else None,
     )
-    problems += _get_recipient_errors(line, seen)
-    return InvitationLine(**{**vars(line), "problems": tuple(problems)})
+    return replace(line, problems=(*problems, *_get_recipient_errors(line, seen)))
 
 
 def _get_recipient_errors(line: InvitationLine, seen: dict[tuple[str, str], int]) -> list[LazyMessage]:
@@ -195,7 +213,7 @@ def _get_recipient_errors(line: InvitationLine, seen: dict[tuple[str, str], int]
 
 
 def _parse_title(text: str) -> dict[str, str]:
-    if not text:
+    if not text or is_honorific(text):
         return {}
     japanese = any(unicodedata.name(c, "").startswith(("CJK", "HIRAGANA", "KATAKANA")) for c in text)
     return {"ja" if japanese else "en": text}
@@ -223,10 +241,16 @@ def read_roles(text: str) -> tuple[frozenset[Role] | None, tuple[str, ...]]:
     ), unknown
 
 
+def _find_language(text: str) -> str | None:
+    """Return the code for a language's name or tag, ignoring a region as in "en-US" or "English (UK)"."""
+    names, key = _get_languages_by_name(), _normalize_key(text)
+    return names.get(key) or names.get(re.sub(r"[- ][a-z]{2}$| ?\(.*\)$", "", key))
+
+
 @lru_cache(maxsize=1)
 def _get_languages_by_name() -> dict[str, str]:
     """Return language codes by code and by name in every supported language."""
-    names = {_normalize_key(code): code for code in LANGUAGES}
+    names = {"jp": "ja", "jpn": "ja", "eng": "en"} | {_normalize_key(code): code for code in LANGUAGES}
     for code in LANGUAGES:
         for reader in LANGUAGES:
             name = Locale.parse(code, sep="-").get_display_name(Locale.parse(reader, sep="-"))

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from flask import render_template, request
 from flask.typing import ResponseReturnValue
 
@@ -17,8 +19,10 @@ from portal.core.errors import (
 )
 from portal.core.i18n.messages import msg, msg_plural
 from portal.core.permissions import Permission
+from portal.lib.contacts.reader import count_failures
 from portal.lib.spreadsheets.table import ReadError
 from portal.members import service as members
+from portal.members.forms.contact_lists import SubmittedList, read_submitted_list
 from portal.members.forms.registry import InvitationEmailForm, InviteManyForm, InviteReferredForm
 from portal.members.views.base import bp, collect_form_errors, get_default_mail_language, get_seats_endpoint
 from portal.web.access import route
@@ -130,24 +134,36 @@ def invite_many() -> ResponseReturnValue:
     )
     form.roles.offer(staff=False)
     plan: members.InvitationPlan | None = None
+    submitted: SubmittedList[members.ParsedInvitations] | None = None
     problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
         try:
-            if form.file.data:
-                form.lines.data = members.convert_file_to_text(form.file.data.read(members.MOST_BYTES + 1))
-            lines, problems = members.read_invitation_lines(form.lines.data or "")
-            if lines and (confirmation := request.form.get("confirm")):
-                return _send_many(form, lines, only_right=confirmation == "right")
-            plan = _build_plan(form, lines) if lines else None
+            submitted = read_submitted_list(
+                form.lines.data or "", members.INVITATIONS_SCHEMA, members.read_invitation_table
+            )
         except ReadError as error:
-            problems = (FieldError("file", error.sentence),)
+            problems = (FieldError("file" if form.file.data else "lines", error.sentence),)
+    preview = None
+    if submitted is not None:
+        form.lines.data, lines = submitted.text, submitted.parsed.lines
+        problems, preview = (*submitted.problems, *submitted.parsed.problems), submitted.preview
+        try:
+            if lines and not problems and (confirmation := request.form.get("confirm")):
+                return _send_many(form, lines, only_right=confirmation == "right")
         except PortalError as error:
             problems = collect_form_errors(form, error)
+        if lines:
             plan = _build_plan(form, lines)
-    if plan is not None:
-        form.binds(members.BULK_INVITE_BINDING, plan.digest)
+            form.binds(members.BULK_INVITE_BINDING, plan.digest)
+            preview = replace(preview, report=count_failures(preview.report, len(lines) - len(plan.right)))
     page = render_template(
-        "members/invite_many.html", form=form, plan=plan, problems=problems, words=members.ROLE_LABELS
+        "members/invite_many.html",
+        form=form,
+        plan=plan,
+        problems=problems,
+        words=members.ROLE_LABELS,
+        submitted=submitted,
+        preview=preview,
     )
     return page, 422 if form.errors or problems else 200
 

@@ -3,6 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
+from portal.lib.contacts.reader import count_failures
+from portal.web.imports import ImportPreview
 from typing import Final
 
 from flask import redirect, render_template, request, url_for
@@ -15,7 +18,7 @@ from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.sending import service
-from portal.sending.forms import AddSignerForm, SignersForm, read_picked
+from portal.sending.forms import AddSignerForm, SignerEntries, SignersForm, read_picked
 from portal.sending.matching import match_signers
 from portal.sending.signers import Signer, format_signers
 from portal.sending.views.base import bp
@@ -38,6 +41,7 @@ def signers(letter_id: str) -> ResponseReturnValue:
     letter = db.read(drafting.get_letter, act, letter_id=letter_id)
     suggestions = db.read(service.suggest_signers, act)
     form = SignersForm()
+    entries = SignerEntries()
     problems: tuple[FieldError, ...] = ()
     if request.method == "GET":
         stored = db.read(service.list_signers, act, letter_id=letter_id)
@@ -46,14 +50,17 @@ def signers(letter_id: str) -> ResponseReturnValue:
     else:
         picked = read_picked(suggestions)
         if form.validate():
-            entered, problems = form.read_entries()
-            if not (problems := _save_signers(act, letter, (*entered, *picked), problems)):
+            entries = form.read_entries()
+            problems = _save_signers(act, letter, entries, picked)
+            if not (problems or entries.needs_preview):
                 return redirect(url_for("sending.review", letter_id=letter_id), 303)
     page = render_template(
         "sending/signers.html",
         letter=letter,
         form=form,
         problems=problems,
+        entries=entries,
+        preview=_build_preview(entries, problems),
         suggestions=suggestions,
         picked={signer.member_id: signer for signer in picked},
         all_editable=len(suggestions) <= MAX_EDITABLE_MEMBERS,
@@ -61,10 +68,21 @@ def signers(letter_id: str) -> ResponseReturnValue:
     return page, 422 if problems or form.errors else 200
 
 
+def _build_preview(entries: SignerEntries, problems: Sequence[FieldError]) -> ImportPreview | None:
+    """Return the preview of a list that has rows, counting those that the registry rejected."""
+    if entries.submitted is None or not entries.submitted.parsed.report.total:
+        return None
+    preview, own = entries.submitted.preview, len(entries.submitted.parsed.signers)
+    places = {str(problem.where) for problem in problems}
+    rejected = sum(str(signer.place) in places for signer in entries.signers[len(entries.signers) - own :])
+    return replace(preview, report=count_failures(preview.report, preview.report.failed + rejected))
+
+
 def _save_signers(
-    act: Actor, letter: drafting.LetterView, entered: Sequence[Signer], unread: tuple[FieldError, ...]
+    act: Actor, letter: drafting.LetterView, entries: SignerEntries, picked: Sequence[Signer]
 ) -> tuple[FieldError, ...]:
-    """Save the list unless some lines are *unread*, and return all its errors."""
+    """Save the list unless it has unreadable lines or needs a preview, and return all its errors."""
+    entered, unread = (*entries.signers, *picked), entries.problems
     if not (
         entered
         or unread
@@ -72,7 +90,7 @@ def _save_signers(
     ):
         return (FieldError("lines", msg("Add at least one signer.")),)
     try:
-        if unread:
+        if unread or entries.needs_preview:
             db.read(match_signers, act, letter, entered)
         else:
             db.run(service.save_signers, act, letter_id=letter.id, signers=entered)

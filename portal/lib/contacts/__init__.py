@@ -1,0 +1,1 @@
+"""Read lists of people and their companies through the table pipeline: invitations and signers."""

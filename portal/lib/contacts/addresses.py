@@ -1,0 +1,35 @@
+"""Find email addresses in the forms that mail clients and spreadsheets produce."""
+
+from __future__ import annotations
+
+import re
+import unicodedata
+from typing import Final
+
+_PART: Final = r"[^\s<>()\[\],;:\"、，；|@]"
+ADDRESS: Final = re.compile(rf"(?i:mailto:)?(?<!{_PART})({_PART}{{1,320}}[@＠]{_PART}{{1,320}})")
+"""Anything shaped like an address. The caller validates it."""
+_EMPTY_BRACKETS: Final = re.compile(r"<\s*>|\(\s*\)|\[\s*\]")
+
+
+def has_address(text: str) -> bool:
+    """Return True if *text* contains something shaped like an email address."""
+    return ("@" in text or "＠" in text) and ADDRESS.search(text) is not None
+
+
+def extract_addresses(cell: str) -> tuple[list[str], str]:
+    """Return the distinct addresses in *cell* and the display name, as in "Name <address>".
+
+    Without brackets, text beside an address may be a mistyped part of it ("jane smith@acme.example"), so the
+    whole cell is returned as the address and fails validation.
+    """
+    if not has_address(cell):
+        return [], ""
+    text = cell.translate(str.maketrans("＜＞（）", "<>()"))
+    found = (unicodedata.normalize("NFKC", address).strip("'") for address in ADDRESS.findall(text))
+    addresses = [re.sub(r"(?i)\?(subject|body)=.*", "", address).rstrip(".。") for address in found]
+    rest = ADDRESS.sub("", text)
+    name = _EMPTY_BRACKETS.sub("", rest).strip(" \u3000\"',;、，；")
+    if name and len(addresses) == 1 and not _EMPTY_BRACKETS.search(rest):
+        return [cell], ""
+    return list(dict.fromkeys(addresses)), name

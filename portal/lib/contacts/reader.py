@@ -1,0 +1,181 @@
+"""Run a list of people through the table pipeline, repairing its rows before the columns are read."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from itertools import zip_longest
+from typing import Final
+
+from portal.core.errors import FieldError
+from portal.core.i18n.messages import msg
+from portal.lib.contacts.addresses import has_address
+from portal.lib.contacts.repair import drop_margin, fit_to_header, fit_to_order
+from portal.lib.contacts.rows import ContactRow, read_rows
+from portal.lib.contacts.splitter import format_rows, split_lines
+from portal.lib.spreadsheets.notices import Notice
+from portal.lib.spreadsheets.table import Grid, ReadError, ReadOptions, Table
+from portal.lib.tables.choices import ImportChoices
+from portal.lib.tables.reader import MappedTable, map_table, open_source
+from portal.lib.tables.report import ImportReport
+from portal.lib.tables.schema import TableSchema
+
+_MAX_COLUMNS: Final = 256
+_MAX_BLANK_LINES: Final = 5
+
+
+@dataclass(frozen=True)
+class ContactTable:
+    """A list of people. The caller counts the rows with errors into ``report``.
+
+    ``problems`` concern the whole list, which then has no rows. ``text`` is a file's content for editing.
+    """
+
+    rows: tuple[ContactRow, ...]
+    problems: tuple[FieldError, ...]
+    report: ImportReport
+    text: str
+
+
+def count_failures(report: ImportReport, failed: int) -> ImportReport:
+    """Return *report* with *failed* of its data rows counted as having errors."""
+    return replace(report, failed=failed, imported=report.imported + report.failed - failed)
+
+
+def read_contacts(source: bytes | str, schema: TableSchema, choices: ImportChoices | None) -> ContactTable:
+    """Read a file or pasted text. The schema's default order starts with the company. Raises `ReadError`."""
+    choices = choices or ImportChoices()
+    table, by_comma = _open(source, schema, choices)
+    # The user's columns refer to the repaired rows, so they must not influence the repair.
+    detected = map_table(table, schema, replace(choices, columns=None)).layout
+    has_header = detected.header_row >= 0 and (choices.header_row is not None or _is_header(detected))
+    notices: list[Notice] = []
+    if has_header:
+        rows, fields = _repair_below_header(table.grid, by_comma, detected, schema, notices)
+        if choices.columns is not None:
+            notices.clear()
+        elif fields != list(detected.fields[: len(fields)]):
+            choices = replace(choices, columns=dict(enumerate(fields)))
+            notices += [notice for notice in detected.notices if notice.code.endswith("-column")]
+        width = len(fields)
+    else:
+        order = schema.default_order
+        rows = [
+            fit_to_order(row, order, by_comma=line in by_comma)
+            for line, row in zip(table.grid.lines, drop_margin(_get_rows(table.grid), order), strict=True)
+        ]
+        width = len(order) if choices.columns is None else max(len(order), *map(len, rows))
+        choices = replace(choices, header_row=-1, columns=choices.columns or dict(enumerate(order)))
+    # The grid gets no row lengths, because surplus cells are reported here, with or without a header.
+    columns = tuple(column[:-1] for column in zip_longest(*rows, [""] * width, fillvalue=""))
+    grid = replace(table.grid, columns=columns, lengths=())
+    mapped = map_table(replace(table, grid=grid), schema, choices)
+    report = mapped.build_report(failed=0, notices=notices)
+    if isinstance(source, str):
+        report = replace(report, file=ReadOptions())
+    numbered = list(zip(grid.lines, rows, strict=True))
+    left_out = {row.line for row in report.skipped} & (grid.hidden | grid.struck)
+    text = format_rows((entry for entry in numbered if entry[0] not in left_out), max_gap=_MAX_BLANK_LINES)
+    if problems := _check_table(rows, mapped):
+        return ContactTable((), problems, count_failures(report, len(mapped.lines)), text)
+    is_checked = (bool(table.grid.lengths) or not has_header) and not any(report.fields[width:])
+    too_long = {line for line, row in numbered if is_checked and any(map(str.strip, row[width:]))}
+    return ContactTable(read_rows(mapped, too_long, has_header=has_header), (), report, text)
+
+
+def _open(source: bytes | str, schema: TableSchema, choices: ImportChoices) -> tuple[Table, frozenset[int]]:
+    """Return the table, and the lines in which a comma may have split a name."""
+    if isinstance(source, str):
+        return _split(source, Table(Grid((), ()), ReadOptions()), schema)
+    table = open_source(source, schema, choices)
+    filled = [column for column in table.grid.columns if any(column)]
+    if len(filled) == 1 and not choices.file.separator:  # Whole lines in one column are read like a paste.
+        cells = dict(zip(table.grid.lines, filled[0], strict=True))
+        text = "\n".join(" ".join(cells.get(line, "").splitlines()) for line in range(1, max(cells) + 1))
+        return _split(text, table, schema)
+    return table, frozenset(table.grid.lines if table.how.separator == "," else ())
+
+
+def _split(text: str, table: Table, schema: TableSchema) -> tuple[Table, frozenset[int]]:
+    lines, rows, by_comma = [], [], set()
+    for line, cells, is_by_comma in split_lines(text):
+        if len(rows) > schema.max_rows + 100:
+            raise ReadError(msg("The list has more than %(n)s lines. Divide it.", n=schema.max_rows))
+        if any(cells[_MAX_COLUMNS:]):
+            raise ReadError(msg("Line %(line)s has more than %(most)s cells.", line=line, most=_MAX_COLUMNS))
+        lines.append(line)
+        rows.append(cells[:_MAX_COLUMNS])
+        if is_by_comma:
+            by_comma.add(line)
+    if not rows:
+        raise ReadError(msg("There is no line with an e-mail address."))
+    columns = tuple(zip_longest(*rows, fillvalue=""))
+    grid = replace(table.grid, columns=columns, lines=lines, lengths=[len(row) for row in rows], links={})
+    return replace(table, grid=grid), frozenset(by_comma)
+
+
+def _get_rows(grid: Grid) -> list[Sequence[str]]:
+    rows = grid.rows(0, len(grid.lines))
+    if not grid.lengths:
+        return list(rows)
+    return [row[:length] for row, length in zip(rows, grid.lengths, strict=True)]
+
+
+def _is_header(report: ImportReport) -> bool:
+    """Require a known heading: a person whose address was forgotten must not pass for a header."""
+    return (
+        report.header_row >= 0
+        and not any(map(has_address, report.headings))
+        and any(key and position not in report.guessed for position, key in enumerate(report.fields))
+    )
+
+
+def _repair_below_header(
+    grid: Grid, by_comma: frozenset[int], detected: ImportReport, schema: TableSchema, notices: list[Notice]
+) -> tuple[list[Sequence[str]], list[str | None]]:
+    """Return all rows, and the field of each column that the header covers."""
+    rows, start = _get_rows(grid), detected.header_row + 1
+    fields = _complete_fields(detected, rows[start:], schema, notices)
+    fields += [None] * (len(rows[start - 1]) - len(fields))
+    for index in range(start, len(rows)):
+        if grid.lines[index] in by_comma:
+            rows[index] = fit_to_header(rows[index], fields, schema.default_order[0])
+    return rows, fields
+
+
+def _complete_fields(
+    report: ImportReport, rows: Sequence[Sequence[str]], schema: TableSchema, notices: list[Notice]
+) -> list[str | None]:
+    """Return the header's fields, adding an omitted end of the default order and a guess at the company."""
+    named = max(position for position, heading in enumerate(report.headings, 1) if heading or position == 1)
+    mapped = max((position for position, key in enumerate(report.fields, 1) if key), default=0)
+    fields = list(report.fields[: max(named, mapped)])
+    order = schema.default_order
+    companies = next(group for group in schema.required if order[0] in group)
+    if not set(companies) & set(fields):
+        for position, key in enumerate(fields):
+            values = [row[position].strip() for row in rows if position < len(row) and row[position].strip()]
+            if key is None and values and not all(value.isdigit() for value in values):
+                fields[position] = order[0]
+                message = msg(
+                    "No heading names the company, so the column “%(heading)s” is used. Check that it is right.",
+                    heading=report.headings[position] or position + 1,
+                )
+                notices.append(Notice("guessed-column", message))
+                break
+    if fields and fields[0] in companies and fields[1:] == list(order[1 : len(fields)]):
+        fields += order[len(fields) : max(map(len, rows), default=0)]
+    return fields
+
+
+def _check_table(rows: Sequence[Sequence[str]], table: MappedTable) -> tuple[FieldError, ...]:
+    if not table.lines or not any("@" in cell or "＠" in cell for row in rows for cell in row):
+        return (FieldError("lines", msg("There is no line with an e-mail address.")),)
+    labels = {entry.key: entry.label for entry in table.schema.fields}
+    return tuple(
+        FieldError(
+            "lines",
+            msg("No column was found for “%(field)s”. Add a heading or choose the column.", field=labels[group[0]]),
+        )
+        for group in table.missing
+    )

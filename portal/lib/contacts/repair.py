@@ -1,0 +1,104 @@
+"""Put the cells of a wrongly shaped row into their columns: unquoted "Acme, Inc.", "Name <address>"."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Sequence
+from typing import Final
+
+from portal.lib.company_names import is_legal_form
+from portal.lib.contacts.addresses import extract_addresses, has_address
+
+_PERSON_SUFFIX: Final = re.compile(r"(?i)jr\.?|sr\.?|esq\.?|ph\.?d\.?|ii|iii")
+_JOB_TITLE: Final = re.compile(
+    r"(?i)\b(c[eflot]o|s?vp|president|director|manager|counsel|officer|secretary|chair(man|woman)?|head of)\b"
+    r"|取締役|社長|会長|部長|課長|室長|局長|理事|役員"
+)
+
+
+def fit_to_header(cells: Sequence[str], fields: Sequence[str | None], company: str) -> list[str]:
+    """Undo the splits at unquoted commas in a row with more cells than the header has *fields*."""
+    cells = _trim(cells)
+    if "email" not in fields or len(cells) <= fields.index("email"):
+        return cells
+    column = fields.index("email")
+    if len(cells) > len(fields) or not has_address(cells[column]):
+        cells = _rejoin_suffixes(cells)
+    excess = (_find_address(cells) or 0) - column
+    # With other columns before the address, there is no telling which of them holds the comma.
+    if excess > 0 and fields[0] == company and set(fields[1:column]) <= {"name"}:
+        end = excess + 1
+        if all(cells[:end]) and not (column > 1 and _JOB_TITLE.search(cells[end])):
+            return [", ".join(cells[:end]), *cells[end:]]
+    return cells
+
+
+def fit_to_order(cells: Sequence[str], order: Sequence[str], *, by_comma: bool) -> list[str]:
+    """Arrange a row of a list without a header in the default *order*. Surplus cells come last.
+
+    The address may be anywhere. Of the other cells, the company comes first and the person's name second.
+    """
+    cells = _trim(cells)
+    if by_comma:
+        cells = _rejoin_suffixes(cells)
+    index = _find_address(cells)
+    if index is None:
+        return cells
+    before, after = cells[:index], cells[index + 1 :]
+    addresses, name = extract_addresses(cells[index])
+    while after and has_address(after[0]):
+        addresses += extract_addresses(after.pop(0))[0]
+    column = order.index("email")
+    name_is_before = "name" in order[:column]
+    if by_comma and all(before):
+        # The cell before the address is the name, unless the name is given with the address or after it.
+        has_name = name_is_before and not name and not (len(after) == 1 and _ends_company(before[-1:]))
+        end = len(before) - has_name
+        if end > 1 and not (has_name and (after or _JOB_TITLE.search(before[-1]))):
+            before = [", ".join(before[:end]), *before[end:]]
+    if name and len(before) < 2 and len(before) + len(after) < len(order) - 1:
+        before = [*(before or [after.pop(0) if after else ""]), name]
+    rest = before + after
+    if name_is_before and len(rest) > column:
+        rest = [cell for cell in rest if cell]
+    rest += [""] * (column - len(rest))
+    return [*rest[:column], ", ".join(addresses), *rest[column:]]
+
+
+def drop_margin(rows: Sequence[Sequence[str]], order: Sequence[str]) -> Sequence[Sequence[str]]:
+    """Remove leading columns that are empty or only number the rows, from a list without a header."""
+    people = [row for row in rows if _find_address(row) is not None]
+    spare = min((_find_address(row) or 0 for row in people), default=0) - order.index("email")
+    margin = 0
+    while margin < spare and all(
+        row[margin].rstrip(".)") in {"", str(number)} for number, row in enumerate(people, 1)
+    ):
+        margin += 1
+    return [row[margin:] if any(row[margin:]) else row for row in rows] if margin else rows
+
+
+def _find_address(cells: Sequence[str]) -> int | None:
+    return next((index for index, cell in enumerate(cells) if has_address(cell)), None)
+
+
+def _trim(cells: Sequence[str]) -> list[str]:
+    trimmed = [cell.strip() for cell in cells]
+    while trimmed and not trimmed[-1]:
+        trimmed.pop()
+    return trimmed
+
+
+def _ends_company(cells: Sequence[str]) -> bool:
+    return any("&" in cell or is_legal_form(cell.rpartition(" ")[2]) for cell in cells)
+
+
+def _rejoin_suffixes(cells: Iterable[str]) -> list[str]:
+    """Undo the split of "Acme, Inc." and "John Smith, Jr."."""
+    joined: list[str] = []
+    for cell in cells:
+        follows_name = bool(joined and joined[-1]) and not has_address(joined[-1])
+        if follows_name and (is_legal_form(cell) or _PERSON_SUFFIX.fullmatch(cell)):
+            joined[-1] += f", {cell}"
+        else:
+            joined.append(cell)
+    return joined

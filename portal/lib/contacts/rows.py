@@ -1,0 +1,87 @@
+"""Parse the values in a list of people: addresses, names in several columns, placeholders and ditto marks."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Mapping
+from dataclasses import dataclass
+from typing import Final
+
+from portal.core.i18n.messages import LazyMessage, msg
+from portal.lib.contacts.addresses import extract_addresses, has_address
+from portal.lib.tables.reader import MappedTable
+from portal.lib.tables.values.text import (
+    clean_text,
+    is_ditto,
+    is_error_value,
+    is_placeholder,
+    strip_formula_guard,
+)
+
+MAX_CELL_LENGTH: Final = 2_000
+_NAME_KEYS: Final = ("name", "given_name", "middle_name", "family_name")
+_FAMILY_NAME_FIRST: Final = re.compile(r"[\u3040-\u30ff\u3400-\u9fff\uac00-\ud7af\uff66-\uff9f]")
+
+
+@dataclass(frozen=True)
+class ContactRow:
+    """One person. ``values`` is by field key, and always has the full ``name`` and the bare ``email``."""
+
+    line: int
+    values: Mapping[str, str]
+    problems: tuple[LazyMessage, ...]
+
+
+def read_rows(table: MappedTable, too_long: Collection[int], *, has_header: bool) -> tuple[ContactRow, ...]:
+    """Parse the data rows. *too_long* holds the lines that have more cells than there are columns."""
+    rows: list[ContactRow] = []
+    for index, (line, cells) in enumerate(table.iter_rows()):
+        problems: list[LazyMessage] = []
+        above = rows[-1].values if rows else {}
+        values = {key: _parse_cell(key, text, above.get(key, ""), problems) for key, text in cells.items()}
+        name, email = _join_name(values), values.get("email", "")
+        link = table.links.get((index, "email"), "")
+        if not has_address(email) and link.lower().startswith("mailto:"):
+            email = link
+        if not email and has_address(name):
+            email, name = name, ""
+        addresses, display_name = extract_addresses(email)
+        if len(addresses) == 1:
+            email, name = addresses[0], name or display_name
+        elif len(addresses) > 1:
+            problems.append(msg("Enter one email address on each line."))
+        if line in too_long and has_header:
+            problems.append(msg("The line has more cells than there are columns."))
+        elif line in too_long:
+            problems.append(msg("The line has too many cells. Add a first line with the column headings."))
+        rows.append(ContactRow(line, {**values, "name": name, "email": email}, tuple(problems)))
+    return tuple(rows)
+
+
+def _parse_cell(key: str, text: str, above: str, problems: list[LazyMessage]) -> str:
+    text = clean_text(strip_formula_guard(text.strip()))
+    if len(text) > MAX_CELL_LENGTH:
+        problems.append(msg("At most %(n)s characters.", n=MAX_CELL_LENGTH))
+        return text[:200]
+    if is_error_value(text):
+        problems.append(msg("“%(text)s” is a spreadsheet error. Enter the value instead.", text=text))
+        return text
+    if key in _NAME_KEYS and key != "name" and text.isalpha():
+        return text  # Blank, Null and 同 are also parts of real names.
+    if is_ditto(text):
+        if not above:
+            problems.append(msg("“%(text)s” refers to an empty cell above. Enter the value instead.", text=text))
+        return above
+    is_real_name = key in {"company", "member", "member_code", "name"} and text.isascii() and text.isalpha()
+    return "" if is_placeholder(text) and not is_real_name else text
+
+
+def _join_name(values: Mapping[str, str]) -> str:
+    name, given, middle, family = (values.get(key, "") for key in _NAME_KEYS)
+    if name:
+        # Beside only one of the two parts, a column headed "Name" holds the other.
+        if bool(given) == bool(family) or (given or family) in name:
+            return name
+        given, family = given or name, family or name
+    parts = (family, middle, given) if _FAMILY_NAME_FIRST.search(family + given) else (given, middle, family)
+    return " ".join(filter(None, parts))

@@ -1,0 +1,153 @@
+"""Carry a pasted or uploaded list of people from one preview request to the next."""
+
+from __future__ import annotations
+
+import base64
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass
+from typing import Final, Generic, Protocol, TypeVar
+
+from flask import request
+from sqlalchemy.orm import Session
+
+from portal import db
+from portal.core.actor import Actor
+from portal.core.digest import digest_of
+from portal.core.errors import FieldError, ValidationError
+from portal.core.i18n.messages import msg
+from portal.lib.spreadsheets.table import ReadError
+from portal.lib.tables.choices import ImportChoices
+from portal.lib.tables.headings import normalize_header
+from portal.lib.tables.report import ImportReport
+from portal.lib.tables.schema import TableSchema
+from portal.members import service as members
+from portal.web.context import current_actor
+from portal.web.imports import ImportPreview, get_chosen_columns, read_import_choices, read_previous_choices
+
+_SEPARATE: Final = "separate"
+"""The value of the field ``previewed`` when the text field holds other people than the file."""
+
+
+class _Parsed(Protocol):
+    @property
+    def report(self) -> ImportReport: ...
+
+    @property
+    def text(self) -> str: ...
+
+
+T = TypeVar("T", bound=_Parsed)
+
+
+@dataclass(frozen=True)
+class RepeatedFields:
+    """Hidden fields for the preview macros. Unlike in a dict, a name may occur several times."""
+
+    pairs: Sequence[tuple[str, str]]
+
+    def items(self) -> Sequence[tuple[str, str]]:
+        """Return the names and values."""
+        return self.pairs
+
+
+@dataclass(frozen=True)
+class SubmittedList(Generic[T]):
+    """A list as read in this request.
+
+    ``text`` is the new content of the text field. ``problems`` explain why the latest choices were rejected.
+    ``was_previewed`` is true if the user has seen this list's preview. ``is_separate`` is true if the text
+    field holds other people than the file.
+    """
+
+    parsed: T
+    preview: ImportPreview
+    text: str
+    file: bytes | None
+    problems: tuple[FieldError, ...]
+    was_previewed: bool
+    is_separate: bool
+
+    @property
+    def hidden_fields(self) -> Mapping[str, str]:
+        """The fields with which the next request finds the file and detects edits to the text."""
+        fields = {"previewed": _SEPARATE if self.is_separate else _digest(self.text)}
+        if self.file is not None:
+            fields["table"] = base64.urlsafe_b64encode(self.file).decode()
+        return fields
+
+    def carry(self, *prefixes: str) -> RepeatedFields:
+        """Return the list, and the submitted fields whose names start with *prefixes*, as hidden fields."""
+        others = [(name, value) for name, value in request.form.items(multi=True) if name.startswith(prefixes)]
+        return RepeatedFields([*self.hidden_fields.items(), ("lines", self.text), *others])
+
+
+def read_submitted_list(
+    text: str, schema: TableSchema, read: Callable[[bytes | str, ImportChoices], T], *, keep_text: bool = False
+) -> SubmittedList[T]:
+    """Read a new file, the previewed file or *text*, and save changed columns. Raises `ReadError`.
+
+    A file's rows replace the text, so that errors can be corrected there; edited text then replaces the file.
+    With *keep_text*, text that comes with a new file stays, and is for the caller to read.
+    """
+    upload, previewed = request.files.get("file"), request.form.get("previewed")
+    if upload is not None and upload.filename:
+        file, was_previewed = upload.read(schema.max_bytes + 1), False
+        is_separate = keep_text and bool(text.strip()) and not ("table" in request.form and previewed == _digest(text))
+    else:
+        is_separate = keep_text and previewed == _SEPARATE and "remove-file" not in request.form
+        was_previewed = is_separate or previewed == _digest(text)
+        file = _decode_carried_file() if was_previewed else None
+        is_separate = is_separate and file is not None
+    source = text if file is None else file
+    form = request.form if was_previewed else {}
+    saved = db.read(lambda session, _act: members.get_saved_columns(session, schema.name), current_actor())
+    previous = read_previous_choices(form, schema, saved)
+    problems: tuple[FieldError, ...] = ()
+    try:
+        choices = read_import_choices(form, schema, saved)
+        parsed = read(source, choices)
+    except (ValidationError, ReadError) as error:
+        if not was_previewed:
+            raise
+        sentences = [p.sentence for p in error.problems] if isinstance(error, ValidationError) else [error.sentence]
+        problems = tuple(FieldError("", sentence) for sentence in sentences)
+        choices, parsed = previous, read(source, previous)
+    if choices.columns is not None and choices.columns != previous.columns:
+        _save_changed_columns(schema, read(source, previous).report, parsed.report, choices)
+    if file is not None and not is_separate:
+        text = parsed.text
+    preview = ImportPreview(parsed.report, schema, choices)
+    return SubmittedList(parsed, preview, text, file, problems, was_previewed, is_separate)
+
+
+def _digest(text: str) -> str:
+    """Digest the printable words and the cell borders, because browsers rewrite line ends."""
+    lines = text.strip().splitlines()
+    return digest_of(["".join(char for char in line if char.isprintable() or char == "\t") for line in lines])
+
+
+def _decode_carried_file() -> bytes | None:
+    try:
+        return base64.urlsafe_b64decode(request.form.get("table", "")) or None
+    except ValueError as error:
+        raise ReadError(msg("The file did not arrive intact. Upload it again.")) from error
+
+
+def _save_changed_columns(
+    schema: TableSchema, before: ImportReport, after: ImportReport, choices: ImportChoices
+) -> None:
+    """Save at once, so that the columns still apply after the user has corrected the text."""
+    if any(set(group).isdisjoint(after.fields) for group in schema.required):
+        return
+    detected = dict(zip(before.headings, before.fields, strict=False))
+    changed = {
+        normalize_header(heading): key
+        for heading, key in get_chosen_columns(after, choices).items()
+        if detected.get(heading) != key
+    }
+
+    def save(session: Session, _act: Actor) -> None:
+        members.save_columns(session, schema.name, changed)
+
+    if changed:
+        db.run(save, current_actor())
