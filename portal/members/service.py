@@ -38,8 +38,15 @@ from portal.members.invitations.bulk import (
     invite_many,
     plan_invitations,
 )
+from portal.members.invitations.bulk_parser import (
+    INVITATIONS_SCHEMA,
+    InvitationLine,
+    ParsedInvitations,
+    convert_file_to_text,
+    read_invitation_lines,
+    read_invitation_table,
+)
 from portal.members.invitations.bulk_parser import MAX_BYTES as MOST_BYTES
-from portal.members.invitations.bulk_parser import INVITATIONS_SCHEMA, InvitationLine, ParsedInvitations, convert_file_to_text, read_invitation_lines, read_invitation_table
 from portal.members.invitations.handover import get_pending_successor, hand_over
 from portal.members.invitations.referrals import (
     dismiss_invitation_answer,
@@ -173,6 +180,7 @@ __all__ = [
     "ADDRESS_CORRECTION_BINDING",
     "ASSURANCE_BINDING",
     "BULK_INVITE_BINDING",
+    "INVITATIONS_SCHEMA",
     "KIND_LABELS",
     "MAX_LOGO_BYTES",
     "MEMBERS_SCHEMA",
@@ -197,6 +205,7 @@ __all__ = [
     "MemberView",
     "MergedEntry",
     "OrderRule",
+    "ParsedInvitations",
     "ParsedMembersFile",
     "PlannedInvitation",
     "Recipient",
@@ -297,8 +306,6 @@ __all__ = [
     "read_invitation",
     "read_invitation_lines",
     "read_invitation_table",
-    "ParsedInvitations",
-    "INVITATIONS_SCHEMA",
     "read_members_csv",
     "redirect_invitation",
     "refuse_authority",

@@ -21,9 +21,9 @@ from portal.lib.contacts.addresses import has_address
 from portal.lib.spreadsheets.table import ReadError
 from portal.members.forms.contact_lists import SubmittedList, read_submitted_list
 from portal.sending.signers import SIGNERS_SCHEMA, ParsedSigners, Signer, is_japanese, read_signer_table
-from portal.web.imports import TABLE_FILE_TYPES
 from portal.signoffs.forms.opening import RoundTermsForm
 from portal.web.forms import Form, StepUpForm
+from portal.web.imports import TABLE_FILE_TYPES
 
 CUSTOM_THRESHOLD: Final = "custom"
 THRESHOLD_LABELS: Final = {
@@ -64,7 +64,7 @@ class LetterForm(NewLetterForm):
 
 @dataclass(frozen=True)
 class SignerEntries:
-    """The signers in a `SignersForm`. With ``needs_preview``, the user must check them before they are saved."""
+    """The signers in a `SignersForm`. With ``needs_preview``, the user must check them first."""
 
     signers: tuple[Signer, ...] = ()
     problems: tuple[FieldError, ...] = ()
@@ -113,7 +113,10 @@ def _read_beside_file(text: str) -> tuple[tuple[Signer, ...], tuple[FieldError, 
     except ReadError as error:
         return (), (FieldError("lines", error.sentence),)
     skipped = [row for row in parsed.report.skipped if has_address(row.text)]
-    return parsed.signers, (*parsed.problems, *(FieldError(msg("Line %(n)s", n=r.line), r.reason) for r in skipped))
+    return parsed.signers, (
+        *parsed.problems,
+        *(FieldError(msg("Line %(n)s", n=r.line), r.reason) for r in skipped),
+    )
 
 
 def read_picked(suggestions: Iterable[Signer]) -> tuple[Signer, ...]:

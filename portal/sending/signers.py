@@ -9,7 +9,7 @@ from typing import Final
 
 from portal.core.errors import FieldError
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.lib.company_names import get_base_key, get_exact_key
+from portal.lib.company_names import get_base_key, get_exact_key, is_legal_form
 from portal.lib.contacts.addresses import has_address
 from portal.lib.contacts.fields import COMPANY_HEADINGS, EMAIL_FIELD, NAME_FIELDS, WEAK_COMPANY_HEADINGS
 from portal.lib.contacts.reader import count_failures, read_contacts
@@ -24,7 +24,11 @@ MAX_SIGNERS: Final = 500
 
 SIGNERS_SCHEMA: Final = TableSchema(
     "signers",
-    (TableField("company", msg("Company"), COMPANY_HEADINGS, WEAK_COMPANY_HEADINGS), *NAME_FIELDS, EMAIL_FIELD),
+    (
+        TableField("company", msg("Company"), COMPANY_HEADINGS, WEAK_COMPANY_HEADINGS),
+        *NAME_FIELDS,
+        EMAIL_FIELD,
+    ),
     required=(("company",), ("email",)),
     max_rows=MAX_SIGNERS,
     max_bytes=4 << 20,
@@ -80,7 +84,9 @@ def read_signer_table(source: bytes | str, choices: ImportChoices | None = None)
         if error := _get_row_error(row, has_header=table.report.header_row >= 0):
             errors.append(FieldError(place, error))
         else:
-            signers.append(Signer(row.values["company"], row.values["name"], row.values["email"], place=place))
+            signers.append(
+                Signer(row.values["company"], row.values["name"], row.values["email"], place=place)
+            )
     report = count_failures(table.report, len(errors))
     report = replace(report, notices=(*report.notices, *_check_column_order(signers)))
     return ParsedSigners(tuple(signers), tuple(errors), report, table.text)
@@ -110,7 +116,7 @@ def _check_column_order(signers: Iterable[Signer]) -> list[Notice]:
     for signer in signers:
         if _has_legal_form(signer.name) and not _has_legal_form(signer.company):
             message = msg(
-                "“%(name)s” is read as a person’s name but looks like a company. Check the order of the columns.",
+                "“%(name)s” is read as a person’s name but looks like a company. Check the column mapping.",
                 name=signer.name,
             )
             return [Notice("swapped-columns", message)]
@@ -118,7 +124,7 @@ def _check_column_order(signers: Iterable[Signer]) -> list[Notice]:
 
 
 def _has_legal_form(name: str) -> bool:
-    return get_base_key(name) != get_exact_key(name)
+    return (name.endswith(".") and is_legal_form(name)) or get_base_key(name) != get_exact_key(name)
 
 
 def format_signers(signers: Iterable[Signer]) -> str:

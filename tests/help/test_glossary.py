@@ -60,7 +60,7 @@ def test_the_invitations(app):
     client = japanese(app, administrator())
     answer = submit(client, "/members/invitations", lines="a, no address@", roles=["viewer"], language="ja")
     assert answer.status_code == 200  # the lines as they were understood; nothing is sent
-    (table,) = page(answer.text).iter("table")
+    table = next(page(answer.text).iter("table"))
     text = text_of(table)
     assert "会員" in text
     assert "招待しません" in text

@@ -1,10 +1,12 @@
 """The Letter, Signers and Review pages, and their API operations."""
 
+import html
 import io
 import re
 from datetime import timedelta
 
 import pytest
+import xlsxwriter
 
 from portal import db
 from portal.api.auth import tokens
@@ -74,6 +76,44 @@ def test_signers_are_uploaded_or_picked_and_nothing_is_lost(site, office):
     site.post(office.staff, path, lines="Bell, Book, Bo, bo@bell.example", **picked)
     page = site.get(office.staff, path)
     assert all(text in page for text in ("Bell, Book", 'value="Jane Smith"', 'value="legal@acme.example"'))
+
+
+def read_preview_fields(page):
+    """Return the fields with which the Signers page continues from its preview."""
+    hidden = re.findall(r'name="(import-state|previewed|table)" value="([^"]*)"', page)
+    lines = re.search(r"<textarea[^>]*>(.*?)</textarea>", page, re.DOTALL)[1]
+    return {name: html.unescape(value) for name, value in [*hidden, ("lines", lines), ("checked", "1")]}
+
+
+def test_hidden_signers_are_previewed_and_can_be_skipped(site, office):
+    path, out = f"/drafts/{office.letter.id}/signers", io.BytesIO()
+    with xlsxwriter.Workbook(out, {"in_memory": True}) as book:
+        sheet = book.add_worksheet()
+        for index, row in enumerate(
+            ["Company Name Email", "Yuhi Sato sato@yuhi.example", "Old Al al@old.example"]
+        ):
+            sheet.write_row(index, 0, row.split())
+        sheet.set_row(2, options={"hidden": True})
+    for lines in ("", "Bell, Bo, bo@bell.example"):
+        page = site.post(
+            office.staff, path, 200, lines=lines, file=(io.BytesIO(out.getvalue()), "a.xlsx")
+        ).text
+        assert "hidden or filtered out" in page
+        site.post(office.staff, path, **read_preview_fields(page), **{"answer-0": "skip"})
+        saved = site.get(office.staff, path)
+        assert ("sato@" in saved, "al@old" in saved, "bo@bell" in saved) == (True, False, bool(lines))
+
+
+def test_edited_signers_replace_the_file_and_chosen_columns_are_saved(site, office):
+    path, table = f"/drafts/{office.letter.id}/signers", b"Company,Who,Email\nYuhi,Sato,sato@yuhi.example"
+    fields = read_preview_fields(site.post(office.staff, path, 422, file=(io.BytesIO(table), "a.csv")).text)
+    del fields["checked"]
+    site.post(office.staff, path, 422, **fields, **{"column-0": "company", "column-1": "company"})
+    site.post(office.staff, path, 422, **{**fields, "table": "x"})
+    columns = {"column-0": "company", "column-1": "name", "column-2": "email"}
+    fields = read_preview_fields(site.post(office.staff, path, 200, **fields, **columns).text)
+    site.post(office.staff, path, **{**fields, "lines": fields["lines"].replace("Sato", "Ito")})
+    assert "Yuhi, Ito, sato@yuhi.example" in site.get(office.staff, path)
 
 
 def test_a_changed_letter_is_shown_again_before_it_is_sent(site, office):

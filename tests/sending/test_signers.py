@@ -3,7 +3,7 @@
 import pytest
 
 from portal.lib.company_names import get_base_key
-from portal.sending.signers import Signer, format_signers, parse_signers
+from portal.sending.signers import Signer, format_signers, parse_signers, read_signer_table
 
 JANE = ("Jane Smith", "jane@acme.example")
 
@@ -38,9 +38,11 @@ def test_a_line_is_read_in_any_usual_form(text, company):
         "Acme, Inc., jane@acme.example",
         "Acme, Jane, jane@acme.example, joe@acme.example",
         "Acme\tJane\tCEO\tjane@acme.example",
+        "Acme, Jane, General Counsel, jane@acme.example",
+        "Acme, Jane, jane@acme.example, Legal",
         "x" * 3_000,
     ],
-    ids=range(5),
+    ids=range(7),
 )
 def test_an_unreadable_line_is_reported_with_its_number(line):
     signers, (error,) = parse_signers(f"Beta, Bo, bo@beta.example\n\n{line}")
@@ -51,3 +53,31 @@ def test_names_match_regardless_of_case_width_and_legal_form():
     assert len({get_base_key(name) for name in ("Acme Co., Ltd.", "ＡＣＭＥ", "acme K.K.", "㈱Acme")}) == 1
     assert get_base_key("青空株式会社") == get_base_key("（株）青空") != get_base_key("青空出版")
     assert get_base_key("Limited") != get_base_key("株式会社") != ""
+
+
+@pytest.mark.parametrize(
+    ("text", "needs_preview"),
+    [
+        ("Total, Jane Smith, jane@total.example", False),
+        ("Company,Phone,Name,Email\nAcme,1,Jane Smith,jane@acme.example", False),
+        ("Our signers\nCompany,Name,Email\nAcme,Jane Smith,jane@acme.example", True),
+        ("Jane Smith, Acme Ltd, jane@acme.example", True),
+    ],
+)
+def test_only_a_doubtful_list_needs_a_preview(text, needs_preview):
+    parsed = read_signer_table(text)
+    assert (len(parsed.signers), parsed.needs_preview) == (1, needs_preview)
+
+
+def test_a_column_is_not_joined_to_the_company():
+    parsed = read_signer_table("Acme, Legal, Jane, jane@acme.example\nBeta, Sales, Bo, bo@beta.example")
+    assert (parsed.signers, parsed.report.failed) == ((), 2)
+
+
+def test_two_stray_quotes_do_not_join_people():
+    assert len(parse_signers('Acme\t"Jane\tjane@acme.example\nBeta\tBo"\tbo@beta.example')[0]) == 2
+
+
+def test_a_display_name_may_start_with_the_family_name():
+    (signer,), _ = parse_signers("Acme, Smith, Jane <jane@acme.example>")
+    assert (signer.company, signer.name) == ("Acme", "Smith, Jane")

@@ -9,7 +9,9 @@ from portal.core.i18n.messages import msg
 from portal.lib.contacts.addresses import has_address
 from portal.lib.tables.schema import TableField
 
-_HONORIFIC: Final = re.compile(r"(?i)(mrs?|ms|mx|miss|dr|prof|sir|mme|mlle|m|herr|frau)\.?|様|さま|さん|殿|先生|御中")
+_HONORIFIC: Final = re.compile(
+    r"(?i)(mrs?|ms|mx|miss|dr|prof|sir|mme|mlle|m|herr|frau)\.?|様|さま|さん|殿|先生|御中"
+)
 
 
 def split_headings(headings: str) -> tuple[str, ...]:
@@ -25,11 +27,13 @@ def is_honorific(text: str) -> bool:
 COMPANY_HEADINGS: Final = split_headings(
     "member|member name|company|company name|member company|organization|organisation|organization name"
     "|organisation name|organization 1 - name|legal name|account name|business name|firm|employer"
-    "|会員名|会員|会員社名|会員企業|会員企業名|会社名|会社|企業名|社名|団体名|法人名|組織名|商号|貴社名|御社名"
-    "|会社・団体名|企業・団体名|企業|団体|勤務先|勤務先名|所属会社|所属団体|取引先名"
+    "|会員名|会員|会員社名|会員企業|会員企業名|会社名|会社|企業名|社名|団体名|法人名|組織名|商号|貴社名|"
+    "御社名|会社・団体名|企業・団体名|企業|団体|勤務先|勤務先名|所属会社|所属団体|取引先名"
     "|firma|unternehmen|société|entreprise|empresa|회사|회사명|公司|公司名称"
 )
-WEAK_COMPANY_HEADINGS: Final = split_headings("affiliation|account|org|publisher|studio|所属|所属先|組織|名称")
+WEAK_COMPANY_HEADINGS: Final = split_headings(
+    "affiliation|account|org|publisher|studio|所属|所属先|組織|名称"
+)
 
 EMAIL_FIELD: Final = TableField(
     "email",
@@ -37,8 +41,8 @@ EMAIL_FIELD: Final = TableField(
     split_headings(
         "email|e-mail|email address|e-mail address|mail|mail address|signer email|signer email address"
         "|contact email|contact e-mail|contact email address|work email|business email|primary email"
-        "|e-mail 1 - value|email 1|メールアドレス|メール|Eメール|Eメールアドレス|電子メール|電子メールアドレス"
-        "|E-mailアドレス|担当者メールアドレス|担当者メール|連絡先メールアドレス|連絡先メール|メアド"
+        "|e-mail 1 - value|email 1|メールアドレス|メール|Eメール|Eメールアドレス|電子メール"
+        "|電子メールアドレス|E-mailアドレス|担当者メールアドレス|担当者メール|連絡先メールアドレス|連絡先メール|メアド"
         "|e-mail-adresse|courriel|adresse e-mail|correo electrónico|이메일|邮箱|电子邮件"
     ),
     split_headings("address|アドレス|連絡先|宛先"),
@@ -51,14 +55,16 @@ NAME_FIELDS: Final = (
         msg("Name"),
         split_headings(
             "signer name|signer|signatory name|signatory|full name|contact name|contact person|person"
-            "|invitee|署名者名|署名者|氏名|担当者氏名|担当者名|ご担当者名|担当者|ご担当者|お名前|姓名|name|名前"
-            "|contact|ansprechpartner|이름|성명"
+            "|invitee|署名者名|署名者|氏名|担当者氏名|担当者名|ご担当者名|担当者|ご担当者|お名前|姓名"
+            "|contact|name|名前|ansprechpartner|이름|성명"
         ),
         split_headings("display name|representative|recipient|代表者名|代表者|表示名|宛名"),
-        accepts=lambda text: not has_address(text),
+        accepts=lambda text: any(map(str.isalpha, text)) and not has_address(text),
     ),
     TableField(
-        "given_name", msg("Given name"), split_headings("first name|given name|forename|first|名|vorname|prénom")
+        "given_name",
+        msg("Given name"),
+        split_headings("first name|given name|forename|first|名|vorname|prénom"),
     ),
     TableField("middle_name", msg("Middle name"), split_headings("middle name|additional name|ミドルネーム")),
     TableField(

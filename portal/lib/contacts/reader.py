@@ -10,7 +10,7 @@ from typing import Final
 from portal.core.errors import FieldError
 from portal.core.i18n.messages import msg
 from portal.lib.contacts.addresses import has_address
-from portal.lib.contacts.repair import drop_margin, fit_to_header, fit_to_order
+from portal.lib.contacts.repair import drop_margin, fit_to_header, fit_to_order, has_regular_columns
 from portal.lib.contacts.rows import ContactRow, read_rows
 from portal.lib.contacts.splitter import format_rows, split_lines
 from portal.lib.spreadsheets.notices import Notice
@@ -48,7 +48,7 @@ def read_contacts(source: bytes | str, schema: TableSchema, choices: ImportChoic
     table, by_comma = _open(source, schema, choices)
     # The user's columns refer to the repaired rows, so they must not influence the repair.
     detected = map_table(table, schema, replace(choices, columns=None)).layout
-    has_header = detected.header_row >= 0 and (choices.header_row is not None or _is_header(detected))
+    has_header = detected.header_row >= 0 and (choices.header_row is not None or _is_header(detected, schema))
     notices: list[Notice] = []
     if has_header:
         rows, fields = _repair_below_header(table.grid, by_comma, detected, schema, notices)
@@ -60,10 +60,14 @@ def read_contacts(source: bytes | str, schema: TableSchema, choices: ImportChoic
         width = len(fields)
     else:
         order = schema.default_order
+        typed = drop_margin(_get_rows(table.grid), order)
+        is_regular = has_regular_columns(typed, min_rows=2 if isinstance(source, str) else 1)
         rows = [
-            fit_to_order(row, order, by_comma=line in by_comma)
-            for line, row in zip(table.grid.lines, drop_margin(_get_rows(table.grid), order), strict=True)
+            fit_to_order(row, order, by_comma=line in by_comma, is_regular=is_regular)
+            for line, row in zip(table.grid.lines, typed, strict=True)
         ]
+        if choices.header_row is None and choices.columns is None:
+            notices += _check_first_row(table.grid)
         width = len(order) if choices.columns is None else max(len(order), *map(len, rows))
         choices = replace(choices, header_row=-1, columns=choices.columns or dict(enumerate(order)))
     # The grid gets no row lengths, because surplus cells are reported here, with or without a header.
@@ -121,13 +125,25 @@ def _get_rows(grid: Grid) -> list[Sequence[str]]:
     return [row[:length] for row, length in zip(rows, grid.lengths, strict=True)]
 
 
-def _is_header(report: ImportReport) -> bool:
-    """Require a known heading: a person whose address was forgotten must not pass for a header."""
-    return (
-        report.header_row >= 0
-        and not any(map(has_address, report.headings))
-        and any(key and position not in report.guessed for position, key in enumerate(report.fields))
+def _is_header(report: ImportReport, schema: TableSchema) -> bool:
+    """Require clear headings: a person whose address was forgotten must not pass for a header."""
+    known = {key for position, key in enumerate(report.fields) if key and position not in report.guessed}
+    names_required = any(known.intersection(group) for group in schema.required)
+    return (len(known) > 1 or names_required) and not any(map(has_address, report.headings))
+
+
+def _check_first_row(grid: Grid) -> list[Notice]:
+    """Warn if the first row of a list without a header might be a header in unknown words."""
+    (row,) = grid.rows(0, 1)
+    is_full = all(column[0].strip() for column in grid.columns if any(column))
+    if not is_full or len(row) < 2 or any("@" in cell or "＠" in cell for cell in row):
+        return []
+    message = msg(
+        "Line %(line)s has no email address and no known headings, so the columns are read in the default "
+        "order. If it holds headings, choose it as the header row.",
+        line=grid.lines[0],
     )
+    return [Notice("unknown-header", message)]
 
 
 def _repair_below_header(
@@ -137,7 +153,14 @@ def _repair_below_header(
     rows, start = _get_rows(grid), detected.header_row + 1
     fields = _complete_fields(detected, rows[start:], schema, notices)
     fields += [None] * (len(rows[start - 1]) - len(fields))
+    skipped = {row.line for row in detected.skipped} - grid.hidden - grid.struck
     for index in range(start, len(rows)):
+        if (
+            grid.lines[index] in skipped
+            and rows[index] != rows[start - 1]
+            and sum(map(bool, rows[index])) > 1
+        ):
+            break  # A second table starts here, with its own columns.
         if grid.lines[index] in by_comma:
             rows[index] = fit_to_header(rows[index], fields, schema.default_order[0])
     return rows, fields
@@ -158,7 +181,7 @@ def _complete_fields(
             if key is None and values and not all(value.isdigit() for value in values):
                 fields[position] = order[0]
                 message = msg(
-                    "No heading names the company, so the column “%(heading)s” is used. Check that it is right.",
+                    "We guessed that the column “%(heading)s” holds the company. Check the column mapping.",
                     heading=report.headings[position] or position + 1,
                 )
                 notices.append(Notice("guessed-column", message))
@@ -175,7 +198,10 @@ def _check_table(rows: Sequence[Sequence[str]], table: MappedTable) -> tuple[Fie
     return tuple(
         FieldError(
             "lines",
-            msg("No column was found for “%(field)s”. Add a heading or choose the column.", field=labels[group[0]]),
+            msg(
+                "No column was found for “%(field)s”. Add a heading or choose the column.",
+                field=labels[group[0]],
+            ),
         )
         for group in table.missing
     )

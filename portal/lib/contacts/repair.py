@@ -19,7 +19,7 @@ _JOB_TITLE: Final = re.compile(
 def fit_to_header(cells: Sequence[str], fields: Sequence[str | None], company: str) -> list[str]:
     """Undo the splits at unquoted commas in a row with more cells than the header has *fields*."""
     cells = _trim(cells)
-    if "email" not in fields or len(cells) <= fields.index("email"):
+    if "email" not in fields or len(cells) <= fields.index("email") or _find_address(cells) is None:
         return cells
     column = fields.index("email")
     if len(cells) > len(fields) or not has_address(cells[column]):
@@ -33,10 +33,13 @@ def fit_to_header(cells: Sequence[str], fields: Sequence[str | None], company: s
     return cells
 
 
-def fit_to_order(cells: Sequence[str], order: Sequence[str], *, by_comma: bool) -> list[str]:
+def fit_to_order(
+    cells: Sequence[str], order: Sequence[str], *, by_comma: bool, is_regular: bool
+) -> list[str]:
     """Arrange a row of a list without a header in the default *order*. Surplus cells come last.
 
     The address may be anywhere. Of the other cells, the company comes first and the person's name second.
+    With *is_regular*, only legal forms and suffixes are joined to the cell before them.
     """
     cells = _trim(cells)
     if by_comma:
@@ -50,7 +53,9 @@ def fit_to_order(cells: Sequence[str], order: Sequence[str], *, by_comma: bool) 
         addresses += extract_addresses(after.pop(0))[0]
     column = order.index("email")
     name_is_before = "name" in order[:column]
-    if by_comma and all(before):
+    if by_comma and name.isalpha() and len(before) > 1 and before[-1].isalpha() and name.isascii():
+        name = f"{before.pop()}, {name}"  # Mail clients write: Smith, Jane <address>
+    if by_comma and not is_regular and all(before):
         # The cell before the address is the name, unless the name is given with the address or after it.
         has_name = name_is_before and not name and not (len(after) == 1 and _ends_company(before[-1:]))
         end = len(before) - has_name
@@ -63,6 +68,18 @@ def fit_to_order(cells: Sequence[str], order: Sequence[str], *, by_comma: bool) 
         rest = [cell for cell in rest if cell]
     rest += [""] * (column - len(rest))
     return [*rest[:column], ", ".join(addresses), *rest[column:]]
+
+
+def has_regular_columns(rows: Iterable[Sequence[str]], *, min_rows: int) -> bool:
+    """Return True if the address is in the same column throughout, so the commas separate real columns."""
+    positions = []
+    for row in rows:
+        cells = _rejoin_suffixes(_trim(row))
+        if (index := _find_address(cells)) is not None:
+            if _ends_company(cells[1:index]):
+                return False
+            positions.append(index)
+    return len(positions) >= min_rows and len(set(positions)) == 1
 
 
 def drop_margin(rows: Sequence[Sequence[str]], order: Sequence[str]) -> Sequence[Sequence[str]]:

@@ -70,7 +70,9 @@ def _parse_cell(key: str, text: str, above: str, problems: list[LazyMessage]) ->
         return text  # Blank, Null and 同 are also parts of real names.
     if is_ditto(text):
         if not above:
-            problems.append(msg("“%(text)s” refers to an empty cell above. Enter the value instead.", text=text))
+            problems.append(
+                msg("“%(text)s” refers to an empty cell above. Enter the value instead.", text=text)
+            )
         return above
     is_real_name = key in {"company", "member", "member_code", "name"} and text.isascii() and text.isalpha()
     return "" if is_placeholder(text) and not is_real_name else text

@@ -14,6 +14,7 @@ _COMMAS: Final = ",、，"
 _SEPARATORS: Final = ";,、，；|"
 _QUOTED: Final = r'"(?:[^"]|""){0,2000}"'
 _MULTILINE_CELL: Final = re.compile(rf"(?:^|(?<=[\t,;])) ?{_QUOTED}(?=[\t,;]|$)", re.MULTILINE)
+_MARKDOWN_RULE: Final = re.compile(r"\|[-|: ]+")
 _MAX_LINE_LENGTH: Final = 20_000
 
 
@@ -22,7 +23,7 @@ def split_lines(text: str) -> Iterator[tuple[int, list[str], bool]]:
     text = re.sub(r"\r\n?|[\u2028\u2029]", "\n", text.removeprefix("\ufeff"))
     number = 1
     for line in _MULTILINE_CELL.sub(_protect_line_breaks, text).split("\n"):
-        if line.strip():
+        if line.strip() and not _MARKDOWN_RULE.fullmatch(line):
             cells, by_comma = _split_line(line.replace("\r", " "))
             if any(cells):
                 yield number, cells, by_comma
@@ -69,9 +70,11 @@ def _choose_separators(line: str) -> str:
     if addresses := list(ADDRESS.finditer(unquoted)):
         before = unquoted[: addresses[0].start()].rstrip()[-1:]
         after = unquoted[addresses[-1].end() :].lstrip(" \u3000>)]")[:1]
-        candidates = [mark for mark in candidates if mark == before] or [
-            mark for mark in candidates if mark == after
-        ] or candidates
+        candidates = (
+            [mark for mark in candidates if mark == before]
+            or [mark for mark in candidates if mark == after]
+            or candidates
+        )
     if not candidates:
         return ""
     best = max(candidates, key=unquoted.count)

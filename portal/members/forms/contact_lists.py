@@ -77,12 +77,18 @@ class SubmittedList(Generic[T]):
 
     def carry(self, *prefixes: str) -> RepeatedFields:
         """Return the list, and the submitted fields whose names start with *prefixes*, as hidden fields."""
-        others = [(name, value) for name, value in request.form.items(multi=True) if name.startswith(prefixes)]
+        others = [
+            (name, value) for name, value in request.form.items(multi=True) if name.startswith(prefixes)
+        ]
         return RepeatedFields([*self.hidden_fields.items(), ("lines", self.text), *others])
 
 
 def read_submitted_list(
-    text: str, schema: TableSchema, read: Callable[[bytes | str, ImportChoices], T], *, keep_text: bool = False
+    text: str,
+    schema: TableSchema,
+    read: Callable[[bytes | str, ImportChoices], T],
+    *,
+    keep_text: bool = False,
 ) -> SubmittedList[T]:
     """Read a new file, the previewed file or *text*, and save changed columns. Raises `ReadError`.
 
@@ -92,7 +98,8 @@ def read_submitted_list(
     upload, previewed = request.files.get("file"), request.form.get("previewed")
     if upload is not None and upload.filename:
         file, was_previewed = upload.read(schema.max_bytes + 1), False
-        is_separate = keep_text and bool(text.strip()) and not ("table" in request.form and previewed == _digest(text))
+        is_earlier_file = "table" in request.form and previewed == _digest(text)
+        is_separate = keep_text and bool(text.strip()) and not is_earlier_file
     else:
         is_separate = keep_text and previewed == _SEPARATE and "remove-file" not in request.form
         was_previewed = is_separate or previewed == _digest(text)
@@ -109,8 +116,8 @@ def read_submitted_list(
     except (ValidationError, ReadError) as error:
         if not was_previewed:
             raise
-        sentences = [p.sentence for p in error.problems] if isinstance(error, ValidationError) else [error.sentence]
-        problems = tuple(FieldError("", sentence) for sentence in sentences)
+        reasons = error.problems if isinstance(error, ValidationError) else (error,)
+        problems = tuple(FieldError("", reason.sentence) for reason in reasons)
         choices, parsed = previous, read(source, previous)
     if choices.columns is not None and choices.columns != previous.columns:
         _save_changed_columns(schema, read(source, previous).report, parsed.report, choices)

@@ -23,7 +23,6 @@ from wtforms.widgets import CheckboxInput, ListWidget
 from portal.core.permissions import MEMBER_ROLES, STAFF_ROLES, Permission, Role
 from portal.members import service as members
 from portal.web.context import current_language
-from portal.web.imports import TABLE_FILE_TYPES
 from portal.web.forms import Form, StepUpForm
 from portal.web.imports import TABLE_FILE_TYPES
 from portal.web.layout import LANGUAGE_NAMES

@@ -63,8 +63,18 @@ INVITATIONS_SCHEMA: Final = TableSchema(
                 "job title|organization title|organization 1 - title|position|designation|title"
                 "|役職|役職名|肩書|肩書き|職名|職位"
             ),
+            accepts=lambda text: not is_honorific(text),
         ),
-        TableField("language", msg("Language"), split_headings("language|lang|preferred language|言語|使用言語")),
+        TableField(
+            "honorific",
+            msg("Form of address (not imported)"),
+            split_headings("salutation|name prefix|敬称"),
+            ("title",),
+            accepts=is_honorific,
+        ),
+        TableField(
+            "language", msg("Language"), split_headings("language|lang|preferred language|言語|使用言語")
+        ),
     ),
     required=(("member", "member_code"), ("email",)),
     max_rows=MAX_LINES,
@@ -203,6 +213,8 @@ def _parse_line(
 def _get_recipient_errors(line: InvitationLine, seen: dict[tuple[str, str], int]) -> list[LazyMessage]:
     if not line.member:
         return [msg("Say for which member: its code, its corporate number, its LEI or its exact name.")]
+    if not line.email:
+        return [msg("Enter the person’s email address.")]
     if problem := get_email_error(line.email):
         return [problem]
     first = seen.setdefault((_normalize_key(line.member), address_key(line.email)), line.line)

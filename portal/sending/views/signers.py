@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
-from portal.lib.contacts.reader import count_failures
-from portal.web.imports import ImportPreview
 from typing import Final
 
 from flask import redirect, render_template, request, url_for
@@ -17,6 +15,7 @@ from portal.core.errors import FieldError, PortalError, StepUpRequiredError, Val
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
+from portal.lib.contacts.reader import count_failures
 from portal.sending import service
 from portal.sending.forms import AddSignerForm, SignerEntries, SignersForm, read_picked
 from portal.sending.matching import match_signers
@@ -28,6 +27,7 @@ from portal.signoffs.rounds.roll import build_roll
 from portal.signoffs.views.base import to_form_errors
 from portal.web.access import route
 from portal.web.context import current_actor
+from portal.web.imports import ImportPreview
 from portal.web.responses import flash_and_redirect
 
 MAX_EDITABLE_MEMBERS: Final = 200

@@ -6,10 +6,12 @@ from hypothesis import strategies as st
 
 from portal.core.permissions import Role
 from portal.lib.spreadsheets.table import ReadError
+from portal.lib.tables.choices import ImportChoices
 from portal.members.invitations.bulk_parser import (
     MAX_LINES,
     convert_file_to_text,
     read_invitation_lines,
+    read_invitation_table,
     read_roles,
 )
 from tests.works.workbooks import build_xlsx
@@ -84,3 +86,73 @@ def test_too_many_lines_and_a_broken_file():
 @given(st.text(max_size=200))
 def test_any_lines_are_read(text):
     read_invitation_lines(text)
+
+
+NOA = ("tsuki", "noa@tsuki.example", "Noa Kent")
+
+
+@pytest.mark.parametrize("as_file", [False, True])
+@pytest.mark.parametrize(
+    "text",
+    [
+        "Guests,,\nOrganisation,Full name,Work email\ntsuki,Noa Kent,noa@tsuki.example",
+        "Address,Surname,Forename,Company,Email\n4 Quay Road,Kent,Noa,tsuki,noa@tsuki.example",
+        "Name,Surname,Member,Email\nNoa,Kent,tsuki,noa@tsuki.example",
+        "Title,Name,Company,Email\nDr.,Noa Kent,tsuki,MAILTO:noa@tsuki.example",
+        "会員コード,会社名,氏名,メール,権限\ntsuki,月映画,Noa\u200b Kent,ｎｏａ＠ｔｓｕｋｉ．example,なし",
+        "tsuki\tNoa Kent (noa@tsuki.example);",
+        'tsuki\tnoa@tsuki.example\t"Noa\nKent"',
+        "tsuki，noa@tsuki.example，Noa Kent",
+        "tsuki noa@tsuki.example Noa Kent",
+        "1\ttsuki\tNoa Kent\tnoa@tsuki.example",
+    ],
+)
+def test_usual_layouts_are_read_without_a_notice(text, as_file):
+    parsed = read_invitation_table(text.encode() if as_file else text)
+    (line,), report = parsed.lines, parsed.report
+    assert (line.member, line.email, line.name) == NOA
+    assert (line.authority, line.title, line.problems, report.notices) == ("", {}, (), ())
+    assert (report.imported, report.total) == (1, 1 + len(report.skipped))
+
+
+@pytest.mark.parametrize("first", ["hoshi,,Io Park,Signatory", "hoshi,io.hoshi.example,Io Park,CEO"])
+def test_a_first_line_without_an_address_is_an_error(first):
+    parsed = read_invitation_table(f"{first}\ntsuki,noa@tsuki.example,Noa Kent,CEO")
+    assert [(line.line, bool(line.problems)) for line in parsed.lines] == [(1, True), (2, False)]
+    assert (parsed.report.imported, parsed.report.failed) == (1, 1)
+
+
+@pytest.mark.parametrize(
+    ("header", "code"), [("Kunde,Email,Name", "guessed-column"), ("Kunde,Epost,Navn", "unknown-header")]
+)
+def test_unknown_headings_give_a_notice(header, code):
+    parsed = read_invitation_table(f"{header}\n{','.join(NOA)}")
+    assert (parsed.lines[-1].member, [notice.code for notice in parsed.report.notices]) == ("tsuki", [code])
+
+
+def test_quoted_commas_survive_the_conversion_to_text():
+    text = convert_file_to_text(b'company,email\n"Kent, Park, Roy",noa@tsuki.example')
+    assert read_invitation_lines(text)[0][0].member == "Kent, Park, Roy"
+
+
+def test_a_second_table_keeps_its_own_columns():
+    text = "Company,Email,Name\nhoshi,io@hoshi.example,Io\n\nName,Company,Email\nNoa Kent,tsuki,noa@tsuki.example"
+    line = read_invitation_table(text).lines[-1]
+    assert (line.member, line.email, line.name) == NOA
+
+
+def test_ditto_marks_repeat_and_error_values_are_rejected():
+    lines = read_invitation_table("〃\ta@b.example\ntsuki\tb@b.example\t#REF!\n同上\tc@b.example").lines
+    assert [(line.member, bool(line.problems)) for line in lines] == [
+        ("", True),
+        ("tsuki", True),
+        ("tsuki", False),
+    ]
+
+
+def test_an_unknown_role_is_asked_about_once():
+    text = "member,email,role\na,a@b.example,Boss\nb,b@b.example,boss"
+    (question,) = read_invitation_table(text).report.questions
+    for answer, roles, failed in (("signatory", {Role.signatory}, 0), ("administrator", None, 2)):
+        parsed = read_invitation_table(text, ImportChoices(answers={question.key: answer}))
+        assert ([line.roles for line in parsed.lines], parsed.report.failed) == ([roles, roles], failed)
