@@ -162,7 +162,14 @@ SavedColumnChoices = Mapping[str, WorkField | None]
 
 _HEADINGS_SCHEMA: Final = TableSchema(
     "works",
-    [TableField(column, LazyMessage(column), list_synonyms("columns", column)) for column in WorkField],
+    [
+        TableField(
+            column,
+            LazyMessage(column),
+            list_synonyms("columns", column) + list_synonyms("weak_columns", column),
+        )
+        for column in WorkField
+    ],
     required=[TITLE_FIELDS],
     max_rows=0,
     max_bytes=0,

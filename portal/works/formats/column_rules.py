@@ -17,7 +17,7 @@ from typing import Any, Final
 from portal.core.digest import digest_of
 from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 from portal.lib.spreadsheets.notices import Notice
-from portal.lib.tables.choices import Question
+from portal.lib.tables.choices import ImportChoices, Question
 from portal.lib.tables.reader import MappedTable
 from portal.lib.tables.values.dates import DateOrder, infer_date_style
 from portal.lib.tables.values.text import is_ditto, is_negation, is_placeholder
@@ -48,6 +48,8 @@ _FREE_TEXT_FIELDS: Final = (
     WorkField.notice,
     WorkField.reservation,
 )
+_CLEAR_HEADINGS: Final = frozenset(load_synonyms("columns"))
+_VAGUE_HEADINGS: Final = frozenset(load_synonyms("weak_columns"))
 _NEGATED_HEADINGS: Final = frozenset(load_synonyms("negated_columns"))
 
 _DATE_ORDER_LABELS: Final = {
@@ -85,14 +87,14 @@ class ResolvedColumns:
     questions: list[Question] = field(default_factory=list)
 
 
-def resolve_columns(table: MappedTable, answers: Mapping[str, str]) -> ResolvedColumns:
-    """Apply the column rules and the user's *answers* to the cells of a works list."""
-    return _ColumnResolver(table, answers).resolve()
+def resolve_columns(table: MappedTable, choices: ImportChoices) -> ResolvedColumns:
+    """Apply the column rules and the user's answers to the cells of a works list."""
+    return _ColumnResolver(table, choices).resolve()
 
 
 class _ColumnResolver:
-    def __init__(self, table: MappedTable, answers: Mapping[str, str]) -> None:
-        self.table, self.answers = table, answers
+    def __init__(self, table: MappedTable, choices: ImportChoices) -> None:
+        self.table, self.choices = table, choices
         self.result = ResolvedColumns({WorkField(key): cells for key, cells in table.cells.items()})
         self.cells = self.result.cells
 
@@ -141,7 +143,7 @@ class _ColumnResolver:
         self.result.notices.append(Notice(code, message))
 
     def _get_answer(self, key: str, options: Collection[str]) -> str:
-        answer = self.answers.get(key, "")
+        answer = self.choices.answers.get(key, "")
         return answer if answer in options else ""
 
     def _ask(
@@ -336,9 +338,10 @@ class _ColumnResolver:
         }
         # Under a heading such as "Confidential", "yes" and "no" may be reversed. The heading is not known
         # here if only a later header row has the column.
-        layout = self.table.layout
-        is_negated = column not in layout.fields or not names.isdisjoint(_NEGATED_HEADINGS)
-        is_guessed = any(layout.fields[position] == column for position in layout.guessed)
+        is_negated = column not in self.table.layout.fields or not names.isdisjoint(_NEGATED_HEADINGS)
+        is_chosen = (
+            self.choices.columns is not None or normalize_header(heading) in self.choices.saved_columns
+        )
         unclear = [
             text for text, listing in listings.items() if is_negated or not isinstance(listing, WorkListing)
         ]
@@ -353,7 +356,8 @@ class _ColumnResolver:
         }
         self._warn(column, undecided)
         public = {text for text, listing in listings.items() if listing is WorkListing.public}
-        if public and is_guessed:
+        is_vague = not names.isdisjoint(_VAGUE_HEADINGS) and names.isdisjoint(_CLEAR_HEADINGS)
+        if public and is_vague and not is_chosen:
             # 公開 under 状態 may only mean that the work has been released.
             prompt = msg(
                 "Does the column “%(column)s” say which works may be listed publicly?", column=heading

@@ -46,7 +46,7 @@ def write_error_report(
     remarks = [" / ".join(errors_by_line.get(line, ())) for line in grid.lines]
     if 0 <= head < len(remarks):
         remarks[head] = ERROR_COLUMN_HEADER.render(language)
-    if how.encoding in {"xlsx", "ods"}:
+    if how.encoding in {"xlsx", "ods", "xls"}:
         return ErrorReportFile(
             _write_xlsx(remarks, grid),
             "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet",

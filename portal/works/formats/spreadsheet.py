@@ -10,7 +10,6 @@ The export functions are defined in `portal.works.formats.spreadsheet_export`.
 from __future__ import annotations
 
 import io
-import re
 import zipfile
 import zlib
 from collections.abc import Collection, Iterator, Mapping
@@ -213,8 +212,9 @@ def read_works_file(
     *told* receives the progress in rows. Raise `ReadError` if the file cannot be read at all.
     """
     wanted = wanted or WorksImportOptions()
-    source = open_source(data, WORKS_SCHEMA, wanted.as_choices())
-    table = map_table(source, WORKS_SCHEMA, wanted.as_choices())
+    choices = wanted.as_choices()
+    source = open_source(data, WORKS_SCHEMA, choices)
+    table = map_table(source, WORKS_SCHEMA, choices)
     mapping, total = ColumnMapping.from_report(table.layout), len(table.lines)
     if not total and table.layout.total <= mapping.row + 1:
         last = source.grid.lines[mapping.row] if mapping.row >= 0 else 0
@@ -222,7 +222,7 @@ def read_works_file(
     resolved = ResolvedColumns({})
     if mapping.has_title:
         told(0, total)
-        resolved = resolve_columns(table, wanted.answers)
+        resolved = resolve_columns(table, choices)
     validator = RowValidator(table, resolved, _find_long_lines(source.grid, mapping.row))
     for start in range(0, total, VALIDATION_BATCH_SIZE) if mapping.has_title else ():
         if start:
@@ -232,7 +232,7 @@ def read_works_file(
     report = table.build_report(
         failed=validator.left_out if mapping.has_title else total,
         warnings=validator.warnings,
-        notices=[*resolved.notices, *_check_ignored_columns(table.layout)],
+        notices=[*resolved.notices, *_check_ignored_columns(source.grid, table.layout)],
         questions=resolved.questions,
     )
     return ReadResult(
@@ -259,11 +259,11 @@ def _find_long_lines(grid: Grid, header_row: int) -> frozenset[int]:
     return frozenset(compress(grid.lines, map(usual.__lt__, grid.lengths)))
 
 
-def _check_ignored_columns(report: ImportReport) -> Iterator[Notice]:
-    """Point out a column that is not read although its first rows mark a work as confidential."""
+def _check_ignored_columns(grid: Grid, report: ImportReport) -> Iterator[Notice]:
+    """Point out a column that is not read although it marks a work as confidential."""
     for position, key in enumerate(report.fields):
-        cells = (row[position] for row in report.top[report.header_row + 1 :] if position < len(row))
-        if key is None and (mark := next(filter(_CONFIDENTIAL_MARK.fullmatch, cells), None)):
+        cells = () if key else grid.columns[position][report.header_row + 1 :]
+        if mark := next(filter(_CONFIDENTIAL_MARKS.__contains__, cells), None):
             message = msg(
                 "The column “%(column)s” is not read, but it contains “%(text)s”. "
                 "Check whether those works may be listed.",
@@ -273,8 +273,11 @@ def _check_ignored_columns(report: ImportReport) -> Iterator[Notice]:
             yield Notice("ignored-listing-column", message)
 
 
-_CONFIDENTIAL_MARK: Final = re.compile(
-    r"非公開|非公表|非掲載|掲載不可|公開不可|社外秘|未発表"
-    r"|withheld|confidential|private|unannounced|do not (?:list|publish)",
-    re.IGNORECASE,
+_CONFIDENTIAL_MARKS: Final = frozenset(
+    spelling
+    for word in (
+        *("非公開", "非公表", "非掲載", "掲載不可", "公開不可", "社外秘", "未発表"),
+        *("withheld", "confidential", "private", "unannounced", "do not list", "do not publish"),
+    )
+    for spelling in (word, word.capitalize(), word.title(), word.upper())
 )

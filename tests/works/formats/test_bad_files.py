@@ -341,13 +341,6 @@ REPORTED = {
     "a title that is turned by itself": ("A\u2066B", "invisible control characters"),
     "a title that no typeface has": ("A\U00020000B", "No typeface"),
     "a title without end": ("A" * 501, "longer than 500"),
-    "an unknown kind": ("A,unheard of", "don’t recognise the type"),
-    "a month too many": ("A,,2001-13", "no possible date"),
-    "a day too many": ("A,,2001-02-29", "no possible date"),
-    "a year that is none": ("A,,20x1", "is not a date"),
-    "a wrong check digit": ("A,,,9784088725094", "check"),
-    "an address that runs a program": ("A,,,,javascript:alert(1)", "no web address"),
-    "an address that is none": ("A,,,,catalogue", "no web address"),
     "a share above the whole": ("A,,,,,150%", "no share"),
     "rights that end before they begin": ("A,,,,,,2020,2019", "end before they begin"),
     "an unknown country": ("A,,,,,,,,Atlantis", "no country"),
@@ -363,3 +356,23 @@ def test_a_bad_row_is_reported_with_the_reason_and_the_others_are_read(trait):
     assert [one.title for one in result.rows] == ["Good", "Good too"]
     assert [problem.line for problem in result.problems] == [3]
     assert reason in str(result.problems[0].sentence)
+
+
+WARNED = {
+    "an unknown kind": ("A,unheard of", "don’t recognise the type"),
+    "a month too many": ("A,,2001-13", "no possible date"),
+    "a day too many": ("A,,2001-02-29", "no possible date"),
+    "a year that is none": ("A,,20x1", "is not a date"),
+    "a wrong check digit": ("A,,,9784088725094", "check"),
+    "an address that runs a program": ("A,,,,javascript:alert(1)", "no web address"),
+    "an address that is none": ("A,,,,catalogue", "no web address"),
+}
+
+
+@pytest.mark.parametrize("trait", WARNED)
+def test_a_bad_optional_cell_is_reported_with_the_reason_and_its_row_is_read(trait):
+    row, reason = WARNED[trait]
+    result = read_works_file(f"{HEADS}\nGood\n{row}\nGood too\n".encode())
+    assert [one.title for one in result.rows] == ["Good", "A", "Good too"]
+    assert [warning.line for warning in result.report.warnings] == [3]
+    assert reason in str(result.report.warnings[0].message)

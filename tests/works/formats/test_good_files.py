@@ -369,7 +369,8 @@ def test_workbooks_of_other_programs(trait):
 
 def test_errors_of_a_sheet_are_seen():
     error = '<row r="2"><c r="A2" t="e"><v>#REF!</v></c></row><row r="3"><c r="A3" s="0" t="e"><v>#N/A</v></c></row>'
-    check(build_raw_xlsx(xlsx_rows(["Title"]) + error), {"title": ["#REF!", "#N/A"]})
+    result = read_works_file(build_raw_xlsx(xlsx_rows(["Title"]) + error))
+    assert [problem.line for problem in result.problems] == [2, 3]
 
 
 # --- ODS ------------------------------------------------------------------------------------------

@@ -69,9 +69,9 @@ def test_separators_and_line_ends(separator, end):
 
 
 def test_a_quoted_line_break_counts_as_lines_of_the_file():
-    result = read_works_file(b'Title,Year\n"One\nTwo",2001\nThree,abc\n')
+    result = read_works_file(b'Title,Rights from\n"One\nTwo",2001\nThree,abc\n')
     assert [row.title for row in result.rows] == ["One Two"]
-    assert [(p.line, p.column) for p in result.problems] == [(4, "Year")]
+    assert [(p.line, p.column) for p in result.problems] == [(4, "Rights from")]
     assert result.left_out == 1
 
 
@@ -118,9 +118,7 @@ def test_the_template_is_understood_by_ourselves(language):
 @pytest.mark.parametrize(
     ("cells", "column"),
     [
-        ("A,tv,20x1,,", "Year"), ("A,tv,0999,,", "Year"), ("A,tv,2001-13,,", "Year"), ("A,unheard of,2001,,", "Kind"),
-        (",tv,2001,,", "Title"), ("A,tv,2001,9784088725094,", "ISBN"), ("A,tv,2001,,catalogue", "URL"),
-        ("A,tv,2001,,javascript:alert(1)", "URL"), ("A\x07B,tv,2001,,", "Title"), ("A\u202eB,tv,2001,,", "Title"),
+        (",tv,2001,,", "Title"), ("A\x07B,tv,2001,,", "Title"), ("A\u202eB,tv,2001,,", "Title"),
         ("A" * 501 + ",tv,2001,,", "Title"), ("A,tv,2001,,,more", "URL"), ("A, B,tv,2001,,", None),
     ],
 )  # fmt: skip
@@ -190,8 +188,8 @@ def test_the_first_sheet_with_content_is_read_wherever_it_begins():
     result = read_works_file(
         build_xlsx([], [[], [], ["", "", "Title", "Year"], ["", "", "A", "abc"], ["", "", "B", 2001]])
     )
-    assert [(r.title, r.year, r.line) for r in result.rows] == [("B", 2001, 5)]
-    assert [(p.line, p.column) for p in result.problems] == [(4, "Year")]
+    assert [(r.title, r.year, r.line) for r in result.rows] == [("A", None, 4), ("B", 2001, 5)]
+    assert [(p.line, p.column) for p in result.report.warnings] == [(4, "Year")]
 
 
 def test_a_workbook_made_by_hand_is_read():
