@@ -75,6 +75,12 @@ class UploadPreview:
     report: ImportReport = field(default_factory=ImportReport)
     choices: ImportChoices = field(default_factory=ImportChoices)
 
+    @property
+    def remarks(self) -> tuple[RowProblem, ...]:
+        """The errors and the warnings, for the error report."""
+        warnings = (RowProblem(issue.line, issue.column, issue.message) for issue in self.report.warnings)
+        return (*self.problems, *warnings)
+
 
 @dataclass(frozen=True)
 class InvalidRowView:

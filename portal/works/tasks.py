@@ -214,13 +214,13 @@ def make_error_report_handler(files: TempFileStore) -> TaskHandler:
         if data is None:
             data = files.get(preview.upload.file_digest)
         report = error_report.write_error_report(
-            data, preview.how, preview.mapping.row, preview.problems, act.language
+            data, preview.how, preview.mapping.row, preview.remarks, act.language
         )
         file = TaskFile(
             files.put(report.data), report.named(preview.upload.file_name), report.mimetype, len(report.data)
         )
         message = msg_plural(
-            "The file has %(n)s remark.", "The file has %(n)s remarks.", preview.problem_count
+            "The file has %(n)s remark.", "The file has %(n)s remarks.", len(preview.remarks)
         )
         return TaskResult(lambda _session, _act: message, file)
 

@@ -133,7 +133,7 @@ def _being_mended(stage: WorksScenario) -> dict[str, str]:
     db.run(works.return_submission, stage.staff, **review, reason="canaryreason")
     stage.fill(stage.one, WorkRow("canarydraft"), add=True)
     for data, name in (
-        ("Title,Year\nSalt,2001\ncanarybroken,20x1\n", "a.csv"),
+        ("Title,Year,Share\nSalt,2001,\ncanarybroken,2002,150%\n", "a.csv"),
         ("Title\ncanarywaits\n", "canaryfile.csv"),
     ):
         result = read_works_file(data.encode())

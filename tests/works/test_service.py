@@ -34,7 +34,7 @@ def lite(database) -> WorksScenario:
     return make_works_scenario()
 
 
-CSV = b"Title,Kind,Year\nMist,tv,2014\nRocket,tv,20x1\nSalt,film,2013\n"
+CSV = b"Title,Kind,Rights from\nMist,tv,2014\nRocket,tv,20x1\nSalt,film,2013\n"
 
 
 def upload(stage, act, data=CSV, name="works.csv"):
@@ -77,9 +77,9 @@ def test_nothing_is_stored_in_the_list_before_the_preview_is_confirmed(stage):
     assert stage.list(stage.one).count == 0
     preview = db.read(works.get_upload_preview, stage.one, **stage.here(stage.one))
     assert [row.title for row in preview.sample] == ["Mist", "Salt"]
-    assert [(p.line, p.column) for p in preview.problems] == [(3, "Year")]
+    assert [(p.line, p.column) for p in preview.problems] == [(3, "Rights from")]
     assert "20x1" in preview.problems[0].sentence.render("en")
-    assert preview.mapping.taken == (("Title", "title"), ("Kind", "kind"), ("Year", "published"))
+    assert preview.mapping.taken == (("Title", "title"), ("Kind", "kind"), ("Rights from", "since"))
     assert db.run(works.confirm_upload, stage.one, **stage.here(stage.one), shown=kept.id) == 2
     view = stage.list(stage.one)
     assert (view.count, view.version, view.upload) == (2, 1, None)

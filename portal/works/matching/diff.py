@@ -12,7 +12,7 @@ from portal.works.fields.cell_parsers import dedupe_identifiers
 from portal.works.fields.columns import WorkField
 from portal.works.fields.identifiers import IdentifierScheme
 from portal.works.fields.validation import WorkColumns
-from portal.works.fields.work import WORK_FIELD_NAMES, WorkRow
+from portal.works.fields.work import WORK_FIELD_NAMES, WorkKind, WorkRow
 from portal.works.matching.keys import are_certainly_different, build_match_keys
 from portal.works.matching.titles import title_key, title_keys
 
@@ -61,6 +61,7 @@ def match_imported_works(
     sufficient.
 
     *ignored_cells* gives, by line, the cells that could not be read. A matched work keeps its values there.
+    If it is given, a row can also supply the kind or year that an earlier file left unread.
     """
     if not there or not given:
         return ImportMatches(given, (None,) * len(given), (False,) * len(given))
@@ -70,11 +71,12 @@ def match_imported_works(
     by_title = not {WorkField.kind, WorkField.published} <= columns
     _match_remaining(there, given, matches, range(len(given)), by_title=by_title)
     ignored = {}
-    if ignored_cells:
+    if ignored_cells is not None:
         lines = given.fields["line"]
         ignored = {index: ignored_cells[line] for index, line in enumerate(lines) if line in ignored_cells}
         # The unreadable cell may be the one that would have identified the work.
         _match_remaining(there, given, matches, ignored, by_title=True)
+        _match_completed(there, given, matches)
     works = _restore_ignored_cells(
         there, _fill_missing_fields(there, given, matches, columns), matches, ignored
     )
@@ -110,6 +112,21 @@ def _match_remaining(
         )
         for index, position in zip(new, positions, strict=True):
             matches[index] = None if position is None else left[position]
+
+
+def _match_completed(existing: WorkColumns, imported: WorkColumns, matches: list[int | None]) -> None:
+    """Match by title the imported works that supply a kind or year which a listed work lacks."""
+    kinds, dates = existing.fields["kind"], existing.fields["published"]
+    unmatched = set(range(len(existing))) - set(matches)
+    if all(dates[position] and kinds[position] is not WorkKind.other for position in unmatched):
+        return
+    candidates = list(matches)
+    _match_remaining(existing, imported, candidates, range(len(imported)), by_title=True)
+    for index, position in enumerate(candidates):
+        if position is not None and matches[index] is None:
+            kind, date = imported.fields["kind"][index], imported.fields["published"][index]
+            if kinds[position] in {WorkKind.other, kind} and dates[position][:4] in {"", date[:4]}:
+                matches[index] = position
 
 
 def _restore_ignored_cells(

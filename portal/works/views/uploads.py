@@ -208,7 +208,7 @@ def remarks(campaign_id: str) -> ResponseReturnValue:
     if data is None:
         return _redirect_to_preview(campaign_id)
     file = error_report.write_error_report(
-        data, upload_preview.how, upload_preview.mapping.row, upload_preview.problems, current_language()
+        data, upload_preview.how, upload_preview.mapping.row, upload_preview.remarks, current_language()
     )
     return download_response(file.data, file.mimetype, file.named(upload_preview.upload.file_name))
 

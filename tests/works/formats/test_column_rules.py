@@ -184,6 +184,15 @@ def test_warning_does_not_erase_an_existing_value():
     assert (matches.targets[0], matches.same[0], matches.works[1].published) == (1, True, "")
 
 
+def test_corrected_file_completes_the_work_instead_of_adding_one():
+    header = "Title,Kind,Year\n"
+    matches = update(
+        header + "Fog,film,someday\nHaze,diorama,2002\nMist,film,someday\n",
+        header + "Fog,film,2001\nHaze,tv,2002\nMist,novel,2003\n",
+    )
+    assert matches.targets == (1, 2, None)
+
+
 def test_listing_column_of_a_later_table_updates_only_its_rows():
     matches = update(
         "Title,Year,Listing\nFog,2001,addressee\nHaze,2002,public\n",

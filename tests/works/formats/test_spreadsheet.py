@@ -144,7 +144,7 @@ def test_a_bad_row_is_named_and_left_out_and_the_others_are_taken(cells, column)
         (b'Title\nA\n"B" C"D\nD\n', 3, "stands alone"),
         ("題名\nあ".encode() + b"\xff\xfe\xfd\x80", 2, "cannot be read"),
         (b"%PDF-1.7\n", 0, "PDF"),
-        (b"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1", 0, "old Excel"),
+        (b"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1", 0, "damaged"),
         (b"<html><table><tr><td>Title", 0, "web page"),
         (b"<?xml version='1.0'?>", 0, "XML"),
         (b"\x89PNG\r\n\x1a\n", 0, "picture"),
@@ -181,7 +181,7 @@ def test_a_workbook_with_dates_numbers_and_a_title_row():
         ("霧の灯台守", "2014-10-01", 4), ("1984", "1984", 5), ("2001", "2001", 6),
     ]  # fmt: skip
     assert result.rows[0].identifiers == (parse_identifier("isbn", "9784088725093"),)
-    assert result.rows[3].title == "0"  # the stored value of a formula
+    assert "formula-zeros" in [notice.code for notice in result.report.notices]
 
 
 def test_the_first_sheet_with_content_is_read_wherever_it_begins():

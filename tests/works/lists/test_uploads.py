@@ -1,7 +1,9 @@
 """A file is looked at before it is taken, read in another way where it was misread, and updates a list."""
 
 import io
+import json
 import re
+import zlib
 from datetime import UTC, datetime
 
 import pytest
@@ -13,6 +15,7 @@ from portal.works import service as works
 from portal.works.fields.columns import WorkField
 from portal.works.fields.work import WorkKind, WorkRow
 from portal.works.formats.spreadsheet import ReadOptions, WorksImportOptions, read_works_file
+from portal.works.models import Upload
 from tests.application.html_checks import page, text_of
 from tests.application.small_app import client_with_new_seat, submit
 from tests.works.sample_lists import WorksScenario, make_works_scenario
@@ -142,7 +145,7 @@ def test_a_list_that_moved_is_not_updated_by_what_was_compared_before(member):
     assert member.works() == [("雲", ""), ("塩", "")]
 
 
-BAD = "題名,種別,年,ISBN\n霧,テレビ,20x1,9784088725094\n雲,映画,2013,\n,テレビ,2014,\n"
+BAD = "題名,種別,年,ISBN,持分\n霧,テレビ,20x1,9784088725094,150%\n雲,映画,2013,,\n,テレビ,2014,,\n"
 
 
 def test_bad_rows_wait_in_the_list_until_they_are_mended(member):
@@ -188,14 +191,14 @@ def test_bad_rows_wait_in_the_list_until_they_are_mended(member):
 def test_a_corrected_file_settles_what_waited(member):
     member.gives(BAD.encode())
     member.sends("/confirm", do="replace")
-    member.gives(BAD.replace("20x1,9784088725094", "2011,").encode())
+    member.gives(BAD.replace("20x1,9784088725094,150%", "2011,,").encode())
     member.sends("/confirm", do="add")
     assert member.works() == [("雲", "2013"), ("霧", "2011")]
     assert member.stage.list(member.stage.one).to_mend == 1  # the row without a title, which is as it was
 
 
 def test_a_first_file_of_mistakes_is_not_thrown_away_by_the_second(member):
-    member.gives("題名,年\n霧,20x1\n".encode())
+    member.gives("題名,権利開始日\n霧,20x1\n".encode())
     member.sends("/confirm", do="replace")
     member.gives("題名,年\n雲,2013\n".encode())
     assert 'value="add"' in member.client.get(f"{member.home}/preview").text
@@ -205,7 +208,7 @@ def test_a_first_file_of_mistakes_is_not_thrown_away_by_the_second(member):
 
 def test_a_mended_row_takes_the_place_of_the_work_with_its_code(member):
     member.stage.fill(member.stage.one, WorkRow("霧", code="1", notice="© A", kind=WorkKind.tv))
-    member.gives("作品番号,題名,年\n1,霧の駅,20x1\n".encode())
+    member.gives("作品番号,題名,権利開始日\n1,霧の駅,20x1\n".encode())
     member.sends("/confirm", do="add")
     form = member.client.get(f"{member.home}/mend/1").text
     assert "no. 1 in your list" in form
@@ -258,13 +261,13 @@ def test_the_same_file_comes_back_with_what_is_wrong(member):
     member.gives(BAD.encode("cp932"))
     answer = member.client.get(f"{member.home}/remarks")
     lines = answer.data.decode("utf-8-sig").splitlines()
-    assert lines[0] == "To mend,題名,種別,年,ISBN"
+    assert lines[0] == "To mend,題名,種別,年,ISBN,持分"
     assert "20x1" in lines[1]
     assert "check character" in lines[1]
-    assert lines[2] == ",雲,映画,2013,"
+    assert lines[2] == ",雲,映画,2013,,"
     again = read_works_file(answer.data)
     assert [row.title for row in again.rows] == ["雲"]
-    member.gives(build_xlsx([["Title", "Year"], ["=1+1", "20x1"], ["A", 2001]]), "works.xlsx")
+    member.gives(build_xlsx([["Title", "Rights from"], ["Fog", "20x1"], ["A", 2001]]), "works.xlsx")
     answer = member.client.get(f"{member.home}/remarks")
     assert answer.mimetype.endswith("spreadsheetml.sheet")
     assert [row.title for row in read_works_file(answer.data).rows] == ["A"]
@@ -275,7 +278,7 @@ def test_a_long_file_is_read_and_given_back_with_remarks_by_the_worker(app, memb
     work = app.extensions["rensho-worker"]().drain
     member.gives(BAD.encode())
     work(datetime.now(UTC))
-    assert member.preview().problem_count == 3
+    assert member.preview().problem_count == 4
     assert member.client.get(f"{member.home}/remarks").status_code == 303  # not by a GET: it takes long
     assert submit(member.client, f"{member.home}/remarks", on=f"{member.home}/preview").status_code == 303
     work(datetime.now(UTC))
@@ -283,6 +286,30 @@ def test_a_long_file_is_read_and_given_back_with_remarks_by_the_worker(app, memb
     answer = member.client.get(f"/work/{done.id}/file")
     assert "20x1" in answer.data.decode("utf-8-sig").splitlines()[1]
     assert [row.title for row in read_works_file(answer.data).rows] == ["雲"]
+
+
+def test_a_warning_keeps_the_listed_value_and_is_in_the_error_report(member):
+    member.stage.fill(member.stage.one, WorkRow("霧", kind=WorkKind.tv, published="2011"))
+    member.gives("題名,種別,年\n霧,テレビ,20x1\n".encode())
+    assert "is not a date" in member.client.get(f"{member.home}/remarks").text
+    member.sends("/confirm", do="replace")
+    assert member.works() == [("霧", "2011")]
+
+
+def test_an_upload_stored_without_a_report_still_opens(member):
+    member.gives(BAD.encode())
+
+    def remove_report(session, _act):
+        upload = session.query(Upload).one()
+        content = json.loads(zlib.decompress(upload.content))
+        del content["report"], content["choices"]
+        upload.content = zlib.compress(json.dumps(content).encode())
+
+    db.run(remove_report, member.stage.one)
+    report = member.preview().report
+    assert (report.total, report.imported, report.failed, report.fields[0]) == (3, 1, 2, "title")
+    assert "雲" in member.reads("/preview")
+    assert member.sends("/confirm", do="replace").status_code == 303
 
 
 def test_a_reading_that_is_not_on_the_screen_any_more_is_not_confirmed(member):
