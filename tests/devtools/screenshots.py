@@ -41,10 +41,10 @@ NOT_YET_IN = "legal@kumo-toys.example"
 COLLEAGUE = "clerk@kumo-toys.example"
 POWER = "代表取締役の委任状 / power of attorney by the Representative Director"
 GIVES_WORKS = "taku@hoshizora.example"
-WORKS = """作品名,英題,種別,発表年
+WORKS = """作品名,英題,種別,発表年,持分
 星空ニュース劇場,Starlit News Theatre,テレビ,2003
 宙の天気図,Weather Map of the Sky,テレビ,平成24年
-真夜中の周波数,Midnight Frequency,テレビ,20x1
+真夜中の周波数,Midnight Frequency,テレビ,20x1,150%
 """
 
 

@@ -21,10 +21,10 @@ from tests.support.servers import ROOT, RunningPortal, running_portal
 pytestmark = pytest.mark.browser
 
 PASSWORD = "paper boats under the bridge"
-WORKS = """作品名,英題,種別,発表年
+WORKS = """作品名,英題,種別,発表年,持分
 髙橋さんの灯台,The Lighthouse of Mr Takahashi,テレビ,2014
 𠮷田屋の猫,The Yoshidaya Cat,映画,2018
-Café de l'été,,漫画,20x1
+Café de l'été,,漫画,20x1,150%
 Le Phare aux étoiles,,映画,2019
 """
 

@@ -32,7 +32,7 @@ from tests.support.sessions import next_code
 
 pytestmark = pytest.mark.browser
 
-WORKS = "作品名,英題,種別,発表年\n星空の灯台,The Starlit Lighthouse,テレビ,2014\n川辺の猫,The Riverside Cat,映画,2018\n雲の便り,,漫画,20x1\n"
+WORKS = "作品名,英題,種別,発表年,持分\n星空の灯台,The Starlit Lighthouse,テレビ,2014\n川辺の猫,The Riverside Cat,映画,2018\n雲の便り,,漫画,20x1,150%\n"
 SCREENS = {"desk": pages.DESKTOP, "320 px": pages.NARROW, "200 %": pages.ZOOMED}
 
 

@@ -41,8 +41,8 @@ def shown(answer) -> str:
 
 
 def csv_of(number: int, bad: int = 0) -> bytes:
-    rows = [f"Work {n},tv,{'20x1' if n <= bad else 2001}" for n in range(1, number + 1)]
-    return "\n".join(["Title,Kind,Year", *rows]).encode()
+    rows = [f"Work {n},tv,2001,{'150%' if n <= bad else ''}" for n in range(1, number + 1)]
+    return "\n".join(["Title,Kind,Year,Share", *rows]).encode()
 
 
 def upload(client, home, data: bytes, name="works.csv"):

@@ -133,7 +133,7 @@ def _other_campaigns(result: CampaignIds, staff: Actor, acts: list[Actor], facts
 def _upload_invalid_rows(act: Actor, campaign_id: str) -> None:
     scope = {"campaign_id": campaign_id, "member_id": act.member_id}
     db.run(campaigns.answer_invitation, act, **scope, join=True)
-    data = (WORKS.format(n=1) + "雲の駅,,映画,20x1\n").encode()
+    data = (WORKS.format(n=1) + ",,映画,2001\n").encode()
     upload = db.run(
         works.save_upload, act, **scope, file_name="works.csv", data=data, result=works.read_works_file(data)
     )

@@ -18,11 +18,11 @@ from tests.application import demo_after_issue
 from tests.browser.scenes.director import Director, check_navigation, file_submitter, staff
 from tests.browser.walk import Walker
 
-WORKS = """作品名,英題,種別,発表年,備考
+WORKS = """作品名,英題,種別,発表年,備考,持分
 星空ニュース劇場,Starlit News Theatre,テレビ,2003,a
 宙の天気図,Weather Map of the Sky,テレビ,平成24年,b
 宙の天気図,Weather Map of the Sky,テレビ,平成24年,b
-真夜中の周波数,Midnight Frequency,テレビ,20x1,c
+真夜中の周波数,Midnight Frequency,テレビ,20x1,c,150%
 """
 MEMBERS = """slug,name_en,name_ja,name_kana,category,country,contact_email,remark
 kaze,Kaze Works Inc.,風工房株式会社,カゼコウボウ,games,JP,legal@kaze.example,x
