@@ -10,6 +10,7 @@ from typing import Final
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.lib.spreadsheets.table import MAX_BYTES
 from portal.lib.tables.schema import TableField, TableSchema
+from portal.lib.tables.values.text import is_placeholder
 from portal.works.fields import cell_parsers
 from portal.works.fields.cell_parsers import CellError
 from portal.works.fields.columns import TITLE_FIELDS, WorkField, list_synonyms
@@ -65,7 +66,7 @@ def _can_parse(parse: Callable[[str], object], text: str) -> bool:
         parse(text)
     except CellError:
         return False
-    return True
+    return not is_placeholder(text)  # Most parsers accept a placeholder, so it is no evidence.
 
 
 def _has_check_character(column: WorkField, text: str) -> bool:
@@ -81,13 +82,17 @@ def _is_date(text: str) -> bool:
     return bool(_FOUR_DIGITS.search(text)) and _can_parse(cell_parsers.parse_partial_date, text)
 
 
+def _is_reading(text: str) -> bool:
+    return len(text) <= cell_parsers.MAX_TEXT and bool(_KANA.fullmatch(text)) and not is_placeholder(text)
+
+
 def _has_letters(text: str) -> bool:
     return any(map(str.isalpha, text))
 
 
 _VALUE_TESTS: Final[Mapping[WorkField, Callable[[str], bool]]] = {
     **dict.fromkeys(TITLE_FIELDS, _has_letters),
-    WorkField.reading: lambda text: len(text) <= cell_parsers.MAX_TEXT and bool(_KANA.fullmatch(text)),
+    WorkField.reading: _is_reading,
     WorkField.kind: partial(_can_parse, cell_parsers.parse_work_kind),
     WorkField.published: _is_date,
     WorkField.url: lambda text: text.startswith(("http://", "https://", "www.")),

@@ -9,6 +9,7 @@ from portal.works.fields.cell_parsers import CellError
 from portal.works.fields.columns import WorkField
 from portal.works.fields.territories import format_territories, get_country_codes
 from portal.works.fields.work import CoOwner, WorkKind, WorkListing, escape_cell_entries
+from portal.works.formats.spreadsheet import read_works_file
 
 
 @pytest.mark.parametrize(
@@ -49,6 +50,11 @@ def test_placeholders_are_empty(text):
         parsers.parse_ownership_share,
     ):
         assert not parse(text)
+
+
+def test_a_column_of_placeholders_is_not_guessed():
+    mapping = read_works_file("Title,foo,bar\nSalt,-,なし\nRoad,-,なし\nMist,-,なし\n".encode()).mapping
+    assert mapping.left_out == ("foo", "bar")
 
 
 def test_none_keeps_its_meaning():
