@@ -18,7 +18,9 @@ def test_the_report_and_the_options(api):
     body = {"file": FILE, "options": options}
     digest = api.post(DIFFERENCE, json=body).json["digest"]
     imported = api.post("/api/v1/registry/import", json=body | {"digest": digest}).json
-    assert [(new["names"], new["country"]) for new in imported["members"]] == [({"en": "Kestrel Films"}, "GB")]
+    assert [(new["names"], new["country"]) for new in imported["members"]] == [
+        ({"en": "Kestrel Films"}, "GB")
+    ]
     assert imported["report"]["warnings"] == []
 
     for invalid in (

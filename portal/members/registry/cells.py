@@ -94,6 +94,11 @@ def find_kind(text: str) -> str | None:
     return next((kind for kind, pattern in _KINDS.items() if pattern.fullmatch(word)), None)
 
 
+def has_japanese_script(text: str) -> bool:
+    """Return True if *text* contains kana or kanji."""
+    return bool(_KANA.search(text) or _KANJI.search(text))
+
+
 def is_country(text: str) -> bool:
     """Return True if *text* is the name or code of a country."""
     return find_member_country(text) is not None
@@ -218,7 +223,7 @@ def _parse_value(key: str, text: str) -> str | LazyMessage:
                 text=text,
             )
         # A company's invoice registration number is its corporate number with a T in front.
-        return re.sub(r"^['T]|[\sー‐‑–−-]", "", text) or text
+        return re.sub(r"^['T]|\.0$|[\sー‐‑–−-]", "", text) or text
     return text.replace(" ", "") if key == "lei" else text
 
 

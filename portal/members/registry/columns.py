@@ -25,18 +25,11 @@ _JAPANESE_NAMES: Final = (
         "名称",
     ),
 )
-_READINGS: Final = (
-    "フリガナ",
-    "ふりがな",
-    "カナ",
-    "かな",
-    "ヨミ",
-    "よみ",
-    "読み",
-    "読み仮名",
-    "ヨミガナ",
-    "よみがな",
+READING_HEADINGS: Final = (
+    *("フリガナ", "ふりがな", "カナ", "かな", "ヨミ", "よみ", "読み", "読み仮名", "ヨミガナ", "よみがな"),
+    *("半角カナ", "全角カナ", "カタカナ"),
 )
+"""Headings for a reading that do not specify whose it is."""
 
 
 def _qualify_names(*qualifiers: str) -> tuple[str, ...]:
@@ -88,22 +81,24 @@ _FIELDS: Final = (
         "name_en", msg("Legal name in Latin letters"),
         (*ENGLISH_NAME_HEADINGS, "company name", "company", "organization name", "organisation name",
          "organization", "organisation", "account name", "business name", "corporate name", "entity name",
-         "member company", "member name"),
+         "member company", "member name", "publisher name", "studio name"),
         ("name", "member", "publisher", "studio", "firm"),
     ),
     TableField(
         "name_ja", msg("Legal name in Japanese"),
-        (*JAPANESE_NAME_HEADINGS, *_JAPANESE_NAMES),
-        ("会社", "企業", "会員社", "会員", "出版社名", "出版社"),
+        (*JAPANESE_NAME_HEADINGS, *_JAPANESE_NAMES, "会員企業", "会員社", "加盟社", "出版社名",
+         "会社", "企業"),
+        ("会員", "出版社", "名前", "company name", "company", "organization"), cells.has_japanese_script,
     ),
     TableField(
         "name_kana", msg("Reading (katakana)"),
-        ("name_kana", *_qualify_names(*_READINGS), "reading", "kana", "furigana", *_READINGS, "カナ名称"),
+        ("name_kana", *_qualify_names(*READING_HEADINGS), "reading", "kana", "furigana", *READING_HEADINGS,
+         "カナ名称"),
     ),
     TableField(
         "category", msg("Category"),
         ("category", "sector", "industry", "business type", "業種", "業種名", "業種区分", "業界", "分類",
-         "カテゴリ", "カテゴリー", "分野", "事業分野"),
+         "カテゴリ", "カテゴリー", "分野", "事業分野", "業態"),
         ("区分",),
     ),
     TableField(

@@ -11,21 +11,18 @@ from babel import Locale
 
 from portal.core.errors import FieldError
 from portal.core.i18n.messages import LANGUAGES, LazyMessage, msg, msg_plural, multilingual_message
-from portal.lib.company_names import get_base_key, get_exact_key
 from portal.lib.spreadsheets.notices import Notice
 from portal.lib.spreadsheets.table import ReadError
 from portal.lib.tables.choices import ImportChoices, Question
-from portal.lib.tables.headings import normalize_header
-from portal.lib.tables.reader import MappedTable, read_table
-from portal.lib.tables.report import CellIssue, ImportReport
+from portal.lib.tables.reader import MappedTable
+from portal.lib.tables.report import CellIssue, ImportReport, SkippedRow
 from portal.lib.tables.values.text import is_ditto, is_error_value, is_placeholder
 from portal.members.registry import cells
 from portal.members.registry.columns import (
     ENGLISH_NAME_HEADINGS,
-    JAPANESE_NAME_HEADINGS,
     MAX_BYTES,
-    MEMBERS_SCHEMA,
 )
+from portal.members.registry.mapping import has_heading, read_members_table
 from portal.members.registry.validation import MemberRow, get_member_country_codes, lacks_reading
 
 MISSING_READINGS: Final = "missing-readings"
@@ -60,7 +57,7 @@ def read_members_csv(data: bytes, choices: ImportChoices | None = None) -> Parse
         return ParsedMembersFile(problems=(FieldError("line 1", message),))
     choices = choices or ImportChoices()
     try:
-        table = _resolve_name_columns(read_table(data, MEMBERS_SCHEMA, choices), choices)
+        table = read_members_table(data, choices)
     except ReadError as error:
         return ParsedMembersFile(problems=(FieldError(f"line {error.line or 1}", error.sentence),))
     if table.missing:
@@ -94,56 +91,14 @@ def report_missing_readings(rows: Iterable[MemberRow]) -> tuple[Notice, ...]:
     return (Notice(MISSING_READINGS, message),)
 
 
-def _has_heading(table: MappedTable, key: str, headings: Iterable[str]) -> bool:
-    return key in table.cells and normalize_header(table.heading(key)) in map(normalize_header, headings)
-
-
-def _resolve_name_columns(table: MappedTable, choices: ImportChoices) -> MappedTable:
-    """Correct the detected mapping where the meaning of a heading depends on the other columns."""
-    if choices.columns is not None:
-        return table
-    if table.missing and _has_heading(table, "legal_name", ("legal name",)):
-        return replace(_remap(table, "legal_name", "name_en"), missing=())
-    if not _may_name_people(table) or normalize_header(table.heading("name_en")) in choices.saved_columns:
-        return table
-    message = msg(
-        "The column “%(column)s” is not imported because it may name contact people. "
-        "If it holds the companies’ English names, import it as “Legal name in Latin letters”.",
-        column=table.heading("name_en"),
-    )
-    return _remap(table, "name_en", None, Notice("ambiguous-column", message))
-
-
-def _remap(table: MappedTable, old: str, new: str | None, *notices: Notice) -> MappedTable:
-    """Give the column of the field *old* to the field *new*, or ignore it."""
-    fields = tuple(new if key == old else key for key in table.layout.fields)
-    columns = {key: column for key, column in table.cells.items() if key != old}
-    return replace(
-        table,
-        cells=columns | ({new: table.cells[old]} if new else {}),
-        layout=replace(table.layout, fields=fields, notices=(*table.layout.notices, *notices)),
-    )
-
-
-def _may_name_people(table: MappedTable) -> bool:
-    """Return True for a column such as "Name" beside 会社名, unless most of its values have a legal form."""
-    if "name_ja" not in table.cells:
-        return False
-    if not _has_heading(table, "name_en", ("name", "member", "member name")):
-        return False
-    if _has_heading(table, "name_ja", JAPANESE_NAME_HEADINGS):
-        return False
-    names = [name for name in table.cells["name_en"] if name]
-    return 2 * sum(get_base_key(name) != get_exact_key(name) for name in names) < len(names)
-
-
 def _parse_rows(table: MappedTable, answers: Mapping[str, str]) -> ParsedMembersFile:
     questions = tuple(_ask_about_unknown_words(table, answers))
     answers = {question.key: question.answer for question in questions}
-    detect_language = not _has_heading(table, "name_en", ENGLISH_NAME_HEADINGS)
+    detect_language = not has_heading(table, "name_en", ENGLISH_NAME_HEADINGS)
     valid: dict[int, tuple[MemberRow, frozenset[str]]] = {}
     problems: list[FieldError] = []
     warnings: list[CellIssue] = []
+    unused: list[SkippedRow] = []
     seen: dict[tuple[str, str], int] = {}
     parsed = cells.ParsedRow()
     for index, (line, texts) in enumerate(table.iter_rows()):
@@ -152,6 +107,12 @@ def _parse_rows(table: MappedTable, answers: Mapping[str, str]) -> ParsedMembers
                 FieldError(f"line {line}" + (issue.column and f", column {issue.column}"), issue.message)
             )
             parsed = cells.ParsedRow()
+            continue
+        if (
+            texts.get("slug", "").strip().isdigit()
+            and sum(bool(text.strip()) for text in texts.values()) == 1
+        ):
+            unused.append(SkippedRow(line, msg("The row has a number but no name"), texts["slug"]))
             continue
         parsed = cells.parse_row(texts, parsed.values, answers, detect_language=detect_language)
         row = parsed.build_member_row()
@@ -167,11 +128,13 @@ def _parse_rows(table: MappedTable, answers: Mapping[str, str]) -> ParsedMembers
             ]
     rows = tuple(row for row, _ in valid.values())
     report = table.build_report(
-        failed=len(table.lines) - len(rows),
+        failed=len(table.lines) - len(rows) - len(unused),
         warnings=warnings,
         notices=report_missing_readings(rows),
         questions=questions,
     )
+    skipped = tuple(sorted((*report.skipped, *unused), key=lambda row: row.line))
+    report = replace(report, imported=len(rows), skipped=skipped)
     specified = tuple(keys for _, keys in valid.values())
     return ParsedMembersFile(rows, tuple(valid), tuple(problems), report=report, specified=specified)
 

@@ -23,6 +23,9 @@ def read(text, **choices):
         ("商号,商号(英語)\n楓出版,Kaede", {"name_ja": "楓出版", "name_en": "Kaede"}),
         ("Name,Organisation\nJo Bell,Wren Books", {"name_en": "Wren Books"}),
         ("Legal Name,Country\nWren Books,ドイツ", {"name_en": "Wren Books", "country": "DE"}),
+        ("Company,English name\n楓出版,Kaede", {"name_ja": "楓出版", "name_en": "Kaede"}),
+        ("会員番号,社名\n1,楓出版\n2,\n3,", {"slug": "1"}),
+        ("社名,代表者名,ふりがな\n楓出版,森 一郎,もりいちろう", {"name_kana": ""}),
         ("Account Name\n有限会社かえで", {"name_ja": "有限会社かえで", "name_en": ""}),
         ("Company,Country\n枫叶出版,China", {"name_en": "枫叶出版", "country": "CN"}),
         ("社名,Name\n楓出版,Kaede Ltd.", {"name_en": "Kaede Ltd."}),
@@ -71,6 +74,13 @@ def test_a_column_that_may_name_people_is_left_out_until_it_is_chosen():
     assert [notice.code for notice in parsed.report.notices] == ["ambiguous-column"]
     for choices in ({"columns": {0: "name_ja", 2: "name_en"}}, {"saved_columns": {"name": "name_en"}}):
         assert read(text, **choices).rows[0].names["en"] == "Jo Bell"
+
+
+@pytest.mark.parametrize("header", ["", "Firma,Ort\n"])
+def test_names_without_a_known_heading_are_found_by_their_legal_forms(header):
+    parsed = read(f"{header}Zaunkönig GmbH,Bonn\nLerche AG,Bern")
+    assert [row.names["en"] for row in parsed.rows] == ["Zaunkönig GmbH", "Lerche AG"]
+    assert "guessed-column" in [notice.code for notice in parsed.report.notices]
 
 
 def test_an_unknown_word_is_answered_once():
