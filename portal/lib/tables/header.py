@@ -78,6 +78,20 @@ def find_header(matcher: HeadingMatcher, rows: Rows) -> HeaderEvidence | None:
     return _find_unknown_header(matcher, rows) or (best if best and best.index == 0 else None)
 
 
+def join_header_rows(matcher: HeadingMatcher, upper: Sequence[str], lower: Sequence[str]) -> list[str] | None:
+    """Return the headings of a header that spans two rows, or None if the rows do not form one.
+
+    A text file has no merged cells: a group's name appears only above its first column.
+    """
+    headings, group, joined = [], "", 0
+    for above, below in zip(upper, lower, strict=True):
+        group = above or group
+        is_subheading = bool(matcher.match_subheading(below, group))
+        joined += is_subheading
+        headings.append(f"{group} {below}" if is_subheading else below or above)
+    return headings if joined > 1 and not any(map(_is_value, lower)) else None
+
+
 def _is_plausible(matcher: HeadingMatcher, evidence: HeaderEvidence, rows: Rows) -> bool:
     """Return False for a row of data that happens to contain a heading, such as a song called "Work"."""
     index, row = evidence.index, rows[evidence.index]

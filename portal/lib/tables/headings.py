@@ -81,10 +81,15 @@ class HeadingMatcher:
             return [HeadingMatch(Exactness.saved, int(name != _lookup_key(heading)), key)]
         if matches := self._match_whole(heading):
             return matches
-        is_subheading = name.isalnum() and 0 < len(above) <= MAX_HEADING_LENGTH
-        if is_subheading and (matches := self._synonyms.get(_lookup_key(f"{above} {heading}"), [])):
-            return matches
-        return self._match_ending(heading)
+        return self.match_subheading(heading, above) or self._match_ending(heading)
+
+    def match_subheading(self, heading: str, above: str) -> list[HeadingMatch]:
+        """Return the fields that two cells name together, such as "English" below "Title"."""
+        if all(
+            len(text) <= MAX_HEADING_LENGTH and normalize_header(text).isalnum() for text in (heading, above)
+        ):
+            return self._synonyms.get(_lookup_key(f"{above} {heading}"), [])
+        return []
 
     def _match_whole(self, heading: str) -> list[HeadingMatch]:
         if matches := self._synonyms.get(_lookup_key(heading)):

@@ -12,7 +12,7 @@ from portal.lib.spreadsheets.reader import open_table, open_text
 from portal.lib.spreadsheets.table import Grid, ReadError, ReadOptions, Table
 from portal.lib.tables.blocks import Block, find_later_headers, get_row, split_blocks
 from portal.lib.tables.choices import ImportChoices
-from portal.lib.tables.header import HEADER_SEARCH_ROWS, find_header
+from portal.lib.tables.header import HEADER_SEARCH_ROWS, find_header, join_header_rows, weigh_row
 from portal.lib.tables.headings import HeadingMatcher
 from portal.lib.tables.mapped_table import MappedTable
 from portal.lib.tables.mapping import ColumnMap, map_by_position, map_columns, sample_values
@@ -29,6 +29,7 @@ TOO_MANY_CELLS: Final = msg(
     "This row has more cells than there are columns. A cell with a separator in it needs "
     'quotation marks (") around it.'
 )
+_MAX_HEADER_CELLS: Final = 256
 
 T = TypeVar("T")
 
@@ -52,10 +53,11 @@ def open_source(source: bytes | str, schema: TableSchema, choices: ImportChoices
             )
         raise ReadError(msg("The file is larger than %(most)s MB. Divide it.", most=schema.max_bytes >> 20))
     table = _open(source, choices.file, schema.max_rows)
-    if not choices.file.sheet:
-        sheet = choose_sheet(HeadingMatcher(schema, choices.saved_columns), table)
-        if sheet != table.how.sheet:
-            table = _open(source, replace(choices.file, sheet=sheet), schema.max_rows)
+    matcher = HeadingMatcher(schema, choices.saved_columns)
+    if not choices.file.sheet and (sheet := choose_sheet(matcher, table)) != table.how.sheet:
+        return _open(source, replace(choices.file, sheet=sheet), schema.max_rows)
+    if not choices.file.separator and (separator := _find_better_separator(matcher, table)):
+        return _open(source, replace(choices.file, separator=separator), schema.max_rows)
     return table
 
 
@@ -64,10 +66,11 @@ def map_table(table: Table, schema: TableSchema, choices: ImportChoices | None =
     choices = choices or ImportChoices()
     grid, matcher = table.grid, HeadingMatcher(schema, choices.saved_columns)
     header, header_notices = _resolve_header(matcher, grid, choices.header_row)
+    grid, header = _join_split_header(matcher, grid, header, is_chosen=choices.header_row is not None)
     headers = [header, *find_later_headers(matcher, grid, header)]
     columns = _resolve_columns(matcher, grid, headers, choices.columns)
     blocks = split_blocks(matcher, grid, headers, columns.fields)
-    selection = RowSelection(grid, blocks, schema.required[0] if schema.required else (), choices.answers)
+    selection = RowSelection(grid, blocks, matcher, choices.answers)
     if choices.header_row is None:
         selection.report_rows_above(header)
     runs = _find_runs(blocks, selection)
@@ -78,7 +81,7 @@ def map_table(table: Table, schema: TableSchema, choices: ImportChoices | None =
     layout = ImportReport(
         file=table.how,
         sheets=table.sheets,
-        top=grid.rows(0, max(PREVIEW_ROWS, header + 2)),
+        top=table.grid.rows(0, max(PREVIEW_ROWS, header + 2)),
         header_row=header,
         headings=get_row(grid, header),
         fields=columns.fields,
@@ -110,6 +113,38 @@ def _open(source: bytes | str, how: ReadOptions, max_rows: int) -> Table:
     if isinstance(source, str):
         return open_text(source, how, max_rows=max_rows)
     return open_table(source, how, max_rows=max_rows)
+
+
+def _find_better_separator(matcher: HeadingMatcher, table: Table) -> str:
+    """Return a separator that reveals a header, if captions and footers misled the detection."""
+    rows = table.grid.rows(0, HEADER_SEARCH_ROWS)
+    if not table.how.separator or ((header := find_header(matcher, rows)) and header.clear):
+        return ""
+    for row in rows:
+        for separator in ",;\t".replace(table.how.separator, ""):
+            cells = row[0].split(separator, _MAX_HEADER_CELLS)
+            if len(cells) > 1 and weigh_row(matcher, 0, cells).clear > 1:
+                return separator
+    return ""
+
+
+def _join_split_header(
+    matcher: HeadingMatcher, grid: Grid, header: int, *, is_chosen: bool
+) -> tuple[Grid, int]:
+    """If the header spans two rows, put the full headings into the lower one and return its index."""
+    for lower in (header,) if is_chosen else (header, header + 1):
+        if 0 < lower < len(grid.lines) and header >= 0:
+            headings = join_header_rows(matcher, get_row(grid, lower - 1), get_row(grid, lower))
+            if headings:
+                columns = tuple(
+                    [*column[:lower], heading, *column[lower + 1 :]]
+                    for column, heading in zip(grid.columns, headings, strict=True)
+                )
+                lengths = list(grid.lengths)
+                if lengths:
+                    lengths[lower] = max(lengths[lower - 1 : lower + 1])
+                return replace(grid, columns=columns, lengths=lengths), lower
+    return grid, header
 
 
 def _resolve_header(matcher: HeadingMatcher, grid: Grid, chosen: int | None) -> tuple[int, list[Notice]]:

@@ -11,6 +11,7 @@ from portal.lib.spreadsheets.table import Grid
 from portal.lib.tables.blocks import Block, get_row
 from portal.lib.tables.choices import Question
 from portal.lib.tables.header import count_texts
+from portal.lib.tables.headings import HeadingMatcher
 from portal.lib.tables.report import SkippedRow
 from portal.lib.tables.skipped_rows import ROW_NUMBER, find_non_data_rows
 
@@ -23,14 +24,14 @@ class RowSelection:
     """The rows to skip, with their reasons by grid index, and the notices and questions about them."""
 
     def __init__(
-        self, grid: Grid, blocks: Sequence[Block], key_fields: Sequence[str], answers: Mapping[str, str]
+        self, grid: Grid, blocks: Sequence[Block], matcher: HeadingMatcher, answers: Mapping[str, str]
     ) -> None:
         self.reasons: dict[int, LazyMessage] = {}
         self.notices: list[Notice] = []
         self.questions: list[Question] = []
         self._grid, self._answers = grid, answers
         self._skip_headers(blocks)
-        self._skip_non_data(blocks, key_fields)
+        self._skip_non_data(blocks, matcher)
         self._ask_about_marked_rows()
 
     def list_skipped(self) -> tuple[SkippedRow, ...]:
@@ -62,7 +63,7 @@ class RowSelection:
         width = count_texts(headings)
         rows = {index: get_row(self._grid, index) for index in range(header)}
         if rows and any(
-            text and text == headings[position] for position, text in enumerate(rows[header - 1])
+            text and text in headings[position] for position, text in enumerate(rows[header - 1])
         ):
             del rows[header - 1]  # The upper half of a merged header.
         wide = [index for index, row in rows.items() if count_texts(row) >= min(width, max(2, width / 2))]
@@ -74,8 +75,8 @@ class RowSelection:
             )
             self.notices.append(Notice("rows-above-header", message))
 
-    def _skip_non_data(self, blocks: Sequence[Block], key_fields: Sequence[str]) -> None:
-        found = find_non_data_rows(self._grid, blocks, key_fields)
+    def _skip_non_data(self, blocks: Sequence[Block], matcher: HeadingMatcher) -> None:
+        found = find_non_data_rows(self._grid, blocks, matcher)
         notes = {index: reason for index, reason in found.reasons.items() if reason is not ROW_NUMBER}
         self.reasons.update({index: reason for index, reason in found.reasons.items() if index not in notes})
         if notes:
@@ -90,12 +91,18 @@ class RowSelection:
             )
         if doubtful := found.doubtful - found.reasons.keys():
             message = msg(
-                "Some rows have only one cell and may be notes, such as “%(text)s” (lines: %(lines)s).",
+                "Some rows may be notes or headings, such as “%(text)s” (lines: %(lines)s).",
                 text=self._summarize(min(doubtful)),
                 lines=self._format_lines(doubtful),
             )
             reasons = dict.fromkeys(doubtful, msg("Note or footer"))
-            self._ask("doubtful-rows", message, msg("Import the rows that may be notes?"), reasons, "include")
+            self._ask(
+                "doubtful-rows",
+                message,
+                msg("Import the rows that may be notes or headings?"),
+                reasons,
+                "include",
+            )
 
     def _ask_about_marked_rows(self) -> None:
         hidden, struck = self._find_rows(self._grid.hidden), self._find_rows(self._grid.struck)

@@ -7,21 +7,22 @@ from __future__ import annotations
 
 import re
 import unicodedata
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
-from itertools import compress, count
+from itertools import compress, count, islice
 from typing import Final
 
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.lib.spreadsheets.table import Grid
 from portal.lib.tables.blocks import Block, get_row
 from portal.lib.tables.header import count_texts
-from portal.lib.tables.headings import normalize_header
+from portal.lib.tables.headings import Exactness, HeadingMatcher, normalize_header
 
 TOTAL: Final = msg("Total or count")
 NOTE: Final = msg("Note or footer")
 SECTION: Final = msg("Section heading")
 EXAMPLE: Final = msg("Example row")
+FORM_HINTS: Final = msg("Instructions for filling in the columns")
 ZEROS: Final = msg("Only zeros, as from formulas over empty cells")
 ROW_NUMBER: Final = msg("Only a row number")
 
@@ -32,7 +33,8 @@ _TOTAL_WORD: Final = (
 _TOTAL: Final = re.compile(
     rf"[(【]?(?:\w{{1,10}} ?(?=[合小]計|subtotal))?{_TOTAL_WORD}[)】]?(?: {_UNIT})?"
     rf"[\s:=]*(?:\(?[\d,]+\s*{_UNIT}?\)?)?"
-    rf"|(?:全|以上、?\s*)[\d,]+\s*{_UNIT}|[\d,]+ {_UNIT} (?:in total|total|found|selected)",
+    rf"|(?:全|以上、?\s*)[\d,]+\s*{_UNIT}|[\d,]+ {_UNIT} (?:in total|total|found|selected)"
+    r"|\w{1,10} 計|count: ?[\d,]+|\(?[\d,]+ ?(?:rows?|records?|件|作品)(?: affected)?\)?",
     re.IGNORECASE,
 )
 _QUANTITY: Final = re.compile(rf"-|[-¥$€]?\d[\d,.]*\s*(?:%|円|{_UNIT})?", re.IGNORECASE)
@@ -43,6 +45,7 @@ _NOTE: Final = re.compile(
     r"|(?:以上|以下余白)。?$|(?:generated|exported|printed|prepared|updated) (?:by|on|at)\b.*[:\d]"
     r"|as of .*\d{4}"
     r"|\(?(?:\d{4}|令和).{1,12}(?:現在|時点)\)?$|page \d+ ?(?:of|/) ?\d+$|©|copyright (?:©|\(c\)|\d{4})"
+    r"|report (?:run|date|generated)\b.*\d"
     r"|confidential information|[-=* ]*end of (?:list|report|file)[-=* ]*$|[-=_]{4,}$",
     re.IGNORECASE,
 )
@@ -54,12 +57,13 @@ _FOOTER_LABEL: Final = re.compile(
 _EXAMPLE: Final = re.compile(
     r"[(【\[](?:記入例|入力例|例|example)[)】\]]|(?:記入|入力)?例(?:[):]|$)|e\.g\. ", re.IGNORECASE
 )
+_FORM_HINT: Final = re.compile(r"[(※*]?(?:必須|任意|required|optional|mandatory)\)?", re.IGNORECASE)
 _SECTION: Final = re.compile(r"[■□◆◇●▼▽▶◎]|(?:--+|==+) ?\w.*(?:--|==)$")
 _BRACKETED: Final = re.compile(r"[【<〈《\[].*[】>〉》\]]")
 _ZERO: Final = re.compile(r"0(?:\.0+)?%?|0?0:00(?::00)?|1899-12-3[01]|1900[-/]0?1[-/]0?0")
 _ROW_NUMBER_HEADINGS: Final = frozenset({"no", "#", "番号", "連番", "通番", "項番"})
 _SUSPECT: Final = re.compile(
-    r"\s*(?:$|[^\w\s]|\d|[総合小累計件全以注備出更令]|作[品成]|.{1,11}[合小]計|.{1,11}subtotal"
+    r"\s*(?:$|[^\w\s]|\d|[総合小累計件全以注備出更令]|作[品成]|.{1,11}(?:計|subtotal)|count:|report "
     r"|grand |sub-?t|total|record |row "
     r"|note|source|last up|generated|exported|printed|prepared|updated|as of"
     r"|page |copyright|confidential|end of)",
@@ -67,6 +71,7 @@ _SUSPECT: Final = re.compile(
 )
 """A cheap first test of a row's key cell, which spares ordinary rows the full check."""
 _MAX_FOOTER_ROWS: Final = 10
+_MAX_GAPS: Final = 200
 
 
 @dataclass
@@ -77,14 +82,32 @@ class NonDataRows:
     doubtful: set[int] = field(default_factory=set)
 
 
-def find_non_data_rows(grid: Grid, blocks: Sequence[Block], key_fields: Sequence[str]) -> NonDataRows:
-    """Find the rows of *blocks* that hold no data. Every data row should have one of *key_fields*."""
+def find_non_data_rows(grid: Grid, blocks: Sequence[Block], matcher: HeadingMatcher) -> NonDataRows:
+    """Find the rows of *blocks* that hold no data, judging by the columns of the first required group."""
+    key_fields = next(iter(matcher.schema.required), ())
     found = NonDataRows()
     for block in blocks:
         keys = [position for position, key in enumerate(block.fields) if key in key_fields]
         if keys and block.rows:
             _BlockScanner(grid, block, keys, found).scan()
+            found.doubtful.update(_find_possible_headers(matcher, grid, block.rows, keys))
     return found
+
+
+def _find_possible_headers(
+    matcher: HeadingMatcher, grid: Grid, rows: range, keys: Sequence[int]
+) -> Iterator[int]:
+    """Yield the rows that follow a blank line and have a heading in a key column."""
+    lines = grid.lines
+    if lines[rows[-1]] - lines[rows[0]] < len(rows):
+        return
+    after_gaps = (index for index in rows[1:] if lines[index] - lines[index - 1] > 1)
+    for index in islice(after_gaps, _MAX_GAPS):
+        matches = [match for key in keys for match in matcher.match(grid.columns[key][index].strip())]
+        if any(
+            m.key in matcher.required_keys and m.exactness < Exactness.partial for m in matches
+        ) and not any(char.isdigit() for text in get_row(grid, index) for char in text):
+            yield index
 
 
 class _BlockScanner:
@@ -119,6 +142,8 @@ class _BlockScanner:
             texts = [unicodedata.normalize("NFKC", text) for text in get_row(self.grid, index) if text]
             if texts and index in rows[:3] and _EXAMPLE.match(texts[0]):
                 self.found.reasons[index] = EXAMPLE
+            elif index == rows[0] and len(texts) > 1 and all(map(_FORM_HINT.fullmatch, texts)):
+                self.found.reasons[index] = FORM_HINTS
             elif len(texts) == 2 and _FOOTER_LABEL.fullmatch(texts[0]):
                 self.found.reasons[index] = NOTE
 

@@ -18,7 +18,7 @@ SCHEMA = TableSchema(
         TableField(
             "title",
             msg("Title"),
-            ("title", "題名", "作品名", "タイトル", "書名", "原題", "work"),
+            ("title", "題名", "作品名", "タイトル", "書名", "原題", "work", "title main"),
             ("name", "film"),
             lambda text: any(map(str.isalpha, text)),
             guess=True,
@@ -76,6 +76,10 @@ def build_table(*rows, **marks):
         ("Ash,N/A|Elm,2002", "Ash|Elm", "guessed-column"),
         ("Ref,Thing,When|B-1,Ash,2001|B-2,Elm,2002", "Ash|Elm", "guessed-column guessed-header"),
         ("Singer,Episode Title|Ito,Ash|Abe,Elm", "Ash|Elm", "guessed-column guessed-header"),
+        ("Title,Year|Required,Optional|Ash,2001", "Ash", "note-rows"),
+        ("Title,Author|Ash,Ito||Film,Director|Elm,Abe", "Ash|Film|Elm", "doubtful-rows"),
+        ("Year,Title,|,Main,English|2001,Ash,Ash tree", "Ash", ""),
+        ("Title,Year|English,|Ash,2001", "English|Ash", ""),
         ("Name|Ash", "Ash", "guessed-header"),
         ("Ash,2001|Title,Year|Elm,2002", "Elm", "rows-above-header"),
         ("Title|Ash|Title|Elm", "Ash|Title|Elm", "doubtful-rows"),
@@ -110,6 +114,11 @@ def test_columns_are_chosen_by_heading_and_values(text, fields, notices):
     assert (table.layout.fields, codes(table)) == (fields, notices)
 
 
+def test_a_header_reveals_the_separator_of_a_short_table_with_many_notes():
+    text = "Our list\nKind;Title\nbook;Ash\nTotal: 1 work\nPage 1 of 1\n* Draft\n"
+    assert titles(read_table(text, SCHEMA)) == "Ash"
+
+
 def test_choices_override_detection():
     text = "Title,Label,Out|Ash,Elm,2001|Oak,Fir,2002"
     assert read(text, saved_columns={"label": "title", "out": None}).layout.fields == (None, "title", None)
@@ -131,6 +140,8 @@ def test_a_table_without_a_header_is_read_in_the_default_order():
         "Grand total: 2 titles",
         "小　計,2件",
         "全2作品",
+        "短編 計,2",
+        "(2 rows affected)",
         "※価格は税込",
         "以下余白",
         "Page 1 of 3",

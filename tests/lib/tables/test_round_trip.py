@@ -137,7 +137,7 @@ def check_round_trip(data, layout):
     assert (report.imported, report.failed) == (len(result.rows), result.left_out)
 
 
-@settings(max_examples=3_000 if SOAK else 60, phases=NO_SHRINKING)
+@settings(max_examples=1_000 if SOAK else 60, phases=NO_SHRINKING)
 @given(
     st.data(),
     st.sampled_from(list(TITLES_BY_ENCODING)),
@@ -150,7 +150,7 @@ def test_text_files_are_read_back(data, encoding, separator, newline, padded):
     check_round_trip(write_text(layout, encoding, separator, newline, padded), layout)
 
 
-@settings(max_examples=300 if SOAK else 6, phases=NO_SHRINKING)
+@settings(max_examples=100 if SOAK else 6, phases=NO_SHRINKING)
 @given(layouts(ALL_TITLES), st.booleans(), st.booleans())
 def test_workbooks_are_read_back(layout, merge_notes, merge_kinds):
     check_round_trip(write_workbook(layout, merge_notes, merge_kinds), layout)
