@@ -50,6 +50,10 @@ _NOTICE_MESSAGES: Final[dict[str, LazyMessage]] = {
         "Some rows contain only formulas that give 0, and were treated as empty (rows: %(rows)s). "
         "If they should have values, open the workbook, save it, and upload it again."
     ),
+    "zeros-among-text": msg(
+        "Some formulas give 0 in a column that has no other numbers (rows: %(rows)s). "
+        "Check whether they refer to empty cells, or open the workbook and save it to calculate them."
+    ),
     "years-in-date-cells": msg(
         "Some date cells appear to contain only a year, and were read as that year (rows: %(rows)s). "
         "A spreadsheet shows 2015 as 7 July 1905, for example. If you meant the early date, enter it as text."

@@ -50,6 +50,7 @@ def resolve_marks(lines: Sequence[int], columns: list[Sequence[str]], findings: 
         cells = list(columns[index])
         holds_dates = _holds_dates(cells)
         has_early_dates = any(map(_EARLY_DATE.fullmatch, cells))
+        has_numbers = any(cell[:1].isdecimal() for cell in cells)
         for row, cell in enumerate(cells):
             if not (match := _MARKED.fullmatch(cell)):
                 continue
@@ -64,6 +65,8 @@ def resolve_marks(lines: Sequence[int], columns: list[Sequence[str]], findings: 
                 findings["uncalculated-formulas"].append(lines[row])
             else:
                 cells[row] = "" if row in filler else stored
+                if row not in filler and not has_numbers:
+                    findings["zeros-among-text"].append(lines[row])
         columns[index] = cells
 
 

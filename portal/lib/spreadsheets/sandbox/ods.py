@@ -12,6 +12,7 @@ from dataclasses import dataclass, field
 from html import unescape
 from itertools import islice
 
+from .ambiguous_cells import EPOCH_1900, EPOCH_1904
 from .layout import SheetLayout
 from .ods_values import get_cell_value
 from .protocol import (
@@ -116,6 +117,7 @@ class _ContentHandler:
 
     def __init__(self) -> None:
         self.sheets: list[_Sheet] = []
+        self._epoch = EPOCH_1900
         self._filled = 0
         self._hidden: set[str] = set()
         self._style = ""
@@ -130,7 +132,7 @@ class _ContentHandler:
         """For each column in a merged range: the number of rows it still spans, and its text."""
         self._cell: Attributes | None = None
         self._text: list[str] = []
-        self._in_paragraph = False
+        self._in_paragraph = self._has_paragraph = False
         self._struck_styles: set[str] = set()
         self._column_styles: list[str] = []
         self._row_attributes: Attributes = {}
@@ -144,7 +146,7 @@ class _ContentHandler:
         elif self._cell is not None:
             self._start_in_cell(name, about)
         elif name in _CELLS:
-            self._cell, self._text = about, []
+            self._cell, self._text, self._has_paragraph = about, [], False
         elif name == _TABLE + "table-row":
             self._row, self._blank, self._rows = [], 0, _get_count(about, "number-rows-repeated")
             self._row_attributes, self._row_struck, self._row_links = about, set(), {}
@@ -158,13 +160,15 @@ class _ContentHandler:
         elif name in _DDE_LINKS:
             raise WorkbookRejectedError("links")
         else:
-            self._start_style(name, about)
+            self._start_setting(name, about)
 
-    def _start_style(self, name: str, about: Attributes) -> None:
+    def _start_setting(self, name: str, about: Attributes) -> None:
         if name == _STYLE + "style":
             self._style = about.get(_STYLE + "name", "")
         elif name == _STYLE + "table-properties" and about.get(_TABLE + "display") == "false":
             self._hidden.add(self._style)
+        elif name == _TABLE + "null-date" and about.get(_TABLE + "date-value", "").startswith("1904"):
+            self._epoch = EPOCH_1904
         elif about.get(_STYLE + "text-line-through-style", "none") != "none":
             self._struck_styles.add(self._style)
 
@@ -172,7 +176,7 @@ class _ContentHandler:
         if name == _TEXT + "p":
             if self._text:
                 self._text.append("\n")
-            self._in_paragraph = True
+            self._in_paragraph = self._has_paragraph = True
         elif name == _TEXT + "a":
             self._row_links[len(self._row) + self._blank] = attributes.get(_LINK_TARGET, "")
         elif name == _TEXT + "s":
@@ -208,7 +212,7 @@ class _ContentHandler:
             for column in range(start_column, min(start_column + count, MAX_COLUMNS)):
                 self._add(self._merged.get(column, (0, ""))[1], 1)
             return
-        text = get_cell_value(attributes, "".join(self._text))
+        text = get_cell_value(attributes, "".join(self._text), self._epoch, has_paragraph=self._has_paragraph)
         self._add(text, count)
         if text and self._struck_styles:
             self._find_struck_cells(attributes, range(start_column, start_column + count))

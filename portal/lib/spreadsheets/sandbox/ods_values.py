@@ -6,7 +6,7 @@ import math
 import re
 from datetime import date
 
-from .ambiguous_cells import EPOCH_1900, FORMULA_ZERO, UNCALCULATED, mark_partial_date, mark_typed_year
+from .ambiguous_cells import FORMULA_ZERO, UNCALCULATED, mark_partial_date, mark_typed_year
 from .number_formats import format_fraction
 from .protocol import format_cell
 from .safe_xml import Attributes
@@ -20,20 +20,22 @@ _NOT_DIGIT = re.compile(r"[^0-9]")
 _GROUPED_OR_SCIENTIFIC = re.compile(r"[0-9][,.\s'][0-9]{3}(?![0-9])|[0-9]E[+-]")
 
 
-def get_cell_value(attributes: Attributes, text: str) -> str:
-    """Return a cell's value: dates as ISO 8601, and numbers in full even if displayed rounded."""
+def get_cell_value(attributes: Attributes, text: str, epoch: date, *, has_paragraph: bool) -> str:
+    """Return a cell's value: dates as ISO 8601, and numbers in full even if displayed rounded.
+
+    A formula that gives an empty string has no value type, but does have an empty paragraph.
+    """
     kind = attributes.get(_OFFICE + "value-type")
     if formula := attributes.get(_FORMULA):
         if "DDE(" in formula:
             raise WorkbookRejectedError("links")
-        if kind is None and not text:
-            # LibreOffice omits the type of an empty string too, so only a formula without one is reported.
-            return "" if '""' in formula else UNCALCULATED
+        if kind is None and not has_paragraph:
+            return UNCALCULATED
         if kind == "float" and attributes.get(_OFFICE + "value") == "0" and not text.startswith("#"):
             return FORMULA_ZERO
     try:
         if kind == "date":
-            return _format_date(attributes[_OFFICE + "date-value"], text)
+            return _format_date(attributes[_OFFICE + "date-value"], text, epoch)
         if kind == "float":
             return _format_number(float(attributes[_OFFICE + "value"]), text.strip())
         if kind == "percentage":
@@ -45,12 +47,12 @@ def get_cell_value(attributes: Attributes, text: str) -> str:
     return text or attributes.get(_OFFICE + "string-value", "")
 
 
-def _format_date(stored: str, text: str) -> str:
+def _format_date(stored: str, text: str, epoch: date) -> str:
     iso = stored.removesuffix("T00:00:00").replace("T", " ")
     if len(iso) != len("2000-01-01"):
         return iso
     day = date.fromisoformat(iso)
-    if (marked := mark_typed_year(day, EPOCH_1900)) != iso:
+    if (marked := mark_typed_year(day, epoch)) != iso:
         return marked
     parts = _DATE_PART.findall(text)
     if iso[:4] in parts:

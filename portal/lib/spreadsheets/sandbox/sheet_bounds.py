@@ -7,6 +7,7 @@ differs from what spreadsheet programs write is scanned by a slower, stricter me
 from __future__ import annotations
 
 import re
+from functools import lru_cache
 
 from .safe_zip import MAX_COLUMNS, MAX_ROWS, WorkbookRejectedError
 
@@ -38,7 +39,7 @@ class SheetExtent:
     def look(self, text: bytes) -> None:
         """Scan a chunk that ends before a tag. Raises `WorkbookRejectedError` if the sheet is too big."""
         self.inflated += len(text)
-        if b"<f" in text and _DDE_FORMULA.search(text):
+        if b"|" in text and _DDE_FORMULA.search(text):
             raise WorkbookRejectedError("links")
         self.errors = self.errors or b't="e"' in text
         cells = _CELL.findall(text)
@@ -82,6 +83,7 @@ class SheetExtent:
             raise WorkbookRejectedError("columns", most=MAX_COLUMNS)
 
 
+@lru_cache(maxsize=MAX_COLUMNS)
 def get_column_number(letters: bytes) -> int:
     """Return the number of the column named *letters*, counting from 1."""
     number = 0

@@ -17,7 +17,7 @@ from .protocol import SAMPLE_ROWS, TableOutput, choose_sheet, get_character_budg
 from .safe_xml import find_elements
 from .safe_zip import MAX_TAG_GAP, WorkbookRejectedError, ZipPart, make_stored_part, repack_zip
 from .sheet_bounds import SheetExtent
-from .xlsx_layout import LayoutScanner
+from .xlsx_layout import LayoutScanner, find_struck_strings
 
 MAX_STRINGS = 2_000_000
 _VALUE = re.compile(rb"<(?:[^\s<>/:]+:)?(?:v|is)>")
@@ -54,12 +54,12 @@ def read_xlsx(parts: dict[str, ZipPart], wanted: str) -> None:
     styles_xml = book.parts["styles"].small() if "styles" in book.parts else b""
     styles = read_styles(styles_xml)
     formatters = styles.get_formatters(epoch)
-    sheet, extent, scanner = _prepare_sheet(parts[book.sheets[name]], styles, formatters)
+    strings = book.parts.get("sharedStrings")
+    sheet, extent, scanner = _prepare_sheet(parts[book.sheets[name]], strings, styles, formatters)
     scanner.resolve_links(_get_relationships_part(parts, book.sheets[name]))
     others = {other: _build_sample_sheet(rows) for other, rows in samples.items() if other != name}
     sheets = [sheet, *others.values()]
     shared = {"xl/styles.xml": make_stored_part(styles_xml)} if styles_xml else {}
-    strings = book.parts.get("sharedStrings")
     budget = get_character_budget(extent.inflated + (strings.size if strings else 0))
     if strings:
         _check_strings(strings, sheets, extent.cells + sum(part.size // 10 for part in sheets[1:]), budget)
@@ -101,10 +101,11 @@ def _build_package(sheets: Sequence[ZipPart], shared: Mapping[str, ZipPart], *, 
 
 
 def _prepare_sheet(
-    sheet: ZipPart, styles: CellStyles, formatters: Mapping[bytes, Formatter]
+    sheet: ZipPart, strings: ZipPart | None, styles: CellStyles, formatters: Mapping[bytes, Formatter]
 ) -> tuple[ZipPart, SheetExtent, LayoutScanner]:
     """Scan a sheet, and rewrite the cells that python-calamine would misread."""
-    scanner = LayoutScanner(styles, list(formatters))
+    struck_strings = find_struck_strings(strings)
+    scanner = LayoutScanner(styles, list(formatters), struck_strings)
     try:
         extent = _measure_extent(sheet, scanner)
     except WorkbookRejectedError as error:
@@ -112,7 +113,7 @@ def _prepare_sheet(
             raise
         # Cells with nothing but a border or a colour do not count.
         sheet = make_stored_part(_EMPTY_CELL.sub(b"", b"".join(sheet.pieces())))
-        scanner = LayoutScanner(styles, list(formatters))
+        scanner = LayoutScanner(styles, list(formatters), struck_strings)
         extent = _measure_extent(sheet, scanner)
     if extent.errors or scanner.needs_rewriting:
         sheet = make_stored_part(preserve_displayed_values(b"".join(sheet.pieces()), formatters))

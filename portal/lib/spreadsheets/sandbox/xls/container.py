@@ -1,5 +1,8 @@
 """Read a stream from an OLE compound file, the container of legacy Excel workbooks."""
 
+# The subprocess imports this package as `sandbox`, so imports must be relative.
+# ruff: noqa: TID252
+
 from __future__ import annotations
 
 import struct

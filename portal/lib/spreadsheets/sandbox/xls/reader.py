@@ -4,6 +4,9 @@ python-calamine reads the values. The BIFF records are scanned first, to enforce
 what it drops: number formats, errors, hidden rows, struck-out cells and links.
 """
 
+# The subprocess imports this package as `sandbox`, so imports must be relative.
+# ruff: noqa: TID252
+
 from __future__ import annotations
 
 import io
