@@ -94,14 +94,16 @@ def test_hidden_signers_are_previewed_and_can_be_skipped(site, office):
         ):
             sheet.write_row(index, 0, row.split())
         sheet.set_row(2, options={"hidden": True})
-    for lines in ("", "Bell, Bo, bo@bell.example"):
+    bell = "Bell, Bo, bo@bell.example"
+    for lines, added in (("", ""), (bell, ""), ("", f"\n{bell}")):
         page = site.post(
             office.staff, path, 200, lines=lines, file=(io.BytesIO(out.getvalue()), "a.xlsx")
         ).text
         assert "hidden or filtered out" in page
-        site.post(office.staff, path, **read_preview_fields(page), **{"answer-0": "skip"})
+        fields = read_preview_fields(page)
+        site.post(office.staff, path, **{**fields, "lines": fields["lines"] + added, "answer-0": "skip"})
         saved = site.get(office.staff, path)
-        assert ("sato@" in saved, "al@old" in saved, "bo@bell" in saved) == (True, False, bool(lines))
+        assert ("sato@" in saved, "al@old" in saved, "bo@bell" in saved) == (True, False, bool(lines + added))
 
 
 def test_edited_signers_replace_the_file_and_chosen_columns_are_saved(site, office):

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import base64
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Final, Generic, Protocol, TypeVar
 
 from flask import request
@@ -17,12 +17,17 @@ from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.lib.spreadsheets.table import ReadError
 from portal.lib.tables.choices import ImportChoices
-from portal.lib.tables.headings import normalize_header
 from portal.lib.tables.report import ImportReport
 from portal.lib.tables.schema import TableSchema
 from portal.members import service as members
 from portal.web.context import current_actor
-from portal.web.imports import ImportPreview, get_chosen_columns, read_import_choices, read_previous_choices
+from portal.web.imports import (
+    STATE_FIELD,
+    ImportPreview,
+    get_chosen_columns,
+    read_import_choices,
+    read_previous_choices,
+)
 
 _SEPARATE: Final = "separate"
 """The value of the field ``previewed`` when the text field holds other people than the file."""
@@ -105,13 +110,18 @@ def read_submitted_list(
         was_previewed = is_separate or previewed == _digest(text)
         file = _decode_carried_file() if was_previewed else None
         is_separate = is_separate and file is not None
-    source = text if file is None else file
     form = request.form if was_previewed else {}
     saved = db.read(lambda session, _act: members.get_saved_columns(session, schema.name), current_actor())
     previous = read_previous_choices(form, schema, saved)
+    is_edited = previewed not in {None, _SEPARATE} and file is None and not was_previewed
+    if is_edited:
+        text = _drop_skipped_lines(text, schema, read, saved)
+    source = text if file is None else file
     problems: tuple[FieldError, ...] = ()
     try:
         choices = read_import_choices(form, schema, saved)
+        if is_edited:  # Rows and columns may have moved, but answers about words still hold.
+            choices = replace(choices, answers=read_import_choices(_get_answer_fields(), schema).answers)
         parsed = read(source, choices)
     except (ValidationError, ReadError) as error:
         if not was_previewed:
@@ -125,6 +135,25 @@ def read_submitted_list(
         text = parsed.text
     preview = ImportPreview(parsed.report, schema, choices)
     return SubmittedList(parsed, preview, text, file, problems, was_previewed, is_separate)
+
+
+def _get_answer_fields() -> dict[str, str]:
+    return {name: value for name, value in request.form.items() if name.startswith((STATE_FIELD, "answer-"))}
+
+
+def _drop_skipped_lines(
+    text: str,
+    schema: TableSchema,
+    read: Callable[[bytes | str, ImportChoices], _Parsed],
+    saved: Mapping[str, str | None],
+) -> str:
+    """Remove the file's hidden rows from edited *text*, if the same request chooses to skip them."""
+    before = read_previous_choices(request.form, schema, saved)
+    after = read_import_choices(_get_answer_fields(), schema, saved)
+    if before.answers == after.answers or (file := _decode_carried_file()) is None:
+        return text
+    dropped = set(read(file, before).text.splitlines()) - set(read(file, after).text.splitlines())
+    return "\n".join(line for line in text.splitlines() if not line or line not in dropped)
 
 
 def _digest(text: str) -> str:
@@ -148,7 +177,7 @@ def _save_changed_columns(
         return
     detected = dict(zip(before.headings, before.fields, strict=False))
     changed = {
-        normalize_header(heading): key
+        heading: key
         for heading, key in get_chosen_columns(after, choices).items()
         if detected.get(heading) != key
     }

@@ -267,6 +267,12 @@ def test_a_file_becomes_lines(staff):
     PageValidator(text)
     assert "is invited" in text
     assert "mizuki\taya@mizuki.example" in text
+    fields = {
+        name: html.unescape(value)
+        for name, value in re.findall(r'name="(import-state|previewed|table|lines)" value="([^"]*)"', text)
+    }
+    text = staff.post("/members/invitations", 422, **fields, roles="viewer", language="ja", encoding="utf-8")
+    assert "is invited" in text  # The file is read as before if the chosen encoding does not fit.
 
 
 def test_a_colleague_is_named_and_invited(app, staff, stranger, tmp_path):
