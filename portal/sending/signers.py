@@ -10,7 +10,6 @@ from typing import Final
 from portal.core.errors import FieldError
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.lib.company_names import get_base_key, get_exact_key, is_legal_form
-from portal.lib.contacts.addresses import has_address
 from portal.lib.contacts.fields import COMPANY_HEADINGS, EMAIL_FIELD, NAME_FIELDS, WEAK_COMPANY_HEADINGS
 from portal.lib.contacts.reader import count_failures, read_contacts
 from portal.lib.contacts.rows import ContactRow
@@ -104,7 +103,7 @@ def parse_signers(text: str) -> tuple[tuple[Signer, ...], tuple[FieldError, ...]
 def _get_row_error(row: ContactRow, *, has_header: bool) -> LazyMessage | None:
     if row.problems:
         return row.problems[0]
-    if not has_address(row.values["email"]):
+    if "@" not in row.values["email"]:
         return msg("Enter one email address on each line.")
     if not has_header and not (row.values["company"] and row.values["name"]):
         return msg("Enter the company, the person’s name and the email address.")

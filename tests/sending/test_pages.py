@@ -100,8 +100,10 @@ def test_hidden_signers_are_previewed_and_can_be_skipped(site, office):
             office.staff, path, 200, lines=lines, file=(io.BytesIO(out.getvalue()), "a.xlsx")
         ).text
         assert "hidden or filtered out" in page
-        fields = read_preview_fields(page)
-        site.post(office.staff, path, **{**fields, "lines": fields["lines"] + added, "answer-0": "skip"})
+        answer = {**read_preview_fields(page), "answer-0": "skip"}
+        del answer["checked"]
+        fields = read_preview_fields(site.post(office.staff, path, 200, **answer).text)
+        site.post(office.staff, path, **{**fields, "lines": fields["lines"] + added})
         saved = site.get(office.staff, path)
         assert ("sato@" in saved, "al@old" in saved, "bo@bell" in saved) == (True, False, bool(lines + added))
 

@@ -22,7 +22,6 @@ from portal.lib.tables.schema import TableSchema
 from portal.members import service as members
 from portal.web.context import current_actor
 from portal.web.imports import (
-    STATE_FIELD,
     ImportPreview,
     get_chosen_columns,
     read_import_choices,
@@ -113,15 +112,13 @@ def read_submitted_list(
     form = request.form if was_previewed else {}
     saved = db.read(lambda session, _act: members.get_saved_columns(session, schema.name), current_actor())
     previous = read_previous_choices(form, schema, saved)
-    is_edited = previewed not in {None, _SEPARATE} and file is None and not was_previewed
-    if is_edited:
-        text = _drop_skipped_lines(text, schema, read, saved)
     source = text if file is None else file
     problems: tuple[FieldError, ...] = ()
     try:
         choices = read_import_choices(form, schema, saved)
-        if is_edited:  # Rows and columns may have moved, but answers about words still hold.
-            choices = replace(choices, answers=read_import_choices(_get_answer_fields(), schema).answers)
+        if previewed and file is None and not was_previewed:
+            # The text was edited. Rows and columns may have moved, but answers about words still hold.
+            choices = replace(choices, answers=read_previous_choices(request.form, schema).answers)
         parsed = read(source, choices)
     except (ValidationError, ReadError) as error:
         if not was_previewed:
@@ -135,25 +132,6 @@ def read_submitted_list(
         text = parsed.text
     preview = ImportPreview(parsed.report, schema, choices)
     return SubmittedList(parsed, preview, text, file, problems, was_previewed, is_separate)
-
-
-def _get_answer_fields() -> dict[str, str]:
-    return {name: value for name, value in request.form.items() if name.startswith((STATE_FIELD, "answer-"))}
-
-
-def _drop_skipped_lines(
-    text: str,
-    schema: TableSchema,
-    read: Callable[[bytes | str, ImportChoices], _Parsed],
-    saved: Mapping[str, str | None],
-) -> str:
-    """Remove the file's hidden rows from edited *text*, if the same request chooses to skip them."""
-    before = read_previous_choices(request.form, schema, saved)
-    after = read_import_choices(_get_answer_fields(), schema, saved)
-    if before.answers == after.answers or (file := _decode_carried_file()) is None:
-        return text
-    dropped = set(read(file, before).text.splitlines()) - set(read(file, after).text.splitlines())
-    return "\n".join(line for line in text.splitlines() if not line or line not in dropped)
 
 
 def _digest(text: str) -> str:
