@@ -103,6 +103,14 @@ def test_replacing_the_list_after_signing_asks_for_a_new_signature(site, monkeyp
     assert warning not in site.get(me, path)
 
 
+def test_an_uploaded_list_shows_its_notices_before_it_can_be_used(site):
+    round_id, me = open_vote(site), site.member(0)
+    set_invited(site)
+    upload_file = (io.BytesIO(b"Title,Year\nQuiet Pier,2019\nTotal,\n"), "works.csv")
+    page = site.get(me, site.post(me, f"/rounds/{round_id}/works", file=upload_file).location)
+    assert page.index("Check this before you continue") < page.index("Use this list")
+
+
 def test_the_list_cannot_be_replaced_after_the_vote(site):
     round_id, me = open_vote(site), site.member(0)
     set_invited(site)

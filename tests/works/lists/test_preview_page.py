@@ -1,5 +1,7 @@
 """The works preview shows how a file was read before it offers to import it."""
 
+import re
+
 import pytest
 
 from tests.works.lists.test_uploads import AtHome
@@ -14,8 +16,8 @@ def member(app):
 
 def test_every_row_is_accounted_for(member):
     member.gives(b"Our films,\nTitle,Share\nQuiet Pier,12.5%\n,50%\nNight Ferry,\nTotal,\n")
-    text = " ".join(member.reads("/preview").split())
-    assert "Rows in the table 6 Ready to import 2 With errors 1 Skipped rows 3" in text
+    text = member.reads("/preview")
+    assert re.search(r"Rows in the table\s*6\s*Ready to import\s*2\s*With errors\s*1\s*Skipped rows\s*3", text)
     assert "Our films" in text
     assert "12.5%" in text
 
