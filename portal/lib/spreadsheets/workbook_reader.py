@@ -58,6 +58,10 @@ _NOTICE_MESSAGES: Final[dict[str, LazyMessage]] = {
         "Some date cells appear to contain only a year, and were read as that year (rows: %(rows)s). "
         "A spreadsheet shows 2015 as 7 July 1905, for example. If you meant the early date, enter it as text."
     ),
+    "dates-among-text": msg(
+        "A column of text contains dates (rows: %(rows)s). "
+        "If the spreadsheet turned a name into a date, format the cell as text and enter the name again."
+    ),
     "early-dates": msg(
         "Check the early dates (rows: %(rows)s). "
         "A spreadsheet turns a year typed into a date cell, such as 2015, into a date such as 7 July 1905."

@@ -13,7 +13,16 @@ import xlsxwriter
 from portal.lib.spreadsheets.sandbox.number_formats import compile_format
 from portal.lib.spreadsheets.table import ReadError
 from portal.lib.spreadsheets.workbook_reader import read_workbook
-from tests.works.workbooks import BOOK, build_ods, build_raw_xlsx, ods_sheet, xlsx_cell, xlsx_rows, xlsx_sheet
+from tests.works.workbooks import (
+    BOOK,
+    build_ods,
+    build_raw_xlsx,
+    build_xlsx,
+    ods_sheet,
+    xlsx_cell,
+    xlsx_rows,
+    xlsx_sheet,
+)
 
 DISPLAYED = [
     (7, '"VOL-"000', "VOL-007"),
@@ -134,6 +143,17 @@ def test_text_struck_out_by_character_formatting_is_reported():
         sheet.write_rich_string("A1", "Salt ", struck, "Raod", " Road")
         sheet.write_rich_string("A2", struck, "Cut ", struck, "Scene")
     assert read_workbook(out.getvalue()).grid.struck == {2}
+
+
+@pytest.mark.parametrize(
+    ("texts", "codes"),
+    [
+        (["Title", "Thaw", "Ebb"], {"dates-among-text"}),
+        (["Until", "perpetual", "perpetual", "perpetual"], set()),
+    ],
+)
+def test_a_date_among_names_is_reported(texts, codes):
+    assert get_codes(read_workbook(build_xlsx([[cell] for cell in (*texts, date(1984, 6, 4))]))) == codes
 
 
 def test_an_early_date_among_others_is_retained():

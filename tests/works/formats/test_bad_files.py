@@ -106,7 +106,7 @@ REFUSED = {
     "only spaces": (b"  \t \r\n  ", "empty"),
     "only blank cells": (b",,,\n,,,\n", "empty"),
     "only NULs": (b"\0" * 5_000, "empty"),
-    "old Excel, or a password": (b"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1" + b"\0" * 600, "old Excel"),
+    "a damaged legacy workbook": (b"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1" + b"\0" * 600, "damaged"),
     "PDF": (b"%PDF-1.7\n1 0 obj", "PDF"),
     "PNG": (b"\x89PNG\r\n\x1a\n\0\0", "picture"),
     "JPEG": (b"\xff\xd8\xff\xe0\0\x10JFIF", "picture"),

@@ -21,9 +21,11 @@ FORMULA_ZERO = f"{MARK}zero{MARK}0{MARK}0"
 UNCALCULATED = f"{MARK}uncalculated{MARK}#CALC!{MARK}#CALC!"
 """A formula with no stored result."""
 
-_MARKED = re.compile(f"{MARK}(zero|uncalculated|partial|year){MARK}([^{MARK}]*){MARK}([^{MARK}]*)")
-_DATE_LIKE = re.compile(rf"{MARK}(?:partial|year)|(?:1[5-9]|20)\d\d(?:$|[-/.年])|\d\d?[-/.]\d\d?[-/.]\d\d")
+_MARKED = re.compile(r"\ufdd0(zero|uncalculated|partial|year)\ufdd0([^\ufdd0]*)\ufdd0([^\ufdd0]*)")
+_DATE_LIKE = re.compile(r"\ufdd0(?:partial|year)|(?:1[5-9]|20)\d\d(?:$|[-/.年])|\d\d?[-/.]\d\d?[-/.]\d\d")
 _EARLY_DATE = re.compile(r"19[0-2]\d-\d\d-\d\d")
+_ISO_DATE = re.compile(r"\d{4}-\d\d-\d\d")
+_ISO_MONTH_AND_DAY = re.compile(r"-\d\d-\d\d\0")
 _NO_DATE = frozenset({"", "-", "n/a", "tbd", "tba", "unknown", "不明", "未定", "なし"})
 
 Findings = defaultdict[str, list[int]]
@@ -43,7 +45,19 @@ def mark_typed_year(day: date, epoch: date) -> str:
 
 def resolve_marks(lines: Sequence[int], columns: list[Sequence[str]], findings: Findings) -> None:
     """Replace the marked cells in *columns*, and add the lines that need a notice to *findings*."""
-    marked = [index for index, column in enumerate(columns) if MARK in "".join(column)]
+    marked = []
+    for index, column in enumerate(columns):
+        text = "\0".join(column) + "\0"
+        if MARK in text:
+            marked.append(index)
+        if _ISO_MONTH_AND_DAY.search(text):
+            findings["dates-among-text"] += [lines[row] for row in _find_stray_dates(column)]
+    _resolve_columns(lines, columns, marked, findings)
+
+
+def _resolve_columns(
+    lines: Sequence[int], columns: list[Sequence[str]], marked: Sequence[int], findings: Findings
+) -> None:
     filler = _find_filler_rows(columns, marked)
     findings["formula-zeros"] += [lines[row] for row in filler]
     for index in marked:
@@ -76,6 +90,21 @@ def _holds_dates(cells: Sequence[str]) -> bool:
     if dates and not dates[0]:
         del dates[0]
     return 2 * sum(dates) >= len(dates)
+
+
+def _find_stray_dates(cells: Sequence[str]) -> list[int]:
+    """Return the rows of the dates in a column of distinct names, such as the title 11/22/63.
+
+    Dates in the first two cells or after a gap belong to a caption or footer.
+    """
+    filled = list(filter(None, cells))
+    names = {cell for cell in filled if not cell[0].isdecimal() and cell[0] != MARK}
+    if 3 * len(names) < 2 * len(filled):
+        return []
+    rows = [row for row, cell in enumerate(cells) if cell]
+    if 10 * len(rows) < 9 * (rows[-1] - rows[0] + 1):  # Remarks, which may well be dates, have gaps.
+        return []
+    return [row for row in rows[2:] if _ISO_DATE.fullmatch(cells[row]) and cells[row - 1]]
 
 
 def _find_filler_rows(columns: Sequence[Sequence[str]], marked: Sequence[int]) -> set[int]:
