@@ -108,7 +108,7 @@ _PUNCTUATION_RULES: Final = (
         r"(?<=[A-Za-z])’(?=(?:[stdmST]|ll|re|ve)\b)|(?<=\b[cdjlmnstCDJLS])’(?=(?i:[aeiouyhàâéèêîôœ]))|(?<=\bO)’(?=[A-Z])|(?<=s)’(?!\w)",
         -6,
     ),
-    (rf"(?<={_LETTER})[^\w\x00-\x7f’´\xa0\xad·](?={_LETTER})", 6),  # A symbol inside a word.
+    (rf"(?<={_LETTER})[^\w\x00-\x7f’´\xa0\xad·](?=[a-zß-ÿ])", 6),  # A symbol inside a word.
     (rf"[©®™°£¥²³¹¼½¾±§](?={_LETTER})|(?<={_LETTER})[¿¡£¥«“‘„¹³±]", 4),
     (r"[^\w\x00-\x7f](?=[^\w\x00-\x7f])", 3),
 )
@@ -215,6 +215,7 @@ _WIDE: Final = "[㐀-鿿가-힣ｦ-ﾟ]"
 _WIDE_RULES: Final = _compile(
     (rf"[a-z](?={_WIDE})|{_WIDE}(?=[a-z])", 7),
     (rf"[A-Z](?={_WIDE})|{_WIDE}(?=[A-Z])", 3),
+    (r"[a-z][^\x00-\x7f]{1,2}(?![^\x00-\x7f])", 4),  # What an accent or symbol in a Latin word turns into.
 )
 _JAPANESE_RULES: Final = _WIDE_RULES + _compile(
     ("[｡-ﾟ]+", 3),

@@ -18,6 +18,7 @@ def get_codes(result):
     ("encoding", "titles"),
     [
         ("cp1252", ["Nobody’s Orchard"]),
+        ("cp1252", ["Orchard—The Return", "Kite†Moss"]),
         ("cp1252", ["Société Générale d’Images", "Théâtre Noël"]),
         ("cp1252", ["Müller & Söhne", "Große Straße"]),
         ("cp1252", ["Canción de otoño", "¿Quién llama?"]),
