@@ -4,12 +4,13 @@ from pathlib import Path
 
 import pytest
 
+from portal.core.errors import ValidationError
 from portal.core.i18n.messages import msg
 from portal.lib.tables.choices import Question
 from portal.lib.tables.report import CellIssue, ImportReport
 from portal.rehearsal.import_notices import MAX_LISTED_ROWS, describe_import
 from portal.rehearsal.inputs import read_rehearsal_input
-from tests.rehearsal.files import rehearse, write_inputs
+from tests.rehearsal.files import MEMBERS, rehearse, write_inputs
 
 
 @pytest.fixture
@@ -35,6 +36,21 @@ def test_text_lists_are_found_and_a_second_file_is_reported(given):
     assert result.lists["eclair"].name.lower() == "eclair.txt"
     (notice,) = result.notices
     assert "yoshida.txt: This file is not read" in str(notice)
+
+
+def test_bad_optional_cells_are_warnings(given):
+    given.members.write_text(MEMBERS.replace("legal@yoshida.example", "legal at yoshida"))
+    (given.works / "eclair.csv").write_text("Title,Year\nQuiet Pier,20x9\n")
+    text = "\n".join(map(str, read(given).notices))
+    assert "members.csv: Line 2, column contact_email: " in text
+    assert "eclair.csv: Line 2, column Year: " in text
+
+
+def test_a_rejected_list_is_reported_with_its_notices(given):
+    (given.works / "eclair.csv").write_text("Title,Share\nQuiet Pier,150%\nTotal,\n")
+    with pytest.raises(ValidationError) as error:
+        read(given)
+    assert "“Total”" in str(error.value.problems[-1].sentence)
 
 
 def test_a_guessed_title_column_is_reported(given):

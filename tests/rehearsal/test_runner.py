@@ -278,16 +278,14 @@ def spoil(given: Inputs, what: str) -> dict:
         given.members.write_text(MEMBERS.replace("Takahashi Eizo Inc.,髙橋映像株式会社", ","))
     elif what == "a member without a code":
         given.members.write_text(MEMBERS.replace("takahashi,", ","))
-    elif what == "a bad address":
-        given.members.write_text(MEMBERS.replace("legal@yoshida.example", "legal at yoshida"))
     elif what == "only the header":
         given.members.write_text(MEMBERS.splitlines()[0] + "\n")
     elif what == "no works folder":
         return {"works": given.folder / "nowhere"}
     elif what == "a list is missing":
         (given.works / "yamazaki.csv").unlink()
-    elif what == "a bad year":
-        (given.works / "yoshida.csv").write_text("題名,英題,種別,発表年\n\nねこ町,Cat,テレビ,20x9\n")
+    elif what == "a bad share":
+        (given.works / "yoshida.csv").write_text("題名,英題,種別,持分\n\nねこ町,Cat,テレビ,150%\n")
     elif what == "no title column":
         (given.works / "eclair.csv").write_text("a,b\n1,2\n")
     elif what == "a list without works":
@@ -329,11 +327,10 @@ BAD = {
     "members is a picture": ("members.csv", "line 1"),
     "a member without a name": ("members.csv", "line 3", "column"),
     "a member without a code": ("members.csv", "line 3", "code"),
-    "a bad address": ("members.csv", "line 2", "column contact_email"),
     "only the header": ("members.csv", "no member"),
     "no works folder": ("nowhere", "no such folder"),
     "a list is missing": ("yamazaki.csv", "no works list"),
-    "a bad year": ("yoshida.csv", "line 3", "column 発表年", "20x9"),
+    "a bad share": ("yoshida.csv", "line 3", "column 持分", "150%"),
     "no title column": ("eclair.csv", "No column says that it holds titles"),
     "a list without works": ("eclair.csv", "line 2", "no row"),
     "a title that no typeface has": ("eclair.csv", "line 2", "column Title", "U+20000"),
@@ -364,15 +361,15 @@ def test_input_that_cannot_be_used_stops_it_before_anything_runs(given, what, sa
 
 
 def test_the_command_says_file_line_column_and_reason_and_ends_with_1(given):
-    (given.works / "yoshida.csv").write_text("題名,英題,種別,発表年\nねこ町,Cat,テレビ,20x9\n,,映画,2010\n")
+    (given.works / "yoshida.csv").write_text("題名,英題,種別,持分\nねこ町,Cat,テレビ,150%\n,,映画,50%\n")
     run = run_command(given.folder / "var", "rehearse", given.members, given.works, given.out)
     assert run.returncode == 1
     assert run.stdout == ""
     first, *rest = run.stderr.splitlines()
     assert first == "The works lists cannot be used; nothing was done."
     assert len(rest) == 2
-    assert rest[0].startswith(f"  {given.works}/yoshida.csv, line 2, column 発表年: ")
-    assert "20x9" in rest[0]
+    assert rest[0].startswith(f"  {given.works}/yoshida.csv, line 2, column 持分: ")
+    assert "150%" in rest[0]
     assert rest[1].startswith(f"  {given.works}/yoshida.csv, line 3, column 題名: ")
     assert not given.out.exists()
 
