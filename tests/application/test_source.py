@@ -133,6 +133,7 @@ def test_no_pattern_is_made_of_what_is_not_escaped() -> None:
         "portal/drafting/text/diff.py",  # the same
         "portal/drafting/text/quantities.py",  # the same
         "portal/lib/pdf/text/sequences.py",  # the same
+        "portal/lib/tables/skipped_rows.py",  # the same
         "portal/lib/tables/values/dates.py",  # the same
         "portal/works/fields/territories.py",  # the same
     }
