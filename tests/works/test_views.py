@@ -72,6 +72,7 @@ def test_a_member_uploads_looks_confirms_mends_and_submits(app, stage):
         "title": "潮騒ロケット",
         "kind": "tv",
         "published": "2021",
+        "since": "",
         "consent": "",
         "identifiers": "ISBN 978-4-08-872509-4",
     }

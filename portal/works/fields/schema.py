@@ -86,12 +86,13 @@ def _is_reading(text: str) -> bool:
     return len(text) <= cell_parsers.MAX_TEXT and bool(_KANA.fullmatch(text)) and not is_placeholder(text)
 
 
-def _has_letters(text: str) -> bool:
-    return any(map(str.isalpha, text))
+def _is_title(text: str) -> bool:
+    """Accept words, and years such as "1917", but not row numbers."""
+    return any(map(str.isalpha, text)) or bool(re.fullmatch(r"(?:1[4-9]|20)[0-9]{2}", text))
 
 
 _VALUE_TESTS: Final[Mapping[WorkField, Callable[[str], bool]]] = {
-    **dict.fromkeys(TITLE_FIELDS, _has_letters),
+    **dict.fromkeys(TITLE_FIELDS, _is_title),
     WorkField.reading: _is_reading,
     WorkField.kind: partial(_can_parse, cell_parsers.parse_work_kind),
     WorkField.published: _is_date,

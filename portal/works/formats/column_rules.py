@@ -104,9 +104,11 @@ class _ColumnResolver:
             if column not in self.table.layout.fields:
                 # Only a later header row has this column, so the file says nothing about the other rows.
                 self._ignore(column, {""})
-            marks = list(filter(_MAY_BE_MARK.fullmatch, dict.fromkeys(self.cells[column])))
-            self._fill_dittos(column, marks)
-            self._handle_placeholders(column, marks)
+            self._fill_dittos(column)
+            if column in _FREE_TEXT_FIELDS:
+                self._empty_placeholders(column)
+            elif column in {WorkField.territories, WorkField.share}:
+                self._warn_about_negations(column)
             if column in {WorkField.published, WorkField.since, WorkField.until}:
                 self._resolve_dates(column)
             elif column is WorkField.consent:
@@ -190,11 +192,15 @@ class _ColumnResolver:
                 for index, text in enumerate(self.cells[WorkField.url])
             ]
 
-    def _fill_dittos(self, column: WorkField, marks: Sequence[str]) -> None:
-        dittos = set(filter(is_ditto, marks))
+    def _find_marks(self, column: WorkField, is_mark: Callable[[str], bool]) -> set[str]:
+        return set(filter(is_mark, filter(_MAY_BE_MARK.fullmatch, set(self.cells[column]))))
+
+    def _fill_dittos(self, column: WorkField) -> None:
         if column in TITLE_FIELDS or column in {WorkField.romanised, WorkField.other_titles}:
             # "Ditto" can be a real title, so only the signs count.
-            dittos &= {"〃", "同上", "仝"}
+            dittos = {"〃", "同上", "仝"}.intersection(self.cells[column])
+        else:
+            dittos = self._find_marks(column, is_ditto)
         if not dittos:
             return
         filled = list(self.cells[column])
@@ -212,32 +218,29 @@ class _ColumnResolver:
                 self.result.warnings.append((index, column, message))
         self.cells[column] = filled
 
-    def _handle_placeholders(self, column: WorkField, marks: Sequence[str]) -> None:
-        """Handle the placeholders that the cell parsers leave as text, or that could be meant literally."""
-        placeholders = [text for text in marks if text.strip() and is_placeholder(text)]
-        if column in {WorkField.territories, WorkField.share}:
-            self._warn(
-                column,
-                {
-                    text: msg(
-                        "“%(text)s” was read as not specified. If you hold no rights, remove the work.",
-                        text=text,
-                    )
-                    for text in filter(is_negation, placeholders)
-                },
+    def _warn_about_negations(self, column: WorkField) -> None:
+        """Warn about "none", because the empty value that it gives does not mean "no rights"."""
+        messages = {
+            text: msg(
+                "“%(text)s” was read as not specified. If you hold no rights, remove the work.", text=text
             )
-        if column not in _FREE_TEXT_FIELDS:
-            return
-        if column in TITLE_FIELDS or column is WorkField.romanised:
+            for text in self._find_marks(column, is_negation)
+        }
+        self._warn(column, messages)
+
+    def _empty_placeholders(self, column: WorkField) -> None:
+        """Empty the placeholders of a free-text column, except those that could be meant literally."""
+        placeholders = self._find_marks(column, is_placeholder)
+        if column is WorkField.reading:
+            placeholders.discard("ナシ")
+        elif column in TITLE_FIELDS or column is WorkField.romanised:
             # "Unknown" and "Empty" are real titles.
-            placeholders = [
-                text for text in placeholders if not (text.isascii() and text.istitle() and text.isalpha())
-            ]
+            placeholders = {text for text in placeholders if not re.fullmatch("[A-Z][a-z]+", text)}
         titles = self.cells.get(WorkField.title_main)
         others = [self.cells[other] for other in TITLE_FIELDS if other in self.cells and other is not column]
         emptied = {
             index: text
-            for index, text in self._find_cells(column, set(placeholders))
+            for index, text in self._find_cells(column, placeholders)
             if column not in TITLE_FIELDS
             or (any(cells[index].strip() for cells in others) and not (titles and titles[index] == text))
         }

@@ -159,6 +159,10 @@ def test_placeholders_are_empty_but_titles_are_not():
     assert values(exported, "title") == values(exported, "title_en") == titles
 
 
+def test_titles_that_are_years_outrank_a_vague_heading():
+    assert values(read("Title,Name\n1984,Ann\n2046,Ben\n"), "title") == ["1984", "2046"]
+
+
 def test_link_text_is_read_as_its_target():
     def write(book):
         sheet = book.add_worksheet()

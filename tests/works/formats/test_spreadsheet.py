@@ -10,6 +10,7 @@ from hypothesis import strategies as st
 
 from portal.lib.pdf.text.font_fallback import find_unprintable_char
 from portal.lib.spreadsheets.formulas import escape_formula
+from portal.lib.tables.values.text import is_ditto, is_placeholder
 from portal.works.fields.columns import WorkField, field_for_header
 from portal.works.fields.identifiers import parse_identifier
 from portal.works.fields.work import (
@@ -210,7 +211,9 @@ def test_other_text_is_left_alone(text):
     assert escape_formula(text) == text
 
 
-words = st.text(st.characters(blacklist_categories=("C", "Z")), min_size=1, max_size=12)
+words = st.text(st.characters(blacklist_categories=("C", "Z")), min_size=1, max_size=12).filter(
+    lambda word: not is_placeholder(word) and not is_ditto(word)
+)
 # Titles are what a typeface of the letter has; anything else is refused at entry (test_printable).
 printed = st.text(
     st.sampled_from("Aé=+-@'\"|,;ßΩЖשعไก髙﨑𠮷田あガー한①〜％").filter(
@@ -222,7 +225,7 @@ printed = st.text(
 rows = st.builds(
     WorkRow,
     printed,
-    title_ja=printed | st.just(""),
+    title_ja=printed.filter(lambda title: not is_placeholder(title)) | st.just(""),
     reading=words | st.just(""),
     kind=st.sampled_from(WorkKind),
     co_owners=st.lists(words.filter(lambda w: not set(w) & set("|;；")), max_size=3, unique=True).map(

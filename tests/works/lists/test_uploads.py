@@ -166,6 +166,7 @@ def test_bad_rows_wait_in_the_list_until_they_are_mended(member):
         "title": "霧",
         "kind": "tv",
         "published": "2011",
+        "share": "",
         "identifiers": "ISBN 9784088725093",
         "consent": "",
         "version": member.version(),
@@ -214,7 +215,7 @@ def test_a_mended_row_takes_the_place_of_the_work_with_its_code(member):
     assert "no. 1 in your list" in form
     assert "© A" in form
     row = {"title": "霧の駅", "kind": "tv", "published": "2011", "code": "1", "consent": "", "notice": "© A"}
-    answer = submit(member.client, f"{member.home}/mend/1", **row, version=member.version())
+    answer = submit(member.client, f"{member.home}/mend/1", **row, since="", version=member.version())
     assert answer.status_code == 303
     assert member.works() == [("霧の駅", "2011")]
     db.run(
