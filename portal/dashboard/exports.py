@@ -31,7 +31,7 @@ from portal.tasks.service import (
     TempFileStore,
 )
 from portal.works import service as works
-from portal.works.formats import spreadsheet
+from portal.works.formats import spreadsheet_export
 
 CAMPAIGN_EXPORT_TASK: Final = "desk.tables"
 BOARD_COLUMNS: Final = (
@@ -88,7 +88,7 @@ def write_board_csv(
             ]
         )
     header = [column for column in BOARD_COLUMNS if with_works or column != "works"]
-    return spreadsheet.write_safe_csv([header, *rows])
+    return spreadsheet_export.write_safe_csv([header, *rows])
 
 
 def _format_time(at: datetime | None) -> str:
@@ -113,7 +113,7 @@ def write_exhibits_csv(found: Iterable[evidence.ExhibitView]) -> bytes:
         ]
         for exhibit in found
     ]
-    return spreadsheet.write_safe_csv([EXHIBIT_COLUMNS, *lines])
+    return spreadsheet_export.write_safe_csv([EXHIBIT_COLUMNS, *lines])
 
 
 # --- ZIP export ---
@@ -187,4 +187,4 @@ def _write_works_csv(act: Actor, *, campaign_id: str, member_id: str, submission
         member_id=member_id,
         submission_id=submission_id,
     )
-    return spreadsheet.write_csv(rows, act.language)
+    return spreadsheet_export.write_csv(rows, act.language)

@@ -33,7 +33,7 @@ from portal.tasks.service import (
 )
 from portal.works import models
 from portal.works.fields.validation import WorkColumns
-from portal.works.formats import spreadsheet, tdmrep
+from portal.works.formats import spreadsheet, spreadsheet_export, tdmrep
 from portal.works.lists import service as lists
 from portal.works.repository import iter_canonical_rows, to_stored_columns
 from portal.works.submissions import service as submissions
@@ -174,7 +174,7 @@ def write_works_export(
         return write_json(given.rows)
     if kind == "tdmrep":
         return _write_reservations(given, language)
-    write = spreadsheet.write_xlsx if kind == "xlsx" else spreadsheet.write_csv
+    write = spreadsheet_export.write_xlsx if kind == "xlsx" else spreadsheet_export.write_csv
     return write(given.rows, language, told)
 
 

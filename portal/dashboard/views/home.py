@@ -29,7 +29,7 @@ from portal.members import service as members
 from portal.web.access import public, route
 from portal.web.context import current_actor, get_signed_in_user
 from portal.web.jinja.filters import format_deadline_text
-from portal.works.formats.spreadsheet import write_safe_csv
+from portal.works.formats.spreadsheet_export import write_safe_csv
 
 
 @public(bp, "/")

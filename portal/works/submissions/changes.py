@@ -31,7 +31,8 @@ from portal.tasks.service import (
 )
 from portal.works.fields.columns import COLUMN_HEADERS, WorkField
 from portal.works.fields.validation import WorkColumns, apply_default_consent
-from portal.works.formats.spreadsheet import SMALL_ROWS, work_to_cells, write_safe_csv
+from portal.works.formats.spreadsheet import SMALL_ROWS
+from portal.works.formats.spreadsheet_export import work_to_cells, write_safe_csv
 from portal.works.lists import service as lists
 from portal.works.matching.diff import WorkDifference, diff_works
 from portal.works.models import Submission

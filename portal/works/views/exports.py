@@ -13,7 +13,7 @@ from portal.core.permissions import Permission
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
 from portal.works import exports
-from portal.works.formats import spreadsheet
+from portal.works.formats import spreadsheet_export
 from portal.works.views.base import bp, download_response, member_scope, redirect_to_task, render_page
 
 
@@ -65,7 +65,7 @@ def _render_formats(act: Actor, **scope: Any) -> ResponseReturnValue:
 @route(bp, "/works/template.csv", Permission.works_read)
 def template() -> ResponseReturnValue:
     """Download an empty CSV template."""
-    return download_response(spreadsheet.template_csv(current_language()), "text/csv", "works.csv")
+    return download_response(spreadsheet_export.template_csv(current_language()), "text/csv", "works.csv")
 
 
 @route(bp, "/campaigns/<campaign_id>/works/files", Permission.works_read)
