@@ -116,16 +116,17 @@ class _RowParser:
         self._line = 1
         self._row_lines: list[str] = []
         self._reread_chars = 0
-        mark = re.escape(separator)
         self._has_padded_quotes = separator not in "\t " and bool(
-            re.search(rf'{mark} +"[^"\r\n]+"(?:{mark}|\r|\n|$)', text[:50_000])
+            re.search(
+                rf'{re.escape(separator)} +"[^"\r\n]+"(?:{re.escape(separator)}|\r|\n|$)', text[:50_000]
+            )
         )
         self._cell = re.compile(
             rf"""(?: \ *"(?P<doubled>(?:[^"]|"")*+)"\ *
                    | "(?P<backslashed>(?:[^"\\]|\\.)*+)"
-                   | "(?P<nested>(?:[^"]*+(?<=\ )"[^"{mark}]++")++[^"]*+)"
-                   | (?P<plain>[^{mark}]*+)
-                 )(?P<end>{mark}|\Z)""",
+                   | "(?P<nested>(?:[^"]*+(?<=\ )"[^"{re.escape(separator)}]++")++[^"]*+)"
+                   | (?P<plain>[^{re.escape(separator)}]*+)
+                 )(?P<end>{re.escape(separator)}|\Z)""",
             re.VERBOSE,
         )
 
