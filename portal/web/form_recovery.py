@@ -35,6 +35,8 @@ _INTERNAL_FIELDS: Final = frozenset(
         "version",
         "key",
         "shown",
+        "previewed",
+        "checked",
         "revision",
         "submission",
         "consents",

@@ -132,6 +132,8 @@ def test_no_pattern_is_made_of_what_is_not_escaped() -> None:
         "portal/drafting/text/inline.py",  # the same
         "portal/drafting/text/diff.py",  # the same
         "portal/drafting/text/quantities.py",  # the same
+        "portal/lib/contacts/addresses.py",  # the same
+        "portal/lib/contacts/splitter.py",  # the same
         "portal/lib/pdf/text/sequences.py",  # the same
         "portal/lib/tables/skipped_rows.py",  # the same
         "portal/lib/tables/values/dates.py",  # the same

@@ -119,7 +119,9 @@ def _plan_line(  # noqa: PLR0917 - a step of plan_invitations
     seen: dict[tuple[str, str], int],
 ) -> PlannedInvitation:
     problems = list(line.problems)
-    member, unknown, suggestions = registry.find(line.member) if line.member else (None, None, ())
+    is_known = _fold_name(line.member) in registry.by_name
+    typed = line.member if is_known else line.member_name or line.member
+    member, unknown, suggestions = registry.find(typed) if typed else (None, None, ())
     chosen = frozenset(roles) if line.roles is None else line.roles
     problems += [unknown] if unknown else []
     if line.name and (problem := get_invitee_name_error(line.name)):

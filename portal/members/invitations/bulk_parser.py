@@ -91,7 +91,8 @@ COLUMNS: Final[Mapping[str, tuple[str, ...]]] = {
 class InvitationLine:
     """One person to invite, as entered. ``line`` is 1-based.
 
-    ``member`` is a code, corporate number (法人番号), LEI or exact name.
+    ``member`` is a code, corporate number (法人番号), LEI or exact name. If a list has both a code and a
+    name, ``member_name`` is the fallback for a code that the registry does not know.
 
     None in ``roles`` or ``language`` means the list's default. ``problems`` holds the errors found without
     consulting the registry.
@@ -106,6 +107,7 @@ class InvitationLine:
     title: Mapping[str, str] = field(default_factory=dict)
     language: str | None = None
     problems: tuple[LazyMessage, ...] = ()
+    member_name: str = ""
 
 
 @dataclass(frozen=True)
@@ -206,6 +208,7 @@ def _parse_line(
         roles,
         _parse_title(values.get("title", "")),
         language if language in LANGUAGES else None,
+        member_name=values.get("member", "") if values.get("member_code") else "",
     )
     return replace(line, problems=(*problems, *_get_recipient_errors(line, seen)))
 

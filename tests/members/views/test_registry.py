@@ -237,6 +237,7 @@ def test_many(staff, tmp_path):
     text, _shown = preview(good)
     assert "is invited" in text
     assert read_invitation_tokens(tmp_path / "outbox") == []
+    assert "is invited" in preview("code,company,email,authority\nA7,mizuki,a@b.example,CEO")[0]
     mixed = good + "\nmizuki musik publishing, b@b.example,, Director"
     assert "Perhaps: 水城音楽出版株式会社" in preview("水城音楽, b@b.example,, Director")[0]
     text, of_mixed = preview(mixed)
