@@ -13,8 +13,8 @@ from portal.letters.verification import limits
 from portal.letters.verification import service as verification
 from portal.lib.spreadsheets.sandbox.safe_zip import MAX_INFLATED
 from portal.members import authority_rules
-from portal.members.registry import logos
 from portal.members.registry import columns as members
+from portal.members.registry import logos
 from portal.works.formats import spreadsheet as works
 
 FILES, WRITING = "security/input-and-files.md", "writing.md"
