@@ -12,12 +12,14 @@ from wtforms import BooleanField, FileField, HiddenField, RadioField, SelectFiel
 from wtforms.validators import DataRequired, Length
 
 from portal.campaigns.forms import ORDER_LABELS, LetterOptionsForm
+from portal.core.digest import digest_of
 from portal.core.errors import FieldError
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.drafting.forms.letters import NewLetterForm
 from portal.drafting.service import MAX_NOTE
 from portal.lib.contacts.addresses import has_address
+from portal.lib.spreadsheets.notices import Notice
 from portal.lib.spreadsheets.table import ReadError
 from portal.members.forms.contact_lists import SubmittedList, read_submitted_list
 from portal.sending.signers import SIGNERS_SCHEMA, ParsedSigners, Signer, is_japanese, read_signer_table
@@ -70,6 +72,13 @@ class SignerEntries:
     problems: tuple[FieldError, ...] = ()
     submitted: SubmittedList[ParsedSigners] | None = None
     needs_preview: bool = False
+    pasted_notices: tuple[Notice, ...] = ()
+    """The notices about text that came with a file."""
+
+    @property
+    def checked(self) -> str:
+        """The value that confirms the preview. It changes if an edit to the text causes other notices."""
+        return digest_of([str(notice.message) for notice in self.pasted_notices])
 
 
 class SignersForm(Form):
@@ -93,30 +102,36 @@ class SignersForm(Form):
             return SignerEntries((), (FieldError("file" if self.file.data else "lines", error.sentence),))
         self.lines.data, parsed = submitted.text, submitted.parsed
         signers, problems = parsed.signers, parsed.problems
+        notices: tuple[Notice, ...] = ()
         if submitted.is_separate:
-            pasted, pasted_problems = _read_beside_file(submitted.text)
+            pasted, pasted_problems, notices = _read_beside_file(submitted.text)
             signers = (*pasted, *(replace(row, place=_in_file(row.place)) for row in signers))
             problems = (*pasted_problems, *(FieldError(_in_file(p.where), p.sentence) for p in problems))
         is_confirmed = submitted.was_previewed and "checked" in request.form
         needs_preview = not is_confirmed and (parsed.needs_preview or submitted.was_previewed)
-        return SignerEntries(signers, (*submitted.problems, *problems), submitted, needs_preview)
+        entries = SignerEntries(signers, (*submitted.problems, *problems), submitted, needs_preview, notices)
+        if notices and not (is_confirmed and request.form["checked"] == entries.checked):
+            return replace(entries, needs_preview=True)
+        return entries
 
 
 def _in_file(place: str | LazyMessage) -> str | LazyMessage:
     return msg("%(line)s of the file", line=place) if isinstance(place, LazyMessage) else "file"
 
 
-def _read_beside_file(text: str) -> tuple[tuple[Signer, ...], tuple[FieldError, ...]]:
+def _read_beside_file(text: str) -> tuple[tuple[Signer, ...], tuple[FieldError, ...], tuple[Notice, ...]]:
     """Read text that comes with a file. The preview shows the file, so skipped people are errors here."""
     try:
         parsed = read_signer_table(text)
     except ReadError as error:
-        return (), (FieldError("lines", error.sentence),)
+        return (), (FieldError("lines", error.sentence),), ()
     skipped = [row for row in parsed.report.skipped if has_address(row.text)]
-    return parsed.signers, (
-        *parsed.problems,
-        *(FieldError(msg("Line %(n)s", n=r.line), r.reason) for r in skipped),
+    problems = (*parsed.problems, *(FieldError(msg("Line %(n)s", n=r.line), r.reason) for r in skipped))
+    notices = (
+        Notice(notice.code, msg("In the pasted lines: %(notice)s", notice=notice.message))
+        for notice in parsed.report.notices
     )
+    return parsed.signers, problems, tuple(notices)
 
 
 def read_picked(suggestions: Iterable[Signer]) -> tuple[Signer, ...]:

@@ -112,14 +112,9 @@ class ImportPreview:
         """The fields that a column can be mapped to."""
         return [("", msg("Do not import")), *((entry.key, entry.label) for entry in self.schema.fields)]
 
-    @property
-    def has_long_question(self) -> bool:
-        """Whether any question is shown as a drop-down list."""
-        return any(map(self.is_long, self.report.questions))
-
     @staticmethod
     def is_long(question: Question) -> bool:
-        """Return True if *question* has too many options for a row of buttons."""
+        """Return True if *question* has so many options that they are collapsed."""
         return len(question.options) > _MAX_BUTTONS
 
     def get_examples(self, position: int) -> list[str]:

@@ -135,5 +135,6 @@ def test_the_macros_put_notices_first_and_escape_the_files_text(app):
     order = ["2 are hidden", "Hidden?", "Rows in the table", "Odd:", "Sum", "How the table was read"]
     assert sorted(order, key=html.index) == order
     assert 'name="answer-0" value="skip"' in html
-    assert '<select id="answer-1"' in html
+    assert 'name="answer-1" value="d"' in html
+    assert '<select id="answer' not in html  # A selection would be lost on confirming.
     assert not any(tag in html for tag in ("<b>", "<i>", "<u>"))

@@ -101,7 +101,8 @@ def _open(source: bytes | str, schema: TableSchema, choices: ImportChoices) -> t
 
 
 def _split(text: str, table: Table, schema: TableSchema) -> tuple[Table, frozenset[int]]:
-    lines, rows, by_comma = [], [], set()
+    rows: list[Sequence[str]] = []
+    lines, by_comma = [], set()
     for line, cells, is_by_comma in split_lines(text):
         if len(rows) > schema.max_rows + 100:
             raise ReadError(msg("The list has more than %(n)s lines. Divide it.", n=schema.max_rows))

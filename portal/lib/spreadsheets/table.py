@@ -42,6 +42,7 @@ class Grid:
     struck: frozenset[int] = frozenset()
     banners: frozenset[int] = frozenset()
     links: Mapping[tuple[int, int], str] = field(default_factory=dict)
+    hidden_columns: frozenset[int] = frozenset()
 
     def rows(self, first: int, last: int) -> tuple[tuple[str, ...], ...]:
         """Return the rows from index *first* up to, but not including, *last*."""

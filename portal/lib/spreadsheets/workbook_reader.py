@@ -130,6 +130,7 @@ def _decode_table(output: bytes) -> Table:
         tuple(columns),
         lines,
         hidden=frozenset(trailer["hidden"]),
+        hidden_columns=frozenset(trailer["hidden_columns"]),
         struck=frozenset(trailer["struck"]),
         banners=frozenset(trailer["banners"]),
         links={(line, column): target for line, column, target in trailer["links"]},

@@ -93,6 +93,7 @@ def map_table(table: Table, schema: TableSchema, choices: ImportChoices | None =
             *report_other_sheets(matcher, table),
             *header_notices,
             *columns.notices,
+            *_report_hidden_columns(grid, header, columns.fields),
             *selection.notices,
         ),
         questions=tuple(selection.questions),
@@ -181,6 +182,23 @@ def _resolve_columns(
     if header < 0 and matcher.schema.default_order:
         return map_by_position(matcher.schema.default_order, samples, offset=not grid.lengths)
     return map_columns(matcher, headings, get_row(grid, max(-1, header - 1)), samples)
+
+
+def _report_hidden_columns(grid: Grid, header: int, fields: Sequence[str | None]) -> list[Notice]:
+    """Return a notice if values are read from columns that the user cannot see in the sheet."""
+    names = [
+        get_row(grid, header)[position][:60] or str(position + 1)
+        for position, key in enumerate(fields)
+        if key and position in grid.hidden_columns and any(grid.columns[position][header + 1 :])
+    ]
+    if not names:
+        return []
+    message = msg(
+        "Some columns are hidden in the sheet but were read (%(columns)s). "
+        "To leave them out, change the column mapping.",
+        columns=", ".join(names),
+    )
+    return [Notice("hidden-columns", message)]
 
 
 def _find_runs(blocks: Sequence[Block], selection: RowSelection) -> list[tuple[Block, slice]]:

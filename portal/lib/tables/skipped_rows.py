@@ -57,7 +57,7 @@ _FOOTER_LABEL: Final = re.compile(
 _EXAMPLE: Final = re.compile(
     r"[(【\[](?:記入例|入力例|例|example)[)】\]]|(?:記入|入力)?例(?:[):]|$)|e\.g\. ", re.IGNORECASE
 )
-_FORM_HINT: Final = re.compile(r"[(※*]?(?:必須|任意|required|optional|mandatory)\)?", re.IGNORECASE)
+_FORM_HINT: Final = re.compile(r"(?s)[(※*]?(?:必須|任意|required|optional|mandatory)\)?|※.*", re.IGNORECASE)
 _SECTION: Final = re.compile(r"[■□◆◇●▼▽▶◎]|(?:--+|==+) ?\w.*(?:--|==)$")
 _BRACKETED: Final = re.compile(r"[【<〈《\[].*[】>〉》\]]")
 _ZERO: Final = re.compile(r"0(?:\.0+)?%?|0?0:00(?::00)?|1899-12-3[01]|1900[-/]0?1[-/]0?0")

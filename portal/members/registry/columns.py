@@ -81,7 +81,8 @@ _FIELDS: Final = (
         "name_en", msg("Legal name in Latin letters"),
         (*ENGLISH_NAME_HEADINGS, "company name", "company", "organization name", "organisation name",
          "organization", "organisation", "account name", "business name", "corporate name", "entity name",
-         "member company", "member name", "publisher name", "studio name"),
+         "member company", "member name", "publisher name", "studio name", "employer", "firma",
+         "firmenname", "unternehmen", "société", "entreprise", "raison sociale", "empresa"),
         ("name", "member", "publisher", "studio", "firm"),
     ),
     TableField(
@@ -105,7 +106,8 @@ _FIELDS: Final = (
         "country", msg("Country"),
         ("country", "country code", "country name", "country/region", "billing country", "mailing country",
          "国", "国名", "国コード", "所在国", "国・地域", "本社所在国"),
-        ("nation", "国籍"), cells.is_country,
+        ("nation", "国籍", "hq country", "headquarters country", "country of incorporation", "land", "pays",
+         "país"), cells.is_country,
     ),
     TableField(
         "contact_email", msg("E-mail address"),

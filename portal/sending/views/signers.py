@@ -75,7 +75,8 @@ def _build_preview(entries: SignerEntries, problems: Sequence[FieldError]) -> Im
     preview, own = entries.submitted.preview, len(entries.submitted.parsed.signers)
     places = {str(problem.where) for problem in problems}
     rejected = sum(str(signer.place) in places for signer in entries.signers[len(entries.signers) - own :])
-    return replace(preview, report=count_failures(preview.report, preview.report.failed + rejected))
+    report = replace(preview.report, notices=(*preview.report.notices, *entries.pasted_notices))
+    return replace(preview, report=count_failures(report, report.failed + rejected))
 
 
 def _save_signers(

@@ -9,7 +9,7 @@ from __future__ import annotations
 import re
 import unicodedata
 from collections import Counter
-from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import partial
 from typing import Any, Final
@@ -90,6 +90,27 @@ class ResolvedColumns:
 def resolve_columns(table: MappedTable, choices: ImportChoices) -> ResolvedColumns:
     """Apply the column rules and the user's answers to the cells of a works list."""
     return _ColumnResolver(table, choices).resolve()
+
+
+def restrict_listings(resolved: ResolvedColumns, found: Iterable[tuple[int, WorkListing, str, str]]) -> None:
+    """Narrow the listings to those *found* in other columns, so that the narrowest one counts."""
+    column, order = WorkField.consent, list(WorkListing)
+    if column not in resolved.cells:
+        return
+    cells = list(resolved.cells[column])
+    for index, listing, heading, text in found:
+        current = _try_parse(column, cell_parsers.parse_listing, cells[index])
+        if not isinstance(current, WorkListing) or order.index(listing) > order.index(current):
+            cells[index] = listing.value
+            message = msg(
+                "The column “%(column)s” says “%(text)s”, so the listing was set to “%(listing)s”.",
+                column=heading,
+                text=text[:80],
+                listing=LISTING_LABELS[listing],
+            )
+            resolved.warnings.append((index, column, message))
+    resolved.cells[column] = cells
+    resolved.ignored = [cell for cell in resolved.ignored if cell[1] is not column or not cells[cell[0]]]
 
 
 class _ColumnResolver:

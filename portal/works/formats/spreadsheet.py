@@ -10,6 +10,7 @@ The export functions are defined in `portal.works.formats.spreadsheet_export`.
 from __future__ import annotations
 
 import io
+import re
 import zipfile
 import zlib
 from collections.abc import Collection, Iterator, Mapping
@@ -34,7 +35,8 @@ from portal.works.fields.columns import (
 )
 from portal.works.fields.schema import MAX_ROWS, WORKS_SCHEMA
 from portal.works.fields.validation import WorkColumns
-from portal.works.formats.column_rules import ResolvedColumns, resolve_columns
+from portal.works.formats.column_rules import ResolvedColumns, resolve_columns, restrict_listings
+from portal.works.formats.listing_columns import find_listing_mark, find_restrictions
 from portal.works.formats.progress import RowProgressCallback, ignore_progress, iter_with_progress
 from portal.works.formats.row_validation import (
     MAX_INVALID_ROWS,
@@ -223,6 +225,7 @@ def read_works_file(
     if mapping.has_title:
         told(0, total)
         resolved = resolve_columns(table, choices)
+        restrict_listings(resolved, find_restrictions(source.grid, table))
     validator = RowValidator(table, resolved, _find_long_lines(source.grid, mapping.row))
     for start in range(0, total, VALIDATION_BATCH_SIZE) if mapping.has_title else ():
         if start:
@@ -263,7 +266,12 @@ def _check_ignored_columns(grid: Grid, report: ImportReport) -> Iterator[Notice]
     """Point out a column that is not read although it marks a work as confidential."""
     for position, key in enumerate(report.fields):
         cells = () if key else grid.columns[position][report.header_row + 1 :]
-        if mark := next(filter(_CONFIDENTIAL_MARKS.__contains__, cells), None):
+        mark = next(filter(_CONFIDENTIAL_MARKS.__contains__, cells), None)
+        if mark is None and (phrase := _CONFIDENTIAL_PHRASE.search("\n".join(cells))):
+            mark = phrase[0]
+        if mark is None and _LISTING_HEADING.search(report.headings[position]):
+            mark = find_listing_mark(cells)
+        if mark:
             message = msg(
                 "The column “%(column)s” is not read, but it contains “%(text)s”. "
                 "Check whether those works may be listed.",
@@ -273,6 +281,12 @@ def _check_ignored_columns(grid: Grid, report: ImportReport) -> Iterator[Notice]
             yield Notice("ignored-listing-column", message)
 
 
+_LISTING_HEADING: Final = re.compile(
+    r"掲載|公開|公表|秘|\blist|\bpublic\b|\bpublish\b|disclos|confiden|vertraulich|secret|embargo|\bnda\b",
+    re.IGNORECASE,
+)
+_CONFIDENTIAL_PHRASE: Final = re.compile("掲載不可|公開不可|非公開|社外秘|[Dd]o not (?:list|publish)")
+"""Marks that also count within a remark."""
 _CONFIDENTIAL_MARKS: Final = frozenset(
     spelling
     for word in (

@@ -76,7 +76,7 @@ def test_a_column_that_may_name_people_is_left_out_until_it_is_chosen():
         assert read(text, **choices).rows[0].names["en"] == "Jo Bell"
 
 
-@pytest.mark.parametrize("header", ["", "Firma,Ort\n"])
+@pytest.mark.parametrize("header", ["", "Betrieb,Ort\n"])
 def test_names_without_a_known_heading_are_found_by_their_legal_forms(header):
     parsed = read(f"{header}Zaunkönig GmbH,Bonn\nLerche AG,Bern")
     assert [row.names["en"] for row in parsed.rows] == ["Zaunkönig GmbH", "Lerche AG"]
@@ -98,3 +98,9 @@ def test_the_export_is_read_back_unchanged():
     )
     parsed = read_members_csv(write_members_csv(rows))
     assert (parsed.rows, parsed.report.notices, parsed.report.warnings) == (rows, (), ())
+
+
+@pytest.mark.parametrize("heading", ["Employer", "Firma", "Raison sociale"])
+def test_the_company_is_preferred_to_a_contact_name(heading):
+    (row,) = read_members_csv(f"Name,{heading}\nIda Berg,Nordlicht AG\n".encode()).rows
+    assert row.names == {"en": "Nordlicht AG"}

@@ -218,3 +218,28 @@ def test_detection_wrappers():
     assert guess_headerless_mapping(columns).columns == (WorkField.title_main, WorkField.url)
     named = ColumnMapping(-1, ("", ""), (WorkField.title_en, None))
     assert guess_columns(named, columns, frozenset({1})) == named
+
+
+@pytest.mark.parametrize(
+    ("heading", "yes", "no"),
+    [
+        ("Confidential", "yes", "no"),
+        ("機密", "○", ""),
+        ("公開区分", "非公開", "公開"),
+        ("Public", "no", "yes"),
+    ],
+)
+def test_either_listing_column_withholds_a_work(heading, yes, no):
+    result = read(f"Title,{heading},Listing\nFog,{yes},public\nDew,{no},withheld\nIce,{no},public\n")
+    assert values(result, "consent") == ["withheld", "withheld", "public"]
+    assert [warning.line for warning in result.report.warnings] == [2]
+
+
+@pytest.mark.parametrize(("heading", "text"), [("Remarks", "Do not list before May"), ("Under NDA", "yes")])
+def test_an_unread_column_about_listing_is_pointed_out(heading, text):
+    (notice,) = read_column(heading, text).report.notices
+    assert notice.code == "ignored-listing-column"
+
+
+def test_instructions_below_the_header_are_skipped():
+    assert values(read("題名,公表年\n※略さず記入,※西暦\n霧,2001\n"), "title") == ["霧"]

@@ -7,6 +7,8 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
+from .safe_zip import MAX_COLUMNS
+
 MAX_LINKS = 300_000
 MAX_LINK_LENGTH = 2_100
 _LINK_SCHEMES = ("http://", "https://", "mailto:")
@@ -27,6 +29,11 @@ class SheetLayout:
     spans: dict[int, Span] = field(default_factory=dict)
     links: dict[tuple[int, int], str] = field(default_factory=dict)
     left: int = 0
+    hidden_columns: set[int] = field(default_factory=set)
+
+    def hide_columns(self, start: int, stop: int) -> None:
+        """Record a range of hidden columns."""
+        self.hidden_columns.update(range(start, min(stop, MAX_COLUMNS)))
 
     def add_link(self, line: int, column: int, target: str) -> None:
         """Record a link to a web or email address. Links to files and cells are ignored."""
@@ -80,6 +87,7 @@ class LayoutReport:
         banners = [line for line, span in self._banners.items() if span not in self._field_spans]
         return {
             "hidden": sorted(layout.hidden & self._lines),
+            "hidden_columns": [column - layout.left for column in layout.hidden_columns],
             "struck": self._struck,
             "banners": banners if len(banners) < len(self._lines) else [],
             "links": [

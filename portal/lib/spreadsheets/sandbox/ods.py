@@ -152,6 +152,9 @@ class _ContentHandler:
             self._row_attributes, self._row_struck, self._row_links = about, set(), {}
         elif name == _TABLE + "table-column":
             count = min(_get_count(about, "number-columns-repeated"), MAX_COLUMNS - len(self._column_styles))
+            if self.sheets and about.get(_TABLE + "visibility") == "collapse":
+                start = len(self._column_styles)
+                self.sheets[-1].layout.hide_columns(start, start + count)
             self._column_styles += [about.get(_TABLE + "default-cell-style-name", "")] * count
         elif name == _TABLE + "table":
             is_visible = about.get(_TABLE + "style-name") not in self._hidden

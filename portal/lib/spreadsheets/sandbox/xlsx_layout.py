@@ -13,6 +13,7 @@ from .safe_zip import ZipPart
 from .sheet_bounds import get_column_number
 
 _HIDDEN_ROW = re.compile(rb"""<(?:\w+:)?row(\s[^<>]*?\b(?:hidden=["'](?:1|true)|ht=["']0)["'][^<>]*)>""")
+_HIDDEN_COLUMN = re.compile(rb"""<(?:\w+:)?col(\s[^<>]*?\bhidden=["'](?:1|true)["'][^<>]*)>""")
 _HYPERLINK = re.compile(rb"<(?:\w+:)?hyperlink(\s[^<>]*)>")
 _LINK_FORMULA = re.compile(rb'<c(\s[^<>]*)>\s*<f[^<>]*>HYPERLINK\((?:"|&quot;)([^"<]*?)(?:"|&quot;)\s*[,)]')
 _STRING_CELL = re.compile(rb'<c r="([A-Z0-9]+)"[^<>]* t="s"[^<>]*><v>([0-9]+)<')
@@ -47,6 +48,7 @@ class LayoutScanner:
         if b"h" in text and (b"hidden=" in text or b'ht="0"' in text):
             lines = (_parse_attributes(tag).get(b"r", b"") for tag in _HIDDEN_ROW.findall(text))
             self.layout.hidden.update(int(line) for line in lines if line.isdigit() and len(line) < 8)
+            self._find_hidden_columns(text)
         for reference in self._find_struck_cells(text, overlapping):
             for line, column in _parse_cells(reference):
                 self.layout.struck_cells[line].add(column)
@@ -56,6 +58,12 @@ class LayoutScanner:
             for tag, target in _LINK_FORMULA.findall(overlapping):
                 for line, column in _parse_cells(_parse_attributes(tag).get(b"r", b"")):
                     self.layout.add_link(line, column, _decode(target))
+
+    def _find_hidden_columns(self, text: bytes) -> None:
+        for column in map(_parse_attributes, _HIDDEN_COLUMN.findall(text)):
+            first, last = column.get(b"min", b"")[:6], column.get(b"max", b"")[:6]
+            if first.isdigit() and last.isdigit():
+                self.layout.hide_columns(int(first) - 1, int(last))
 
     def _find_struck_cells(self, text: bytes, overlapping: bytes) -> Iterator[bytes]:
         for match in self._struck.finditer(text) if self._struck else ():

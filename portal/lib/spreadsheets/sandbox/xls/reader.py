@@ -29,7 +29,7 @@ from .container import CompoundFile
 
 # Record types, named as in Microsoft's [MS-XLS] specification.
 _BOF, _EOF, _FILE_PASS, _DATE_1904, _WINDOW_1, _BOUND_SHEET = 0x809, 0x0A, 0x2F, 0x22, 0x3D, 0x85
-_FONT, _FORMAT, _XF, _ROW, _HLINK = 0x31, 0x41E, 0xE0, 0x208, 0x1B8
+_FONT, _FORMAT, _XF, _ROW, _COL_INFO, _HLINK = 0x31, 0x41E, 0xE0, 0x208, 0x7D, 0x1B8
 _NUMBER, _RK, _MUL_RK, _FORMULA, _BOOL_ERR, _LABEL_SST, _LABEL = 0x203, 0x27E, 0xBD, 0x06, 0x205, 0xFD, 0x204
 _CELL_RECORDS = frozenset({_NUMBER, _RK, _MUL_RK, _FORMULA, _BOOL_ERR, _LABEL_SST, _LABEL})
 _BIFF8 = b"\x00\x06"
@@ -176,6 +176,9 @@ class _Workbook:
                         sheet.texts[row][column] = text
             elif kind == _ROW and record[12] & 0x20:
                 sheet.layout.hidden.add(int.from_bytes(record[:2], "little") + 1)
+            elif kind == _COL_INFO and record[8] & 1:
+                first, last = struct.unpack_from("<2H", record)
+                sheet.layout.hide_columns(first, last + 1)
             elif kind == _HLINK and (address := record.partition(_URL_MONIKER)[2]):
                 top, bottom, left, right = struct.unpack_from("<4H", record)
                 target = address[4:].decode("utf-16-le", "replace").partition("\0")[0]
