@@ -157,7 +157,8 @@ def _open_installation(settings: Settings) -> Installation:
         reason = type(error.orig).__name__
         refuse_to_start(
             msg(
-                "The database cannot be reached (%(reason)s). See whether it runs, and DATABASE_URL.",
+                "Cannot connect to the database (%(reason)s). Check that it is running and that "
+                "DATABASE_URL is correct.",
                 reason=reason,
             )
         )

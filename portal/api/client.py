@@ -37,7 +37,7 @@ class ApiResponse:
         try:
             return json.loads(self.body)
         except ValueError:
-            raise PortalError(msg("What answers at this address is not the portal.")) from None
+            raise PortalError(msg("The server at this URL is not the portal.")) from None
 
 
 class ApiClient:
@@ -84,7 +84,7 @@ class ApiClient:
         except (OSError, HTTPException, ValueError) as error:
             # Report only the type: the text of an invalid-header error would contain the token.
             message = msg(
-                "%(address)s could not be asked (%(reason)s).",
+                "Could not connect to %(address)s (%(reason)s).",
                 address=self._url.netloc,
                 reason=type(error).__name__,
             )

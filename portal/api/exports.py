@@ -37,30 +37,30 @@ class ExportTable:
 
 EXPORT_TABLES: Final = {
     "members": ExportTable(msg("Members")),
-    "seats": ExportTable(msg("People of the members"), "members"),
-    "staff": ExportTable(msg("People of the association")),
-    "authorities": ExportTable(msg("Claims of authority")),
+    "seats": ExportTable(msg("Member users"), "members"),
+    "staff": ExportTable(msg("Association users")),
+    "authorities": ExportTable(msg("Signing authority requests")),
     "invitations": ExportTable(msg("Invitations"), "members"),
     "campaigns": ExportTable(msg("Campaigns")),
-    "participants": ExportTable(msg("Who takes part"), "campaigns"),
+    "participants": ExportTable(msg("Participation"), "campaigns"),
     "exhibits": ExportTable(msg("Exhibits"), "campaigns"),
     "submissions": ExportTable(msg("Submitted works lists"), "campaigns"),
-    "claims": ExportTable(msg("Works that several members list"), "campaigns"),
+    "claims": ExportTable(msg("Shared works"), "campaigns"),
     "drafts": ExportTable(msg("Drafts"), "campaigns"),
     "revisions": ExportTable(msg("Revisions"), "drafts"),
     "comments": ExportTable(msg("Comments"), "drafts"),
     "proposals": ExportTable(msg("Proposals"), "drafts"),
     "clauses": ExportTable(msg("Clauses")),
     "rounds": ExportTable(msg("Votes"), "campaigns"),
-    "signoffs": ExportTable(msg("Answers in votes"), "rounds"),
+    "signoffs": ExportTable(msg("Vote answers"), "rounds"),
     "issues": ExportTable(msg("Issued letters"), "campaigns"),
     "letters": ExportTable(msg("Published letters")),
     "deliveries": ExportTable(msg("Deliveries"), "campaigns"),
     "responses": ExportTable(msg("Responses"), "campaigns"),
     "demands": ExportTable(msg("Demands"), "campaigns"),
     "inquiries": ExportTable(msg("Inquiries"), "campaigns"),
-    "messages": ExportTable(msg("Messages")),
-    "log": ExportTable(msg("Log")),
+    "messages": ExportTable(msg("Emails")),
+    "log": ExportTable(msg("Transparency log")),
 }
 
 
@@ -75,8 +75,8 @@ def request_table_export(session: Session, act: Actor, *, table: str, kind: str)
         act,
         kind=TABLE_EXPORT_TASK,
         key=f"{TABLE_EXPORT_TASK}:{table}:{kind}",
-        title=msg("The table “%(name)s” (.%(kind)s)", name=EXPORT_TABLES[table].title, kind=kind),
-        steps=(TaskStep(msg("Collect the tables"), 1), TaskStep(msg("Write the files"), 1)),
+        title=msg("Export “%(name)s” (.%(kind)s)", name=EXPORT_TABLES[table].title, kind=kind),
+        steps=(TaskStep(msg("Collect data"), 1), TaskStep(msg("Create files"), 1)),
         payload={"table": table, "kind": kind},
         onward=NextLink("/exports", msg("Export another table")),
     )
@@ -92,7 +92,7 @@ def make_table_export_handler(house: Installation) -> TaskHandler:
         progress.step(1)
         headings = list(tabular.list_export_columns(OPERATIONS[f"list_{table}"].item, items))
         data = tabular.write_export_file(kind, table, headings, tabular.build_export_rows(headings, items))
-        summary = msg_plural("The table has %(n)s row.", "The table has %(n)s rows.", len(items))
+        summary = msg_plural("%(n)s row exported.", "%(n)s rows exported.", len(items))
         return TaskResult(
             lambda _session, _act: summary,
             TaskFile(house.passing.put(data), f"{table}.{kind}", tabular.EXPORT_MEDIA_TYPES[kind], len(data)),

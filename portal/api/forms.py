@@ -26,15 +26,15 @@ class TokenForm(StepUpForm):
 
     permission = Permission.token_manage
     typed = ("scopes",)
-    name = StringField(_l("What the token is for"), [InputRequired(), Length(max=200)])
+    name = StringField(_l("Token purpose"), [InputRequired(), Length(max=200)])
     scopes = CheckboxesField(
-        _l("What the program may do"),
+        _l("Scopes"),
         choices=lambda: [
             (scope.value, words.render(current_language())) for scope, words in SCOPE_LABELS.items()
         ],
     )
-    days = IntegerField(_l("Valid for how many days"), [InputRequired(), NumberRange(1, 366)], default=90)
-    client = BooleanField(_l("The program uses OAuth 2 (client credentials)"))
+    days = IntegerField(_l("Validity (days)"), [InputRequired(), NumberRange(1, 366)], default=90)
+    client = BooleanField(_l("Use OAuth 2 (client credentials)"))
 
 
 class DisableWebhookForm(StepUpForm):
@@ -47,15 +47,15 @@ class RotateWebhookSecretForm(StepUpForm):
     """Rotate a webhook endpoint's signing secret."""
 
     permission = Permission.webhook_manage
-    at_once = BooleanField(_l("Others may know the old secret: end it at once"))
+    at_once = BooleanField(_l("Revoke the old secret immediately (if it may have leaked)"))
 
 
 class WebhookForm(StepUpForm):
     """Register a webhook endpoint."""
 
     permission = Permission.webhook_manage
-    url = StringField(_l("Address that is called"), [InputRequired(), Length(max=2_000)])
-    kinds = TextAreaField(_l("Which entries it is told of"), [Optional(), Length(max=2_000)])
+    url = StringField(_l("Endpoint URL"), [InputRequired(), Length(max=2_000)])
+    kinds = TextAreaField(_l("Entry types"), [Optional(), Length(max=2_000)])
 
 
 class ExportForm(Form):
@@ -68,7 +68,7 @@ class ExportForm(Form):
         ],
     )
     kind = RadioField(
-        _l("Kind of file"),
+        _l("File format"),
         choices=[(kind, kind.upper()) for kind in tabular.EXPORT_MEDIA_TYPES],
         default="xlsx",
     )

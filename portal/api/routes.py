@@ -107,7 +107,7 @@ def _authenticate_caller(operation: Operation) -> ApiCaller:
     )
     if operation.scope not in caller.scopes:
         raise InsufficientScopeError(
-            msg("This needs a token with the scope %(scope)s.", scope=operation.scope)
+            msg("A token with the %(scope)s scope is required.", scope=operation.scope)
         )
     return caller
 
@@ -117,11 +117,13 @@ def _parse_arguments(operation: Operation) -> dict[str, Any]:
     arguments: dict[str, Any] = {}
     if operation.edits:
         if "If-Match" not in request.headers:
-            raise PreconditionRequiredError(msg("Send the ETag of what you read in the header If-Match."))
+            raise PreconditionRequiredError(msg("Send the resource’s ETag in the If-Match header."))
         arguments["if_match"] = IfMatch(request.if_match.contains)
     if operation.body:
         if not request.is_json:
-            raise UnsupportedMediaTypeError(msg("Send JSON, with the header Content-Type: application/json."))
+            raise UnsupportedMediaTypeError(
+                msg("Send JSON with the header “Content-Type: application/json”.")
+            )
         arguments["body"] = parsing.parse_request_body(operation.body, request.get_data())
     if operation.paging:
         arguments["paging"] = parsing.parse_query_parameters(

@@ -106,7 +106,7 @@ def tokens_() -> ResponseReturnValue:
 def revoke(token_id: str) -> ResponseReturnValue:
     """Revoke a token."""
     db.run(tokens.revoke_token, RevokeTokenForm().binds(token_id).prove(), token_id=token_id)
-    return flash_and_redirect(msg("The token is revoked."), ".tokens")
+    return flash_and_redirect(msg("Token revoked."), ".tokens")
 
 
 # --- Webhooks ---
@@ -175,7 +175,7 @@ def replay(endpoint_id: str) -> ResponseReturnValue:
         endpoint_id=endpoint_id,
         attempt_id=request.form.get("attempt"),
     )
-    message = msg_plural("%(n)s call is made again.", "%(n)s calls are made again.", count)
+    message = msg_plural("%(n)s notification will be resent.", "%(n)s notifications will be resent.", count)
     return flash_and_redirect(message, ".webhook", endpoint_id=endpoint_id)
 
 
@@ -185,7 +185,7 @@ def disable(endpoint_id: str) -> ResponseReturnValue:
     db.run(
         webhooks.disable_endpoint, DisableWebhookForm().binds(endpoint_id).prove(), endpoint_id=endpoint_id
     )
-    return flash_and_redirect(msg("The endpoint is disabled."), ".webhooks")
+    return flash_and_redirect(msg("Webhook disabled."), ".webhooks")
 
 
 # --- Exports and calendar feed ---
@@ -220,7 +220,7 @@ def calendar() -> ResponseReturnValue:
 def end_feed() -> ResponseReturnValue:
     """Revoke the URL of the seat's calendar feed."""
     db.run(tokens.revoke_calendar_token, current_actor())
-    return flash_and_redirect(msg("The address of your calendar works no more."), ".calendar")
+    return flash_and_redirect(msg("Calendar URL revoked."), ".calendar")
 
 
 @public(bp, "/calendar/<token>.ics")

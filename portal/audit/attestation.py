@@ -82,8 +82,8 @@ def _request_cosignature(
         if old > checkpoint.size:
             raise PortalError(
                 msg(
-                    "The witness has seen this log with %(seen)s entries, more than the %(now)s shown to it. "
-                    "See whether the database is an old one, or another installation uses the log’s key.",
+                    "The witness has seen %(seen)s entries, but the log has only %(now)s. Check whether "
+                    "the database is out of date or another installation is using the log key.",
                     seen=old,
                     now=checkpoint.size,
                 )
@@ -115,15 +115,17 @@ def _submit(url: str, body: bytes) -> http_client.OutboundResponse:
             most_bytes=_MAX_BYTES,
         )
     except (OSError, HTTPException, ValueError) as error:
-        raise PortalError(msg("No usable answer came (%(reason)s).", reason=error)) from error
+        raise PortalError(msg("No valid response was received (%(reason)s).", reason=error)) from error
 
 
 def _describe_status(status: int) -> LazyMessage:
     if status in {403, 404}:
-        return msg("The witness does not know this log’s key. Give it to whoever runs the witness.")
+        return msg("The witness does not recognise the log key. Send the key to the witness operator.")
     if status in {409, 422}:
-        return msg("The log does not continue what the witness saw. Compare the database with its backups.")
-    return msg("No usable answer came (%(reason)s).", reason=f"HTTP {status}")
+        return msg(
+            "The log is inconsistent with the witness’s record. Compare the database with its backups."
+        )
+    return msg("No valid response was received (%(reason)s).", reason=f"HTTP {status}")
 
 
 # --- Requesting attestations ---
@@ -171,7 +173,7 @@ def request_attestations(
 def _store_attestation(session: Session, act: Actor, attestation: Attestation, evidence: bytes) -> None:
     # Do not log this: the entry would create something new to attest every day.
     if abs(attestation.at - act.at) > MAX_CLOCK_SKEW:
-        raise PortalError(msg("Its clock and this machine’s differ by more than an hour."))
+        raise PortalError(msg("The remote and local clocks differ by more than an hour."))
     row = db.dialect_insert(session, LogAttestation).values(
         **vars(attestation), evidence=evidence, asked_at=act.at
     )

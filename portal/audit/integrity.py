@@ -65,7 +65,7 @@ def _find_problems(session: Session, key: LogKey | None) -> Iterator[LazyMessage
     for row in rows:
         if row.position != expected:
             yield msg(
-                "Position %(expected)s is missing; the next entry has position %(found)s.",
+                "Entry %(expected)s is missing. The next entry is %(found)s.",
                 expected=expected,
                 found=row.position,
             )
@@ -79,7 +79,9 @@ def _find_problems(session: Session, key: LogKey | None) -> Iterator[LazyMessage
         if expected in roots and roots.pop(expected) != merkle.compute_root(
             expected, _make_node_reader(frontier)
         ):
-            yield msg("The checkpoint over %(size)s entries has another root than these.", size=expected)
+            yield msg(
+                "The root hash of the checkpoint at size %(size)s does not match the entries.", size=expected
+            )
         session.expunge(row)
         if len(batch) >= BATCH:
             yield from _node_problems(session, batch)
@@ -87,7 +89,7 @@ def _find_problems(session: Session, key: LogKey | None) -> Iterator[LazyMessage
     yield from _node_problems(session, batch)
     yield from _count_problems(session, expected, nodes + len(batch))
     for missing in sorted(roots):
-        yield msg("There is a checkpoint over %(size)s entries, but so many there are not.", size=missing)
+        yield msg("A checkpoint covers %(size)s entries, but the log has fewer.", size=missing)
     if key is not None:
         yield from _signature_problems(session, key)
 
@@ -98,26 +100,24 @@ def _make_node_reader(nodes: Mapping[tuple[int, int], bytes]) -> merkle.NodeRead
 
 def _entry_problems(row: LogEntry) -> Iterator[LazyMessage]:
     if merkle.leaf_hash(row.entry) != row.leaf:
-        yield msg("Entry %(position)s does not have the hash stored with it.", position=row.position)
+        yield msg("Entry %(position)s does not match its stored hash.", position=row.position)
     try:
         fields = json.loads(row.entry)
         is_entry = set(fields) in (_PUBLIC_FIELDS, _COMMITMENT_FIELDS) and canonical_json(fields) == row.entry
     except (ValueError, TypeError):
         is_entry = False
     if not is_entry:
-        yield msg("Entry %(position)s is not an entry in canonical JSON.", position=row.position)
+        yield msg("Entry %(position)s is not valid canonical JSON.", position=row.position)
         return
     is_commitment = set(fields) == _COMMITMENT_FIELDS
     if is_commitment and row.salt is not None:
         opening = {"salt": row.salt.hex(), "content": row.content}
         if not commitment.verify_opening(row.entry, opening):
-            yield msg(
-                "Entry %(position)s is not opened by the content stored with it.", position=row.position
-            )
+            yield msg("Entry %(position)s does not match its stored content.", position=row.position)
     if fields["at"] != commitment.format_entry_time(row.at) or not _row_matches_content(
         row, row.content if is_commitment else fields
     ):
-        yield msg("Entry %(position)s says something else than its row.", position=row.position)
+        yield msg("Entry %(position)s does not match its database row.", position=row.position)
 
 
 def _row_matches_content(row: LogEntry, content: Any) -> bool:
@@ -143,19 +143,19 @@ def _node_problems(session: Session, nodes: list[tuple[int, int, bytes]]) -> Ite
     }
     for level, place, value in nodes:
         if stored.get((level, place)) != value:
-            yield msg("Node %(place)s of level %(level)s is missing or wrong.", place=place, level=level)
+            yield msg("Node %(place)s at level %(level)s is missing or incorrect.", place=place, level=level)
 
 
 def _count_problems(session: Session, entries: int, nodes: int) -> Iterator[LazyMessage]:
     if get_log_size(session) != entries:
         yield msg(
-            "The head says %(head)s entries, there are %(entries)s.",
+            "The recorded log size is %(head)s, but there are %(entries)s entries.",
             head=get_log_size(session),
             entries=entries,
         )
     stored = session.scalar(sa.select(sa.func.count()).select_from(LogNode)) or 0
     if stored != nodes:
-        yield msg("There are %(stored)s nodes, and should be %(nodes)s.", stored=stored, nodes=nodes)
+        yield msg("Expected %(nodes)s nodes but found %(stored)s.", stored=stored, nodes=nodes)
 
 
 def _load_signed_roots(session: Session) -> dict[int, bytes]:
@@ -174,12 +174,10 @@ def _signature_problems(session: Session, key: LogKey) -> Iterator[LazyMessage]:
         try:
             sizes = verify_checkpoint(row.text, *key.verifiers).size, row.size
         except NoteError as error:
-            yield msg(
-                "The checkpoint over %(size)s entries: %(reason)s", size=row.size, reason=error.sentence
-            )
+            yield msg("Checkpoint at size %(size)s: %(reason)s", size=row.size, reason=error.sentence)
             continue
         if sizes[0] != sizes[1]:
-            yield msg("The checkpoint over %(size)s entries says another number.", size=row.size)
+            yield msg("The checkpoint stored for size %(size)s states a different size.", size=row.size)
 
 
 def _consistency_problems(session: Session, key: LogKey) -> list[LazyMessage]:

@@ -115,7 +115,7 @@ def _load_signer(path: Path, origin: str) -> Signer:
     except ValueError:
         seed = b""
     if len(seed) != 32:
-        raise NoteError(msg("The log’s key file does not hold 64 hexadecimal digits."))
+        raise NoteError(msg("The log key file must contain 64 hexadecimal digits."))
     return Signer(origin, seed)
 
 
@@ -130,7 +130,7 @@ def rotate_log_key(path: Path, origin: str) -> LogKey:
     if current.beside is not None:
         raise NoteError(
             msg(
-                "The key before this one still signs too. Remove %(file)s first.",
+                "The previous key is still in use. Remove %(file)s first.",
                 file=before,
             )
         )
@@ -158,9 +158,9 @@ def resolve_log_origin(path: Path, wanted: str, *, insisted: bool) -> str:
         if checkpoint_file.exists():
             raise NoteError(
                 msg(
-                    "The log of this installation is called %(settled)s and has signed under that name, so "
-                    "it cannot become %(wanted)s. Take back RENSHO_LOG_ORIGIN or RENSHO_REHEARSAL, or begin "
-                    "another installation in another folder (RENSHO_DATA).",
+                    "The log has already been signed as %(settled)s and cannot be renamed %(wanted)s. "
+                    "Revert RENSHO_LOG_ORIGIN or RENSHO_REHEARSAL, or create a new installation in "
+                    "another folder (RENSHO_DATA).",
                     settled=chosen,
                     wanted=wanted,
                 )

@@ -212,9 +212,7 @@ def _create_head(session: Session) -> None:
 def _load_nodes(session: Session, keys: list[tuple[int, int]]) -> dict[tuple[int, int], bytes]:
     nodes = {(row.level, row.place): row.hash for row in db.get_rows(session, LogNode, keys)}
     if len(nodes) != len(set(keys)):
-        raise LogInconsistentError(
-            msg("Nodes of the log are missing from the database. Restore it from a backup.")
-        )
+        raise LogInconsistentError(msg("Log nodes are missing from the database. Restore it from a backup."))
     return nodes
 
 
@@ -305,7 +303,7 @@ def require_consistent(session: Session, key: LogKey) -> None:
         ]
     except NoteError as error:
         raise LogInconsistentError(
-            msg("The last checkpoint is not one signed by the log’s key: %(reason)s", reason=error.sentence)
+            msg("The latest checkpoint was not signed with the log key: %(reason)s", reason=error.sentence)
         ) from error
     current_size = get_log_size(
         session
@@ -314,8 +312,8 @@ def require_consistent(session: Session, key: LogKey) -> None:
         if current_size < old.size:
             raise LogInconsistentError(
                 msg(
-                    "The log in the database has %(now)s entries, but a checkpoint over %(signed)s was "
-                    "signed. The database is older than what was published; restore the newest backup.",
+                    "The database is older than the published log. It has %(now)s entries, but a signed "
+                    "checkpoint covers %(signed)s. Restore the latest backup.",
                     now=current_size,
                     signed=old.size,
                 )
@@ -323,8 +321,8 @@ def require_consistent(session: Session, key: LogKey) -> None:
         if not _extends_checkpoint(session, old, current_size):
             raise LogInconsistentError(
                 msg(
-                    "The log in the database differs from the one signed at %(signed)s entries. "
-                    "Sign nothing; compare the database with its backups.",
+                    "The log in the database differs from the log signed at %(signed)s entries. Do not "
+                    "sign anything. Compare the database with its backups.",
                     signed=old.size,
                 )
             )

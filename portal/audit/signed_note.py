@@ -65,12 +65,12 @@ class Verifier:
         """Parse ``name+hex(key id)+base64(type || key)``. Raises `NoteError` if it is invalid."""
         name, *rest = vkey.strip("\n").split("+", 2)
         if len(rest) != 2 or not is_key_name(name):
-            raise NoteError(msg("A verifier key has the form name+key id+key; this text has not."))
+            raise NoteError(msg("The verifier key must be in the format name+key id+key."))
         material = from_base64(rest[1])
         if material is None or len(material) != 33 or material[:1] != ED25519:
             raise NoteError(msg("The verifier key is not an Ed25519 key."))
         if rest[0] != compute_key_id(name, material[1:]).hex():
-            raise NoteError(msg("The verifier key’s identifier does not belong to its name and key."))
+            raise NoteError(msg("The verifier key’s ID does not match its name and key."))
         return cls(name, material[1:])
 
     @property
@@ -95,7 +95,7 @@ class Signer:
 
     def __init__(self, name: str, seed: bytes) -> None:
         if not is_key_name(name):
-            raise NoteError(msg("A log’s name is not empty and has neither spaces nor a plus sign in it."))
+            raise NoteError(msg("The log name must not be empty or contain spaces or plus signs."))
         self._key = Ed25519PrivateKey.from_private_bytes(seed)
         self.verifier = Verifier(name, self._key.public_key().public_bytes_raw())
 
@@ -106,7 +106,9 @@ class Signer:
     def sign(self, text: str) -> str:
         """Return a note: *text*, a blank line and a signature line. Raises `NoteError` for bad text."""
         if not text.endswith("\n") or _CONTROL.search(text):
-            raise NoteError(msg("The text of a note ends in a line feed and has no control characters."))
+            raise NoteError(
+                msg("The note text must end with a line feed and contain no other control characters.")
+            )
         return f"{text}\n{self.line(text)}"
 
     def line(self, text: str) -> str:
@@ -130,10 +132,10 @@ def verify_note(note: str, verifiers: Sequence[Verifier]) -> str:
         for verifier in verifiers:
             if (verifier.name, verifier.key_id) == (name, identifier):
                 if not verifier.accepts(text, signature):
-                    raise NoteError(msg("The signature of %(name)s is wrong.", name=name))
+                    raise NoteError(msg("The signature from %(name)s is invalid.", name=name))
                 accepted = True
     if not accepted:
-        raise NoteError(msg("The note is not signed by a key that is known here."))
+        raise NoteError(msg("The note is not signed with a known key."))
     return text
 
 
@@ -156,7 +158,7 @@ def split_note(note: str) -> tuple[str, list[tuple[str, bytes, bytes]]]:
     _check_characters(note)
     text, gap, tail = note.rpartition("\n\n")
     if not gap or not tail.endswith("\n"):
-        raise NoteError(msg("A note is a text, an empty line and signature lines; this has another form."))
+        raise NoteError(msg("The note must consist of text, a blank line and signature lines."))
     lines = tail[:-1].split("\n")
     if len(lines) > MAX_SIGNATURES:
         raise NoteError(msg("The note has too many signatures."))
@@ -167,7 +169,7 @@ def _parse_signature_line(line: str) -> tuple[str, bytes, bytes]:
     dash, *rest = line.split(" ")
     material = from_base64(rest[1]) if len(rest) == 2 else None
     if dash != "—" or material is None or len(material) < 5 or not is_key_name(rest[0]):
-        raise NoteError(msg("A signature line of the note is malformed."))
+        raise NoteError(msg("The note has a malformed signature line."))
     return rest[0], material[:4], material[4:]
 
 
@@ -195,12 +197,12 @@ class Checkpoint:
         _check_characters(text)
         lines = text.split("\n")
         if len(lines) < 4 or lines.pop() or not all(lines):
-            raise NoteError(msg("A checkpoint has at least three lines, none of them empty."))
+            raise NoteError(msg("A checkpoint must have at least three lines and no blank lines."))
         root = from_base64(lines[2])
         if not _DECIMAL.fullmatch(lines[1]):
-            raise NoteError(msg("The size in the checkpoint is not a number written the plain way."))
+            raise NoteError(msg("The checkpoint size is not a plain decimal number."))
         if root is None or len(root) != 32:
-            raise NoteError(msg("The root hash in the checkpoint is not 32 bytes in base64."))
+            raise NoteError(msg("The checkpoint’s root hash must be 32 bytes in base64."))
         return cls(lines[0], int(lines[1]), root, tuple(lines[3:]))
 
 
@@ -217,7 +219,9 @@ def verify_checkpoint(note: str, *verifiers: Verifier) -> Checkpoint:
     """
     checkpoint = Checkpoint.parse(verify_note(note, verifiers))
     if checkpoint.origin != verifiers[0].name:
-        raise NoteError(msg("The checkpoint is of another log: %(origin)s.", origin=checkpoint.origin))
+        raise NoteError(
+            msg("The checkpoint belongs to a different log: %(origin)s.", origin=checkpoint.origin)
+        )
     return checkpoint
 
 
@@ -253,19 +257,19 @@ class TlogProof:
         header, gap, checkpoint = text.partition("\n\n")
         lines = header.split("\n")
         if not gap or lines.pop(0) != _PROOF_HEADER:
-            raise NoteError(msg("This is not a proof in the format %(format)s.", format=_PROOF_HEADER))
+            raise NoteError(msg("The proof is not in %(format)s format.", format=_PROOF_HEADER))
         extra = None
         if lines and lines[0].startswith("extra "):
             extra = from_base64(lines.pop(0).removeprefix("extra "))
             if extra is None:
-                raise NoteError(msg("The extra line of the proof is not base64."))
+                raise NoteError(msg("The proof’s “extra” line is not valid base64."))
         index = lines.pop(0).removeprefix("index ") if lines and lines[0].startswith("index ") else ""
         if not _DECIMAL.fullmatch(index):
-            raise NoteError(msg("The proof has no index line, or no plain number in it."))
+            raise NoteError(msg("The proof’s “index” line is missing or invalid."))
         hashes = [from_base64(line) for line in lines]
         valid_hashes = tuple(value for value in hashes if value is not None and len(value) == 32)
         if len(valid_hashes) != len(hashes) or len(hashes) > MAX_HASHES:
-            raise NoteError(msg("The hashes of the proof are not at most 63 lines of 32 bytes in base64."))
+            raise NoteError(msg("The proof must have at most 63 hashes, each 32 bytes in base64."))
         split_note(checkpoint)
         return cls(int(index), valid_hashes, checkpoint, extra)
 
@@ -276,7 +280,7 @@ class TlogProof:
         """
         checkpoint = verify_checkpoint(self.checkpoint, verifier)
         if not merkle.verify_inclusion(self.index, checkpoint.size, leaf, self.hashes, checkpoint.root):
-            raise NoteError(msg("The proof does not lead from the entry to the root of the checkpoint."))
+            raise NoteError(msg("The proof does not link the entry to the checkpoint’s root hash."))
         return checkpoint
 
 
@@ -290,9 +294,9 @@ def is_key_name(name: str) -> bool:
 
 def _check_characters(text: str) -> None:
     if len(text) > MAX_BYTES:
-        raise NoteError(msg("The text is too long to be a note or a proof."))
+        raise NoteError(msg("The text is too long for a note or proof."))
     if _CONTROL.search(text):
-        raise NoteError(msg("The text has control characters in it; a note has none but line feeds."))
+        raise NoteError(msg("A note must not contain control characters other than line feeds."))
     try:
         text.encode()
     except UnicodeEncodeError as error:

@@ -56,8 +56,8 @@ class Cosigner:
         if not is_well_formed or identifier != compute_key_id(name, key, kind).hex():
             raise NoteError(
                 msg(
-                    "The key of the witness %(name)s is not one for cosignatures. Copy it again as the "
-                    "witness publishes it, in the form name+key id+key.",
+                    "The key for witness %(name)s is not a cosignature key. Copy it exactly as "
+                    "published, in the format name+key id+key.",
                     name=name,
                 )
             )
@@ -76,9 +76,9 @@ class Cosigner:
                 try:
                     self._verify(text, seconds, signed[8:])
                 except (InvalidSignature, ValueError) as error:
-                    raise NoteError(msg("The signature of %(name)s is wrong.", name=name)) from error
+                    raise NoteError(msg("The signature from %(name)s is invalid.", name=name)) from error
                 return f"— {name} {to_base64(own_id + signed)}\n", seconds
-        raise NoteError(msg("The note is not signed by a key that is known here."))
+        raise NoteError(msg("The note is not signed with a known key."))
 
     def _verify(self, text: str, seconds: int, signature: bytes) -> None:
         if self.kind == ED25519:

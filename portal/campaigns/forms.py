@@ -13,8 +13,8 @@ from portal.campaigns.letter_options import CONTACT_FIELDS, LetterOptions, Signa
 from portal.web.forms import Form
 
 ORDER_LABELS: dict[str, Any] = {
-    "gojuon": _l("Japanese reading order (五十音順)"),
-    "alphabetical": _l("Alphabetical by Latin name"),
+    "gojuon": _l("Japanese syllabary order (五十音順)"),
+    "alphabetical": _l("Alphabetical by English name"),
     "category": _l("By category"),
     "associations_first": _l("Associations first, then by reading"),
 }
@@ -33,14 +33,14 @@ class LetterOptionsForm(Form):
 
     numbered = BooleanField(_l("Number sections and paragraphs"))
     signatory_style = SelectField(
-        _l("How signatories are listed"), choices=list(SIGNATORY_STYLE_LABELS.items()), default="names"
+        _l("Signatory list format"), choices=list(SIGNATORY_STYLE_LABELS.items()), default="names"
     )
-    contact_name = StringField(_l("Contact’s name"))
-    contact_title = StringField(_l("Contact’s job title"))
-    contact_email = StringField(_l("Contact’s email address"), render_kw={"inputmode": "email"})
-    contact_phone = StringField(_l("Contact’s phone number"), render_kw={"inputmode": "tel"})
-    contact_name_ja = StringField(_l("Contact’s name in Japanese"))
-    contact_title_ja = StringField(_l("Contact’s job title in Japanese"))
+    contact_name = StringField(_l("Contact name"))
+    contact_title = StringField(_l("Contact job title"))
+    contact_email = StringField(_l("Contact email address"), render_kw={"inputmode": "email"})
+    contact_phone = StringField(_l("Contact phone number"), render_kw={"inputmode": "tel"})
+    contact_name_ja = StringField(_l("Contact name (Japanese)"))
+    contact_title_ja = StringField(_l("Contact job title (Japanese)"))
 
     def show_letter_options(self, options: LetterOptions) -> None:
         """Fill in the stored options, unless the request has its own."""
@@ -67,30 +67,28 @@ class LetterOptionsForm(Form):
 class CampaignForm(LetterOptionsForm):
     """A campaign's title, summary, addressee and signatory order."""
 
-    title_en = StringField(_l("Title in English"), validators=[Optional(), Length(max=200)])
-    title_ja = StringField(_l("Title in Japanese"), validators=[Optional(), Length(max=200)])
-    summary_en = TextAreaField(_l("What it is about, in English"), validators=[Optional(), Length(max=4000)])
-    summary_ja = TextAreaField(_l("What it is about, in Japanese"), validators=[Optional(), Length(max=4000)])
-    addressee_en = StringField(
-        _l("Name of the organisation or person"), validators=[Optional(), Length(max=200)]
-    )
-    addressee_ja = StringField(_l("Name in Japanese"), validators=[Optional(), Length(max=200)])
-    office_en = StringField(_l("Office or department (optional)"), validators=[Optional(), Length(max=200)])
-    office_ja = StringField(
-        _l("Office or department in Japanese (optional)"), validators=[Optional(), Length(max=200)]
-    )
+    title_en = StringField(_l("Title (English)"), validators=[Optional(), Length(max=200)])
+    title_ja = StringField(_l("Title (Japanese)"), validators=[Optional(), Length(max=200)])
+    summary_en = TextAreaField(_l("Summary (English)"), validators=[Optional(), Length(max=4000)])
+    summary_ja = TextAreaField(_l("Summary (Japanese)"), validators=[Optional(), Length(max=4000)])
+    addressee_en = StringField(_l("Organisation or person"), validators=[Optional(), Length(max=200)])
+    addressee_ja = StringField(_l("Name (Japanese)"), validators=[Optional(), Length(max=200)])
+    office_en = StringField(_l("Department (optional)"), validators=[Optional(), Length(max=200)])
+    office_ja = StringField(_l("Department (Japanese, optional)"), validators=[Optional(), Length(max=200)])
     person_en = StringField(_l("For the attention of (optional)"), validators=[Optional(), Length(max=200)])
     person_ja = StringField(
-        _l("For the attention of, in Japanese (optional)"), validators=[Optional(), Length(max=200)]
+        _l("For the attention of (Japanese, optional)"), validators=[Optional(), Length(max=200)]
     )
     address = TextAreaField(_l("Postal address (optional)"), validators=[Optional(), Length(max=1000)])
     email = StringField(_l("Email address (optional)"), validators=[Optional(), Length(max=320)])
-    recipients = TextAreaField(_l("Further recipients (optional)"), validators=[Optional(), Length(max=5000)])
+    recipients = TextAreaField(
+        _l("Additional recipients (optional)"), validators=[Optional(), Length(max=5000)]
+    )
     cc = TextAreaField(_l("Copies to (optional)"), validators=[Optional(), Length(max=5000)])
     collects_works = BooleanField(_l("Collect works lists"))
     # Browsers omit an unticked checkbox. This marker distinguishes that from a form without the checkbox.
     has_options = HiddenField(default="1")
-    order_rule = SelectField(_l("Order in which the members are named"), choices=list(ORDER_LABELS.items()))
+    order_rule = SelectField(_l("Order of signatories"), choices=list(ORDER_LABELS.items()))
 
     def values(self) -> dict[str, Any]:
         """Return the keyword arguments for `create_campaign` and `update_campaign`."""
@@ -126,7 +124,7 @@ class InviteForm(Form):
         _l("Members"),
         option_widget=CheckboxInput(),
         widget=ListWidget(prefix_label=False),
-        validators=[DataRequired(_l("Choose at least one member."))],
+        validators=[DataRequired(_l("Select at least one member."))],
     )
 
 
@@ -140,7 +138,7 @@ class InvitationResponseForm(Form):
     """A member's response to an invitation."""
 
     reason = TextAreaField(
-        _l("Reason, if you do not take part (optional)"), validators=[Optional(), Length(max=2000)]
+        _l("Reason for not taking part (optional)"), validators=[Optional(), Length(max=2000)]
     )
 
 
@@ -154,4 +152,4 @@ class StageForm(Form):
     """The campaign's next stage and the reason for moving to it."""
 
     stage = SelectField(_l("Next stage"))
-    reason = TextAreaField(_l("What moved it"), validators=[Optional(), Length(max=2000)])
+    reason = TextAreaField(_l("Reason for stage change"), validators=[Optional(), Length(max=2000)])

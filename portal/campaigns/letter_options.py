@@ -65,22 +65,22 @@ def parse_letter_options(value: Mapping[str, Any]) -> LetterOptions:
 
 
 def _iter_type_errors(value: Mapping[str, Any]) -> Iterator[FieldError]:
-    unknown = msg("There is no such field; check the spelling.")
+    unknown = msg("Unknown field. Check the spelling.")
     yield from (FieldError(key, unknown) for key in value if key not in LetterOptions.__dataclass_fields__)
     if not isinstance(value.get("numbered", False), bool):
-        yield FieldError("numbered", msg("This must be one of: %(names)s.", names="true, false"))
+        yield FieldError("numbered", msg("Use one of these values: %(names)s.", names="true, false"))
     if value.get("signatories", SignatoryStyle.names) not in list(SignatoryStyle):
         names = ", ".join(SignatoryStyle)
-        yield FieldError("signatories", msg("This must be one of: %(names)s.", names=names))
+        yield FieldError("signatories", msg("Use one of these values: %(names)s.", names=names))
     contact = value.get("contact", {})
     if not isinstance(contact, Mapping):
-        yield FieldError("contact", msg("Give the contact as a table with a name."))
+        yield FieldError("contact", msg("Specify “contact” as a table with a “name” key."))
         return
     for key, text in contact.items():
         if key not in CONTACT_FIELDS:
             yield FieldError(f"contact_{key}", unknown)
         elif not isinstance(text, str):
-            yield FieldError(f"contact_{key}", msg("This must be a text."))
+            yield FieldError(f"contact_{key}", msg("This value must be text."))
 
 
 def _iter_contact_errors(contact: Mapping[str, str]) -> Iterator[FieldError]:
@@ -89,11 +89,11 @@ def _iter_contact_errors(contact: Mapping[str, str]) -> Iterator[FieldError]:
             yield FieldError(f"contact_{key}", msg("Enter at most %(n)s characters.", n=MAX_CONTACT_LENGTH))
         elif not text.isprintable():
             yield FieldError(
-                f"contact_{key}", msg("There are invisible control characters in this text; type it again.")
+                f"contact_{key}", msg("This text contains invisible control characters. Type it again.")
             )
         elif message := check_printable(text):
             yield FieldError(f"contact_{key}", message)
     if contact and not contact.keys() & {"name", "name_ja"}:
-        yield FieldError("contact_name", msg("Enter the name of the person or office to reply to."))
+        yield FieldError("contact_name", msg("Enter the person or department that receives replies."))
     if "email" in contact and (message := get_email_error(contact["email"])):
         yield FieldError("contact_email", message)

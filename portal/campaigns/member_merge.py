@@ -42,15 +42,15 @@ def plan_participation_merge(session: Session, *, twin_id: str, kept_id: str) ->
         ):
             refusals.append(
                 msg(
-                    "In the campaign “%(title)s” one entry takes part and the other said no. "
-                    "Ask the company which it is, and let the one that takes part leave, or the other join.",
+                    "In the campaign “%(title)s”, one record is taking part and the other has declined. "
+                    "Check with the company, then have one record leave or the other join.",
                     title=title,
                 )
             )
         elif duplicate.state not in _ACTIVE_STATES:
-            stays.append(msg("Its answer in the campaign “%(title)s”", title=title))
+            stays.append(msg("Answer in the campaign “%(title)s”", title=title))
         else:
-            moves.append(msg("Its part in the campaign “%(title)s”", title=title))
+            moves.append(msg("Participation in the campaign “%(title)s”", title=title))
     return MergePlan(tuple(refusals), tuple(moves), tuple(stays))
 
 
@@ -72,7 +72,10 @@ def move_member(session: Session, act: Actor, *, twin_id: str, kept_id: str) -> 
             _transfer_participation(session, act, duplicate, retained, kept_id)
         if duplicate.state is ParticipationState.joined:
             duplicate.state = transition(
-                PARTICIPATION_TRANSITIONS, duplicate.state, ParticipationState.left, msg("The participation")
+                PARTICIPATION_TRANSITIONS,
+                duplicate.state,
+                ParticipationState.left,
+                msg("The participation status"),
             )
             duplicate.answered_at = act.at
         elif duplicate.state is ParticipationState.invited:
@@ -96,7 +99,10 @@ def _transfer_participation(
         )
     elif retained.state is ParticipationState.invited and duplicate.state is ParticipationState.joined:
         retained.state = transition(
-            PARTICIPATION_TRANSITIONS, retained.state, ParticipationState.joined, msg("The participation")
+            PARTICIPATION_TRANSITIONS,
+            retained.state,
+            ParticipationState.joined,
+            msg("The participation status"),
         )
         retained.answered_at = duplicate.answered_at
     else:

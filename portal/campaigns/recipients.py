@@ -38,7 +38,9 @@ def list_recipient_errors(addressee: Mapping[str, Any]) -> list[FieldError]:
     if errors := list(_iter_entry_errors(addressee)):
         return errors
     if count_printed_lines(addressee.get("recipients", ())) > MAX_BLOCK_LINES:
-        message = msg("The recipients do not fit on the first page. Shorten them, or list some as copies.")
+        message = msg(
+            "The recipients do not fit on the first page. Shorten them or move some to “Copies to”."
+        )
         return [FieldError("recipients", message)]
     return []
 
@@ -46,10 +48,10 @@ def list_recipient_errors(addressee: Mapping[str, Any]) -> list[FieldError]:
 def _iter_entry_errors(addressee: Mapping[str, Any]) -> Iterator[FieldError]:
     for key, lines in get_recipient_lists(addressee).items():
         if len(lines) > MAX_ENTRIES:
-            yield FieldError(key, msg("Enter at most %(n)s recipients.", n=MAX_ENTRIES))
+            yield FieldError(key, msg("Enter no more than %(n)s recipients.", n=MAX_ENTRIES))
         for line in lines[:MAX_ENTRIES]:
             if len(line) > MAX_LENGTH:
-                yield FieldError(key, msg("Each recipient can have at most %(n)s characters.", n=MAX_LENGTH))
+                yield FieldError(key, msg("Each recipient must be %(n)s characters or fewer.", n=MAX_LENGTH))
             elif message := check_printable(line):
                 yield FieldError(key, message)
 

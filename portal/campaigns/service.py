@@ -86,11 +86,11 @@ __all__ = [
 Text = Mapping[str, str]
 
 STAGE_LABELS: dict[Stage, LazyMessage] = {
-    Stage.outreach: msg("quiet outreach"),
-    Stage.letter: msg("coalition letter"),
-    Stage.regulator: msg("regulator"),
-    Stage.litigation: msg("litigation"),
-    Stage.settlement: msg("licensing or settlement"),
+    Stage.outreach: msg("Private outreach"),
+    Stage.letter: msg("Joint letter"),
+    Stage.regulator: msg("Regulator"),
+    Stage.litigation: msg("Litigation"),
+    Stage.settlement: msg("Licensing or settlement"),
 }
 
 
@@ -222,7 +222,7 @@ def set_letter_options(
     row = db.lock_row(session, Campaign, campaign_id)
     stored, order_rule = _to_stored_options(options), order_rule or row.order_rule
     if order_rule not in set(OrderRule):
-        raise ValidationError([FieldError("order_rule", msg("There is no such order rule."))])
+        raise ValidationError([FieldError("order_rule", msg("Select a valid order of signatories."))])
     if (stored, order_rule) != (row.letter_options or {}, row.order_rule):
         row.letter_options, row.order_rule = stored, order_rule
         log.append(session, act, "campaigns:campaign:edited", row.id, {"content": _digest_content(row)})
@@ -282,9 +282,7 @@ def invite_members(
     new = [member_id for member_id in dict.fromkeys(member_ids) if member_id not in invited_ids]
     existing_ids = {member.member_id for member in members.roll_members(session, new)}
     if missing := [member_id for member_id in new if member_id not in existing_ids]:
-        raise ValidationError(
-            [FieldError("", msg("There is no such member in the registry."))] * len(missing)
-        )
+        raise ValidationError([FieldError("", msg("Member not found."))] * len(missing))
     for member_id in new:
         session.add(
             Participation(
@@ -484,9 +482,7 @@ def get_participant(session: Session, campaign_id: str, member_id: str) -> Parti
 def require_joined(session: Session, campaign_id: str, member_id: str) -> None:
     """Raise `NotFound` if the member was not invited, or `Conflict` if it does not take part."""
     if get_participant(session, campaign_id, member_id).state is not ParticipationState.joined:
-        raise Conflict(
-            msg("Your company has not joined this campaign. Join it first, on the campaign’s page.")
-        )
+        raise Conflict(msg("Your company has not joined this campaign. Join from the campaign page first."))
 
 
 def has_joined(session: Session, campaign_id: str, member_id: str | None) -> bool:
@@ -514,12 +510,12 @@ def count_participants_by_state(session: Session, campaign_ids: Iterable[str]) -
 def _validate_campaign(title: Text, addressee: Mapping[str, Any], order_rule: str) -> None:
     problems = []
     if not any(text.strip() for text in title.values()):
-        problems.append(FieldError("title_en", msg("Give the campaign a title.")))
+        problems.append(FieldError("title_en", msg("Enter a campaign title.")))
     if not any(text.strip() for text in addressee.get("names", {}).values()):
-        problems.append(FieldError("addressee_en", msg("Give the addressee’s name.")))
+        problems.append(FieldError("addressee_en", msg("Enter the recipient’s name.")))
     problems += list_addressee_errors(addressee) + list_recipient_errors(addressee)
     if order_rule not in set(OrderRule):
-        problems.append(FieldError("order_rule", msg("There is no such order rule.")))
+        problems.append(FieldError("order_rule", msg("Select a valid order of signatories.")))
     if problems:
         raise ValidationError(problems)
 

@@ -55,10 +55,10 @@ def collects_works(campaign_id: str) -> bool:
 
 
 PARTICIPATION_LABELS: dict[ParticipationState, tuple[LazyMessage, str]] = {
-    ParticipationState.invited: (msg("asked"), "wait"),
-    ParticipationState.joined: (msg("takes part"), "good"),
-    ParticipationState.declined: (msg("does not take part"), "bad"),
-    ParticipationState.left: (msg("has left"), "plain"),
+    ParticipationState.invited: (msg("Asked"), "wait"),
+    ParticipationState.joined: (msg("Taking part"), "good"),
+    ParticipationState.declined: (msg("Not taking part"), "bad"),
+    ParticipationState.left: (msg("Left campaign"), "plain"),
 }
 
 
@@ -85,7 +85,7 @@ def new() -> ResponseReturnValue:
             problems = error.problems
         else:
             return flash_and_redirect(
-                msg("The campaign is set up. Now ask members to take part."),
+                msg("Campaign created. Next, invite members to take part."),
                 "campaigns.invite",
                 campaign_id=campaign.id,
             )
@@ -107,9 +107,7 @@ def edit(campaign_id: str) -> ResponseReturnValue:
         except ValidationError as error:
             problems = error.problems
         else:
-            return flash_and_redirect(
-                msg("The campaign is changed."), "campaigns.show", campaign_id=campaign_id
-            )
+            return flash_and_redirect(msg("Campaign updated."), "campaigns.show", campaign_id=campaign_id)
     page = render_template("campaigns/edit.html", form=form, campaign=campaign, problems=problems)
     return page, _get_status_code(form, problems)
 
@@ -177,7 +175,7 @@ def stage(campaign_id: str) -> ResponseReturnValue:
         return _render_stage_history(campaign_id, form), 422
     chosen, reason = Stage(form.stage.data), form.reason.data or ""
     db.run(service.move_stage, current_actor(), campaign_id=campaign_id, stage=chosen, reason=reason)
-    return flash_and_redirect(msg("The campaign has moved on."), "campaigns.ladder", campaign_id=campaign_id)
+    return flash_and_redirect(msg("Stage changed."), "campaigns.ladder", campaign_id=campaign_id)
 
 
 @route(bp, "/campaigns/<campaign_id>/invite", Permission.campaign_invite, methods=("GET", "POST"))
@@ -203,7 +201,7 @@ def invite(campaign_id: str) -> ResponseReturnValue:
     if form.validate_on_submit():
         number = db.run(service.invite_members, act, campaign_id=campaign_id, member_ids=form.members.data)
         return flash_and_redirect(
-            msg("%(n)s members are asked to take part.", n=number), "campaigns.show", campaign_id=campaign_id
+            msg("Members invited to take part: %(n)s.", n=number), "campaigns.show", campaign_id=campaign_id
         )
     page = render_template("campaigns/invite.html", campaign=campaign, form=form, candidates=candidates)
     return page, _get_status_code(form, ())
@@ -223,7 +221,7 @@ def ask() -> ResponseReturnValue:
         campaign_id = form.campaign.data
         number = db.run(service.invite_members, act, campaign_id=campaign_id, member_ids=list(chosen))
         sentence = msg_plural(
-            "%(n)s member is asked to take part.", "%(n)s members are asked to take part.", number
+            "%(n)s member invited to take part.", "%(n)s members invited to take part.", number
         )
         return flash_and_redirect(sentence, "campaigns.show", campaign_id=campaign_id)
     names = [
@@ -239,7 +237,7 @@ def answer(campaign_id: str) -> ResponseReturnValue:
     form, act = InvitationResponseForm(), current_actor()
     join = request.form.get("answer") == "join"
     if not form.validate():
-        raise ValidationError([], msg("The reason is too long; 2,000 characters at most."))
+        raise ValidationError([], msg("The reason must be 2,000 characters or fewer."))
     db.run(
         service.answer_invitation,
         act,
@@ -248,7 +246,7 @@ def answer(campaign_id: str) -> ResponseReturnValue:
         join=join,
         reason=form.reason.data or "",
     )
-    sentence = msg("Your company takes part.") if join else msg("Your company does not take part.")
+    sentence = msg("Your company is taking part.") if join else msg("Your company is not taking part.")
     return flash_and_redirect(sentence, "desk.campaign", campaign_id=campaign_id)
 
 

@@ -43,8 +43,8 @@ def check_setting_can_change(session: Session, campaign_id: str) -> None:
         )
     elif session.scalar(sa.select(sa.exists().where(_LISTS.c.campaign_id == campaign_id))):
         message = msg(
-            "You cannot turn off “Collect works lists” because a member has already started a list. "
-            "Start a new campaign for a letter without works lists."
+            "You cannot turn off “Collect works lists” because a member has started a list. For a "
+            "letter without works lists, start a new campaign."
         )
     else:
         return

@@ -139,7 +139,7 @@ def _set_field(body: dict[str, Any], schema: type[RequestModel], field: str) -> 
         body[last] = _parse_value(schema, name, text)
     except (ValueError, TypeError, AttributeError, OSError) as error:
         message = msg(
-            "“%(field)s” cannot be read. Write name=text, name:=JSON, or name=@file of a file that is there.",
+            "Invalid field “%(field)s”. Use name=text, name:=JSON or name=@file with an existing file.",
             field=field,
         )
         raise PortalError(message) from error
@@ -164,7 +164,7 @@ def _parse_columns(operation: Operation, columns: str | None) -> Sequence[str]:
         return ()
     available = list(tabular.list_export_columns(operation.item, ()))
     if not set(columns.split(",")) <= {*available, *operation.item.model_fields}:
-        raise PortalError(msg("Choose among these columns: %(columns)s", columns=",".join(available)))
+        raise PortalError(msg("Choose from these columns: %(columns)s", columns=",".join(available)))
     return columns.split(",")
 
 

@@ -53,7 +53,7 @@ def backup(file: Path, keys: Path | None) -> None:
         return
     print_message(
         msg(
-            "%(file)s holds %(entries)s entries of the log, %(rows)s rows and %(files)s files.",
+            "Backup saved to %(file)s (log entries: %(entries)s, rows: %(rows)s, files: %(files)s).",
             file=file,
             entries=result.entries,
             rows=result.rows,
@@ -61,7 +61,9 @@ def backup(file: Path, keys: Path | None) -> None:
         )
     )
     if keys is None:
-        print_message(msg("The keys are not in it: keep a copy of the folder keys in a safe place."))
+        print_message(
+            msg("The backup does not include the keys. Store a copy of the “keys” folder securely.")
+        )
     _report_missing_files(result.missing)
     sys.exit(1 if result.missing else 0)
 
@@ -109,8 +111,8 @@ def restore(file: Path, keys: Path | None, checkpoint: Path | None) -> None:
         return
     print_message(
         msg(
-            "Everything is as it was on %(at)s: %(letters)s letters and %(files)s files. The log has "
-            "%(entries)s entries, as it had then.",
+            "Restored the backup of %(at)s (letters: %(letters)s, files: %(files)s, log entries: "
+            "%(entries)s).",
             at=f"{result.made_at:%Y-%m-%d %H:%M} UTC",
             letters=result.letters,
             files=result.files,
@@ -120,19 +122,21 @@ def restore(file: Path, keys: Path | None, checkpoint: Path | None) -> None:
     if newest is None:
         print_message(
             msg(
-                "If the old portal has signed its log since then, this one must not go on with it: compare "
-                "it with the newest checkpoint that anybody has (--checkpoint) before you start it."
+                "Before starting the portal, check the log against the latest available checkpoint "
+                "(--checkpoint). If the old installation signed its log after the backup, this one must "
+                "not continue that log."
             )
         )
     if not result.may_sweep:
         print_message(
             msg(
-                "There were files already, maybe of another portal that is running, so this one clears none "
-                "away. Once it is the only one, remove the file “owner” from the folders files and passing."
+                "File clean-up is disabled because the existing files may belong to another running "
+                "installation. Once this is the only installation, delete the “owner” file from the "
+                "“files” and “passing” folders."
             )
         )
     print_message(
-        msg("You can start the portal now. Mail that had not gone out yet when the backup was made is sent.")
+        msg("You can now start the portal. Emails that were queued at the time of the backup will be sent.")
     )
     _report_missing_files(result.missing)
 
@@ -144,7 +148,7 @@ def _read_passphrase(path: Path | None) -> str | None:
 
 def _report_missing_files(digests: tuple[str, ...]) -> None:
     for digest in digests:
-        print_error(msg("Missing or damaged when the backup was made: %(digest)s", digest=digest))
+        print_error(msg("Missing or damaged at backup time: %(digest)s", digest=digest))
 
 
 def _exit_with_os_error(file: Path, error: OSError) -> None:

@@ -96,8 +96,8 @@ def require_readable(*paths: Path | None) -> None:
     """Exit with status 2 unless each given path is a readable file."""
     for path in filter(None, paths):
         if not path.is_file():
-            print_error(msg("There is no file %(path)s.", path=path))
+            print_error(msg("File not found: %(path)s", path=path))
             sys.exit(2)
         if not os.access(path, os.R_OK):
-            print_error(msg("You may not read the file %(path)s.", path=path))
+            print_error(msg("You do not have permission to read %(path)s.", path=path))
             sys.exit(2)

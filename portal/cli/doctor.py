@@ -43,7 +43,7 @@ def doctor() -> None:
         print_message(msg("Warning: %(message)s", message=warning))
     missing = [name for name in ("pdftotext", "pdfsig", "qpdf") if shutil.which(name) is None]
     if missing:
-        print_message(msg("    (useful and not here: %(programs)s)", programs=", ".join(missing)))
+        print_message(msg("    (optional tools not installed: %(programs)s)", programs=", ".join(missing)))
     sys.exit(0 if all(results.values()) else 1)
 
 

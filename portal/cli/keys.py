@@ -73,19 +73,17 @@ def change_secret() -> None:
     if "RENSHO_SECRET_KEY" in os.environ:
         print_error(
             msg(
-                "The secret is in the settings. Put the old one into RENSHO_SECRET_KEY_ALSO, a new one into "
-                "RENSHO_SECRET_KEY, and start all processes anew."
+                "The secret key is set in the environment. Move it to RENSHO_SECRET_KEY_ALSO, set a new "
+                "RENSHO_SECRET_KEY and restart all processes."
             )
         )
         sys.exit(2)
     if previous_path.exists():
-        print_error(
-            msg("The secret before this one is still good too. Remove %(file)s first.", file=previous_path)
-        )
+        print_error(msg("The previous secret key is still valid. Delete %(file)s first.", file=previous_path))
         sys.exit(1)
     keys.write_file_atomically(previous_path, current_path.read_bytes(), 0o600, replace=True)
     keys.write_file_atomically(current_path, os.urandom(32).hex().encode(), 0o600, replace=True)
-    print_message(msg("There is a new secret. Start the portal, then run: rensho secret renew"))
+    print_message(msg("New secret key created. Start the portal, then run: rensho secret renew"))
 
 
 @secret_.command("renew")
@@ -98,23 +96,21 @@ def renew_secret() -> None:
     renewed, unreadable = db.run(renew, system_actor(datetime.now(UTC)), secrets=get_settings().secrets)
     print_message(
         msg_plural(
-            "%(n)s value is under the secret of today.",
-            "%(n)s values are under the secret of today.",
+            "%(n)s value is encrypted with the current secret key.",
+            "%(n)s values are encrypted with the current secret key.",
             renewed,
         )
     )
     if unreadable:
         print_error(
             msg_plural(
-                "%(n)s value is under a secret that is not known here, and was left alone.",
-                "%(n)s values are under a secret that is not known here, and were left alone.",
+                "Skipped %(n)s value encrypted with an unknown secret key.",
+                "Skipped %(n)s values encrypted with an unknown secret key.",
                 unreadable,
             )
         )
         sys.exit(1)
-    print_message(
-        msg("Twelve hours after the last process was started anew, nothing needs the old secret any more.")
-    )
+    print_message(msg("You can remove the old secret key 12 hours after restarting the last process."))
 
 
 @group.group("log-key")
@@ -139,9 +135,12 @@ def change_log_key() -> None:
     db.run(
         log.append, system_actor(datetime.now(UTC)), log.KEY_CHANGED, new_key.verifier.key_id.hex(), details
     )
-    print_message(msg("The log’s key is now %(key)s. Start all processes anew.", key=new_key.vkey))
+    print_message(msg("The log signing key is now %(key)s. Restart all processes.", key=new_key.vkey))
     print_message(
-        msg("The old one signs too until you remove %(file)s.", file=path.with_name(keys.PREVIOUS_SEED_FILE))
+        msg(
+            "The log is also signed with the old key until you delete %(file)s.",
+            file=path.with_name(keys.PREVIOUS_SEED_FILE),
+        )
     )
 
 
@@ -154,7 +153,9 @@ def attest() -> None:
     require_database()
     installation, act = current_app.extensions["rensho-house"], system_actor(datetime.now(UTC))
     if not installation.attesters:
-        print_error(msg("Nobody is set to attest the log. Set RENSHO_LOG_WITNESSES or RENSHO_LOG_ANCHORS."))
+        print_error(
+            msg("No witnesses or anchors are configured. Set RENSHO_LOG_WITNESSES or RENSHO_LOG_ANCHORS.")
+        )
         sys.exit(2)
     db.run(log.sign_checkpoint, act, key=installation.log_key)
     failed = [
@@ -165,5 +166,5 @@ def attest() -> None:
     for latest in db.read(attestation.list_latest_attestations, act):
         print_message(msg("Entries attested by %(name)s: %(size)s", name=latest.name, size=latest.size))
     for name, reason in failed:
-        print_error(msg("%(name)s has not attested the log. %(reason)s", name=name, reason=reason))
+        print_error(msg("%(name)s did not attest the log. %(reason)s", name=name, reason=reason))
     sys.exit(1 if failed else 0)

@@ -30,8 +30,8 @@ def bounces(file: BinaryIO) -> None:
         exit_with_error(error)
     print_message(
         msg(
-            "Reports of failure: %(reports)s; marked now: %(marked)s, before: %(known)s, "
-            "of no message of this portal: %(unknown)s.",
+            "Bounce reports: %(reports)s (newly recorded: %(marked)s, already recorded: %(known)s, "
+            "unmatched: %(unknown)s).",
             **vars(counts),
         )
     )

@@ -26,7 +26,7 @@ def sessions_end(email: str) -> None:
     from portal.members import service as members
 
     count = _run_for_person(email, members.revoke_person_sessions)
-    print_message(msg_plural("%(n)s browser is signed out.", "%(n)s browsers are signed out.", count))
+    print_message(msg_plural("Ended %(n)s session.", "Ended %(n)s sessions.", count))
 
 
 @group.group("person")
@@ -44,7 +44,7 @@ def person_disable(email: str) -> None:
     from portal.members import service as members
 
     _run_for_person(email, members.disable_person)
-    print_message(msg("The account of %(email)s is disabled.", email=email))
+    print_message(msg("Account disabled: %(email)s", email=email))
 
 
 @person.command("enable")
@@ -54,7 +54,7 @@ def person_enable(email: str) -> None:
     from portal.members import service as members
 
     _run_for_person(email, members.enable_person)
-    print_message(msg("The account of %(email)s is enabled again.", email=email))
+    print_message(msg("Account enabled: %(email)s", email=email))
 
 
 @person.command("forget-factors")
@@ -67,7 +67,7 @@ def person_forget_factors(email: str) -> None:
     from portal.members import service as members
 
     _run_for_person(email, members.reset_person_factors)
-    print_message(msg("The second factors of %(email)s are taken away.", email=email))
+    print_message(msg("Two-step verification reset for %(email)s.", email=email))
 
 
 def _run_for_person(email: str, use_case: Callable[..., Any]) -> Any:
@@ -80,7 +80,7 @@ def _run_for_person(email: str, use_case: Callable[..., Any]) -> Any:
     try:
         user = db.read(lambda session, _act: identity.find_person(session, email), act)
         if user is None:
-            raise NotFound(msg("Nobody has an account with the address %(email)s.", email=email))
+            raise NotFound(msg("No account found for %(email)s.", email=email))
         return db.run(use_case, act, person_id=user.id)
     except PortalError as error:
         exit_with_error(error)

@@ -106,14 +106,14 @@ def up(workers: int) -> None:
         _wait_until_ready(port, web)
         for thread in threads:
             thread.start()  # Only now: if the web server fails, nothing is sent, sealed or signed.
-        banner = msg("Rensho is at %(address)s (stop with Ctrl-C)", address=settings.base_url)
+        banner = msg("Rensho is running at %(address)s (press Ctrl-C to stop)", address=settings.base_url)
         click.echo("\n  ".join(("", banner.render(get_terminal_language()), "", *lines)))
         web.join()
         sys.exit(web.exitcode)
     except KeyboardInterrupt:
         with suppress(OSError):  # The terminal may have been closed.
             click.echo()
-            print_message(msg("Stopping …"))
+            print_message(msg("Stopping…"))
     finally:
         stop.set()
         _stop_web(web)
@@ -175,8 +175,8 @@ def _require_free_port(port: int) -> None:
         except OSError as error:
             print_error(
                 msg(
-                    "Port %(port)s of this machine cannot be used (%(reason)s); perhaps the portal runs "
-                    "already. Stop it, or choose another port by setting PORT=%(next)s",
+                    "Port %(port)s is unavailable (%(reason)s). The portal may already be running. Stop "
+                    "it, or use another port, such as PORT=%(next)s",
                     port=port,
                     next=port + 1,
                     reason=error.strerror,
@@ -241,7 +241,7 @@ def _wait_until_ready(port: int, web: BaseProcess) -> None:
 
     for _ in range(600):
         if not web.is_alive():
-            print_error(msg("The web server did not start; what it wrote above says why."))
+            print_error(msg("The web server failed to start. See the output above."))
             sys.exit(1)
         try:
             with urlopen(f"http://127.0.0.1:{port}/healthz", timeout=2):

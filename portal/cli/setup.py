@@ -25,7 +25,7 @@ def init_(admin: str | None, name: str) -> None:
 
     print_storage_locations()
     db.run_migrations(db.get_database())
-    print_message(msg("The database is at the newest migration."))
+    print_message(msg("The database is up to date."))
     if not admin:
         if link := create_setup_notice():
             print_message(link)
@@ -37,7 +37,7 @@ def init_(admin: str | None, name: str) -> None:
     except PortalError as error:
         exit_with_error(error)
     url = f"{get_settings().base_url}/invitation/{token}"
-    print_message(msg("%(email)s sets a password at %(address)s", email=admin, address=url))
+    print_message(msg("Set the password for %(email)s at %(address)s", email=admin, address=url))
 
 
 def create_setup_notice() -> LazyMessage | None:

@@ -95,7 +95,7 @@ def add(*, slug: str | None, hours: int, no_auth_time: bool, **given: Any) -> No
     click.echo(added.id)
     print_message(
         msg(
-            "The redirect address to register there: %(address)s",
+            "Register this redirect URI with the identity provider: %(address)s",
             address=_get_oidc_setup().redirect_uri(added.id),
         )
     )
@@ -121,7 +121,7 @@ def test(provider_id: str) -> None:
         print_error(problem)
     if result.problems:
         sys.exit(1)
-    print_message(msg("Everything fits."))
+    print_message(msg("No configuration problems found."))
 
 
 @oidc.command("disable")
@@ -140,5 +140,5 @@ def disable(provider_id: str) -> None:
         exit_with_error(error)
     else:
         print_message(
-            msg("The provider is out of use; who had signed in with it is signed out and told by mail.")
+            msg("Identity provider disabled. Its users have been signed out and will be notified by email.")
         )

@@ -53,10 +53,7 @@ class ValidationError(PortalError):
     def __init__(self, problems: Iterable[FieldError], sentence: LazyMessage | None = None) -> None:
         self.problems = tuple(problems)
         super().__init__(
-            sentence
-            or msg_plural(
-                "%(n)s entry needs correcting.", "%(n)s entries need correcting.", len(self.problems)
-            )
+            sentence or msg_plural("Correct %(n)s error.", "Correct %(n)s errors.", len(self.problems))
         )
 
 
@@ -67,7 +64,7 @@ class StepUpRequiredError(PortalError):
     code = "proof-needed"
 
     def __init__(self, sentence: LazyMessage | None = None) -> None:
-        super().__init__(sentence or msg("Please confirm that it is you."))
+        super().__init__(sentence or msg("Confirm your identity to continue."))
 
 
 class Forbidden(PortalError):
@@ -77,7 +74,9 @@ class Forbidden(PortalError):
     code = "forbidden"
 
     def __init__(self, sentence: LazyMessage | None = None) -> None:
-        super().__init__(sentence or msg("Your role does not allow this. Ask whoever manages your seats."))
+        super().__init__(
+            sentence or msg("You do not have permission to do this. Contact your administrator.")
+        )
 
 
 class NotFound(PortalError):
@@ -87,7 +86,9 @@ class NotFound(PortalError):
     code = "not-found"
 
     def __init__(self, sentence: LazyMessage | None = None) -> None:
-        super().__init__(sentence or msg("There is no such page, or it is not yours to see."))
+        super().__init__(
+            sentence or msg("This page does not exist, or you do not have permission to view it.")
+        )
 
 
 class Conflict(PortalError):
@@ -125,13 +126,7 @@ class DatabaseBusyError(PortalError):
     wait: ClassVar[timedelta] = timedelta(seconds=10)
 
     def __init__(self, sentence: LazyMessage | None = None) -> None:
-        super().__init__(
-            sentence
-            or msg(
-                "The portal has too much to do at this moment. Nothing was changed and nothing is lost: "
-                "please try again in a little while."
-            )
-        )
+        super().__init__(sentence or msg("The portal is busy. Nothing was changed. Try again shortly."))
 
 
 class DatabaseUnreachableError(DatabaseBusyError):
@@ -142,7 +137,7 @@ class DatabaseUnreachableError(DatabaseBusyError):
     def __init__(self) -> None:
         super().__init__(
             msg(
-                "The portal’s database does not answer at this moment. Please try again in a little while. "
-                "If you had sent a form, look first whether it was done."
+                "The database is not responding. Try again shortly. If you submitted a form, first "
+                "check whether it was processed."
             )
         )

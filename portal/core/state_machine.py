@@ -21,8 +21,7 @@ def transition(table: Mapping[S, frozenset[S]], old: S, new: S, what: LazyMessag
     if new not in table.get(old, frozenset()):
         error = Conflict(
             msg(
-                "%(what)s has moved on meanwhile; this step is not possible any more. "
-                "Load the page again to see how it stands.",
+                "%(what)s has changed, so this action is no longer available. Reload the page.",
                 what=what,
             )
         )

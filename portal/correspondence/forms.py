@@ -24,16 +24,16 @@ from portal.correspondence.models import DeliveryChannel, MemberAccess
 from portal.web.forms import Form, StepUpForm, validate_year
 
 CHANNEL_LABELS: dict[str, Any] = {
-    DeliveryChannel.email: _l("E-mail"),
+    DeliveryChannel.email: _l("Email"),
     DeliveryChannel.courier: _l("Courier"),
     DeliveryChannel.registered_post: _l("Registered post"),
-    DeliveryChannel.web_form: _l("Web form of the addressee"),
+    DeliveryChannel.web_form: _l("Recipient’s web form"),
     DeliveryChannel.agent: _l("Service on an agent"),
 }
 ASSESSMENT_LABELS: dict[str, Any] = {
     Assessment.met: _l("Met"),
-    Assessment.partly: _l("Met in part"),
-    Assessment.refused: _l("Refused"),
+    Assessment.partly: _l("Partly met"),
+    Assessment.refused: _l("Denied"),
     Assessment.unanswered: _l("Not answered"),
 }
 
@@ -41,40 +41,40 @@ ASSESSMENT_LABELS: dict[str, Any] = {
 class DeliveryForm(Form):
     """Prepare a delivery."""
 
-    channel = SelectField(_l("How it is delivered"), choices=list(CHANNEL_LABELS.items()))
-    to_text = TextAreaField(_l("To whom and where"), [InputRequired(), Length(max=2_000)])
-    note = TextAreaField(_l("Note for the staff"), [Optional(), Length(max=8_000)])
+    channel = SelectField(_l("Delivery method"), choices=list(CHANNEL_LABELS.items()))
+    to_text = TextAreaField(_l("Destination"), [InputRequired(), Length(max=2_000)])
+    note = TextAreaField(_l("Staff note"), [Optional(), Length(max=8_000)])
 
 
 class DispatchForm(Form):
     """Record that a delivery was sent."""
 
-    at = DateTimeLocalField(_l("When it left"), [InputRequired(), validate_year])
+    at = DateTimeLocalField(_l("Dispatch date"), [InputRequired(), validate_year])
     tracking = StringField(_l("Tracking number"), [Optional(), Length(max=200)])
-    slip = FileField(_l("Proof of dispatch (posting slip, sent mail, screenshot)"))
+    slip = FileField(_l("Proof of dispatch (postal receipt, sent email or screenshot)"))
 
 
 class ConfirmDeliveryForm(Form):
     """Record that a delivery arrived."""
 
-    at = DateTimeLocalField(_l("When it arrived"), [InputRequired(), validate_year], id="confirm-at")
-    proof = FileField(_l("Proof of arrival (receipt, return mail, screenshot)"))
+    at = DateTimeLocalField(_l("Delivery date"), [InputRequired(), validate_year], id="confirm-at")
+    proof = FileField(_l("Proof of delivery (signed receipt, reply email or screenshot)"))
 
 
 class FailDeliveryForm(Form):
     """Record that a delivery failed."""
 
-    at = DateTimeLocalField(_l("When this was known"), [InputRequired(), validate_year], id="fail-at")
-    note = TextAreaField(_l("Why it did not arrive"), [InputRequired(), Length(max=8_000)])
+    at = DateTimeLocalField(_l("Date discovered"), [InputRequired(), validate_year], id="fail-at")
+    note = TextAreaField(_l("Reason for failure"), [InputRequired(), Length(max=8_000)])
 
 
 class ResponseForm(Form):
     """Record a response. `build_response_form` adds a field for each demand."""
 
-    received_at = DateTimeLocalField(_l("When it was received"), [InputRequired(), validate_year])
-    from_text = StringField(_l("Who answers"), [InputRequired(), Length(max=500)])
-    summary = TextAreaField(_l("What it says, in short"), [InputRequired(), Length(max=8_000)])
-    file = FileField(_l("The response as received"))
+    received_at = DateTimeLocalField(_l("Time received"), [InputRequired(), validate_year])
+    from_text = StringField(_l("Respondent"), [InputRequired(), Length(max=500)])
+    summary = TextAreaField(_l("Brief summary"), [InputRequired(), Length(max=8_000)])
+    file = FileField(_l("Original response"))
 
     numbers: tuple[int, ...] = ()
 
@@ -104,27 +104,27 @@ class InquiryForm(Form):
     """Submit a member's inquiry."""
 
     text = TextAreaField(
-        _l("What you observed, and how it affects your company"), [InputRequired(), Length(max=8_000)]
+        _l("Your observations and the impact on your company"), [InputRequired(), Length(max=8_000)]
     )
-    url = StringField(_l("Related web address"), [Optional(), Length(max=2_000)])
+    url = StringField(_l("Related URL"), [Optional(), Length(max=2_000)])
     exhibits = MultipleFileField(_l("Exhibits"))
 
 
 class InquiryAnswerForm(Form):
     """Answer a member's inquiry."""
 
-    answer = TextAreaField(_l("The answer"), [InputRequired(), Length(max=8_000)])
+    answer = TextAreaField(_l("Answer"), [InputRequired(), Length(max=8_000)])
 
 
 class MemberAccessForm(Form):
     """Choose how much of the correspondence members may see."""
 
     sight = RadioField(
-        _l("Members see"),
+        _l("Visible to members"),
         choices=[
-            (MemberAccess.standing.value, _l("only how each demand stands")),
-            (MemberAccess.summaries.value, _l("also the deliveries, and the summaries of responses")),
-            (MemberAccess.files.value, _l("also the files")),
+            (MemberAccess.standing.value, _l("Demand status only")),
+            (MemberAccess.summaries.value, _l("Demand status, deliveries and response summaries")),
+            (MemberAccess.files.value, _l("Everything, including files")),
         ],
     )
 
@@ -132,7 +132,7 @@ class MemberAccessForm(Form):
 class FollowUpForm(Form):
     """Start a follow-up letter with a new deadline."""
 
-    deadline = DateField(_l("New deadline for what is not met"), [InputRequired(), validate_year])
+    deadline = DateField(_l("New deadline for outstanding demands"), [InputRequired(), validate_year])
 
 
 class MandateForm(StepUpForm):
@@ -146,11 +146,11 @@ class OpinionForm(Form):
 
     circle = HiddenField()
     decision = RadioField(
-        _l("Under competition law"),
+        _l("Competition law assessment"),
         [InputRequired()],
         choices=[
-            ("cleared", _l("these members may negotiate together")),
-            ("refused", _l("these members may not negotiate together")),
+            ("cleared", _l("These members may negotiate jointly")),
+            ("refused", _l("These members must not negotiate jointly")),
         ],
     )
     reason = TextAreaField(_l("Reason"), [InputRequired(), Length(max=8_000)])
@@ -159,7 +159,7 @@ class OpinionForm(Form):
 class EmbargoForm(Form):
     """Schedule a letter's publication."""
 
-    until = DateTimeLocalField(_l("Publish at"), [InputRequired(), validate_year])
+    until = DateTimeLocalField(_l("Publication date and time"), [InputRequired(), validate_year])
 
 
 class NoticeForm(StepUpForm):
@@ -167,15 +167,15 @@ class NoticeForm(StepUpForm):
 
     permission = Permission.letter_withdraw
     kind = RadioField(
-        _l("Kind of entry"),
+        _l("Register entry type"),
         [InputRequired()],
         choices=[
-            ("withdrawal", _l("Members have withdrawn")),
-            ("correction", _l("Something is to be corrected")),
+            ("withdrawal", _l("Member withdrawal")),
+            ("correction", _l("Correction")),
         ],
     )
-    text_ja = TextAreaField(_l("Its words in Japanese"), [Optional(), Length(max=2_000)])
-    text_en = TextAreaField(_l("Its words in English"), [Optional(), Length(max=2_000)])
+    text_ja = TextAreaField(_l("Text in Japanese"), [Optional(), Length(max=2_000)])
+    text_en = TextAreaField(_l("Text in English"), [Optional(), Length(max=2_000)])
 
 
 class NameRemovalForm(StepUpForm):

@@ -60,11 +60,11 @@ def raise_inquiry(
     """Create an inquiry for the actor's member. Raise `NotFound` unless it takes part in the campaign."""
     require_permission(act, Permission.inquiry_raise)
     if act.member_id is None:
-        raise Forbidden(msg("Only a member raises an inquiry, in its own name."))
+        raise Forbidden(msg("Only members can submit an inquiry."))
     require_participant(session, act, campaign_id)
     if len(exhibits) > MAX_INQUIRY_EXHIBITS:
         raise ValidationError(
-            [FieldError("exhibits", msg("An inquiry takes at most %(n)s files.", n=MAX_INQUIRY_EXHIBITS))]
+            [FieldError("exhibits", msg("Attach no more than %(n)s files.", n=MAX_INQUIRY_EXHIBITS))]
         )
     row = Inquiry(
         id=new_id(),

@@ -232,7 +232,7 @@ def dispatch_delivery(
         row.slip_digest, row.slip_name = slip.digest, slip.name
     elif row.tracking is None:
         raise ValidationError(
-            [FieldError("tracking", msg("Give a tracking number, or a file that shows that it left."))]
+            [FieldError("tracking", msg("Enter a tracking number or upload proof of dispatch."))]
         )
     _log_delivery(session, act, row, "dispatched")
     return build_delivery_view(act, row)
@@ -247,7 +247,9 @@ def confirm_delivery(
     row.state = transition(DELIVERY_TRANSITIONS, row.state, DeliveryState.confirmed, _get_delivery_label())
     row.confirmed_at = validators.validate_past_time("at", at, act.at)
     if row.dispatched_at is not None and row.confirmed_at < row.dispatched_at:
-        raise ValidationError([FieldError("at", msg("It cannot have arrived before it left."))])
+        raise ValidationError(
+            [FieldError("at", msg("The delivery date cannot be before the dispatch date."))]
+        )
     if proof is not None:
         row.proof_digest, row.proof_name = proof.digest, proof.name
     _log_delivery(session, act, row, "confirmed")
@@ -323,11 +325,11 @@ def record_response(
 def _validate_assessments(demanded: Iterable[Demand], assessed: Mapping[int, Assessment]) -> None:
     numbers = {demand.number for demand in demanded}
     missing = [
-        FieldError(f"demand {number}", msg("Say how the response answers this demand."))
+        FieldError(f"demand {number}", msg("Select an outcome for this demand."))
         for number in sorted(numbers - assessed.keys())
     ]
     unknown = [
-        FieldError(f"demand {number}", msg("The letter has no demand of this number."))
+        FieldError(f"demand {number}", msg("The letter has no demand with this number."))
         for number in sorted(assessed.keys() - numbers)
     ]
     if missing or unknown:
@@ -355,7 +357,7 @@ def _get_issue(session: Session, act: Actor, issue_id: str) -> IssueView:
 
 def _require_sealed(issue: IssueView) -> IssueView:
     if issue.state not in _SEALED_STATES:
-        raise Conflict(msg("The letter is not sealed yet; there is nothing to deliver or to answer."))
+        raise Conflict(msg("You can record deliveries and responses once the letter is sealed."))
     return issue
 
 

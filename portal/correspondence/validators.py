@@ -21,9 +21,9 @@ def validate_required_text(where: str, given: str, longest: int = _MAX_LENGTH) -
     """Return the stripped text, which must have 1 to *longest* characters."""
     given = given.strip()
     if not given:
-        raise _build_field_error(where, msg("Please fill this in."))
+        raise _build_field_error(where, msg("This field is required."))
     if len(given) > longest:
-        raise _build_field_error(where, msg("At most %(n)s characters.", n=longest))
+        raise _build_field_error(where, msg("Enter no more than %(n)s characters.", n=longest))
     return given
 
 
@@ -35,7 +35,7 @@ def validate_optional_text(where: str, given: str | None, longest: int = _MAX_LE
 def validate_past_time(where: str, at: datetime, now: datetime) -> datetime:
     """Return *at*, which must not be in the future."""
     if at > now:
-        raise _build_field_error(where, msg("This time is still to come."))
+        raise _build_field_error(where, msg("The date and time cannot be in the future."))
     return at
 
 
@@ -48,5 +48,5 @@ def validate_web_url(url: str | None) -> str | None:
         except ValueError:
             parts = urlsplit("")
         if parts.scheme not in {"http", "https"} or not parts.hostname:
-            raise _build_field_error("url", msg("Give an address that begins with https:// or http://."))
+            raise _build_field_error("url", msg("Enter a URL starting with https:// or http://."))
     return url

@@ -61,16 +61,21 @@ def build_quorum_chart(vote: VoteStats | None) -> ChartFigure:
             lambda width: bars.draw_meters(
                 meters,
                 said=labels,
-                have=gettext("now"),
-                possible=gettext("if all who are left approve"),
-                need=gettext("needed, or the most allowed"),
+                have=gettext("Current"),
+                possible=gettext("If all remaining members approve"),
+                need=gettext("Required or maximum allowed"),
                 width=width,
             )
         )
         if meters
         else (),
         build_chart_table(
-            [gettext("Condition"), gettext("Now"), gettext("Needed or allowed"), gettext("Possible")],
+            [
+                gettext("Condition"),
+                gettext("Now"),
+                gettext("Required or allowed"),
+                gettext("Maximum possible"),
+            ],
             [(meter.label, meter.have, meter.need, meter.possible) for meter in meters],
         ),
         gettext("No vote has been opened yet."),
@@ -84,7 +89,7 @@ def _build_meters(
     meters = []
     for condition, best_case in zip(now, best, strict=True):
         more = condition.have > condition.need and condition.kind != "declines_at_most"
-        template = gettext("%(have)s (%(need)s needed)") if more else gettext("%(have)s of %(need)s")
+        template = gettext("%(have)s (%(need)s required)") if more else gettext("%(have)s of %(need)s")
         text = template % {"have": condition.have, "need": condition.need}
         label = condition.sentence.render(current_language())
         meters.append(QuorumMeter(label, condition.have, condition.need, best_case.have, text, depth))
@@ -115,11 +120,11 @@ def build_approvals_chart(vote: VoteStats | None, now: datetime) -> ChartFigure:
     )
     captions = ApprovalCaptions(
         approvals=ngettext("%(num)s approval", "%(num)s approvals", count),
-        quorum=gettext("quorum %(n)s", n=needed),
-        deadline=gettext("deadline %(date)s", date=_format_month_day(round_.deadline)),
+        quorum=gettext("Quorum: %(n)s", n=needed),
+        deadline=gettext("Deadline: %(date)s", date=_format_month_day(round_.deadline)),
         day=_format_month_day,
     )
-    sentence = gettext("%(have)s of %(roll)s members approve.", have=count, roll=tally.roll)
+    sentence = gettext("%(have)s of %(roll)s eligible members have approved.", have=count, roll=tally.roll)
     labels = ChartLabels("approvals", title, f"{sentence} {captions.deadline}.")
     draw = _make_approvals_renderer(series, labels, captions)
     return ChartFigure(
@@ -147,7 +152,7 @@ def _format_date(at: datetime) -> str:
 
 
 def _get_answer_labels() -> tuple[str, str, str, str]:
-    return gettext("approve"), gettext("other answers"), gettext("no answer yet"), gettext("not taking part")
+    return gettext("Approved"), gettext("Other answers"), gettext("Not answered"), gettext("Not joined")
 
 
 def build_participation_chart(lines: Sequence[CategoryCounts]) -> ChartFigure:
@@ -169,7 +174,7 @@ def build_participation_chart(lines: Sequence[CategoryCounts]) -> ChartFigure:
             [gettext("Category"), *names, gettext("Members")],
             [(stack.label, *stack.parts, stack.total) for stack in stacks],
         ),
-        gettext("No member has been asked yet."),
+        gettext("No members have been invited yet."),
     )
 
 
@@ -179,7 +184,7 @@ def _join_counts(names: Sequence[str], parts: Sequence[int]) -> str:
 
 def build_tally_chart(tally: Tally) -> ChartFigure:
     """Chart the totals that members may see of a vote whose count is visible."""
-    title = gettext("How the vote stands")
+    title = gettext("Vote progress")
     names = _get_answer_labels()[:3]
     parts = (tally.approved + tally.held, tally.declined + tally.abstained, tally.unanswered)
     stacks = [StackedBar(gettext("Members"), parts)]
@@ -213,9 +218,9 @@ def build_territory_chart(found: WorksStatistics, bases: Mapping[str, int]) -> C
         render_single_chart(maps.draw_world_map(found.territories, bases, said=labels)) if rows else (),
         build_chart_table(
             [gettext("Territory"), gettext("Works"), gettext("Members")],
-            [*rows, (gettext("worldwide"), found.worldwide, 0), (gettext("not said"), found.silent, 0)],
+            [*rows, (gettext("Worldwide"), found.worldwide, 0), (gettext("Not specified"), found.silent, 0)],
         ),
-        gettext("No works have been given yet."),
+        gettext("No works have been submitted yet."),
         _build_map_note(found, bases),
     )
 
@@ -225,10 +230,12 @@ def _build_map_note(works: WorksStatistics, bases: Mapping[str, int]) -> str:
     worldwide, silent = works.worldwide, works.silent
     missing = sum(not maps.is_on_map(code) for code in {*works.territories, *bases})
     notes = [
-        gettext("A number says for how many works rights are claimed there; a ring, that members are there."),
+        gettext(
+            "Numbers show how many works are claimed in each territory. Rings show where members are based."
+        ),
         ngettext("%(num)s work is claimed worldwide.", "%(num)s works are claimed worldwide.", worldwide),
-        ngettext("%(num)s work names no territory.", "%(num)s works name no territory.", silent),
-        ngettext("%(num)s territory is not drawn.", "%(num)s territories are not drawn.", missing),
+        ngettext("%(num)s work has no territory.", "%(num)s works have no territory.", silent),
+        ngettext("%(num)s territory is not on the map.", "%(num)s territories are not on the map.", missing),
     ]
     relevant = [note for note, n in zip(notes, (1, worldwide, silent, missing), strict=True) if n]
     return ("" if current_language() == "ja" else " ").join(relevant)
@@ -246,16 +253,16 @@ def build_stage_chart(found: CampaignStats) -> ChartFigure:
         for stage, label in STAGE_LABELS.items()
     ]
     current = next((step.label for step in rungs if step.here), "")
-    labels = ChartLabels("stages", title, gettext("The campaign is at: %(stage)s.", stage=current))
+    labels = ChartLabels("stages", title, gettext("Current stage: %(stage)s.", stage=current))
     rows: list[tuple[str, str | datetime, str]] = [
-        (rung.label, found.reached.get(stage, "–"), gettext("here") if rung.here else "")
+        (rung.label, found.reached.get(stage, "–"), gettext("Current stage") if rung.here else "")
         for rung, stage in zip(rungs, STAGE_LABELS, strict=True)
     ]
     return ChartFigure(
         "stages",
         title,
         render_responsive_chart(lambda width: timelines.draw_stages(rungs, said=labels, width=width)),
-        build_chart_table([gettext("Stage"), gettext("Reached"), gettext("Now")], rows),
+        build_chart_table([gettext("Stage"), gettext("Date reached"), gettext("Now")], rows),
         "",
     )
 
@@ -274,7 +281,7 @@ def build_timeline_chart(found: Sequence[CampaignEvent]) -> ChartFigure:
         title,
         render_responsive_chart(lambda width: timelines.draw_timeline(events, said=labels, width=width)),
         build_chart_table(
-            [gettext("Time"), gettext("What happened")],
+            [gettext("Time"), gettext("Events")],
             [(item.at, _render_message(item.what)) for item in found],
         ),
         "",

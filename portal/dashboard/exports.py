@@ -130,13 +130,13 @@ def request_campaign_export(session: Session, act: Actor, *, campaign_id: str) -
         act,
         kind=CAMPAIGN_EXPORT_TASK,
         key=f"{CAMPAIGN_EXPORT_TASK}:{campaign_id}:{act.language}",
-        title=msg("All tables of “%(name)s” (.zip)", name=name),
+        title=msg("Export all tables for “%(name)s” (.zip)", name=name),
         steps=(
-            TaskStep(msg("Collect the tables"), 1),
-            TaskStep(msg("Write the files"), 6, ProgressUnit.files),
+            TaskStep(msg("Collect data"), 1),
+            TaskStep(msg("Create files"), 6, ProgressUnit.files),
         ),
         payload={"campaign_id": campaign_id},
-        onward=NextLink(f"/campaigns/{campaign_id}/board", msg("Back to the board")),
+        onward=NextLink(f"/campaigns/{campaign_id}/board", msg("Back to overview")),
     )
 
 
@@ -150,7 +150,9 @@ def make_campaign_export_handler(files: TempFileStore) -> TaskHandler:
         data = archive.build_zip(paths, act.at, progress)
         progress(len(paths), len(paths))
         file = TaskFile(files.put(data), "campaign-tables.zip", "application/zip", len(data))
-        summary = msg_plural("The bundle has %(n)s file.", "The bundle has %(n)s files.", len(paths))
+        summary = msg_plural(
+            "The bundle contains %(n)s file.", "The bundle contains %(n)s files.", len(paths)
+        )
         return TaskResult(lambda _session, _act: summary, file)
 
     return make

@@ -22,9 +22,9 @@ from portal.web.components.tables import (
 
 _PROGRESS_RANK: Final = {progress: number for number, progress in enumerate(MemberProgress)}
 VOTE_FILTER_LABELS: Final[Mapping[str, LazyMessage]] = {
-    "missing": msg("has not answered"),
-    "answered": msg("has answered"),
-    "lost": msg("mail came back"),
+    "missing": msg("Not answered"),
+    "answered": msg("Answered"),
+    "lost": msg("Email bounced"),
 }
 """The options of the vote filter."""
 
@@ -41,18 +41,18 @@ def build_board_spec(board: CampaignBoard, language: str) -> TableSpec:
     return TableSpec(
         columns=(
             TableColumn("name", msg("Member")),
-            TableColumn("state", msg("How far")),
+            TableColumn("state", msg("Progress")),
             TableColumn("last", msg("Last contact"), falls=True),
             *([works] if board.campaign.collects_works else []),
             TableColumn("category", msg("Category")),
         ),
         sort="name",
         choices=(
-            TableFilter("state", msg("How far"), states),
+            TableFilter("state", msg("Progress"), states),
             TableFilter("category", msg("Category"), categories),
             TableFilter("vote", msg("Vote"), tuple(VOTE_FILTER_LABELS.items())),
         ),
-        text=msg("Search names and readings"),
+        text=msg("Search by name or reading"),
     )
 
 
@@ -107,9 +107,9 @@ def list_progress_steps(line: BoardRow, *, with_works: bool = True) -> tuple[tup
     # The sign-off page shows the text, so answering implies reading.
     read = line.read_at is not None or line.answered_at is not None
     return (
-        (msg("asked"), "done"),
-        (msg("takes part"), takes_part),
-        *([(msg("works given"), "done" if line.submitted else "open")] if with_works else []),
-        (msg("has read"), "done" if read else "open"),
-        (msg("has decided"), answered),
+        (msg("Asked"), "done"),
+        (msg("Taking part"), takes_part),
+        *([(msg("Works submitted"), "done" if line.submitted else "open")] if with_works else []),
+        (msg("Draft read"), "done" if read else "open"),
+        (msg("Answered"), answered),
     )

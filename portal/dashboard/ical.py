@@ -80,7 +80,7 @@ def build_round_event(round_: RoundView, moved: Sequence[DeadlineExtension]) -> 
         dtstamp=moved[-1].at if moved else round_.opened_at,
         sequence=len(moved),
         dtstart=round_.deadline,
-        summary=f"{gettext('Sign-off closes')}: {subject}",
+        summary=f"{gettext('Vote deadline')}: {subject}",
         description="\n".join(history) or None,
     )
 

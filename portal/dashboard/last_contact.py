@@ -19,17 +19,17 @@ from portal.notifications.views import KIND_LABELS
 from portal.signoffs import service as signoffs
 
 PROGRESS_LABELS: Final[Mapping[MemberProgress, tuple[LazyMessage, str]]] = {
-    MemberProgress.invited: (msg("asked"), "plain"),
-    MemberProgress.declined_part: (msg("does not take part"), "plain"),
-    MemberProgress.left: (msg("has left"), "plain"),
-    MemberProgress.joined: (msg("takes part"), "wait"),
-    MemberProgress.works: (msg("works given"), "info"),
-    MemberProgress.read: (msg("has read"), "info"),
-    MemberProgress.approved: (msg("approves"), "good"),
-    MemberProgress.waiting: (msg("approves, not counted yet"), "wait"),
-    MemberProgress.reserved: (msg("approves with a reservation"), "wait"),
-    MemberProgress.abstained: (msg("abstains"), "plain"),
-    MemberProgress.declined: (msg("declines"), "bad"),
+    MemberProgress.invited: (msg("Asked"), "plain"),
+    MemberProgress.declined_part: (msg("Not taking part"), "plain"),
+    MemberProgress.left: (msg("Left campaign"), "plain"),
+    MemberProgress.joined: (msg("Taking part"), "wait"),
+    MemberProgress.works: (msg("Works submitted"), "info"),
+    MemberProgress.read: (msg("Draft read"), "info"),
+    MemberProgress.approved: (msg("Approved"), "good"),
+    MemberProgress.waiting: (msg("Approved (not yet counted)"), "wait"),
+    MemberProgress.reserved: (msg("Approved with a reservation"), "wait"),
+    MemberProgress.abstained: (msg("Abstained"), "plain"),
+    MemberProgress.declined: (msg("Declined"), "bad"),
 }
 UNDELIVERED_STATES: Final = frozenset({"bounced", "failed"})
 """The states of an email that was not delivered."""
@@ -77,6 +77,6 @@ def _build_contact(
     newest = max(mails.values(), key=lambda mail: mail.at, default=None)
     # A receipt is sent at the same time as the action; the action is more informative.
     if newest is not None and (line.last is None or newest.at > line.last):
-        label = KIND_LABELS.get(newest.template, msg("Message"))
+        label = KIND_LABELS.get(newest.template, msg("Email"))
         return LastContact(newest.at, label, newest.template, lost, reminders)
     return LastContact(line.last, PROGRESS_LABELS[line.did][0], line.did.value, lost, reminders)

@@ -77,7 +77,7 @@ def _build_preview(session: Session, act: Actor, kept_id: str, twin_id: str) -> 
 
 def _describe_sso_providers(session: Session, twin_id: str) -> Iterator[LazyMessage]:
     for provider in identity.list_member_providers(session, twin_id):
-        yield msg("Sign-in with the company’s own accounts: %(name)s", name=provider.name)
+        yield msg("Single sign-on: %(name)s", name=provider.name)
 
 
 def _describe_inquiries(session: Session, twin_id: str) -> Iterator[LazyMessage]:
@@ -108,7 +108,7 @@ def merge_members(session: Session, act: Actor, *, kept_id: str, twin_id: str, s
     preview = _build_preview(session, act, kept_id, twin_id)
     if preview.digest != shown:
         raise StaleDataError(
-            msg("Something about the two entries changed meanwhile. Read again what will happen.")
+            msg("The records have changed since you opened this page. Review the merge again.")
         )
     if preview.moving.refusals:
         raise Conflict(preview.moving.refusals[0])

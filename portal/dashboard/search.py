@@ -87,13 +87,13 @@ class GlobalSearchResults:
 def check_search_text(text: str) -> LazyMessage | None:
     """Return why *text* cannot be searched for, or None. *text* must be stripped and not empty."""
     if len(text) > MAX_QUERY_LENGTH:
-        return msg("Search for at most %(most)s characters.", most=MAX_QUERY_LENGTH)
+        return msg("Enter no more than %(most)s characters.", most=MAX_QUERY_LENGTH)
     words = normalization.parse_search_query(text)
     if not words:
-        return msg("Type a letter or a digit; signs alone are not searched for.")
+        return msg("Include at least one letter or number.")
     written = [word[0] for word in words]
     if all(len(term) == 1 for term in written) and not any(bigram_index.is_kanji(term) for term in written):
-        return msg("Type at least two letters, or one kanji.")
+        return msg("Enter at least two characters or one kanji.")
     return None
 
 

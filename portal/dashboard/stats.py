@@ -170,4 +170,6 @@ def _list_correspondence_events(entry: correspondence.IssueCorrespondence) -> It
         if delivery.confirmed_at:
             yield CampaignEvent(delivery.confirmed_at, msg("%(reference)s delivered", reference=reference))
     for response in entry.responses:
-        yield CampaignEvent(response.received_at, msg("%(reference)s answered", reference=reference))
+        yield CampaignEvent(
+            response.received_at, msg("Response to %(reference)s received", reference=reference)
+        )

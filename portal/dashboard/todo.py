@@ -76,11 +76,11 @@ def list_general_todos(session: Session, act: Actor) -> tuple[TodoItem, ...]:
     items = []
     if waiting := members.count_pending_claims(session, act):
         sentence = msg_plural(
-            "%(n)s claim of authority waits to be verified.",
-            "%(n)s claims of authority wait to be verified.",
+            "%(n)s signing authority request needs verification.",
+            "%(n)s signing authority requests need verification.",
             waiting,
         )
-        label = msg("Check the claims")
+        label = msg("Review requests")
         items.append(TodoItem(sentence, "members.authorities", {}, label, Permission.authority_verify))
     return tuple(items)
 
@@ -105,7 +105,7 @@ def get_next_step(board: CampaignStatus) -> TodoItem | None:
             board,
             msg("Write or upload the letter."),
             "drafting.new",
-            msg("Write the letter"),
+            msg("Write letter"),
             Permission.letter_create,
         )
     if board.issue is not None:
@@ -150,10 +150,10 @@ def _get_vote_step(board: CampaignStatus, round_: signoffs.RoundView) -> TodoIte
             Permission.countersignature_place,
         )
     return TodoItem(
-        msg("Countersigned: the letter can be issued."),
+        msg("The letter is countersigned and ready to issue."),
         "letters.reserve",
         {"letter_id": round_.letter_id},
-        msg("Issue the letter"),
+        msg("Issue letter"),
         Permission.letter_issue,
     )
 
@@ -171,10 +171,12 @@ def _list_other_todos(session: Session, act: Actor, board: CampaignStatus) -> It
         review = _build_campaign_todo(
             board,
             msg_plural(
-                "%(n)s works list waits to be accepted.", "%(n)s works lists wait to be accepted.", waiting
+                "%(n)s works list is awaiting acceptance.",
+                "%(n)s works lists are awaiting acceptance.",
+                waiting,
             ),
             "works.show",
-            msg("To the works lists"),
+            msg("View works lists"),
             Permission.works_accept,
         )
         yield replace(review, optional=True)
@@ -182,12 +184,12 @@ def _list_other_todos(session: Session, act: Actor, board: CampaignStatus) -> It
         yield _build_campaign_todo(
             board,
             msg_plural(
-                "%(n)s title stands in two lists and is not settled.",
-                "%(n)s titles stand in two lists and are not settled.",
+                "%(n)s shared work is unresolved.",
+                "%(n)s shared works are unresolved.",
                 board.claims,
             ),
             "works.claims",
-            msg("To these titles"),
+            msg("View shared works"),
             Permission.claim_settle,
         )
     if board.letter is not None and board.letter.latest is not None and board.issue is None:
@@ -197,9 +199,13 @@ def _list_other_todos(session: Session, act: Actor, board: CampaignStatus) -> It
     ):
         yield _build_campaign_todo(
             board,
-            msg_plural("%(n)s text waits for counsel.", "%(n)s texts wait for counsel.", held_count),
+            msg_plural(
+                "%(n)s item is awaiting review by counsel.",
+                "%(n)s items are awaiting review by counsel.",
+                held_count,
+            ),
             "drafting.wording",
-            msg("Words waiting for counsel"),
+            msg("View items awaiting counsel"),
             Permission.wording_clear,
         )
     if board.round is not None and board.issue is None:
@@ -209,8 +215,8 @@ def _list_other_todos(session: Session, act: Actor, board: CampaignStatus) -> It
         ):
             yield TodoItem(
                 msg_plural(
-                    "%(n)s reservation waits for an answer.",
-                    "%(n)s reservations wait for an answer.",
+                    "%(n)s reservation needs a reply.",
+                    "%(n)s reservations need a reply.",
                     unanswered,
                 ),
                 "signoffs.show",
@@ -229,13 +235,13 @@ def _list_discussion_todos(session: Session, act: Actor, letter_id: str) -> Iter
     ):
         yield TodoItem(
             msg_plural(
-                "%(n)s comment or proposal on the draft is open.",
-                "%(n)s comments and proposals on the draft are open.",
+                "The draft has %(n)s open comment or proposal.",
+                "The draft has %(n)s open comments and proposals.",
                 open_,
             ),
             "drafting.discussion",
             {"letter_id": letter_id, "state": "open"},
-            msg("To the comments"),
+            msg("View comments"),
             Permission.comment_moderate,
         )
 
@@ -252,13 +258,13 @@ def _list_offline_answer_todos(
     if waiting:
         yield TodoItem(
             msg_plural(
-                "%(n)s answer that a colleague recorded waits to be confirmed.",
-                "%(n)s answers that colleagues recorded wait to be confirmed.",
+                "%(n)s offline answer needs confirmation.",
+                "%(n)s offline answers need confirmation.",
                 waiting,
             ),
             "signoffs.heard",
             {"round_id": round_.id},
-            msg("To the recorded answers"),
+            msg("View offline answers"),
             Permission.answer_confirm,
         )
 
@@ -267,14 +273,14 @@ def _list_correspondence_todos(session: Session, act: Actor, board: CampaignStat
     overview = correspondence.get_correspondence(
         session, act, campaign_id=board.campaign.id, today=act.at.date()
     )
-    endpoint, label = "correspondence.index", msg("To the correspondence")
+    endpoint, label = "correspondence.index", msg("View correspondence")
     raised = sum(inquiry.state == "open" for inquiry in overview.inquiries)
     if raised:
         yield _build_campaign_todo(
             board,
             msg_plural(
-                "%(n)s inquiry of a member is to be forwarded.",
-                "%(n)s inquiries of members are to be forwarded.",
+                "%(n)s member inquiry needs forwarding.",
+                "%(n)s member inquiries need forwarding.",
                 raised,
             ),
             endpoint,
@@ -286,13 +292,13 @@ def _list_correspondence_todos(session: Session, act: Actor, board: CampaignStat
             continue
         reference = entry.issue.reference
         if entry.issue.state in {"sealed", "published"} and not entry.deliveries:
-            sentence = msg("%(reference)s is sealed and not delivered yet.", reference=reference)
+            sentence = msg("%(reference)s is sealed but not yet delivered.", reference=reference)
             yield _build_campaign_todo(board, sentence, endpoint, label, Permission.delivery_record)
         yield from _list_withdrawal_todos(session, entry.issue)
         if overdue := sum(standing.overdue for standing in entry.demands):
             sentence = msg_plural(
-                "%(n)s demand of %(reference)s is past its deadline.",
-                "%(n)s demands of %(reference)s are past their deadlines.",
+                "%(n)s demand in %(reference)s is overdue.",
+                "%(n)s demands in %(reference)s are overdue.",
                 overdue,
                 reference=reference,
             )
@@ -307,13 +313,13 @@ def _list_withdrawal_todos(session: Session, issue: IssueView) -> Iterable[TodoI
     if gone := supplements.list_unrecorded_withdrawals(session, issue):
         yield TodoItem(
             msg_plural(
-                "%(n)s member has withdrawn from %(reference)s since it got its number.",
-                "%(n)s members have withdrawn from %(reference)s since it got its number.",
+                "%(n)s member has withdrawn from %(reference)s since its reference number was assigned.",
+                "%(n)s members have withdrawn from %(reference)s since its reference number was assigned.",
                 len(gone),
                 reference=issue.reference,
             ),
             "letters.show",
             {"issue_id": issue.id},
-            msg("To the letter"),
+            msg("View letter"),
             Permission.letter_create,
         )

@@ -37,8 +37,8 @@ _READ_ONLY_STATE = "25006"  # Read-only transaction: a failover if we were writi
 _SQLITE_LOCKED = "database is locked"
 _DISK_FULL = "53100"
 _DISK_FULL_MESSAGE = msg(
-    "The portal has no room to save anything at this moment. Nothing was changed and nothing is lost: "
-    "please tell the association, and try again later."
+    "Your changes were not saved because the portal’s storage is full. Contact the association and try "
+    "again later."
 )
 
 
@@ -109,8 +109,7 @@ def _require_standby(session: Session, database: Database) -> None:
     if database.lacks_standby:
         raise DatabaseBusyError(
             msg(
-                "The second copy of the portal’s database does not answer, so nothing can be saved safely. "
-                "Nothing was changed and nothing is lost: please try again later."
+                "Your changes were not saved because the standby database is not responding. Try again later."
             )
         )
 
@@ -210,9 +209,7 @@ def _run_with_retry(
             raise
         if _SQLITE_LOCKED in str(error.orig):
             raise DatabaseBusyError from error
-        raise Conflict(
-            msg("Somebody else did something to the same thing at this moment. Load the page again.")
-        ) from error
+        raise Conflict(msg("Another user changed this at the same time. Reload the page.")) from error
 
 
 @dataclass

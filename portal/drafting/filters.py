@@ -22,61 +22,61 @@ from portal.web.components.tables import (
 )
 
 PURPOSE_LABELS: Final[Mapping[ClausePurpose, LazyMessage]] = {
-    ClausePurpose.subject: msg("Subject of the letter"),
+    ClausePurpose.subject: msg("Letter subject"),
     ClausePurpose.summary: msg("Opening summary"),
-    ClausePurpose.standing: msg("Who writes"),
-    ClausePurpose.trigger: msg("What was released"),
-    ClausePurpose.capture: msg("About the exhibits"),
-    ClausePurpose.belief: msg("What is only believed"),
-    ClausePurpose.finding: msg("What follows from the facts"),
-    ClausePurpose.law: msg("The legal position"),
-    ClausePurpose.frame: msg("Answer to an argument"),
-    ClausePurpose.demands: msg("Before the demands"),
+    ClausePurpose.standing: msg("Sender introduction"),
+    ClausePurpose.trigger: msg("Product release"),
+    ClausePurpose.capture: msg("Note on exhibits"),
+    ClausePurpose.belief: msg("Statement of belief"),
+    ClausePurpose.finding: msg("Conclusions from the facts"),
+    ClausePurpose.law: msg("Legal position"),
+    ClausePurpose.frame: msg("Rebuttal"),
+    ClausePurpose.demands: msg("Introduction to demands"),
     ClausePurpose.demand: msg("Demand"),
     ClausePurpose.remedies: msg("Remedies"),
-    ClausePurpose.talks: msg("Readiness to talk"),
+    ClausePurpose.talks: msg("Offer of talks"),
     ClausePurpose.rights: msg("Reservation of rights"),
 }
 JURISDICTION_LABELS: Final[Mapping[str, LazyMessage]] = {
-    "any": msg("any country"),
+    "any": msg("Any jurisdiction"),
     "jp": msg("Japan"),
     "eu": msg("European Union"),
     "uk": msg("United Kingdom"),
     "us": msg("United States"),
 }
 STATE_LABELS: Final[Mapping[ClauseStatus, tuple[LazyMessage, str]]] = {
-    ClauseStatus.verified: (msg("model-checked"), "plain"),
-    ClauseStatus.uncited: (msg("model-drafted"), "plain"),
-    ClauseStatus.released: (msg("reviewed by counsel"), "good"),
-    ClauseStatus.unverified: (msg("needs counsel’s review"), "wait"),
+    ClauseStatus.verified: (msg("Checked by AI"), "plain"),
+    ClauseStatus.uncited: (msg("Drafted by AI"), "plain"),
+    ClauseStatus.released: (msg("Reviewed by counsel"), "good"),
+    ClauseStatus.unverified: (msg("Needs legal review"), "wait"),
 }
 TONE_LABELS: Final[Mapping[Tone, LazyMessage]] = {
-    Tone.request: msg("Letter of request"),
+    Tone.request: msg("Request letter"),
     Tone.notice: msg("Formal notice"),
-    Tone.warning: msg("Letter of warning"),
+    Tone.warning: msg("Warning letter"),
 }
 CLAUSE_TABLE: Final = TableSpec(
     columns=(
         TableColumn("clause", msg("Clause")),
         TableColumn("text", msg("Text"), sorts=False),
         TableColumn("purpose", msg("Purpose")),
-        TableColumn("law", msg("Law of")),
-        TableColumn("state", msg("State")),
-        TableColumn("checked", msg("Checked"), falls=True),
+        TableColumn("law", msg("Jurisdiction")),
+        TableColumn("state", msg("Status")),
+        TableColumn("checked", msg("Last checked"), falls=True),
     ),
     sort="purpose",
     choices=(
-        TableFilter("under", msg("Law of"), tuple(JURISDICTION_LABELS.items())),
+        TableFilter("under", msg("Jurisdiction"), tuple(JURISDICTION_LABELS.items())),
         TableFilter(
             "purpose",
             msg("Purpose"),
             tuple((purpose.value, label) for purpose, label in PURPOSE_LABELS.items()),
         ),
         TableFilter(
-            "state", msg("State"), tuple((state.value, label) for state, (label, _) in STATE_LABELS.items())
+            "state", msg("Status"), tuple((state.value, label) for state, (label, _) in STATE_LABELS.items())
         ),
     ),
-    text=msg("Search texts and provisions"),
+    text=msg("Search text and citations"),
     size=100,
 )
 _PURPOSES: Final = tuple(ClausePurpose)

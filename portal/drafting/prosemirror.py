@@ -123,7 +123,7 @@ def json_to_source(data: str, mode: EditorMode, language: str) -> str:
         )
         source = remove_ids(text_to_source(ParsedText(subject, structure.build_sections(entries)), language))
     except (KeyError, IndexError, TypeError, ValueError, AttributeError, RecursionError) as error:
-        raise ValidationError([FieldError("document", msg("This is not the text of a letter."))]) from error
+        raise ValidationError([FieldError("document", msg("The letter’s format is invalid."))]) from error
     return source if mode is EditorMode.letter else source.removeprefix("# ").lstrip("\n")
 
 

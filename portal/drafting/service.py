@@ -44,9 +44,9 @@ class StaleTextError(StaleDataError):
     def __init__(self, language: str, theirs: WorkingCopyText, yours: str) -> None:
         super().__init__(
             msg(
-                "%(name)s saved this text while you were editing it. Nothing was overwritten, and what you"
-                " wrote is still here.",
-                name=theirs.saved_by_name or msg("Somebody else"),
+                "%(name)s saved changes while you were editing. Your text is still here, and nothing "
+                "was overwritten.",
+                name=theirs.saved_by_name or msg("Another user"),
             )
         )
         self.language, self.theirs, self.yours = language, theirs, yours
@@ -318,7 +318,7 @@ def save_texts(
                 [
                     FieldError(
                         language,
-                        msg("The text has more than %(most)s characters.", most=plain_text.MAX_SOURCE),
+                        msg("The letter must be %(most)s characters or fewer.", most=plain_text.MAX_SOURCE),
                     )
                 ]
             )
@@ -375,15 +375,13 @@ def publish_revision(
     require_not_abandoned(view)
     texts = _load_working_copy(session, view)
     if {language: text.version for language, text in texts.items()} != dict(versions):
-        raise StaleDataError(
-            msg("The working copy was saved again after you opened this page. Read it again.")
-        )
+        raise StaleDataError(msg("The draft has changed since you opened this page. Review it again."))
     note = note.strip()
     if (not note and view.revisions) or len(note) > MAX_NOTE:
         raise ValidationError(
             [
                 FieldError(
-                    "note", msg("Say what changed and why, in at most %(most)s characters.", most=MAX_NOTE)
+                    "note", msg("Describe what changed and why in up to %(most)s characters.", most=MAX_NOTE)
                 )
             ]
         )
@@ -550,7 +548,7 @@ def _require_participant(session: Session, act: Actor, campaign_id: str) -> None
 def require_not_abandoned(view: LetterView) -> None:
     """Raise `Conflict` if the letter is abandoned."""
     if view.abandoned_at is not None:
-        raise Conflict(msg("This letter was given up; nothing in it can be changed any more."))
+        raise Conflict(msg("This letter was discarded and cannot be changed."))
 
 
 def require_editable_text(view: LetterView) -> None:
@@ -558,7 +556,8 @@ def require_editable_text(view: LetterView) -> None:
     if view.supplements and view.revisions:
         raise Conflict(
             msg(
-                "A supplement has the very text of %(reference)s. For other words, write a new letter.",
+                "A supplement must have the same text as %(reference)s. To change the wording, create a "
+                "new letter.",
                 reference=view.supplements.reference,
             )
         )

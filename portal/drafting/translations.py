@@ -40,17 +40,15 @@ def set_languages(
     service.require_editable_text(view)
     copy = service.get_working_copy(session, act, letter_id=letter_id)
     if {language: text.version for language, text in copy.items()} != dict(versions):
-        raise StaleDataError(
-            msg("The working copy was saved again after you opened this page. Read it again.")
-        )
+        raise StaleDataError(msg("The draft has changed since you opened this page. Review it again."))
     if not all(LANGUAGE.fullmatch(code) and source in copy for code, source in sources.items()):
-        raise ValidationError([FieldError("languages", msg("A language is written like en or ja."))])
+        raise ValidationError([FieldError("languages", msg("Use a language code such as en or ja."))])
     if len(sources) > MAX_LANGUAGES:
-        sentence = msg("A letter can have at most %(most)s languages.", most=MAX_LANGUAGES)
+        sentence = msg("A letter can have up to %(most)s languages.", most=MAX_LANGUAGES)
         raise ValidationError([FieldError("languages", sentence)])
     if prevails not in sources:
         raise ValidationError(
-            [FieldError("prevails", msg("The language that prevails is not one of the letter’s."))]
+            [FieldError("prevails", msg("The prevailing language must be one of the letter’s languages."))]
         )
     version = max(versions.values()) + 1  # An open editor must not overwrite a text that moved.
     for language in copy.keys() - sources.keys():

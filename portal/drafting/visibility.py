@@ -76,7 +76,12 @@ def get_initial_sharing(audience: Audience, when: SharingMode, *, by_staff: bool
     if when is SharingMode.moderated:
         return SharingState.waiting
     raise ValidationError(
-        [FieldError("audience", msg("In this campaign only the secretariat reads what members write."))]
+        [
+            FieldError(
+                "audience",
+                msg("Members cannot share comments or proposals with each other in this campaign."),
+            )
+        ]
     )
 
 

@@ -26,15 +26,15 @@ def _limit(name: str) -> list[Any]:
 class ExhibitDescriptionForm(Form):
     """The parts of an exhibit that can be edited."""
 
-    title_en = StringField(_l("Title in English"), validators=_limit("title"))
-    title_ja = StringField(_l("Title in Japanese"), validators=_limit("title"))
-    url = StringField(_l("Address where it was seen"), validators=_limit("url"))
+    title_en = StringField(_l("Title (English)"), validators=_limit("title"))
+    title_ja = StringField(_l("Title (Japanese)"), validators=_limit("title"))
+    url = StringField(_l("Capture URL"), validators=_limit("url"))
     product = StringField(_l("Product and version"), validators=_limit("product"))
-    work = StringField(_l("Work concerned"), validators=_limit("work"))
+    work = StringField(_l("Related work"), validators=_limit("work"))
     prompt = TextAreaField(_l("Prompt"), validators=_limit("prompt"))
-    note_en = TextAreaField(_l("What it shows, in English"), validators=_limit("note"))
-    note_ja = TextAreaField(_l("What it shows, in Japanese"), validators=_limit("note"))
-    addressee_only = BooleanField(_l("Show this exhibit to the addressee only"))
+    note_en = TextAreaField(_l("Description in English"), validators=_limit("note"))
+    note_ja = TextAreaField(_l("Description in Japanese"), validators=_limit("note"))
+    addressee_only = BooleanField(_l("Show this exhibit to the recipient only"))
 
     @classmethod
     def for_exhibit(cls, exhibit: ExhibitView) -> Self:
@@ -78,14 +78,14 @@ class ExhibitDescriptionForm(Form):
 class ExhibitForm(ExhibitDescriptionForm):
     """The form for adding one exhibit."""
 
-    file = FileField(_l("File"), validators=[FileRequired(_l("Choose the captured file."))])
+    file = FileField(_l("File"), validators=[FileRequired(_l("Select the exhibit file."))])
     captured_at = DateTimeLocalField(
-        _l("Captured at"),
+        _l("Capture time"),
         format=["%Y-%m-%dT%H:%M", _WITH_SECONDS],
-        validators=[InputRequired(_l("Say when it was captured.")), validate_year],
+        validators=[InputRequired(_l("Enter the capture date and time.")), validate_year],
     )
-    still = FileField(_l("Picture for the letter"))
-    pictured = BooleanField(_l("The letter shows a picture of it."), default=True)
+    still = FileField(_l("Image for the letter"))
+    pictured = BooleanField(_l("Include an image in the letter"), default=True)
 
     @property
     def values(self) -> dict[str, Any]:
@@ -107,10 +107,10 @@ class BulkExhibitForm(ExhibitForm):
         csrf = False
 
     captured_at = DateTimeLocalField(
-        _l("Captured at"),
+        _l("Capture time"),
         # Times in a brief include seconds, which browsers keep only if the input allows them.
         format=[_WITH_SECONDS, "%Y-%m-%dT%H:%M"],
-        validators=[InputRequired(_l("Say when it was captured.")), validate_year],
+        validators=[InputRequired(_l("Enter the capture date and time.")), validate_year],
         render_kw={"step": "1"},
     )
 

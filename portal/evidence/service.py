@@ -120,7 +120,7 @@ def add_exhibit(
     used_numbers = {other.number for other in existing}
     if number in used_numbers:
         raise ValidationError(
-            [FieldError("file", msg("Somebody else has entered exhibit %(n)s meanwhile.", n=number))]
+            [FieldError("file", msg("Another user has already added exhibit %(n)s.", n=number))]
         )
     if number is None:
         number = max(used_numbers, default=0) + 1
@@ -238,18 +238,18 @@ def _clean_texts(**values: Mapping[str, str] | str | None) -> dict[str, Any]:
 
 def _validate_capture(captured_at: datetime, data: bytes, now: datetime) -> Iterator[FieldError]:
     if not 0 < len(data) <= MAX_EXHIBIT_BYTES:
-        yield FieldError("file", msg("Choose a file of at most 50 MB."))
+        yield FieldError("file", msg("Select a file no larger than 50 MB."))
     if captured_at > now:
-        yield FieldError("captured_at", msg("The capture cannot lie in the future."))
+        yield FieldError("captured_at", msg("The capture date cannot be in the future."))
 
 
 def _validate_digest(digest: str, described: str | None) -> Iterator[FieldError]:
     if described is not None and digest != described:
-        yield FieldError("file", msg("This is another file than the one that the brief describes."))
+        yield FieldError("file", msg("This file does not match the one described in the brief."))
 
 
 def _invalid_image_errors() -> Iterator[FieldError]:
-    yield FieldError("still", msg("This file is no picture. Choose a PNG, JPEG, WebP or GIF file."))
+    yield FieldError("still", msg("Select a PNG, JPEG, WebP or GIF image."))
 
 
 def scale_for_print(data: bytes) -> bytes | None:

@@ -20,12 +20,12 @@ GOOGLE_MAX_BYTES: Final = 1_000_000
 """Google accepts files of at most 1 MB."""
 SENDER_FIELDS: Final[Mapping[str, tuple[LazyMessage, ...]]] = {
     "lumen": (
-        msg("Title and subject of the notice"),
-        msg("What type of notice it is"),
-        msg("When it was sent"),
-        msg("Who sent it, and to whom"),
+        msg("Notice title and subject"),
+        msg("Notice type"),
+        msg("Date of notice"),
+        msg("Sender and recipient"),
     ),
-    "google": (msg("Your name and address, the statements and the signature, which the web form asks for"),),
+    "google": (msg("Your name, address, declarations and signature (on the web form)"),),
 }
 """What the sender must add, by notice format."""
 

@@ -91,7 +91,7 @@ def build_takedown_notice(
         if line.strip()
     ]
     if not lines:
-        raise ValidationError([FieldError("", msg("Name at least one work that an exhibit shows."))])
+        raise ValidationError([FieldError("", msg("Enter at least one work shown in an exhibit."))])
     scope = {"campaign_id": campaign_id, "member_id": member_id, "submission_id": submission_id}
     matches = works.find_works_by_name(session, act, **scope, names={line for _, line in lines})
     not_owned = works.find_unowned_works(session, campaign_id, member_id, submission_id)
@@ -122,29 +122,29 @@ def _get_rejection_reason(
 ) -> LazyMessage | None:
     if not matches:
         return msg(
-            "No work of the list is called “%(title)s”. Copy the title from the list, or give its number.",
+            "“%(title)s” is not in the works list. Copy the title from the list or enter its number.",
             title=line,
         )
     if len(matches) > 1:
         numbers = ", ".join(str(work.number) for work in matches)
         return msg(
-            "Several works are called “%(title)s”. Give the number of the one you mean: %(numbers)s.",
+            "Several works have the title “%(title)s”. Enter one of these numbers instead: %(numbers)s.",
             title=line,
             numbers=numbers,
         )
     unsettled = not_owned.get(matches[0].number)
     if unsettled:
-        return msg(
-            "“%(title)s” also stands in another member’s list. Settle first how it is owned.", title=line
-        )
+        return msg("Another member also lists “%(title)s”. Resolve its ownership first.", title=line)
     if unsettled is not None:
         return msg(
-            "“%(title)s” is not listed under this company. A notice names only works that are its own.",
+            "“%(title)s” is not listed under this company. A notice can include only the company’s own "
+            "works.",
             title=line,
         )
     if act.is_staff and matches[0].row.consent is not WorkListing.public:
         return msg(
-            "“%(title)s” may not be listed publicly, and notices are published. Only the member can name it.",
+            "“%(title)s” cannot be listed publicly. Notices are published, so only the member can "
+            "include it.",
             title=line,
         )
     return None

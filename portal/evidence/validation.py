@@ -23,7 +23,7 @@ MAX_LENGTHS: Final[Mapping[str, int]] = {
 def validate_texts(values: Mapping[str, Any]) -> Iterator[FieldError]:
     """Check the printed fields that *values* contains. Errors are named after the form's fields."""
     if "title" in values and not values["title"]:
-        yield FieldError("title_en", msg("Give the exhibit a title."))
+        yield FieldError("title_en", msg("Enter a title for the exhibit."))
     for name, limit in MAX_LENGTHS.items():
         value = values.get(name) or ""
         if isinstance(value, str):
@@ -36,11 +36,14 @@ def validate_texts(values: Mapping[str, Any]) -> Iterator[FieldError]:
 
 def _validate_text(field: str, text: str, limit: int) -> Iterator[FieldError]:
     if len(text) > limit:
-        yield FieldError(field, msg("Shorten this to at most %(limit)s characters.", limit=limit))
+        yield FieldError(field, msg("Enter no more than %(limit)s characters.", limit=limit))
     elif character := find_unprintable(text):
         yield FieldError(
             field,
-            msg("The letter cannot print the character %(character)s. Replace it.", character=character),
+            msg(
+                "The character %(character)s cannot be printed in the letter. Replace it.",
+                character=character,
+            ),
         )
 
 

@@ -38,13 +38,13 @@ def roles() -> ResponseReturnValue:
     parts = [
         (
             "members",
-            gettext("In a member company"),
+            gettext("Member roles"),
             permission_labels.HELP_MEMBER_ROLES,
             permission_labels.list_role_permissions(permission_labels.HELP_MEMBER_ROLES),
         ),
         (
             "staff",
-            gettext("In the association"),
+            gettext("Association roles"),
             permission_labels.HELP_STAFF_ROLES,
             permission_labels.list_role_permissions(permission_labels.HELP_STAFF_ROLES),
         ),

@@ -88,7 +88,7 @@ def reset_second_factors(session: Session, act: Actor, *, person_id: str) -> Non
     """
     db.lock_row(session, Person, person_id)
     if not mfa.enrolled_factors(session, person_id).has_second:
-        raise Conflict(msg("This person has no second factor."))
+        raise Conflict(msg("This user has not set up two-step verification."))
     for row in mfa.list_active_passkeys(session, person_id):
         row.revoked_at = act.at
     session.execute(sa.delete(Totp).where(Totp.person_id == person_id))
@@ -114,7 +114,7 @@ def request_email_change(session: Session, act: Actor, *, email: str) -> None:
     require_permission(act, Permission.email_change, about=step_up_binding(person.id))
     problem = get_email_error(email)
     if problem is None and address_key(email) == person.email_key:
-        problem = msg("This is your address already.")
+        problem = msg("This is already your email address.")
     if problem is not None:
         raise ValidationError([FieldError("email", problem)])
     rate_limits.count_attempt(
@@ -156,7 +156,10 @@ def _is_email_taken(session: Session, email: str, person_id: str) -> bool:
 
 def _invalid_link_error() -> NotFound:
     return NotFound(
-        msg("This link is not (or no longer) valid: it works once, for an hour, for whoever asked for it.")
+        msg(
+            "This link is invalid or has expired. Links can be used only once, within an hour, by the "
+            "user who requested them."
+        )
     )
 
 
@@ -181,7 +184,7 @@ def confirm_email_change(session: Session, act: Actor, *, token: str, session_to
     person = db.lock_row(session, Person, current_person(act))
     new_email = str(challenge.data["email"])
     if _is_email_taken(session, new_email, person.id):
-        raise Conflict(msg("Another account has this address. Nothing was changed."))
+        raise Conflict(msg("Another account already uses this email address."))
     # `list_previous_emails` uses the person_id in this message to find the old address.
     emails.send_account_email(
         session,

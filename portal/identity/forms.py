@@ -24,7 +24,7 @@ class SignInForm(Form):
     """Sign-in with an email address and password."""
 
     email = StringField(
-        _l("E-mail address"),
+        _l("Email address"),
         [InputRequired(), Length(max=320)],
         render_kw={"autocomplete": "username webauthn", "type": "email", "inputmode": "email"},
     )
@@ -41,20 +41,20 @@ class AccountForm(Form):
     name = StringField(
         _l("Your name"), [InputRequired(), Length(max=200)], render_kw={"autocomplete": "name"}
     )
-    language = SelectField(_l("Language of pages and mail"), choices=list(LANGUAGE_NAMES.items()))
+    language = SelectField(_l("Language for pages and emails"), choices=list(LANGUAGE_NAMES.items()))
     calendar = SelectField(
-        _l("Years in Japanese dates"), choices=[("", _l("As the association has it")), *CALENDAR_CHOICES]
+        _l("Year format in Japanese dates"), choices=[("", _l("Association default")), *CALENDAR_CHOICES]
     )
     timezone = SelectField(_l("Time zone"))
     appearance = SelectField(
         _l("Appearance"),
-        choices=[("", _l("As on this device")), ("light", _l("Light")), ("dark", _l("Dark"))],
+        choices=[("", _l("Match device")), ("light", _l("Light")), ("dark", _l("Dark"))],
     )
 
     def __init__(self, *args: Any, **values: Any) -> None:
         super().__init__(*args, **values)
         zone = get_hooks().get_default_time_zone()
-        default_label = msg("As the association has it (%(zone)s)", zone=zone).render(current_language())
+        default_label = msg("Association default (%(zone)s)", zone=zone).render(current_language())
         self.timezone.choices = [("", default_label), *((name, name) for name in list_time_zones())]
 
     @classmethod
@@ -84,7 +84,7 @@ class PasswordForm(Form):
     """Password change."""
 
     old = PasswordField(
-        _l("Present password"), [InputRequired()], render_kw={"autocomplete": "current-password"}
+        _l("Current password"), [InputRequired()], render_kw={"autocomplete": "current-password"}
     )
     new = PasswordField(_l("New password"), [InputRequired()], render_kw={"autocomplete": "new-password"})
 
@@ -111,9 +111,7 @@ class FactorSetupForm(StepUpForm):
     """Second-factor enrolment with a passkey, or a TOTP code for the encrypted secret in ``sealed``."""
 
     permission = Permission.factor_change
-    new_code = StringField(
-        _l("The 6 digits that the app shows"), [Length(max=100)], render_kw=_CODE_INPUT_ATTRS
-    )
+    new_code = StringField(_l("6-digit verification code"), [Length(max=100)], render_kw=_CODE_INPUT_ATTRS)
     new_passkey = HiddenField(_l("Passkey"), [Length(max=MAX_RESPONSE_LENGTH)])
     sealed = HiddenField()
     next = HiddenField()

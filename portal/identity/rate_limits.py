@@ -181,8 +181,8 @@ def _rate_limit_error(left: timedelta) -> RateLimitExceeded:
     seconds = max(1, -(-left // timedelta(seconds=1)))
     return RateLimitExceeded(
         msg_plural(
-            "Too many attempts. Please wait %(n)s second and try again.",
-            "Too many attempts. Please wait %(n)s seconds and try again.",
+            "Too many attempts. Try again in %(n)s second.",
+            "Too many attempts. Try again in %(n)s seconds.",
             seconds,
         ),
         wait=timedelta(seconds=seconds),

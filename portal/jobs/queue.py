@@ -76,7 +76,7 @@ def requeue_job(session: Session, kind: str, key: str, payload: Mapping[str, Any
         sa.select(Job).where(Job.key == key).with_for_update().execution_options(populate_existing=True)
     ).one()
     if job.state is JobState.dead:
-        job.state = transition(JOB_TRANSITIONS, job.state, JobState.ready, msg("The job"))
+        job.state = transition(JOB_TRANSITIONS, job.state, JobState.ready, msg("The background task"))
     if job.state is JobState.ready:
         job.attempts, job.run_at = 0, run_at
         session.flush()
@@ -117,7 +117,7 @@ def claim_job(
             _release_crashed_job(job, act, endless=job.kind in endless)
             session.flush()
             continue
-        job.state = transition(JOB_TRANSITIONS, job.state, JobState.running, msg("The job"))
+        job.state = transition(JOB_TRANSITIONS, job.state, JobState.running, msg("The background task"))
         job.attempts += 1
         job.lease_owner, job.lease_until = owner, act.at + LEASE
         return LeasedJob(
@@ -128,7 +128,7 @@ def claim_job(
 
 def _release_crashed_job(job: Job, act: Actor, *, endless: bool) -> None:
     job.state = transition(
-        JOB_TRANSITIONS, job.state, JobState.ready if endless else JobState.dead, msg("The job")
+        JOB_TRANSITIONS, job.state, JobState.ready if endless else JobState.dead, msg("The background task")
     )
     job.run_at = act.at + get_retry_delay(job.attempts)
     job.lease_owner, job.lease_until = None, None
@@ -263,7 +263,7 @@ def delete_dead_jobs(session: Session, act: Actor, *, shown: int | None = None) 
     kinds = session.scalars(sa.delete(Job).where(Job.state == JobState.dead).returning(Job.kind)).all()
     if shown is not None and len(kinds) > shown:
         raise StaleDataError(
-            msg("More work was given up since you opened this page. Load it again, and look.")
+            msg("More tasks have failed since you opened this page. Reload the page to review them.")
         )
     return kinds
 

@@ -36,7 +36,7 @@ def set_embargo(
     service.require_predecessors_published(session, _lock_unpublished_issue(session, issue_id))
     require_publication_confirmed(session, issue_id, confirmed=confirmed)
     if until <= act.at:
-        raise ValidationError([FieldError("until", msg("Choose a time that is still to come."))])
+        raise ValidationError([FieldError("until", msg("Enter a date and time in the future."))])
     session.merge(Embargo(issue_id=issue_id, until=until))
     queue.enqueue_job(session, PUBLISH_JOB, f"{PUBLISH_JOB}:{new_id()}", {"issue_id": issue_id}, until)
     log.append(session, act, "letters:embargo:set", issue_id, {"until": until.isoformat()})
@@ -66,5 +66,5 @@ def _publish_if_due(session: Session, act: Actor, *, issue_id: str) -> None:
 def _lock_unpublished_issue(session: Session, issue_id: str) -> Issue:
     row = db.lock_row(session, Issue, issue_id)
     if row.state is not IssueState.sealed:
-        raise Conflict(msg("An embargo is for a letter that is sealed, stands, and is not published yet."))
+        raise Conflict(msg("You can embargo only a sealed, unpublished letter that is still in effect."))
     return row

@@ -44,7 +44,7 @@ def update_letterhead(
         try:
             picture = resize_to_png(data, SIZES[part])
         except UnusableImageError:
-            message = msg("This file is no picture. Choose a PNG, JPEG, WebP or GIF file.")
+            message = msg("Select a PNG, JPEG, WebP or GIF image.")
             problems.append(FieldError(part, message))
             continue
         files.put(picture)

@@ -59,13 +59,14 @@ class CopyView:
         day = lazy_date(self.stamped_at.date())
         if self.revocation:
             return msg(
-                "This is an archival copy: the letter as issued, and behind it what its seal can be checked "
-                "with in later years, time-stamped on %(day)s.",
+                "This is an archival copy of the issued letter with long-term validation data, "
+                "time-stamped on %(day)s.",
                 day=day,
             )
         return msg(
-            "This is an archival copy: the letter as issued, time-stamped once more on %(day)s. It cannot "
-            "say whether the seal’s certificate was revoked: the certificate names nobody to ask.",
+            "This is an archival copy of the issued letter, time-stamped again on %(day)s. It cannot "
+            "show whether the seal certificate was revoked, because the certificate lists no revocation "
+            "service.",
             day=day,
         )
 
@@ -198,14 +199,16 @@ def require_predecessors_published(session: Session, row: Issue) -> None:
         return
     first = queries.get_issue_by_reference(session, reference)
     if first.published_at is None:
-        raise Conflict(msg("Publish %(reference)s first: this supplement has its text.", reference=reference))
+        raise Conflict(
+            msg("Publish %(reference)s first, as this supplement contains its text.", reference=reference)
+        )
     for earlier in takewhile(
         lambda earlier: earlier.id != row.id, queries.list_sealed_supplements(session, first)
     ):
         if earlier.state is IssueState.sealed:
             raise Conflict(
                 msg(
-                    "Publish %(reference)s first: this supplement counts its members.",
+                    "Publish %(reference)s first, as its members count towards this supplement’s total.",
                     reference=earlier.reference,
                 )
             )
@@ -214,9 +217,9 @@ def require_predecessors_published(session: Session, row: Issue) -> None:
 def require_in_force(view: IssueView) -> None:
     """Raise `Conflict` if the letter is not sealed yet or is no longer in force."""
     if view.state == IssueState.reserved:
-        raise Conflict(msg("The letter is not sealed yet; ask again in a minute."))
+        raise Conflict(msg("The letter has not been sealed yet. Try again in a minute."))
     if not view.stands:
-        raise Conflict(msg("%(reference)s no longer stands.", reference=view.reference))
+        raise Conflict(msg("%(reference)s is no longer in effect.", reference=view.reference))
 
 
 def withdraw_issue(
@@ -229,13 +232,15 @@ def withdraw_issue(
     """
     require_permission(act, Permission.letter_withdraw, about=step_up_binding(issue_id))
     if not reason.strip():
-        raise Conflict(msg("Say why the letter is withdrawn; whoever checks it will read this."))
+        raise Conflict(msg("Enter a reason for withdrawal. Anyone who verifies the letter will see it."))
     if (row := session.get(Issue, issue_id)) and (error := check_public_text(session, row, reason)):
         raise Conflict(error)
     if not successor:
         return _transition_issue(session, act, issue_id, IssueState.withdrawn, reason.strip())
     if successor not in list_successors(session, act, issue_id=issue_id):
-        raise Conflict(msg("Only a later letter of this campaign that still stands can take its place."))
+        raise Conflict(
+            msg("The replacement must be a later letter in this campaign that is still in effect.")
+        )
     return _transition_issue(session, act, issue_id, IssueState.superseded, reason.strip(), successor)
 
 
@@ -264,7 +269,7 @@ def _transition_issue(
     successor: str | None = None,
 ) -> IssueView:
     issue = db.lock_row(session, Issue, issue_id)
-    description = msg("The letter %(reference)s", reference=issue.reference)
+    description = msg("Letter %(reference)s", reference=issue.reference)
     issue.state = transition(TRANSITIONS, issue.state, new, description)
     if new == IssueState.published:
         issue.published_at = act.at
@@ -487,7 +492,10 @@ def get_public_letter(session: Session, reference: str) -> PublicLetterPage:
 def _require_not_void(row: Issue) -> None:
     if row.state is IssueState.void:
         raise NotFound(
-            msg("%(reference)s is void. No letter was issued under this reference.", reference=row.reference)
+            msg(
+                "%(reference)s is void. No letter was issued with this reference number.",
+                reference=row.reference,
+            )
         )
 
 

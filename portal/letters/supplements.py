@@ -78,13 +78,13 @@ def start_supplement(session: Session, act: Actor, *, issue_id: str) -> str:
     view = service.get_issue(session, act, issue_id)
     service.require_in_force(view)
     if view.supplements:
-        raise Conflict(msg("Members join the letter itself, %(reference)s.", reference=view.supplements))
+        raise Conflict(msg("Add members to the original letter, %(reference)s.", reference=view.supplements))
     campaigns.lock_campaign(session, view.campaign_id)
     row = session.get_one(Issue, issue_id)
     if pending := _find_pending_supplement(session, row):
         return pending
     if not _list_unsigned_ids(session, row):
-        raise Conflict(msg("All who take part have signed. Ask further members to take part first."))
+        raise Conflict(msg("All participating members have signed. Invite more members to take part first."))
     of = SupplementedLetter(
         row.reference, row.record["date"], row.round_id, sorted(_get_signatory_ids(session, row))
     )
@@ -151,14 +151,14 @@ def add_notice(session: Session, act: Actor, *, issue_id: str, kind: str, text: 
     _validate_notice_text(session, row, texts)
     if kind == NoticeKind.withdrawal:
         if not (withdrawn := list_unrecorded_withdrawals(session, view)):
-            raise Conflict(msg("No withdrawal waits for its entry. Only a member itself withdraws."))
+            raise Conflict(
+                msg("There are no withdrawals to record. Only members can withdraw their own approval.")
+            )
         _append_notice(session, act, row, NoticeKind.withdrawal, texts, withdrawn)
     elif kind != NoticeKind.correction or not texts:
-        raise ValidationError(
-            [FieldError("kind", msg("Say what is to be corrected, in one language at least."))]
-        )
+        raise ValidationError([FieldError("kind", msg("Enter the correction in at least one language."))])
     elif any(notice.text == texts for notice in queries.list_notices(session, issue_id)):
-        raise Conflict(msg("The register has this entry already."))
+        raise Conflict(msg("This entry is already in the register."))
     else:
         _append_notice(session, act, row, NoticeKind.correction, texts, ())
 
@@ -194,7 +194,7 @@ def withdraw_name(session: Session, act: Actor, *, issue_id: str) -> None:
     require_permission(act, Permission.name_withdraw, about=step_up_binding(issue_id))
     row = db.lock_row(session, Issue, issue_id)
     if not (named := _list_own_named_ids(session, act, issue_id)):
-        raise Conflict(msg("The public page of this letter does not name your company."))
+        raise Conflict(msg("Your company is not named on this letter’s public page."))
     for member_id in named:
         _append_notice(session, act, row, NoticeKind.unnaming, {}, [member_id])
 

@@ -45,9 +45,9 @@ def list_campaign_events(
     rounds: Iterable[signoffs.RoundView],
 ) -> list[CampaignEvent]:
     """Return the campaign's creation, invitations, revisions, votes and countersignatures, oldest first."""
-    events = [CampaignEvent(campaign.created_at, msg("Campaign set up"))]
+    events = [CampaignEvent(campaign.created_at, msg("Campaign created"))]
     events += [
-        CampaignEvent(at, msg_plural("%(n)s member asked", "%(n)s members asked", n))
+        CampaignEvent(at, msg_plural("%(n)s member invited", "%(n)s members invited", n))
         for at, n in Counter(participant.invited_at for participant in asked).items()
     ]
     for letter in drafting.list_letters(session, act, campaign_id=campaign.id):
@@ -61,8 +61,8 @@ def list_campaign_events(
 
 
 _CLOSED: Mapping[str, LazyMessage] = {
-    "carried": msg("Vote %(n)s closed: the quorum was reached"),
-    "lapsed": msg("Vote %(n)s closed: the quorum was not reached"),
+    "carried": msg("Vote %(n)s passed"),
+    "lapsed": msg("Vote %(n)s failed (quorum not met)"),
     "cancelled": msg("Vote %(n)s cancelled"),
 }
 

@@ -105,7 +105,7 @@ def validate_url(url: str, *, loopback: bool = False, plain: bool = False) -> Sp
     http = parts.scheme == "http" and (plain or (loopback and host in LOOPBACK_HOSTS))
     if not host or parts.username is not None or not (parts.scheme == "https" or http) or len(url) > 2_000:
         raise ValidationError(
-            [FieldError("url", msg("Give an address that begins with https:// and has no user name."))]
+            [FieldError("url", msg("Enter a URL that starts with https:// and does not include a username."))]
         )
     return parts
 

@@ -56,10 +56,10 @@ def disable_person(session: Session, act: Actor, *, person_id: str) -> None:
     """
     _require_person_manage(act, person_id)
     if person_id == act.person_id:
-        raise Forbidden(msg("Nobody disables their own account. Ask another administrator."))
+        raise Forbidden(msg("You cannot disable your own account. Ask another administrator."))
     get_account(session, act, person_id=person_id)
     if not _has_other_administrator(session, but=person_id):
-        raise Conflict(msg("The association needs an administrator: make somebody else one first."))
+        raise Conflict(msg("At least one administrator is required. Add another administrator first."))
     identity.disable_account(session, act, person_id=person_id)
 
 
@@ -78,7 +78,9 @@ def reset_person_factors(session: Session, act: Actor, *, person_id: str) -> Non
     """
     _require_person_manage(act, person_id)
     if person_id == act.person_id:
-        raise Forbidden(msg("Ask another administrator, or change them on your account page."))
+        raise Forbidden(
+            msg("Change your two-step verification on your account page, or ask another administrator.")
+        )
     get_account(session, act, person_id=person_id)
     identity.reset_second_factors(session, act, person_id=person_id)
 

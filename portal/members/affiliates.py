@@ -58,12 +58,12 @@ def add_affiliate(session: Session, act: Actor, *, member_id: str, sister_id: st
     """
     require_permission(act, Permission.member_edit)
     if member_id == sister_id:
-        raise Conflict(msg("Choose another company: no company is its own sister."))
+        raise Conflict(msg("Select a different company."))
     for company_id in sorted({member_id, sister_id}):
         require_current_member(db.lock_row(session, Member, company_id))
     member_group, affiliate_group = _get_group_id(session, member_id), _get_group_id(session, sister_id)
     if member_group is not None and member_group == affiliate_group:
-        raise Conflict(msg("These two are sister companies already."))
+        raise Conflict(msg("These companies are already affiliates."))
     group = member_group or affiliate_group or new_id()
     if member_group and affiliate_group:
         session.execute(

@@ -38,11 +38,11 @@ class AuthorityKind(StrEnum):
 
 
 KIND_LABELS: Final[Mapping[AuthorityKind, LazyMessage]] = {
-    AuthorityKind.representative: msg("Representative director, by the registry extract"),
+    AuthorityKind.representative: msg("Representative director (company register extract)"),
     AuthorityKind.power_of_attorney: msg("Power of attorney"),
-    AuthorityKind.internal_rule: msg("Delegated by an internal rule"),
-    AuthorityKind.office: msg("Office held at the association"),
-    AuthorityKind.stated: msg("Stated by whoever invited"),
+    AuthorityKind.internal_rule: msg("Delegation under internal rules"),
+    AuthorityKind.office: msg("Position in the association"),
+    AuthorityKind.stated: msg("Declared by the inviter"),
 }
 DOCUMENTED_KINDS: Final = frozenset(
     {AuthorityKind.representative, AuthorityKind.power_of_attorney, AuthorityKind.internal_rule}
@@ -127,21 +127,19 @@ def get_basis_errors(basis: AuthorityBasis, *, staff: bool, files: int, at: date
     """Validate a claimed basis and return the errors. *files* is the number of evidence files."""
     problems = []
     if basis.kind not in list_authority_kinds(staff=staff):
-        problems.append(FieldError("kind", msg("Choose what the authority rests on.")))
+        problems.append(FieldError("kind", msg("Select the basis of authority.")))
     if not basis.words.strip():
-        problems.append(
-            FieldError("words", msg("Give the title held, or who gave the power, in a few words."))
-        )
+        problems.append(FieldError("words", msg("Enter the job title, or who granted the authority.")))
     elif len(basis.words) > MAX_BASIS_LENGTH:
-        problems.append(FieldError("words", msg("At most %(n)s characters.", n=MAX_BASIS_LENGTH)))
+        problems.append(FieldError("words", msg("Enter no more than %(n)s characters.", n=MAX_BASIS_LENGTH)))
     if basis.kind in DOCUMENTED_KINDS and basis.document_date is None:
-        problems.append(FieldError("document_date", msg("Give the date of the document.")))
+        problems.append(FieldError("document_date", msg("Enter the document date.")))
     if basis.document_date is not None and basis.document_date > (at + timedelta(days=1)).date():
-        problems.append(FieldError("document_date", msg("The document cannot be of a day in the future.")))
+        problems.append(FieldError("document_date", msg("The document date cannot be in the future.")))
     if is_authority_expired(basis.valid_until, at):
-        problems.append(FieldError("valid_until", msg("This day has passed: nobody could sign on it.")))
+        problems.append(FieldError("valid_until", msg("The expiry date cannot be in the past.")))
     if basis.kind in DOCUMENTED_KINDS and not files:
-        problems.append(FieldError("files", msg("Add the document: as PDF, PNG or JPEG.")))
+        problems.append(FieldError("files", msg("Attach the document as a PDF, PNG or JPEG.")))
     return problems
 
 
@@ -207,7 +205,7 @@ def get_evidence_file_error(name: str, data: bytes) -> LazyMessage | None:
     if len(data) > MAX_BYTES:
         return msg("%(name)s is larger than %(n)s MB.", name=name, n=MAX_BYTES >> 20)
     if detect_document_type(data) is None:
-        return msg("%(name)s is not a whole PDF, PNG or JPEG file, whatever its name says.", name=name)
+        return msg("%(name)s is not a valid PDF, PNG or JPEG file.", name=name)
     return None
 
 

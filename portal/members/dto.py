@@ -22,17 +22,17 @@ from portal.members.authority_rules import (
 )
 
 ROLE_LABELS: Final[Mapping[Role, tuple[LazyMessage, LazyMessage]]] = {
-    Role.viewer: (msg("Reader"), msg("reads the draft and the letter")),
-    Role.contributor: (msg("Contributor"), msg("edits the works list and comments")),
-    Role.signatory: (msg("Signatory"), msg("commits the company by signing off")),
-    Role.manager: (msg("Manager of seats"), msg("invites and removes people of the company")),
-    Role.case_manager: (msg("Case manager"), msg("runs campaigns")),
-    Role.counsel: (msg("Counsel"), msg("releases wording and watches competition law")),
+    Role.viewer: (msg("Viewer"), msg("views drafts and letters")),
+    Role.contributor: (msg("Contributor"), msg("comments and edits works lists")),
+    Role.signatory: (msg("Signer"), msg("gives the company’s binding approval")),
+    Role.manager: (msg("Company admin"), msg("invites and removes the company’s users")),
+    Role.case_manager: (msg("Campaign manager"), msg("runs campaigns")),
+    Role.counsel: (msg("Counsel"), msg("approves wording and monitors competition law compliance")),
     Role.officer: (msg("Officer"), msg("countersigns letters for the association")),
-    Role.auditor: (msg("Auditor"), msg("reads everything and changes nothing")),
+    Role.auditor: (msg("Auditor"), msg("has read-only access to everything")),
     Role.administrator: (
         msg("Administrator"),
-        msg("runs this installation and gives the association’s roles"),
+        msg("manages the system and assigns staff roles"),
     ),
 }
 """The display name and short description of each role."""

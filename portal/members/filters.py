@@ -13,8 +13,8 @@ from portal.members.names import OrderRule, sort_members
 from portal.web.components.tables import TableColumn, TableFilter, TableQuery, TableSpec, sort_rows
 
 SIGNATORY_LABELS: Final[Mapping[str, LazyMessage]] = {
-    "yes": msg("can sign off"),
-    "no": msg("nobody can sign off yet"),
+    "yes": msg("Has a signer"),
+    "no": msg("No signer yet"),
 }
 
 
@@ -23,11 +23,11 @@ def build_member_table_spec(categories: Collection[str], countries: Collection[s
     return TableSpec(
         columns=(
             TableColumn("name", msg("Name")),
-            TableColumn("reading", msg("Reading")),
+            TableColumn("reading", msg("Reading (kana)")),
             TableColumn("category", msg("Category")),
             TableColumn("country", msg("Country")),
-            TableColumn("weight", msg("Weight"), numeric=True, falls=True),
-            TableColumn("signatory", msg("Signatory"), sorts=False),
+            TableColumn("weight", msg("Voting weight"), numeric=True, falls=True),
+            TableColumn("signatory", msg("Signer"), sorts=False),
         ),
         sort="name",
         choices=(
@@ -37,9 +37,9 @@ def build_member_table_spec(categories: Collection[str], countries: Collection[s
                 tuple((category, get_category_label(category)) for category in categories),
             ),
             TableFilter("country", msg("Country"), tuple((country, country) for country in countries)),
-            TableFilter("signatory", msg("Signatory"), tuple(SIGNATORY_LABELS.items())),
+            TableFilter("signatory", msg("Signer"), tuple(SIGNATORY_LABELS.items())),
         ),
-        text=msg("Search names, readings, codes"),
+        text=msg("Search by name, reading or code"),
         text_name="search",
     )
 

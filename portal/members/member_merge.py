@@ -106,22 +106,22 @@ def plan_registry_merge(session: Session, *, twin_id: str, kept_id: str) -> Merg
 def _find_blockers(session: Session, duplicate: Member, survivor: Member) -> list[LazyMessage]:
     blockers = []
     if duplicate.id == survivor.id:
-        return [msg("Choose another entry than this one.")]
+        return [msg("Select a different member.")]
     if session.get(Merged, duplicate.id) is not None or session.get(Merged, survivor.id) is not None:
-        blockers.append(msg("One of the two entries has been merged with another already."))
+        blockers.append(msg("One of these members has already been merged."))
     elif survivor.left_at is not None:
-        blockers.append(msg("The entry that stays is of a company that has left the association."))
+        blockers.append(msg("You cannot merge into a member that has left the association."))
     if duplicate.kind is not survivor.kind:
-        blockers.append(msg("One of the two is an association and the other a company."))
+        blockers.append(msg("You cannot merge an association with a company."))
     for name, duplicate_value, survivor_value in (
-        (msg("corporate number (法人番号)"), duplicate.corporate_number, survivor.corporate_number),
+        (msg("Corporate number (法人番号)"), duplicate.corporate_number, survivor.corporate_number),
         (msg("LEI"), duplicate.lei, survivor.lei),
     ):
         if duplicate_value and survivor_value:
             blockers.append(
                 msg(
-                    "They have different identifiers (%(what)s: %(one)s and %(other)s), so they are two "
-                    "companies. Enter them as sister companies, or correct the wrong number first.",
+                    "These companies have different identifiers (%(what)s: %(one)s and %(other)s). "
+                    "Correct the wrong one, or link the companies as affiliates.",
                     what=name,
                     one=duplicate_value,
                     other=survivor_value,
@@ -132,11 +132,11 @@ def _find_blockers(session: Session, duplicate: Member, survivor: Member) -> lis
 
 def _describe_field_moves(duplicate: Member, survivor: Member) -> list[LazyMessage]:
     labels = {
-        "slug": msg("your own code for it"),
-        "corporate_number": msg("corporate number (法人番号)"),
+        "slug": msg("Member code"),
+        "corporate_number": msg("Corporate number (法人番号)"),
         "lei": msg("LEI"),
-        "contact_email": msg("the legal department’s address"),
-        "reading": msg("reading"),
+        "contact_email": msg("Legal department email"),
+        "reading": msg("Reading (kana)"),
         "legal_name": msg("Legal name"),
     }
     messages = [
@@ -160,19 +160,19 @@ def _describe_people_moves(session: Session, duplicate: Member, survivor: Member
         for key, person in identity.get_people(session, {row.person_id for row in rows}).items()
     }
     messages = [
-        msg("%(name)s has a seat, with the same roles; signed in anew", name=names[row.person_id])
+        msg("User %(name)s (keeps the same roles and must sign in again)", name=names[row.person_id])
         for row in rows
     ]
     messages += [
-        msg("The authority of %(name)s has to be claimed and verified anew.", name=names[row.person_id])
+        msg("Signing authority for %(name)s must be verified again.", name=names[row.person_id])
         for row in rows
         if {Role(role) for role in row.roles} & BINDING_ROLES
     ]
     obsolete = _find_obsolete_invitations(session, duplicate.id, survivor.id)
     return messages + [
-        msg("The invitation of %(email)s is withdrawn.", email=invitation.email)
+        msg("The invitation to %(email)s will be withdrawn.", email=invitation.email)
         if invitation.id in obsolete
-        else msg("The invitation of %(email)s", email=invitation.email)
+        else msg("The invitation to %(email)s", email=invitation.email)
         for invitation in _list_pending_invitations(session, duplicate.id)
     ]
 
@@ -203,7 +203,7 @@ def _describe_ended_seats(session: Session, duplicate: Member) -> list[LazyMessa
         .select_from(Seat)
         .where(Seat.member_id == duplicate.id, Seat.ended_at.is_not(None))
     )
-    return [msg_plural("%(n)s seat that has ended", "%(n)s seats that have ended", ended)] if ended else []
+    return [msg_plural("%(n)s former user", "%(n)s former users", ended)] if ended else []
 
 
 def _list_active_seats(session: Session, member_id: str) -> list[Seat]:

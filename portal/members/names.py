@@ -179,29 +179,26 @@ def describe_list_position(member: Nameable, rule: OrderRule | str) -> LazyMessa
     reading = "" if rule is OrderRule.alphabetical else _kana_reading(member)
     if not reading:
         name = printed_name(member.names, "en")
-        return msg("Listed alphabetically, by the name “%(name)s”.", name=name)
+        return msg("Listed alphabetically as “%(name)s”.", name=name)
     initial = _reading_key(reading)[0][:1]
     if rule is OrderRule.category and member.category:
         return msg(
-            "Listed in its category, under %(sign)s, by the reading %(reading)s.",
+            "Listed under %(sign)s within its category (reading: %(reading)s).",
             sign=initial,
             reading=reading,
         )
-    return msg("Listed under %(sign)s, by the reading %(reading)s.", sign=initial, reading=reading)
+    return msg("Listed under %(sign)s (reading: %(reading)s).", sign=initial, reading=reading)
 
 
 def describe_order_rule(rule: OrderRule | str) -> LazyMessage:
     """Return the description of *rule* printed in the letter. Raises `ValueError` for an unknown rule."""
     return {
         OrderRule.gojuon: msg(
-            "Members are listed in the order of the Japanese syllabary, by the reading of their names; "
-            "names without a reading follow alphabetically."
+            "Members are listed in Japanese kana order. Names without a kana reading follow alphabetically."
         ),
-        OrderRule.alphabetical: msg("Members are listed alphabetically by their names in Latin letters."),
-        OrderRule.category: msg(
-            "Members are listed by category, and within each in the order of the Japanese syllabary."
-        ),
+        OrderRule.alphabetical: msg("Members are listed alphabetically by their Latin-script names."),
+        OrderRule.category: msg("Members are listed by category, then in Japanese kana order."),
         OrderRule.associations_first: msg(
-            "Associations are listed first, then companies, each in the order of the Japanese syllabary."
+            "Associations are listed first, then companies, each in Japanese kana order."
         ),
     }[OrderRule(rule)]

@@ -39,7 +39,10 @@ def process_bounces(act: Actor, data: bytes) -> BounceCounts:
     """
     if len(data) > dsn.MAX_MAILBOX_BYTES:
         raise PortalError(
-            msg("The mailbox is larger than %(most)s MB. Divide it.", most=dsn.MAX_MAILBOX_BYTES >> 20)
+            msg(
+                "The mailbox is larger than %(most)s MB. Split it into smaller files.",
+                most=dsn.MAX_MAILBOX_BYTES >> 20,
+            )
         )
     counts = BounceCounts()
     for message in dsn.split_mailbox(data):
@@ -61,9 +64,9 @@ def mark_bounced(session: Session, act: Actor, *, returned: dsn.Bounce) -> str:
     if row.state in {MessageState.bounced, MessageState.failed}:
         return "known"
     if row.state is MessageState.queued:  # It was sent, but the worker died before recording that.
-        row.state = transition(MESSAGE_TRANSITIONS, row.state, MessageState.sent, msg("The message"))
+        row.state = transition(MESSAGE_TRANSITIONS, row.state, MessageState.sent, msg("The email"))
         row.sent_at = act.at
-    row.state = transition(MESSAGE_TRANSITIONS, row.state, MessageState.bounced, msg("The message"))
+    row.state = transition(MESSAGE_TRANSITIONS, row.state, MessageState.bounced, msg("The email"))
     row.secret, row.last_error = None, returned.reason
     session.flush()
     log.append(session, act, "notifications:message:bounced", row.id, {})

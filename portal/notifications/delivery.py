@@ -259,7 +259,7 @@ def _record_failure(session: Session, act: Actor, due: Message, trouble: Excepti
     final = isinstance(trouble, PermanentMailError)
     row.last_error = redact_server_text(str(trouble) if final else f"{type(trouble).__name__}: {trouble}")
     if final or row.attempts >= MAX_SEND_ATTEMPTS:
-        row.state = transition(MESSAGE_TRANSITIONS, row.state, MessageState.failed, msg("The message"))
+        row.state = transition(MESSAGE_TRANSITIONS, row.state, MessageState.failed, msg("The email"))
         row.secret = None
     else:
         row.next_at = act.at + get_retry_delay(row.attempts)

@@ -108,7 +108,7 @@ def cancel_message(session: Session, _act: Actor, *, key: str) -> bool:
     message = session.scalars(query.execution_options(populate_existing=True)).first()
     if message is None or message.state is not MessageState.queued:
         return False
-    message.state = transition(MESSAGE_TRANSITIONS, message.state, MessageState.failed, msg("The message"))
+    message.state = transition(MESSAGE_TRANSITIONS, message.state, MessageState.failed, msg("The email"))
     message.secret, message.last_error = None, "withdrawn before it was sent"
     session.flush()
     return True
@@ -127,16 +127,19 @@ def resend_message(session: Session, act: Actor, *, message_id: str) -> str:
     require_permission(act, Permission.messages_repeat)
     row = db.lock_row(session, Message, message_id)
     if row.state not in _UNDELIVERED:
-        raise Conflict(msg("This message is out, and nobody has said that it did not arrive."))
+        raise Conflict(msg("This email cannot be resent because no delivery failure has been reported."))
     if row.template in SECRET_LINK_TEMPLATES:
         raise Conflict(
-            msg("This message had a personal link, which is spent. Send a new one from where it came from.")
+            msg(
+                "This email contained a personal link and cannot be resent. Send a new one from the "
+                "original page."
+            )
         )
     moved = sa.select(Message.id).where(
         Message.template == ADDRESS_CHANGED, Message.recipient == row.recipient, Message.id > row.id
     )
     if session.scalar(moved.limit(1)) is not None:
-        raise Conflict(msg("The person has another address by now. Nothing is sent to the old one."))
+        raise Conflict(msg("This email cannot be resent because the user’s email address has changed."))
     return enqueue_message(
         session,
         act,

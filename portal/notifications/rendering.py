@@ -84,7 +84,7 @@ class _TemplateHelpers:
         """Return the salutation and, in Japanese, the customary opening, each followed by a blank line."""
         parts = [build_salutation(_localize(company, self.language), _to_one_line(person))]
         if self.is_japanese and self.association:
-            parts.append(msg("This is the secretariat of %(association)s.", association=self.association))
+            parts.append(msg("We are writing on behalf of %(association)s.", association=self.association))
         return "".join(f"{part.render(self.language)}\n\n" for part in parts if part)
 
     def button(self, label: str, path: str) -> str:

@@ -29,93 +29,93 @@ from portal.web.responses import build_content_disposition, flash_and_redirect
 bp = Blueprint("notifications", __name__)
 
 STATE_LABELS: dict[str, tuple[LazyMessage, str]] = {
-    MessageState.queued: (msg("queued"), "wait"),
-    MessageState.sent: (msg("sent"), "good"),
-    MessageState.bounced: (msg("bounced"), "bad"),
-    MessageState.failed: (msg("failed"), "bad"),
+    MessageState.queued: (msg("Queued"), "wait"),
+    MessageState.sent: (msg("Sent"), "good"),
+    MessageState.bounced: (msg("Bounced"), "bad"),
+    MessageState.failed: (msg("Sending failed"), "bad"),
 }
 KIND_LABELS: dict[str, LazyMessage] = {
     "invitation": msg("Invitation"),
-    "members/authority": msg("Authority to sign"),
-    "invitation_reminder": msg("Reminder of an invitation"),
-    "campaigns/invited": msg("Asked to take part"),
+    "members/authority": msg("Signing authority"),
+    "invitation_reminder": msg("Invitation reminder"),
+    "campaigns/invited": msg("Campaign invitation"),
     "works/returned": msg("Works list returned"),
-    "works/claimed": msg("Titles in two lists"),
+    "works/claimed": msg("Shared works found"),
     "drafting/published": msg("Draft published"),
     "drafting/answered": msg("Comment answered"),
-    "drafting/decided": msg("Proposed words accepted or declined"),
-    "drafting/kept": msg("Comment kept to the secretariat"),
+    "drafting/decided": msg("Proposal accepted or declined"),
+    "drafting/kept": msg("Comment restricted to staff"),
     "signoffs/request": msg("Signature request"),
-    "signoffs/code": msg("Your confirmation code"),
+    "signoffs/code": msg("Your verification code"),
     "signoffs/works_replaced": msg("Works list replaced"),
-    "signoffs/quorum_reached": msg("Quorum reached"),
-    "signoffs/quorum_missed": msg("Quorum not reached"),
-    "signoffs/opened": msg("Decision asked"),
+    "signoffs/quorum_reached": msg("Quorum met"),
+    "signoffs/quorum_missed": msg("Quorum not met"),
+    "signoffs/opened": msg("Approval request"),
     "signoffs/extended": msg("Deadline extended"),
-    "signoffs/reminder": msg("Reminder of a vote"),
+    "signoffs/reminder": msg("Vote reminder"),
     "signoffs/prepared": msg("Answer prepared"),
     "signoffs/receipt": msg("Receipt"),
     "signoffs/reserved": msg("Approval with a reservation"),
-    "signoffs/heard": msg("Recorded answer to be confirmed"),
-    "signoffs/heard_returned": msg("Recorded answer not confirmed"),
-    "signoffs/recorded": msg("Answer recorded for the company"),
-    "signoffs/withdrawal_recorded": msg("Withdrawal recorded for the company"),
+    "signoffs/heard": msg("Offline answer awaiting confirmation"),
+    "signoffs/heard_returned": msg("Offline answer returned"),
+    "signoffs/recorded": msg("Offline answer recorded"),
+    "signoffs/withdrawal_recorded": msg("Withdrawal recorded"),
     "signoffs/voided": msg("Approval voided"),
     "signoffs/approval_removed": msg("Approval no longer counts"),
-    "signoffs/withdrawn": msg("Withdrawn after the letter has its number"),
+    "signoffs/withdrawn": msg("Approval withdrawn after numbering"),
     "signoffs/answered": msg("Reservation answered"),
     "signoffs/correction": msg("Correction proposed"),
     "signoffs/corrected": msg("Text corrected"),
     "signoffs/objected": msg("Objection to a correction"),
-    "signoffs/carried": msg("Letter carried"),
-    "signoffs/lapsed": msg("Vote ended without a quorum"),
-    "signoffs/lapsed_staff": msg("Vote ended without a quorum (secretariat)"),
+    "signoffs/carried": msg("Letter approved"),
+    "signoffs/lapsed": msg("Vote failed (to members)"),
+    "signoffs/lapsed_staff": msg("Vote failed (to staff)"),
     "signoffs/cancelled": msg("Vote cancelled"),
-    "signoffs/countersign": msg("Countersignature asked"),
+    "signoffs/countersign": msg("Countersignature request"),
     "signoffs/complete": msg("Countersigned"),
-    "signoffs/refused": msg("Sent back to drafting"),
-    "signoffs/sent_back": msg("Letter back in drafting (members)"),
+    "signoffs/refused": msg("Returned to drafting"),
+    "signoffs/sent_back": msg("Returned to drafting (to members)"),
     "signoffs/number_cancelled": msg("Numbered letter cancelled"),
-    "signoffs/quorum_lost": msg("Quorum lost"),
+    "signoffs/quorum_lost": msg("Quorum no longer met"),
     "letters/issued": msg("Letter issued"),
-    "identity/reset": msg("Set another password"),
+    "identity/reset": msg("Password reset"),
     "identity/no_password": msg("Your account has no password"),
     "identity/password_changed": msg("Your password was changed"),
-    "identity/signed_in": msg("A sign-in from a new place"),
-    "identity/email_confirm": msg("Confirm your new e-mail address"),
-    "identity/email_taken": msg("This address has an account already"),
-    "identity/email_asked": msg("Another e-mail address was asked for"),
-    "identity/email_changed": msg("Your e-mail address was changed"),
-    "identity/seat": msg("Seat given, changed or ended"),
-    "identity/factor": msg("Change of how somebody signs in"),
+    "identity/signed_in": msg("New sign-in to your account"),
+    "identity/email_confirm": msg("Confirm your new email address"),
+    "identity/email_taken": msg("This email address is already registered"),
+    "identity/email_asked": msg("Email address change requested"),
+    "identity/email_changed": msg("Your email address was changed"),
+    "identity/seat": msg("Access granted, changed or removed"),
+    "identity/factor": msg("Sign-in method changed"),
 }
 JOB_LABELS: dict[str, LazyMessage] = {
-    "api.webhook": msg("Calling a webhook"),
-    "errands.do": msg("Reading or making a large file"),
-    "errands.tell": msg("Telling somebody that their file is ready"),
-    "identity.reset": msg("Sending a link for another password"),
-    "letters.publish": msg("Publishing a letter at the end of its embargo"),
-    "works.index": msg("Making works searchable"),
-    "signoffs.report_list_change": msg("Asking companies to confirm a changed works list"),
-    "works.tell_of_claims": msg("Telling companies of titles in two lists"),
+    "api.webhook": msg("Sending a webhook"),
+    "errands.do": msg("Processing a large file"),
+    "errands.tell": msg("Notifying a user that a file is ready"),
+    "identity.reset": msg("Sending a password reset link"),
+    "letters.publish": msg("Publishing an embargoed letter"),
+    "works.index": msg("Indexing works for search"),
+    "signoffs.report_list_change": msg("Asking members to confirm a changed works list"),
+    "works.tell_of_claims": msg("Notifying members of shared works"),
 }
 MESSAGE_TABLE = TableSpec(
     columns=(
         TableColumn("to", msg("To")),
-        TableColumn("message", msg("Message")),
-        TableColumn("queued", msg("Queued"), falls=True),
-        TableColumn("state", msg("State")),
-        TableColumn("sent", msg("Sent"), falls=True),
+        TableColumn("message", msg("Email")),
+        TableColumn("queued", msg("Created"), falls=True),
+        TableColumn("state", msg("Status")),
+        TableColumn("sent", msg("Date sent"), falls=True),
         TableColumn("attempts", msg("Attempts"), numeric=True, falls=True),
     ),
     sort="queued",
     choices=(
         TableFilter(
-            "state", msg("State"), tuple((key, words) for key, (words, _tone) in STATE_LABELS.items())
+            "state", msg("Status"), tuple((key, words) for key, (words, _tone) in STATE_LABELS.items())
         ),
-        TableFilter("kind", msg("Message"), tuple(KIND_LABELS.items())),
+        TableFilter("kind", msg("Email"), tuple(KIND_LABELS.items())),
     ),
-    text=msg("Search addresses"),
+    text=msg("Search by email address"),
     size=outbox.MESSAGES_PER_PAGE,
 )
 
@@ -155,21 +155,21 @@ def index() -> ResponseReturnValue:
 def repeat(outgoing_id: str) -> ResponseReturnValue:
     """Resend an undelivered message."""
     db.run(outbox.resend_message, current_actor(), message_id=outgoing_id)
-    return flash_and_redirect(msg("The message is sent again."), "notifications.index")
+    return flash_and_redirect(msg("The email will be resent."), "notifications.index")
 
 
 @route(bp, "/messages/jobs/repeat", Permission.messages_repeat, methods=("POST",))
 def repeat_jobs() -> ResponseReturnValue:
     """Retry all permanently failed jobs."""
     db.run(queue.retry_dead_jobs, current_actor())
-    return flash_and_redirect(msg("What was given up is tried again."), "notifications.index")
+    return flash_and_redirect(msg("The failed tasks will be retried."), "notifications.index")
 
 
 @route(bp, "/messages/jobs/dismiss", Permission.messages_repeat, methods=("POST",))
 def dismiss_jobs() -> ResponseReturnValue:
     """Discard all permanently failed jobs."""
     db.run(failed_jobs.discard_failed_jobs, current_actor(), shown=request.form.get("shown", 0, type=int))
-    return flash_and_redirect(msg("What was given up is dropped."), "notifications.index")
+    return flash_and_redirect(msg("Failed tasks discarded."), "notifications.index")
 
 
 # --- Local inbox ---

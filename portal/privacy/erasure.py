@@ -92,32 +92,30 @@ def _has_signed(session: Session, person_id: str) -> bool:
 
 def _list_blockers(session: Session, act: Actor, person: identity.PersonView) -> Iterator[LazyMessage]:
     if person.id == act.person_id:
-        yield msg("Nobody erases their own account. Ask another administrator.")
+        yield msg("You cannot erase your own account. Ask another administrator.")
     elif members.list_person_seats(session, person.id):
-        yield msg("The person still has a seat. End it first, so that somebody else can take it over.")
+        yield msg("Remove this user from all organisations before erasing the account.")
 
 
 def _describe_deleted_data(session: Session, person: identity.PersonView) -> Iterator[LazyMessage]:
-    yield msg("The account: name, e-mail address, password, second factors and preferences")
+    yield msg("Account details: name, email address, password, two-step verification and preferences")
     if count := sum(
         _count_rows(session, table, "person_id", person.id) for table in ("session", "account_event")
     ):
-        yield msg_plural(
-            "%(n)s sign-in or change of the account", "%(n)s sign-ins and changes of the account", count
-        )
+        yield msg_plural("%(n)s sign-in or account change", "%(n)s sign-ins and account changes", count)
     if _count_rows(session, "officer_signature", "person_id", person.id):
-        yield msg("The stored signature; letters that were countersigned keep theirs")
+        yield msg("Saved signature (it remains on letters already countersigned)")
     addresses = _list_email_addresses(session, person)
     if count := outbox.count_messages_to(session, addresses):
-        yield msg_plural("%(n)s mail to the person", "%(n)s mails to the person", count)
+        yield msg_plural("%(n)s email to the user", "%(n)s emails to the user", count)
     if count := privacy.count_invitations(session, addresses):
         yield msg_plural(
-            "Name and address in %(n)s invitation", "Name and address in %(n)s invitations", count
+            "Name and email address in %(n)s invitation", "Name and email address in %(n)s invitations", count
         )
     if count := sum(_count_rows(session, table, column, person.id) for table, column, _name in NAME_COLUMNS):
         yield msg_plural(
-            "The name beside %(n)s comment, proposal or draft; its text stays",
-            "The name beside %(n)s comments, proposals and drafts; their texts stay",
+            "Author name on %(n)s comment, proposal or draft (the text remains)",
+            "Author name on %(n)s comments, proposals and drafts (the text remains)",
             count,
         )
 
@@ -125,14 +123,14 @@ def _describe_deleted_data(session: Session, person: identity.PersonView) -> Ite
 def _describe_retained_data(session: Session, person: identity.PersonView) -> Iterator[LazyMessage]:
     if count := sum(_count_rows(session, table, column, person.id) for table, column in EVIDENCE_COLUMNS):
         yield msg_plural(
-            "%(n)s act with the name as it was signed: evidence of a letter or its clauses",
-            "%(n)s acts with the name as it was signed: evidence of letters and their clauses",
+            "%(n)s signed record with the user’s name, as evidence for a letter or its clauses",
+            "%(n)s signed records with the user’s name, as evidence for letters and their clauses",
             count,
         )
     if _has_signed(session, person.id):
-        yield msg("Title and authority, on which these acts rest")
-    yield msg("Mail to others that mentions the name, until its time is over")
-    yield msg("The log, which names nobody")
+        yield msg("Job title and signing authority for those records")
+    yield msg("Emails to others that mention the user, until their retention period ends")
+    yield msg("The log, which contains no names")
 
 
 def erase_account(session: Session, act: Actor, *, person_id: str, shown: str) -> None:
@@ -144,9 +142,7 @@ def erase_account(session: Session, act: Actor, *, person_id: str, shown: str) -
     require_permission(act, Permission.person_manage, about=step_up_binding(person_id, shown))
     preview = preview_erasure(session, act, person_id=person_id)
     if preview.digest != shown:
-        raise StaleDataError(
-            msg("Something about this account changed meanwhile. Read again what will happen.")
-        )
+        raise StaleDataError(msg("This account has changed. Review what will be erased."))
     if preview.refusals:
         raise Conflict(preview.refusals[0])
     identity.disable_account(session, act, person_id=person_id)

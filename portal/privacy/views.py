@@ -88,7 +88,7 @@ def periods() -> ResponseReturnValue:
         except Conflict as error:
             problems = (FieldError("", error.sentence),)
         else:
-            return flash_and_redirect(msg("The periods have been changed."), "desk.privacy")
+            return flash_and_redirect(msg("Retention periods updated."), "desk.privacy")
     page = render_template(
         "desk/periods.html", form=form, kinds=retention.CONFIGURABLE_RULES, problems=problems
     )
@@ -117,9 +117,7 @@ def own_file() -> ResponseReturnValue:
 def ask_erasure() -> ResponseReturnValue:
     """Ask the association to erase the user's account."""
     db.run(erasure.request_erasure, current_actor())
-    return flash_and_redirect(
-        msg("The association has been asked to erase your account. It answers you by mail."), "desk.own"
-    )
+    return flash_and_redirect(msg("Erasure request sent. The association will reply by email."), "desk.own")
 
 
 class EraseAccountForm(StepUpForm):
@@ -147,7 +145,7 @@ def erase(person_id: str) -> ResponseReturnValue:
             # Restoring a backup loses the database's record of the erasure; this log line survives it.
             facts = {"event": "erased", "person": person_id}
             log.warning("erased person %s", person_id, extra={"facts": facts})
-            return flash_and_redirect(msg("The account has been erased."), "members.index")
+            return flash_and_redirect(msg("Account erased."), "members.index")
     preview = db.read(erasure.preview_erasure, current_actor(), person_id=person_id)
     form.shown.data = preview.digest
     form.binds(person_id, preview.digest)

@@ -43,10 +43,10 @@ FEATURED_EMAILS: Final = ("naoko@takahashi-eizo.example", "shota@ginga-doga.exam
 _SIGN_IN_USERS: Final = {
     STAFF_EMAIL: msg("Association staff: runs the campaign and issues the letter"),
     OFFICER_EMAIL: msg("Association officer: countersigns the letter"),
-    FEATURED_EMAILS[0]: msg("Member company: has already approved the letter"),
+    FEATURED_EMAILS[0]: msg("Member: has approved the letter"),
     **dict.fromkeys(
         (FEATURED_EMAILS[1], "aoi@midorinomori.example", "seun@northlight.example"),
-        msg("Member company: has not answered yet"),
+        msg("Member: has not answered yet"),
     ),
 }
 """Everyone a visitor needs to take the letter from the open vote to issue."""
@@ -395,7 +395,8 @@ def _describe_sign_in(settings: Settings) -> list[LazyMessage]:
     return [
         msg("Choose a demo user at %(url)s (no password needed).", url=f"{settings.base_url}/sign-in"),
         msg(
-            "To try the ordinary sign-in: %(email)s, password “%(password)s”, codes at %(url)s",
+            "To try the standard sign-in, use %(email)s with the password “%(password)s” and a code "
+            "from %(url)s",
             email=STAFF_EMAIL,
             password=scenario.PASSWORD,
             url=f"{settings.base_url}/inbox/authenticator",

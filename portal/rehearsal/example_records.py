@@ -107,7 +107,7 @@ def _bind_coalition(
         ],
     )
     if bound.unknown:
-        message = msg("%(names)s: there is no such member or work.", names=", ".join(bound.unknown))
+        message = msg("Member or work not found: %(names)s", names=", ".join(bound.unknown))
         raise ValidationError([FieldError("coalition", message)])
     return bound.wanted
 

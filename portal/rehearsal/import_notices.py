@@ -74,5 +74,5 @@ def _add_remainder(listed: Sequence[LazyMessage], total: int) -> list[LazyMessag
         return list(listed)
     return [
         *listed,
-        msg_plural("%(n)s more is not listed.", "%(n)s more are not listed.", total - len(listed)),
+        msg_plural("%(n)s more not shown.", "%(n)s more not shown.", total - len(listed)),
     ]

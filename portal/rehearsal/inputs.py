@@ -77,7 +77,7 @@ def read_rehearsal_input(
     Raises `ValidationError`; each field error gives the file, line and column where possible.
     """
     if letter is not None and brief is not None:
-        raise _build_input_error(letter, msg("Give --letter or --brief, not both."))
+        raise _build_input_error(letter, msg("Use either --letter or --brief, not both."))
     facts, imported = _read_brief(brief), None if letter is None else _read_letter(letter)
     if imported is not None and not recipients:
         recipients = ["例示省" if next(iter(imported.texts)) == "ja" else "Ministry of Examples"]
@@ -101,11 +101,11 @@ def build_addressee(recipients: Sequence[str]) -> dict[str, Any]:
     lines = [" ".join(line.split()) for line in recipients]
     messages = [error.sentence for error in campaigns.list_recipient_errors({"recipients": lines})]
     if not all(lines):
-        messages.append(msg("Give the addressee’s name."))
+        messages.append(msg("Enter the recipient’s name."))
     if messages:
         raise ValidationError(
             [FieldError("--to", message) for message in messages],
-            msg("The input cannot be used; nothing was done."),
+            msg("The input is invalid. The rehearsal was not run."),
         )
     return {"names": {"en": lines[0]}, "recipients": lines[1:]}
 
@@ -127,14 +127,14 @@ def check_output_folder(out: Path) -> None:
     while not existing.exists() and existing != existing.parent:
         existing = existing.parent
     if not existing.is_dir():
-        raise _build_input_error(existing, msg("This is not a folder, so nothing can be written into it."))
+        raise _build_input_error(existing, msg("This path is not a folder."))
     if not os.access(existing, os.W_OK | os.X_OK):
-        raise _build_input_error(existing, msg("Nothing may be written into this folder."))
+        raise _build_input_error(existing, msg("This folder is not writable."))
 
 
 def _build_input_error(path: Path, sentence: LazyMessage) -> ValidationError:
     return ValidationError(
-        [FieldError(str(path), sentence)], msg("The input cannot be used; nothing was done.")
+        [FieldError(str(path), sentence)], msg("The input is invalid. The rehearsal was not run.")
     )
 
 
@@ -160,7 +160,7 @@ def _read_options(path: Path | None) -> campaigns.LetterOptions:
             FieldError(f"{path}, {str(problem.where).replace('contact_', 'contact.')}", problem.sentence)
             for problem in error.problems
         ]
-        raise ValidationError(problems, msg("The input cannot be used; nothing was done.")) from error
+        raise ValidationError(problems, msg("The input is invalid. The rehearsal was not run.")) from error
 
 
 def _read_letter(path: Path) -> ImportedLetter:
@@ -171,14 +171,14 @@ def _read_letter(path: Path) -> ImportedLetter:
         document = validate_document(imported.to_document(path.stem))
     except ValidationError as error:
         problems = [FieldError(str(path), problem.sentence) for problem in error.problems]
-        raise ValidationError(problems, msg("The input cannot be used; nothing was done.")) from error
+        raise ValidationError(problems, msg("The input is invalid. The rehearsal was not run.")) from error
     texts = {code: replace(text, subject=document.subject[code]) for code, text in imported.texts.items()}
     return replace(imported, texts=texts)
 
 
 def _read_brief(path: Path | None) -> briefs.Brief:
     """Read a brief and check that a letter can be composed from it. None selects the bundled example."""
-    unusable, today = msg("The brief cannot be used; nothing was done."), datetime.now(UTC).date()
+    unusable, today = msg("The brief is invalid. The rehearsal was not run."), datetime.now(UTC).date()
     try:
         data = (
             examples.load_example_brief("brief.toml", today).encode() if path is None else _read_bytes(path)
@@ -201,7 +201,7 @@ def _read_quorum_rule(text: str, codes: list[str]) -> dict[str, Any]:
     """Parse a quorum rule, given inline or as a file name, and check that its members are in *codes*."""
     path = Path(text)
     is_file = path.suffix in {".toml", ".json"}
-    unusable = msg("The quorum rule cannot be used; nothing was done.")
+    unusable = msg("The approval rule is invalid. The rehearsal was not run.")
     data = _read_bytes(path) if is_file else b""
     try:
         rule = evaluation.parse_rule_file(data, str(path)) if is_file else evaluation.parse_rule(text)
@@ -229,14 +229,14 @@ def _read_members(path: Path, *, needs_codes: bool = True) -> members.ParsedMemb
     ]
     for row, line in zip(read.rows, read.lines, strict=True):
         if needs_codes and not row.slug:
-            message = msg("Give the member a code (slug): its works list is found by it.")
+            message = msg("Enter a member code (slug). It is used to find the member’s works list.")
             problems.append(FieldError(f"{path}, line {line}", message))
         problems += _check_printable(f"{path}, line {line}", *row.names.values())
     if not read.rows and not problems:
-        problems = [FieldError(str(path), msg("There is no member in this file."))]
+        problems = [FieldError(str(path), msg("This file contains no members."))]
     if problems:
         problems += _list_possible_causes(path, read.report)
-        raise ValidationError(problems, msg("The members table cannot be used; nothing was done."))
+        raise ValidationError(problems, msg("The member list is invalid. The rehearsal was not run."))
     taken = {row.slug for row in read.rows}
     unused = (code for number in count(1) if (code := f"member-{number}") not in taken)
     return replace(read, rows=tuple(replace(row, slug=row.slug or next(unused)) for row in read.rows))
@@ -245,7 +245,7 @@ def _read_members(path: Path, *, needs_codes: bool = True) -> members.ParsedMemb
 def _read_logos(folder: Path, codes: list[str]) -> dict[str, bytes]:
     """Read each file that is named after a member's code. A member may have none."""
     if not folder.is_dir():
-        raise _build_input_error(folder, msg("There is no such folder."))
+        raise _build_input_error(folder, msg("Folder not found."))
     logos = {}
     for path in sorted(path for path in folder.iterdir() if path.stem in codes):
         data = _read_bytes(path)
@@ -254,7 +254,7 @@ def _read_logos(folder: Path, codes: list[str]) -> dict[str, bytes]:
         except ValidationError as error:
             raise _build_input_error(path, error.problems[0].sentence) from error
     if not logos:
-        raise _build_input_error(folder, msg("No file in this folder is named after a member’s code."))
+        raise _build_input_error(folder, msg("No file name in this folder matches a member code."))
     return logos
 
 
@@ -264,17 +264,17 @@ def _find_works_lists(folder: Path, codes: list[str]) -> tuple[dict[str, Path], 
     Return the paths by code, and the notices about them.
     """
     if not folder.is_dir():
-        raise _build_input_error(folder, msg("There is no such folder."))
+        raise _build_input_error(folder, msg("Folder not found."))
     lists: dict[str, Path] = {}
     problems, notices = [], []
     for code in codes:
         paths = _list_candidate_files(folder, code)
         if not paths:
-            message = msg("There is no works list of this member.")
+            message = msg("No works list found for this member.")
             problems.append(FieldError(str(folder / f"{code}{SUFFIXES[0]}"), message))
             continue
         lists[code] = paths[0]
-        unused = msg("This file is not read, because the member also has “%(name)s”.", name=paths[0].name)
+        unused = msg("This file was skipped because the member also has “%(name)s”.", name=paths[0].name)
         notices += [prefix_with_path(path, unused) for path in paths[1:]]
     for path in lists.values():
         try:
@@ -287,7 +287,7 @@ def _find_works_lists(folder: Path, codes: list[str]) -> tuple[dict[str, Path], 
             problems += [*errors, *_list_possible_causes(path, read.report)]
         notices += describe_import(path, read.report)
     if problems:
-        raise ValidationError(problems, msg("The works lists cannot be used; nothing was done."))
+        raise ValidationError(problems, msg("The works lists are invalid. The rehearsal was not run."))
     return lists, notices
 
 
@@ -340,5 +340,7 @@ def _check_printable(where: str, *texts: str) -> list[FieldError]:
         try:
             require_renderable(text)
         except ValueError as error:
-            problems.append(FieldError(where, msg("This cannot be printed: %(reason)s", reason=str(error))))
+            problems.append(
+                FieldError(where, msg("This text cannot be shown in the PDF: %(reason)s", reason=str(error)))
+            )
     return problems

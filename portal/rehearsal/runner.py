@@ -274,7 +274,7 @@ def _submit_works_lists(
                 context.member(member_ids[code]), campaign_id, path.read_bytes(), path.name
             )
             step()
-    with context.report.phase(msg("Jointly owned works"), 0) as step:
+    with context.report.phase(msg("Joint works"), 0) as step:
         step(scenario.settle_claims(map(context.member, member_ids.values()), campaign_id))
 
 
@@ -304,7 +304,7 @@ def _run_campaign(
         deadline=staff.at + timedelta(days=14),
     )
     approving = list(member_ids.values())[: rehearsal_input.approve]
-    with report.phase(msg("Sign-offs"), len(approving)) as step:
+    with report.phase(msg("Approvals"), len(approving)) as step:
         for member_id in approving:
             scenario.approve_round(context.member(member_id), round_.id)
             step()
@@ -321,7 +321,7 @@ def _close_and_issue(context: _RehearsalContext, round_id: str, letter_id: str) 
         context.report.table()
         missing = _join_messages(verdict.missing)
         raise Conflict(
-            msg("The quorum is not reached, so there is no letter. Missing: %(what)s", what=missing)
+            msg("No letter was issued because the quorum was not met. Still needed: %(what)s", what=missing)
         )
     with context.report.phase(msg("Countersign, issue, seal"), 3) as step:
         round_ = db.run(signoffs.close_round, context.staff(), round_id=round_id)
@@ -337,7 +337,7 @@ def _close_and_issue(context: _RehearsalContext, round_id: str, letter_id: str) 
         try:
             issue = scenario.issue_letter(context.staff(), letter_id, context.house, context.worker)
         except ValueError as error:
-            raise Conflict(msg("The letter cannot be made: %(reason)s", reason=str(error))) from error
+            raise Conflict(msg("The letter could not be created: %(reason)s", reason=str(error))) from error
         step()
     return issue
 
@@ -376,7 +376,7 @@ def _write_results(context: _RehearsalContext, out: Path, issue: IssueView) -> N
         output.write_output(out, written, context.settings.outbox_dir)
     except OSError as error:
         reason = error.strerror or type(error).__name__
-        raise Conflict(msg("The files cannot be written: %(reason)s.", reason=reason)) from error
+        raise Conflict(msg("The files could not be written: %(reason)s.", reason=reason)) from error
 
 
 def _verify_editions(report: ProgressReporter, house: Installation, out: Path) -> bool:
@@ -399,7 +399,7 @@ def _verify_editions(report: ProgressReporter, house: Installation, out: Path) -
     verdicts = {}
     # Each check runs in its own subprocess, so they can run in parallel.
     with (
-        report.phase(msg("Check as a stranger would"), len(output.EDITIONS)) as step,
+        report.phase(msg("Independent verification"), len(output.EDITIONS)) as step,
         ThreadPoolExecutor() as pool,
     ):
         for edition, result in zip(output.EDITIONS, pool.map(verify_edition, output.EDITIONS), strict=True):
@@ -429,11 +429,11 @@ def _summarize_edition(
     }
     if record["schedule"] is None:
         return msg(
-            "%(edition)s edition: %(reference)s, %(named)s of %(total)s members named: %(verdict)s", **facts
+            "%(reference)s, %(edition)s edition (%(named)s of %(total)s members named): %(verdict)s", **facts
         )
     return msg(
-        "%(edition)s edition: %(reference)s, %(named)s of %(total)s members named, "
-        "%(works)s works: %(verdict)s",
+        "%(reference)s, %(edition)s edition (%(named)s of %(total)s members named, %(works)s works): "
+        "%(verdict)s",
         works=record["schedule"]["works"],
         **facts,
     )

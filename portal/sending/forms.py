@@ -32,7 +32,7 @@ THRESHOLD_LABELS: Final = {
     "simple majority": _l("More than half"),
     "two thirds": _l("At least two thirds"),
     "unanimity": _l("Everyone"),
-    CUSTOM_THRESHOLD: _l("A custom rule, under Advanced"),
+    CUSTOM_THRESHOLD: _l("Custom rule (see Advanced)"),
 }
 """Labels for the names in `RULE_PRESETS`, and for the rule builder."""
 
@@ -41,10 +41,10 @@ class LetterForm(NewLetterForm):
     """A new letter with its recipients."""
 
     addressee = StringField(
-        _l("Recipient"), validators=[DataRequired(_l("Enter who the letter is to.")), Length(max=200)]
+        _l("Recipient"), validators=[DataRequired(_l("Enter the letter’s recipient.")), Length(max=200)]
     )
     address = TextAreaField(_l("Postal address (optional)"), validators=[Length(max=1000)])
-    recipients = TextAreaField(_l("Further recipients (optional)"), validators=[Length(max=5000)])
+    recipients = TextAreaField(_l("Additional recipients (optional)"), validators=[Length(max=5000)])
     cc = TextAreaField(_l("Copies to (optional)"), validators=[Length(max=5000)])
     collects_works = BooleanField(_l("Collect works lists"))
 
@@ -155,13 +155,13 @@ class ReviewForm(RoundTermsForm, LetterOptionsForm, StepUpForm):
 
     seen = HiddenField()
     threshold = RadioField(
-        _l("How many must approve"), choices=list(THRESHOLD_LABELS.items()), default="two thirds"
+        _l("Approvals required"), choices=list(THRESHOLD_LABELS.items()), default="two thirds"
     )
     message = TextAreaField(_l("Personal message (optional)"), validators=[Length(max=2_000)])
-    note = TextAreaField(_l("What changed and why"), validators=[Length(max=MAX_NOTE)])
+    note = TextAreaField(_l("Changes and reasons"), validators=[Length(max=MAX_NOTE)])
     strict = BooleanField(_l("Require Strict assurance"))
     order_rule = SelectField(
-        _l("Order in which the members are named"), choices=list(ORDER_LABELS.items()), validate_choice=False
+        _l("Order of signatories"), choices=list(ORDER_LABELS.items()), validate_choice=False
     )
 
 

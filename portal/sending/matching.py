@@ -59,7 +59,7 @@ def match_signers(
     Raises `ValidationError` with every invalid, ambiguous or repeated entry.
     """
     if len(signers) > MAX_SIGNERS:
-        raise ValidationError([FieldError("", msg("Enter at most %(n)s signers.", n=MAX_SIGNERS))])
+        raise ValidationError([FieldError("", msg("Enter no more than %(n)s signers.", n=MAX_SIGNERS))])
     registry = _Registry(members.list_members(session, act, with_left=True))
     by_name = [registry.find_by_name(signer) for signer in signers]
     # One person may sign for several companies, so an address cannot claim a member that is listed by name.
@@ -86,15 +86,15 @@ def match_signers(
 def _iter_errors(match: Match, candidates: int, *, repeated: bool) -> Iterator[LazyMessage]:
     signer = match.signer
     if signer.member_id and match.member is None:
-        yield msg("There is no such member in the registry.")
+        yield msg("Member not found.")
     elif match.member is None and not get_exact_key(signer.company):
         yield msg("Enter the company’s name.")
     elif candidates > 1:
         yield msg(
-            "Several members are called “%(name)s”. Pick the right one from the members.", name=signer.company
+            "Several members are named “%(name)s”. Select one from the member list.", name=signer.company
         )
     elif repeated:
-        yield msg("This company is listed twice. Each company has one signer.")
+        yield msg("This company is listed twice. Enter one signer per company.")
     elif match.member is None:
         errors = get_member_row_errors(build_member_row(signer))
         yield from (error.sentence for error in errors if error.where in {"name_en", "name_ja"})

@@ -106,7 +106,7 @@ def _get_row_error(row: ContactRow, *, has_header: bool) -> LazyMessage | None:
     if "@" not in row.values["email"]:
         return msg("Enter one email address on each line.")
     if not has_header and not (row.values["company"] and row.values["name"]):
-        return msg("Enter the company, the person’s name and the email address.")
+        return msg("Enter a company, name and email address.")
     return None
 
 
@@ -115,7 +115,7 @@ def _check_column_order(signers: Iterable[Signer]) -> list[Notice]:
     for signer in signers:
         if _has_legal_form(signer.name) and not _has_legal_form(signer.company):
             message = msg(
-                "“%(name)s” is read as a person’s name but looks like a company. Check the column mapping.",
+                "“%(name)s” looks like a company, not a person. Check the column mapping.",
                 name=signer.name,
             )
             return [Notice("swapped-columns", message)]

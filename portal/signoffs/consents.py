@@ -65,10 +65,10 @@ def parse_consents(value: Mapping[str, Any], *, with_listing: bool = True) -> Co
     """
     problems: list[FieldError] = []
     for key, sentence in (
-        ("text", msg("An approval needs the consent to the text.")),
+        ("text", msg("To approve, you must agree to the text.")),
         (
             "mandate",
-            msg("An approval needs the mandate; without it the association may not send the letter."),
+            msg("To approve, you must authorise the association to send the letter."),
         ),
     ):
         if value.get(key) is not True:
@@ -78,7 +78,7 @@ def parse_consents(value: Mapping[str, Any], *, with_listing: bool = True) -> Co
     if with_listing and value.get("listing") not in set(Listing):
         problems.append(FieldError("listing", msg("Choose where your works may be listed.")))
     if not isinstance(value.get("corrections"), bool):
-        problems.append(FieldError("corrections", msg("Say whether editorial corrections are allowed.")))
+        problems.append(FieldError("corrections", msg("Choose whether to allow editorial corrections.")))
     if problems:
         raise ValidationError(problems)
     listing = Listing(value["listing"]) if with_listing else None
@@ -120,16 +120,16 @@ def digest_consent_texts(texts: Mapping[str, Any]) -> str:
 def describe_naming(naming: Naming) -> LazyMessage:
     """Return a message that explains the effect of a naming choice on the letter."""
     return {
-        Naming.public: msg("Named in the addressee’s edition and in the public one."),
-        Naming.addressee: msg("Named in the addressee’s edition only; counted in the public one."),
-        Naming.unnamed: msg("Counted, and named nowhere."),
+        Naming.public: msg("Named in both the recipient and public editions."),
+        Naming.addressee: msg("Named in the recipient edition only, and counted in the public edition."),
+        Naming.unnamed: msg("Counted, but not named in either edition."),
     }[naming]
 
 
 def describe_listing(listing: Listing) -> LazyMessage:
     """Return a message that explains the effect of a listing choice on the schedule of works."""
     return {
-        Listing.public: msg("Listed in the schedule of both editions, where your company is named."),
-        Listing.addressee: msg("Listed in the addressee’s edition only."),
-        Listing.withheld: msg("Listed nowhere."),
+        Listing.public: msg("Listed in the schedule of each edition that names your company."),
+        Listing.addressee: msg("Listed in the recipient edition only."),
+        Listing.withheld: msg("Not listed in either edition."),
     }[listing]

@@ -80,7 +80,7 @@ def countersign_letter(
     letter = drafting.lock_letter(session, row.letter_id)
     countersigning = _get_countersigning(session, row)
     if act.person_id is None:
-        raise Forbidden(msg("A countersignature is a person’s act."))
+        raise Forbidden(msg("Only a user can countersign."))
     existing = session.scalars(
         sa.select(Countersignature).where(
             Countersignature.round_id == round_id, Countersignature.person_id == act.person_id
@@ -148,10 +148,10 @@ def return_letter_to_drafting(
     reason = reason.strip()
     if not reason or len(reason) > MAX_REASON:
         raise ValidationError(
-            [FieldError("reason", msg("Say why, in at most %(most)s characters.", most=MAX_REASON))]
+            [FieldError("reason", msg("Enter a reason of up to %(most)s characters.", most=MAX_REASON))]
         )
     if row.frozen_at is not None or countersigning.state is not CountersigningState.open:
-        raise Conflict(msg("The officers have finished with this letter; it cannot be sent back any more."))
+        raise Conflict(msg("Countersigning has ended, so the letter cannot be sent back."))
     refuse_countersigning(session, act, row, reason=reason)
     return _to_countersigning_view(session, row)
 
@@ -171,19 +171,19 @@ def preview_countersignature(session: Session, act: Actor, *, round_id: str) -> 
 def _get_countersigning(session: Session, row: Round) -> Countersigning:
     countersigning = session.get(Countersigning, row.id)
     if countersigning is None:
-        raise Conflict(msg("The letter is not carried; there is nothing to countersign."))
+        raise Conflict(msg("The letter has not been approved, so it cannot be countersigned."))
     return countersigning
 
 
 def _require_countersignable(session: Session, act: Actor, view: RoundView, part: Countersigning) -> None:
     if part.state is CountersigningState.refused:
-        raise Conflict(msg("The letter was sent back to drafting; there is nothing to countersign."))
+        raise Conflict(msg("The letter was sent back to drafting, so it cannot be countersigned."))
     if part.state is CountersigningState.complete:
-        raise Conflict(msg("All countersignatures that are needed are there."))
+        raise Conflict(msg("The letter already has all required countersignatures."))
     if view.superseded:
-        raise Conflict(msg("A newer revision was published after the vote; put that one to the vote."))
+        raise Conflict(msg("A newer revision was published after the vote. Open a vote on that revision."))
     if not tally.get_verdict(session, view.id, act.at).reached:
-        raise Conflict(msg("The quorum no longer holds; the letter goes back to drafting."))
+        raise Conflict(msg("The quorum is no longer met. The letter returns to drafting."))
 
 
 def _require_printable(texts: Iterable[str]) -> None:
@@ -196,8 +196,8 @@ def _require_printable(texts: Iterable[str]) -> None:
         if not plain and (code := describe_unprintable_char(text, "serif-bold")):
             raise Conflict(
                 msg(
-                    "“%(text)s” cannot be printed in the letter: no typeface has the character %(code)s. "
-                    "Change your name or title first, then sign.",
+                    "“%(text)s” cannot be printed because no font has the character %(code)s. Change "
+                    "your name or job title before signing.",
                     text=escape_for_message(text),
                     code=code,
                 )
@@ -231,7 +231,10 @@ def _complete_if_fully_signed(session: Session, act: Actor, row: Round, part: Co
     if signed < row.officers_needed:
         return False
     part.state = transition(
-        COUNTERSIGNING_TRANSITIONS, part.state, CountersigningState.complete, msg("The officers’ part")
+        COUNTERSIGNING_TRANSITIONS,
+        part.state,
+        CountersigningState.complete,
+        msg("The countersigning process"),
     )
     part.closed_at, part.closed_by = act.at, act.person_id
     session.flush()

@@ -22,8 +22,8 @@ def plan_signoff_merge(session: Session, *, twin_id: str) -> MergePlan:
     running = [row for row in rounds if tally.build_round_view(session, row).leads_to_letter]
     refusals = tuple(
         msg(
-            "It is on the roll of the vote on revision %(number)s of “%(subject)s”, which is not over. Merge "
-            "the entries when the letter has gone out, or close the vote or give the letter up first.",
+            "This member is eligible to vote on revision %(number)s of “%(subject)s”, which is still in "
+            "progress. Before merging, issue the letter, close the vote or abandon the letter.",
             number=drafting.load_revision(session, row.revision_id).number,
             subject=get_localized_text(drafting.load_letter(session, row.letter_id).title, "ja"),
         )
@@ -33,7 +33,9 @@ def plan_signoff_merge(session: Session, *, twin_id: str) -> MergePlan:
         sa.select(sa.func.count()).select_from(Signoff).where(Signoff.member_id == twin_id)
     )
     summary = msg_plural(
-        "%(n)s sign-off, in its name of then", "%(n)s sign-offs, in its name of then", signed or 0
+        "%(n)s answer, under the name used at the time",
+        "%(n)s answers, under the name used at the time",
+        signed or 0,
     )
     return MergePlan(refusals, (), (summary,) if signed else ())
 

@@ -28,12 +28,11 @@ MAX_REASON: Final = 2_000
 
 
 STALE_CONTENT_MESSAGES: Final = {
-    "revision": msg("The text is not the one that was on your screen. Read it again before you decide."),
-    "submission": msg("Your works list changed after you opened this page. Read it again before you decide."),
-    "consents": msg("The words of the consents are not those on your screen. Read them again."),
+    "revision": msg("The text has changed since you opened this page. Read it again before answering."),
+    "submission": msg("Your works list has changed since you opened this page. Check it before answering."),
+    "consents": msg("The consent wording has changed. Read it again."),
     "frame": msg(
-        "Addressee, order of names or exhibits are not those that were on your screen. "
-        "Read them again before you decide."
+        "The recipient, order of signatories or exhibits have changed. Check them before answering."
     ),
 }
 """Error message for each field of `DisplayedDigests` that has changed since it was displayed."""
@@ -53,8 +52,8 @@ class WithdrawalEffect(StrEnum):
 
 
 WITHDRAWAL_CHANGED_MESSAGE: Final = msg(
-    "The vote or the letter has moved on since you opened this page, and withdrawing means something else "
-    "now. Read the page again before you withdraw."
+    "The vote or letter has changed status, so withdrawing now has different consequences. Read this "
+    "page again first."
 )
 
 
@@ -77,10 +76,10 @@ def lock_roll_entry(session: Session, act: Actor, row: Round) -> RollEntry:
     Raises `NotFound` if the member is not on the roll, and `Forbidden` for staff.
     """
     if act.member_id is None:
-        raise Forbidden(msg("Sign-offs are the members’; the association cannot place one."))
+        raise Forbidden(msg("Only members can answer. The association cannot sign for them."))
     line = db.lock_row_readonly(session, RollEntry, row.id, act.member_id)
     if line is None or (act.grant is not None and act.grant.round_id != row.id):
-        raise NotFound(msg("Your company is not on the roll of this vote."))
+        raise NotFound(msg("Your company is not eligible for this vote."))
     return line
 
 
@@ -88,15 +87,17 @@ def parse_decision(value: Decision | str) -> Decision:
     """Parse a submitted decision. Raises `ValidationError` for an unknown value or ``withdraw``."""
     if value in set(Decision) - {Decision.withdraw}:
         return Decision(value)
-    raise ValidationError([FieldError("decision", msg("Choose what your company decides."))])
+    raise ValidationError([FieldError("decision", msg("Select your company’s answer."))])
 
 
 def require_open(view: RoundView, act: Actor) -> None:
     """Raise `Conflict` if the round no longer accepts answers, or `StaleDataError` if superseded."""
     if view.superseded and view.state is RoundState.open:
-        raise StaleDataError(msg("A newer revision was published; this vote is over. Read the new text."))
+        raise StaleDataError(
+            msg("This vote has ended because a newer revision was published. Read the new text.")
+        )
     if not view.takes_acts(act.at):
-        raise Conflict(msg("This vote takes no answers any more."))
+        raise Conflict(msg("This vote is no longer accepting answers."))
 
 
 def get_current_submission(session: Session, campaign_id: str, member_id: str) -> SubmissionRef:
@@ -127,7 +128,7 @@ def get_withdrawal_effect(view: RoundView, at: datetime) -> WithdrawalEffect:
 def get_removal_error(view: RoundView) -> LazyMessage | None:
     """Return the reason that staff can no longer void an approval or record a withdrawal, if any."""
     if view.frozen_at is not None:
-        return msg("The letter already has its number, so its approvals cannot be changed.")
+        return msg("The letter already has a reference number, so its approvals cannot be changed.")
     return None if view.leads_to_letter else msg("This vote ended without a letter.")
 
 
@@ -148,9 +149,7 @@ def validate_answer_content(
     if decision is Decision.decline:
         error = check_text(" ".join(reason.split()), MAX_REASON)
         if error is not None:
-            raise ValidationError(
-                [FieldError("reason", error)], msg("Say in a few words why your company declines.")
-            )
+            raise ValidationError([FieldError("reason", error)], msg("Enter a reason for declining."))
     if decision in {Decision.abstain, Decision.decline}:
         return None, None
     parsed_consents = parse_consents(consents or {}, with_listing=has_schedule(view.frame))
@@ -163,7 +162,7 @@ def validate_answer_content(
     problems = []
     if section not in section_ids:
         problems.append(
-            FieldError("section_id", msg("Choose the part of the letter the reservation is about."))
+            FieldError("section_id", msg("Select the part of the letter that your reservation concerns."))
         )
     if (error := check_text(text, MAX_REASON)) is not None:
         problems.append(FieldError("reservation", error))

@@ -34,7 +34,7 @@ def require_live_seat(session: Session, act: Actor, permission: Permission) -> M
     seat = members.lock_own_seat(session, act, *POLICY[permission].roles)
     if seat is None:
         raise Forbidden(
-            msg("You may not do this any more: your seat has ended or its role is no longer in effect.")
+            msg("You no longer have permission to do this because your access or role has ended.")
         )
     return members.authority_record(session, seat.standing) if seat.standing else None
 

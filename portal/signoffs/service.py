@@ -153,11 +153,11 @@ __all__ = [
 
 CANNOT_LEAVE_MESSAGES: Final = {
     RoundState.open: msg(
-        "Your company is on the roll of an open vote. Decline there, and leave when it has ended."
+        "Your company is eligible for an open vote. Decline in that vote, then leave once it has ended."
     ),
     RoundState.carried: msg(
-        "Your company has approved a letter that is carried, and the letter would go out in its name all the "
-        "same. Withdraw the answer in the vote first, then leave."
+        "Withdraw your company’s approval before leaving. The vote has passed, so the letter would "
+        "otherwise be sent in your company’s name."
     ),
 }
 """The reason that a member cannot leave its campaign, by the state of the blocking round."""

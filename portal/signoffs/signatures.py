@@ -35,7 +35,7 @@ def prepare_signature_image(data: bytes) -> bytes:
     try:
         image = crop_to_ink(data, MAX_SIZE)
     except UnusableImageError as error:
-        message = msg("This file is no picture. Choose a PNG, JPEG, WebP or GIF file.")
+        message = msg("Select a PNG, JPEG, WebP or GIF image.")
         raise ValidationError([FieldError("", message)]) from error
     if image is None:
         raise ValidationError(

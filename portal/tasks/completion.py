@@ -29,7 +29,7 @@ def end_task(
     session: Session, act: Actor, row: Task, state: TaskState, said: LazyMessage, file: TaskFile | None = None
 ) -> None:
     """Move the locked *row* to a final state and, if the task notifies, enqueue the email job."""
-    row.state = transition(TASK_TRANSITIONS, row.state, state, msg("The work"))
+    row.state = transition(TASK_TRANSITIONS, row.state, state, msg("The task"))
     row.said, row.ended_at, row.progressed_at = said.as_json(), act.at, act.at
     if file is not None:
         row.file_digest, row.file_name, row.file_type, row.file_size = (
@@ -51,7 +51,7 @@ def finish_tracking(
     rows = session.scalars(sa.select(Task).where(Task.key == key, Task.ended_at.is_(None)).with_for_update())
     for row in rows:
         if row.state is TaskState.waiting:
-            row.state = transition(TASK_TRANSITIONS, row.state, TaskState.running, msg("The work"))
+            row.state = transition(TASK_TRANSITIONS, row.state, TaskState.running, msg("The task"))
         end_task(session, act, row, TaskState.cancelled if cancelled else TaskState.done, said)
 
 

@@ -125,7 +125,7 @@ def _start_tracking_tasks(session: Session, act: Actor, *, key: str) -> None:
 
 
 def _mark_started(row: Task, act: Actor) -> None:
-    row.state = transition(TASK_TRANSITIONS, row.state, TaskState.running, msg("The work"))
+    row.state = transition(TASK_TRANSITIONS, row.state, TaskState.running, msg("The task"))
     row.tries += 1
     row.step, row.done, row.total = 0, 0, None
     row.begun_at = row.progressed_at = act.at
@@ -204,7 +204,7 @@ def _restore_actor(row: Task, act: Actor) -> Actor:
     )
 
 
-_INTERNAL_ERROR: Final = msg("Something went wrong on our side, and nothing was changed. Please try again.")
+_INTERNAL_ERROR: Final = msg("Something went wrong. No changes were made. Please try again.")
 
 
 def _commit_result(session: Session, act: Actor, *, begun: _TaskAttempt, done: TaskResult) -> None:

@@ -242,7 +242,7 @@ def get_task_file(session: Session, act: Actor, *, errand_id: str) -> TaskFile:
     if not task.made_a_file:
         raise NotFound
     if task.file is None:
-        raise NotFound(msg("The file is no longer kept. Ask for it again."))
+        raise NotFound(msg("This file has expired. Generate it again."))
     return task.file
 
 
@@ -260,11 +260,11 @@ def cancel_task(session: Session, act: Actor, *, errand_id: str) -> TaskView:
     """
     row = _get_own_row(session, act, errand_id, lock=True)
     if row.ended_at is not None:
-        raise Conflict(msg("This is over already."))
+        raise Conflict(msg("This task has already finished."))
     if not row.can_cancel:
-        raise Conflict(msg("This cannot be stopped any more."))
-    row.state = transition(TASK_TRANSITIONS, row.state, TaskState.cancelled, msg("The work"))
+        raise Conflict(msg("This task can no longer be cancelled."))
+    row.state = transition(TASK_TRANSITIONS, row.state, TaskState.cancelled, msg("The task"))
     row.ended_at = row.seen_at = act.at
-    row.said = msg("You stopped this. Nothing was changed.").as_json()
+    row.said = msg("Task cancelled. No changes were made.").as_json()
     session.flush()
     return to_task_view(row)

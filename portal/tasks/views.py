@@ -24,11 +24,11 @@ from portal.web.responses import flash_and_redirect
 bp = Blueprint("errands", __name__)
 
 STATE_LABELS: Mapping[TaskState, tuple[LazyMessage, str]] = {
-    TaskState.waiting: (msg("waits its turn"), "wait"),
-    TaskState.running: (msg("in progress"), "info"),
-    TaskState.done: (msg("done"), "good"),
-    TaskState.refused: (msg("could not be done"), "bad"),
-    TaskState.cancelled: (msg("stopped"), "plain"),
+    TaskState.waiting: (msg("Queued"), "wait"),
+    TaskState.running: (msg("Running"), "info"),
+    TaskState.done: (msg("Completed"), "good"),
+    TaskState.refused: (msg("Failed"), "bad"),
+    TaskState.cancelled: (msg("Cancelled"), "plain"),
 }
 _NOTIFIED_SESSION_KEY = "errands-told"
 
@@ -97,7 +97,7 @@ def seen(errand_id: str) -> ResponseReturnValue:
 def stop(errand_id: str) -> ResponseReturnValue:
     """Cancel the task, if it allows that."""
     db.run(service.cancel_task, current_actor(), errand_id=errand_id)
-    return flash_and_redirect(msg("You stopped this. Nothing was changed."), ".show", errand_id=errand_id)
+    return flash_and_redirect(msg("Task cancelled. No changes were made."), ".show", errand_id=errand_id)
 
 
 # --- Base template ---

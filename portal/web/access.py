@@ -119,9 +119,7 @@ def _respond_to_superseded_token() -> ResponseReturnValue:
     submission.
     """
     if request.method not in SAFE_METHODS:
-        raise StaleDataError(
-            msg("Another page of this browser was at work at this moment. Send it once more.")
-        )
+        raise StaleDataError(msg("Another request from this browser was in progress. Try again."))
     if request.headers.get("HX-Request"):
         return "", 204
     return redirect(url_for("identity.sign_in", next=request.full_path.rstrip("?")), 303)
@@ -144,7 +142,10 @@ def _require_same_seat() -> None:
     user, form_seat_id = get_signed_in_user(), request.form.get(SEAT_FIELD)
     if user.seat_id is None:
         raise StaleDataError(
-            msg("Choose first for whom you act; the seat you acted from has ended, or none is chosen yet.")
+            msg(
+                "You have not selected an organisation, or your access to it has ended. Select an "
+                "organisation to continue."
+            )
         )
     if form_seat_id is not None and form_seat_id != user.seat_id:
         current_label, form_label = (
@@ -153,8 +154,8 @@ def _require_same_seat() -> None:
         )
         raise StaleDataError(
             msg(
-                "You now act for %(now)s in this browser; this page was opened for %(then)s. "
-                "Nothing was done. Choose for whom you want to act, then load the page again.",
+                "This page was opened for %(then)s, but you are now acting for %(now)s. Nothing was "
+                "changed. Select the correct organisation and reload the page.",
                 now=current_label,
                 then=form_label,
             )
@@ -164,7 +165,7 @@ def _require_same_seat() -> None:
 def describe_seat(names: Mapping[str, str] | None, seat_id: str | None) -> LazyMessage | str:
     """Return the name of the party that a seat acts for, for use inside a message."""
     if seat_id is None:
-        return msg("nobody")
+        return msg("no organisation")
     if not names:
         return msg("the association")
     return str(get_localized_text(names, current_language()))
@@ -175,7 +176,7 @@ def _describe_form_seat(seat_id: str) -> LazyMessage | str:
     is_own_seat, names = (
         get_hooks().find_seat_names(seat_id, get_signed_in_user().person_id) if seat_id else (False, None)
     )
-    return describe_seat(names, seat_id) if is_own_seat else msg("somebody else")
+    return describe_seat(names, seat_id) if is_own_seat else msg("another organisation")
 
 
 def treat_head_as_get() -> None:
@@ -195,7 +196,7 @@ def reject_malformed_request() -> None:
     """
     settings: Settings = current_app.extensions["rensho-settings"]
     if request.endpoint not in PROBE_ENDPOINTS and _get_host_name() not in settings.hosts:
-        raise PortalError(msg("This portal is reached at %(address)s only.", address=settings.base_url))
+        raise PortalError(msg("This portal is only available at %(address)s.", address=settings.base_url))
     if any(isinstance(value, int) and abs(value) >> 63 for value in (request.view_args or {}).values()):
         raise NotFound
     view = current_app.view_functions.get(request.endpoint or "")

@@ -29,7 +29,7 @@ class SignInRequiredError(PortalError):
     code = "sign-in-needed"
 
     def __init__(self) -> None:
-        super().__init__(msg("You are not signed in any more. Nothing was done, and nothing is lost."))
+        super().__init__(msg("Your session has ended. Nothing was changed, and your input has been kept."))
 
 
 class SecondFactorRequiredError(PortalError):
@@ -39,7 +39,12 @@ class SecondFactorRequiredError(PortalError):
     code = "second-factor-needed"
 
     def __init__(self) -> None:
-        super().__init__(msg("A second factor is needed for this. Nothing was done, and nothing is lost."))
+        super().__init__(
+            msg(
+                "This action requires two-step verification. Nothing was changed, and your input has been "
+                "kept."
+            )
+        )
 
 
 @dataclass

@@ -69,7 +69,7 @@ class _TokenAndSeat(HiddenInput):  # type: ignore[misc]  # wtforms ships no type
 def validate_year(_form: Any, field: Field) -> None:
     """Validate that a date is between 1990 and 2100. Other years are assumed to be typos."""
     if field.data is not None and not 1990 <= field.data.year <= 2100:
-        raise ValidationError(_l("Give a date between the years 1990 and 2100."))
+        raise ValidationError(_l("Enter a date between 1990 and 2100."))
 
 
 @cache

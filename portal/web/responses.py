@@ -63,12 +63,12 @@ def get_security_headers(*, secure: bool) -> Mapping[str, str]:
 
 
 _HTTP_ERROR_MESSAGES: dict[int, LazyMessage] = {
-    400: msg("The request was not understood. Go back and try again."),
-    404: msg("There is no such page, or it is not yours to see."),
-    405: msg("This page cannot be used like that. Go back and try again."),
-    413: msg("The file is too large. Divide it, or leave out what is not needed."),
-    429: msg("Too many attempts. Please wait a little."),
-    500: msg("Something went wrong on our side, and nothing was changed. Please try again."),
+    400: msg("The request could not be processed. Go back and try again."),
+    404: msg("This page does not exist, or you do not have permission to view it."),
+    405: msg("This page does not support that action. Go back and try again."),
+    413: msg("The file is too large. Split it or reduce its size."),
+    429: msg("Too many attempts. Try again later."),
+    500: msg("Something went wrong. No changes were made. Please try again."),
 }
 
 
@@ -127,8 +127,8 @@ def _build_error_response(
 
 def _get_error_heading(status: int, code: str) -> LazyMessage:
     if code == DatabaseUnreachableError.code or (status == 500 and db.has_committed(current_request_id())):
-        return msg("Not confirmed")
-    return msg("Page not found") if status == 404 else msg("Not done")
+        return msg("Result unknown")
+    return msg("Page not found") if status == 404 else msg("Request failed")
 
 
 def _render_error(
@@ -178,9 +178,9 @@ def _render_fallback_page(heading: LazyMessage, sentence: LazyMessage) -> str:
         spoken=page_language,
         heading=heading.render(page_language),
         sentence=sentence.render(page_language),
-        you_typed=msg("What you typed").render(page_language),
+        you_typed=msg("Your input").render(page_language),
         typed=form.typed if form else (),
-        files=msg("Files are not kept; choose them again.").render(page_language)
+        files=msg("Files were not saved. Select them again.").render(page_language)
         if form and form.has_files
         else "",
     )
@@ -198,7 +198,7 @@ def add_retry_after(answer: ResponseReturnValue, refusal: PortalError | None) ->
 
 def _handle_http_error(error: HTTPException) -> ResponseReturnValue:
     if isinstance(error, CSRFError):
-        sentence = msg("This form was open for too long. Go back, load the page again and send it once more.")
+        sentence = msg("This form has expired. Go back, reload the page and submit it again.")
         return _build_error_response(400, "form-expired", sentence)
     status = error.code or 500
     if status < 400:
@@ -221,9 +221,7 @@ def _handle_unexpected_error(error: Exception) -> ResponseReturnValue:
         raise error
     log.error("unexpected error, request %s", current_request_id(), exc_info=error)
     if db.has_committed(current_request_id()):
-        message = msg(
-            "Something went wrong on our side. Look first whether it was done, before you try again."
-        )
+        message = msg("A server error occurred. Check whether your action took effect before trying again.")
         return _build_error_response(500, "unexpected", message)
     return _build_error_response(500, "unexpected", _HTTP_ERROR_MESSAGES[500])
 

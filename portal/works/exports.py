@@ -54,26 +54,27 @@ class WorksExportFormat:
 EXPORT_FORMATS: Final[Mapping[str, WorksExportFormat]] = {
     "xlsx": WorksExportFormat(
         "XLSX",
-        msg("For Excel and other spreadsheets. You can change it there and upload it again."),
+        msg("For Excel and other spreadsheets. You can edit the file and upload it again."),
         ".xlsx",
         "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet",
     ),
     "csv": WorksExportFormat(
         "CSV",
-        msg("For spreadsheets and other programs. You can change it there and upload it again."),
+        msg("For spreadsheets and other applications. You can edit the file and upload it again."),
         ".csv",
         "text/csv",
     ),
     "json": WorksExportFormat(
         "JSON",
-        msg("For your own programs, with all fields and a digest of the works."),
+        msg("For your own systems. Includes all fields and a hash of the list."),
         ".json",
         "application/json",
     ),
     "tdmrep": WorksExportFormat(
         "TDMRep",
         msg(
-            "For your web servers: it tells programs that text and data mining is reserved, and whom to ask."
+            "For your web servers. Notifies crawlers that text and data mining rights are reserved, and "
+            "who to contact."
         ),
         "-tdmrep.zip",
         "application/zip",
@@ -202,9 +203,7 @@ def _write_reservations(export: WorksExportContent, language: str) -> bytes:
         url for url, is_reserved in zip(fields["url"], fields["reserved"], strict=True) if is_reserved and url
     ]
     if not tdmrep.group_by_site(addresses):
-        raise Conflict(
-            msg("No work of this list has both a web address and a reservation of text and data mining.")
-        )
+        raise Conflict(msg("No works in this list have both a URL and a text and data mining reservation."))
     return tdmrep.build_tdmrep_archive(addresses, export.holder, language)
 
 
@@ -236,10 +235,10 @@ def enqueue_works_export(
         act,
         kind=EXPORT_TASK,
         key=f"{EXPORT_TASK}:{submission_id or f'{campaign_id}:{member_id}'}:{kind}:{act.language}",
-        title=msg("Works list as a file (%(kind)s)", kind=EXPORT_FORMATS[kind].name),
-        steps=(TaskStep(msg("Fetch the works"), 1), TaskStep(msg("Write the file"), 3, ProgressUnit.rows)),
+        title=msg("Export works list (%(kind)s)", kind=EXPORT_FORMATS[kind].name),
+        steps=(TaskStep(msg("Load works"), 1), TaskStep(msg("Create file"), 3, ProgressUnit.rows)),
         payload={**scope, "kind": kind},
-        onward=NextLink(back, msg("Back to the works")),
+        onward=NextLink(back, msg("Back to works list")),
     )
 
 
@@ -255,7 +254,7 @@ def make_works_export_handler(files: TempFileStore) -> TaskHandler:
         progress(count, count)
         name = export_file_name(payload["submission_id"], kind)
         file = TaskFile(files.put(data), name, EXPORT_FORMATS[kind].mimetype, len(data))
-        message = msg_plural("The file has %(n)s work.", "The file has %(n)s works.", count)
+        message = msg_plural("%(n)s work exported.", "%(n)s works exported.", count)
         return TaskResult(lambda _session, _act: message, file)
 
     return export

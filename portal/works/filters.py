@@ -32,37 +32,40 @@ _STATE_ORDER: Final = {state: number for number, state in enumerate(ListState)}
 WORKS_TABLE: Final = TableSpec(
     columns=(
         TableColumn("number", msg("No."), numeric=True),
-        TableColumn("title", msg("Title of the work")),
-        TableColumn("kind", msg("Kind")),
+        TableColumn("title", msg("Work title")),
+        TableColumn("kind", msg("Type")),
         TableColumn("year", msg("Year"), numeric=True, falls=True),
         TableColumn("identifiers", msg("Identifiers"), sorts=False),
-        TableColumn("consent", msg("May be listed"), sorts=False),
+        TableColumn("consent", msg("Listing"), sorts=False),
     ),
     sort="number",
     choices=(
-        TableFilter("kind", msg("Kind"), tuple((kind.value, word) for kind, word in KIND_LABELS.items())),
+        TableFilter("kind", msg("Type"), tuple((kind.value, word) for kind, word in KIND_LABELS.items())),
     ),
-    text=msg("Search titles, readings and codes"),
+    text=msg("Search by title, reading or code"),
 )
 REMARKED_WORKS_TABLE: Final = replace(
     WORKS_TABLE,
-    choices=(*WORKS_TABLE.choices, TableFilter("remarks", msg("Remarks"), (("with", msg("With remarks")),))),
+    choices=(
+        *WORKS_TABLE.choices,
+        TableFilter("remarks", msg("Review notes"), (("with", msg("With review notes")),)),
+    ),
 )
 """The works table with an extra filter, used when some works have remarks."""
 MEMBER_LISTS_TABLE: Final = TableSpec(
     columns=(
         TableColumn("name", msg("Member")),
-        TableColumn("state", msg("State")),
+        TableColumn("state", msg("Status")),
         TableColumn("works", msg("Works"), numeric=True, falls=True),
-        TableColumn("submitted", msg("Submitted at"), falls=True),
+        TableColumn("submitted", msg("Submission date"), falls=True),
     ),
     sort="name",
     choices=(
         TableFilter(
             "state",
-            msg("State"),
+            msg("Status"),
             (
-                ("none", msg("Nothing submitted")),
+                ("none", msg("Not submitted")),
                 *(
                     (state.value, word)
                     for state, (word, _tone) in STATE_LABELS.items()
@@ -71,7 +74,7 @@ MEMBER_LISTS_TABLE: Final = TableSpec(
             ),
         ),
     ),
-    text=msg("Search names and readings"),
+    text=msg("Search by name or reading"),
 )
 
 

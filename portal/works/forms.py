@@ -54,7 +54,7 @@ class WorksFileForm(Form):
     """The upload form that the signing page leads to."""
 
     file = FileField(
-        _l("Your list of works"),
+        _l("Works list"),
         validators=[FileRequired(_l("Choose a file."))],
         render_kw={"accept": TABLE_FILE_TYPES},
     )
@@ -64,7 +64,7 @@ class PasteForm(Form):
     """The form for pasting a table copied from a spreadsheet."""
 
     table = TextAreaField(
-        _l("Your table"), validators=[InputRequired(_l("Paste your table here.")), Length(max=1_000_000)]
+        _l("Table data"), validators=[InputRequired(_l("Paste your table here.")), Length(max=1_000_000)]
     )
 
 
@@ -78,45 +78,43 @@ class WorkForm(Form):
     """The form for one work. ``version`` is the list version that the user saw."""
 
     version = IntegerField(widget=HiddenInput(), validators=[InputRequired()])
-    title = StringField(
-        _l("Title of the work"), validators=[InputRequired(_l("The title is missing.")), Length(max=500)]
-    )
+    title = StringField(_l("Work title"), validators=[InputRequired(_l("Enter a title.")), Length(max=500)])
     reading = StringField(_l("Reading (kana)"), validators=[Optional(), Length(max=500)])
     title_ja = StringField(_l("Japanese title"), validators=[Optional(), Length(max=500)])
     title_en = StringField(_l("English title"), validators=[Optional(), Length(max=500)])
     romanised = StringField(_l("Romanised title"), validators=[Optional(), Length(max=500)])
-    kind = SelectField(_l("Kind"))
+    kind = SelectField(_l("Type"))
     published = StringField(_l("First published"), validators=[Optional(), Length(max=40)])
-    territories = StringField(_l("Territories of your rights"), validators=[Optional(), Length(max=2000)])
+    territories = StringField(_l("Rights territories"), validators=[Optional(), Length(max=2000)])
     identifiers = TextAreaField(_l("Identifiers"), validators=[Optional(), Length(max=5000)])
     co_owners = TextAreaField(_l("Co-owners"), validators=[Optional(), Length(max=5000)])
-    url = StringField(_l("Web address"), validators=[Optional(), Length(max=1000)])
-    code = StringField(_l("Your own code"), validators=[Optional(), Length(max=500)])
-    consent = SelectField(_l("May be listed"))
-    other_titles = TextAreaField(_l("Other titles"), validators=[Optional(), Length(max=5000)])
+    url = StringField(_l("URL"), validators=[Optional(), Length(max=1000)])
+    code = StringField(_l("Internal code"), validators=[Optional(), Length(max=500)])
+    consent = SelectField(_l("Listing"))
+    other_titles = TextAreaField(_l("Alternative titles"), validators=[Optional(), Length(max=5000)])
     origin = StringField(_l("Country of origin"), validators=[Optional(), Length(max=2000)])
-    role = SelectField(_l("Your role"), default="")
+    role = SelectField(_l("Rights holder role"), default="")
     rights = SelectMultipleField(
         _l("Rights"), widget=ListWidget(prefix_label=False), option_widget=CheckboxInput()
     )
     share = StringField(_l("Your share"), validators=[Optional(), Length(max=40)])
-    since = StringField(_l("Rights from"), validators=[Optional(), Length(max=40)])
-    until = StringField(_l("Rights until"), validators=[Optional(), Length(max=40)])
+    since = StringField(_l("Rights start date"), validators=[Optional(), Length(max=40)])
+    until = StringField(_l("Rights end date"), validators=[Optional(), Length(max=40)])
     notice = StringField(_l("Copyright notice"), validators=[Optional(), Length(max=500)])
-    reserved = SelectField(_l("Data mining reserved"), default="")
-    reservation = StringField(_l("Reserved where"), validators=[Optional(), Length(max=500)])
+    reserved = SelectField(_l("Data mining rights reserved"), default="")
+    reservation = StringField(_l("Location of reservation notice"), validators=[Optional(), Length(max=500)])
 
     def prepare(self) -> WorkForm:
         """Populate the choices in the current language."""
         locale = current_language()
         self.role.choices = [
-            ("", _l("Not said")),
+            ("", _l("Not specified")),
             *((role.value, label.render(locale)) for role, label in ROLE_LABELS.items()),
         ]
         self.rights.choices = [(right.value, label.render(locale)) for right, label in RIGHT_LABELS.items()]
-        self.reserved.choices = [("", _l("Not said")), ("yes", _l("Yes")), ("no", _l("No"))]
+        self.reserved.choices = [("", _l("Not specified")), ("yes", _l("Yes")), ("no", _l("No"))]
         self.kind.choices = [(kind.value, label.render(locale)) for kind, label in KIND_LABELS.items()]
-        default = [("", _l("As chosen when the list is submitted"))]
+        default = [("", _l("Use the default chosen at submission"))]
         listing = [(consent.value, label.render(locale)) for consent, label in LISTING_LABELS.items()]
         self.consent.choices = [*default, *listing]
         return self
@@ -134,7 +132,11 @@ class WorkForm(Form):
         titles = (self.title.data or "", self.title_ja.data or "")
         japanese_title = next((title for title in titles if readings.is_japanese(title)), "")
         reading = readings.suggest_reading(japanese_title)
-        return _("Probably %(reading)s. Look whether that is right.", reading=reading) if reading else None
+        return (
+            _("Suggested reading: %(reading)s. Check that it is correct.", reading=reading)
+            if reading
+            else None
+        )
 
     def cells(self) -> dict[WorkField, str]:
         """Return the values as cell texts, as they would appear in a file."""
@@ -195,28 +197,28 @@ class SubmitListForm(Form):
 class ReturnListForm(Form):
     """The reason for returning a list. It is optional if individual works have remarks."""
 
-    reason = TextAreaField(_l("What has to be mended"), validators=[Optional(), Length(max=2000)])
+    reason = TextAreaField(_l("Changes required"), validators=[Optional(), Length(max=2000)])
 
 
 class RemarkForm(Form):
     """A staff remark on one submitted work. Empty text deletes the remark."""
 
-    text = TextAreaField(_l("Remark for the member"))
+    text = TextAreaField(_l("Review note for the member"))
 
 
 class ClaimAnswerForm(Form):
     """A member's answer about a work that another member also lists."""
 
     whose = RadioField(
-        _l("Is this title yours?"),
-        choices=[("joint", _l("We own it jointly with another member")), ("none", _l("It is not ours"))],
-        validators=[InputRequired(_l("Say whether the title is yours."))],
+        _l("Does your company own this work?"),
+        choices=[("joint", _l("Yes, jointly with another member")), ("none", _l("No, it is not ours"))],
+        validators=[InputRequired(_l("Select whether your company owns this work."))],
     )
     share = StringField(_l("Your share"), validators=[Optional(), Length(max=40)])
     rights = SelectMultipleField(
-        _l("Your rights"), widget=ListWidget(prefix_label=False), option_widget=CheckboxInput()
+        _l("Rights held"), widget=ListWidget(prefix_label=False), option_widget=CheckboxInput()
     )
-    territories = StringField(_l("Territories of your rights"), validators=[Optional(), Length(max=2000)])
+    territories = StringField(_l("Rights territories"), validators=[Optional(), Length(max=2000)])
 
     def prepare(self) -> ClaimAnswerForm:
         """Populate the choices in the current language."""
@@ -267,6 +269,6 @@ class SettleForm(Form):
     """The reason for a staff ruling on claims."""
 
     reason = TextAreaField(
-        _l("On what basis"),
-        validators=[InputRequired(_l("Say on what basis; it is kept with the decision.")), Length(max=2000)],
+        _l("Reason for decision"),
+        validators=[InputRequired(_l("Enter a reason. It is recorded with the decision.")), Length(max=2000)],
     )

@@ -55,12 +55,12 @@ def plan_works_merge(session: Session, act: Actor, *, twin_id: str, kept_id: str
         target = find_list(session, row.campaign_id, kept_id)
         new = count_rows(session, row.id) if target is None else len(_find_new_works(session, row, target))
         if target is not None and count_rows(session, target.id) + new > MAX_ROWS:
-            refusals.append(msg("A list can have %(most)s rows at most.", most=MAX_ROWS))
+            refusals.append(msg("A list cannot have more than %(most)s rows.", most=MAX_ROWS))
         if new:
             moves.append(
                 msg_plural(
-                    "%(n)s work for the campaign “%(title)s”; the list has to be submitted once more",
-                    "%(n)s works for the campaign “%(title)s”; the list has to be submitted once more",
+                    "%(n)s work in the campaign “%(title)s” (the list must be resubmitted)",
+                    "%(n)s works in the campaign “%(title)s” (the list must be resubmitted)",
                     new,
                     title=title,
                 )
@@ -68,8 +68,8 @@ def plan_works_merge(session: Session, act: Actor, *, twin_id: str, kept_id: str
         if waiting := count_invalid_rows(session, row.id):
             moves.append(
                 msg_plural(
-                    "%(n)s row to mend for the campaign “%(title)s”; the list has to be submitted once more",
-                    "%(n)s rows to mend for the campaign “%(title)s”; the list has to be submitted once more",
+                    "%(n)s row with errors in the campaign “%(title)s” (the list must be resubmitted)",
+                    "%(n)s rows with errors in the campaign “%(title)s” (the list must be resubmitted)",
                     waiting,
                     title=title,
                 )
@@ -77,11 +77,7 @@ def plan_works_merge(session: Session, act: Actor, *, twin_id: str, kept_id: str
     count = session.scalar(
         sa.select(sa.func.count()).select_from(Submission).where(Submission.member_id == twin_id)
     )
-    stays = (
-        (msg_plural("%(n)s works list as submitted", "%(n)s works lists as submitted", count),)
-        if count
-        else ()
-    )
+    stays = (msg_plural("%(n)s submitted works list", "%(n)s submitted works lists", count),) if count else ()
     return MergePlan(tuple(refusals), tuple(moves), stays)
 
 

@@ -44,10 +44,10 @@ ERROR_REPORT_TASK: Final = "works.remarks"
 SUBMIT_LIST_TASK: Final = "works.submit"
 
 _READ_STEPS: Final = (
-    TaskStep(msg("Read the file"), 3),
-    TaskStep(msg("Check every row"), 8, ProgressUnit.rows),
-    TaskStep(msg("Compare them with your list and each other"), 3, ProgressUnit.rows),
-    TaskStep(msg("Keep the rows for the preview"), 5, ProgressUnit.rows),
+    TaskStep(msg("Read file"), 3),
+    TaskStep(msg("Validate rows"), 8, ProgressUnit.rows),
+    TaskStep(msg("Check for changes and duplicates"), 3, ProgressUnit.rows),
+    TaskStep(msg("Prepare preview"), 5, ProgressUnit.rows),
 )
 
 
@@ -77,7 +77,7 @@ def enqueue_read_upload(
         act,
         kind=READ_UPLOAD_TASK,
         key=f"{READ_UPLOAD_TASK}:{campaign_id}:{member_id}:{given}:{digest_of(options)}",
-        title=msg("Read “%(name)s”", name=file_name),
+        title=msg("Import “%(name)s”", name=file_name),
         steps=_READ_STEPS,
         payload={
             "campaign_id": campaign_id,
@@ -87,7 +87,7 @@ def enqueue_read_upload(
             "wanted": options,
             "allow_submitted": allow_submitted,
         },
-        onward=NextLink(f"/campaigns/{campaign_id}/works/preview", msg("Look at the preview")),
+        onward=NextLink(f"/campaigns/{campaign_id}/works/preview", msg("View preview")),
         given=given,
     )
 
@@ -174,13 +174,13 @@ def _add_line_number(error: spreadsheet.ReadError) -> PortalError:
 
 def _read_summary_message(rows: int, left_out: int) -> LazyMessage:
     read = msg_plural(
-        "%(n)s work was read. Look at the preview, and confirm it.",
-        "%(n)s works were read. Look at the preview, and confirm it.",
+        "%(n)s work found. Check the preview and confirm the import.",
+        "%(n)s works found. Check the preview and confirm the import.",
         rows,
     )
     if not left_out:
         return read
-    left = msg_plural("%(n)s row is not understood.", "%(n)s rows are not understood.", left_out)
+    left = msg_plural("%(n)s row has errors.", "%(n)s rows have errors.", left_out)
     return msg("%(first)s %(second)s", first=read, second=left)
 
 
@@ -197,10 +197,10 @@ def enqueue_error_report(session: Session, act: Actor, *, campaign_id: str, memb
         act,
         kind=ERROR_REPORT_TASK,
         key=f"{ERROR_REPORT_TASK}:{upload.id}:{act.language}",
-        title=msg("“%(name)s” with a column that says what is wrong", name=upload.file_name),
-        steps=(TaskStep(msg("Write the file")),),
+        title=msg("Error report for “%(name)s”", name=upload.file_name),
+        steps=(TaskStep(msg("Create file")),),
         payload={"campaign_id": campaign_id, "member_id": member_id},
-        onward=NextLink(f"/campaigns/{campaign_id}/works/preview", msg("Look at the preview")),
+        onward=NextLink(f"/campaigns/{campaign_id}/works/preview", msg("View preview")),
     )
 
 
@@ -220,7 +220,7 @@ def make_error_report_handler(files: TempFileStore) -> TaskHandler:
             files.put(report.data), report.named(preview.upload.file_name), report.mimetype, len(report.data)
         )
         message = msg_plural(
-            "The file has %(n)s remark.", "The file has %(n)s remarks.", len(preview.remarks)
+            "The report lists %(n)s problem.", "The report lists %(n)s problems.", len(preview.remarks)
         )
         return TaskResult(lambda _session, _act: message, file)
 
@@ -246,10 +246,10 @@ def enqueue_confirm_upload(
         act,
         kind=CONFIRM_UPLOAD_TASK,
         key=f"{CONFIRM_UPLOAD_TASK}:{campaign_id}:{member_id}:{shown}:{add}",
-        title=msg("Put the works of “%(name)s” into your list", name=upload.file_name),
-        steps=(TaskStep(msg("Put the works into your list")),),
+        title=msg("Import works from “%(name)s”", name=upload.file_name),
+        steps=(TaskStep(msg("Import works")),),
         payload={"campaign_id": campaign_id, "member_id": member_id, "shown": shown, "add": add},
-        onward=NextLink(f"/campaigns/{campaign_id}/works", msg("To your works")),
+        onward=NextLink(f"/campaigns/{campaign_id}/works", msg("View works list")),
     )
 
 
@@ -268,11 +268,11 @@ def run_confirm_upload(_act: Actor, payload: Mapping[str, Any], progress: TaskPr
         )
         if payload["add"]:
             return msg_plural(
-                "%(n)s work is new or says something else now.",
-                "%(n)s works are new or say something else now.",
+                "%(n)s work added or updated.",
+                "%(n)s works added or updated.",
                 number,
             )
-        return msg_plural("%(n)s work is in your list now.", "%(n)s works are in your list now.", number)
+        return msg_plural("Your list now has %(n)s work.", "Your list now has %(n)s works.", number)
 
     return TaskResult(last)
 
@@ -289,10 +289,10 @@ def enqueue_duplicate_scan(session: Session, act: Actor, *, campaign_id: str, me
         act,
         kind=DUPLICATE_SCAN_TASK,
         key=f"{DUPLICATE_SCAN_TASK}:{campaign_id}:{member_id}",
-        title=msg("Look for works that may stand twice"),
-        steps=(TaskStep(msg("Compare the works with each other")),),
+        title=msg("Check for duplicates"),
+        steps=(TaskStep(msg("Compare works")),),
         payload={"campaign_id": campaign_id, "member_id": member_id},
-        onward=NextLink(f"/campaigns/{campaign_id}/works/doubles", msg("See what was found")),
+        onward=NextLink(f"/campaigns/{campaign_id}/works/doubles", msg("View results")),
     )
 
 
@@ -303,7 +303,9 @@ def run_duplicate_scan(act: Actor, payload: Mapping[str, Any], progress: TaskPro
 
     def last(session: Session, _act: Actor) -> LazyMessage:
         duplicates.save_duplicate_scan(session, scan)
-        return msg_plural("%(n)s pair was found.", "%(n)s pairs were found.", len(scan.pairs))
+        return msg_plural(
+            "%(n)s possible duplicate found.", "%(n)s possible duplicates found.", len(scan.pairs)
+        )
 
     return TaskResult(last)
 
@@ -329,10 +331,10 @@ def enqueue_submit_list(
         act,
         kind=SUBMIT_LIST_TASK,
         key=f"{SUBMIT_LIST_TASK}:{campaign_id}:{member_id}:{shown}:{consent}",
-        title=msg("Submit your works list"),
-        steps=(TaskStep(msg("Fix the list and compare it with the others")),),
+        title=msg("Submit works list"),
+        steps=(TaskStep(msg("Lock the list and check for shared works")),),
         payload={"campaign_id": campaign_id, "member_id": member_id, "consent": consent, "shown": shown},
-        onward=NextLink(f"/campaigns/{campaign_id}/works", msg("To your works")),
+        onward=NextLink(f"/campaigns/{campaign_id}/works", msg("View works list")),
     )
 
 
@@ -347,8 +349,8 @@ def run_submit_list(_act: Actor, payload: Mapping[str, Any], progress: TaskProgr
 def submission_message(found: SubmissionView) -> LazyMessage:
     """Return the confirmation message for a new submission."""
     return msg_plural(
-        "%(n)s work is submitted, as submission %(number)s.",
-        "%(n)s works are submitted, as submission %(number)s.",
+        "%(n)s work submitted (submission %(number)s).",
+        "%(n)s works submitted (submission %(number)s).",
         found.count,
         number=found.number,
     )

@@ -51,7 +51,10 @@ class InvalidTokenError(PortalError):
 
     def __init__(self) -> None:
         super().__init__(
-            msg("Send a valid token in the header Authorization: Bearer …; staff make their own.")
+            msg(
+                "Send a valid token in the header “Authorization: Bearer …”. Staff can create their own "
+                "tokens."
+            )
         )
 
 
@@ -110,14 +113,12 @@ def create_token(
     )
     if not name.strip() or len(name) > 200:
         raise ValidationError(
-            [FieldError("name", msg("Say in at most 200 characters what the token is for."))]
+            [FieldError("name", msg("Enter the token’s purpose in 200 characters or fewer."))]
         )
     if not timedelta(0) < valid_for <= MAX_TOKEN_LIFETIME:
-        raise ValidationError([FieldError("days", msg("A token is valid for at most a year."))])
+        raise ValidationError([FieldError("days", msg("A token can be valid for up to one year."))])
     if not scopes:
-        raise ValidationError(
-            [FieldError("scopes", msg("Choose at least one thing that the program may do."))]
-        )
+        raise ValidationError([FieldError("scopes", msg("Select at least one scope."))])
     return _insert_token(
         session, act, TokenKind.client if client else TokenKind.bearer, name.strip(), valid_for, scopes
     )
@@ -133,7 +134,7 @@ def revoke_token(session: Session, act: Actor, *, token_id: str) -> None:
     if row.created_by != act.person_id and not _can_manage_all_tokens(act):
         raise NotFound
     if row.revoked_at is not None:
-        raise Conflict(msg("This token was revoked before."))
+        raise Conflict(msg("This token has already been revoked."))
     _mark_revoked(session, act, row)
 
 

@@ -52,7 +52,12 @@ def run_idempotently(
         return answer, False
     if stored.request != key.request:
         raise ValidationError(
-            [FieldError("Idempotency-Key", msg("This key was used for another request. Take a new one."))]
+            [
+                FieldError(
+                    "Idempotency-Key",
+                    msg("This key was already used for a different request. Use a new key."),
+                )
+            ]
         )
     return stored.answer, True
 

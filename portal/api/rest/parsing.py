@@ -20,10 +20,10 @@ _MAX_ERRORS: Final = 50
 """The maximum number of errors in one response."""
 _CONTROL: Final = re.compile(r"[\x00-\x08\x0b\x0c\x0e-\x1f\x7f-\x9f]")
 _ERROR_MESSAGES: Final = {
-    "missing": msg("Please fill this in."),
-    "string_too_short": msg("Please fill this in."),
-    "extra_forbidden": msg("There is no field of this name."),
-    "json_invalid": msg("This is no JSON in UTF-8."),
+    "missing": msg("This field is required."),
+    "string_too_short": msg("This field is required."),
+    "extra_forbidden": msg("Unknown field."),
+    "json_invalid": msg("The request body must be valid JSON in UTF-8."),
 }
 
 
@@ -72,7 +72,7 @@ def parse_path_parameters(shapes: Mapping[str, TypeAdapter[str]], parts: Mapping
 
 def describe_schema_violation(rule: str) -> LazyMessage:
     """Return the message for a value that violates *rule* of the OpenAPI document."""
-    return msg("This value is not as the description of the API asks (%(rule)s).", rule=rule)
+    return msg("This value does not match the API schema (%(rule)s).", rule=rule)
 
 
 def _convert_error(error: ValidationError) -> MalformedRequestError:
@@ -96,7 +96,7 @@ def _find_invalid_values(value: object, path: tuple[str, ...]) -> Iterator[Field
             yield from _find_invalid_values(item, (*path, str(key)))
     elif isinstance(value, str) and _CONTROL.search(value):
         yield FieldError(
-            ".".join(path), msg("There are invisible control characters in this text; type it again.")
+            ".".join(path), msg("This text contains invisible control characters. Type it again.")
         )
     elif isinstance(value, datetime) and not 1990 <= value.year <= 2100:
-        yield FieldError(".".join(path), msg("Give a date between the years 1990 and 2100."))
+        yield FieldError(".".join(path), msg("Enter a date between 1990 and 2100."))

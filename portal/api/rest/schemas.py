@@ -108,7 +108,9 @@ class Upload(RequestModel):
         try:
             return base64.b64decode(self.content, validate=True)
         except ValueError:
-            raise ValidationError([FieldError("content", msg("Give the file’s bytes in base64."))]) from None
+            raise ValidationError(
+                [FieldError("content", msg("Encode the file’s content as base64."))]
+            ) from None
 
 
 @dataclass(frozen=True)
@@ -172,7 +174,7 @@ class PreconditionFailedError(PortalError):
     code: ClassVar[str] = "stale"
 
     def __init__(self) -> None:
-        super().__init__(msg("It has changed since you read it. Read it again, and send its new ETag."))
+        super().__init__(msg("The resource has changed. Fetch it again and send the new ETag."))
 
 
 def serialize_response(shown: ResponseModel) -> str:

@@ -189,25 +189,25 @@ def _serialize_campaign(view: campaigns.CampaignView) -> Campaign:
     return Campaign.of(view, addressee={**texts, **lists, "email": view.addressee.get("email")})
 
 
-@api.at("GET /campaigns", READ, msg("List the campaigns"))
+@api.at("GET /campaigns", READ, msg("List campaigns"))
 def list_campaigns(session: Session, act: Actor, paging: Paging) -> Page[Campaign]:
     """List the campaigns, oldest first."""
     return paging.page(map(_serialize_campaign, campaigns.list_campaigns(session, act)))
 
 
-@api.at("POST /campaigns", WRITE, msg("Open a campaign"), creates="/campaigns/{id}")
+@api.at("POST /campaigns", WRITE, msg("Create a campaign"), creates="/campaigns/{id}")
 def create_campaign(session: Session, act: Actor, body: CampaignEntry) -> Campaign:
     """Create a campaign at the quiet outreach stage. Members are not notified yet."""
     return _serialize_campaign(campaigns.create_campaign(session, act, **body.values()))
 
 
-@api.at("GET /campaigns/{campaign_id}", READ, msg("Read a campaign"))
+@api.at("GET /campaigns/{campaign_id}", READ, msg("Get a campaign"))
 def get_campaign(session: Session, act: Actor, campaign_id: Id) -> Campaign:
     """Return a campaign with its addressee and stage."""
     return _serialize_campaign(campaigns.get_campaign(session, act, campaign_id))
 
 
-@api.at("PUT /campaigns/{campaign_id}", WRITE, msg("Change a campaign"))
+@api.at("PUT /campaigns/{campaign_id}", WRITE, msg("Update a campaign"))
 def edit_campaign(
     session: Session, act: Actor, campaign_id: Id, body: CampaignEntry, if_match: IfMatch
 ) -> Campaign:
@@ -219,7 +219,7 @@ def edit_campaign(
     )
 
 
-@api.at("POST /campaigns/{campaign_id}/stage", WRITE, msg("Move a campaign to another stage"))
+@api.at("POST /campaigns/{campaign_id}/stage", WRITE, msg("Change a campaign’s stage"))
 def move_stage(session: Session, act: Actor, campaign_id: Id, body: StageMove) -> Campaign:
     """Change the campaign's stage. Returns 409 if the transition is not allowed."""
     return _serialize_campaign(
@@ -227,7 +227,7 @@ def move_stage(session: Session, act: Actor, campaign_id: Id, body: StageMove) -
     )
 
 
-@api.at("GET /campaigns/{campaign_id}/participants", READ, msg("List who was asked to take part"))
+@api.at("GET /campaigns/{campaign_id}/participants", READ, msg("List invited members"))
 def list_participants(session: Session, act: Actor, campaign_id: Id, paging: Paging) -> Page[Participant]:
     """List the invited members and their answers."""
     require_permission(act, Permission.board_read)
@@ -240,17 +240,17 @@ def list_participants(session: Session, act: Actor, campaign_id: Id, paging: Pag
     return paging.page(items, lambda participant: participant.member_id)
 
 
-@api.at("POST /campaigns/{campaign_id}/participants", WRITE, msg("Ask members to take part"))
+@api.at("POST /campaigns/{campaign_id}/participants", WRITE, msg("Invite members to take part"))
 def ask_members(session: Session, act: Actor, campaign_id: Id, body: Asking) -> Asked:
     """Invite members and email their users. Members that were already invited are skipped."""
     if set(body.member_ids) - members.load_members(session, body.member_ids).keys():
-        raise ValidationError([FieldError("member_ids", msg("There is no such member in the registry."))])
+        raise ValidationError([FieldError("member_ids", msg("Member not found."))])
     return Asked(
         asked=campaigns.invite_members(session, act, campaign_id=campaign_id, member_ids=body.member_ids)
     )
 
 
-@api.at("GET /campaigns/{campaign_id}/exhibits", READ, msg("List the exhibits"))
+@api.at("GET /campaigns/{campaign_id}/exhibits", READ, msg("List exhibits"))
 def list_exhibits(session: Session, act: Actor, campaign_id: Id, paging: Paging) -> Page[Exhibit]:
     """List the exhibits in the order in which they were added."""
     return paging.page(map(Exhibit.of, evidence.list_exhibits(session, act, campaign_id=campaign_id)))
@@ -259,7 +259,7 @@ def list_exhibits(session: Session, act: Actor, campaign_id: Id, paging: Paging)
 @api.at(
     "POST /campaigns/{campaign_id}/exhibits",
     WRITE,
-    msg("Add an exhibit"),
+    msg("Add exhibit"),
     creates="/exhibits/{id}",
     most_bytes=MAX_UPLOAD_REQUEST_BYTES,
 )
@@ -273,13 +273,13 @@ def add_exhibit(
     )
 
 
-@api.at("GET /exhibits/{exhibit_id}", READ, msg("Read an exhibit"))
+@api.at("GET /exhibits/{exhibit_id}", READ, msg("Get an exhibit"))
 def get_exhibit(session: Session, act: Actor, exhibit_id: Id) -> Exhibit:
     """Return an exhibit's details, without its file."""
     return Exhibit.of(evidence.get_exhibit(session, act, exhibit_id=exhibit_id))
 
 
-@api.at("PATCH /exhibits/{exhibit_id}", WRITE, msg("Edit an exhibit"))
+@api.at("PATCH /exhibits/{exhibit_id}", WRITE, msg("Update an exhibit"))
 def edit_exhibit(
     session: Session, act: Actor, exhibit_id: Id, body: ExhibitChange, if_match: IfMatch
 ) -> Exhibit:
@@ -296,7 +296,7 @@ def remove_exhibit(session: Session, act: Actor, exhibit_id: Id) -> None:
     evidence.remove_exhibit(session, act, exhibit_id=exhibit_id)
 
 
-@api.at("GET /exhibits/{exhibit_id}/file", READ, msg("Download an exhibit’s file"))
+@api.at("GET /exhibits/{exhibit_id}/file", READ, msg("Download an exhibit file"))
 def download_exhibit(session: Session, act: Actor, exhibit_id: Id) -> Download:
     """Download the exhibit's file exactly as it was uploaded."""
     view = evidence.get_exhibit(session, act, exhibit_id=exhibit_id)

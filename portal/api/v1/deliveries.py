@@ -157,7 +157,7 @@ def _store_attachment(upload: Upload | None, house: Installation) -> corresponde
     return correspondence.Attachment(upload.safe_name, house.files.put(upload.read())) if upload else None
 
 
-@api.at("GET /campaigns/{campaign_id}/deliveries", READ, msg("List the deliveries"))
+@api.at("GET /campaigns/{campaign_id}/deliveries", READ, msg("List deliveries"))
 def list_deliveries(
     session: Session, act: Actor, campaign_id: Id, paging: Paging, house: Installation
 ) -> Page[Delivery]:
@@ -166,13 +166,13 @@ def list_deliveries(
     return paging.page(Delivery.of(delivery) for issue in issues for delivery in issue.deliveries)
 
 
-@api.at("POST /issues/{issue_id}/deliveries", WRITE, msg("Prepare a delivery"), creates="/deliveries/{id}")
+@api.at("POST /issues/{issue_id}/deliveries", WRITE, msg("Prepare delivery"), creates="/deliveries/{id}")
 def prepare_delivery(session: Session, act: Actor, issue_id: Id, body: Preparing) -> Delivery:
     """Record a planned delivery; the portal itself sends nothing. Returns 409 until the letter is sealed."""
     return Delivery.of(correspondence.prepare_delivery(session, act, issue_id=issue_id, **body.model_dump()))
 
 
-@api.at("GET /deliveries/{delivery_id}", READ, msg("Read a delivery"))
+@api.at("GET /deliveries/{delivery_id}", READ, msg("Get a delivery"))
 def get_delivery(session: Session, act: Actor, delivery_id: Id) -> Delivery:
     """Return a delivery, including the digest of its proof."""
     return Delivery.of(correspondence.get_delivery(session, act, delivery_id=delivery_id))
@@ -181,7 +181,7 @@ def get_delivery(session: Session, act: Actor, delivery_id: Id) -> Delivery:
 @api.at(
     "POST /deliveries/{delivery_id}/dispatch",
     WRITE,
-    msg("Record that a delivery has left"),
+    msg("Mark a delivery as sent"),
     most_bytes=MAX_UPLOAD_REQUEST_BYTES,
 )
 def dispatch_delivery(
@@ -196,7 +196,7 @@ def dispatch_delivery(
 @api.at(
     "POST /deliveries/{delivery_id}/confirm",
     WRITE,
-    msg("Record that a delivery has arrived"),
+    msg("Mark a delivery as received"),
     most_bytes=MAX_UPLOAD_REQUEST_BYTES,
 )
 def confirm_delivery(
@@ -210,7 +210,7 @@ def confirm_delivery(
     )
 
 
-@api.at("POST /deliveries/{delivery_id}/fail", WRITE, msg("Record that a delivery has failed"))
+@api.at("POST /deliveries/{delivery_id}/fail", WRITE, msg("Mark a delivery as failed"))
 def fail_delivery(session: Session, act: Actor, delivery_id: Id, body: Failing) -> Delivery:
     """Mark a delivery as failed. To try again, prepare a new delivery."""
     return Delivery.of(
@@ -218,7 +218,7 @@ def fail_delivery(session: Session, act: Actor, delivery_id: Id, body: Failing) 
     )
 
 
-@api.at("GET /campaigns/{campaign_id}/responses", READ, msg("List the responses"))
+@api.at("GET /campaigns/{campaign_id}/responses", READ, msg("List responses"))
 def list_responses(
     session: Session, act: Actor, campaign_id: Id, paging: Paging, house: Installation
 ) -> Page[LetterResponse]:
@@ -230,7 +230,7 @@ def list_responses(
 @api.at(
     "POST /issues/{issue_id}/responses",
     WRITE,
-    msg("Record a response"),
+    msg("Record response"),
     creates="/responses/{id}",
     most_bytes=MAX_UPLOAD_REQUEST_BYTES,
 )
@@ -244,18 +244,18 @@ def record_response(
     require_permission(act, Permission.response_record)  # Check before storing the file.
     assessed = {item.demand: item.assessment for item in body.assessed}
     if len(assessed) < len(body.assessed):
-        raise ValidationError([FieldError("assessed", msg("Assess each demand once."))])
+        raise ValidationError([FieldError("assessed", msg("Assess each demand only once."))])
     values = body.model_dump() | {"assessed": assessed, "file": _store_attachment(body.file, house)}
     return LetterResponse.of(correspondence.record_response(session, act, issue_id=issue_id, **values))
 
 
-@api.at("GET /responses/{response_id}", READ, msg("Read a response"))
+@api.at("GET /responses/{response_id}", READ, msg("Get a response"))
 def get_response(session: Session, act: Actor, response_id: Id) -> LetterResponse:
     """Return a response, including the digest of its file."""
     return LetterResponse.of(correspondence.get_response(session, act, response_id=response_id))
 
 
-@api.at("GET /campaigns/{campaign_id}/demands", READ, msg("List how the demands stand"))
+@api.at("GET /campaigns/{campaign_id}/demands", READ, msg("List demands and their status"))
 def list_demands(
     session: Session, act: Actor, campaign_id: Id, paging: Paging, house: Installation
 ) -> Page[Demand]:
@@ -269,7 +269,7 @@ def list_demands(
     return paging.page(demands, lambda demand: f"{demand.issue_id}-{demand.number:04}")
 
 
-@api.at("GET /campaigns/{campaign_id}/inquiries", READ, msg("List the members’ inquiries"))
+@api.at("GET /campaigns/{campaign_id}/inquiries", READ, msg("List member inquiries"))
 def list_inquiries(
     session: Session, act: Actor, campaign_id: Id, paging: Paging, house: Installation
 ) -> Page[Inquiry]:

@@ -229,7 +229,7 @@ def _serialize_revision(view: drafting.RevisionView) -> RevisionText:
     return RevisionText.of(view, document=view.document.as_json())
 
 
-@api.at("GET /campaigns/{campaign_id}/drafts", READ, msg("List the drafts"))
+@api.at("GET /campaigns/{campaign_id}/drafts", READ, msg("List drafts"))
 def list_drafts(session: Session, act: Actor, campaign_id: Id, paging: Paging) -> Page[Draft]:
     """List the drafts, including issued and abandoned ones."""
     return paging.page(map(Draft.of, drafting.list_letters(session, act, campaign_id=campaign_id)))
@@ -240,7 +240,9 @@ def create_draft(session: Session, act: Actor, campaign_id: Id, body: Briefing) 
     """Import or compose a draft. Members cannot see it until its first revision is published."""
     require_permission(act, Permission.letter_create)
     if [body.markdown, body.file, body.brief].count(None) != 2:
-        raise ValidationError([FieldError("markdown", msg("Give exactly one of markdown, file and brief."))])
+        raise ValidationError(
+            [FieldError("markdown", msg("Specify exactly one of markdown, file or brief."))]
+        )
     if body.brief is not None:
         brief = briefs.brief_from_toml(body.brief.encode(), "brief")
         letter = drafting.create_letter(session, act, campaign_id=campaign_id, brief=brief)
@@ -254,38 +256,38 @@ def create_draft(session: Session, act: Actor, campaign_id: Id, body: Briefing) 
     return NewDraft.of(letter, notices=serialize_notices(letter, act.language))
 
 
-@api.at("GET /drafts/{letter_id}", READ, msg("Read a draft"))
+@api.at("GET /drafts/{letter_id}", READ, msg("Get a draft"))
 def get_draft(session: Session, act: Actor, letter_id: Id) -> Draft:
     """Return a draft's details, without its text."""
     return Draft.of(drafting.get_letter(session, act, letter_id=letter_id))
 
 
-@api.at("GET /drafts/{letter_id}/text", READ, msg("Read the working copy"))
+@api.at("GET /drafts/{letter_id}/text", READ, msg("Get the working copy"))
 def get_text(session: Session, act: Actor, letter_id: Id) -> WorkingCopy:
     """Return the working copy. Requires a seat that may edit it."""
     return _serialize_working_copy(drafting.get_working_copy(session, act, letter_id=letter_id))
 
 
-@api.at("PUT /drafts/{letter_id}/text", WRITE, msg("Change the working copy"))
+@api.at("PUT /drafts/{letter_id}/text", WRITE, msg("Update the working copy"))
 def edit_text(session: Session, act: Actor, letter_id: Id, body: Rewording, if_match: IfMatch) -> WorkingCopy:
     """Save the working copy. The text is validated when it is published."""
     drafting.lock_letter(session, letter_id)
     present = get_text(session, act, letter_id)
     if_match.require(present)
     if body.texts.keys() - present.texts.keys():
-        raise ValidationError([FieldError("texts", msg("The letter is not written in this language."))])
+        raise ValidationError([FieldError("texts", msg("The letter is not available in this language."))])
     return _serialize_working_copy(
         drafting.save_texts(session, act, letter_id=letter_id, texts=body.texts, versions=present.versions)
     )
 
 
-@api.at("GET /drafts/{letter_id}/revisions", READ, msg("List the revisions"))
+@api.at("GET /drafts/{letter_id}/revisions", READ, msg("List revisions"))
 def list_revisions(session: Session, act: Actor, letter_id: Id, paging: Paging) -> Page[Revision]:
     """List the revisions, oldest first."""
     return paging.page(map(Revision.of, drafting.get_letter(session, act, letter_id=letter_id).revisions))
 
 
-@api.at("POST /drafts/{letter_id}/revisions", WRITE, msg("Publish a revision"), creates="/revisions/{id}")
+@api.at("POST /drafts/{letter_id}/revisions", WRITE, msg("Publish revision"), creates="/revisions/{id}")
 def publish_revision(session: Session, act: Actor, letter_id: Id, body: Publishing) -> RevisionText:
     """Publish a material revision, which ends any open vote.
 
@@ -296,13 +298,13 @@ def publish_revision(session: Session, act: Actor, letter_id: Id, body: Publishi
     )
 
 
-@api.at("GET /revisions/{revision_id}", READ, msg("Read a revision"))
+@api.at("GET /revisions/{revision_id}", READ, msg("Get a revision"))
 def get_revision(session: Session, act: Actor, revision_id: Id) -> RevisionText:
     """Return a revision in all of its languages."""
     return _serialize_revision(drafting.get_revision(session, act, revision_id=revision_id))
 
 
-@api.at("GET /drafts/{letter_id}/comments", READ, msg("List the comments"))
+@api.at("GET /drafts/{letter_id}/comments", READ, msg("List comments"))
 def list_comments(session: Session, act: Actor, letter_id: Id, paging: Paging) -> Page[Comment]:
     """List the comments on all revisions that the token's seat is allowed to read."""
     latest = drafting.get_letter(session, act, letter_id=letter_id).latest
@@ -314,7 +316,7 @@ def list_comments(session: Session, act: Actor, letter_id: Id, paging: Paging) -
     )
 
 
-@api.at("GET /drafts/{letter_id}/proposals", READ, msg("List the proposals"))
+@api.at("GET /drafts/{letter_id}/proposals", READ, msg("List proposals"))
 def list_proposals(session: Session, act: Actor, letter_id: Id, paging: Paging) -> Page[Proposal]:
     """List the proposals for all revisions that the token's seat is allowed to read."""
     latest = drafting.get_letter(session, act, letter_id=letter_id).latest
@@ -325,7 +327,7 @@ def list_proposals(session: Session, act: Actor, letter_id: Id, paging: Paging) 
     )
 
 
-@api.at("GET /clauses", READ, msg("List the clauses"))
+@api.at("GET /clauses", READ, msg("List clauses"))
 def list_clauses(session: Session, act: Actor, paging: Paging) -> Page[Clause]:
     """List the built-in clauses and the association's own, in a stable but arbitrary order."""
     clauses = (
@@ -341,7 +343,7 @@ def list_clauses(session: Session, act: Actor, paging: Paging) -> Page[Clause]:
     )  # Not every clause id is a valid cursor.
 
 
-@api.at("GET /campaigns/{campaign_id}/issues", READ, msg("List the issued letters"))
+@api.at("GET /campaigns/{campaign_id}/issues", READ, msg("List issued letters"))
 def list_issues(session: Session, act: Actor, campaign_id: Id, paging: Paging) -> Page[Issue]:
     """List the issued letters, published or not."""
     require_permission(act, Permission.record_read)
@@ -349,7 +351,7 @@ def list_issues(session: Session, act: Actor, campaign_id: Id, paging: Paging) -
     return paging.page(map(Issue.of, issues))
 
 
-@api.at("GET /issues/{issue_id}", READ, msg("Read an issued letter"))
+@api.at("GET /issues/{issue_id}", READ, msg("Get an issued letter"))
 def get_issue(session: Session, act: Actor, issue_id: Id) -> Issue:
     """Return an issued letter. It has editions once it is sealed."""
     return Issue.of(letters.get_issue(session, act, issue_id))

@@ -16,7 +16,7 @@ from portal.core.i18n.messages import msg
 from portal.letters.installation import Installation
 from portal.notifications import outbox
 
-api = OperationGroup("log", msg("Log"))
+api = OperationGroup("log", msg("Transparency log"))
 
 
 class LogEntry(ResponseModel):
@@ -52,7 +52,7 @@ class Checkpoint(ResponseModel):
     checkpoint: str
 
 
-@api.at("GET /log/entries", Scope.log_read, msg("List the entries of the log"))
+@api.at("GET /log/entries", Scope.log_read, msg("List log entries"))
 def list_log(session: Session, act: Actor, paging: Counting) -> Page[LogEntry]:
     """List the entries, oldest first and without gaps.
 
@@ -65,7 +65,7 @@ def list_log(session: Session, act: Actor, paging: Counting) -> Page[LogEntry]:
     return Page[LogEntry](items=items, next_cursor=str(end - 1) if end < size else None)
 
 
-@api.at("GET /log/checkpoint", None, msg("Read the latest checkpoint"))
+@api.at("GET /log/checkpoint", None, msg("Get the latest checkpoint"))
 def get_checkpoint(session: Session, _act: Actor, house: Installation) -> Checkpoint:
     """Return the latest checkpoint. Returns 404 if none has been signed yet."""
     signed = log.get_latest_checkpoint(session)
@@ -74,7 +74,7 @@ def get_checkpoint(session: Session, _act: Actor, house: Installation) -> Checkp
     return Checkpoint.of(signed, origin=house.log_key.origin, vkey=house.log_key.vkey, checkpoint=signed.text)
 
 
-@api.at("GET /messages", Scope.log_read, msg("List the portal’s mail"))
+@api.at("GET /messages", Scope.log_read, msg("List emails"))
 def list_messages(session: Session, act: Actor, paging: Paging) -> Page[Message]:
     """List the portal's email messages, oldest first."""
     messages = outbox.list_messages_after(session, act, after=paging.cursor, limit=paging.limit + 1)

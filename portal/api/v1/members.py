@@ -27,7 +27,7 @@ from portal.core.errors import NotFound, ValidationError
 from portal.core.i18n.messages import msg
 from portal.members import service as members
 
-api = OperationGroup("members", msg("Members and people"))
+api = OperationGroup("members", msg("Members and users"))
 READ, WRITE = Scope.members_read, Scope.members_write
 
 
@@ -192,25 +192,25 @@ def _serialize_invitation(view: members.InvitationView) -> Invitation:
     return Invitation.of(view, roles=sorted(view.roles))
 
 
-@api.at("GET /members", READ, msg("List the members"))
+@api.at("GET /members", READ, msg("List members"))
 def list_members(session: Session, act: Actor, paging: Paging) -> Page[Member]:
     """List the members, excluding those that have left."""
     return paging.page(map(_serialize_member, members.list_members(session, act)))
 
 
-@api.at("POST /members", WRITE, msg("Enter a member"), creates="/members/{id}")
+@api.at("POST /members", WRITE, msg("Create a member"), creates="/members/{id}")
 def create_member(session: Session, act: Actor, body: MemberEntry) -> Member:
     """Create a member. Returns 409 if another member has the same code, corporate number or LEI."""
     return _serialize_member(members.create_member(session, act, row=body.row()))
 
 
-@api.at("GET /members/{member_id}", READ, msg("Read a member"))
+@api.at("GET /members/{member_id}", READ, msg("Get a member"))
 def get_member(session: Session, act: Actor, member_id: Id) -> Member:
     """Return a member, even if it has left."""
     return _serialize_member(members.get_member(session, act, member_id=member_id))
 
 
-@api.at("PUT /members/{member_id}", WRITE, msg("Change a member"))
+@api.at("PUT /members/{member_id}", WRITE, msg("Update a member"))
 def edit_member(session: Session, act: Actor, member_id: Id, body: MemberEntry, if_match: IfMatch) -> Member:
     """Replace the member's entire entry. Documents that are already signed keep the old names."""
     view = members.get_member(session, act, member_id=member_id)
@@ -229,7 +229,7 @@ def edit_member(session: Session, act: Actor, member_id: Id, body: MemberEntry, 
 @api.at(
     "POST /registry/difference",
     WRITE,
-    msg("Compare a table with the registry"),
+    msg("Preview a member import"),
     asks=True,
     most_bytes=6 << 20,
 )
@@ -261,20 +261,20 @@ def import_registry(session: Session, act: Actor, body: RegistryImport) -> Impor
     )
 
 
-@api.at("GET /members/{member_id}/seats", READ, msg("List a member’s seats"))
+@api.at("GET /members/{member_id}/seats", READ, msg("List a member’s users"))
 def list_seats(session: Session, act: Actor, member_id: Id, paging: Paging) -> Page[Seat]:
     """List a member's seats, excluding those that have ended."""
     members.get_member(session, act, member_id=member_id)
     return paging.page(_list_seat_models(session, act, member_id))
 
 
-@api.at("GET /association/seats", READ, msg("List the association’s seats"))
+@api.at("GET /association/seats", READ, msg("List the association’s users"))
 def list_staff(session: Session, act: Actor, paging: Paging) -> Page[Seat]:
     """List the association's seats, excluding those that have ended."""
     return paging.page(_list_seat_models(session, act, None))
 
 
-@api.at("GET /authorities", READ, msg("List the claims of authority"))
+@api.at("GET /authorities", READ, msg("List signing authority requests"))
 def list_authorities(session: Session, act: Actor, paging: Paging) -> Page[Authority]:
     """List the claims of authority, oldest first, including those of seats that have ended."""
     authorities = [
@@ -300,7 +300,7 @@ def list_invitations(session: Session, act: Actor, member_id: Id, paging: Paging
     )
 
 
-@api.at("GET /invitations/{invitation_id}", READ, msg("Read an invitation"))
+@api.at("GET /invitations/{invitation_id}", READ, msg("Get an invitation"))
 def get_invitation(session: Session, act: Actor, invitation_id: Id) -> Invitation:
     """Return an invitation. Returns 404 once it has been withdrawn."""
     view, *_earlier = members.get_invitation(session, act, invitation_id=invitation_id)
@@ -309,14 +309,14 @@ def get_invitation(session: Session, act: Actor, invitation_id: Id) -> Invitatio
     return _serialize_invitation(view)
 
 
-@api.at("POST /invitations/{invitation_id}/resend", WRITE, msg("Send an invitation again"))
+@api.at("POST /invitations/{invitation_id}/resend", WRITE, msg("Resend an invitation"))
 def resend_invitation(session: Session, act: Actor, invitation_id: Id) -> Invitation:
     """Resend the invitation with a new link. The old link stops working."""
     get_invitation(session, act, invitation_id)
     return _serialize_invitation(members.resend_invitation(session, act, invitation_id=invitation_id))
 
 
-@api.at("DELETE /invitations/{invitation_id}", WRITE, msg("Withdraw an invitation"))
+@api.at("DELETE /invitations/{invitation_id}", WRITE, msg("Revoke an invitation"))
 def revoke_invitation(session: Session, act: Actor, invitation_id: Id) -> None:
     """Withdraw an invitation. Returns 409 if it has already been answered."""
     get_invitation(session, act, invitation_id)

@@ -112,7 +112,7 @@ class Registration(ResponseModel):
     since: Sequel | None = None
 
 
-@api.at("GET /letters", None, msg("List the published letters"))
+@api.at("GET /letters", None, msg("List published letters"))
 def list_letters(session: Session, _act: Actor, paging: Paging) -> Page[PublishedLetter]:
     """List the published letters by reference, including those that were later withdrawn."""
     published = (
@@ -127,7 +127,7 @@ def list_letters(session: Session, _act: Actor, paging: Paging) -> Page[Publishe
     return paging.page(published, lambda letter: letter.reference)
 
 
-@api.at("GET /letters/{reference}", None, msg("Read a published letter"))
+@api.at("GET /letters/{reference}", None, msg("Get a published letter"))
 def get_letter(
     session: Session, _act: Actor, reference: Annotated[str, Field(pattern="^[A-Z0-9-]{1,40}$")]
 ) -> PublishedRecord:
@@ -151,7 +151,7 @@ def get_letter(
 @api.at(
     "POST /verify",
     None,
-    msg("Ask whether a file is a letter"),
+    msg("Verify a letter file"),
     asks=True,
     most_bytes=10_000,
     counted=verification.count_verification,

@@ -133,7 +133,7 @@ def _get_tally_time(session: Session, act: Actor, round_id: str) -> datetime:
     return signoffs.get_round(session, act, round_id=round_id).counted_at(act.at)
 
 
-@api.at("GET /campaigns/{campaign_id}/rounds", READ, msg("List the votes"))
+@api.at("GET /campaigns/{campaign_id}/rounds", READ, msg("List votes"))
 def list_rounds(session: Session, act: Actor, campaign_id: Id, paging: Paging) -> Page[Round]:
     """List the votes on all of the campaign's letters, oldest first."""
     return paging.page(
@@ -142,7 +142,7 @@ def list_rounds(session: Session, act: Actor, campaign_id: Id, paging: Paging) -
 
 
 @api.at(
-    "POST /revisions/{revision_id}/rounds", WRITE, msg("Put a revision to the vote"), creates="/rounds/{id}"
+    "POST /revisions/{revision_id}/rounds", WRITE, msg("Open a vote on a revision"), creates="/rounds/{id}"
 )
 def open_round(session: Session, act: Actor, revision_id: Id, body: Opening, house: Installation) -> Round:
     """Open a vote whose roll is the members that have joined.
@@ -154,17 +154,17 @@ def open_round(session: Session, act: Actor, revision_id: Id, body: Opening, hou
     view = signoffs.open_round(session, act, letter_id=letter_id, seal=seal, **body.model_dump())
     # Checked under the letter's lock; the error rolls the new round back.
     if view.revision_id != revision_id:
-        raise StaleDataError(msg("There is a newer revision. Only the latest is put to the vote."))
+        raise StaleDataError(msg("A newer revision exists. You can only open a vote on the latest revision."))
     return _serialize_round(view)
 
 
-@api.at("GET /rounds/{round_id}", READ, msg("Read a vote"))
+@api.at("GET /rounds/{round_id}", READ, msg("Get a vote"))
 def get_round(session: Session, act: Actor, round_id: Id) -> Round:
     """Return a vote's terms and state. The ETag does not change when a member answers."""
     return _serialize_round(signoffs.get_round(session, act, round_id=round_id))
 
 
-@api.at("PATCH /rounds/{round_id}", WRITE, msg("Extend a vote"))
+@api.at("PATCH /rounds/{round_id}", WRITE, msg("Extend a vote’s deadline"))
 def extend_round(session: Session, act: Actor, round_id: Id, body: Extending, if_match: IfMatch) -> Round:
     """Extend the deadline and notify everyone on the roll."""
     present = get_round(session, act, round_id)
@@ -174,7 +174,7 @@ def extend_round(session: Session, act: Actor, round_id: Id, body: Extending, if
     )
 
 
-@api.at("GET /rounds/{round_id}/quorum", READ, msg("Count a vote"))
+@api.at("GET /rounds/{round_id}/quorum", READ, msg("Get a vote’s tally"))
 def get_quorum(session: Session, act: Actor, round_id: Id) -> Quorum:
     """Return the current tally, or the final one if the vote lapsed or was cancelled."""
     verdict = signoffs.get_verdict(session, round_id, _get_tally_time(session, act, round_id))
@@ -182,7 +182,7 @@ def get_quorum(session: Session, act: Actor, round_id: Id) -> Quorum:
     return Quorum.of(verdict.tally, reached=verdict.reached, certain=verdict.certain, missing=missing)
 
 
-@api.at("GET /rounds/{round_id}/signoffs", READ, msg("List who has answered, and how"))
+@api.at("GET /rounds/{round_id}/signoffs", READ, msg("List members’ answers"))
 def list_signoffs(session: Session, act: Actor, round_id: Id, paging: Paging) -> Page[SignoffState]:
     """List the answer of each member on the roll.
 
@@ -203,7 +203,7 @@ def list_signoffs(session: Session, act: Actor, round_id: Id, paging: Paging) ->
     return paging.page(lines, lambda member: member.member_id)
 
 
-@api.at("POST /rounds/{round_id}/remind", WRITE, msg("Remind who has not answered"))
+@api.at("POST /rounds/{round_id}/remind", WRITE, msg("Remind members who have not answered"))
 def remind_round(session: Session, act: Actor, round_id: Id) -> Reminded:
     """Remind the members that have not answered.
 
@@ -212,7 +212,7 @@ def remind_round(session: Session, act: Actor, round_id: Id) -> Reminded:
     return Reminded.of(reminders.send_manual_reminder_batch(session, act, round_id=round_id))
 
 
-@api.at("POST /rounds/{round_id}/close", WRITE, msg("Declare a vote carried"))
+@api.at("POST /rounds/{round_id}/close", WRITE, msg("Close a vote as passed"))
 def close_round(session: Session, act: Actor, round_id: Id) -> Round:
     """Declare the vote carried. Returns 409 unless the quorum is reached and certain to stay so."""
     return _serialize_round(signoffs.close_round(session, act, round_id=round_id))

@@ -25,7 +25,7 @@ from portal.sending import service as sending
 from portal.sending.signers import MAX_SIGNERS
 from portal.signoffs.rounds.readiness import SealFacts
 
-api = OperationGroup("sending", msg("Sending for signature"))
+api = OperationGroup("sending", msg("Signature requests"))
 
 
 class SignerEntry(RequestModel):
@@ -77,19 +77,24 @@ def _reject_step_up() -> Iterator[None]:
         yield
     except StepUpRequiredError as error:
         raise Conflict(
-            msg("At Strict assurance the API can ask only existing signatories. Invite new ones first.")
+            msg(
+                "At the Strict assurance level, the API can only send requests to existing signers. "
+                "Invite new signers first."
+            )
         ) from error
 
 
 def _get_or_create_letter(session: Session, act: Actor, body: Sending) -> drafting.LetterView:
     if [body.markdown, body.file, body.letter_id].count(None) != 2:
         raise ValidationError(
-            [FieldError("markdown", msg("Give exactly one of markdown, file and letter_id."))]
+            [FieldError("markdown", msg("Specify exactly one of markdown, file or letter_id."))]
         )
     if body.letter_id is not None and body.addressee is None:
         return drafting.get_letter(session, act, letter_id=body.letter_id)
     if body.letter_id is not None or body.addressee is None:
-        sentence = msg("Give an addressee for a new letter, and none for an existing draft.")
+        sentence = msg(
+            "The “addressee” field is required for a new letter and not allowed for an existing draft."
+        )
         raise ValidationError([FieldError("addressee", sentence)])
     imported = (
         reader.import_text(body.markdown or "", markdown=True)

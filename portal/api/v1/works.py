@@ -87,7 +87,7 @@ def _serialize_work(numbered: works.NumberedRow) -> Work:
     return Work.of(numbered.row, number=numbered.number, co_owners=owners, details=details)
 
 
-@api.at("GET /campaigns/{campaign_id}/submissions", READ, msg("List the submitted works lists"))
+@api.at("GET /campaigns/{campaign_id}/submissions", READ, msg("List submitted works lists"))
 def list_submissions(session: Session, act: Actor, campaign_id: Id, paging: Paging) -> Page[Submission]:
     """List each member's latest submission."""
     require_permission(act, Permission.board_read)
@@ -96,7 +96,7 @@ def list_submissions(session: Session, act: Actor, campaign_id: Id, paging: Pagi
     return paging.page(map(Submission.of, latest.values()))
 
 
-@api.at("GET /submissions/{submission_id}/works", READ, msg("List the works of a list"))
+@api.at("GET /submissions/{submission_id}/works", READ, msg("List the works in a list"))
 def list_works(session: Session, act: Actor, submission_id: Id, paging: Counting) -> Page[Work]:
     """List a submission's works, ordered by number."""
     rows = works.get_submitted_range(
@@ -120,7 +120,7 @@ def return_submission(session: Session, act: Actor, submission_id: Id, body: Rea
     return Submission.of(works.return_submission(session, act, reason=body.reason, **target))
 
 
-@api.at("GET /campaigns/{campaign_id}/claims", READ, msg("List the works that several members list"))
+@api.at("GET /campaigns/{campaign_id}/claims", READ, msg("List shared works"))
 def list_claims(session: Session, act: Actor, campaign_id: Id, paging: Paging) -> Page[Claim]:
     """List the works that several members claim. A work is left out of the letter until it is settled."""
     campaign_claims = works.list_work_claims(

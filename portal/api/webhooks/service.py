@@ -146,7 +146,7 @@ def lock_enabled_endpoint(session: Session, endpoint_id: str) -> WebhookEndpoint
     """Lock and return the endpoint. Raises `NotFound`, or `Conflict` if it is disabled."""
     row = db.lock_row(session, WebhookEndpoint, endpoint_id)
     if row.disabled_at is not None:
-        raise Conflict(msg("This endpoint is disabled already."))
+        raise Conflict(msg("This webhook is already disabled."))
     return row
 
 

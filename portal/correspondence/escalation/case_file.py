@@ -52,19 +52,19 @@ def enqueue_case_file(session: Session, act: Actor, *, campaign_id: str) -> str:
     """Enqueue a task to export the case file and return its ID. Raise `Conflict` if no letter is sealed."""
     require_permission(act, Permission.record_read)
     if not service.get_correspondence(session, act, campaign_id=campaign_id, today=act.at.date()).issues:
-        raise Conflict(msg("No letter of this campaign has been sealed yet."))
+        raise Conflict(msg("This campaign has no sealed letters yet."))
     return tasks.enqueue_task(
         session,
         act,
         kind=CASE_FILE_TASK,
         key=f"{CASE_FILE_TASK}:{campaign_id}",
-        title=msg("File for litigation"),
+        title=msg("Litigation bundle"),
         steps=(
-            TaskStep(msg("Collect the files"), 1),
-            TaskStep(msg("Put them together"), 4, ProgressUnit.files),
+            TaskStep(msg("Collect files"), 1),
+            TaskStep(msg("Create ZIP file"), 4, ProgressUnit.files),
         ),
         payload={"campaign_id": campaign_id},
-        onward=NextLink(f"/campaigns/{campaign_id}/next", msg("What can be done next")),
+        onward=NextLink(f"/campaigns/{campaign_id}/next", msg("Next steps")),
     )
 
 
@@ -82,7 +82,9 @@ def make_case_file_handler(house: Installation) -> TaskHandler:
         progress.step(1)
         data = archive.build_zip(paths, act.at, progress)
         file = TaskFile(house.passing.put(data), "litigation-file.zip", "application/zip", len(data))
-        message = msg_plural("The bundle has %(n)s file.", "The bundle has %(n)s files.", len(paths))
+        message = msg_plural(
+            "The bundle contains %(n)s file.", "The bundle contains %(n)s files.", len(paths)
+        )
         return TaskResult(lambda _session, _act: message, file)
 
     return make
@@ -124,7 +126,9 @@ def _iter_letter_events(session: Session, act: Actor, issue: letters.IssueView) 
         _ChronologyEntry(act.at, message, (reference,)) for message in addenda.sentences(withdrawals=True)
     )
     if not issue.stands:
-        yield _ChronologyEntry(act.at, msg("This letter no longer stands."), (reference, issue.end_reason))
+        yield _ChronologyEntry(
+            act.at, msg("This letter is no longer in effect."), (reference, issue.end_reason)
+        )
 
 
 def _iter_correspondence_events(entry: IssueCorrespondence) -> Iterator[_ChronologyEntry]:
@@ -136,12 +140,12 @@ def _iter_correspondence_events(entry: IssueCorrespondence) -> Iterator[_Chronol
             sent.confirmed_at, msg("%(reference)s delivered", **letter), how, (sent.proof,)
         )
         yield _ChronologyEntry(
-            sent.failed_at, msg("%(reference)s did not arrive", **letter), (*how, sent.note)
+            sent.failed_at, msg("Delivery of %(reference)s failed", **letter), (*how, sent.note)
         )
     for answer in entry.responses:
         details = (answer.from_text, answer.summary)
         yield _ChronologyEntry(
-            answer.received_at, msg("%(reference)s answered", **letter), details, (answer.file,)
+            answer.received_at, msg("Response to %(reference)s received", **letter), details, (answer.file,)
         )
 
 
@@ -149,7 +153,7 @@ def _iter_inquiry_events(session: Session, act: Actor, inquiry: InquiryView) -> 
     member_names = " / ".join(members.get_member(session, act, member_id=inquiry.member_id).names.values())
     files = tuple(service.get_inquiry_exhibits(session, act, inquiry_id=inquiry.id).values())
     yield _ChronologyEntry(
-        inquiry.raised_at, msg("Inquiry raised"), (member_names, inquiry.text, inquiry.url), files
+        inquiry.raised_at, msg("Inquiry submitted"), (member_names, inquiry.text, inquiry.url), files
     )
     yield _ChronologyEntry(inquiry.forwarded_at, msg("Inquiry forwarded"), (member_names,))
     yield _ChronologyEntry(inquiry.answered_at, msg("Inquiry answered"), (member_names, inquiry.answer))

@@ -77,7 +77,7 @@ def build_press_statement(case: EscalationCase) -> Document:
         title,
         [
             _build_summary_part(case),
-            (msg("What is asked"), demands),
+            (msg("Our demands"), demands),
             _build_supporters_part(case),
             _build_verification_part(case),
         ],
@@ -87,11 +87,11 @@ def build_press_statement(case: EscalationCase) -> Document:
 def build_public_statement(case: EscalationCase) -> Document:
     """Build a statement on how the addressee responded, which the association may choose to publish."""
     position = msg(
-        "We welcome technology that respects the rights of those who create. We expect each of our demands "
-        "to be met, and remain ready to talk."
+        "We welcome technology that respects creators’ rights. We expect each of our demands to be met "
+        "and remain open to dialogue."
     )
     if not case.from_template:
-        position = msg("We stand by our letter and remain ready to talk.")
+        position = msg("We stand by our letter and remain open to dialogue.")
     parts = [
         _build_summary_part(case),
         _build_outcome_part(case),
@@ -106,13 +106,13 @@ def build_regulator_letter(case: EscalationCase) -> Document:
     """Build the association's own letter to a ministry or regulator, naming only public signatories."""
     request = [
         msg(
-            "We ask you to examine the conduct that the enclosed letter describes, to ask %(addressee)s for "
-            "an account of it, and to take the measures within your powers.",
+            "We ask you to investigate the conduct described in the enclosed letter, seek an "
+            "explanation from %(addressee)s and take measures within your powers.",
             **case.who,
         ),
-        msg("The association makes this request in its own name. It is ready to present the exhibits."),
+        msg("The association makes this request in its own name and can provide the exhibits on request."),
     ]
-    to = (msg("Addressee"), [msg("(Fill in: the ministry or authority, and its office.)")])
+    to = (msg("Recipient"), [msg("(Insert the ministry or authority and the department.)")])
     parts = [
         to,
         _build_summary_part(case),
@@ -121,27 +121,49 @@ def build_regulator_letter(case: EscalationCase) -> Document:
         _build_supporters_part(case),
         _build_verification_part(case),
     ]
-    return _build_document(case, msg("Request to examine the conduct of %(addressee)s", **case.who), parts)
+    return _build_document(
+        case, msg("Request to investigate the conduct of %(addressee)s", **case.who), parts
+    )
 
 
 _TERMS: Final[Sequence[DocumentPart]] = (
-    (msg("Works and uses"), [msg("(Fill in: which works; training, output or both; where; how long.)")]),
-    (msg("Safeguards"), [msg("(Fill in: filters, credit, reports, audit, and how a work is taken out.)")]),
-    (msg("Past use"), [msg("(Fill in: what is disclosed and what is deleted.) No claim is waived here.")]),
-    (msg("Remuneration"), [msg("Each member agrees on it by itself, and tells no other member.")]),
-    (msg("Law and disputes"), [msg("(Fill in: the governing law, and the court or arbitration.)")]),
-    (msg("No commitment"), [msg("This sheet binds nobody. Each member is free to license, or not to.")]),
+    (
+        msg("Works and uses"),
+        [msg("(Insert the works, the use (training, output or both), the territory and the term.)")],
+    ),
+    (
+        msg("Safeguards"),
+        [msg("(Insert terms for filters, attribution, reporting, audits and removal of works.)")],
+    ),
+    (
+        msg("Past use"),
+        [msg("(Insert what must be disclosed and deleted.) This term sheet does not waive any claim.")],
+    ),
+    (
+        msg("Remuneration"),
+        [msg("Each member agrees its remuneration individually and does not disclose it to other members.")],
+    ),
+    (
+        msg("Governing law and disputes"),
+        [msg("(Insert the governing law and the court or arbitration forum.)")],
+    ),
+    (
+        msg("No binding effect"),
+        [msg("This term sheet is not binding. Each member is free to decide whether to grant a licence.")],
+    ),
 )
 _GENERAL_SCOPE: Final[DocumentPart] = (
     msg("Works and uses"),
-    [msg("(Fill in: which works, which uses, where and for how long.)")],
+    [msg("(Insert the works, uses, territory and term.)")],
 )
 """Replaces the first three terms, which are about AI, for a letter on another subject."""
 
 
 def build_term_sheet(case: EscalationCase, mandators: Sequence[Text]) -> Document:
     """Build a licence term sheet for the members that gave the mandate. It has no common price."""
-    parties = msg("%(association)s negotiates with %(addressee)s for these members only:", **case.who)
+    parties = msg(
+        "%(association)s negotiates with %(addressee)s on behalf of these members only:", **case.who
+    )
     terms = _TERMS if case.from_template else (_GENERAL_SCOPE, *_TERMS[3:])
     parts = [(msg("Parties"), [parties, *map(multilingual_message, mandators)]), *terms]
     return _build_document(case, msg("Term sheet for a licence to %(addressee)s", **case.who), parts)
@@ -151,7 +173,7 @@ def build_addressee_notice(case: EscalationCase, gone: Sequence[Text]) -> Docume
     """Build the notice of addenda for the addressee. *gone* lists the withdrawn members it may name."""
     parts = [
         _build_summary_part(case),
-        (msg("Companies that withdrew"), [*map(multilingual_message, gone)]),
+        (msg("Members that withdrew"), [*map(multilingual_message, gone)]),
         _build_verification_part(case),
     ]
     return _build_document(case, msg("Supplement to %(reference)s", **case.who), parts)
@@ -162,7 +184,7 @@ def build_follow_up_letter(case: EscalationCase, deadline: date) -> Document:
     first = document_from_json(case.letter)
     unmet = [status for status in case.demands if status.assessment is not Assessment.met]
     recalled = (
-        msg("Our earlier letter"),
+        msg("Our previous letter"),
         [case.lead, *(_describe_demand_status(status) for status in case.demands)],
     )
 
@@ -178,7 +200,7 @@ def build_follow_up_letter(case: EscalationCase, deadline: date) -> Document:
         )
         yield from (section for section in first.sections[language] if section.id in opening)
         yield _build_section("earlier", recalled, language)
-        yield Section("demands", msg("What we ask again").render(language), again)
+        yield Section("demands", msg("Outstanding demands").render(language), again)
         yield from (section for section in first.sections[language] if section.id in ending)
 
     title = msg("Follow-up to our letter %(reference)s", **case.who)
@@ -202,7 +224,7 @@ def render_document_text(document: Document, language: str) -> str:
 
 
 def _build_summary_part(case: EscalationCase) -> DocumentPart:
-    return msg("The letter"), [case.lead, *case.sequel.sentences(withdrawals=True)]
+    return msg("Letter"), [case.lead, *case.sequel.sentences(withdrawals=True)]
 
 
 def _build_supporters_part(case: EscalationCase) -> DocumentPart:
@@ -211,23 +233,21 @@ def _build_supporters_part(case: EscalationCase) -> DocumentPart:
     if unnamed := case.sequel.total - len(names):
         paragraphs.append(
             msg_plural(
-                "%(n)s member is counted and not named.", "%(n)s members are counted and not named.", unnamed
+                "%(n)s member is counted but not named.", "%(n)s members are counted but not named.", unnamed
             )
         )
-    return msg("Who stands behind it"), paragraphs
+    return msg("Supporting members"), paragraphs
 
 
 def _build_verification_part(case: EscalationCase) -> DocumentPart:
-    paragraphs = [
-        msg("Anyone can check the letter, and how it stands, at %(url)s", url=case.letter["verify_url"])
-    ]
+    paragraphs = [msg("Verify the letter and its current status at %(url)s", url=case.letter["verify_url"])]
     if contact := case.letter["association"].get("contact"):
-        paragraphs.append(msg("The association answers questions at %(email)s.", email=contact))
-    return msg("How to check it"), paragraphs
+        paragraphs.append(msg("If you have questions, contact the association at %(email)s.", email=contact))
+    return msg("How to verify"), paragraphs
 
 
 def _build_outcome_part(case: EscalationCase) -> DocumentPart:
-    return msg("What was asked, and what came of it"), [
+    return msg("Demands and outcomes"), [
         message
         for status in case.demands
         for message in (_describe_demand(status), _describe_demand_status(status))
@@ -244,8 +264,8 @@ def _describe_demand_status(status: DemandStatus) -> LazyMessage:
     n = status.demand.number
     return {
         Assessment.met: msg("Demand %(n)s has been met.", n=n),
-        Assessment.partly: msg("Demand %(n)s has been met only in part.", n=n),
-        Assessment.refused: msg("Demand %(n)s has been refused.", n=n),
+        Assessment.partly: msg("Demand %(n)s has been only partly met.", n=n),
+        Assessment.refused: msg("Demand %(n)s has been rejected.", n=n),
         Assessment.unanswered: msg("Demand %(n)s has not been answered.", n=n),
     }[status.assessment]
 

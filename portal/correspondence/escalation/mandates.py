@@ -28,12 +28,12 @@ from portal.correspondence.visibility import require_participant
 from portal.members import service as members
 
 MANDATE_WORDING: Final = msg(
-    "We authorise the association to negotiate with the addressee of this campaign, in our name, the "
-    "framework of a licence. It may not agree on prices, conclude a contract or settle for us. We stay free "
-    "to negotiate by ourselves, and may revoke this mandate at any time."
+    "We authorise the association to negotiate the framework of a licence with the recipient in this "
+    "campaign, in our name. It may not agree prices, conclude a contract or settle on our behalf. We "
+    "remain free to negotiate independently and may revoke this mandate at any time."
 )
 _NO_MANDATE: Final = msg(
-    "No member has given a mandate to negotiate. A signatory gives it on the page “Correspondence”."
+    "No member has granted a mandate to negotiate. Signers can grant one on the “Correspondence” page."
 )
 
 
@@ -55,7 +55,7 @@ class NegotiationClearance:
         if not self.names:
             return _NO_MANDATE
         if not self.cleared:
-            return msg("Counsel has not cleared that just these members negotiate together.")
+            return msg("Counsel has not approved joint negotiation by this group of members.")
         return None
 
 
@@ -127,7 +127,7 @@ def record_negotiation_opinion(
         raise Conflict(_NO_MANDATE)
     if clearance.circle != circle:
         raise StaleDataError(
-            msg("A mandate was given or revoked after you opened this page. Read the names again.")
+            msg("A mandate was granted or revoked after you opened this page. Review the members again.")
         )
     row = NegotiationOpinion(
         campaign_id=campaign_id,

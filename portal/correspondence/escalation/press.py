@@ -32,7 +32,7 @@ def build_public_case(page: PublicLetterPage) -> documents.EscalationCase:
 
 def build_link_preview(page: PublicLetterPage, language: str) -> str:
     """Return the text for a link preview of the letter."""
-    ended = [] if page.sequel.stands else [msg("This letter no longer stands.")]
+    ended = [] if page.sequel.stands else [msg("This letter is no longer in effect.")]
     messages = [*ended, build_public_case(page).lead, *page.sequel.sentences()[-1:]]
     return " ".join(message.render(language) for message in messages)
 
@@ -45,7 +45,7 @@ def build_press_kit(session: Session, _act: Actor, *, page: PublicLetterPage, ho
     """
     letters.require_in_force(page.issue)
     if (first := page.sequel.first) and not first.stands:
-        raise Conflict(msg("%(reference)s no longer stands.", reference=first.reference))
+        raise Conflict(msg("%(reference)s is no longer in effect.", reference=first.reference))
     statement = documents.build_press_statement(build_public_case(page))
     paths: dict[str, Callable[[], bytes]] = {}
     for language in documents.LANGUAGES:
@@ -69,10 +69,10 @@ def _format_embargo_line(page: PublicLetterPage, language: str, zone: str) -> st
     """Return the embargo line that heads a statement distributed before publication."""
     if page.issue.published_at:
         return ""
-    notice = msg("Not published yet: not to be reported.")
+    notice = msg("Not yet released. Not for publication.")
     if page.embargo:
         notice = msg(
-            "Under embargo: not to be reported before %(time)s.",
+            "Embargoed until %(time)s.",
             time=" ".join(format_instant(page.embargo, DateStyle(language, zone))),
         )
     return f"{notice.render(language)}\n\n"

@@ -62,11 +62,11 @@ def start_follow_up_letter(
     require_permission(act, Permission.letter_create)
     issue, case = _load_case(session, act, issue_id, today)
     if not case.demands:
-        raise Conflict(msg("This letter makes no numbered demands."))
+        raise Conflict(msg("This letter has no numbered demands."))
     if all(status.assessment is Assessment.met for status in case.demands):
-        raise Conflict(msg("All demands are met."))
+        raise Conflict(msg("All demands have been met."))
     if deadline <= today:
-        raise ValidationError([FieldError("deadline", msg("Choose a day that is still to come."))])
+        raise ValidationError([FieldError("deadline", msg("Enter a date in the future."))])
     return follow_ups.create_follow_up_letter(
         session, act, letter_id=issue.letter_id, text=documents.build_follow_up_letter(case, deadline)
     )

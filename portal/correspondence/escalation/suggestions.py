@@ -39,13 +39,13 @@ def suggest_escalation_steps(
         EscalationStep.litigation if stage == "regulator" else EscalationStep.regulator,
     )
     if Assessment.partly in assessments:
-        steps[EscalationStep.follow_up] = msg("A demand is met only in part.")
+        steps[EscalationStep.follow_up] = msg("A demand has been only partly met.")
     if any(status.overdue for status in demands):
         steps |= dict.fromkeys(
-            (EscalationStep.follow_up, *harsher), msg("A deadline has passed without an answer.")
+            (EscalationStep.follow_up, *harsher), msg("A deadline has passed without a response.")
         )
     if Assessment.refused in assessments:
-        steps |= dict.fromkeys(harsher, msg("A demand was refused."))
+        steps |= dict.fromkeys(harsher, msg("A demand was rejected."))
     if assessments == {Assessment.met}:
-        return {EscalationStep.terms: msg("All demands are met.")}
+        return {EscalationStep.terms: msg("All demands have been met.")}
     return steps | ({EscalationStep.regulator: reached} if stage == "regulator" else {})

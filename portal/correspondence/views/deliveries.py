@@ -40,8 +40,8 @@ STATE_TONES = {
 STATE_LABELS = {
     DeliveryState.prepared: msg("Prepared"),
     DeliveryState.dispatched: msg("Dispatched"),
-    DeliveryState.confirmed: msg("Confirmed"),
-    DeliveryState.failed: msg("Failed"),
+    DeliveryState.confirmed: msg("Delivery confirmed"),
+    DeliveryState.failed: msg("Delivery failed"),
     InquiryState.open: msg("Open"),
     InquiryState.forwarded: msg("Forwarded"),
     InquiryState.answered: msg("Answered"),
@@ -97,14 +97,14 @@ def sight(campaign_id: str) -> ResponseReturnValue:
     """Set how much of the correspondence members may see."""
     form = forms.MemberAccessForm()
     if not form.validate_on_submit():
-        raise ValidationError([], msg("Choose what members see."))
+        raise ValidationError([], msg("Select what members can see."))
     db.run(
         service.set_member_access,
         current_actor(),
         campaign_id=campaign_id,
         sight=MemberAccess(form.sight.data),
     )
-    return flash_and_redirect(msg("Saved: members see this from now on."), ".index", campaign_id=campaign_id)
+    return flash_and_redirect(msg("Member visibility saved."), ".index", campaign_id=campaign_id)
 
 
 @route(bp, "/issues/<issue_id>/deliveries/new", Permission.delivery_record, methods=("GET", "POST"))
@@ -123,7 +123,7 @@ def prepare(issue_id: str) -> ResponseReturnValue:
                 to_text=form.to_text.data or "",
                 note=form.note.data,
             )
-            return flash_and_redirect(msg("The delivery is prepared."), ".delivery", delivery_id=created.id)
+            return flash_and_redirect(msg("Delivery prepared."), ".delivery", delivery_id=created.id)
         except ValidationError as error:
             problems = error.problems
     page = render_template("correspondence/prepare.html", form=form, issue=issue, problems=problems)
@@ -183,7 +183,7 @@ def dispatch(delivery_id: str) -> ResponseReturnValue:
         )
     except ValidationError as error:
         return _render_delivery_page(delivery_id, dispatch_form=form, problems=error.problems)
-    return flash_and_redirect(msg("Recorded: it has left the house."), ".delivery", delivery_id=delivery_id)
+    return flash_and_redirect(msg("Dispatch recorded."), ".delivery", delivery_id=delivery_id)
 
 
 @route(bp, "/deliveries/<delivery_id>/confirm", Permission.delivery_record, methods=("POST",))
@@ -202,7 +202,7 @@ def confirm(delivery_id: str) -> ResponseReturnValue:
         )
     except ValidationError as error:
         return _render_delivery_page(delivery_id, confirm_form=form, problems=error.problems)
-    return flash_and_redirect(msg("Recorded: it has arrived."), ".delivery", delivery_id=delivery_id)
+    return flash_and_redirect(msg("Delivery recorded."), ".delivery", delivery_id=delivery_id)
 
 
 @route(bp, "/deliveries/<delivery_id>/fail", Permission.delivery_record, methods=("POST",))
@@ -221,7 +221,7 @@ def fail(delivery_id: str) -> ResponseReturnValue:
         )
     except ValidationError as error:
         return _render_delivery_page(delivery_id, fail_form=form, problems=error.problems)
-    return flash_and_redirect(msg("Recorded: it did not arrive."), ".delivery", delivery_id=delivery_id)
+    return flash_and_redirect(msg("Failed delivery recorded."), ".delivery", delivery_id=delivery_id)
 
 
 @route(bp, "/deliveries/<delivery_id>/proof", Permission.correspondence_read)
@@ -250,9 +250,7 @@ def respond(issue_id: str) -> ResponseReturnValue:
                 assessed=form.assessed(),
                 file=_store_upload(form.file.data),
             )
-            return flash_and_redirect(
-                msg("The response is recorded."), ".index", campaign_id=issue.campaign_id
-            )
+            return flash_and_redirect(msg("Response recorded."), ".index", campaign_id=issue.campaign_id)
         except ValidationError as error:
             problems = error.problems
     page = render_template(
@@ -289,7 +287,7 @@ def inquire(campaign_id: str) -> ResponseReturnValue:
                 exhibits=[*filter(None, map(_store_upload, form.exhibits.data or ()))],
             )
             return flash_and_redirect(
-                msg("Your inquiry is with the secretariat."), ".inquiry", inquiry_id=created.id
+                msg("Inquiry sent to the association."), ".inquiry", inquiry_id=created.id
             )
         except ValidationError as error:
             problems = error.problems
@@ -332,7 +330,7 @@ def inquiry_exhibit(inquiry_id: str, number: int) -> ResponseReturnValue:
 def forward(inquiry_id: str) -> ResponseReturnValue:
     """Record that an inquiry was forwarded to the addressee."""
     db.run(service.forward_inquiry, current_actor(), inquiry_id=inquiry_id)
-    return flash_and_redirect(msg("Recorded: the inquiry was forwarded."), ".inquiry", inquiry_id=inquiry_id)
+    return flash_and_redirect(msg("Inquiry marked as forwarded."), ".inquiry", inquiry_id=inquiry_id)
 
 
 @route(bp, "/inquiries/<inquiry_id>/answer", Permission.inquiry_handle, methods=("POST",))
@@ -342,4 +340,4 @@ def answer(inquiry_id: str) -> ResponseReturnValue:
     if not form.validate_on_submit():
         return _render_inquiry_page(inquiry_id, form)
     db.run(service.answer_inquiry, current_actor(), inquiry_id=inquiry_id, answer=form.answer.data or "")
-    return flash_and_redirect(msg("The answer is recorded."), ".inquiry", inquiry_id=inquiry_id)
+    return flash_and_redirect(msg("Answer recorded."), ".inquiry", inquiry_id=inquiry_id)

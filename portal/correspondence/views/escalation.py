@@ -84,7 +84,7 @@ def follow_up(issue_id: str) -> ResponseReturnValue:
         )
         return page, result.status
     return flash_and_redirect(
-        msg("The draft is composed. Read it, and change what you want."), "drafting.edit", letter_id=result.id
+        msg("Draft created. Review it and edit as needed."), "drafting.edit", letter_id=result.id
     )
 
 
@@ -115,7 +115,7 @@ def mandate(campaign_id: str) -> ResponseReturnValue:
             words=mandates.MANDATE_WORDING,
             problems=result.problems,
         ), result.status
-    message = msg("The mandate is given.") if is_giving else msg("The mandate is revoked.")
+    message = msg("Mandate granted.") if is_giving else msg("Mandate revoked.")
     return flash_and_redirect(message, ".mandate", campaign_id=campaign_id)
 
 
@@ -133,7 +133,7 @@ def opinion(campaign_id: str) -> ResponseReturnValue:
         form, lambda: db.run(mandates.record_negotiation_opinion, act, campaign_id=campaign_id, **fields)
     )
     if not isinstance(result, FormRedisplay):
-        return flash_and_redirect(msg("Your opinion is recorded."), ".steps", campaign_id=campaign_id)
+        return flash_and_redirect(msg("Opinion recorded."), ".steps", campaign_id=campaign_id)
     gate = db.read(mandates.get_negotiation_clearance, act, campaign_id=campaign_id)
     form.circle.data = gate.circle
     return render_template(

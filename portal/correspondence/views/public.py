@@ -113,7 +113,7 @@ def publication(issue_id: str) -> ResponseReturnValue:
             stands=page.sequel.stands,
             problems=result.problems,
         ), result.status
-    return flash_and_redirect(msg("The embargo is set."), ".publication", issue_id=issue_id)
+    return flash_and_redirect(msg("Embargo set."), ".publication", issue_id=issue_id)
 
 
 @route(bp, "/issues/<issue_id>/publication/cancel", Permission.letter_publish, methods=("POST",))
@@ -121,7 +121,7 @@ def cancel_embargo(issue_id: str) -> ResponseReturnValue:
     """Cancel the embargo without publishing the letter."""
     db.run(embargo.cancel_embargo, current_actor(), issue_id=issue_id)
     return flash_and_redirect(
-        msg("The embargo is cancelled; the letter stays unpublished."), ".publication", issue_id=issue_id
+        msg("Embargo cancelled. The letter remains unpublished."), ".publication", issue_id=issue_id
     )
 
 

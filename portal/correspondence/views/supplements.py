@@ -34,7 +34,7 @@ def supplements(issue_id: str) -> ResponseReturnValue:
             "correspondence/supplements.html", view=view, form=form, problems=result.problems
         )
         return page, result.status
-    message = msg("The supplement is in the register. This draft tells the addressee of it.")
+    message = msg("Supplement added to the register. Use this draft to notify the recipient.")
     return flash_and_redirect(message, ".prepared", issue_id=issue_id, purpose="supplement")
 
 
@@ -43,7 +43,7 @@ def joining(issue_id: str) -> ResponseReturnValue:
     """Start a supplement through which more members can join the letter."""
     letter_id = db.run(letter_supplements.start_supplement, current_actor(), issue_id=issue_id)
     return flash_and_redirect(
-        msg("The supplement is ready for its vote."), "signoffs.open", letter_id=letter_id
+        msg("The supplement is ready for a vote."), "signoffs.open", letter_id=letter_id
     )
 
 
@@ -61,5 +61,5 @@ def withdraw_name(issue_id: str) -> ResponseReturnValue:
         )
         return page, result.status
     return flash_and_redirect(
-        msg("Your company’s name is off the public page."), "letters.show", issue_id=issue_id
+        msg("Your company’s name has been removed from the public page."), "letters.show", issue_id=issue_id
     )

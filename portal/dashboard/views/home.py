@@ -148,11 +148,11 @@ def _build_checklist(steps: MemberChecklist) -> list[dict[str, Any]]:
     answered = steps.ballot and steps.ballot.answered and steps.ballot.round.revision_id
     read = bool(steps.read_at or (steps.revision and answered == steps.revision.id))
     works_item = {
-        "title": msg("Upload your list of works"),
+        "title": msg("Upload your works list"),
         "text": _describe_works_status(steps),
         "state": "done" if submitted else ("now" if joined else "later"),
         "href": url_for("works.show", campaign_id=campaign_id) if joined else None,
-        "action": msg("Open the works list") if joined else None,
+        "action": msg("Open works list") if joined else None,
     }
     items: list[dict[str, Any]] = [
         _build_participation_item(steps),
@@ -187,14 +187,14 @@ def _build_participation_item(steps: MemberChecklist) -> dict[str, Any]:
     """Return the participation item. A member that declined may still join; one that left may not."""
     state = steps.own.state.value
     labels: dict[str, tuple[LazyMessage, LazyMessage | None]] = {
-        "invited": (msg("This commits your company to nothing yet."), msg("Answer")),
-        "joined": (msg("Your company takes part."), None),
-        "declined": (msg("Your company does not take part. It can still join."), msg("See or change")),
+        "invited": (msg("This does not commit your company to anything."), msg("Answer")),
+        "joined": (msg("Your company is taking part."), None),
+        "declined": (msg("Your company has declined but can still join."), msg("View or change")),
         "left": (msg("Your company has left this campaign."), None),
     }
     text, action = labels[state]
     return {
-        "title": msg("Say whether your company takes part"),
+        "title": msg("Decide whether to take part"),
         "text": text,
         "state": "now" if state == "invited" else "done",
         "href": url_for("campaigns.show", campaign_id=steps.campaign.id),
@@ -204,13 +204,13 @@ def _build_participation_item(steps: MemberChecklist) -> dict[str, Any]:
 
 def _describe_works_status(steps: MemberChecklist) -> LazyMessage:
     if steps.submission is None:
-        return msg("The works that this letter covers, as a CSV or Excel file.")
+        return msg("List the works this letter covers in a CSV or Excel file.")
     if steps.submission.state == "returned":
-        return msg("The secretariat has returned your list. Mend it and submit it again.")
+        return msg("The association has returned your list. Correct it and resubmit.")
     if steps.claims:
         return msg_plural(
-            "%(n)s title also stands in another member’s list; say how it is owned.",
-            "%(n)s titles also stand in another member’s list; say how they are owned.",
+            "%(n)s work is also listed by another member. State who owns it.",
+            "%(n)s works are also listed by other members. State who owns them.",
             steps.claims,
         )
     return msg_plural("%(n)s work submitted.", "%(n)s works submitted.", steps.submission.count)
@@ -224,18 +224,18 @@ def _build_draft_link(steps: MemberChecklist) -> dict[str, Any]:
     if steps.signed is None or steps.signed == revision_id:
         return {"href": url_for("drafting.revision", revision_id=revision_id), "action": msg("Read")}
     href = url_for("drafting.changes", revision_id=revision_id, since=steps.signed)
-    return {"href": href, "action": msg("Read what has changed since you signed")}
+    return {"href": href, "action": msg("Review changes since you signed")}
 
 
 def _describe_draft_status(steps: MemberChecklist) -> LazyMessage:
     if steps.own.state != "joined":
-        return msg("Companies that take part read it here.")
+        return msg("The draft is available to participating members.")
     if steps.revision is None:
-        return msg("There is no draft yet; you get a message when there is.")
+        return msg("We will email you when the draft is ready.")
     if steps.answered:
         return msg_plural(
-            "The secretariat has answered %(n)s comment of yours; you read the answer beside the passage.",
-            "The secretariat has answered %(n)s comments of yours; you read the answers beside the passages.",
+            "The association has replied to %(n)s of your comments. The reply is next to the paragraph.",
+            "The association has replied to %(n)s of your comments. The replies are next to the paragraphs.",
             steps.answered,
         )
     return msg("Revision %(n)s is the latest.", n=steps.revision.number)
@@ -245,20 +245,20 @@ def _build_signoff_item(steps: MemberChecklist) -> dict[str, Any]:
     ballot = steps.ballot
     task: dict[str, Any] = {"title": msg("Sign the letter"), "state": "later", "href": None, "action": None}
     if ballot is None:
-        return {**task, "text": msg("You get a message when your company is asked to vote.")}
+        return {**task, "text": msg("We will email you when the vote opens.")}
     href = url_for("signoffs.sign", round_id=ballot.round.id)
     if ballot.round.sent_back:
-        text = msg("The letter is back in drafting. Your company is asked again when there is a new vote.")
-        return {**task, "href": href, "action": msg("Look"), "text": text}
+        text = msg("The letter is being revised. We will contact you when a new vote opens.")
+        return {**task, "href": href, "action": msg("View"), "text": text}
     if ballot.has_unsigned_list:
-        text = msg("Your list of works changed after your company signed. Sign again to confirm it.")
+        text = msg("Your works list changed after your company signed. Sign again to confirm it.")
         return {**task, "state": "now", "href": href, "action": msg("Review and sign"), "text": text}
     if ballot.answered or (ballot.stands is not None and not ballot.round.takes_acts(datetime.now(UTC))):
         return {
             **task,
             "state": "done",
             "href": href,
-            "action": msg("See or change") if ballot.round.takes_acts(datetime.now(UTC)) else msg("Look"),
+            "action": msg("View or change") if ballot.round.takes_acts(datetime.now(UTC)) else msg("View"),
             "text": msg("Your company has answered."),
         }
     if ballot.round.takes_acts(datetime.now(UTC)):
@@ -267,7 +267,7 @@ def _build_signoff_item(steps: MemberChecklist) -> dict[str, Any]:
     return {
         **task,
         "href": url_for("signoffs.show", round_id=ballot.round.id),
-        "text": msg("The vote is closed."),
+        "text": msg("The vote has closed."),
     }
 
 
@@ -279,11 +279,11 @@ def _build_letter_item(steps: MemberChecklist) -> dict[str, Any]:
         "action": None,
     }
     if steps.issue is None or steps.issue.state == "reserved":
-        return {**task, "text": msg("When the quorum is reached and the officers have countersigned.")}
+        return {**task, "text": msg("Available once the quorum is met and the letter is countersigned.")}
     return {
         **task,
         "state": "done",
         "href": url_for("letters.show", issue_id=steps.issue.id),
         "action": msg("Download"),
-        "text": msg("%(reference)s is issued.", reference=steps.issue.reference),
+        "text": msg("%(reference)s has been issued.", reference=steps.issue.reference),
     }

@@ -59,9 +59,7 @@ def merge(member_id: str) -> ResponseReturnValue:
         except (Conflict, StepUpRequiredError, RateLimitExceeded) as error:
             problems = (FieldError("", error.sentence),)
         else:
-            return flash_and_redirect(
-                msg("The two entries are one now."), "members.show", member_id=member_id
-            )
+            return flash_and_redirect(msg("Members merged."), "members.show", member_id=member_id)
     plan = db.read(member_merge.preview_member_merge, current_actor(), kept_id=member_id, twin_id=twin_id)
     form.twin.data, form.shown.data = twin_id, plan.digest
     form.binds(member_id, twin_id, plan.digest)

@@ -24,16 +24,16 @@ KIND_LABELS: dict[dashboard_search.SearchKind, LazyMessage] = {
     dashboard_search.SearchKind.campaigns: msg("Campaigns"),
     dashboard_search.SearchKind.letters: msg("Letters"),
     dashboard_search.SearchKind.members: msg("Members"),
-    dashboard_search.SearchKind.people: msg("People"),
+    dashboard_search.SearchKind.people: msg("Users"),
     dashboard_search.SearchKind.works: msg("Works"),
     dashboard_search.SearchKind.exhibits: msg("Exhibits"),
 }
 ISSUE_LABELS: dict[str, tuple[LazyMessage, str]] = {
-    "reserved": (msg("being sealed"), "wait"),
-    "sealed": (msg("issued"), "good"),
-    "published": (msg("published"), "good"),
-    "superseded": (msg("superseded"), "plain"),
-    "withdrawn": (msg("withdrawn"), "bad"),
+    "reserved": (msg("Sealing"), "wait"),
+    "sealed": (msg("Issued"), "good"),
+    "published": (msg("Published"), "good"),
+    "superseded": (msg("Superseded"), "plain"),
+    "withdrawn": (msg("Withdrawn"), "bad"),
 }
 
 

@@ -142,8 +142,10 @@ def require_cleared_text(session: Session, letter_id: str, document: Document) -
     if blocked:
         raise Conflict(
             msg_plural(
-                "%(n)s passage could touch competition law. Counsel clears it before members read it.",
-                "%(n)s passages could touch competition law. Counsel clears them before members read them.",
+                "%(n)s paragraph may raise competition law concerns. Counsel must clear it before "
+                "members can see it.",
+                "%(n)s paragraphs may raise competition law concerns. Counsel must clear them before "
+                "members can see them.",
                 len(blocked),
             )
         )
@@ -191,7 +193,7 @@ def decide_hold(session: Session, act: Actor, *, hold_id: str, clear: bool, reas
     reason = reason.strip()
     if not reason or len(reason) > MAX_REASON:
         raise ValidationError(
-            [FieldError("reason", msg("Give a reason, in at most %(most)s characters.", most=MAX_REASON))]
+            [FieldError("reason", msg("Enter a reason of up to %(most)s characters.", most=MAX_REASON))]
         )
     row.decision = WordingDecision.cleared if clear else WordingDecision.refused
     row.decided_at, row.decided_by, row.decided_by_name = act.at, act.person_id, act.person_name

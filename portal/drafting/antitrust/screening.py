@@ -34,12 +34,12 @@ class AntitrustConcern(StrEnum):
 
 
 CONCERN_LABELS: Final[Mapping[AntitrustConcern, LazyMessage]] = {
-    AntitrustConcern.prices: msg("agreeing on prices or rates"),
-    AntitrustConcern.terms: msg("agreeing on terms of business"),
+    AntitrustConcern.prices: msg("price fixing"),
+    AntitrustConcern.terms: msg("an agreement on trading terms"),
     AntitrustConcern.boycott: msg("a boycott"),
-    AntitrustConcern.refusal: msg("refusing together to license or to deal"),
-    AntitrustConcern.sharing: msg("sharing markets or customers"),
-    AntitrustConcern.exchange: msg("telling competitors what each keeps to itself"),
+    AntitrustConcern.refusal: msg("a collective refusal to license or deal"),
+    AntitrustConcern.sharing: msg("market or customer allocation"),
+    AntitrustConcern.exchange: msg("sharing confidential information with competitors"),
 }
 
 

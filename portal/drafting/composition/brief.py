@@ -295,7 +295,7 @@ def _parse_languages(value: object) -> tuple[str, ...]:
         or len(set(value)) != len(value)
     ):
         raise ValidationError(
-            [FieldError("languages", msg('List the letter’s languages, as in ["en", "ja"].'))]
+            [FieldError("languages", msg('List the letter’s languages, for example ["en", "ja"].'))]
         )
     return tuple(value)
 
@@ -305,12 +305,14 @@ def _parse_jurisdictions(reader: BriefFieldReader, value: Mapping[str, Any]) -> 
     if "jurisdictions" not in value:
         return (reader.choice(value, "jurisdiction", "jurisdiction", JURISDICTIONS),)
     if "jurisdiction" in value:
-        reader.refuse("jurisdiction", msg("Give “jurisdiction” or “jurisdictions”, not both."))
+        reader.refuse("jurisdiction", msg("Use either “jurisdiction” or “jurisdictions”, not both."))
     codes = reader.words(value, "jurisdictions", "jurisdictions")
     if not codes or len(set(codes)) != len(codes) or not set(codes) <= set(JURISDICTIONS):
         reader.refuse(
             "jurisdictions",
-            msg("Choose at least one of these, each once: %(names)s.", names=", ".join(JURISDICTIONS)),
+            msg(
+                "Choose one or more of these, without duplicates: %(names)s.", names=", ".join(JURISDICTIONS)
+            ),
         )
     return codes or JURISDICTIONS[:1]
 
@@ -330,14 +332,14 @@ def _parse_coalition(reader: BriefFieldReader, value: Mapping[str, Any]) -> Coal
     reader.known(table, "coalition.", {"categories", "flagships"})
     categories = table.get("categories", False)
     if not isinstance(categories, bool):
-        reader.refuse("coalition.categories", msg("This must be true or false."))
+        reader.refuse("coalition.categories", msg("Enter true or false."))
     flagships = []
     for n, flagship in enumerate(reader.tables(table, "flagships", least=0, within="coalition."), 1):
         where = f"coalition.flagships[{n}]"
         reader.known(flagship, f"{where}.", {"member", "works"})
         member = reader.line(flagship, "member", f"{where}.member")
         if member is None:
-            reader.refuse(f"{where}.member", msg("Say which member it is, by any of its names."))
+            reader.refuse(f"{where}.member", msg("Enter one of the member’s names."))
         flagships.append(Flagship(member or "", reader.words(flagship, "works", f"{where}.works")))
     return Coalition(categories is True, tuple(flagships))
 
@@ -354,7 +356,7 @@ def _parse_addressee(reader: BriefFieldReader, value: Mapping[str, Any]) -> Addr
         )
     language = reader.line(value, "language", "addressee.language")
     if language is not None and not LANGUAGE.fullmatch(language):
-        reader.refuse("addressee.language", msg("A language is written like en or ja."))
+        reader.refuse("addressee.language", msg("Use a language code such as en or ja."))
     return Addressee(
         names=reader.text(value, "names", "addressee.names", most=200),
         office=reader.text_if_any(value, "office", "addressee.office", most=200),
@@ -370,7 +372,7 @@ def _parse_product(reader: BriefFieldReader, value: Mapping[str, Any]) -> Produc
     reader.known(value, "product.", set(Product.__dataclass_fields__))
     launched = reader.day(value, "launched", "product.launched")
     if launched is None:
-        reader.refuse("product.launched", msg("The day of the release is missing."))
+        reader.refuse("product.launched", msg("Enter the release date."))
     return Product(
         names=reader.text(value, "names", "product.names", most=200),
         kind=reader.text(value, "kind", "product.kind", most=200),
@@ -388,15 +390,15 @@ def _parse_fact(
     basis = FactBasis(reader.choice(value, "basis", f"{where}.basis", tuple(FactBasis)))
     exhibits = value.get("exhibits", [])
     if not isinstance(exhibits, list) or any(not isinstance(item, int) for item in exhibits):
-        reader.refuse(f"{where}.exhibits", msg("List the numbers of the exhibits, as in [1, 2]."))
+        reader.refuse(f"{where}.exhibits", msg("List the exhibit numbers, for example [1, 2]."))
         exhibits = []
     for number in exhibits:
         if number not in exhibit_numbers:
-            reader.refuse(f"{where}.exhibits", msg("There is no exhibit %(n)s in this brief.", n=number))
+            reader.refuse(f"{where}.exhibits", msg("Exhibit %(n)s is not in this brief.", n=number))
     if basis is FactBasis.observed and not exhibits:
         reader.refuse(
             f"{where}.exhibits",
-            msg("What was observed needs an exhibit. Without one, say that the members believe it."),
+            msg("Add an exhibit for this fact, or state it as the members’ belief."),
         )
     return Fact(reader.text(value, "text", f"{where}.text"), basis, tuple(exhibits))
 
@@ -416,11 +418,11 @@ def _parse_exhibit(reader: BriefFieldReader, value: Mapping[str, Any], n: int, l
     if not isinstance(number, int) or not lowest <= number <= _MAX_EXHIBIT_NUMBER:
         number = lowest
         reader.refuse(
-            f"{where}.number", msg("The exhibits are numbered 1, 2, 3 …; here %(n)s is expected.", n=lowest)
+            f"{where}.number", msg("Number the exhibits in order. This one must be %(n)s.", n=lowest)
         )
     sha256 = reader.line(value, "sha256", f"{where}.sha256")
     if sha256 is not None and not re.fullmatch(r"sha256:[0-9a-f]{64}", sha256):
-        reader.refuse(f"{where}.sha256", msg("This is not a digest like sha256:0123…"))
+        reader.refuse(f"{where}.sha256", msg("Enter a hash in the format sha256:0123…"))
     return BriefExhibit(
         number=number,
         title=reader.text(value, "title", f"{where}.title", most=200),
@@ -441,5 +443,5 @@ def _parse_demand(reader: BriefFieldReader, value: Mapping[str, Any], n: int) ->
     clause = reader.line(value, "clause", f"{where}.clause")
     text = reader.text_if_any(value, "text", f"{where}.text")
     if (clause is None) == ("text" not in value):
-        reader.refuse(where, msg("A demand names a clause or has its own text, one of the two."))
+        reader.refuse(where, msg("Specify either a clause or custom text for this demand."))
     return Demand(clause, text, reader.day(value, "deadline", f"{where}.deadline"))

@@ -23,14 +23,14 @@ def parse_toml(data: bytes, name: str, max_bytes: int) -> tuple[str, dict[str, A
     """Return the text and parsed value of a UTF-8 TOML file. Raises `ValidationError` with the location."""
     if len(data) > max_bytes:
         raise ValidationError(
-            [FieldError(name, msg("The file has more than %(most)s bytes.", most=max_bytes))]
+            [FieldError(name, msg("The file is larger than %(most)s bytes.", most=max_bytes))]
         )
     try:
         text = data.decode("utf-8-sig")
     except UnicodeDecodeError as error:
         line = data[: error.start].count(b"\n") + 1
         raise ValidationError(
-            [FieldError(f"{name}, line {line}", msg("The file is not UTF-8 text."))]
+            [FieldError(f"{name}, line {line}", msg("Save the file as UTF-8 text."))]
         ) from error
     try:
         return text, tomllib.loads(text)
@@ -38,9 +38,7 @@ def parse_toml(data: bytes, name: str, max_bytes: int) -> tuple[str, dict[str, A
         detail = "nested too deep" if isinstance(error, RecursionError) else str(error)
         line_match = re.search(r"line (\d+)", detail)
         where = f"{name}, line {line_match.group(1)}" if line_match else name
-        raise ValidationError(
-            [FieldError(where, msg("This is not valid TOML: %(error)s", error=detail))]
-        ) from error
+        raise ValidationError([FieldError(where, msg("Invalid TOML: %(error)s", error=detail))]) from error
 
 
 def locate_toml_field(text: str, name: str, path: str) -> str:
@@ -86,7 +84,7 @@ class BriefFieldReader:
         raw = value.get(key)
         if isinstance(raw, Mapping):
             return raw
-        self.refuse(where, msg("This part is missing."))
+        self.refuse(where, msg("This section is required."))
         return {}
 
     def tables(
@@ -94,10 +92,10 @@ class BriefFieldReader:
     ) -> list[Mapping[str, Any]]:
         items, where = value.get(key, []), f"{within}{key}"
         if not isinstance(items, list) or not all(isinstance(item, Mapping) for item in items):
-            self.refuse(where, msg("This must be a list; write [[%(key)s]] before each entry.", key=where))
+            self.refuse(where, msg("This must be a list. Put [[%(key)s]] before each entry.", key=where))
             return []
         if len(items) < least:
-            self.refuse(where, msg("At least one is needed."))
+            self.refuse(where, msg("Add at least one entry."))
         return items
 
     def words(self, value: Mapping[str, Any], key: str, where: str) -> tuple[str, ...]:
@@ -105,7 +103,7 @@ class BriefFieldReader:
         if not isinstance(items, list) or any(
             not isinstance(item, str) or check_text(item, 200) for item in items
         ):
-            self.refuse(where, msg('This must be a list of short texts, as in ["opt-out"].'))
+            self.refuse(where, msg('Enter a list of short strings, for example ["opt-out"].'))
             return ()
         return tuple(items)
 
@@ -117,26 +115,26 @@ class BriefFieldReader:
         raw = value.get("address", {})
         for language, lines in raw.items() if isinstance(raw, Mapping) else ():
             if language not in self.languages:
-                self.refuse(f"{where}.{language}", msg("This is not a language of the letter."))
+                self.refuse(f"{where}.{language}", msg("The letter does not use this language."))
             elif not isinstance(lines, list) or any(
                 not isinstance(line, str) or check_text(line, 200) for line in lines
             ):
-                self.refuse(f"{where}.{language}", msg("Give the address as a list of lines."))
+                self.refuse(f"{where}.{language}", msg("Enter the postal address as a list of lines."))
             elif lines:
                 address[language] = tuple(lines)
         if not address and (required or not isinstance(raw, Mapping)):
-            self.refuse(where, msg("Give the address in at least one language."))
+            self.refuse(where, msg("Enter the postal address in at least one language."))
         return address
 
     def known(self, value: Mapping[str, Any], where: str, names: set[str]) -> None:
         for key in value:
             if key not in names:
-                self.refuse(f"{where}{key}", msg("There is no such field; check the spelling."))
+                self.refuse(f"{where}{key}", msg("Unknown field. Check the spelling."))
 
     def text(self, value: Mapping[str, Any], key: str, where: str, *, most: int = 2_000) -> Text:
         texts = self.text_if_any(value, key, where, most=most)
         if texts is None:
-            self.refuse(where, msg("This text is missing."))
+            self.refuse(where, msg("This text is required."))
             return dict.fromkeys(self.languages, "")
         return texts
 
@@ -147,13 +145,13 @@ class BriefFieldReader:
         if raw is None:
             return None
         if not isinstance(raw, Mapping):
-            self.refuse(where, msg('Give it once a language: { en = "…", ja = "…" }.'))
+            self.refuse(where, msg('Enter the text for each language: { en = "…", ja = "…" }.'))
             return None
         result = {}
         for language in self.languages:
             text = raw.get(language)
             error = (
-                msg("The text in “%(language)s” is missing.", language=language)
+                msg("Enter the text for “%(language)s”.", language=language)
                 if not isinstance(text, str)
                 else check_text(text, most)
             )
@@ -173,7 +171,7 @@ class BriefFieldReader:
             except ValueError:
                 pass
         if raw is not None:
-            self.refuse(where, msg("This is not a date like 2026-12-18."))
+            self.refuse(where, msg("Enter a date in the format 2026-12-18."))
         return None
 
     def instant(self, value: Mapping[str, Any], key: str, where: str) -> datetime | None:
@@ -181,14 +179,14 @@ class BriefFieldReader:
         at = parse_instant(raw) if isinstance(raw, str | datetime) else None
         if at is not None:
             return at
-        self.refuse(where, msg("This is not a time with its zone, like 2026-10-01T03:04:05Z."))
+        self.refuse(where, msg("Enter a date and time with a time zone, for example 2026-10-01T03:04:05Z."))
         return None
 
     def line(self, value: Mapping[str, Any], key: str, where: str) -> str | None:
         raw = value.get(key)
         if raw is None:
             return None
-        error = check_text(raw, 2_000) if isinstance(raw, str) else msg("This must be a text.")
+        error = check_text(raw, 2_000) if isinstance(raw, str) else msg("This value must be text.")
         if error is not None:
             self.refuse(where, error)
         return str(raw)
@@ -197,5 +195,5 @@ class BriefFieldReader:
         raw = value.get(key)
         if isinstance(raw, str) and raw in names:
             return raw
-        self.refuse(where, msg("This must be one of: %(names)s.", names=", ".join(names)))
+        self.refuse(where, msg("Use one of these values: %(names)s.", names=", ".join(names)))
         return names[0]

@@ -144,16 +144,16 @@ def describe_review(clause: Clause) -> LazyMessage:
     if clause.released_on is not None:
         day = lazy_date(clause.released_on)
         if clause.model_drafted:
-            return msg("Model-drafted; reviewed by the association’s counsel on %(day)s", day=day)
-        return msg("Reviewed by the association’s counsel on %(day)s", day=day)
+            return msg("Drafted by AI. Reviewed by the association’s counsel on %(day)s.", day=day)
+        return msg("Reviewed by the association’s counsel on %(day)s.", day=day)
     if not clause.model_drafted:
-        return msg("The association’s own wording; not reviewed by counsel")
+        return msg("Drafted by the association. Not reviewed by counsel.")
     if not clause.citation:
-        return msg("Model-drafted; cites no law; not reviewed by a lawyer")
+        return msg("Drafted by AI, with no legal citation. Not reviewed by a lawyer.")
     if clause.verified_on is None:
-        return msg("Model-drafted; citation not checked; not reviewed by a lawyer")
+        return msg("Drafted by AI. Citation not checked. Not reviewed by a lawyer.")
     return msg(
-        "Model-drafted; citation model-checked on %(day)s; not reviewed by a lawyer",
+        "Drafted by AI. Citation checked by AI on %(day)s. Not reviewed by a lawyer.",
         day=lazy_date(clause.verified_on),
     )
 
@@ -161,12 +161,12 @@ def describe_review(clause: Clause) -> LazyMessage:
 def check_clause_usable(clause: Clause, on: date) -> LazyMessage | None:
     """Return the reason why a letter dated *on* cannot use *clause*, or None if it can."""
     if clause.state is ClauseStatus.unverified:
-        return msg("Letters cannot use this wording until counsel has reviewed it.")
+        return msg("Counsel must review this wording before it can be used.")
     if clause.valid_from is not None and on < clause.valid_from:
-        return msg("This clause holds only from %(day)s on.", day=lazy_date(clause.valid_from))
+        return msg("This clause cannot be used before %(day)s.", day=lazy_date(clause.valid_from))
     if clause.valid_until is not None and on > clause.valid_until:
         return msg(
-            "This clause held until %(day)s and has to be looked at again.", day=lazy_date(clause.valid_until)
+            "This clause was valid until %(day)s and needs updating.", day=lazy_date(clause.valid_until)
         )
     return None
 

@@ -52,11 +52,11 @@ PUBLICATION_CLAUSE_PREFIX: Final = "any-publication-"
 OPT_OUT_NOTICE_CLAUSE: Final = "any-frame-opt-out-3"
 """The clause that cites the addressee's opt-out notice. It is used if the brief gives the notice's date."""
 ARGUMENT_LABELS: Final[Mapping[str, LazyMessage]] = {
-    "opt-out": msg("Rightholders can ask for exclusion afterwards (opt-out)"),
-    "publicly-available": msg("The works are publicly available on the internet"),
-    "style": msg("It is only a style, and style is free"),
+    "opt-out": msg("Rightholders can opt out afterwards"),
+    "publicly-available": msg("The works are publicly available online"),
+    "style": msg("Only the style is imitated, and style is not protected"),
     "user-responsibility": msg("The user who writes the prompt is responsible"),
-    "trained-elsewhere": msg("The training took place in another country"),
+    "trained-elsewhere": msg("Training took place abroad"),
     "research-exception": msg("The training data was collected for research"),
     "fair-use": msg("Training is fair use"),
 }
@@ -184,7 +184,7 @@ class _Composer:
             slots = self.slots(language)
             for place in SLOT.findall(clause.text[language]):
                 if not slots[place]:
-                    self.refuse(place, msg("The letter speaks of this; say it in the brief."))
+                    self.refuse(place, msg("The letter needs this information. Add it to the brief."))
             if marks:
                 slots = {place: escape_inline(words) for place, words in slots.items()}
             text = clause.text[language]
@@ -218,9 +218,7 @@ class _Composer:
                 if other in self.used[clause_id].not_with and not (
                     clause_id > other and clause_id in self.used[other].not_with
                 ):
-                    self.refuse(
-                        clause_id, msg("This clause may not stand in one letter with “%(id)s”.", id=other)
-                    )
+                    self.refuse(clause_id, msg("This clause cannot be used with “%(id)s”.", id=other))
 
     # --- Sections ---
 
@@ -236,7 +234,7 @@ class _Composer:
             self.refuse(
                 section,
                 msg(
-                    "The library has nothing for “%(purpose)s” under “%(jurisdiction)s” in this tone.",
+                    "The library has no “%(purpose)s” clause for “%(jurisdiction)s” in this type of letter.",
                     purpose=purpose.value,
                     jurisdiction=under,
                 ),
@@ -330,7 +328,7 @@ class _Composer:
                 self.refuse(
                     f"frames[{n}]",
                     msg(
-                        "The library has no answer to “%(argument)s” under the laws that the letter pleads.",
+                        "The library has no rebuttal of “%(argument)s” for the selected jurisdictions.",
                         argument=ARGUMENT_LABELS.get(frame, frame),
                     ),
                 )
@@ -359,7 +357,7 @@ class _Composer:
         self.refuse(
             f"demands[{number}].clause",
             msg(
-                "There is no demand “%(id)s” in the library; there are: %(known)s.",
+                "Demand “%(id)s” is not in the library. Choose from: %(known)s.",
                 id=demand.clause,
                 known=", ".join(clause.id for clause in available),
             ),

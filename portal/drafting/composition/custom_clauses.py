@@ -79,55 +79,49 @@ def _check_identity(clause: Clause) -> Iterator[FieldError]:
     if not ID.fullmatch(clause.id) or len(clause.id) > MAX_ID:
         yield FieldError(
             "id",
-            msg("Use small letters and digits in parts joined by hyphens, as in us-voice."),
+            msg("Use lower-case letters and digits separated by hyphens, for example us-voice."),
         )
     beginning = f"{clause.jurisdiction}-frame-"
     if clause.purpose is ClausePurpose.frame and not clause.id.startswith(beginning):
-        yield FieldError(
-            "id", msg("The name of an answer to an argument begins with “%(words)s”.", words=beginning)
-        )
+        yield FieldError("id", msg("A rebuttal’s ID must start with “%(words)s”.", words=beginning))
     if clause.jurisdiction not in JURISDICTIONS:
         yield FieldError(
-            "jurisdiction", msg("This must be one of: %(names)s.", names=", ".join(JURISDICTIONS))
+            "jurisdiction", msg("Use one of these values: %(names)s.", names=", ".join(JURISDICTIONS))
         )
     if not clause.tones:
-        yield FieldError("tones", msg("Choose at least one kind of letter."))
+        yield FieldError("tones", msg("Select at least one letter type."))
 
 
 def _check_texts(clause: Clause) -> Iterator[FieldError]:
     if not clause.text:
-        yield FieldError("text", msg("Write the clause in at least one language."))
+        yield FieldError("text", msg("Enter the clause in at least one language."))
     places = {frozenset(SLOT.findall(words)) for words in clause.text.values()}
     for language, words in clause.text.items():
         where = f"text_{language}"
         error = check_text(SLOT.sub("x", words), MAX_TEXT) or check_marks(words)
         if unknown := find_unknown_slots(words):
-            error = msg(
-                "These are no places that the portal can fill: %(places)s.", places=", ".join(unknown)
-            )
+            error = msg("Unknown placeholders: %(places)s.", places=", ".join(unknown))
         elif error is None and len(places) > 1:
-            error = msg("The places in braces must be the same in every language.")
+            error = msg("Use the same placeholders in every language.")
         if error is not None:
             yield FieldError(where, error)
         for required in clause.keep.get(language, ()):
             if required not in words:
-                yield FieldError(
-                    f"keep_{language}", msg("“%(words)s” does not stand in the text.", words=required)
-                )
+                yield FieldError(f"keep_{language}", msg("“%(words)s” is not in the text.", words=required))
 
 
 def _check_metadata(clause: Clause, known: Collection[str]) -> Iterator[FieldError]:
     if clause.jurisdiction != "any" and not clause.citation:
-        yield FieldError("citation", msg("Name the provision or the judgment that the clause pleads."))
+        yield FieldError("citation", msg("Enter the provision or judgment that the clause relies on."))
     if clause.jurisdiction != "any" and not clause.source:
-        yield FieldError("source", msg("Say where the law was read, so that others can read it there."))
+        yield FieldError("source", msg("Enter the source you consulted."))
     if clause.source_url and not re.fullmatch(r"https?://[^\s<>\"]+", clause.source_url):
-        yield FieldError("source_url", msg("Write a web address that begins with https://."))
+        yield FieldError("source_url", msg("Enter a URL that starts with https://."))
     for name in ("citation", "source", "source_url", "contested_by"):
         value = getattr(clause, name)
         if value and (error := check_text(value, MAX_NOTE)):
             yield FieldError(name, error)
     if clause.valid_from and clause.valid_until and clause.valid_until < clause.valid_from:
-        yield FieldError("valid_until", msg("The last day is before the first."))
+        yield FieldError("valid_until", msg("The end date cannot be before the start date."))
     for clause_id in sorted(clause.not_with - set(known)):
-        yield FieldError("not_with", msg("There is no clause “%(id)s”.", id=clause_id))
+        yield FieldError("not_with", msg("Clause “%(id)s” not found.", id=clause_id))

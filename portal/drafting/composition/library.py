@@ -109,18 +109,16 @@ def add_clause_version(session: Session, act: Actor, *, clause: Clause, after: i
     entries_by_id = {entry.clause.id: entry for entry in _load_entries(session)}
     problems = [*custom_clauses.find_clause_errors(clause, entries_by_id), *_check_reason("note", note)]
     if after is None and clause.id in entries_by_id:
-        problems.append(FieldError("id", msg("There is a clause with this name already.")))
+        problems.append(FieldError("id", msg("A clause with this ID already exists.")))
     if problems:
         raise ValidationError(problems)
     number = 1
     if after is not None:
         newest = _load_history(session, clause.id).newest
         if newest.number != after:
-            raise StaleDataError(
-                msg("Somebody else wrote a new version of this clause meanwhile. Read it first.")
-            )
+            raise StaleDataError(msg("Another user has saved a new version of this clause. Review it first."))
         if custom_clauses.clause_to_json(newest.clause) == custom_clauses.clause_to_json(clause):
-            raise Conflict(msg("Nothing has changed since the newest version."))
+            raise Conflict(msg("Nothing has changed since the latest version."))
         number = after + 1
     session.add(
         ClauseVersion(
@@ -166,7 +164,7 @@ def _get_reviewed_clause(session: Session, act: Actor, clause_id: str, digest: s
     require_permission(act, Permission.clause_release)
     newest = _load_history(session, clause_id).newest.clause
     if newest.digest != digest:
-        raise StaleDataError(msg("The clause has other words by now. Read them first."))
+        raise StaleDataError(msg("The clause has changed. Read the new wording first."))
     if problems := _check_reason("reason", reason):
         raise ValidationError(problems)
     return newest
@@ -194,7 +192,7 @@ def _record_decision(session: Session, act: Actor, clause: Clause, kind: Release
 def _check_reason(where: str, reason: str) -> list[FieldError]:
     if 0 < len(reason.strip()) <= MAX_REASON:
         return []
-    message: LazyMessage = msg("Say why, in at most %(most)s characters.", most=MAX_REASON)
+    message: LazyMessage = msg("Enter a reason of up to %(most)s characters.", most=MAX_REASON)
     return [FieldError(where, message)]
 
 

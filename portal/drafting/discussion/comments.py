@@ -232,7 +232,7 @@ def _get_parent(
 def _check_quote(quote: str, source: str) -> None:
     """Raise `ValidationError` unless *quote* occurs in the passage's source or displayed text."""
     if quote not in source and quote not in to_plain_text(source, notes=True):
-        raise ValidationError([FieldError("quote", msg("These words do not stand in the passage."))])
+        raise ValidationError([FieldError("quote", msg("The quoted text is not in this paragraph."))])
 
 
 def withdraw_comment(session: Session, act: Actor, *, comment_id: str) -> None:

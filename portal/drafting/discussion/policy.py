@@ -111,15 +111,15 @@ def clean_comment_text(text: str, field: str, *, may_be_empty: bool = False) -> 
     code_point = find_unprintable(text.replace("\n", " ").replace("\t", " "))
     sentence = None
     if not text and not may_be_empty:
-        sentence = msg("It is empty.")
+        sentence = msg("Enter some text.")
     elif len(text) > MAX_COMMENT_LENGTH:
         sentence = msg(
-            "It has %(have)s characters; at most %(most)s are possible.",
+            "Use %(most)s characters or fewer (currently %(have)s).",
             have=len(text),
             most=MAX_COMMENT_LENGTH,
         )
     elif code_point is not None:
-        sentence = msg("It has an invisible or control character (%(code)s); remove it.", code=code_point)
+        sentence = msg("Remove the invisible or control character (%(code)s).", code=code_point)
     if sentence is not None:
         raise ValidationError([FieldError(field, sentence)])
     return text
@@ -257,7 +257,7 @@ def moderate_contribution(
 ) -> None:
     """Share a contribution with the participants, or withhold it and notify the author of the reason."""
     new = SharingState.shared if let else SharingState.kept
-    row.sharing = transition(SHARING_TRANSITIONS, row.sharing, new, msg("What was written"))
+    row.sharing = transition(SHARING_TRANSITIONS, row.sharing, new, msg("The comment or proposal"))
     row.sharing_reason = "" if let else clean_comment_text(reason, "reason")
     payload = {"reason": digest_bytes(row.sharing_reason.encode()) if row.sharing_reason else None}
     thing = "comment" if isinstance(row, Comment) else "proposal"

@@ -80,8 +80,8 @@ class PassageChanged(Conflict):
     def __init__(self, then: str, now: str | None, wanted: str) -> None:
         super().__init__(
             msg(
-                "This passage says something else in the working copy now. Nothing was changed: compare the"
-                " texts, then accept with changes, or decline the proposal."
+                "The proposal was not applied because this paragraph has changed in the draft. Compare "
+                "the texts, then accept with changes or decline."
             )
         )
         self.then, self.now, self.wanted = then, now, wanted
@@ -156,7 +156,7 @@ def _validate_change(text: ParsedText, change: TextChange) -> None:
         # Strip first: one imported change may leave a space that another one removes.
         problem = (check_block_text if change.place[1] else check_heading_text)(after.strip())
     if change.kind is ChangeKind.reword and before == after and change.deadline is None:
-        problem = msg("These are the words that stand there already.")
+        problem = msg("This is the same as the current wording.")
     if problem is not None:
         raise ValidationError([FieldError("text", problem)])
 
@@ -258,7 +258,7 @@ def adapt_proposal(
     place = track_passage(change.place, (published.sections, working.sections))
     source = None if place is None else get_passage_source(working, place)
     if change.kind not in {ChangeKind.reword, ChangeKind.insert} or len(change.blocks) > 1:
-        raise Conflict(msg("There are no words to adapt: accept the proposal or decline it."))
+        raise Conflict(msg("This proposal cannot be edited. Accept or decline it."))
     if place is None or source is None or source != instead_of:
         raise _make_conflict(change, published, working)
     if change.kind is ChangeKind.reword:
@@ -289,7 +289,7 @@ def _lock_open_proposal(
     service.require_not_abandoned(letter)
     transition(PROPOSAL_TRANSITIONS, row.state, ProposalState.accepted, msg("The proposal"))
     if not also_held and row.id in load_uncleared_holds(session, [row.id]):
-        raise Conflict(msg("This wording waits for counsel; it can be accepted once counsel has cleared it."))
+        raise Conflict(msg("Counsel must clear this wording before you can accept it."))
     return row, letter
 
 
@@ -323,7 +323,7 @@ def _load_texts(
     published = get_language_text(service.load_revision(session, row.revision_id).document, row.language)
     copy = service.get_working_copy(session, act, letter_id=letter.id)
     if row.language not in copy:
-        raise Conflict(msg("The letter is not written in this language."))
+        raise Conflict(msg("The letter is not available in this language."))
     return change_from_json(row.change), published, plain_text.parse_source(copy[row.language].text)
 
 

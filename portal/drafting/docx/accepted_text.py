@@ -34,15 +34,13 @@ from portal.drafting.text.edits import ChangeKind, TextChange, make_insertion
 from portal.drafting.text.inline import escape_inline
 from portal.drafting.text.validation import check_block_text, check_heading_text
 
-_BEFORE_FIRST_SECTION_ERROR: Final = msg("It comes before the subject, so it is not part of the letter.")
-_NEW_HEADING_ERROR: Final = msg("A new heading makes a new section, which only the association can begin.")
-_HEADING_REMOVED_ERROR: Final = msg(
-    "A subject or a heading was taken out; sections are the association’s to remove."
-)
+_BEFORE_FIRST_SECTION_ERROR: Final = msg("Text above the subject is not part of the letter.")
+_NEW_HEADING_ERROR: Final = msg("Only staff can add headings or sections.")
+_HEADING_REMOVED_ERROR: Final = msg("Only staff can remove the subject or a heading.")
 _DEADLINE_ERROR: Final = msg(
-    "The deadline is not a date, so nothing in this demand was imported. Write it as [by 2027-01-31]."
+    "This demand was not imported because its deadline is invalid. Use the format [by 2027-01-31]."
 )
-_TABLE_ERROR: Final = msg("Only the association can add a table column or a new first row.")
+_TABLE_ERROR: Final = msg("Only staff can add a column or a first row to a table.")
 
 
 @dataclass(frozen=True)

@@ -65,14 +65,15 @@ def open_docx(data: bytes, *, allow_linked: bool = False) -> DocxParts:
     if data.startswith(b"\xd0\xcf\x11\xe0"):
         raise make_file_error(
             msg(
-                "This is an old Word file (.doc) or one with a password. Save it as .docx without a password."
+                "The file is password-protected or in the old .doc format. Save it as .docx without a "
+                "password."
             )
         )
     try:
         with zipfile.ZipFile(io.BytesIO(data)) as archive:
             return _Package(archive, allow_linked=allow_linked).opened()
     except (zipfile.BadZipFile, zlib.error, EOFError, NotImplementedError, OSError, ValueError) as error:
-        raise make_file_error(msg("This is no Word file (.docx), or it is damaged.")) from error
+        raise make_file_error(msg("The file is damaged or is not a Word document (.docx).")) from error
 
 
 class _Package:
@@ -81,9 +82,9 @@ class _Package:
         self._names = archive.namelist()
         self._left = MAX_READ
         if len(self._names) > MAX_PARTS or len(set(self._names)) != len(self._names):
-            raise make_file_error(msg("The file has too many parts, or one of them twice."))
+            raise make_file_error(msg("The file has duplicate parts or too many parts."))
         if any(info.flag_bits & 1 for info in archive.infolist()):
-            raise make_file_error(msg("The file has a password. Save it without one."))
+            raise make_file_error(msg("The file is password-protected. Save it without a password."))
 
     def opened(self) -> DocxParts:
         self._refuse_macros()
@@ -91,7 +92,7 @@ class _Package:
         document = self._xml_with_links(main) if main in self._names else None
         body = None if document is None else document.find(f"{{{W}}}body")
         if body is None:
-            raise make_file_error(msg("This is no Word file (.docx), or it is damaged."))
+            raise make_file_error(msg("The file is damaged or is not a Word document (.docx)."))
         parts: dict[str, list[Any]] = {}
         for kind, path in self._relations(main):
             if kind in _PART_TYPES and path in self._names:
@@ -129,15 +130,13 @@ class _Package:
 
     def _refuse_macros(self) -> None:
         if "[Content_Types].xml" not in self._names:
-            raise make_file_error(msg("This is no Word file (.docx), or it is damaged."))
+            raise make_file_error(msg("The file is damaged or is not a Word document (.docx)."))
         types = self._xml("[Content_Types].xml")
         kinds = [element.get("ContentType", "") for element in types.iter(f"{{{CONTENT_TYPES}}}*")]
         if any("macroEnabled" in kind or "vbaProject" in kind for kind in kinds) or any(
             name.lower().endswith("vbaproject.bin") for name in self._names
         ):
-            raise make_file_error(
-                msg("The file has macros. Save it as a Word document without macros (.docx).")
-            )
+            raise make_file_error(msg("The file contains macros. Save it as .docx without macros."))
 
     def _relations(self, part: str) -> Iterator[tuple[str, str]]:
         """Yield (type, path) for each internal relationship of *part*.
@@ -152,7 +151,7 @@ class _Package:
             elif kind not in _ALLOWED_EXTERNAL_TYPES and not self._allow_linked:
                 raise make_file_error(
                     msg(
-                        "The file would load something from outside: %(what)s. Take it out and save again.",
+                        "The file loads external content (%(what)s). Remove it and save again.",
                         what="".join(c for c in target if c.isprintable())[:200],
                     )
                 )
@@ -173,7 +172,7 @@ class _Package:
             data = file.read(self._left + 1)
         self._left -= len(data)  # A part that is read repeatedly counts each time.
         if self._left < 0:
-            raise make_file_error(msg("The file has far more text than a letter can have."))
+            raise make_file_error(msg("The file contains too much text for a letter."))
         for strict, transitional in _STRICT_NAMESPACES.items():
             data = data.replace(strict, transitional)
         parser = etree.XMLParser(
@@ -187,9 +186,12 @@ class _Package:
         try:
             root = etree.fromstring(data, parser)
         except etree.XMLSyntaxError as error:
-            raise make_file_error(msg("A part of the file cannot be read: %(name)s.", name=name)) from error
+            raise make_file_error(msg("Part of the file could not be read: %(name)s.", name=name)) from error
         if root.getroottree().docinfo.internalDTD is not None:
             raise make_file_error(
-                msg("A part of the file has a document type, which no Word file has: %(name)s.", name=name)
+                msg(
+                    "The file contains a document type declaration, which is not allowed: %(name)s.",
+                    name=name,
+                )
             )
         return root

@@ -98,7 +98,7 @@ def read_docx_edits(file: DocxParts, document: Document, revision: int) -> DocxI
     text.languages = _find_recognized_languages(text)
     if not text.languages:
         raise make_file_error(
-            msg("This is another text: most of the letter is not in the file. Edit the downloaded letter.")
+            msg("The file does not match this letter. Download the letter and edit that copy.")
         )
     text.settle()
     changes = sorted(text.changes(), key=lambda item: (item[0], item[1].change.kind is ChangeKind.insert))
@@ -126,9 +126,9 @@ def read_char_stream(
     try:
         stream = reader.stream(file.body)
     except (OverflowError, RecursionError) as error:
-        raise make_file_error(msg("The file has far more text than a letter can have.")) from error
+        raise make_file_error(msg("The file contains too much text for a letter.")) from error
     if sum(char.ends is not None for char in stream) > MAX_PARAGRAPHS:
-        raise make_file_error(msg("The file has far more text than a letter can have."))
+        raise make_file_error(msg("The file contains too much text for a letter."))
     return stream, reader
 
 
@@ -191,11 +191,11 @@ def _place_comments(
         if passage is None or passage.kind is PassageKind.guide:
             unplaced.append(
                 UnplacedContent(
-                    remark.text, msg("The comment is on nothing that is in the letter."), remark.by
+                    remark.text, msg("The comment refers to text that is not in the letter."), remark.by
                 )
             )
         elif len(remark.text) > MAX_COMMENT:
-            why = msg("A comment has at most %(most)s characters.", most=MAX_COMMENT)
+            why = msg("Comments are limited to %(most)s characters.", most=MAX_COMMENT)
             unplaced.append(UnplacedContent(remark.text, why, remark.by))
         elif remark.text:
             comments.append(ImportedComment(passage.language, passage.place, words, remark.text, remark.by))
@@ -230,5 +230,5 @@ def _report_header_insertions(parts: Sequence[Any]) -> Iterator[UnplacedContent]
         for insertion in part.iter(f"{{{W}}}ins"):
             if text := extract_element_text(insertion).strip():
                 yield UnplacedContent(
-                    text, msg("It stands in the head or foot of the page."), parse_change_author(insertion)
+                    text, msg("This text is in a page header or footer."), parse_change_author(insertion)
                 )

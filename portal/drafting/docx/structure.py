@@ -95,8 +95,8 @@ NOTE_MARK: Final = "\ufffc"
 def render_return_instructions(language: str, revision: int) -> str:
     """Return the instruction for returning the file, which starts each language's part."""
     return msg(
-        "Change the text here as you are used to, with changes tracked, and comment where you like. Then"
-        " open revision %(n)s in the portal and choose “Upload your edited Word file”.",
+        "Edit this document with Track Changes on and add any comments. Then open revision %(n)s in the "
+        "portal and select “Upload edited Word file”.",
         n=revision,
     ).render(language)
 

@@ -49,31 +49,27 @@ def _collapse_spaces(typed: str | None) -> str:
 class ClauseForm(Form):
     """The form for a new version of a clause."""
 
-    id = StringField(
-        _l("Name of the clause"), [DataRequired(), Length(max=MAX_ID)], render_kw={"spellcheck": "false"}
-    )
+    id = StringField(_l("Clause ID"), [DataRequired(), Length(max=MAX_ID)], render_kw={"spellcheck": "false"})
     purpose = SelectField(_l("Purpose"))
-    jurisdiction = SelectField(_l("Law of"))
+    jurisdiction = SelectField(_l("Jurisdiction"))
     tones = SelectMultipleField(
-        _l("Kinds of letter"), widget=ListWidget(prefix_label=False), option_widget=CheckboxInput()
+        _l("Letter types"), widget=ListWidget(prefix_label=False), option_widget=CheckboxInput()
     )
     text_en = _make_text_field(_l("English text"), "en")
     text_ja = _make_text_field(_l("Japanese text"), "ja")
-    keep_en = _make_keep_field(_l("English words that must stay"), "en")
-    keep_ja = _make_keep_field(_l("Japanese words that must stay"), "ja")
+    keep_en = _make_keep_field(_l("Required phrases (English)"), "en")
+    keep_ja = _make_keep_field(_l("Required phrases (Japanese)"), "ja")
     citation = StringField(_l("Provision or judgment"), [Optional(), Length(max=MAX_NOTE)])
-    source = StringField(_l("Where it was read"), [Optional(), Length(max=MAX_NOTE)])
-    source_url = StringField(_l("Its web address"), [Optional(), Length(max=MAX_NOTE)])
-    contested_by = StringField(_l("Who contests it, and how"), [Optional(), Length(max=MAX_NOTE)])
-    valid_from = DateField(_l("Holds from"), [Optional(), validate_year])
-    valid_until = DateField(_l("Holds until"), [Optional(), validate_year])
-    optional = RadioField(_l("Which letters have it"), default="yes")
-    order = IntegerField(
-        _l("Place among clauses of its purpose"), [InputRequired(), NumberRange(0, 999)], default=50
-    )
-    not_with = StringField(_l("Not together with"), [Optional(), Length(max=MAX_NOTE)])
+    source = StringField(_l("Legal source"), [Optional(), Length(max=MAX_NOTE)])
+    source_url = StringField(_l("Source URL"), [Optional(), Length(max=MAX_NOTE)])
+    contested_by = StringField(_l("Opposing views"), [Optional(), Length(max=MAX_NOTE)])
+    valid_from = DateField(_l("First valid date"), [Optional(), validate_year])
+    valid_until = DateField(_l("Last valid date"), [Optional(), validate_year])
+    optional = RadioField(_l("Included in"), default="yes")
+    order = IntegerField(_l("Order within purpose"), [InputRequired(), NumberRange(0, 999)], default=50)
+    not_with = StringField(_l("Incompatible clauses"), [Optional(), Length(max=MAX_NOTE)])
     note = TextAreaField(
-        _l("What is new, and why"), [DataRequired(_l("Say what is new, and why.")), Length(max=MAX_REASON)]
+        _l("Change summary"), [DataRequired(_l("Describe what changed and why.")), Length(max=MAX_REASON)]
     )
     after = IntegerField(validators=[Optional()], widget=HiddenInput())
 
@@ -90,8 +86,8 @@ class ClauseForm(Form):
             (option.value, label.render(user_language)) for option, label in TONE_LABELS.items()
         ]
         self.optional.choices = [
-            ("no", _l("every letter of its purpose, law and kind")),
-            ("yes", _l("only letters whose brief names it")),
+            ("no", _l("All letters of the matching type and jurisdiction")),
+            ("yes", _l("Only letters whose brief selects it")),
         ]
 
     def show(self, clause: Clause, number: int) -> None:
@@ -140,4 +136,4 @@ class ClauseForm(Form):
 class ClauseDecisionForm(Form):
     """Counsel's reason for releasing a clause or withdrawing a release."""
 
-    reason = TextAreaField(_l("Reason"), [DataRequired(_l("Say why.")), Length(max=MAX_REASON)])
+    reason = TextAreaField(_l("Reason"), [DataRequired(_l("Enter a reason.")), Length(max=MAX_REASON)])

@@ -62,7 +62,7 @@ def read_html(source: str) -> Body:
     page = markup if re.search(r"(?i)<body", markup) else f"<html><body>{markup}"
     root = etree.fromstring(page.encode(errors="replace"), parser)
     if parser.error_log.filter_from_fatals():
-        sentence = msg("The pasted text is nested too deeply. Paste it as plain text.")
+        sentence = msg("The formatting is too complex. Paste as plain text instead.")
         raise ValidationError([FieldError("text", sentence)], sentence)
     return _Reader(root).body
 

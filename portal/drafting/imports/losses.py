@@ -48,28 +48,28 @@ class Loss(StrEnum):
 
 
 LOSS_MESSAGES: Final[Mapping[Loss, LazyMessage]] = {
-    Loss.tracked_changes: msg("The file has tracked changes. All of them were accepted."),
-    Loss.struck_text: msg("Text that is struck through was left out."),
-    Loss.hidden_text: msg("Hidden text was left out."),
-    Loss.comments: msg("Comments were left out."),
+    Loss.tracked_changes: msg("All tracked changes were accepted."),
+    Loss.struck_text: msg("Struck-through text was removed."),
+    Loss.hidden_text: msg("Hidden text was removed."),
+    Loss.comments: msg("Comments were removed."),
     Loss.preamble: msg(
-        "The lines above the letter were left out. The date, sender and recipients are added for you."
+        "Lines above the letter were removed. The date, sender and recipients are added automatically."
     ),
-    Loss.header: msg("Page headers and footers were left out."),
-    Loss.image: msg("Images and drawings were left out."),
-    Loss.text_box: msg("Text boxes were left out."),
-    Loss.embedded: msg("An embedded document was left out."),
-    Loss.equation: msg("Equations were left out."),
-    Loss.symbol: msg("Characters from symbol fonts were left out."),
-    Loss.ruby: msg("Phonetic guides (ruby) were left out."),
-    Loss.link: msg("Links other than http, https and mailto became plain text."),
+    Loss.header: msg("Headers and footers were removed."),
+    Loss.image: msg("Images and drawings were removed."),
+    Loss.text_box: msg("Text boxes were removed."),
+    Loss.embedded: msg("An embedded document was removed."),
+    Loss.equation: msg("Equations were removed."),
+    Loss.symbol: msg("Characters in symbol fonts were removed."),
+    Loss.ruby: msg("Phonetic guides (ruby) were removed."),
+    Loss.link: msg("Links other than http, https and mailto were converted to text."),
     Loss.underline: msg("Underlining was removed. Use bold or italic instead."),
-    Loss.raised_text: msg("Superscript and subscript letters became ordinary letters."),
+    Loss.raised_text: msg("Superscript and subscript were converted to normal text."),
     Loss.merged_cells: msg("Merged table cells were split."),
-    Loss.nested_table: msg("A table inside a table became lines of text."),
-    Loss.wide_table: msg("A table with too many columns became paragraphs."),
-    Loss.heading_markup: msg("A link or footnote in a heading became plain text."),
-    Loss.invisible: msg("Invisible characters were left out."),
+    Loss.nested_table: msg("A nested table was converted to text."),
+    Loss.wide_table: msg("A table with too many columns was converted to paragraphs."),
+    Loss.heading_markup: msg("A link or footnote in a heading was converted to text."),
+    Loss.invisible: msg("Invisible characters were removed."),
 }
 
 

@@ -56,7 +56,7 @@ def import_file(data: bytes, name: str, language: str | None = None) -> Imported
         raise make_file_error(msg("The file is larger than %(most)s MB.", most=MAX_BYTES // 2**20))
     if other := next((kind for start, kind in _OTHER_FORMATS.items() if data.startswith(start)), None):
         raise make_file_error(
-            msg("A %(kind)s file cannot be imported. Save it as .docx, or paste its text.", kind=other)
+            msg("%(kind)s files cannot be imported. Save as .docx or paste the text.", kind=other)
         )
     if data and (suffix in {".docx", ".doc"} or data.startswith((b"PK\3\4", b"\xd0\xcf\x11\xe0"))):
         return build_letter(read_docx(open_docx(data, allow_linked=True)), language)
@@ -73,7 +73,7 @@ def import_text(text: str, language: str | None = None, *, markdown: bool = Fals
 def read_text(text: str, *, markdown: bool = False) -> Body:
     """Return the headings and blocks of a text. Raises `ValidationError` if it is too long."""
     if len(text) > MAX_SOURCE:
-        raise make_file_error(msg("The letter has more than %(most)s characters.", most=MAX_TOTAL))
+        raise make_file_error(msg("The letter must be %(most)s characters or fewer.", most=MAX_TOTAL))
     lines = "\n".join(text.splitlines())
     return read_markdown(lines) if markdown else read_plain_text(lines)
 
@@ -93,7 +93,9 @@ def _decode(data: bytes) -> str:
         is_plausible = {"cp932": detect_language(text) == "ja", "cp1252": _is_mostly_ascii(text)}
         if "\0" not in text and is_plausible.get(encoding, True):
             return text
-    raise make_file_error(msg("The file is not readable text. Save it as UTF-8 or as a Word file (.docx)."))
+    raise make_file_error(
+        msg("The file could not be read. Save it as UTF-8 text or a Word document (.docx).")
+    )
 
 
 def _is_mostly_ascii(text: str) -> bool:
@@ -112,10 +114,10 @@ def build_letter(body: Body, language: str | None = None) -> ImportedLetter:
         words = " ".join([text.subject, *(to_plain_text(entry.text) for entry in parts.entries)])
         texts = {language or detect_language(words): text}
     if not any(text.subject or text.sections for text in texts.values()):
-        sentences = [msg("There is no text to import."), *(n.message for n in summarize_losses(body.losses))]
+        sentences = [msg("No text found to import."), *(n.message for n in summarize_losses(body.losses))]
         raise ValidationError([FieldError("file", sentence) for sentence in sentences], sentences[0])
     if any(len(text_to_source(text, code)) > MAX_SOURCE for code, text in texts.items()):
-        raise make_file_error(msg("The letter has more than %(most)s characters.", most=MAX_TOTAL))
+        raise make_file_error(msg("The letter must be %(most)s characters or fewer.", most=MAX_TOTAL))
     return ImportedLetter(texts, summarize_losses(body.losses))
 
 

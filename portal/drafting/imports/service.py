@@ -25,7 +25,7 @@ def create_imported_letter(
     """Create a letter whose working copy is *imported*. Without a subject, it takes the campaign's title."""
     require_permission(act, Permission.letter_create)
     if not all(LANGUAGE.fullmatch(language) for language in imported.texts):
-        raise ValidationError([FieldError("language", msg("A language is written like en or ja."))])
+        raise ValidationError([FieldError("language", msg("Use a language code such as en or ja."))])
     title = campaigns.get_campaign(session, act, campaign_id).title
     document = imported.to_document(str(get_localized_text(title, next(iter(imported.texts)))))
     return _add_own_letter(session, act, campaign_id, document, imported.notices)

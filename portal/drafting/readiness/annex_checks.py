@@ -63,4 +63,6 @@ def _find_problem(match: re.Match[str], given: ReadinessInput) -> tuple[LazyMess
         return message, "text"
     if kind == "exhibits":
         return msg("The text cites “%(cited)s”, but the campaign has no exhibits.", cited=cited), "exhibits"
-    return msg("The text cites “%(cited)s”, but the campaign collects no works lists.", cited=cited), "text"
+    return msg(
+        "The text cites “%(cited)s”, but the campaign does not collect works lists.", cited=cited
+    ), "text"

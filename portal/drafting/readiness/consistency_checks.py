@@ -46,7 +46,7 @@ def check_facts(reading: CheckContext) -> Iterator[CheckResult]:
                 and passage.place not in with_exhibits
                 and not matches_pattern("belief", passage)
             ):
-                sentence = msg("Name the exhibit that shows this, or say that the members believe it.")
+                sentence = msg("Cite an exhibit, or state this as the members’ belief.")
                 yield passage.item("facts", Severity.mind, sentence)
 
 
@@ -54,7 +54,7 @@ def check_exhibits(reading: CheckContext) -> Iterator[CheckResult]:
     """Check that every cited exhibit exists."""
     for passage in reading.passages:
         for number in sorted(passage.exhibits - reading.given.exhibits):
-            sentence = msg("The campaign has no exhibit %(n)s.", n=number)
+            sentence = msg("Exhibit %(n)s is not in this campaign.", n=number)
             yield passage.item("exhibits", Severity.mind, sentence, "exhibits")
 
 
@@ -71,7 +71,7 @@ def check_placeholders(reading: CheckContext) -> Iterator[CheckResult]:
 
 
 def _describe_placeholder(match: re.Match[str]) -> LazyMessage:
-    return msg("“%(words)s” is still to be filled in.", words=match[0])
+    return msg("Fill in “%(words)s”.", words=match[0])
 
 
 # --- Languages ---
@@ -89,13 +89,11 @@ def check_translations(reading: CheckContext) -> Iterator[CheckResult]:
     for language in reading.languages if len(reading.languages) > 1 else ():
         demands = [passage for passage in reading.of(language) if passage.is_demand]
         if len(demands) != len(deadlines):
-            sentence = msg("The languages have different numbers of demands.")
+            sentence = msg("The number of demands differs between languages.")
             yield CheckResult("languages", Severity.mind, sentence, "text", None, language)
         for passage, deadline in zip(demands, deadlines, strict=False):
             if passage.block.deadline != deadline:
-                yield passage.item(
-                    "languages", Severity.mind, msg("The deadline differs between the languages.")
-                )
+                yield passage.item("languages", Severity.mind, msg("The deadline differs between languages."))
         for passage in reading.of(language):
             is_copy = language != document.prevails and passage.text in texts
             is_prose = (
@@ -103,7 +101,7 @@ def check_translations(reading: CheckContext) -> Iterator[CheckResult]:
                 and len(passage.text) > _MAX_NAME_LENGTH
             )
             if is_prose and (is_copy or not _is_written_in(language, passage.text)):
-                yield passage.item("languages", Severity.mind, msg("This passage is not translated."))
+                yield passage.item("languages", Severity.mind, msg("This paragraph has not been translated."))
 
 
 def _is_written_in(language: str, text: str) -> bool:
@@ -133,7 +131,7 @@ def check_quantities(reading: CheckContext) -> Iterator[CheckResult]:
     for scope, passage in passages:
         for figure in passage.figures:
             if any((scope, language, figure.key) not in found for language in languages):
-                sentence = msg("“%(words)s” does not stand in the other language.", words=figure.written)
+                sentence = msg("“%(words)s” is missing from the other language.", words=figure.written)
                 yield passage.item("numbers", Severity.mind, sentence)
 
 
@@ -154,7 +152,7 @@ def check_hedges(reading: CheckContext) -> Iterator[CheckResult]:
         for words in passage.source.keep.get(passage.language, ()) if passage.source else ():
             if normalize_for_matching(words) not in passage.text:
                 sentence = msg(
-                    "“%(words)s” was taken out; without it the letter says more than the law does.",
+                    "“%(words)s” was removed. Without it, the letter overstates the law.",
                     words=words,
                 )
                 yield passage.item("hedges", Severity.mind, sentence)
@@ -171,13 +169,15 @@ def check_deadlines(reading: CheckContext) -> Iterator[CheckResult]:
         if day is None:
             continue
         if day <= inputs.today:
-            sentence = msg("It is due on %(day)s, before the letter can be sent.", day=lazy_date(day))
+            sentence = msg("The deadline (%(day)s) is before the letter can be sent.", day=lazy_date(day))
             yield passage.item("deadlines", Severity.mind, sentence)
         elif inputs.due is not None and day <= inputs.due:
-            sentence = msg("It is due on %(day)s, before the vote ends.", day=lazy_date(day))
+            sentence = msg("The deadline (%(day)s) is before the vote closes.", day=lazy_date(day))
             yield passage.item("deadlines", Severity.mind, sentence)
         elif not is_working_day(day, inputs.country):
-            sentence = msg("It is due on %(day)s, when the addressee does not work.", day=lazy_date(day))
+            sentence = msg(
+                "The deadline (%(day)s) is not a working day for the recipient.", day=lazy_date(day)
+            )
             yield passage.item("deadlines", Severity.mind, sentence)
 
 
@@ -249,7 +249,7 @@ def check_admissions(reading: CheckContext) -> Iterator[CheckResult]:
 
 
 def _describe_admission(match: re.Match[str]) -> LazyMessage:
-    return msg("“%(words)s” can be read as giving something up; have it looked at.", words=match[0])
+    return msg("“%(words)s” could be read as an admission or waiver. Check with counsel.", words=match[0])
 
 
 def check_competition_law(reading: CheckContext) -> Iterator[CheckResult]:
@@ -288,21 +288,21 @@ def _describe_hold(text: str, language: str, inputs: ReadinessInput) -> LazyMess
     if not findings or text in inputs.cleared:
         return None
     if text in inputs.refused:
-        return msg("Counsel refused these words: %(reason)s", reason=inputs.refused[text])
+        return msg("Counsel rejected this wording: %(reason)s", reason=inputs.refused[text])
     meaning = CONCERN_LABELS[findings[0].concerns[0]]
     if text in inputs.asked:
-        return msg("This could be read as %(meaning)s; it waits for counsel.", meaning=meaning)
-    return msg("This could be read as %(meaning)s; consider asking counsel.", meaning=meaning)
+        return msg("This could be read as %(meaning)s. Counsel must review it.", meaning=meaning)
+    return msg("This could be read as %(meaning)s. Consider checking with counsel.", meaning=meaning)
 
 
 def check_flagships(reading: CheckContext) -> Iterator[CheckResult]:
     """Check that the brief highlights well-known members, and that they have joined the campaign."""
     chosen = reading.brief.coalition.flagships
     if not chosen:
-        sentence = msg("No well-known member or work is highlighted; a letter with such names is read first.")
+        sentence = msg("Consider featuring well-known members or works to attract attention.")
         yield CheckResult("flagships", Severity.mind, sentence, "brief")
     joined = {normalize_for_matching(name) for names in reading.given.members for name in names.values()}
     for flagship in chosen:
         if normalize_for_matching(flagship.member) not in joined:
-            sentence = msg("%(name)s is to be named early on but does not take part.", name=flagship.member)
+            sentence = msg("%(name)s is a featured member but is not taking part.", name=flagship.member)
             yield CheckResult("flagships", Severity.mind, sentence, "brief")

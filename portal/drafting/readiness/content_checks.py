@@ -45,7 +45,7 @@ def check_sender(reading: CheckContext) -> Iterator[CheckResult]:
         named = any(name in passage.text for passage in candidates for name in names)
         return named and any(matches_pattern("elements.sender", passage) for passage in candidates)
 
-    sentence = msg("The letter does not say who writes, and on whose behalf.")
+    sentence = msg("The letter does not identify the sender and who it represents.")
     yield from _warn_if_missing(reading, "sender", sentence, has)
 
 
@@ -66,7 +66,7 @@ def check_categories(reading: CheckContext) -> Iterator[CheckResult]:
         )
         return any(field.strip() in text for field in fields if field.strip())
 
-    sentence = msg("The letter does not say in which fields the members work.")
+    sentence = msg("The members’ industries are not stated.")
     yield from _warn_if_missing(reading, "categories", sentence, has)
 
 
@@ -82,9 +82,7 @@ def check_product(reading: CheckContext) -> Iterator[CheckResult]:
             if passage.is_of(ClausePurpose.trigger)
         )
 
-    sentence = msg(
-        "The letter does not name the product that is its reason together with the day of its release."
-    )
+    sentence = msg("The product name or release date is missing.")
     yield from _warn_if_missing(reading, "product", sentence, has)
 
 
@@ -95,7 +93,7 @@ def check_example(reading: CheckContext) -> Iterator[CheckResult]:
         return any(passage.exhibits for passage in passages if not passage.is_demand)
 
     yield from _warn_if_missing(
-        reading, "example", msg("The letter has no observed example with its exhibit."), has
+        reading, "example", msg("No observed example is supported by an exhibit."), has
     )
 
 
@@ -115,17 +113,15 @@ def check_law(reading: CheckContext) -> Iterator[CheckResult]:
                 for figure in passage.figures
             )
 
-        sentence = msg(
-            "The letter names no provision of the law it pleads: %(law)s.", law=LAW_NAMES[jurisdiction]
-        )
+        sentence = msg("The letter cites no provision of %(law)s.", law=LAW_NAMES[jurisdiction])
         yield from _warn_if_missing(reading, "law", sentence, has)
 
 
 LAW_NAMES: Final = {
-    "jp": msg("the law of Japan"),
-    "eu": msg("the law of the European Union"),
-    "uk": msg("the law of the United Kingdom"),
-    "us": msg("the law of the United States"),
+    "jp": msg("Japanese law"),
+    "eu": msg("EU law"),
+    "uk": msg("UK law"),
+    "us": msg("US law"),
 }
 
 
@@ -146,9 +142,9 @@ def check_counter_arguments(reading: CheckContext) -> Iterator[CheckResult]:
             )
 
         sentence = (
-            msg("The letter answers none of the other side’s arguments.")
+            msg("The recipient’s arguments are not addressed.")
             if wanted == "any"
-            else msg("The letter does not answer an argument that the brief names: %(frame)s.", frame=wanted)
+            else msg("An argument in the brief is not addressed: %(frame)s.", frame=wanted)
         )
         yield from _warn_if_missing(reading, "frame", sentence, has)
 
@@ -168,18 +164,16 @@ def check_talks_offer(reading: CheckContext) -> Iterator[CheckResult]:
             if passage.is_of(ClausePurpose.talks)
         )
 
-    yield from _warn_if_missing(reading, "talks", msg("The letter offers no talks."), has)
+    yield from _warn_if_missing(reading, "talks", msg("The letter does not offer talks."), has)
 
 
 def check_demand_count(reading: CheckContext) -> Iterator[CheckResult]:
     """Check that there are demands, but not too many. Document validation checks their numbering."""
     count = len(reading.given.document.demands(reading.languages[0]))
     if not count:
-        yield CheckResult("demands", Severity.mind, msg("The letter demands nothing."), "text")
+        yield CheckResult("demands", Severity.mind, msg("The letter has no demands."), "text")
     elif count > MAX_RECOMMENDED_DEMANDS:
-        sentence = msg(
-            "The letter has %(n)s demands; the fewer there are, the harder it is to pass one over.", n=count
-        )
+        sentence = msg("The letter has %(n)s demands. A shorter list is harder to ignore.", n=count)
         yield CheckResult("demands", Severity.mind, sentence, "text")
 
 
@@ -191,12 +185,14 @@ def check_concrete_demands(reading: CheckContext) -> Iterator[CheckResult]:
         vague = get_pattern("vague", passage.language)
         match = vague.search(passage.text) if vague else None
         if match:
-            sentence = msg("“%(words)s” leaves open what is asked for; say it.", words=match[0].strip())
+            sentence = msg("“%(words)s” is vague. Ask for a specific action.", words=match[0].strip())
             yield passage.item("concrete", Severity.mind, sentence)
         elif not matches_pattern("verbs", passage) or len(passage.text) < _MIN_DEMAND_LENGTH.get(
             passage.language, 0
         ):
-            yield passage.item("concrete", Severity.mind, msg("Say what is to be done, and to what."))
+            yield passage.item(
+                "concrete", Severity.mind, msg("Specify the action you want and what it applies to.")
+            )
 
 
 _MIN_DEMAND_LENGTH: Final = {"en": 20, "ja": 10}

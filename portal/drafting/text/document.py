@@ -159,7 +159,7 @@ def document_from_json(value: Mapping[str, Any]) -> Document:
             },
         )
     except (KeyError, TypeError, ValueError, AttributeError) as error:
-        raise ValidationError([FieldError("document", msg("This is not the text of a letter."))]) from error
+        raise ValidationError([FieldError("document", msg("The letter’s format is invalid."))]) from error
 
 
 def section_from_json(value: Mapping[str, Any]) -> Section:
@@ -201,23 +201,23 @@ def check_text(text: str, max_characters: int) -> LazyMessage | None:
     """Like `check_line`, but also reject an unfilled ``{placeholder}``."""
     problem = check_line(text, max_characters)
     if problem is None and re.search(r"\{[^{}]*\}", text):
-        return msg("A place in braces is not filled in.")
+        return msg("Fill in the placeholder in curly brackets.")
     return problem
 
 
 def check_line(text: str, max_characters: int) -> LazyMessage | None:
     """Return an error message if *text* is empty, too long or unprintable, otherwise None."""
     if not text.strip():
-        return msg("It is empty.")
+        return msg("Enter some text.")
     if len(text) > max_characters:
         return msg(
-            "It has %(have)s characters; at most %(most)s are possible.", have=len(text), most=max_characters
+            "Use %(most)s characters or fewer (currently %(have)s).", have=len(text), most=max_characters
         )
     code_point = find_unprintable(text)
     if code_point is not None:
-        return msg("It has an invisible or control character (%(code)s); remove it.", code=code_point)
+        return msg("Remove the invisible or control character (%(code)s).", code=code_point)
     if text != text.strip():
-        return msg("It begins or ends with a space.")
+        return msg("Remove the space at the start or end.")
     return None
 
 
@@ -234,7 +234,7 @@ def check_font_coverage(text: str) -> LazyMessage | None:
     for style in ("serif", "serif-bold", "serif-italic"):
         code = describe_unprintable_char(text, style)
         if code:
-            return msg("No typeface of the letter has the character %(code)s; write it otherwise.", code=code)
+            return msg("The letter’s fonts do not support the character %(code)s. Replace it.", code=code)
     return None
 
 

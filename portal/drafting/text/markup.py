@@ -92,15 +92,15 @@ def _escape_span_content(words: str) -> str:
 
 
 _UNSUPPORTED_MARKUP: Final[tuple[tuple[re.Pattern[str], LazyMessage], ...]] = (
-    (re.compile(r"\*\*|__(?=\S)"), msg("There is one kind of emphasis: *like this*.")),
+    (re.compile(r"\*\*|__(?=\S)"), msg("Use single asterisks for emphasis, *like this*.")),
     (
         re.compile(r"\[[^\[\]]*+\]\([^()]*+[()]"),
-        msg("There are no links or pictures; write the address out."),
+        msg("Links and images are not supported. Enter the URL as plain text."),
     ),
-    (re.compile(r"^\s*[-+•]\s"), msg("There are no lists but the numbered demands; write a sentence.")),
+    (re.compile(r"^\s*[-+•]\s"), msg("Lists can only be used for numbered demands. Use sentences instead.")),
     (
         re.compile(r"`[^`]+`|^\s*>\s|^\s*\|.*\|\s*$"),
-        msg("A paragraph has words, *emphasis* and footnotes."),
+        msg("A paragraph can only contain text, *emphasis* and footnotes."),
     ),
 )
 _UNCLOSED_MARKUP: Final = re.compile(r"(?<!\S)\*(?=\S)|(?<=\S)\*(?!\S)|\^\[")
@@ -113,7 +113,7 @@ def check_marks(source: str) -> LazyMessage | None:
             return sentence
     left = _MARK.sub("", source)
     if _UNCLOSED_MARKUP.search(left):
-        return msg("An emphasis (*) or a footnote (^[) is not closed. Write \\* for an asterisk.")
+        return msg("Close the emphasis (*) or footnote (^[). For an asterisk, type \\* instead.")
     if "^[]" in source:
         return msg("A footnote is empty.")
     return None

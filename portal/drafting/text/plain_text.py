@@ -99,11 +99,11 @@ def parse_source(source: str) -> ParsedText:
     """
     if len(source) > MAX_SOURCE:
         raise ValidationError(
-            [FieldError("line 1", msg("The text has more than %(most)s characters.", most=MAX_SOURCE))]
+            [FieldError("line 1", msg("The letter must be %(most)s characters or fewer.", most=MAX_SOURCE))]
         )
     parser = SourceParser(source)
     if parser.subject is None:
-        parser.report(1, msg("Start with the subject: # and a space, then the subject."))
+        parser.report(1, msg("Start with #, a space and the subject."))
     if parser.problems:
         raise ValidationError(parser.problems)
     return parser.text
@@ -163,7 +163,7 @@ class SourceParser:
         elif self.subject is None and not self.entries:
             self.subject = heading.text
         else:
-            self.report(chunk.line, msg("Only the subject starts with a single #. Start a heading with ##."))
+            self.report(chunk.line, msg("Use ## for headings. A single # is only for the subject."))
 
     def _add_row(self, chunk: Chunk, text: str) -> None:
         last = self.entries[-1] if self.entries else None
@@ -211,7 +211,7 @@ class SourceParser:
         try:
             deadline = date.fromisoformat(day) if day else None
         except ValueError:
-            self.report(chunk.line, msg("“%(text)s” is not a date.", text=day))
+            self.report(chunk.line, msg("“%(text)s” is not a valid date.", text=day))
         return Block("", BlockKind.demand, text, marker.number, deadline)
 
 

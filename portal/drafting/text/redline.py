@@ -57,12 +57,12 @@ MergeKey = tuple[bool, str]
 _EXCERPT_LENGTH: Final = 60
 """Number of characters shown of a moved passage at its old position."""
 _MOVE_MESSAGES: Final[Mapping[tuple[str, bool], LazyMessage]] = {
-    ("paragraph", True): msg("Moved here; it was paragraph %(n)s of “%(heading)s”."),
-    ("paragraph", False): msg("Moved away; it is now paragraph %(n)s of “%(heading)s”."),
-    ("demand", True): msg("Moved here; it was demand %(n)s."),
-    ("demand", False): msg("Moved away; it is now demand %(n)s."),
-    ("heading", True): msg("This section moved here; it was section %(n)s."),
-    ("heading", False): msg("This section moved away; it is now section %(n)s."),
+    ("paragraph", True): msg("Moved from “%(heading)s”, paragraph %(n)s."),
+    ("paragraph", False): msg("Moved to “%(heading)s”, paragraph %(n)s."),
+    ("demand", True): msg("Previously demand %(n)s."),
+    ("demand", False): msg("Now demand %(n)s."),
+    ("heading", True): msg("Previously section %(n)s."),
+    ("heading", False): msg("Now section %(n)s."),
 }
 
 
@@ -110,7 +110,7 @@ class RedlineRow:
     def told(self) -> LazyMessage | None:
         """A message giving the origin or destination of a moved passage or noting a new style, or None."""
         if self.other is None:
-            return msg("The style or indent changed.") if self.restyled else None
+            return msg("Style or indent changed.") if self.restyled else None
         here = self.change is DiffKind.moved
         where = {"heading": self.other.heading, "n": self.other.number}
         return replace(_MOVE_MESSAGES[self.other.kind, here], params=where)

@@ -77,7 +77,7 @@ class RedlinePdfContent:
     @property
     def title(self) -> str:
         return self.says(
-            msg("From revision %(old)s to revision %(new)s", old=self.old.number, new=self.new.number)
+            msg("Changes from revision %(old)s to %(new)s", old=self.old.number, new=self.new.number)
         )
 
 
@@ -108,9 +108,9 @@ def _build_blocks(printed: RedlinePdfContent) -> Iterator[FlowBlock | PageBreak]
         label = msg("Revision %(n)s", n=revision.number)
         yield make_small_text(f"{printed.says(label)}   {at}   {revision.digest}", language)
     for number, note in printed.notes:
-        label = msg("What changed and why, in revision %(n)s:", n=number)
+        label = msg("Change summary for revision %(n)s:", n=number)
         yield make_small_text(f"{printed.says(label)} {note}", language, size=9, colour=BLACK, before=5)
-    legend = msg("New words are underlined, words that are gone are struck through.")
+    legend = msg("Additions are underlined and deletions are struck through.")
     yield make_small_text(printed.says(legend), language, before=5, after=12)
     for number, (code, lines) in enumerate(printed.lines.items()):
         if number:

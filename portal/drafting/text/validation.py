@@ -28,16 +28,18 @@ from portal.drafting.text.document import (
 def find_document_errors(document: Document) -> tuple[FieldError, ...]:
     """Return all errors that prevent publication, each with its location (``ja/demands/d1``)."""
     if not document.languages or len(set(document.languages)) != len(document.languages):
-        return (FieldError("languages", msg("Name each language of the letter once.")),)
+        return (FieldError("languages", msg("Select each language only once.")),)
     if any(not LANGUAGE.fullmatch(language) for language in document.languages):
-        return (FieldError("languages", msg("A language is written like en or ja.")),)
+        return (FieldError("languages", msg("Use a language code such as en or ja.")),)
     if document.prevails not in document.languages:
-        return (FieldError("prevails", msg("The language that prevails is not one of the letter’s.")),)
+        return (
+            FieldError("prevails", msg("The prevailing language must be one of the letter’s languages.")),
+        )
     if any(
         language not in document.sections or language not in document.subject
         for language in document.languages
     ):
-        return (FieldError("languages", msg("The text is missing in one of the languages.")),)
+        return (FieldError("languages", msg("Enter the text in every language of the letter.")),)
     errors: list[FieldError] = []
     for language in document.languages:
         errors += _find_text_errors(document, language)
@@ -88,17 +90,18 @@ def _find_size_errors(document: Document, language: str) -> Iterator[FieldError]
     if not blocks:
         yield FieldError(language, msg("The letter has no text."))
     if sum(map(len, texts)) > MAX_TOTAL:
-        yield FieldError(language, msg("The letter has more than %(most)s characters.", most=MAX_TOTAL))
+        yield FieldError(language, msg("The letter must be %(most)s characters or fewer.", most=MAX_TOTAL))
     if len(sections) > MAX_SECTIONS:
-        yield FieldError(language, msg("The letter has more than %(most)s sections.", most=MAX_SECTIONS))
+        yield FieldError(language, msg("A letter can have up to %(most)s sections.", most=MAX_SECTIONS))
     if len(blocks) > MAX_BLOCKS:
         yield FieldError(
-            language, msg("The letter has more than %(most)s paragraphs and table cells.", most=MAX_BLOCKS)
+            language,
+            msg("A letter can have up to %(most)s paragraphs and table cells in total.", most=MAX_BLOCKS),
         )
     if any(block.column >= MAX_COLUMNS for block in blocks):
-        yield FieldError(language, msg("A table can have at most %(most)s columns.", most=MAX_COLUMNS))
+        yield FieldError(language, msg("A table can have up to %(most)s columns.", most=MAX_COLUMNS))
     if len(document.demands(language)) > MAX_DEMANDS:
-        yield FieldError(language, msg("The letter has more than %(most)s demands.", most=MAX_DEMANDS))
+        yield FieldError(language, msg("A letter can have up to %(most)s demands.", most=MAX_DEMANDS))
 
 
 def _find_id_errors(sections: Sequence[Section], language: str) -> Iterator[FieldError]:
@@ -108,15 +111,17 @@ def _find_id_errors(sections: Sequence[Section], language: str) -> Iterator[Fiel
         uses[section.id] += 1
         if not IDENTIFIER.fullmatch(section.id):
             yield FieldError(
-                where, msg("A section’s id has small letters, digits and hyphens, 40 at most: {#facts}.")
+                where,
+                msg(
+                    "Use up to 40 lower-case letters, digits and hyphens for a section ID, for example "
+                    "{#facts}."
+                ),
             )
         if uses[section.id] > 1:
-            yield FieldError(where, msg("Two sections have the same id."))
+            yield FieldError(where, msg("Two sections have the same ID."))
         blocks = [block.id for block in section.blocks]
         if len(set(blocks)) != len(blocks) or not all(IDENTIFIER.fullmatch(block_id) for block_id in blocks):
-            yield FieldError(
-                where, msg("Two paragraphs of the section have the same id, or one has a bad one.")
-            )
+            yield FieldError(where, msg("This section has a duplicate or invalid paragraph ID."))
 
 
 def _find_numbering_errors(sections: Sequence[Section], language: str) -> Iterator[FieldError]:
@@ -127,10 +132,10 @@ def _find_numbering_errors(sections: Sequence[Section], language: str) -> Iterat
             where = f"{language}/{section.id}/{block.id}"
             if block.kind is not BlockKind.demand:
                 if block.deadline is not None or (block.number and block.kind is not BlockKind.item):
-                    yield FieldError(where, msg("Only a demand has a number or a deadline."))
+                    yield FieldError(where, msg("Only demands can have a number or deadline."))
                 continue
             if block.number != expected:
                 yield FieldError(
-                    where, msg("The demands are numbered 1, 2, 3 …; here %(n)s is expected.", n=expected)
+                    where, msg("Number the demands in order. This one must be %(n)s.", n=expected)
                 )
             expected += 1

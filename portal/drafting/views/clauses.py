@@ -156,7 +156,7 @@ def _handle_clause_form(form: ClauseForm, history: library.ClauseHistory | None)
         except Conflict as error:
             conflict = error
         else:
-            message = msg("Clause saved. Letters can use it once counsel has reviewed it.")
+            message = msg("Clause saved. Counsel must review it before it can be used.")
             return flash_and_redirect(message, "drafting.clause", clause_id=clause.id)
     page = render_template(
         "drafting/edit_clause.html",

@@ -39,8 +39,8 @@ DiscussionItem = ThreadView | ProposalView
 
 _STATES: Final[dict[str, tuple[LazyMessage, Callable[[DiscussionItem], bool]]]] = {
     "open": (msg("Open"), lambda item: item.is_open),
-    "share": (msg("Waits to be let through"), lambda item: item.is_waiting),
-    "counsel": (msg("Waits for counsel"), lambda item: item.is_held),
+    "share": (msg("Awaiting moderation"), lambda item: item.is_waiting),
+    "counsel": (msg("Awaiting counsel’s review"), lambda item: item.is_held),
     "done": (msg("Done"), lambda item: not item.is_open),
 }
 
@@ -101,10 +101,10 @@ def _build_table_spec(revision: RevisionView, said: Sequence[DiscussionItem]) ->
     }
     by_name = tuple(sorted(members.items(), key=lambda item: item[1]))
     return TableSpec(
-        columns=(TableColumn("place", msg("Passage")),),
+        columns=(TableColumn("place", msg("Paragraph")),),
         sort="place",
         choices=(
-            TableFilter("state", _l("State"), tuple((key, words) for key, (words, _is) in _STATES.items())),
+            TableFilter("state", _l("Status"), tuple((key, words) for key, (words, _is) in _STATES.items())),
             *((TableFilter("member", _l("Member"), by_name),) if by_name else ()),
             TableFilter("section", _l("Section"), tuple(_get_headings(revision).items())),
         ),
@@ -138,28 +138,28 @@ def answer(comment_id: str) -> ResponseReturnValue:
     audience = Audience.participants if request.form.get("audience") == "participants" else Audience.staff
     text = request.form.get("text", "")
     db.run(comments.reply_to_comment, current_actor(), comment_id=comment_id, text=text, audience=audience)
-    return _redirect_back(msg("Your answer stands with the comment."))
+    return _redirect_back(msg("Reply added."))
 
 
 @route(bp, "/comments/<comment_id>/resolve", Permission.comment_write, methods=("POST",))
 def resolve(comment_id: str) -> ResponseReturnValue:
     """Resolve a thread."""
     db.run(comments.resolve_thread, current_actor(), comment_id=comment_id)
-    return _redirect_back(msg("Marked as done. Whoever has more to say can open it again."))
+    return _redirect_back(msg("Comment resolved."))
 
 
 @route(bp, "/comments/<comment_id>/reopen", Permission.comment_write, methods=("POST",))
 def reopen(comment_id: str) -> ResponseReturnValue:
     """Reopen a thread."""
     db.run(comments.reopen_thread, current_actor(), comment_id=comment_id)
-    return _redirect_back(msg("The comment is open again."))
+    return _redirect_back(msg("Comment reopened."))
 
 
 @route(bp, "/comments/<comment_id>/withdraw", Permission.comment_write, methods=("POST",))
 def withdraw_comment(comment_id: str) -> ResponseReturnValue:
     """Withdraw one of the actor's member's comments."""
     db.run(comments.withdraw_comment, current_actor(), comment_id=comment_id)
-    return _redirect_back(msg("Your comment is withdrawn."))
+    return _redirect_back(msg("Comment withdrawn."))
 
 
 @route(bp, "/comments/<comment_id>/moderate", Permission.comment_moderate, methods=("POST",))
@@ -180,15 +180,15 @@ def moderate_proposal(proposal_id: str) -> ResponseReturnValue:
 
 def _describe_moderation(*, let: bool) -> LazyMessage:
     if let:
-        return msg("All members that take part can read it now.")
-    return msg("Only the secretariat reads it; whoever wrote it is told why.")
+        return msg("Shared with all participating members.")
+    return msg("Hidden from other members. The author will see your reason.")
 
 
 @route(bp, "/proposals/<proposal_id>/withdraw", Permission.comment_write, methods=("POST",))
 def withdraw_proposal(proposal_id: str) -> ResponseReturnValue:
     """Withdraw one of the actor's member's proposals."""
     db.run(proposals.withdraw_proposal, current_actor(), proposal_id=proposal_id)
-    return _redirect_back(msg("Your proposal is withdrawn."))
+    return _redirect_back(msg("Proposal withdrawn."))
 
 
 @route(bp, "/proposals/<proposal_id>/decline", Permission.proposal_decide, methods=("POST",))
@@ -200,7 +200,7 @@ def decline(proposal_id: str) -> ResponseReturnValue:
         proposal_id=proposal_id,
         reason=request.form.get("reason", ""),
     )
-    return _redirect_back(msg("Declined. Whoever proposed it is told why."))
+    return _redirect_back(msg("Proposal declined. The author will see your reason."))
 
 
 @route(bp, "/proposals/<proposal_id>/accept", Permission.proposal_decide, methods=("POST",))
@@ -213,21 +213,19 @@ def accept(proposal_id: str) -> ResponseReturnValue:
     return _redirect_back(_ACCEPTED_MESSAGE)
 
 
-_ACCEPTED_MESSAGE: Final = msg(
-    "The wording stands in the working copy. Look whether the other languages need it too."
-)
+_ACCEPTED_MESSAGE: Final = msg("Draft updated. Check whether other languages need the same change.")
 
 
 class AdaptForm(Form):
     """The wording to accept instead of the proposed one."""
 
     text = RichTextField(
-        _l("The wording to accept"),
+        _l("Wording to accept"),
         mode=EditorMode.passage,
-        validators=[DataRequired(_l("Write the wording to accept.")), Length(max=MAX_TEXT)],
+        validators=[DataRequired(_l("Enter the wording to accept.")), Length(max=MAX_TEXT)],
     )
     reason = TextAreaField(
-        _l("What the proposer is told"), validators=[Optional(), Length(max=MAX_COMMENT_LENGTH)]
+        _l("Message to the author"), validators=[Optional(), Length(max=MAX_COMMENT_LENGTH)]
     )
     instead_of = HiddenField()
     back = HiddenField()
@@ -289,14 +287,14 @@ class DiscussionRulesForm(Form):
     """A campaign's discussion settings."""
 
     shared = RadioField(
-        _l("What members write for all members"),
+        _l("Sharing between members"),
         choices=[
-            (SharingMode.nobody.value, _l("They cannot: only the secretariat reads what members write")),
-            (SharingMode.moderated.value, _l("Others read it once the secretariat has let it through")),
-            (SharingMode.at_once.value, _l("Others read it at once")),
+            (SharingMode.nobody.value, _l("Do not share (staff only)")),
+            (SharingMode.moderated.value, _l("Share after staff review")),
+            (SharingMode.at_once.value, _l("Share immediately")),
         ],
     )
-    named = BooleanField(_l("Members are told which company wrote it"))
+    named = BooleanField(_l("Show the author’s company to other members"))
 
 
 @route(bp, "/campaigns/<campaign_id>/discussion", Permission.comment_moderate, methods=("GET", "POST"))
@@ -312,7 +310,7 @@ def rules(campaign_id: str) -> ResponseReturnValue:
             policy.set_discussion_rules, act, campaign_id=campaign_id, shared=shared, named=form.named.data
         )
         return flash_and_redirect(
-            msg("Saved. It holds from now on, also for what was written before."),
+            msg("Settings saved. They also apply to existing comments and proposals."),
             ".letters",
             campaign_id=campaign_id,
         )

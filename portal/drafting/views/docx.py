@@ -47,7 +47,7 @@ CONTEXT_LENGTH: Final = 70
 class WordUploadForm(Form):
     """The upload form for an edited Word file."""
 
-    file = FileField(_l("The Word file (.docx)"), render_kw={"accept": ".docx", "required": True})
+    file = FileField(_l("Word file (.docx)"), render_kw={"accept": ".docx", "required": True})
 
 
 class WordImportForm(AudienceForm):
@@ -116,7 +116,7 @@ def _render_page(
         try:
             reading = _read_upload(revision, _get_upload_store(act).get(f"sha256:{file}"))
         except NotFound:
-            problems = (FieldError("file", msg("The file is not here any more. Choose it again.")),)
+            problems = (FieldError("file", msg("The file is no longer available. Upload it again.")),)
     take_form = WordImportForm(None, file=file, name=request.args.get("name", "")).heard_by(
         _get_rules(act, revision)
     )
@@ -152,7 +152,7 @@ def take_word(revision_id: str) -> ResponseReturnValue:
     if request.form.get("do") == "discard":
         _get_upload_store(act).remove(digest)
         return flash_and_redirect(
-            msg("The file is thrown away; nothing was proposed."), ".revision", revision_id=revision_id
+            msg("Upload cancelled. Nothing was submitted."), ".revision", revision_id=revision_id
         )
     reading = _read_upload(revision, _get_upload_store(act).get(digest))
     chosen = set(request.form.getlist("take"))
@@ -168,7 +168,7 @@ def take_word(revision_id: str) -> ResponseReturnValue:
         file_name=form.name.data,
     )
     _get_upload_store(act).remove(digest)
-    message = msg("Proposals made: %(n)s. Comments written: %(m)s.", n=len(changes), m=len(comments))
+    message = msg("Proposals added: %(n)s. Comments added: %(m)s.", n=len(changes), m=len(comments))
     return flash_and_redirect(message, ".discussion", letter_id=revision.letter_id)
 
 

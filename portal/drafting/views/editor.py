@@ -46,7 +46,7 @@ _EXCERPT_LENGTH: Final = 40
 class PublishForm(Form):
     """The note that accompanies a new revision."""
 
-    note = TextAreaField(_l("What changed and why"), validators=[Length(max=service.MAX_NOTE)])
+    note = TextAreaField(_l("Changes and reasons"), validators=[Length(max=service.MAX_NOTE)])
 
 
 @route(bp, "/drafts/<letter_id>/edit", Permission.text_edit, methods=("GET", "POST"))
@@ -87,9 +87,7 @@ def _require_same_languages(view: LetterView) -> None:
     """Raise `StaleDataError` if the form has a language that was removed, whose text would be dropped."""
     submitted = {name.removeprefix("version_") for name in request.form if name.startswith("version_")}
     if not submitted <= set(view.languages):
-        raise StaleDataError(
-            msg("The letter’s languages were changed while you were editing. Load the page again.")
-        )
+        raise StaleDataError(msg("The letter’s languages changed while you were editing. Reload the page."))
 
 
 def _continue_after_save(act: Actor, view: LetterView, form: Any) -> ResponseReturnValue:
@@ -101,7 +99,7 @@ def _continue_after_save(act: Actor, view: LetterView, form: Any) -> ResponseRet
     if "languages" in request.form:
         _save_languages(act, view, form)
     is_valid = not _find_publish_errors(view.id)
-    message = msg("Saved. The text can be published.") if is_valid else msg("Saved.")
+    message = msg("Draft saved and ready to publish.") if is_valid else msg("Saved.")
     return flash_and_redirect(message, "drafting.edit", letter_id=view.id)
 
 
@@ -110,7 +108,7 @@ def _save_languages(act: Actor, view: LetterView, form: Any) -> None:
     prevailing = request.form.get("prevails", view.prevails)
     pairs = [pair for pair in (*chosen, (request.form.get("translation", ""), view.prevails)) if pair[0]]
     if len(dict(pairs)) != len(pairs):
-        raise ValidationError([FieldError("languages", msg("Name each language of the letter once."))])
+        raise ValidationError([FieldError("languages", msg("Select each language only once."))])
     db.run(
         translations.set_languages,
         act,
@@ -263,7 +261,9 @@ def publish(letter_id: str) -> ResponseReturnValue:
     view = db.read(service.get_letter, act, letter_id=letter_id)
     copy = db.read(service.get_working_copy, act, letter_id=letter_id)
     form, problems, conflict = PublishForm(), _find_publish_errors(letter_id), None
-    required = [DataRequired(_l("Say what changed and why; the members read it."))] if view.revisions else []
+    required = (
+        [DataRequired(_l("Describe what changed and why. Members will see this."))] if view.revisions else []
+    )
     if form.validate_on_submit({"note": required}) and not problems:
         try:
             versions = {code: int(request.form.get(f"version_{code}", "0")) for code in view.languages}
@@ -277,10 +277,10 @@ def publish(letter_id: str) -> ResponseReturnValue:
         except ValidationError as error:
             problems = error.problems
         except (Conflict, ValueError) as error:
-            conflict = error.sentence if isinstance(error, Conflict) else msg("Load the page again.")
+            conflict = error.sentence if isinstance(error, Conflict) else msg("Reload the page.")
         else:
             return flash_and_redirect(
-                msg("The revision is published."), "drafting.revision", revision_id=revision.id
+                msg("Revision published."), "drafting.revision", revision_id=revision.id
             )
     changes = None if problems else db.read(service.compare_working_copy, act, letter_id=letter_id)
     page = render_template(

@@ -65,6 +65,4 @@ def read(revision_id: str) -> ResponseReturnValue:
     db.run(service.confirm_read, act, revision_id=revision_id)
     view = db.read(service.get_revision, act, revision_id=revision_id)
     campaign_id = db.read(service.get_letter, act, letter_id=view.letter_id).campaign_id
-    return flash_and_redirect(
-        msg("Noted: you have read this revision."), "desk.campaign", campaign_id=campaign_id
-    )
+    return flash_and_redirect(msg("Revision marked as read."), "desk.campaign", campaign_id=campaign_id)

@@ -56,11 +56,11 @@ def _create_letter(act: Actor, campaign_id: str, form: NewLetterForm) -> Respons
         return redirect_after_compose(brief_letter)
     if form.copy.data:
         letter = db.run(imports.copy_letter, act, campaign_id=campaign_id, letter_id=form.copy.data)
-        return flash_and_redirect(msg("The letter was copied."), "drafting.edit", letter_id=letter.id)
+        return flash_and_redirect(msg("Letter copied."), "drafting.edit", letter_id=letter.id)
     letter = db.run(
         imports.create_imported_letter, act, campaign_id=campaign_id, imported=form.import_letter(upload)
     )
-    message = msg("Your letter was imported. Check the subject, salutation and closing.")
+    message = msg("Letter imported. Check the subject, salutation and closing.")
     return flash_and_redirect(message, "drafting.edit", letter_id=letter.id)
 
 

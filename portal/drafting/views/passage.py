@@ -43,15 +43,15 @@ _PASSAGE_PATH = "/revisions/<revision_id>/passages/<section_id>/<block_id>"
 class AudienceForm(Form):
     """A base form with an audience field. Members get a choice only if they may write to each other."""
 
-    audience = RadioField(_l("Who reads it"), default=Audience.staff.value)
+    audience = RadioField(_l("Share with"), default=Audience.staff.value)
 
     def heard_by(self, how: DiscussionRules) -> Any:
         """Set the audience choices available to the actor in this campaign, and return the form."""
         is_staff = current_actor().is_staff
-        everybody = _l("All members that take part")
+        everybody = _l("All participating members")
         if how.shared is SharingMode.moderated and not is_staff:
-            everybody = _l("All members that take part, once the secretariat has looked at it")
-        self.audience.choices = [(Audience.staff.value, _l("Only the secretariat"))]
+            everybody = _l("All participating members, after staff review")
+        self.audience.choices = [(Audience.staff.value, _l("Staff only"))]
         if is_staff or how.shared is not SharingMode.nobody:
             self.audience.choices.append((Audience.participants.value, everybody))
         return self
@@ -62,7 +62,7 @@ class CommentForm(AudienceForm):
 
     text = TextAreaField(
         _l("Your comment"),
-        validators=[DataRequired(_l("Write your comment.")), Length(max=MAX_COMMENT_LENGTH)],
+        validators=[DataRequired(_l("Enter a comment.")), Length(max=MAX_COMMENT_LENGTH)],
     )
 
 
@@ -70,16 +70,16 @@ class ProposeForm(AudienceForm):
     """A proposed change to a passage in one language."""
 
     kind = RadioField(
-        _l("What you propose"),
+        _l("Type of change"),
         choices=[
-            (ChangeKind.reword.value, _l("Other words for this passage")),
-            (ChangeKind.insert.value, _l("A new paragraph after it")),
-            (ChangeKind.remove.value, _l("To leave it out")),
+            (ChangeKind.reword.value, _l("Reword this paragraph")),
+            (ChangeKind.insert.value, _l("Add a paragraph below")),
+            (ChangeKind.remove.value, _l("Delete this paragraph")),
         ],
         default=ChangeKind.reword.value,
     )
-    text = RichTextField(_l("The wording"), mode=EditorMode.passage, validators=[Length(max=MAX_TEXT)])
-    reason = TextAreaField(_l("Why"), validators=[Optional(), Length(max=MAX_COMMENT_LENGTH)])
+    text = RichTextField(_l("Proposed wording"), mode=EditorMode.passage, validators=[Length(max=MAX_TEXT)])
+    reason = TextAreaField(_l("Reason"), validators=[Optional(), Length(max=MAX_COMMENT_LENGTH)])
 
     def change(self, place: PassageLocation, source: str) -> TextChange:
         """Return the submitted change to the passage at *place*."""
@@ -186,8 +186,8 @@ def propose(revision_id: str, section_id: str, block_id: str, code: str) -> Resp
 
 def _describe_submission(*, is_held: bool) -> LazyMessage:
     if is_held:
-        return msg("Kept. The association’s counsel looks at it before other members can read it.")
-    return msg("Kept. You see here what becomes of it.")
+        return msg("Submitted. The association’s counsel must review it before other members can see it.")
+    return msg("Submitted. You can check its status on this page.")
 
 
 def _get_rules(letter_id: str) -> DiscussionRules:

@@ -28,9 +28,9 @@ from portal.web.hooks import get_hooks
 from portal.web.responses import flash_and_redirect
 
 HOLD_KIND_LABELS: Final = {
-    antitrust_holds.LETTER_KIND: msg("in the letter"),
-    "comment": msg("in a comment"),
-    "proposal": msg("in a proposal"),
+    antitrust_holds.LETTER_KIND: msg("In the letter"),
+    "comment": msg("In a comment"),
+    "proposal": msg("In a proposal"),
 }
 """Labels for the location of held text, keyed by the hold's kind."""
 
@@ -41,7 +41,7 @@ class HoldDecisionForm(Form):
     reason = TextAreaField(
         _l("Reason"),
         validators=[
-            DataRequired(_l("Give a reason; whoever wrote the words reads it.")),
+            DataRequired(_l("Enter a reason. The author will see it.")),
             Length(max=antitrust_holds.MAX_REASON),
         ],
     )
@@ -67,7 +67,9 @@ def readiness(letter_id: str) -> ResponseReturnValue:
 def ask_counsel(letter_id: str) -> ResponseReturnValue:
     """Submit the draft's flagged passages to counsel."""
     waiting = db.run(readiness_service.screen_working_copy, current_actor(), letter_id=letter_id)
-    sentence = msg_plural("%(n)s text waits for counsel.", "%(n)s texts wait for counsel.", waiting)
+    sentence = msg_plural(
+        "%(n)s item is awaiting review by counsel.", "%(n)s items are awaiting review by counsel.", waiting
+    )
     return flash_and_redirect(sentence, "drafting.readiness", letter_id=letter_id)
 
 
@@ -99,4 +101,4 @@ def decide_wording(hold_id: str) -> ResponseReturnValue:
 
 
 def _describe_decision(*, clear: bool) -> LazyMessage:
-    return msg("The words are cleared.") if clear else msg("The words are refused.")
+    return msg("Wording cleared.") if clear else msg("Wording rejected.")

@@ -67,7 +67,7 @@ def brief(campaign_id: str) -> ResponseReturnValue:
     letters = db.read(service.list_letters, act, campaign_id=campaign_id)
     form = WizardStartForm()
     form.source.choices = [
-        ("", msg("Nothing (clear all answers)").render(current_language())),
+        ("", msg("None (clear all answers)").render(current_language())),
         *(
             (
                 letter.id,
@@ -133,7 +133,7 @@ def _build_task_list(campaign_id: str, view: WizardState) -> list[dict[str, Any]
     last = {
         "title": msg("Preview and create the letter").render(current_language()),
         "state": "now" if view.is_whole else "later",
-        "text": msg("Read the letter, then open it in the editor.").render(current_language()),
+        "text": msg("Check the letter, then open it in the editor.").render(current_language()),
         "action": msg("Preview").render(current_language()),
     }
     if view.is_whole:
@@ -316,7 +316,7 @@ def brief_begin(campaign_id: str) -> ResponseReturnValue:
         version=version,
     )
     message: LazyMessage = (
-        msg("Answers copied. Check each step and change what is different.")
+        msg("Answers copied. Review each step and update as needed.")
         if source_brief
         else msg("Answers cleared.")
     )
@@ -351,7 +351,7 @@ def brief_look(campaign_id: str) -> ResponseReturnValue:
             {
                 "title": STEP_TITLES[step],
                 "href": _build_step_url(campaign_id, view, step),
-                "text": _describe_step_errors(view, step) or msg("You have not completed this step."),
+                "text": _describe_step_errors(view, step) or msg("This step is incomplete."),
             }
             for step in WizardStep
             if not view.is_done(step)
@@ -364,13 +364,11 @@ def brief_look(campaign_id: str) -> ResponseReturnValue:
 def redirect_after_compose(letter: service.LetterView) -> ResponseReturnValue:
     """Redirect to the editor, with a notice if the letter refers to exhibits that have no files yet."""
     if not db.read(list_missing_exhibits, current_actor(), letter.campaign_id):
-        return flash_and_redirect(
-            msg("Letter created. You can now edit it."), "drafting.edit", letter_id=letter.id
-        )
+        return flash_and_redirect(msg("Letter created."), "drafting.edit", letter_id=letter.id)
     notice = Markup('{} <a href="{}">{}</a>').format(
-        msg("Letter created. Some of its exhibits have no file yet.").render(current_language()),
+        msg("Letter created. Some exhibits still need a file.").render(current_language()),
         url_for("evidence.several", campaign_id=letter.campaign_id, letter=letter.id),
-        msg("Add the files under Exhibits").render(current_language()),
+        msg("Upload exhibit files").render(current_language()),
     )
     flash(notice, "done")
     return redirect(url_for("drafting.edit", letter_id=letter.id), 303)

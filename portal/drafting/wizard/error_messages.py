@@ -17,31 +17,31 @@ _MISSING_ANSWERS: Final[Mapping[str, LazyMessage]] = {
     "delivery": msg("Enter how you will send the letter."),
     "addressee.agent.names": msg("Enter the agent’s name, or leave all the agent’s details blank."),
     "addressee.agent.address": msg("Enter the agent’s address, or leave all the agent’s details blank."),
-    "product.names": msg("Enter the name of the product."),
+    "product.names": msg("Enter the product name."),
     "product.kind": msg("Enter a short description of the product."),
-    "product.launched": msg("Enter the date the product was released."),
-    "facts.text": msg("Enter what happened."),
+    "product.launched": msg("Enter the product’s release date."),
+    "facts.text": msg("Describe what happened."),
     "demands.text": msg("Enter your demand in every language of the letter."),
     "channel": msg("Enter the channel for members’ claims."),
 }
 """Messages for empty answers, keyed by the question's path without row number and language."""
 
 _PARSER_ERRORS: Final[Mapping[str, LazyMessage]] = {
-    "prevails": msg("Select one of the languages of the letter."),
+    "prevails": msg("Select one of the letter’s languages."),
     "addressee.address": msg(
-        "Add the addressee’s postal address to the campaign details. The agent is printed below it."
+        "To name an agent, first add the recipient’s postal address to the campaign details."
     ),
     "facts": msg("Add at least one fact."),
     "demands": msg("Add at least one demand."),
-    "demands[]": msg("Either select a demand from the list or write your own, but not both."),
-    "facts[].exhibits": msg("Add or select an exhibit that shows this, or say that members believe it."),
+    "demands[]": msg("Select a demand or write your own, not both."),
+    "facts[].exhibits": msg("Add or select an exhibit, or state this as the members’ belief."),
 }
 """Messages that replace any error at a path. Row numbers are omitted."""
 
 _CAMPAIGN_FIELDS: Final[Mapping[str, LazyMessage]] = {
     "title": msg("Campaign title"),
     "addressee.names": msg("Company"),
-    "addressee.office": msg("Office"),
+    "addressee.office": msg("Office or department"),
     "addressee.person": msg("Person"),
     "addressee.address": msg("Postal address"),
 }
@@ -78,7 +78,7 @@ def _explain_answer(question: WizardQuestion, problem: FieldError) -> LazyMessag
         key = re.sub(r"\[\d+\]", "", question.path).removesuffix(f".{question.language}")
         return _MISSING_ANSWERS.get(key, msg("Select an option."))
     if question.kind is QuestionKind.day:
-        return msg("Enter a real date, for example 2026-12-18.")
+        return msg("Enter a valid date, for example 2026-12-18.")
     if question.kind is QuestionKind.lines:
         return msg(
             "Use up to 200 characters per line, without emoji, curly brackets or invisible characters."

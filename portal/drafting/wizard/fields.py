@@ -69,7 +69,7 @@ class QuestionGroup:
     row: str | None = None
 
 
-EMPTY_CHOICE_LABEL: Final = msg("Choose")
+EMPTY_CHOICE_LABEL: Final = msg("Select")
 """The label of a drop-down list's empty option."""
 
 

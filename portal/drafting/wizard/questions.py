@@ -46,9 +46,9 @@ LAW_LABELS: Final[Mapping[str, LazyMessage]] = {
     "us": msg("United States"),
 }
 TONE_CHOICES: Final[Mapping[Tone, LazyMessage]] = {
-    Tone.request: msg("Request (要望書): the usual first letter"),
+    Tone.request: msg("Request letter (要望書): the usual first letter"),
     Tone.notice: msg("Formal notice (申入書): calls on the company to act"),
-    Tone.warning: msg("Warning (警告書): the last letter before further action"),
+    Tone.warning: msg("Warning letter (警告書): the last letter before further action"),
 }
 PUBLICATION_CHOICES: Final[Mapping[Publication, LazyMessage]] = {
     Publication.nothing: msg("Nothing"),
@@ -57,21 +57,21 @@ PUBLICATION_CHOICES: Final[Mapping[Publication, LazyMessage]] = {
 }
 BASIS_CHOICES: Final[Mapping[FactBasis, LazyMessage]] = {
     FactBasis.observed: msg("We observed it, and an exhibit shows it"),
-    FactBasis.belief: msg("Members believe it, and the letter will say so"),
+    FactBasis.belief: msg("Members believe it (stated as a belief in the letter)"),
 }
 DEMAND_LABELS: Final[Mapping[str, LazyMessage]] = {
     "stop-training": msg("Stop training on members’ works without permission"),
-    "filter-outputs": msg("Filter the outputs"),
-    "remove-outputs": msg("Remove the outputs that are exhibits"),
-    "disclose-sources": msg("Disclose the sources of the training data"),
+    "filter-outputs": msg("Filter outputs"),
+    "remove-outputs": msg("Remove the outputs shown in the exhibits"),
+    "disclose-sources": msg("Disclose training data sources"),
     "eu-training-summary": msg("Publish the summary of training content (EU)"),
-    "uk-training-location": msg("Say where the model was trained (UK)"),
-    "preserve-evidence": msg("Preserve the records"),
+    "uk-training-location": msg("Disclose where the model was trained (UK)"),
+    "preserve-evidence": msg("Preserve records"),
     "delete-copies": msg("Delete the copies and retrain the model"),
-    "answer-claims": msg("Name a contact for members’ claims, and answer them"),
+    "answer-claims": msg("Name a contact and respond to members’ claims"),
     "answer-claims-by-channel": msg("Answer claims sent through a named channel"),
     "talk-licences": msg("Name a contact for licensing talks"),
-    "written-confirmation": msg("Confirm in writing what will be done"),
+    "written-confirmation": msg("Confirm the planned action in writing"),
 }
 GOVERNING_LAW_FIELD: Final = "jurisdictions"
 OTHER_LAWS_FIELD: Final = "others"
@@ -167,7 +167,7 @@ def _ask_coalition(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
         (
             *builder.texts(
                 "fields",
-                msg("Industries your members work in"),
+                msg("Members’ industries"),
                 hint=msg("The letter says: “… whose members are active in …”"),
             ),
             builder.one(
@@ -182,12 +182,12 @@ def _ask_coalition(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
                 kind=QuestionKind.text,
                 optional=True,
                 needed=False,
-                hint=msg("Two or three sentences for readers who do not know you. They end the letter."),
+                hint=msg("Two or three sentences, printed at the end of the letter."),
             ),
         ),
     )
     yield from builder.rows(
-        "coalition.flagships", lambda row: _ask_flagship(builder, row), msg("Well-known member %(n)s")
+        "coalition.flagships", lambda row: _ask_flagship(builder, row), msg("Featured member %(n)s")
     )
 
 
@@ -205,7 +205,7 @@ def _ask_flagship(builder: QuestionBuilder, row: str) -> Iterable[WizardQuestion
         msg("Member"),
         options=(("", EMPTY_CHOICE_LABEL), *options.items()),
         needed=True,
-        hint=msg("The member is named only if it agrees when it signs."),
+        hint=msg("The member is named only if it consents when signing."),
     )
     yield builder.one(
         f"{row}.works",
@@ -223,7 +223,7 @@ def _ask_addressee(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
             *builder.texts(
                 "delivery",
                 msg("Delivery method"),
-                hint=msg("This is printed on the letter. For example, “By courier and email”."),
+                hint=msg("Printed on the letter. For example, “By courier and email”."),
             ),
             builder.one(
                 "paper",
@@ -235,7 +235,7 @@ def _ask_addressee(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
             builder.one(
                 "addressee.language",
                 QuestionKind.one,
-                msg("Language that the addressee reads"),
+                msg("Recipient’s language"),
                 optional=True,
                 options=(
                     ("", msg("Not known")),
@@ -245,7 +245,7 @@ def _ask_addressee(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
                         if language in ERROR_FIELD_LABELS
                     ),
                 ),
-                hint=msg("If the letter has several languages, this one comes first."),
+                hint=msg("This language appears first in a multilingual letter."),
             ),
         ),
     )
@@ -258,7 +258,8 @@ def _ask_addressee(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
                 needed=False,
                 optional=True,
                 hint=msg(
-                    "If the company has an agent for legal notices, enter both its name and its address."
+                    "If the company has an agent for legal notices, enter the agent’s name and postal "
+                    "address."
                 ),
             ),
             *builder.texts(
@@ -284,7 +285,7 @@ def _ask_product(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
             ),
             builder.one("product.version", QuestionKind.line, msg("Model or version"), optional=True),
             builder.one("product.launched", QuestionKind.day, msg("Release date")),
-            builder.one("product.url", QuestionKind.line, msg("Web address"), optional=True),
+            builder.one("product.url", QuestionKind.line, msg("URL"), optional=True),
         ),
     )
 
@@ -303,11 +304,11 @@ def _ask_facts(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
     )
 
     def fact(row: str) -> Iterable[WizardQuestion]:
-        yield from builder.texts(f"{row}.text", msg("What happened"), kind=QuestionKind.text)
+        yield from builder.texts(f"{row}.text", msg("Events"), kind=QuestionKind.text)
         yield builder.one(
             f"{row}.basis",
             QuestionKind.one,
-            msg("How do you know this?"),
+            msg("Basis for this fact"),
             options=tuple(BASIS_CHOICES.items()),
             needed=True,
         )
@@ -348,14 +349,14 @@ def _ask_law(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
             WizardQuestion(
                 GOVERNING_LAW_FIELD,
                 QuestionKind.one,
-                msg("Main law that the letter relies on"),
+                msg("Main jurisdiction"),
                 next(iter(chosen), None),
                 options=(("", EMPTY_CHOICE_LABEL), *laws),
             ),
             WizardQuestion(
                 OTHER_LAWS_FIELD,
                 QuestionKind.many,
-                msg("Other laws that it relies on"),
+                msg("Other jurisdictions"),
                 chosen[1:],
                 optional=True,
                 options=laws,
@@ -363,7 +364,7 @@ def _ask_law(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
             builder.one(
                 "frames",
                 QuestionKind.many,
-                msg("The company’s arguments that the letter answers"),
+                msg("Arguments to rebut"),
                 optional=True,
                 options=tuple((name, _label_argument(name, builder.known.clauses)) for name in arguments),
             ),
@@ -372,12 +373,12 @@ def _ask_law(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
                 QuestionKind.day,
                 msg("Date of the company’s opt-out notice"),
                 optional=True,
-                hint=msg("If you answer the opt-out argument, the letter cites this notice."),
+                hint=msg("The letter cites this notice if you rebut the opt-out argument."),
             ),
             builder.one(
                 "clauses",
                 QuestionKind.many,
-                msg("Extra passages to include"),
+                msg("Optional clauses"),
                 optional=True,
                 options=tuple((clause.id, _label_clause(clause, builder.reader)) for clause in extra),
             ),
@@ -404,9 +405,11 @@ def _ask_demands(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
             ),
             None,
         )
-        hint = chosen and msg("The letter says: %(words)s", words=_format_clause_text(chosen, builder.reader))
+        hint = chosen and msg(
+            "Wording in the letter: %(words)s", words=_format_clause_text(chosen, builder.reader)
+        )
         yield builder.one(
-            f"{row}.clause", QuestionKind.one, msg("What the company should do"), options=catalogue, hint=hint
+            f"{row}.clause", QuestionKind.one, msg("Action requested"), options=catalogue, hint=hint
         )
         yield builder.one(f"{row}.deadline", QuestionKind.day, msg("Deadline"), optional=True)
         yield from builder.texts(
@@ -444,33 +447,33 @@ def _ask_tone(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
             WizardQuestion(
                 "languages",
                 QuestionKind.many,
-                msg("Languages of the letter"),
+                msg("Letter languages"),
                 builder.part.get("languages", list(builder.languages)),
-                hint=msg("You will be asked for text only in the languages you select."),
+                hint=msg("Later steps ask for text in these languages only."),
                 options=language_options,
                 needed=True,
             ),
             builder.one(
                 "prevails",
                 QuestionKind.one,
-                msg("Language that prevails if the texts differ"),
+                msg("Prevailing language if the texts differ"),
                 options=language_options,
-                hint=msg("This is ignored if you select only one language."),
+                hint=msg("Ignored if you select only one language."),
             ),
             builder.one(
                 "translation",
                 QuestionKind.one,
-                msg("How to present the other language"),
+                msg("Presentation of the other language"),
                 options=(
                     ("", msg("As an equal part of the letter")),
                     (TranslationLayout.annex, msg("As a translation in an annex, for information only")),
                 ),
             ),
-            builder.one("tone", QuestionKind.one, msg("Tone"), options=tuple(TONE_CHOICES.items())),
+            builder.one("tone", QuestionKind.one, msg("Letter type"), options=tuple(TONE_CHOICES.items())),
             builder.one(
                 "publication",
                 QuestionKind.one,
-                msg("What you will publish"),
+                msg("Content to publish"),
                 optional=True,
                 options=(("", msg("Not decided yet")), *PUBLICATION_CHOICES.items()),
             ),
@@ -523,8 +526,8 @@ _STEPS: Final[Mapping[WizardStep, Callable[[QuestionBuilder], Iterable[QuestionG
     WizardStep.tone: _ask_tone,
 }
 REPEATABLE_ROWS: Final[Mapping[WizardStep, tuple[str, LazyMessage]]] = {
-    WizardStep.coalition: ("coalition.flagships", msg("Add a well-known member")),
-    WizardStep.facts: ("facts", msg("Add a fact")),
-    WizardStep.demands: ("demands", msg("Add a demand")),
+    WizardStep.coalition: ("coalition.flagships", msg("Add featured member")),
+    WizardStep.facts: ("facts", msg("Add fact")),
+    WizardStep.demands: ("demands", msg("Add demand")),
 }
 """The steps that have repeatable rows: the list's path and the label of the button that adds a row."""

@@ -43,9 +43,9 @@ class StaleStepError(StaleDataError):
     def __init__(self, theirs: SavedStep) -> None:
         super().__init__(
             msg(
-                "%(name)s saved this page while you were filling it in. Nothing was overwritten. Copy"
-                " what you need and save again.",
-                name=theirs.saved_by_name or msg("Somebody else"),
+                "%(name)s saved this page while you were editing. Nothing was overwritten. Copy any "
+                "changes you need and save again.",
+                name=theirs.saved_by_name or msg("Another user"),
             )
         )
         self.theirs = theirs
@@ -186,9 +186,7 @@ def _build_brief(view: WizardState) -> Any:
     """Build the brief. Every step must have been saved, even if the brief would be valid without it."""
     unopened = [step for step in WizardStep if step not in view.parts and step not in view.lacks]
     if unopened:
-        raise ValidationError(
-            [FieldError(step.value, msg("This page has not been filled in yet.")) for step in unopened]
-        )
+        raise ValidationError([FieldError(step.value, msg("This step is incomplete.")) for step in unopened])
     if view.lacks:
         raise ValidationError([problem for problems in view.lacks.values() for problem in problems])
     return brief_from_json(assemble_brief(view.parts, view.known))

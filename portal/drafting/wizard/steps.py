@@ -45,23 +45,21 @@ STEP_FIELDS: Final[Mapping[WizardStep, tuple[str, ...]]] = {
 """The fields of the brief that belong to each step."""
 
 STEP_TITLES: Final[Mapping[WizardStep, LazyMessage]] = {
-    WizardStep.tone: msg("Languages and tone"),
+    WizardStep.tone: msg("Languages and letter type"),
     WizardStep.coalition: msg("Your members"),
-    WizardStep.addressee: msg("Addressee and delivery"),
-    WizardStep.product: msg("The AI product"),
-    WizardStep.facts: msg("What happened"),
+    WizardStep.addressee: msg("Recipient and delivery"),
+    WizardStep.product: msg("AI product"),
+    WizardStep.facts: msg("Events"),
     WizardStep.law: msg("Law and arguments"),
     WizardStep.demands: msg("Your demands"),
 }
 STEP_INSTRUCTIONS: Final[Mapping[WizardStep, LazyMessage]] = {
-    WizardStep.tone: msg("Choose the languages of the letter, its tone and what you will publish."),
-    WizardStep.coalition: msg(
-        "Describe the members the letter speaks for. The names and number of signatories are added for you."
-    ),
-    WizardStep.addressee: msg("Check who the letter is addressed to and how you will send it."),
-    WizardStep.product: msg("Describe the product or release that the letter is about."),
-    WizardStep.facts: msg("List the facts one at a time. Each fact that you observed needs an exhibit."),
-    WizardStep.law: msg("Choose the law that the letter relies on and the arguments that it answers."),
+    WizardStep.tone: msg("Choose the languages, the letter type and what to publish."),
+    WizardStep.coalition: msg("The names and number of signatories are added automatically."),
+    WizardStep.addressee: msg("Check the recipient and delivery method."),
+    WizardStep.product: msg("Describe the product or release concerned."),
+    WizardStep.facts: msg("Enter each fact separately. Observed facts need an exhibit."),
+    WizardStep.law: msg("Choose the jurisdictions and the arguments to rebut."),
     WizardStep.demands: msg("List what you want the company to do. Each demand can have a deadline."),
 }
 EXAMPLE_BRIEFS: Final[Mapping[str, str]] = {

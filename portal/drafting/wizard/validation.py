@@ -115,7 +115,7 @@ def _compose(brief: Brief, clauses: Sequence[Clause], on: date) -> list[FieldErr
     """Return the errors from composing *brief*."""
     if not select_clauses(clauses, ClausePurpose.belief, brief.jurisdiction, brief.tone, set(brief.clauses)):
         # The composer reports this too, but without naming the facts concerned.
-        message = msg("The clause library has no wording for a fact that members believe.")
+        message = msg("The clause library has no wording for statements of belief.")
         beliefs = [n for n, fact in enumerate(brief.facts, 1) if fact.basis is FactBasis.belief]
         if beliefs:
             return [FieldError(f"facts[{n}].basis", message) for n in beliefs]
@@ -137,20 +137,24 @@ def _locate_error(
     if where.startswith("facts["):
         return problem
     if where == "channel":
-        return FieldError(where, msg("Enter the channel for members’ claims. One of your demands names it."))
+        return FieldError(
+            where, msg("Enter the channel for members’ claims. One of your demands refers to it.")
+        )
     if where.startswith("demands["):
-        return FieldError(where, msg("This demand is not available under the law you chose. Select another."))
+        return FieldError(
+            where, msg("This demand is not available in the selected jurisdictions. Select another.")
+        )
     clause = next((clause for clause in clauses if clause.id == where), None)
     if clause is not None and set(clause.not_with) & {*demands, *brief.clauses}:
-        message = msg("You selected two options that cannot be in the same letter. Remove one of them.")
+        message = msg("Two of the selected options are incompatible. Remove one.")
     elif clause is not None or step is WizardStep.law:
         message = msg(
-            "The clause library cannot supply the wording for this choice. Change your answer or update the"
-            " library. %(reason)s",
+            "No clause is available for this choice. Change your answer or update the clause library. "
+            "%(reason)s",
             reason=problem.sentence if clause is not None else "",
         )
     else:
-        message = msg("These answers do not fit in the letter. %(reason)s", reason=problem.sentence)
+        message = msg("These answers cannot be used in the letter. %(reason)s", reason=problem.sentence)
     if step is WizardStep.demands and where in demands:
         return FieldError(f"demands[{demands.index(where) + 1}].clause", message)
     if step is WizardStep.law:

@@ -100,7 +100,7 @@ def _build_rows(act: Actor, campaign_id: str) -> list[BulkExhibitRow]:
 
 
 def _added_message(added: Sequence[int]) -> LazyMessage:
-    return msg_plural("%(n)s exhibit is added.", "%(n)s exhibits are added.", len(added))
+    return msg_plural("%(n)s exhibit added.", "%(n)s exhibits added.", len(added))
 
 
 def _redirect_back(campaign_id: str, message: LazyMessage) -> ResponseReturnValue:

@@ -69,7 +69,7 @@ def new(campaign_id: str) -> ResponseReturnValue:
             problems = error.problems
         else:
             return flash_and_redirect(
-                msg("Exhibit %(n)s is added.", n=exhibit.number), "evidence.index", campaign_id=campaign_id
+                msg("Exhibit %(n)s added.", n=exhibit.number), "evidence.index", campaign_id=campaign_id
             )
     page = render_template("evidence/new.html", campaign=campaign, form=form, problems=problems)
     return page, 422 if form.errors or problems else 200
@@ -89,7 +89,7 @@ def edit(exhibit_id: str) -> ResponseReturnValue:
             problems = error.problems
         else:
             message = msg(
-                "Exhibit %(n)s was saved. Votes that have already opened keep the earlier version.",
+                "Exhibit %(n)s saved. Votes already opened keep the earlier version.",
                 n=exhibit.number,
             )
             return flash_and_redirect(message, "evidence.index", campaign_id=exhibit.campaign_id)
@@ -101,7 +101,7 @@ def edit(exhibit_id: str) -> ResponseReturnValue:
 def remove(exhibit_id: str) -> ResponseReturnValue:
     """Remove an exhibit."""
     exhibit = db.run(service.remove_exhibit, current_actor(), exhibit_id=exhibit_id)
-    message = msg("Exhibit %(n)s was removed. Votes that have already opened keep it.", n=exhibit.number)
+    message = msg("Exhibit %(n)s removed. Votes already opened still include it.", n=exhibit.number)
     return flash_and_redirect(message, "evidence.index", campaign_id=exhibit.campaign_id)
 
 

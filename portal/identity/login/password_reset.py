@@ -132,7 +132,10 @@ def _is_email_limit_reached(session: Session, act: Actor, person_id: str) -> boo
 
 def _invalid_link_error() -> NotFound:
     return NotFound(
-        msg("This link is not (or no longer) valid: it works once, for 30 minutes. Ask for a new one.")
+        msg(
+            "This link is invalid or has expired. Reset links can be used only once, within 30 minutes. "
+            "Request a new one."
+        )
     )
 
 
@@ -160,7 +163,7 @@ def reset_password(act: Actor, *, token: str, new: str) -> None:
     )
     problem = passwords.get_password_error(new, (view.email, view.name), second_factor=has_second_factor)
     if problem is None and _is_current_password(act, view, new):
-        problem = msg("The new password is the old one.")
+        problem = msg("Choose a password that is different from your current one.")
     if problem is not None:
         raise ValidationError([FieldError("new", problem)])
     new_hash = passwords.hash_password(new)

@@ -61,7 +61,7 @@ class SecondStep:
 
 
 def _bad_credentials_error() -> Forbidden:
-    return Forbidden(msg("The e-mail address and the password do not belong together."))
+    return Forbidden(msg("Incorrect email address or password."))
 
 
 def sign_in(act: Actor, *, email: str, password: str) -> SessionGrant | SecondStep:
@@ -118,9 +118,7 @@ def get_second_step(session: Session, act: Actor, *, token: str) -> SecondStep |
 
 
 def _step_expired_error() -> Forbidden:
-    return Forbidden(
-        msg("This sign-in took too long, or was finished already. Begin with your password again.")
-    )
+    return Forbidden(msg("This sign-in has expired or is already complete. Enter your password again."))
 
 
 def _get_step_purpose(session: Session, act: Actor, token: str) -> tuple[AuthPurpose, datetime]:
@@ -211,7 +209,7 @@ def check_own_password(token: str, password: str, act: Actor) -> SessionView:
     limits = rate_limits.get_rate_limits("step-up", act, session=view.id)
     db.run(rate_limits.count_attempt, act, limits=limits)
     if not passwords.verify_password(password_hash, password):
-        raise ValidationError([FieldError("password", msg("This is not your password."))])
+        raise ValidationError([FieldError("password", msg("Incorrect password."))])
     db.run(rate_limits.refund_attempt, act, limits=limits)
     return view
 
@@ -231,7 +229,7 @@ def change_password(act: Actor, *, token: str, old: str, new: str) -> SessionGra
         new, (view.email, view.person_name), second_factor=has_second_factor
     )
     if problem is None and new == old:
-        problem = msg("The new password is the old one.")
+        problem = msg("Choose a password that is different from your current one.")
     if problem is not None:
         raise ValidationError([FieldError("new", problem)])
     new_hash = passwords.hash_password(new)

@@ -213,7 +213,10 @@ def _verify_answer(
             [
                 FieldError(
                     "password",
-                    msg("Your password alone is not enough here. Give a code or use your passkey."),
+                    msg(
+                        "Enter a verification code or use your passkey. A password alone is not enough "
+                        "for this action."
+                    ),
                 )
             ]
         )

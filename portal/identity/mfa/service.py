@@ -209,7 +209,7 @@ def set_up_app(session: Session, act: Actor, *, token: str, offer: FactorOffer, 
     step = totp.verify_totp_code(offer.secret, code, act.at, 0)
     if step is None:
         raise ValidationError(
-            [FieldError("new_code", msg("This is not the code of now. Is the time of your phone right?"))]
+            [FieldError("new_code", msg("Incorrect code. Check that the time on your phone is correct."))]
         )
     store_totp_secret(session, act, person_id=person_id, secret=offer.secret, step=step)
     store_recovery_codes(session, act, person_id=person_id, recovery=offer.recovery)
@@ -258,13 +258,16 @@ def _check_factor_removable(factors: EnrolledFactors, *, needed: bool) -> None:
     if needed:
         raise Conflict(
             msg(
-                "Your role, or the association, needs you to have a second factor. "
-                "Add another passkey or an authenticator app before you remove this."
+                "Your account requires two-step verification. Add another passkey or an authenticator "
+                "app before removing this one."
             )
         )
     if factors.password_short:
         raise Conflict(
-            msg("Your password is too short to be used alone. Choose a longer one before you remove this.")
+            msg(
+                "Your password is too short to use without two-step verification. Choose a longer "
+                "password first."
+            )
         )
 
 
@@ -302,7 +305,7 @@ def renew_recovery_codes(session: Session, act: Actor) -> FactorOffer:
     """
     person_id = _require_factor_change(act)
     if not enrolled_factors(session, person_id).has_second:
-        raise Conflict(msg("Recovery codes are for when a second factor is lost. Set one up first."))
+        raise Conflict(msg("Set up two-step verification before creating recovery codes."))
     codes = totp.new_recovery_codes()
     store_recovery_codes(session, act, person_id=person_id, recovery=codes)
     notify_factor_event(session, act, person_id=person_id, what="codes_made")
@@ -328,7 +331,9 @@ def create_registration_options(session: Session, act: Actor, *, session_id: str
     if relying_party is None:
         raise Conflict(passkeys_unavailable_message())
     if len(existing) >= MAX_PASSKEYS:
-        raise Conflict(msg("There can be %(n)s passkeys. Remove one that you no longer use.", n=MAX_PASSKEYS))
+        raise Conflict(
+            msg("You can have up to %(n)s passkeys. Remove one that you no longer use.", n=MAX_PASSKEYS)
+        )
     handle_query = sa.select(Passkey.user_handle).where(Passkey.person_id == person_id).limit(1)
     handle = session.scalar(handle_query) or passkeys.new_user_handle()
     challenge = passkeys.new_challenge(NEW_PASSKEY_CHALLENGE, person_id)
@@ -355,8 +360,8 @@ def create_registration_options(session: Session, act: Actor, *, session_id: str
 def passkeys_unavailable_message() -> LazyMessage:
     """Return the message that explains why passkeys are unavailable."""
     return msg(
-        "Passkeys work only where the portal has a name of its own and is reached over HTTPS, or on "
-        "localhost; not at an address in numbers. Use an authenticator app."
+        "Passkeys work only over HTTPS with a domain name (not an IP address), or on localhost. Use an "
+        "authenticator app instead."
     )
 
 
@@ -370,7 +375,7 @@ def add_passkey(
     """
     person_id, relying_party = _require_factor_change(act), get_relying_party()
     rejection = ValidationError(
-        [FieldError("new_passkey", msg("The passkey was not accepted. Try once more."))]
+        [FieldError("new_passkey", msg("The passkey could not be verified. Try again."))]
     )
     if relying_party is None:
         raise Conflict(passkeys_unavailable_message())
@@ -392,7 +397,7 @@ def add_passkey(
     if issued.person_id != person_id or issued.session_id != grant.session_id:
         raise rejection
     if session.scalar(sa.select(Passkey.id).where(Passkey.credential_id == credential.credential_id)):
-        raise ValidationError([FieldError("new_passkey", msg("This passkey is in use already."))])
+        raise ValidationError([FieldError("new_passkey", msg("This passkey is already registered."))])
     row = Passkey(
         id=new_id(),
         person_id=person_id,
@@ -427,7 +432,7 @@ def rename_passkey(session: Session, act: Actor, *, passkey_id: str, name: str) 
     """
     row = _lock_own_passkey(session, current_person(act), passkey_id)
     if is_invalid_passkey_name(name):
-        raise ValidationError([FieldError("name", msg("Give a name of at most %(n)s characters.", n=100))])
+        raise ValidationError([FieldError("name", msg("Enter a name of up to %(n)s characters.", n=100))])
     row.name = name.strip()
     log.append(session, act, "identity:factor:renamed", row.id, {"kind": "passkey"})
 

@@ -99,7 +99,7 @@ def _wrong_code_error() -> ValidationError:
         [
             FieldError(
                 "code",
-                msg("This code is not right, or was used before. Wait until the app shows the next one."),
+                msg("This code is incorrect or has already been used. Enter the next code from your app."),
             )
         ]
     )
@@ -178,11 +178,7 @@ def count_challenge_request(act: Actor) -> None:
 
 def _reject_passkey() -> NoReturn:
     raise ValidationError(
-        [
-            FieldError(
-                "passkey", msg("The passkey was not accepted. Try once more, or prove it in another way.")
-            )
-        ]
+        [FieldError("passkey", msg("The passkey could not be verified. Try again or use another method."))]
     )
 
 
@@ -231,7 +227,7 @@ def _consume_passkey_challenge(
 
 
 def _unknown_challenge_error() -> Conflict:
-    return Conflict(msg("The passkey was not accepted. Try once more, or prove it in another way."))
+    return Conflict(msg("The passkey could not be verified. Try again or use another method."))
 
 
 def _use_passkey(

@@ -23,8 +23,11 @@ def get_email_error(text: str) -> LazyMessage | None:
     try:
         validate_email(text.strip(), check_deliverability=False)
     except EmailNotValidError:
-        return msg("“%(address)s” is not an e-mail address like name@company.example.", address=text.strip())
-    return None if len(text.strip()) <= 320 else msg("This e-mail address is too long.")
+        return msg(
+            "“%(address)s” is not a valid email address. Use the format name@company.example.",
+            address=text.strip(),
+        )
+    return None if len(text.strip()) <= 320 else msg("This email address is too long.")
 
 
 def domain_key(text: str) -> str | None:

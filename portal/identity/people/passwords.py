@@ -70,16 +70,15 @@ def get_password_error(
     text, min_length = normalize_password(password), get_min_password_length(second_factor=second_factor)
     if len(text) < min_length:
         return msg(
-            "A password has at least %(n)s characters. "
-            "A short sentence that only you would say is a good one.",
+            "Enter a password of at least %(n)s characters.",
             n=min_length,
         )
     if len(text) > MAX_PASSWORD_LENGTH:
-        return msg("A password has at most %(n)s characters.", n=MAX_PASSWORD_LENGTH)
+        return msg("Enter a password of up to %(n)s characters.", n=MAX_PASSWORD_LENGTH)
     if len(set(text.casefold())) < 5 or _is_run(text):
-        return msg("This password is a row of the same or neighbouring characters. Take another.")
+        return msg("Choose a password that is not just repeated or sequential characters.")
     if text.casefold() in load_breached_passwords() or not _has_enough_unpredictable_chars(text, context):
-        return msg("This password is made of words that are tried first. Add something only you would say.")
+        return msg("This password is too easy to guess. Add some less common words.")
     return None
 
 

@@ -108,8 +108,8 @@ def find_people(
 def get_person_name_error(name: str) -> LazyMessage | None:
     """Return an error message for an invalid personal name, or None."""
     if not name.strip():
-        return msg("Give a name.")
-    return msg("At most %(n)s characters.", n=200) if len(name.strip()) > 200 else None
+        return msg("Enter a name.")
+    return msg("Enter no more than %(n)s characters.", n=200) if len(name.strip()) > 200 else None
 
 
 def create_person(
@@ -132,7 +132,7 @@ def create_person(
     if problems:
         raise ValidationError(problems)
     if find_person(session, email) is not None:
-        raise Conflict(msg("There is an account with this address already. Sign in with it."))
+        raise Conflict(msg("An account with this email address already exists. Sign in to that account."))
     row = Person(
         id=new_id(),
         email=email.strip(),
@@ -171,7 +171,7 @@ def edit_account(
     row.name, row.language = name.strip(), language if language in LANGUAGES else row.language
     for key, value in (preferences or {}).items():
         if value and value not in PREFERENCES[key]:
-            raise ValidationError([FieldError(key, msg("This cannot be chosen here."))])
+            raise ValidationError([FieldError(key, msg("Select one of the available options."))])
         setattr(row, key, value or None)
     row.search_key = search_key(row.name, row.email)
     session.flush()

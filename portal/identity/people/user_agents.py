@@ -51,7 +51,7 @@ def describe_device(user_agent: str | None) -> LazyMessage:
         return msg("%(browser)s, %(system)s", browser=browser, system=system)
     if browser or system:
         return msg("%(device)s", device=browser or system)
-    return msg("a program or a browser that does not say its name")
+    return msg("Unknown browser")
 
 
 def device_key(user_agent: str | None) -> str:

@@ -69,9 +69,9 @@ def get_issuer_error(issuer: str, *, loopback: bool) -> LazyMessage | None:
     try:
         parts = http_client.validate_url(issuer, loopback=loopback)
     except ValidationError:
-        return msg("Give an address that begins with https:// and has no user name.")
+        return msg("Enter a URL that starts with https:// and does not include a username.")
     if parts.query or parts.fragment or issuer != issuer.strip():
-        return msg("The issuer is an address without “?” and “#”.")
+        return msg("The issuer URL cannot contain “?” or “#”.")
     return None
 
 
@@ -97,7 +97,7 @@ def _read_endpoints(document: Mapping[str, Any], loopback: bool) -> tuple[dict[s
         try:
             http_client.validate_url(url if isinstance(url, str) else "", loopback=loopback)
         except ValidationError:
-            problems.append(msg("%(name)s is missing or is no https:// address.", name=name))
+            problems.append(msg("%(name)s is missing or is not an https:// URL.", name=name))
         else:
             endpoints[name] = str(url)
     return endpoints, problems
@@ -111,25 +111,39 @@ def read_metadata(
     if document.get("issuer") != issuer:  # Discovery §4.3: an exact match prevents impersonation.
         problems.append(
             msg(
-                "It says it is “%(said)s”, but the issuer given here is “%(given)s”; they must be the same, "
-                "letter by letter.",
+                "The identity provider’s issuer, “%(said)s”, must exactly match the configured issuer, "
+                "“%(given)s”.",
                 said=str(document.get("issuer"))[:200],
                 given=issuer,
             )
         )
     if "code" not in _get_string_list(document, "response_types_supported", ()):
-        problems.append(msg("It does not offer the code flow (response_types_supported: code)."))
+        problems.append(
+            msg(
+                "The identity provider does not support the authorisation code flow "
+                "(response_types_supported: code)."
+            )
+        )
     offered = _get_string_list(document, "id_token_signing_alg_values_supported", ())
     algorithms = tuple(algorithm for algorithm in ALGORITHMS if algorithm in offered)
     if not algorithms:
-        problems.append(msg("It signs ID tokens with none of %(list)s.", list=", ".join(ALGORITHMS)))
+        problems.append(
+            msg(
+                "The identity provider must sign ID tokens with one of these algorithms: %(list)s.",
+                list=", ".join(ALGORITHMS),
+            )
+        )
     # A provider that lists methods without S256 would ignore the PKCE challenge. A missing list is
     # inconclusive, because OpenID Connect does not define the field, so S256 is sent anyway.
     if "S256" not in _get_string_list(document, "code_challenge_methods_supported", ("S256",)):
-        problems.append(msg("It does not offer PKCE with S256 (code_challenge_methods_supported)."))
+        problems.append(
+            msg("The identity provider does not support PKCE with S256 (code_challenge_methods_supported).")
+        )
     methods = _get_string_list(document, "token_endpoint_auth_methods_supported", ("client_secret_basic",))
     if not {"client_secret_basic", "client_secret_post"} & set(methods):
-        problems.append(msg("It takes the secret neither by client_secret_basic nor by client_secret_post."))
+        problems.append(
+            msg("The identity provider supports neither client_secret_basic nor client_secret_post.")
+        )
     if problems:
         return None, tuple(problems)
     return ProviderMetadata(

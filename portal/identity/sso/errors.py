@@ -14,77 +14,79 @@ from portal.core.i18n.messages import LazyMessage, msg
 
 REASONS: Final[Mapping[str, LazyMessage]] = {
     # Callback
-    "state": msg("This sign-in was not begun in this browser, is older than 10 minutes, or was used before."),
-    "parameters": msg("The answer lacks a part that it must have, or has one twice."),
-    "response-iss": msg("The answer names another provider than the one that was asked (parameter iss)."),
-    "cancelled": msg("The sign-in was cancelled at your company’s provider."),
-    "provider-error": msg("The provider answered with an error."),
+    "state": msg(
+        "This sign-in was started in another browser, is more than 10 minutes old or has already been used."
+    ),
+    "parameters": msg("A required parameter in the response is missing or duplicated."),
+    "response-iss": msg("The response names a different identity provider (iss)."),
+    "cancelled": msg("Sign-in was cancelled at your company’s identity provider."),
+    "provider-error": msg("The identity provider returned an error."),
     # Provider
-    "unreachable": msg("The provider gave no whole answer in time, or its address may not be called."),
-    "redirect": msg("The provider answered a call with a redirect, which is not followed."),
-    "not-json": msg("The provider’s answer is not a JSON object."),
-    "discovery": msg("The provider’s description of itself (discovery) has a mistake or is another’s."),
+    "unreachable": msg("The request to the identity provider timed out, or its URL is not allowed."),
+    "redirect": msg("The identity provider returned a redirect, which is not supported."),
+    "not-json": msg("The identity provider’s response is not a JSON object."),
+    "discovery": msg("The discovery document is invalid or belongs to another identity provider."),
     # Token response
-    "token-refused": msg("The provider did not accept the code, or the client id and secret."),
-    "token-type": msg("The token’s type is not Bearer."),
-    "no-id-token": msg("The answer holds no ID token."),
+    "token-refused": msg(
+        "The identity provider rejected the authorisation code or the client ID and secret."
+    ),
+    "token-type": msg("The token type is not Bearer."),
+    "no-id-token": msg("The response contains no ID token."),
     # ID token
-    "malformed": msg("The ID token is no signed JSON Web Token, or a claim in it is of the wrong kind."),
-    "algorithm": msg("The ID token is not signed by RS256, PS256, ES256 or EdDSA."),
-    "header-key": msg("The ID token brings its own key."),
-    "token-kind": msg("The token is of another kind than an ID token."),
-    "no-key": msg("None of the provider’s keys fits the ID token."),
-    "two-keys": msg("Several of the provider’s keys fit the ID token."),
-    "signature": msg("The ID token’s signature is wrong."),
-    "iss": msg("The ID token is of another issuer."),
-    "aud": msg("The ID token was not made for this portal alone (aud)."),
-    "azp": msg("The ID token was made for another party (azp)."),
-    "exp": msg("The ID token has expired, or does not say until when it is good."),
-    "iat": msg("The ID token was made in the future, or does not say when."),
-    "nbf": msg("The ID token is not good yet."),
-    "nonce": msg("The ID token is not the answer to this sign-in (nonce)."),
-    "at-hash": msg("The ID token does not belong to the access token (at_hash)."),
-    "auth-time": msg("The sign-in at the provider is too old, or its time is not told (auth_time)."),
-    "sub": msg("The ID token names nobody, or in a way that is not allowed (sub)."),
-    "userinfo-sub": msg("The provider’s userinfo is about somebody else."),
+    "malformed": msg("The ID token is not a signed JSON Web Token, or one of its claims has the wrong type."),
+    "algorithm": msg("The ID token is not signed with RS256, PS256, ES256 or EdDSA."),
+    "header-key": msg("The ID token specifies its own key, which is not allowed."),
+    "token-kind": msg("The token is not an ID token."),
+    "no-key": msg("None of the identity provider’s keys matches the ID token."),
+    "two-keys": msg("More than one of the identity provider’s keys matches the ID token."),
+    "signature": msg("The ID token’s signature is invalid."),
+    "iss": msg("The ID token is from a different issuer."),
+    "aud": msg("The ID token was not issued exclusively for this portal (aud)."),
+    "azp": msg("The ID token was issued to another client (azp)."),
+    "exp": msg("The ID token has expired or has no expiry time."),
+    "iat": msg("The ID token’s issue time is missing or in the future."),
+    "nbf": msg("The ID token is not yet valid."),
+    "nonce": msg("The ID token does not match this sign-in request (nonce)."),
+    "at-hash": msg("The ID token does not match the access token (at_hash)."),
+    "auth-time": msg("The authentication time is missing or too long ago (auth_time)."),
+    "sub": msg("The ID token’s subject is missing or invalid (sub)."),
+    "userinfo-sub": msg("The identity provider returned userinfo for a different user."),
     # User identity
-    "email-unverified": msg("The provider does not call the e-mail address verified (email_verified)."),
-    "email-other": msg("The provider gave another e-mail address than the invited one."),
-    "email-domain": msg("The e-mail address is not of a domain that was agreed for this provider."),
-    "unknown": msg("This account of your company is not linked to an account here."),
-    "known-address": msg("There is an account with this address already."),
-    "other-person": msg("This account of your company is linked to somebody else here."),
-    "other-provider": msg("This account was linked through another provider."),
-    "no-seat": msg("This person has no seat at the company whose provider this is."),
-    "person-disabled": msg("This account is closed."),
-    "provider-disabled": msg("This provider is not in use any more."),
-    "invitation": msg("The invitation is another company’s, or can be accepted no more."),
-    "signed-in-as-other": msg("Somebody else is signed in in this browser now."),
+    "email-unverified": msg("The identity provider has not verified the email address (email_verified)."),
+    "email-other": msg("The email address from the identity provider does not match the invitation."),
+    "email-domain": msg("The email domain is not allowed for this identity provider."),
+    "unknown": msg("This company account is not linked to a portal account."),
+    "known-address": msg("An account with this email address already exists."),
+    "other-person": msg("This company account is linked to another user."),
+    "other-provider": msg("This account was linked through another identity provider."),
+    "no-seat": msg("This account has no access to the company that uses this identity provider."),
+    "person-disabled": msg("This account is disabled."),
+    "provider-disabled": msg("This identity provider has been disabled."),
+    "invitation": msg("The invitation is for another company or is no longer valid."),
+    "signed-in-as-other": msg("Another user is now signed in on this browser."),
 }
 """Error messages by reason code."""
 
 ADVICE: Final[Mapping[str, LazyMessage]] = {
-    "state": msg("Begin the sign-in again in this browser."),
-    "cancelled": msg("Begin again, or sign in with your password."),
+    "state": msg("Start signing in again from this browser."),
+    "cancelled": msg("Try again, or sign in with your password."),
     "unknown": msg(
-        "If you have an account here, sign in with your password, then link your company’s account on the "
-        "page “Your account”. If you were invited, open the link in that mail and accept with your company’s "
-        "account."
+        "If you have a portal account, sign in with your password and link your company account under "
+        "“Your account”. If you were invited, open the link in the invitation email and accept with "
+        "your company account."
     ),
-    "known-address": msg(
-        "Sign in with your password, then link your company’s account on the page “Your account”."
-    ),
-    "other-person": msg("Sign in with that account, or unlink it there first."),
-    "no-seat": msg("Ask whoever manages your company’s seats."),
-    "person-disabled": msg("Ask the association."),
+    "known-address": msg("Sign in with your password, then link your company account under “Your account”."),
+    "other-person": msg("Sign in as that user, or unlink the company account from that user first."),
+    "no-seat": msg("Contact your company admin."),
+    "person-disabled": msg("Contact the association."),
     "provider-disabled": msg("Sign in with your password."),
-    "invitation": msg("Open the link in your invitation’s mail again."),
-    "signed-in-as-other": msg("Sign out, then begin again."),
+    "invitation": msg("Open the link in your invitation email again."),
+    "signed-in-as-other": msg("Sign out and try again."),
 }
 """Advice for the user by reason code. Other codes use `_DEFAULT_ADVICE`."""
 
 _DEFAULT_ADVICE: Final = msg(
-    "Sign in with your password, or try again. If it happens again, show this page to your company’s IT "
+    "Try again, or sign in with your password. If the problem continues, show this page to your IT "
     "department."
 )
 

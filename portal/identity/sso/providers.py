@@ -102,21 +102,27 @@ def _validate_provider(
     """Validate a provider's fields and return the normalized domains and all errors."""
     problems = []
     if not 0 < len(name.strip()) <= 200:
-        problems.append(FieldError("name", msg("Give a name of at most %(n)s characters.", n=200)))
+        problems.append(FieldError("name", msg("Enter a name of up to %(n)s characters.", n=200)))
     if not 0 < len(client_id.strip()) <= 300:
-        problems.append(FieldError("client_id", msg("Give a client id of at most %(n)s characters.", n=300)))
+        problems.append(FieldError("client_id", msg("Enter a client ID of up to %(n)s characters.", n=300)))
     keys = [(domain, domain_key(domain)) for domain in domains]
     for typed, key in keys:
         if key is None:
             problems.append(
                 FieldError(
-                    "domains", msg("“%(domain)s” is not a mail domain like company.example.", domain=typed)
+                    "domains",
+                    msg(
+                        "“%(domain)s” is not a valid email domain. Use the format company.example.",
+                        domain=typed,
+                    ),
                 )
             )
     if not domains:
-        problems.append(FieldError("domains", msg("Give at least one mail domain.")))
+        problems.append(FieldError("domains", msg("Enter at least one email domain.")))
     if max_age is not None and not timedelta(minutes=1) <= max_age <= timedelta(days=30):
-        problems.append(FieldError("max_age", msg("Give between 1 and 720 hours, or nothing.")))
+        problems.append(
+            FieldError("max_age", msg("Enter a number of hours from 1 to 720, or leave this blank."))
+        )
     return tuple(dict.fromkeys(key for _, key in keys if key)), problems
 
 
@@ -144,11 +150,9 @@ def add_provider(
     issuer = issuer.strip()
     problem = discovery.get_issuer_error(issuer, loopback=setup.reach.loopback)
     if problem is not None or len(issuer) > 500:
-        problems.append(FieldError("issuer", problem or msg("At most %(n)s characters.", n=500)))
+        problems.append(FieldError("issuer", problem or msg("Enter no more than %(n)s characters.", n=500)))
     if not secret or len(secret) > 1_000:
-        problems.append(
-            FieldError("secret", msg("Give the client secret that the provider gave to the portal."))
-        )
+        problems.append(FieldError("secret", msg("Enter the client secret issued by the identity provider.")))
     if problems:
         raise ValidationError(problems)
     duplicate = sa.select(OidcProvider.id).where(
@@ -157,7 +161,7 @@ def add_provider(
         OidcProvider.member_id == member_id,
     )
     if session.scalar(duplicate.limit(1)) is not None:
-        raise Conflict(msg("This provider is there already, with the same client id."))
+        raise Conflict(msg("This identity provider is already registered with the same client ID."))
     row = OidcProvider(
         id=new_id(),
         member_id=member_id,
@@ -197,7 +201,7 @@ def change_provider(
         name=name, client_id=client_id, domains=domains, max_age=max_age
     )
     if len(secret) > 1_000:
-        problems.append(FieldError("secret", msg("At most %(n)s characters.", n=1_000)))
+        problems.append(FieldError("secret", msg("Enter no more than %(n)s characters.", n=1_000)))
     if problems:
         raise ValidationError(problems)
     row = db.lock_row(session, OidcProvider, provider_id)
@@ -215,7 +219,7 @@ def disable_provider(session: Session, act: Actor, *, provider_id: str) -> int:
     require_permission(act, Permission.provider_manage, about=step_up_binding(provider_id))
     row = db.lock_row(session, OidcProvider, provider_id)
     if row.disabled_at is not None:
-        raise Conflict(msg("This provider is not in use any more."))
+        raise Conflict(msg("This identity provider has been disabled."))
     row.disabled_at = act.at
     session.flush()
     ended = revoke_provider_sessions(session, act, provider_id=provider_id)
@@ -236,7 +240,7 @@ def enable_provider(session: Session, act: Actor, *, provider_id: str) -> None:
     require_permission(act, Permission.provider_manage, about=step_up_binding(provider_id))
     row = db.lock_row(session, OidcProvider, provider_id)
     if row.disabled_at is None:
-        raise Conflict(msg("This provider is in use already."))
+        raise Conflict(msg("This identity provider is already enabled."))
     row.disabled_at = None
     session.flush()
     log.append(session, act, "identity:provider:enabled", row.id, {})
@@ -298,7 +302,7 @@ def probe_provider(act: Actor, *, provider_id: str, setup: SsoConfig) -> Provide
     key_lists = [discovery.filter_usable_keys(document, algorithm) for algorithm in metadata.algorithms]
     key_count = len({str(sorted(key.items(), key=str)) for keys in key_lists for key in keys})
     return ProviderTestResult(
-        metadata, key_count, () if key_count else (msg("None of its keys can be used."),)
+        metadata, key_count, () if key_count else (msg("The identity provider has no usable keys."),)
     )
 
 

@@ -54,7 +54,7 @@ def _build_email_preview() -> dict[str, Any]:
             "member": user.member_names,
             "reader": user.person_name,
             "revision": 1,
-            "subject": {user.language: msg("Subject of the letter").render(user.language)},
+            "subject": {user.language: msg("Letter subject").render(user.language)},
             "round_id": "",
             "deadline": (datetime.now(UTC) + timedelta(days=14)).replace(minute=0).isoformat(),
         },
@@ -84,7 +84,7 @@ def account() -> ResponseReturnValue:
     except ValidationError as error:
         return _render_account(form, PasswordForm(formdata=None), attach_field_errors(form, error), 422)
     # Use the newly selected language, as the next page will.
-    flash(msg("Your account has been changed.").render(form.language.data), "done")
+    flash(msg("Account updated.").render(form.language.data), "done")
     return redirect(url_for("identity.account"), 303)
 
 
@@ -110,5 +110,5 @@ def password() -> ResponseReturnValue:
         return _render_account(account_form, form, status=422)
     store_session_token(grant.token)
     return flash_and_redirect(
-        msg("Your password has been changed; other browsers are signed out."), "identity.account"
+        msg("Password changed. You have been signed out of other browsers."), "identity.account"
     )

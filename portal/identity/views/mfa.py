@@ -157,9 +157,9 @@ def _handle_factor_setup(form: FactorSetupForm, has: identity.EnrolledFactors) -
 def _enrol_submitted_factor(form: FactorSetupForm, offer: identity.FactorOffer | None) -> str:
     """Store the submitted factor and return the session's new token."""
     if offer is None:
-        raise Conflict(msg("This page was open for too long. Scan the new square below."))
+        raise Conflict(msg("This page has expired. Scan the new QR code below."))
     if not form.new_passkey.data and not form.new_code.data:
-        raise ValidationError([FieldError("new_code", msg("Type the 6 digits that the app shows now."))])
+        raise ValidationError([FieldError("new_code", msg("Enter the 6-digit code from your app."))])
     act = form.prove()
     token = get_signed_in_user().token
     if form.new_passkey.data:
@@ -210,8 +210,10 @@ def recovery_text() -> ResponseReturnValue:
     """Download the recovery codes shown on the current page as a text file. Stores nothing."""
     offer = identity.decrypt_factor_offer(current_actor(), request.form.get("sealed", ""))
     if offer is None or not offer.recovery:
-        raise Conflict(msg("This page was open for too long. Make new recovery codes."))
-    heading = msg("Recovery codes for %(email)s. Each works once.", email=get_signed_in_user().email)
+        raise Conflict(msg("This page has expired. Create new recovery codes."))
+    heading = msg(
+        "Recovery codes for %(email)s. Each code can be used once.", email=get_signed_in_user().email
+    )
     text = "\r\n".join([heading.render(get_signed_in_user().language), "", *offer.recovery, ""])
     headers = {"Content-Disposition": build_content_disposition("rensho-recovery-codes.txt")}
     return Response(text, mimetype="text/plain", headers=headers)
@@ -228,7 +230,7 @@ def _require_step_up() -> Actor:
     """Return the actor with the form's step-up proof for changing factors."""
     form = FactorForm().binds(get_signed_in_user().person_id)
     if not form.validate():
-        raise Conflict(msg("The form was not complete. Load the page again."))
+        raise Conflict(msg("The form was incomplete. Reload the page."))
     return form.prove()
 
 
@@ -244,7 +246,7 @@ def rename_passkey(passkey_id: str) -> ResponseReturnValue:
     if not _is_id(passkey_id):
         raise NotFound
     db.run(identity.rename_passkey, current_actor(), passkey_id=passkey_id, name=form.name.data or "")
-    return _redirect_to_account(msg("The passkey has its new name."))
+    return _redirect_to_account(msg("Passkey renamed."))
 
 
 @route(bp, "/account/passkeys/<passkey_id>/remove", Permission.factor_change, methods=["POST"])
@@ -260,7 +262,7 @@ def remove_passkey(passkey_id: str) -> ResponseReturnValue:
         session_id=get_signed_in_user().session_id,
         needed=needed,
     )
-    return _redirect_to_account(msg("The passkey is removed; your other browsers are signed out."))
+    return _redirect_to_account(msg("Passkey removed. You have been signed out of other browsers."))
 
 
 @route(bp, "/account/app/remove", Permission.factor_change, methods=["POST"])
@@ -268,7 +270,7 @@ def remove_app() -> ResponseReturnValue:
     """Remove the authenticator app."""
     act, needed = _require_step_up(), _is_second_factor_required()
     db.run(identity.remove_app, act, session_id=get_signed_in_user().session_id, needed=needed)
-    return _redirect_to_account(msg("The authenticator app is removed; your other browsers are signed out."))
+    return _redirect_to_account(msg("Authenticator app removed. You have been signed out of other browsers."))
 
 
 @route(bp, "/account/recovery-codes", Permission.factor_change, methods=["POST"])

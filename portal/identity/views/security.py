@@ -41,9 +41,7 @@ _EMAIL_INPUT_ATTRS = {"autocomplete": "username", "type": "email", "inputmode": 
 class ResetRequestForm(Form):
     """A request for a password reset link."""
 
-    email = StringField(
-        _l("E-mail address"), [InputRequired(), Length(max=320)], render_kw=_EMAIL_INPUT_ATTRS
-    )
+    email = StringField(_l("Email address"), [InputRequired(), Length(max=320)], render_kw=_EMAIL_INPUT_ATTRS)
 
 
 class ResetForm(Form):
@@ -64,7 +62,7 @@ class EmailChangeForm(StepUpForm):
     """A request to change the email address."""
 
     email = StringField(
-        _l("New e-mail address"),
+        _l("New email address"),
         [InputRequired(), Length(max=320)],
         render_kw={**_EMAIL_INPUT_ATTRS, "autocomplete": "email"},
     )
@@ -120,7 +118,7 @@ def reset(token: str) -> ResponseReturnValue:
             problems = _collect_form_errors(form, error)
         else:
             return flash_and_redirect(
-                msg("Your password has been changed. Sign in with it."), "identity.sign_in"
+                msg("Password changed. Sign in with your new password."), "identity.sign_in"
             )
     page = render_template(
         "identity/reset.html", form=form, problems=problems, person=view, shortest=view.shortest
@@ -180,7 +178,7 @@ FACTOR_LABELS: dict[FactorKind, LazyMessage] = {
     FactorKind.passkey: msg("Passkey"),
     FactorKind.totp: msg("Authenticator app"),
     FactorKind.recovery: msg("Recovery code"),
-    FactorKind.oidc: msg("Company’s account"),
+    FactorKind.oidc: msg("Company account"),
     FactorKind.email_code: msg("Emailed code"),
 }
 """Labels for the factors that a session was authenticated with."""
@@ -195,7 +193,7 @@ def end_session(session_id: str) -> ResponseReturnValue:
         return flash_and_redirect(msg("You have signed out."), "identity.sign_in")
     act = EndSessionForm().binds(session_id).prove()
     db.run(identity.revoke_session, act, session_id=session_id)
-    return flash_and_redirect(msg("That browser is signed out."), "identity.account")
+    return flash_and_redirect(msg("Session ended."), "identity.account")
 
 
 @route(bp, "/account/sessions/end", Permission.own_account_use, methods=["POST"])
@@ -203,7 +201,7 @@ def end_others() -> ResponseReturnValue:
     """End all of the user's other sessions."""
     act = EndSessionForm().binds(identity.OTHER_SESSIONS_BINDING).prove()
     db.run(identity.revoke_other_sessions, act, but=get_signed_in_user().session_id)
-    return flash_and_redirect(msg("All your other browsers are signed out."), "identity.account")
+    return flash_and_redirect(msg("You have been signed out of all other browsers."), "identity.account")
 
 
 # --- Email address changes ---
@@ -222,7 +220,7 @@ def address() -> ResponseReturnValue:
             problems, refusal = _collect_form_errors(form, error), error
         else:
             return flash_and_redirect(
-                msg("Open the link that was mailed to the new address."), "identity.account"
+                msg("Check your new email address for a confirmation link."), "identity.account"
             )
     page = render_template("identity/address.html", form=form, problems=problems)
     return add_retry_after((page, 422 if request.method == "POST" else 200), refusal)
@@ -244,7 +242,7 @@ def new_address(token: str) -> ResponseReturnValue:
             problems = _collect_form_errors(form, error)
         else:
             store_session_token(grant.token)
-            return flash_and_redirect(msg("Your e-mail address has been changed."), "identity.account")
+            return flash_and_redirect(msg("Email address changed."), "identity.account")
     page = render_template(
         "identity/new_address.html", form=form, problems=problems, email=email, token=token
     )
@@ -255,21 +253,21 @@ def new_address(token: str) -> ResponseReturnValue:
 
 _KIND = identity.EventKind
 EVENT_LABELS: dict[identity.EventKind, LazyMessage] = {
-    _KIND.signed_in: msg("A browser signed in"),
-    _KIND.failed: msg("A sign-in failed"),
-    _KIND.second_failed: msg("The password was right, the second factor was not"),
-    _KIND.password_changed: msg("The password was changed"),
-    _KIND.reset_asked: msg("A link to set another password was asked for"),
-    _KIND.password_reset: msg("The password was changed by a mailed link"),
-    _KIND.email_asked: msg("Another e-mail address was asked for"),
-    _KIND.email_changed: msg("The e-mail address was changed"),
-    _KIND.sessions_ended: msg("Browsers were signed out"),
-    _KIND.disabled: msg("The account was disabled"),
-    _KIND.enabled: msg("The account was enabled again"),
-    _KIND.factors_forgotten: msg("The second factors were taken away, because they were lost"),
-    _KIND.seat_given: msg("A seat was given"),
-    _KIND.seat_changed: msg("A seat was changed"),
-    _KIND.seat_ended: msg("A seat ended"),
+    _KIND.signed_in: msg("Successful sign-in"),
+    _KIND.failed: msg("Failed sign-in"),
+    _KIND.second_failed: msg("Two-step verification failed (password correct)"),
+    _KIND.password_changed: msg("Password changed"),
+    _KIND.reset_asked: msg("Password reset requested"),
+    _KIND.password_reset: msg("Password reset by email link"),
+    _KIND.email_asked: msg("Email address change requested"),
+    _KIND.email_changed: msg("Email address changed"),
+    _KIND.sessions_ended: msg("Sessions ended"),
+    _KIND.disabled: msg("Account disabled"),
+    _KIND.enabled: msg("Account re-enabled"),
+    _KIND.factors_forgotten: msg("Two-step verification reset (reported lost)"),
+    _KIND.seat_given: msg("Access granted"),
+    _KIND.seat_changed: msg("Access changed"),
+    _KIND.seat_ended: msg("Access removed"),
 }
 
 

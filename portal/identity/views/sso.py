@@ -70,7 +70,7 @@ class CompanyForm(Form):
     """Provider lookup by work email address or domain."""
 
     address = StringField(
-        _l("Your e-mail address at work"),
+        _l("Work email address"),
         [InputRequired(), Length(max=320)],
         render_kw={"autocomplete": "username", "inputmode": "email"},
     )
@@ -157,10 +157,10 @@ def oidc_callback(provider_id: str) -> ResponseReturnValue:
     )
     if result.again and result.entered is not None:
         store_session_token(result.entered.token)
-        message = msg("You have signed in again. Go back to the page from which you came, or go on here.")
+        message = msg("You are signed in again. Return to the previous page or continue here.")
         return flash_and_redirect(message, "identity.second_factor")
     if result.entered is None:
-        return flash_and_redirect(msg("Your company’s account is linked."), "identity.company_links")
+        return flash_and_redirect(msg("Company account linked."), "identity.company_links")
     start_browser_session(result.entered)
     if result.accepted:
         return flash_and_redirect(msg("Invitation accepted."), "desk.home")
@@ -271,4 +271,4 @@ def company_unlink(link_id: str) -> ResponseReturnValue:
         is None
     ):
         return redirect(url_for("identity.sign_in"), 303)
-    return flash_and_redirect(msg("Your company’s account is unlinked."), "identity.company_links")
+    return flash_and_redirect(msg("Company account unlinked."), "identity.company_links")

@@ -22,44 +22,44 @@ _UNSAFE_CHARACTERS = re.compile(r"[^A-Za-z0-9._-]+|\.{2,}")
 
 FOLDERS: Final[Mapping[str, LazyMessage]] = {
     "public": msg(
-        "The public edition: names only those who agreed to be named publicly. It may be passed on to anyone."
+        "Public edition. Names only members that agreed to be named publicly. You may share it with anyone."
     ),
-    "addressee": msg("The addressee edition: for the addressee alone. Do not pass it on to others."),
-    "exhibits": msg("The exhibits that the letter encloses, as they were captured."),
-    "own": msg("Your company’s receipt: what it approved, and the proof that the log has its answer."),
-    "checking": msg("What anyone needs to check either edition without the portal."),
+    "addressee": msg("Recipient edition. For the recipient only. Do not share it with anyone else."),
+    "exhibits": msg("Original files of the exhibits enclosed with the letter."),
+    "own": msg("Your company’s receipt, showing what it approved and proof that its answer was logged."),
+    "checking": msg("Files for verifying either edition without the portal."),
     "association": msg(
-        "For the association’s own files, and a court’s: who approved what and when, and the exhibits. "
-        "Never pass it on: it names members that asked not to be named."
+        "Approval records and exhibits, for the association’s files and court use only. Do not share "
+        "them, as they identify members that asked not to be named."
     ),
 }
 FILES: Final[tuple[tuple[str, LazyMessage], ...]] = (
-    (r".*/letter\.[a-z]+\.pdf", msg("the sealed letter, with its data embedded")),
+    (r".*/letter\.[a-z]+\.pdf", msg("Sealed letter with embedded data")),
     (
         r".*/letter\.[a-z]+\.archival\.pdf",
-        msg("the same letter with what its seal can be checked with in later years"),
+        msg("Archival copy with long-term validation data"),
     ),
     (
         r"checking/letter\.archival\.tlog-proof",
-        msg("the proof that the log has an entry about the archival copies"),
+        msg("Log proof for the archival copies"),
     ),
-    (r".*/record\.[a-z]+\.json", msg("what this edition says, for programs (rensho/letter/1)")),
-    (r".*/schedule\.[a-z]+\.csv", msg("the works of this edition")),
-    (r".*/schedule\.[a-z]+\.xlsx", msg("the same for a spreadsheet; only the CSV file is sealed")),
-    (r"checking/letter\.tlog-proof", msg("the proof that the log has an entry about these very files")),
-    (r"checking/seal\.pem", msg("the certificate of the association’s seal")),
-    (r"checking/log\.vkey", msg("the key of the association’s log")),
+    (r".*/record\.[a-z]+\.json", msg("Machine-readable record of this edition (rensho/letter/1)")),
+    (r".*/schedule\.[a-z]+\.csv", msg("Schedule of works for this edition")),
+    (r".*/schedule\.[a-z]+\.xlsx", msg("Schedule of works as a spreadsheet (only the CSV file is sealed)")),
+    (r"checking/letter\.tlog-proof", msg("Log proof for these files")),
+    (r"checking/seal\.pem", msg("The association’s seal certificate")),
+    (r"checking/log\.vkey", msg("The association’s log key")),
     (
         r"checking/log\.now\.vkey",
-        msg("the log’s key of today, for checkpoint.txt and the proof of the archival copies"),
+        msg("Current log key, for checkpoint.txt and the archival copies’ proof"),
     ),
-    (r"checking/checkpoint\.txt", msg("the log as it was signed when this bundle was made")),
-    (r"association/record\.full\.json", msg("the full record, to which both editions are committed")),
-    (r"association/certificate\.pdf", msg("the certificate of approval")),
-    (r"association/receipts/.*", msg("the receipt of a member’s sign-off")),
-    (r"(association/)?exhibits/.*", msg("an exhibit, as it was captured")),
-    (r"own/receipt\.pdf", msg("the receipt on paper, with the file beside it embedded")),
-    (r"own/receipt(\.proof)?\.json", msg("the receipt for programs: rensho verify-receipt reads it")),
+    (r"checking/checkpoint\.txt", msg("Signed log checkpoint at the time of export")),
+    (r"association/record\.full\.json", msg("Full record, cryptographically linked to both editions")),
+    (r"association/certificate\.pdf", msg("Certificate of approval")),
+    (r"association/receipts/.*", msg("Member’s approval receipt")),
+    (r"(association/)?exhibits/.*", msg("Original exhibit file")),
+    (r"own/receipt\.pdf", msg("Printable receipt with the machine-readable file embedded")),
+    (r"own/receipt(\.proof)?\.json", msg("Machine-readable receipt, for use with rensho verify-receipt")),
 )  # fmt: skip
 
 
@@ -91,7 +91,7 @@ def _render_readme_section(
     def said(sentence: LazyMessage) -> str:
         return sentence.render(language)
 
-    lines = [said(msg("Everything about the letter %(reference)s", reference=reference)), ""]
+    lines = [said(msg("Document bundle for letter %(reference)s", reference=reference)), ""]
     if rehearsal:
         lines += ["予行 / REHEARSAL", ""]
     for folder, description in FOLDERS.items():
@@ -102,7 +102,7 @@ def _render_readme_section(
                 f"    {path}\n      {said(_describe_file(path))}\n      {digests[path]}" for path in paths
             ]
             lines.append("")
-    lines += [said(msg("How to check a letter")), ""]
+    lines += [said(msg("How to verify a letter")), ""]
     lines += [f"  {number}. {said(step)}" for number, step in enumerate(_STEPS, start=1)]
     return "\n".join(lines) + "\n"
 
@@ -113,21 +113,21 @@ def _describe_file(path: str) -> LazyMessage:
 
 _STEPS: Final = (
     msg(
-        "Compare the SHA-256 of the PDF with the one above: sha256sum public/letter.public.pdf "
-        "(on Windows: certutil -hashfile public\\letter.public.pdf SHA256)."
+        "Compare the PDF’s SHA-256 hash with the value above: sha256sum public/letter.public.pdf (on "
+        "Windows: certutil -hashfile public\\letter.public.pdf SHA256)."
     ),
     msg(
-        "Ask the association itself for its seal certificate and the key of its log, and compare them with "
-        "the files in checking/. Whoever gave you a forged letter would give you fitting keys too."
+        "Get the seal certificate and log key directly from the association and compare them with the "
+        "files in checking/. A forged letter could come with matching forged keys."
     ),
     msg(
-        "Drop the PDF onto the portal’s page “Check a letter”, or check it without any network with the free "
-        "software: rensho verify --offline --key checking/log.vkey --cert checking/seal.pem "
-        "--proof checking/letter.tlog-proof public/letter.public.pdf"
+        "Upload the PDF on the portal’s “Verify a letter” page, or verify it offline with the free "
+        "software: rensho verify --offline --key checking/log.vkey --cert checking/seal.pem --proof "
+        "checking/letter.tlog-proof public/letter.public.pdf"
     ),
     msg(
-        "Any PDF program that knows signatures shows exactly one signature, which covers the whole document "
-        "and allows no change."
+        "A PDF reader that supports signatures should show exactly one signature, covering the whole "
+        "document and allowing no changes."
     ),
 )
 

@@ -63,13 +63,13 @@ def enqueue_bundle(session: Session, act: Actor, *, issue_id: str) -> str:
         act,
         kind=BUNDLE_TASK,
         key=f"{BUNDLE_TASK}:{issue_id}" + (f":{act.member_id}" if act.member_id else ""),
-        title=msg("Everything about %(reference)s (.zip)", reference=issue.reference),
+        title=msg("Document bundle for %(reference)s (.zip)", reference=issue.reference),
         steps=(
-            TaskStep(msg("Collect the files"), 1),
-            TaskStep(msg("Put them together"), 4, ProgressUnit.files),
+            TaskStep(msg("Collect files"), 1),
+            TaskStep(msg("Create ZIP file"), 4, ProgressUnit.files),
         ),
         payload={"issue_id": issue_id},
-        onward=NextLink(f"/issues/{issue_id}", msg("Back to the letter")),
+        onward=NextLink(f"/issues/{issue_id}", msg("Back to letter")),
     )
 
 
@@ -95,7 +95,9 @@ def make_bundle_handler(house: Installation) -> TaskHandler:
             "application/zip",
             len(data),
         )
-        message = msg_plural("The bundle has %(n)s file.", "The bundle has %(n)s files.", len(paths))
+        message = msg_plural(
+            "The bundle contains %(n)s file.", "The bundle contains %(n)s files.", len(paths)
+        )
         return TaskResult(lambda _session, _act: message, file)
 
     return make

@@ -48,14 +48,14 @@ def cancel_issue(session: Session, act: Actor, *, issue_id: str, reason: str) ->
     closing.release_cancelled_round(
         session, act, round_id=issue.round_id, reference=issue.reference, reason=reason
     )
-    description = msg("The letter %(reference)s", reference=issue.reference)
+    description = msg("Letter %(reference)s", reference=issue.reference)
     issue.state = transition(TRANSITIONS, issue.state, IssueState.void, description)
     issue.ended_at = act.at
     key = get_seal_job_key(issue_id)
     # Skip the backoff: the job's next run finds nothing to seal and finishes, which clears its error.
     queue.requeue_job(session, SEAL_JOB, key, {"issue_id": issue_id}, act.at)
     outcome = msg(
-        "%(reference)s is void. No letter was issued under this reference.", reference=issue.reference
+        "%(reference)s is void. No letter was issued with this reference number.", reference=issue.reference
     )
     tasks.finish_tracking(session, act, key=key, said=outcome, cancelled=True)
     log.append(session, act, "letters:letter:cancelled", issue_id, {"reference": issue.reference})

@@ -99,12 +99,12 @@ def enqueue_draft(session: Session, act: Actor, *, round_id: str, edition: str) 
         act,
         kind=DRAFT_TASK,
         key=f"{DRAFT_TASK}:{round_id}:{edition_kind}",
-        title=msg("Draft of the letter, addressee edition (PDF)")
+        title=msg("Draft letter, recipient edition (PDF)")
         if edition_kind is records.EditionKind.addressee
-        else msg("Draft of the letter, public edition (PDF)"),
-        steps=(TaskStep(msg("Set the draft"), 1),),
+        else msg("Draft letter, public edition (PDF)"),
+        steps=(TaskStep(msg("Generate draft"), 1),),
         payload={"round_id": round_id, "edition": edition_kind.value},
-        onward=NextLink(f"/rounds/{round_id}/countersign", msg("Back to the vote")),
+        onward=NextLink(f"/rounds/{round_id}/countersign", msg("Back to vote")),
     )
 
 

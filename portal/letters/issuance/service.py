@@ -64,13 +64,13 @@ logger = logging.getLogger(__name__)
 
 SEAL_JOB: Final = "letters.seal"
 """The job kind that seals a reserved issue."""
-_SIGNING: Final = TaskStep(msg("Sign it, and have the time certified"), 2)
+_SIGNING: Final = TaskStep(msg("Apply seal and time stamp"), 2)
 SEALING_STEPS: Final = (
-    TaskStep(msg("Set the addressee edition"), 3),
+    TaskStep(msg("Generate recipient edition"), 3),
     _SIGNING,
-    TaskStep(msg("Set the public edition"), 3),
+    TaskStep(msg("Generate public edition"), 3),
     _SIGNING,
-    TaskStep(msg("Register both editions in the log")),
+    TaskStep(msg("Record both editions in the log")),
 )
 """The progress steps of sealing: two for each edition, then registration."""
 
@@ -183,7 +183,7 @@ def _reserve(
         key=get_seal_job_key(issue_id),
         title=msg("Seal %(reference)s", reference=reference),
         steps=SEALING_STEPS,
-        onward=NextLink(f"/issues/{issue_id}", msg("To the letter")),
+        onward=NextLink(f"/issues/{issue_id}", msg("View letter")),
     )
     log.append(
         session,
@@ -217,7 +217,7 @@ def preview_issue(session: Session, act: Actor, *, letter_id: str) -> IssuePrevi
     drafting.load_letter(session, letter_id)
     round_ = tally.find_carried_round(session, letter_id)
     if round_ is None:
-        raise Conflict(msg("The letter is not carried by a vote, or the officers sent it back."))
+        raise Conflict(msg("The letter has not been approved in a vote, or the officers returned it."))
     signoffs = tally.current_signoffs(session, round_.id, act.at)
     counted = tally.filter_approvals(round_.rule, signoffs)
     consents = [get_naming_consent(signoff) for signoff in counted]
@@ -383,7 +383,7 @@ def _register_editions(
     issue = db.lock_row(session, Issue, issue_id)
     if issue.state != IssueState.reserved:
         return  # Another worker won the race, or staff cancelled. The stored files are never served.
-    description = msg("The letter %(reference)s", reference=issue.reference)
+    description = msg("Letter %(reference)s", reference=issue.reference)
     issue.state = transition(TRANSITIONS, issue.state, IssueState.sealed, description)
     issue.sealed_at = act.at
     for view, projection in sealed:
@@ -423,6 +423,6 @@ def _register_editions(
         session,
         act,
         key=get_seal_job_key(issue_id),
-        said=msg("%(reference)s is issued.", reference=issue.reference),
+        said=msg("%(reference)s has been issued.", reference=issue.reference),
     )
     notify_issued(session, act, issue, [view for view, _ in sealed])

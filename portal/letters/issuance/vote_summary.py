@@ -103,7 +103,7 @@ def summarize_answer(one: SignoffView, language: str) -> dict[str, Any]:
     ]
     if one.reservation is not None:
         lifted = one.reservation.lifted_at is not None
-        lines.append((msg("Reservation, lifted") if lifted else msg("Reservation"), one.reservation.text))
+        lines.append((msg("Reservation (lifted)") if lifted else msg("Reservation"), one.reservation.text))
     if one.act["reason"]:
         lines.append((msg("Reason"), one.act["reason"]))
     return {"digest": one.digest, "evidence": [[name.render(language), value] for name, value in lines]}

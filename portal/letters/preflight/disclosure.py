@@ -41,13 +41,15 @@ def get_fix(found: Disclosure) -> str:
 def _describe_risk(found: Disclosure) -> LazyMessage:
     if found.effect is Effect.omitted:
         return msg(
-            "Exhibit %(n)s mentions %(name)s. Any edition that may not show this leaves that text out.",
+            "Exhibit %(n)s mentions %(name)s. That text is omitted from any edition that cannot show "
+            "the name.",
             n=found.exhibit,
             name=found.term,
         )
     if found.effect is Effect.warns:
         return msg(
-            "The letter may refer to %(name)s, which might stay unnamed. Check this passage: “%(passage)s”",
+            "The letter may refer to %(name)s, which might have to remain unnamed. Check this text: "
+            "“%(passage)s”",
             name=found.term,
             passage=found.passage,
         )

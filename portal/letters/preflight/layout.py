@@ -99,8 +99,7 @@ def _check_characters(full: Mapping[str, Any], works: Sequence[records.Scheduled
 
 def _format_unprintable(text: str, code: str) -> LazyMessage:
     return msg(
-        "The letter cannot be printed with “%(text)s” in it: no typeface has the character %(code)s. "
-        "Write this another way.",
+        "The character %(code)s in “%(text)s” cannot be printed in the letter. Replace it.",
         text=fonts.escape_for_message(text),
         code=code,
     )
@@ -187,7 +186,7 @@ def _describe_layout_error(
             "unprintable", _format_unprintable(text, describe_unprintable_text(text)), True, fix, target
         )
     message = msg(
-        "The part of the letter that contains “%(text)s” does not fit on one page. Shorten it.",
+        "The section containing “%(text)s” does not fit on one page. Shorten it.",
         text=fonts.escape_for_message(text),
     )
     return Finding("too-tall", message, True, fix, target)

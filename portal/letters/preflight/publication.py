@@ -79,8 +79,8 @@ def check_publication(
         elif found.effect is Effect.blocks and found.kind is TermKind.company:
             reported.add(key)
             message = msg(
-                "The letter is to be published without the members’ names, but it mentions %(name)s. "
-                "Remove the name.",
+                "The letter will be published without member names, but it mentions %(name)s. Remove "
+                "the name.",
                 name=found.term,
             )
             yield Finding("publication", message, True, get_fix(found))
@@ -94,10 +94,11 @@ def find_publication_warning(session: Session, issue_id: str) -> LazyMessage | N
     letter_id = session.get_one(Issue, issue_id).letter_id
     choice = find_publication_choice(session, letter_id, edition.projection["sections"])
     if choice is Publication.nothing:
-        return msg("This letter was drafted on the basis that nothing would be published.")
+        return msg("This letter was drafted on the basis that it would not be published.")
     if choice is Publication.letter and edition.projection["signatories"]["named"]:
         return msg(
-            "This letter says it is published without the members’ names, but its public edition has them."
+            "This letter states that it is published without member names, but its public edition "
+            "includes them."
         )
     return None
 

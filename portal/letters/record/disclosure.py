@@ -47,29 +47,29 @@ class Disclosure:
     def message(self) -> LazyMessage:
         """The message for staff. It holds the withheld name or title."""
         is_public = self.edition is EditionKind.public
-        edition = msg("the public edition") if is_public else msg("the addressee’s edition")
+        edition = msg("the public edition") if is_public else msg("the recipient edition")
         params = {"name": self.term, "edition": edition, "passage": self.passage}
         if self.effect is Effect.omitted:
             return msg(
-                "Exhibit %(n)s mentions %(name)s, so %(edition)s leaves out this text: “%(passage)s”",
+                "Exhibit %(n)s mentions %(name)s, so %(edition)s omits this text: “%(passage)s”",
                 n=self.exhibit,
                 **params,
             )
         if self.effect is Effect.warns:
             return msg(
-                "The letter may refer to %(name)s, which %(edition)s does not show. "
-                "Check this passage: “%(passage)s”",
+                "The letter may refer to %(name)s, which is not named in %(edition)s. Check this text: "
+                "“%(passage)s”",
                 **params,
             )
         if self.kind is TermKind.company:
             return msg(
-                "The text names %(name)s, which did not agree to be named in %(edition)s: “%(passage)s” "
-                "Take the name out of the text; this needs a new revision and a new vote.",
+                "%(name)s has not agreed to be named in %(edition)s but appears in this text: "
+                "“%(passage)s” Remove the name in a new revision and hold a new vote.",
                 **params,
             )
         return msg(
-            "The text names the work “%(name)s”, which may not be listed in %(edition)s: “%(passage)s” "
-            "Take the title out of the text; this needs a new revision and a new vote.",
+            "The work “%(name)s” cannot be listed in %(edition)s but appears in this text: "
+            "“%(passage)s” Remove the title in a new revision and hold a new vote.",
             **params,
         )
 

@@ -18,8 +18,8 @@ from portal.core.i18n.messages import LazyMessage, msg, msg_plural, multilingual
 def describe_withdrawals(n: int) -> LazyMessage:
     """Return the message that *n* members have withdrawn since the letter was numbered."""
     return msg_plural(
-        "%(n)s member has withdrawn its approval since the letter got its number.",
-        "%(n)s members have withdrawn their approval since the letter got its number.",
+        "%(n)s member has withdrawn its approval since the reference number was assigned.",
+        "%(n)s members have withdrawn their approval since the reference number was assigned.",
         n,
     )
 
@@ -57,12 +57,12 @@ class RegisterNotice:
                 text=text,
             ),
             "unnaming": msg(
-                "A member had its name taken off the public page. That changes neither its approval nor the "
-                "sealed file."
+                "A member’s name was removed from the public page at its request. Its approval and the "
+                "sealed file are unchanged."
             ),
         }[self.kind]
         return msg(
-            "Register entry %(n)s of %(day)s (UTC). %(said)s",
+            "Register entry %(n)s, dated %(day)s (UTC). %(said)s",
             n=self.number,
             day=lazy_date(self.at.date()),
             said=detail,
@@ -122,7 +122,9 @@ class LetterAddenda:
         if self.stands and (self.gone or self.joined):
             messages.append(
                 msg_plural(
-                    "%(n)s member stands behind it now.", "%(n)s members stand behind it now.", self.total
+                    "%(n)s member now supports the letter.",
+                    "%(n)s members now support the letter.",
+                    self.total,
                 )
             )
         return messages
@@ -145,11 +147,9 @@ class LetterAddenda:
 
     def _of_first(self) -> Iterator[LazyMessage]:
         if self.first:
-            yield msg(
-                "By this supplement members join the letter %(reference)s.", reference=self.first.reference
-            )
+            yield msg("This supplement adds members to letter %(reference)s.", reference=self.first.reference)
             if not self.first.stands:
-                yield msg("%(reference)s no longer stands.", reference=self.first.reference)
+                yield msg("%(reference)s is no longer in effect.", reference=self.first.reference)
 
     def own(self, *, withdrawals: bool) -> Iterator[LazyMessage]:
         """Yield the messages about this letter only, excluding related letters."""
@@ -161,17 +161,18 @@ class LetterAddenda:
         for supplement in self.supplements:
             params = {"reference": supplement.reference}
             if not supplement.stands:
-                yield msg("The supplement %(reference)s no longer stands.", **params)
+                yield msg("Supplement %(reference)s is no longer in effect.", **params)
             elif supplement.sequel is None:
                 yield msg(
-                    "The supplement %(reference)s is issued; it is not published, nor counted here.", **params
+                    "Supplement %(reference)s has been issued but not published, so it is not counted here.",
+                    **params,
                 )
             else:
                 yield msg_plural(
-                    "%(n)s more member joined by the supplement %(reference)s.",
-                    "%(n)s more members joined by the supplement %(reference)s.",
+                    "Supplement %(reference)s added %(n)s member.",
+                    "Supplement %(reference)s added %(n)s members.",
                     supplement.sequel.signed,
                     **params,
                 )
                 for message in supplement.sequel.own(withdrawals=True):
-                    yield msg("Of %(reference)s: %(said)s", said=message, **params)
+                    yield msg("Regarding %(reference)s: %(said)s", said=message, **params)

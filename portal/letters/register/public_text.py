@@ -24,7 +24,7 @@ def check_public_text(session: Session, row: Issue, text: str) -> LazyMessage | 
     for mention in _build_matcher(session, row).find(text):
         # Rewording an entry costs little, so several words count even if they may be a coincidence.
         if mention.is_certain or " " in mention.term:
-            return msg("%(name)s may not be named in public. Take the name out.", name=mention.term)
+            return msg("%(name)s cannot be named publicly. Remove the name.", name=mention.term)
     return None
 
 

@@ -90,7 +90,7 @@ def describe_supplemented_letter(session: Session, first: Mapping[str, str]) -> 
     """
     sequel = build_addenda(session, get_issue_by_reference(session, first["reference"]), "addressee")
     if not sequel.stands:
-        raise Conflict(msg("%(reference)s no longer stands.", reference=first["reference"]))
+        raise Conflict(msg("%(reference)s is no longer in effect.", reference=first["reference"]))
     return {
         **first,
         "before": sequel.total,

@@ -126,17 +126,20 @@ def _open_session(token: Pkcs11Token) -> Iterator[tuple[Any, Any]]:
             raise SealKeyError(_WRONG_PIN) from error
         except pkcs11.PinLocked as error:
             raise SealKeyError(
-                msg("The seal’s token is locked after wrong PINs; its maker’s tools can unlock it.")
+                msg(
+                    "The seal token is locked after too many incorrect PINs. Unlock it with the "
+                    "manufacturer’s tools."
+                )
             ) from error
         except pkcs11.PKCS11Error as error:
             raise SealKeyError(
-                msg("The seal’s token cannot be used (%(reason)s).", reason=_describe_error(error))
+                msg("The seal token cannot be used (%(reason)s).", reason=_describe_error(error))
             ) from error
 
 
 _WRONG_PIN: Final = msg(
-    "The seal’s token refuses the PIN in RENSHO_SEAL_PASSPHRASE. Set the right one before you start the "
-    "portal again: the token locks itself after a few wrong ones."
+    "The seal token rejected the PIN in RENSHO_SEAL_PASSPHRASE. Correct it before restarting the "
+    "portal. The token locks after a few failed attempts."
 )
 
 
@@ -146,7 +149,7 @@ def _select_token(token: Pkcs11Token) -> Any:
     except pkcs11.PKCS11Error as error:
         raise SealKeyError(
             msg(
-                "RENSHO_SEAL_MODULE, %(path)s, is no PKCS#11 module that can be loaded (%(reason)s).",
+                "Cannot load %(path)s (RENSHO_SEAL_MODULE) as a PKCS#11 module: %(reason)s",
                 path=token.module,
                 reason=_describe_error(error),
             )
@@ -164,17 +167,14 @@ def _select_key(session: Any, token: Pkcs11Token) -> Any:
 
 
 _TOKEN_ERRORS: Final = (
-    msg("There is no token with a key in RENSHO_SEAL_MODULE. Is it plugged in?"),
-    msg("There is no token “%(name)s” (RENSHO_SEAL_TOKEN). There are: %(names)s."),
-    msg("There are several tokens: %(names)s. Say in RENSHO_SEAL_TOKEN which one has the seal’s key."),
+    msg("No token with a key was found in RENSHO_SEAL_MODULE. Check that the token is connected."),
+    msg("Token “%(name)s” (RENSHO_SEAL_TOKEN) not found. Available tokens: %(names)s."),
+    msg("Several tokens were found: %(names)s. Set RENSHO_SEAL_TOKEN to the one with the seal key."),
 )
 _KEY_ERRORS: Final = (
-    msg("The seal’s token holds no private key."),
-    msg("The seal’s token holds no private key “%(name)s” (RENSHO_SEAL_KEY). It holds: %(names)s."),
-    msg(
-        "The seal’s token holds several private keys: %(names)s. Say in RENSHO_SEAL_KEY which one is the "
-        "seal’s."
-    ),
+    msg("The seal token has no private key."),
+    msg("Private key “%(name)s” (RENSHO_SEAL_KEY) not found on the seal token. Available keys: %(names)s."),
+    msg("The seal token has several private keys: %(names)s. Set RENSHO_SEAL_KEY to the one to use."),
 )
 """Error messages for three cases: none at all, none with that label, and more than one."""
 
@@ -205,7 +205,7 @@ def _load_pem_certificates(path: Path | None) -> list[x509.Certificate]:
         return x509.load_pem_x509_certificates(path.read_bytes())
     except (OSError, ValueError) as error:
         raise SealKeyError(
-            msg("RENSHO_SEAL_CERTIFICATES, %(path)s, is no PEM file with certificates.", path=path)
+            msg("%(path)s (RENSHO_SEAL_CERTIFICATES) is not a PEM certificate file.", path=path)
         ) from error
 
 
@@ -225,10 +225,7 @@ def _find_key_certificate(
         ):
             return certificate
     raise SealKeyError(
-        msg(
-            "There is no certificate for the key in the seal’s token, neither there nor in a file named by "
-            "RENSHO_SEAL_CERTIFICATES."
-        )
+        msg("No certificate for the seal key was found on the token or in RENSHO_SEAL_CERTIFICATES.")
     )
 
 

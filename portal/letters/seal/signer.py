@@ -96,7 +96,7 @@ class Sealer:
         """Return the reason why the seal cannot be used at *at* (timezone-aware), or None if it can."""
         if at > self.not_after:
             return msg(
-                "The seal’s certificate expired on %(day)s. Whoever runs the portal has to set a new one.",
+                "The seal certificate expired on %(day)s. The portal operator must install a new one.",
                 day=lazy_date(self.not_after.date()),
             )
         try:
@@ -180,17 +180,17 @@ def load_sealer(p12: Path, passphrase: str) -> Sealer:
     try:
         bundle = pkcs12.load_pkcs12(p12.read_bytes(), passphrase.encode())
     except OSError as error:
-        raise SealKeyError(msg("The seal’s file %(path)s cannot be read.", path=p12)) from error
+        raise SealKeyError(msg("Cannot read the seal file %(path)s.", path=p12)) from error
     except ValueError as error:
         raise SealKeyError(
             msg(
-                "The seal’s file %(path)s cannot be opened: it is no PKCS#12 file, or "
-                "RENSHO_SEAL_PASSPHRASE is not its passphrase.",
+                "Cannot open the seal file %(path)s. Check that it is a PKCS#12 file and that "
+                "RENSHO_SEAL_PASSPHRASE is correct.",
                 path=p12,
             )
         ) from error
     if bundle.cert is None or bundle.key is None:
-        raise SealKeyError(msg("The seal’s file %(path)s holds no key with its certificate.", path=p12))
+        raise SealKeyError(msg("The seal file %(path)s must contain a key and its certificate.", path=p12))
     certificate = _to_der(bundle.cert.certificate)
     chain = tuple(_to_der(extra.certificate) for extra in bundle.additional_certs)
     return Sealer(
@@ -230,7 +230,7 @@ def _build_signer(key: Any, certificate: bytes, chain: Sequence[bytes]) -> Simpl
 
 def _require_key_file(p12: Path) -> None:
     if not p12.is_file():
-        raise SealKeyError(msg("The seal’s file %(path)s is not there.", path=p12))
+        raise SealKeyError(msg("Seal file %(path)s not found.", path=p12))
 
 
 def _to_der(certificate: x509.Certificate) -> bytes:

@@ -121,5 +121,7 @@ def request_timestamp(url: str, data: bytes) -> tuple[bytes, datetime]:
     try:
         token = asyncio.run(TimestampAuthority(url).async_timestamp(hashlib.sha256(data).digest(), "sha256"))
     except TimestampError as error:
-        raise PortalError(msg("No usable answer came (%(reason)s).", reason=error.__cause__)) from error
+        raise PortalError(
+            msg("No valid response was received (%(reason)s).", reason=error.__cause__)
+        ) from error
     return token.dump(), token["content"]["encap_content_info"]["content"].parsed["gen_time"].native

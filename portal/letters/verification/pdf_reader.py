@@ -76,15 +76,15 @@ class SealedPdf:
 
         signatures = self._reader.embedded_signatures
         if len(signatures) != 1 or tuple(int(number) for number in signatures[0].byte_range) != byte_range:
-            return msg("The signature in the file’s form is not the one that was checked.")
+            return msg("The file’s signature field does not match the verified signature.")
         seal = signatures[0]
         if seal.docmdp_level != MDPPerm.NO_CHANGES:
-            return msg("The signature does not forbid changes to the document.")
+            return msg("The signature does not prohibit changes to the document.")
         permissions = _get_resolved(self._reader.root, "/Perms", {})
         declared = permissions.raw_get("/DocMDP") if "/DocMDP" in permissions else None
         field_value = seal.sig_field.raw_get("/V")
         if not isinstance(declared, generic.IndirectObject) or declared.reference != field_value.reference:
-            return msg("The document does not declare the signature as its certification.")
+            return msg("The signature is not the document’s certification signature.")
         return None
 
     def claimed_time(self) -> str | None:
@@ -141,7 +141,7 @@ class SealedPdf:
     def _differs_from(self, rendered: bytes) -> LazyMessage | None:
         if self._reader.total_revisions != 2:
             return msg(
-                "The file was written to %(n)s times after it was made.", n=self._reader.total_revisions - 1
+                "The file was updated %(n)s times after it was created.", n=self._reader.total_revisions - 1
             )
         expected = PdfFileReader(io.BytesIO(rendered), strict=True)
         first = self._reader.get_historical_resolver(0)
@@ -151,7 +151,7 @@ class SealedPdf:
             _have_same_objects(expected, first)
             and _strip_streams(rendered, expected.xrefs, expected) == _strip_streams(letter, tables, first)
         ):
-            return msg("The pages are not those that the embedded record gives.")
+            return msg("The pages do not match the embedded record.")
         return self._update_problem(first)
 
     def _update_problem(self, first: Any) -> LazyMessage | None:
@@ -183,11 +183,11 @@ class SealedPdf:
                     and _appends_only_signature(old, new)
                 )
             if not same:
-                return msg("The sealed file changes parts of the letter itself.")
+                return msg("Parts of the letter were altered during sealing.")
         if reader.xrefs.refs_freed_in_revision(1) or _get_trailer_refs(reader) != _get_trailer_refs(first):
-            return msg("The sealed file changes parts of the letter itself.")
+            return msg("Parts of the letter were altered during sealing.")
         if any(isinstance(reader.get_object(ref), generic.StreamObject) for ref in new_here - original_refs):
-            return msg("The seal brings along something that is no part of a seal.")
+            return msg("Unexpected content was added with the seal.")
         return None
 
     # --- Data appended in an archival copy ---
@@ -213,7 +213,7 @@ class SealedPdf:
         freed = any(tables.refs_freed_in_revision(number) for number in later)
         stamped = all(_is_only_timestamped(letter.get_object(ref), reader.get_object(ref)) for ref in touched)
         if freed or not stamped or _get_trailer_refs(reader) != _get_trailer_refs(letter):
-            return msg("Behind the letter there is more than what its seal is checked with in later years.")
+            return msg("Content other than long-term validation data has been appended to the letter.")
         return None
 
 

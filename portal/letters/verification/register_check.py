@@ -30,7 +30,7 @@ def find_register_mismatches(session: Session, act: Actor) -> Iterator[LazyMessa
         }
         if logged != registered:
             yield msg(
-                "The log knows another letter than %(reference)s, %(edition)s edition.",
+                "%(reference)s (%(edition)s edition) does not match the letter recorded in the log.",
                 reference=reference,
                 edition=edition.edition,
             )

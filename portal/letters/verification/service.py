@@ -56,7 +56,7 @@ class VerifierBusyError(PortalError):
     code = "busy"
 
     def __init__(self) -> None:
-        super().__init__(msg("Many files are being checked now; try again in a minute."))
+        super().__init__(msg("The verification service is busy. Try again in a minute."))
 
 
 class NotCheckedError(Exception):
@@ -88,7 +88,7 @@ class VerificationResult:
         marks = {"passed": "ok ", "failed": "NO ", "not_possible": " - "}
         yield self.verdict.sentence.render(language)
         if self.entry and (later := self.entry.successor):
-            yield msg("See %(reference)s, which has taken its place.", reference=later).render(language)
+            yield msg("View the replacement letter, %(reference)s.", reference=later).render(language)
         facts = self.verdict.facts
         for key in ("reference", "edition", "date", "total", "sha256", "signer", "signed_at", "reason"):
             if facts.get(key) is not None:
@@ -302,7 +302,7 @@ def get_log_proof(session: Session, issue_id: str, *, copy: int = 0) -> str:
         )
     if proof is None:
         raise NotFound(
-            msg("The log has not been signed since the letter was issued; try again in a few seconds.")
+            msg("The log has not been signed since the letter was issued. Try again in a few seconds.")
         )
     return proof.text()
 
@@ -312,13 +312,12 @@ def check_seal_health(house: Installation, at: datetime) -> list[tuple[bool, Laz
     problem, left = house.sealer.problem(at), house.sealer.not_after - at
     if problem is not None:
         return [(False, problem)]
-    findings = [(True, msg("The seal’s certificate is valid for %(n)s more days.", n=left.days))]
+    findings = [(True, msg("The seal certificate is valid for %(n)s more days.", n=left.days))]
     if left < EXPIRY_WARNING:
-        findings = [(False, msg("The seal’s certificate expires in %(n)s days.", n=left.days))]
+        findings = [(False, msg("The seal certificate expires in %(n)s days.", n=left.days))]
     if house.sealer.self_made:
         notice = msg(
-            "No certificate authority vouches for the seal’s certificate; fine for trying out, not for real "
-            "letters."
+            "The seal certificate was not issued by a certificate authority. Use it for testing only."
         )
         findings.append((True, notice))
     return findings
@@ -331,11 +330,11 @@ def check_installation_health(
     findings: list[tuple[bool, LazyMessage]] = []
     checked = integrity.verify_log(session, house.log_key)
     if checked.is_sound:
-        findings.append((True, msg("The log is whole: %(n)s entries.", n=log.get_log_size(session))))
+        findings.append((True, msg("The log is intact (%(n)s entries).", n=log.get_log_size(session))))
     findings += [(False, problem) for problem in checked.problems]
     findings += check_seal_health(house, act.at)
     findings += [
-        (False, msg("Work in the background fails: %(job)s", job=job))
+        (False, msg("A background task is failing: %(job)s", job=job))
         for job in queue.list_failing_jobs(session, act)
     ]
     return findings

@@ -101,15 +101,15 @@ def find_signatures(data: bytes) -> list[SignatureRange]:
 def check_coverage(data: bytes, place: SignatureRange) -> LazyMessage | None:
     """Return an error unless the signed ranges cover the whole file except for the signature itself."""
     if not 0 < place.start < place.end <= len(data):
-        return msg("The signed ranges are not the beginning and the end of the file.")
+        return msg("The signed byte ranges do not cover the start and end of the file.")
     if place.end + place.rest != len(data):
         return msg(
-            "%(bytes)s bytes of the file are not covered by the signature: something was added or cut off.",
+            "%(bytes)s bytes are not covered by the signature. Data has been added or removed.",
             bytes=abs(len(data) - place.end - place.rest),
         )
     hole = data[place.start : place.end]
     if hole[:1] != b"<" or hole[-1:] != b">" or not _HEX.fullmatch(hole[1:-1]) or len(hole) % 2:
-        return msg("Between the signed ranges there is something else than a signature.")
+        return msg("There is unexpected data between the signed byte ranges.")
     return None
 
 
@@ -122,7 +122,7 @@ def verify_signature(data: bytes, place: SignatureRange, pinned: PinnedCertifica
     der = _extract_cms(data, place)
     info, signer = _parse_signer(der)
     if not claims_pinned_certificate(data, place, pinned):
-        raise SignatureError(msg("The file is signed with another certificate than the association’s."))
+        raise SignatureError(msg("The file was not signed with the association’s certificate."))
     ranges = data[: place.start] + data[place.end : place.end + place.rest]
     try:
         _check_attributes(signer, sha256(ranges).digest(), pinned)
@@ -153,7 +153,7 @@ def extract_certificates(data: bytes) -> str:
     """
     places = find_signatures(data)
     if len(places) != 1:
-        raise SignatureError(msg("There is not exactly one signer."))
+        raise SignatureError(msg("The signature must have exactly one signer."))
     info, _ = _parse_signer(_extract_cms(data, places[0]))
     return "".join(pem.armor("CERTIFICATE", der).decode() for der in _list_certificates(info))
 
@@ -180,7 +180,7 @@ def _extract_cms(data: bytes, place: SignatureRange) -> bytes:
     except (ValueError, TypeError) as error:
         raise SignatureError(msg("The signature cannot be read.")) from error
     if raw[: len(der)] != der or raw[len(der) :].strip(b"\x00"):
-        raise SignatureError(msg("There is something behind the signature, in the space left for it."))
+        raise SignatureError(msg("There is unexpected data after the signature, in its reserved space."))
     return der
 
 
@@ -193,7 +193,7 @@ def _parse_signer(der: bytes) -> tuple[Any, Any]:
         info = content["content"]
         signers = info["signer_infos"]
         if len(signers) != 1:
-            raise SignatureError(msg("There is not exactly one signer."))
+            raise SignatureError(msg("The signature must have exactly one signer."))
         return info, signers[0]
     except (ValueError, TypeError, KeyError) as error:
         raise SignatureError(msg("The signature cannot be read.")) from error
@@ -210,16 +210,16 @@ def _check_attributes(signer: Any, digest: bytes, pinned: PinnedCertificate) -> 
     for attribute in signer["signed_attrs"] or ():
         name = attribute["type"].native
         if name in attributes or len(attribute["values"]) != 1:
-            raise SignatureError(msg("The signature is written in another way than the seal writes it."))
+            raise SignatureError(msg("The signature format does not match the seal’s."))
         attributes[name] = attribute["values"][0]
     needed = {"content_type", "message_digest", "signing_certificate_v2"}
     if not needed <= attributes.keys() or attributes["content_type"].native != "data":
-        raise SignatureError(msg("The signature does not say what it signs."))
+        raise SignatureError(msg("The signature does not identify the signed content."))
     if attributes["message_digest"].native != digest:
-        raise SignatureError(msg("The signed part of the file has been changed since it was signed."))
+        raise SignatureError(msg("The signed content was changed after signing."))
     certificate = attributes["signing_certificate_v2"]["certs"][0]
     if certificate["cert_hash"].native != sha256(pinned.certificate).digest():
-        raise SignatureError(msg("The file is signed with another certificate than the association’s."))
+        raise SignatureError(msg("The file was not signed with the association’s certificate."))
 
 
 def _check_key(signer: Any, pinned: PinnedCertificate) -> None:
@@ -233,9 +233,9 @@ def _check_key(signer: Any, pinned: PinnedCertificate) -> None:
         elif isinstance(key, ec.EllipticCurvePublicKey) and algorithm == _ECDSA_SHA256:
             key.verify(signature, signed, ec.ECDSA(hashes.SHA256()))
         else:
-            raise SignatureError(msg("The signature uses another algorithm than the seal’s."))
+            raise SignatureError(msg("The signature algorithm does not match the seal’s."))
     except InvalidSignature as error:
-        raise SignatureError(msg("The signature is not one made with the association’s key.")) from error
+        raise SignatureError(msg("The signature was not created with the association’s key.")) from error
 
 
 def _check_encoding(der: bytes, info: Any, signer: Any, pinned: PinnedCertificate) -> None:
@@ -271,7 +271,7 @@ def _check_encoding(der: bytes, info: Any, signer: Any, pinned: PinnedCertificat
         or [attribute["type"].native for attribute in unsigned or ()]
         not in ([], ["signature_time_stamp_token"])
     ):
-        raise SignatureError(msg("The signature is written in another way than the seal writes it."))
+        raise SignatureError(msg("The signature format does not match the seal’s."))
 
 
 def _encode_tlv(tag: int, *parts: bytes) -> bytes:
@@ -300,6 +300,6 @@ def _read_timestamp(signer: Any) -> str | None:
             imprint["hash_algorithm"]["algorithm"].native != "sha256"
             or imprint["hashed_message"].native != expected
         ):
-            raise SignatureError(msg("The time stamp is of another signature."))
+            raise SignatureError(msg("The time stamp belongs to a different signature."))
         return moment.strftime("%Y-%m-%dT%H:%M:%SZ")
     return None

@@ -88,7 +88,7 @@ def run_file_steps(
     Return their results, the facts, and whether the file claims to be a letter.
     """
     if len(data) > MAX_BYTES:
-        step = _failed_step(StepName.signature, msg("The file is larger than any letter."))
+        step = _failed_step(StepName.signature, msg("The file is too large to be a letter."))
         return (
             [step, *(_impossible_step(name, msg("The file was not read.")) for name in list(StepName)[2:])],
             {},
@@ -196,7 +196,7 @@ def _check_signature(case: _VerificationContext) -> VerificationStep:
     if len(case.places) != 1:
         return _failed_step(name, _describe_signature_count(len(case.places)))
     if case.pinned is None:
-        return _impossible_step(name, msg("The association’s certificate is not given, or cannot be read."))
+        return _impossible_step(name, msg("The association’s certificate is missing or unreadable."))
     try:
         stamp = verify_signature(case.data, case.places[0], case.pinned)
     except SignatureError as error:
@@ -213,15 +213,15 @@ def _check_signature(case: _VerificationContext) -> VerificationStep:
         certificate.not_valid_before_utc <= datetime.fromisoformat(claimed) <= certificate.not_valid_after_utc
     ):
         return _failed_step(
-            name, msg("The claimed time of signing is outside of the certificate’s validity.")
+            name, msg("The stated signing time is outside the certificate’s validity period.")
         )
-    return _passed_step(name, msg("One signature, made with the association’s key."))
+    return _passed_step(name, msg("The file has one signature, created with the association’s key."))
 
 
 def _describe_signature_count(number: int) -> LazyMessage:
     if number == 0:
         return msg("The file is not signed.")
-    return msg("The file has %(n)s signatures; a letter has exactly one.", n=number)
+    return msg("The file has %(n)s signatures. A letter must have exactly one.", n=number)
 
 
 def _check_coverage(case: _VerificationContext) -> VerificationStep:
@@ -241,12 +241,12 @@ def _check_coverage(case: _VerificationContext) -> VerificationStep:
         return _passed_step(
             name,
             msg(
-                "Every byte of the letter is covered by the signature. The %(bytes)s bytes behind it are for "
-                "checking it in later years; the log’s entry names them.",
+                "The signature covers the entire letter. The %(bytes)s appended bytes are long-term "
+                "validation data recorded in the log.",
                 bytes=len(case.copy) - len(case.data),
             ),
         )
-    return _passed_step(name, msg("Every byte of the file is covered by the signature."))
+    return _passed_step(name, msg("The signature covers the entire file."))
 
 
 def _check_docmdp(case: _VerificationContext) -> VerificationStep:
@@ -262,7 +262,7 @@ def _check_docmdp(case: _VerificationContext) -> VerificationStep:
         problem = msg("The file’s structure cannot be read.")
     if problem is not None:
         return _failed_step(name, problem)
-    return _passed_step(name, msg("The seal forbids any change to the document."))
+    return _passed_step(name, msg("The seal prohibits any change to the document."))
 
 
 def _check_record(case: _VerificationContext) -> VerificationStep:
@@ -271,7 +271,7 @@ def _check_record(case: _VerificationContext) -> VerificationStep:
         return _failed_step(name, msg("The file’s structure cannot be read."))
     if case.projection is None:
         return _failed_step(
-            name, msg("The file does not embed a record and a schedule, or something besides them.")
+            name, msg("The embedded record or schedule of works is missing, or other files are embedded.")
         )
     problem = _check_embedded_files(case, case.projection)
     if problem is not None:
@@ -286,29 +286,29 @@ def _check_record(case: _VerificationContext) -> VerificationStep:
     except Exception as error:
         if is_environment_error(error):
             raise
-        problem = msg("No letter can be made from the embedded record.")
+        problem = msg("The letter cannot be regenerated from the embedded record.")
     if problem is not None:
         return _failed_step(name, problem)
-    return _passed_step(name, msg("Made again from the embedded record, the document is the same."))
+    return _passed_step(name, msg("The document matches a copy regenerated from the embedded record."))
 
 
 def _check_embedded_files(case: _VerificationContext, projection: Mapping[str, Any]) -> LazyMessage | None:
     """Return an error if the embedded record or schedule is invalid or inconsistent."""
     try:
         if canonical_json(projection) != case.projection_bytes:
-            return msg("The embedded record is not in its canonical form.")
+            return msg("The embedded record is not in canonical form.")
         if (declared := projection["schedule"]) is not None:
             rows = len(read_schedule(case.schedule))
             if (declared["digest"], declared["rows"]) != (digest_bytes(case.schedule), rows):
-                return msg("The embedded schedule is not the one the record names.")
+                return msg("The embedded schedule of works does not match the record.")
         fingerprint, is_stamped = projection["seal"]["fingerprint"], projection["seal"]["timestamped"]
     except (ValueError, KeyError, TypeError):
         return msg("The embedded record cannot be read.")
     if case.pinned is not None and fingerprint != case.pinned.fingerprint:
-        return msg("The record names another certificate as its seal’s.")
+        return msg("The record specifies a different seal certificate.")
     # The signature does not cover its timestamp, so anyone can add or remove one.
     if "timestamp" in case.facts and (case.facts["timestamp"] is not None) is not is_stamped:
-        return msg("The record and the signature do not agree on whether there is a time stamp.")
+        return msg("The record and the signature disagree on whether there is a time stamp.")
     return None
 
 
@@ -317,11 +317,11 @@ def _check_log_proof(
 ) -> VerificationStep:
     name = StepName.log
     if not log_vkey or not proof_text:
-        return _impossible_step(name, msg("The log’s key or the letter’s proof is not given."))
+        return _impossible_step(name, msg("The log key or the letter’s proof was not provided."))
     try:
         verifier, proof = Verifier.parse(log_vkey.strip()), TlogProof.parse(proof_text)
         if proof.extra is None:
-            return _failed_step(name, msg("The proof does not carry the entry."))
+            return _failed_step(name, msg("The proof does not include the entry."))
         checkpoint = proof.verify(merkle.leaf_hash(proof.extra), verifier)
     except NoteError as error:
         return _failed_step(name, error.sentence)
@@ -332,7 +332,7 @@ def _check_log_proof(
     return _passed_step(
         name,
         msg(
-            "Entry %(index)s of the log %(origin)s is about exactly this file.",
+            "This file matches entry %(index)s in log %(origin)s.",
             index=proof.index,
             origin=verifier.name,
         ),
@@ -346,9 +346,9 @@ def _check_log_entry(case: _VerificationContext, data: bytes, verifier: Verifier
         payload = entry["payload"]
         editions = {digests["file"]: (edition, digests) for edition, digests in payload["editions"].items()}
         if entry["kind"] != (ARCHIVED_ENTRY_KIND if case.copy else ISSUED_ENTRY_KIND):
-            return msg("The entry is not about the issue of a letter.")
+            return msg("The entry does not record the issue of a letter.")
         if case.digest not in editions:
-            return msg("The entry is about another file: this one differs from the one issued.")
+            return msg("This file differs from the issued file recorded in the entry.")
         edition, digests = editions[case.digest]
         logged = (
             edition,
@@ -367,12 +367,12 @@ def _check_log_entry(case: _VerificationContext, data: bytes, verifier: Verifier
                 digest_bytes(case.schedule),
             )
             if logged != embedded or projection["rehearsal"] is not payload["rehearsal"]:
-                return msg("The entry and the embedded record contradict each other.")
+                return msg("The entry does not match the embedded record.")
             # A copy may have been logged under another key. The letter inside it is verified separately.
             if projection["log"]["vkey"] != verifier.vkey and not (
                 case.copy and projection["log"]["origin"] == verifier.name
             ):
-                return msg("The record names another log.")
+                return msg("The record specifies a different log.")
     except (ValueError, KeyError, TypeError, AttributeError):
         return msg("The entry cannot be read.")
     return None

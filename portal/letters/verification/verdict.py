@@ -55,12 +55,12 @@ class VerificationStep:
 
 
 _TITLES: Final[Mapping[StepName, LazyMessage]] = {
-    StepName.register: msg("The register of issued letters"),
-    StepName.signature: msg("The association’s signature"),
-    StepName.coverage: msg("The signature covers the whole file"),
-    StepName.docmdp: msg("Sealed against any change"),
-    StepName.record: msg("The pages say what the embedded record says"),
-    StepName.log: msg("The entry in the public log"),
+    StepName.register: msg("Register of issued letters"),
+    StepName.signature: msg("Association’s signature"),
+    StepName.coverage: msg("Signature coverage"),
+    StepName.docmdp: msg("Protection against changes"),
+    StepName.record: msg("Consistency with embedded record"),
+    StepName.log: msg("Transparency log entry"),
 }
 
 
@@ -71,22 +71,23 @@ def get_step_title(name: StepName) -> LazyMessage:
 
 _STATUS_MESSAGES: Final[Mapping[VerificationStatus, LazyMessage]] = {
     VerificationStatus.genuine: msg(
-        "This file is genuine: it is, byte for byte, a letter the association issued."
+        "This file is genuine. It is identical to a letter issued by the association."
     ),
     VerificationStatus.altered: msg(
-        "This file is not genuine. It looks like a letter of the association, but it is not the one issued."
+        "This file is not genuine. It resembles a letter from the association but is not the file that "
+        "was issued."
     ),
-    VerificationStatus.unknown: msg("Nothing shows that this file is a letter of the association."),
+    VerificationStatus.unknown: msg("There is no evidence that this file is a letter from the association."),
     VerificationStatus.superseded: msg(
-        "The association issued this letter, but a later one has taken its place."
+        "The association issued this letter, but it has been superseded by a later one."
     ),
-    VerificationStatus.withdrawn: msg("The association issued this letter and has withdrawn it."),
+    VerificationStatus.withdrawn: msg("The association issued this letter but has since withdrawn it."),
     VerificationStatus.draft: msg(
-        "This file is marked as a draft. It is no letter, and the association did not issue it."
+        "This file is marked as a draft. It is not a letter issued by the association."
     ),
     VerificationStatus.not_checked: msg(
-        "This file could not be checked: the check ran out of time or memory, or was interrupted. "
-        "That says nothing about the file."
+        "This file could not be verified. The check ran out of time or memory, or was interrupted. This "
+        "does not indicate whether the file is authentic."
     ),
 }
 
@@ -122,7 +123,9 @@ class Verdict:
     def sentence(self) -> LazyMessage:
         """The message that describes the status."""
         if self.genuine and self.facts.get("rehearsal"):
-            return msg("This file is a genuine rehearsal. It is not a letter and was sent to nobody.")
+            return msg(
+                "This file is a genuine rehearsal copy. It is not a letter and was not sent to anyone."
+            )
         return _STATUS_MESSAGES[self.finding]
 
     def step(self, name: StepName) -> VerificationStep | None:

@@ -177,7 +177,7 @@ def verify_in_subprocess(
 
 def _build_unfinished_verdict(digest: str, size: int) -> Verdict:
     """Return a verdict without any outcome, not even the register's: a partial result reads as a verdict."""
-    reason = msg("The check did not finish.")
+    reason = msg("Verification did not finish.")
     steps = tuple(VerificationStep(name, StepOutcome.not_possible, reason) for name in StepName)
     return Verdict(VerificationStatus.not_checked, steps, {"sha256": digest, "size": size})
 
@@ -215,13 +215,13 @@ def _build_verdict(
         first = VerificationStep(
             StepName.register,
             StepOutcome.not_possible,
-            msg("Offline: the association’s register was not asked."),
+            msg("The register was not checked (offline verification)."),
         )
     elif entry is None:
         first = VerificationStep(
             StepName.register,
             StepOutcome.failed,
-            msg("The association never registered a file with these bytes."),
+            msg("This file is not in the association’s register."),
         )
     else:
         first = _build_register_step(entry)
@@ -249,7 +249,7 @@ def _any_failed(steps: Iterable[VerificationStep]) -> bool:
 
 def _build_register_step(entry: RegisteredFile) -> VerificationStep:
     sentence = msg(
-        "The register has exactly this file: %(reference)s, %(edition)s edition.",
+        "This file matches %(reference)s (%(edition)s) in the register.",
         reference=entry.reference,
         edition=_get_edition_label(entry.edition),
     )
@@ -257,7 +257,7 @@ def _build_register_step(entry: RegisteredFile) -> VerificationStep:
 
 
 def _get_edition_label(edition: str) -> LazyMessage:
-    return msg("addressee") if edition == "addressee" else msg("public")
+    return msg("recipient edition") if edition == "addressee" else msg("public edition")
 
 
 def _get_registered_status(entry: RegisteredFile) -> VerificationStatus:

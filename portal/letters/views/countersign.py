@@ -51,10 +51,10 @@ def countersign_and_issue(round_id: str) -> ResponseReturnValue:
     except PortalError as error:
         return render_countersign_page(act, round_id, form=form, problems=to_form_errors(error))
     if issue is None:
-        return flash_and_redirect(msg("You have countersigned."), "signoffs.countersign", round_id=round_id)
+        return flash_and_redirect(msg("Letter countersigned."), "signoffs.countersign", round_id=round_id)
     issuance.seal_if_quick(act, issue_id=issue.id, house=house)
     return flash_and_redirect(
-        msg("The letter is issued. Everyone who was asked to sign gets it by email."),
+        msg("Letter issued. It will be emailed to everyone who was asked to sign."),
         "letters.show",
         issue_id=issue.id,
     )

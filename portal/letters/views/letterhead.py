@@ -27,9 +27,9 @@ class LetterheadForm(Form):
     """Upload or remove the logo and the stamp."""
 
     logo = FileField(_l("Logo"))
-    no_logo = BooleanField(_l("Letters have no logo any more."))
-    stamp = FileField(_l("Picture of the association’s seal"))
-    no_stamp = BooleanField(_l("Letters have no picture of the seal any more."))
+    no_logo = BooleanField(_l("Remove logo from future letters"))
+    stamp = FileField(_l("Association’s stamp image"))
+    no_stamp = BooleanField(_l("Remove stamp image from future letters"))
 
     @property
     def given(self) -> dict[str, bytes]:
@@ -60,7 +60,7 @@ def head() -> ResponseReturnValue:
         except ValidationError as error:
             problems = error.problems
         else:
-            return flash_and_redirect(msg("Letters are now printed with this."), "letters.head")
+            return flash_and_redirect(msg("Letterhead saved."), "letters.head")
     association = db.read(lambda session, _act: members.get_association(session), act)
     pictures = association.pictures
     page = render_template(

@@ -55,13 +55,13 @@ class WithdrawForm(StepUpForm):
 
     permission = Permission.letter_withdraw
     reason = TextAreaField(
-        _l("Why it no longer stands"),
+        _l("Reason for withdrawal"),
         validators=[
-            DataRequired(_l("Say why the letter is withdrawn; whoever checks it will read this.")),
+            DataRequired(_l("Enter a reason for withdrawal. Anyone who verifies the letter will see it.")),
             Length(max=2000),
         ],
     )
-    successor = SelectField(_l("The letter that takes its place"), default="", validate_choice=False)
+    successor = SelectField(_l("Replacement letter"), default="", validate_choice=False)
 
 
 class CancelForm(StepUpForm):
@@ -69,7 +69,7 @@ class CancelForm(StepUpForm):
 
     permission = Permission.letter_withdraw
     reason = TextAreaField(
-        _l("Why are you cancelling it?"),
+        _l("Reason for cancelling the letter"),
         validators=[DataRequired(_l("Enter a reason.")), Length(max=cancellation.MAX_REASON)],
     )
 
@@ -77,7 +77,7 @@ class CancelForm(StepUpForm):
 class VerifyForm(Form):
     """Upload a file for verification."""
 
-    file = FileField(_l("The letter’s PDF"), validators=[FileRequired(_l("Choose the PDF first."))])
+    file = FileField(_l("Letter PDF"), validators=[FileRequired(_l("Select a PDF file."))])
 
 
 class ReferenceForm(Form):
@@ -86,7 +86,7 @@ class ReferenceForm(Form):
     class Meta(Form.Meta):
         csrf = False  # A read-only GET form.
 
-    reference = StringField(_l("Reference"), validators=[Length(max=40)])
+    reference = StringField(_l("Reference number"), validators=[Length(max=40)])
 
 
 # --- Drafts ---
@@ -134,11 +134,13 @@ def reserve(letter_id: str) -> ResponseReturnValue:
             problem = error.sentence
         else:
             return flash_and_redirect(
-                msg("The letter has its number. It is being sealed."), "letters.show", issue_id=view.id
+                msg("Reference number assigned. The letter is being sealed."),
+                "letters.show",
+                issue_id=view.id,
             )
     existing = db.read(lambda s, _a: service.find_letter_issue(s, letter_id), current_actor())
     if existing is not None and request.method == "GET":
-        return flash_and_redirect(msg("This letter is issued."), "letters.show", issue_id=existing.id)
+        return flash_and_redirect(msg("This letter has been issued."), "letters.show", issue_id=existing.id)
     preview = db.read(issuance.preview_issue, current_actor(), letter_id=letter_id)
     return render_template(
         "letters/reserve.html", form=form, preview=preview, problem=problem
@@ -167,7 +169,7 @@ def _render_issue_page(issue_id: str, form: WithdrawForm, problems: tuple[FieldE
         later := db.read(service.list_successors, act, issue_id=issue_id)
     ):
         form.successor.choices = [
-            ("", _l("No other letter")),
+            ("", _l("No replacement")),
             *((reference, reference) for reference in later),
         ]
     return render_template(
@@ -208,7 +210,7 @@ def publish(issue_id: str) -> ResponseReturnValue:
         service.publish_issue, current_actor(), issue_id=issue_id, confirmed=bool(request.form.get("confirm"))
     )
     return flash_and_redirect(
-        msg("%(reference)s is published.", reference=issue.reference), "letters.show", issue_id=issue_id
+        msg("%(reference)s has been published.", reference=issue.reference), "letters.show", issue_id=issue_id
     )
 
 
@@ -232,7 +234,7 @@ def withdraw(issue_id: str) -> ResponseReturnValue:
         return _render_issue_page(issue_id, form, attach_field_errors(form, error)), 422
     except PortalError as error:
         return _render_issue_page(issue_id, form, (FieldError("", error.sentence),)), error.status
-    message = msg("%(reference)s is withdrawn.", reference=issue.reference)
+    message = msg("%(reference)s has been withdrawn.", reference=issue.reference)
     if issue.successor:
         message = msg("This letter was superseded by a later one.")
     return flash_and_redirect(message, "letters.show", issue_id=issue_id)
@@ -252,7 +254,7 @@ def cancel(issue_id: str) -> ResponseReturnValue:
         except (StepUpRequiredError, RateLimitExceeded) as error:
             problems = (FieldError("", error.sentence),)
         else:
-            message = msg("The letter is cancelled. Officers and members have been notified.")
+            message = msg("Letter cancelled. Officers and members have been notified.")
             return flash_and_redirect(message, "letters.show", issue_id=issue_id)
     if issue.state != "reserved":
         return redirect(url_for("letters.show", issue_id=issue_id), 303)

@@ -28,8 +28,8 @@ class SignatureForm(Form):
     """The fields of the page's forms. The button, named ``method``, says which one was sent."""
 
     drawing = HiddenField()
-    name = StringField(_l("Your name as you sign it"))
-    file = FileField(_l("Image of your signature"), render_kw={"accept": "image/*"})
+    name = StringField(_l("Name to print as your signature"))
+    file = FileField(_l("Signature image"), render_kw={"accept": "image/*"})
 
     def read_image(self, method: str) -> bytes:
         """Return the uploaded file, or the drawing, which is sent as a data URL. Empty if there is none."""
@@ -67,13 +67,13 @@ def signature() -> ResponseReturnValue:
 def _save(act: Actor, form: SignatureForm, method: str) -> LazyMessage:
     if method == "remove":
         db.run(signatures.remove_signature, act)
-        return msg("Your signature was removed.")
+        return msg("Signature removed.")
     if method in {"draw", "upload"}:
         image = signatures.prepare_signature_image(form.read_image(method))
         db.run(signatures.set_signature_image, act, image=image, files=current_installation().files)
     else:
         db.run(signatures.set_typed_signature, act, name=form.name.data or "")
-    return msg("Your signature was saved.")
+    return msg("Signature saved.")
 
 
 @route(bp, "/account/signature.png", Permission.signature_set)

@@ -64,13 +64,13 @@ NAME_FIELDS: Final = (
     ),
     TableField(
         "given_name",
-        msg("Given name"),
+        msg("First name"),
         split_headings("first name|given name|forename|first|名|vorname|prénom"),
     ),
     TableField("middle_name", msg("Middle name"), split_headings("middle name|additional name|ミドルネーム")),
     TableField(
         "family_name",
-        msg("Family name"),
+        msg("Last name"),
         split_headings("last name|family name|surname|last|姓|名字|苗字|nachname|nom de famille"),
     ),
 )

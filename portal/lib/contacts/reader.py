@@ -105,7 +105,9 @@ def _split(text: str, table: Table, schema: TableSchema) -> tuple[Table, frozens
     lines, by_comma = [], set()
     for line, cells, is_by_comma in split_lines(text):
         if len(rows) > schema.max_rows + 100:
-            raise ReadError(msg("The list has more than %(n)s lines. Divide it.", n=schema.max_rows))
+            raise ReadError(
+                msg("The list has more than %(n)s lines. Split it into smaller lists.", n=schema.max_rows)
+            )
         if any(cells[_MAX_COLUMNS:]):
             raise ReadError(msg("Line %(line)s has more than %(most)s cells.", line=line, most=_MAX_COLUMNS))
         lines.append(line)
@@ -113,7 +115,7 @@ def _split(text: str, table: Table, schema: TableSchema) -> tuple[Table, frozens
         if is_by_comma:
             by_comma.add(line)
     if not rows:
-        raise ReadError(msg("There is no line with an e-mail address."))
+        raise ReadError(msg("No email addresses found."))
     columns = tuple(zip_longest(*rows, fillvalue=""))
     grid = replace(table.grid, columns=columns, lines=lines, lengths=[len(row) for row in rows], links={})
     return replace(table, grid=grid), frozenset(by_comma)
@@ -140,8 +142,8 @@ def _check_first_row(grid: Grid) -> list[Notice]:
     if not is_full or len(row) < 2 or any("@" in cell or "＠" in cell for cell in row):
         return []
     message = msg(
-        "Line %(line)s has no email address and no known headings, so the columns are read in the default "
-        "order. If it holds headings, choose it as the header row.",
+        "Line %(line)s has no email address or recognised headings, so the default column order was "
+        "used. If it contains headings, select it as the header row.",
         line=grid.lines[0],
     )
     return [Notice("unknown-header", message)]
@@ -182,7 +184,7 @@ def _complete_fields(
             if key is None and values and not all(value.isdigit() for value in values):
                 fields[position] = order[0]
                 message = msg(
-                    "We guessed that the column “%(heading)s” holds the company. Check the column mapping.",
+                    "The column “%(heading)s” appears to contain company names. Check the column mapping.",
                     heading=report.headings[position] or position + 1,
                 )
                 notices.append(Notice("guessed-column", message))
@@ -194,13 +196,13 @@ def _complete_fields(
 
 def _check_table(rows: Sequence[Sequence[str]], table: MappedTable) -> tuple[FieldError, ...]:
     if not table.lines or not any("@" in cell or "＠" in cell for row in rows for cell in row):
-        return (FieldError("lines", msg("There is no line with an e-mail address.")),)
+        return (FieldError("lines", msg("No email addresses found.")),)
     labels = {entry.key: entry.label for entry in table.schema.fields}
     return tuple(
         FieldError(
             "lines",
             msg(
-                "No column was found for “%(field)s”. Add a heading or choose the column.",
+                "No column found for “%(field)s”. Add a heading or select the column.",
                 field=labels[group[0]],
             ),
         )

@@ -51,9 +51,9 @@ def read_rows(table: MappedTable, too_long: Collection[int], *, has_header: bool
         elif len(addresses) > 1:
             problems.append(msg("Enter one email address on each line."))
         if line in too_long and has_header:
-            problems.append(msg("The line has more cells than there are columns."))
+            problems.append(msg("This line has more cells than there are columns."))
         elif line in too_long:
-            problems.append(msg("The line has too many cells. Add a first line with the column headings."))
+            problems.append(msg("This line has too many cells. Add a header row."))
         rows.append(ContactRow(line, {**values, "name": name, "email": email}, tuple(problems)))
     return tuple(rows)
 
@@ -61,7 +61,7 @@ def read_rows(table: MappedTable, too_long: Collection[int], *, has_header: bool
 def _parse_cell(key: str, text: str, above: str, problems: list[LazyMessage]) -> str:
     text = clean_text(strip_formula_guard(text.strip()))
     if len(text) > MAX_CELL_LENGTH:
-        problems.append(msg("At most %(n)s characters.", n=MAX_CELL_LENGTH))
+        problems.append(msg("Enter no more than %(n)s characters.", n=MAX_CELL_LENGTH))
         return text[:200]
     if is_error_value(text):
         problems.append(msg("“%(text)s” is a spreadsheet error. Enter the value instead.", text=text))

@@ -33,7 +33,7 @@ _JSON_START: Final = re.compile(r'[\s\[]*+\{\s*"[^"\n]*"\s*:|\s*\[[\s\[]*+"[^"\n
 def read_csv(data: bytes, how: ReadOptions, *, max_rows: int) -> Table:
     """Parse a CSV-like file. Raises `ReadError` with the line (and column) of the problem."""
     if how.encoding in {"xlsx", "ods", "xls"}:
-        raise ReadError(msg("The file is text, not a workbook."))
+        raise ReadError(msg("This is a text file, not a workbook."))
     decoded = decode_text(data, how.encoding)
     table = parse_text(decoded.text, how.separator, max_rows=max_rows, encoding=decoded.encoding)
     return replace(table, notices=decoded.notices + table.notices)
@@ -49,7 +49,7 @@ def parse_text(text: str, separator: str, *, max_rows: int, encoding: str = "") 
     """Split decoded text into cells. An empty *separator* is detected. Raises `ReadError`."""
     text = _remove_wrapping(text)
     if _JSON_START.match(text, 0, 2_000):
-        raise ReadError(msg("This is JSON, not a table. Save the table as XLSX or CSV."))
+        raise ReadError(msg("JSON files are not supported. Save the table as XLSX or CSV."))
     declaration = _SEP_DECLARATION.match(text)
     notices: tuple[Notice, ...] = ()
     if declaration:
@@ -58,7 +58,7 @@ def parse_text(text: str, separator: str, *, max_rows: int, encoding: str = "") 
     elif not separator:
         separator, notices = detect_separator(text)
     if len(separator) != 1 or separator in '"\r\n':
-        raise ReadError(msg("“%(text)s” cannot part cells.", text=separator))
+        raise ReadError(msg("“%(text)s” cannot be used as a separator.", text=separator))
     parser = _RowParser(text, separator)
     rows, lines = _collect_rows(parser, max_rows)
     if separator == "|" and len(rows) > 1 and not "".join(rows[1]).strip(" :-") and "---" in "".join(rows[1]):
@@ -69,7 +69,9 @@ def parse_text(text: str, separator: str, *, max_rows: int, encoding: str = "") 
     if max(lengths) * len(rows) > 2_000_000 + 10 * sum(lengths):
         line = lines[lengths.index(max(lengths))]
         raise ReadError(
-            msg("Line %(line)s has many more cells than the others. Is a line break missing?", line=line),
+            msg(
+                "Line %(line)s has far more cells than the others. Check for a missing line break.", line=line
+            ),
             line=line,
         )
     return Table(
@@ -98,7 +100,10 @@ def _collect_rows(parser: _RowParser, max_rows: int) -> tuple[list[Sequence[str]
             rows.append(row if len(row) <= MAX_COLUMNS else _trim_row(row, line))
             lines.append(line)
         if len(rows) > max_rows + 100 or line > 10 * max_rows + MAX_CELL_LENGTH:
-            raise ReadError(msg("The file has more than %(most)s rows. Divide it.", most=max_rows), line=line)
+            raise ReadError(
+                msg("The file has more than %(most)s rows. Split it into smaller files.", most=max_rows),
+                line=line,
+            )
     return rows, lines
 
 
@@ -173,8 +178,8 @@ class _RowParser:
             return True
         if swallows_tabs or all(count == len(row) - 1 for count in counts):
             message = msg(
-                'Lines %(first)s to %(last)s were read as one row, because quotation marks (") enclose the '
-                "line breaks. If they are separate rows, remove the quotation marks.",
+                "Lines %(first)s to %(last)s were read as one row because they are enclosed in "
+                'quotation marks ("). If they are separate rows, remove the quotation marks.',
                 first=self._line,
                 last=self._line + len(self._row_lines) - 1,
             )
@@ -209,7 +214,7 @@ class _RowParser:
             if self._separator != "\t":
                 raise _quote_error(self._line)
             message = msg(
-                'A quotation mark (") in line %(line)s is not closed. It was read as part of the text.',
+                'An unclosed quotation mark (") on line %(line)s was read as text.',
                 line=self._line,
             )
             self.notices.setdefault("unclosed-quote", Notice("unclosed-quote", message))
@@ -219,8 +224,8 @@ class _RowParser:
 def _quote_error(line: int) -> ReadError:
     return ReadError(
         msg(
-            'In the row that begins in line %(line)s a quotation mark (") is not closed, or stands alone '
-            'inside a cell. Write it twice ("").',
+            'The row starting on line %(line)s has an unclosed or stray quotation mark ("). To include '
+            'one in a cell, type it twice ("").',
             line=line,
         ),
         line=line,

@@ -102,11 +102,11 @@ def _decode_as(data: bytes, name: str) -> str:
         offset = error.start if isinstance(error, UnicodeDecodeError) else 0
         line = data.count(b"\n", 0, offset) + 1
         raise ReadError(
-            msg("The characters in line %(line)s are not in the encoding %(name)s.", line=line, name=name),
+            msg("Line %(line)s contains characters that are not valid in %(name)s.", line=line, name=name),
             line=line,
         ) from error
     if text is None:
-        raise ReadError(msg("No encoding is called “%(name)s”.", name=name))
+        raise ReadError(msg("Unknown encoding “%(name)s”.", name=name))
     return text.removeprefix("\ufeff")
 
 
@@ -128,8 +128,8 @@ def _decoding_error(data: bytes, offset: int) -> ReadError:
     line = data.count(b"\n", 0, offset) + 1
     return ReadError(
         msg(
-            "The characters in line %(line)s cannot be read: the file is damaged there, mixes encodings or "
-            "is not text. Save it as “CSV UTF-8”.",
+            "Line %(line)s could not be read. The file is damaged, uses mixed encodings or is not a "
+            "text file. Save it as “CSV UTF-8”.",
             line=line,
         ),
         line=line,
@@ -287,15 +287,15 @@ def _with_notice(text: str, encoding: str, alternative: str = "") -> DecodedText
     values = {"name": ENCODING_LABELS.get(encoding, encoding), "text": before + (match[0] if match else "")}
     if alternative:
         message = msg(
-            "The encoding is uncertain. The file was read as %(name)s, which gives “%(text)s”, but it could "
-            "be %(other)s. If the text is wrong, choose another encoding or save the file as “CSV UTF-8”.",
+            "The file was read as %(name)s, but may be %(other)s. If “%(text)s” looks wrong, select "
+            "another encoding or save the file as “CSV UTF-8”.",
             other=ENCODING_LABELS.get(alternative, alternative),
             **values,
         )
     else:
         message = msg(
-            "The encoding is uncertain. The file was read as %(name)s, which gives “%(text)s”. "
-            "If the text is wrong, choose another encoding or save the file as “CSV UTF-8”.",
+            "The encoding is uncertain, so the file was read as %(name)s. If “%(text)s” looks wrong, "
+            "select another encoding or save the file as “CSV UTF-8”.",
             **values,
         )
     return DecodedText(text, encoding, (Notice("uncertain-encoding", message),))

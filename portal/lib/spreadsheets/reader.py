@@ -19,16 +19,18 @@ def open_table(data: bytes, how: ReadOptions | None = None, *, max_rows: int) ->
     """
     how = how or ReadOptions()
     if len(data) > MAX_BYTES:
-        raise ReadError(msg("The file is larger than %(most)s MB. Divide it.", most=MAX_BYTES >> 20))
+        raise ReadError(
+            msg("The file is larger than %(most)s MB. Split it into smaller files.", most=MAX_BYTES >> 20)
+        )
     if not data.strip(b"\xef\xbb\xbf\xff\xfe \t\r\n\0"):
         raise ReadError(msg("The file is empty."))
     if data.startswith(_WORKBOOK_SIGNATURES):
         if how.encoding not in {"", "xlsx", "ods", "xls"}:
-            raise ReadError(msg("The file is a workbook, not text."))
+            raise ReadError(msg("This is a workbook, not a text file."))
         table = read_workbook(data, how.sheet)
         if len(table.grid.lines) > max_rows + 100:
             raise ReadError(
-                msg("The file has more than %(most)s rows. Divide it.", most=max_rows),
+                msg("The file has more than %(most)s rows. Split it into smaller files.", most=max_rows),
                 line=table.grid.lines[max_rows],
             )
         return table
@@ -45,24 +47,26 @@ def open_text(text: str, how: ReadOptions | None = None, *, max_rows: int) -> Ta
     Raises `ReadError` like `open_table`.
     """
     if len(text) > MAX_BYTES:
-        raise ReadError(msg("The file is larger than %(most)s MB. Divide it.", most=MAX_BYTES >> 20))
+        raise ReadError(
+            msg("The file is larger than %(most)s MB. Split it into smaller files.", most=MAX_BYTES >> 20)
+        )
     return parse_text(text.removeprefix("\ufeff"), how.separator if how else "", max_rows=max_rows)
 
 
 _WORKBOOK_SIGNATURES: Final = (b"PK\3\4", b"PK\5\6", b"PK\7\x08", b"\xd0\xcf\x11\xe0")
 """The starts of ZIP files (XLSX, ODS) and compound files (.xls, and workbooks with a password)."""
-_IMAGE_ERROR: Final = msg("This is a picture, not a table. Save the table as XLSX or CSV.")
-_WEB_PAGE_ERROR: Final = msg("This is a web page, not a table. Save the table as XLSX or CSV.")
-_ARCHIVE_ERROR: Final = msg("This is a packed file. Unpack it, and choose the table in it.")
+_IMAGE_ERROR: Final = msg("Images are not supported. Save the table as XLSX or CSV.")
+_WEB_PAGE_ERROR: Final = msg("Web pages are not supported. Save the table as XLSX or CSV.")
+_ARCHIVE_ERROR: Final = msg("This file is compressed. Extract the spreadsheet and upload that instead.")
 _UNSUPPORTED_FORMATS: Final[tuple[tuple[bytes, LazyMessage], ...]] = (
-    (b"%pdf", msg("This is a PDF, not a table. Save the table as XLSX or CSV.")),
+    (b"%pdf", msg("PDF files are not supported. Save the table as XLSX or CSV.")),
     (b"<!doc", _WEB_PAGE_ERROR),
     (b"<html", _WEB_PAGE_ERROR),
     (b"<table", _WEB_PAGE_ERROR),
     (b"<meta ", _WEB_PAGE_ERROR),
     (b"mime-version:", _WEB_PAGE_ERROR),
-    (b"<?xml", msg("This is an XML file, not a table. Save the table as XLSX or CSV.")),
-    (b"{\\rtf", msg("This is a text document, not a table. Save the table as XLSX or CSV.")),
+    (b"<?xml", msg("XML files are not supported. Save the table as XLSX or CSV.")),
+    (b"{\\rtf", msg("Word-processor documents are not supported. Save the table as XLSX or CSV.")),
     (b"\x89png", _IMAGE_ERROR),
     (b"\xff\xd8\xff", _IMAGE_ERROR),
     (b"gif87a", _IMAGE_ERROR),

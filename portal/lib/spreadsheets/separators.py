@@ -119,8 +119,8 @@ def _check_split(lines: Sequence[str], separator: str) -> tuple[Notice, ...]:
     if any(_count_unlike_punctuation(line, separator) or _has_typed_cell(line, separator) for line in lines):
         return ()
     message = msg(
-        "The lines were split into columns at “%(separator)s”. If each line is one value, "
-        "choose the tab as the separator.",
+        "Lines were split into columns at “%(separator)s”. If each line is a single value, select tab "
+        "as the separator.",
         separator=separator,
     )
     return (Notice("uncertain-separator", message),)
@@ -137,8 +137,8 @@ def _check_whole_lines(lines: Sequence[str], separator: str) -> tuple[Notice, ..
     if not is_suspect and (len(rows) < 2 or 2 * len(rows) < len(lines)):
         return ()
     message = msg(
-        "Each line was read as one value, although some contain “%(separator)s”. "
-        "If that separates columns, choose it as the separator.",
+        "Each line was read as a single value, but some contain “%(separator)s”. If it separates "
+        "columns, select it as the separator.",
         separator=separator,
     )
     return (Notice("uncertain-separator", message),)

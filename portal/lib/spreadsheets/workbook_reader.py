@@ -21,24 +21,24 @@ SANDBOX_BOOTSTRAP: Final = (
 )
 
 _ERROR_MESSAGES: Final[dict[str, LazyMessage]] = {
-    "damaged": msg("The workbook is damaged. Open it, save it again as XLSX, and try once more."),
-    "parts": msg("The file has too many parts, or two of the same name, for a workbook."),
-    "xlsb": msg("This is a binary Excel workbook (.xlsb). Save it as XLSX."),
-    "not-a-workbook": msg("This is a ZIP file but not a workbook. Save the table as XLSX or CSV."),
-    "other-document": msg("This is an Office document but not a workbook. Save the table as XLSX or CSV."),
+    "damaged": msg("The workbook is damaged. Open it, save it as XLSX and try again."),
+    "parts": msg("The workbook is invalid. It has too many internal files, or two with the same name."),
+    "xlsb": msg("Binary Excel workbooks (.xlsb) are not supported. Save the file as XLSX."),
+    "not-a-workbook": msg("This ZIP file is not a workbook. Save the table as XLSX or CSV."),
+    "other-document": msg("This Office document is not a workbook. Save the table as XLSX or CSV."),
     "macros": msg("The workbook contains macros. Save it as XLSX, without macros."),
     "links": msg("The workbook has links to other files. Save it with values only."),
-    "password": msg("The workbook is protected with a password. Save it without one."),
-    "empty": msg("No sheet of the workbook has any content."),
-    "no-sheet": msg("There is no sheet “%(name)s” with any content. There is: %(names)s."),
-    "memory": msg("Reading the workbook needs too much memory. Divide it, or save it as CSV."),
-    "time": msg("Reading the workbook took too long. Divide it, or save it as CSV."),
-    "inflates": msg("The workbook unpacks to more than %(most)s MB. Divide it, or save it as CSV."),
-    "rows": msg("The sheet has cells below row %(most)s. Divide the list, or clear what stands there."),
-    "columns": msg("The sheet has cells beyond column %(most)s. Clear what stands there."),
+    "password": msg("The workbook is password-protected. Remove the password and try again."),
+    "empty": msg("The workbook is empty."),
+    "no-sheet": msg("The sheet “%(name)s” is missing or empty. Available sheets: %(names)s."),
+    "memory": msg("The workbook is too large to read. Split it or save it as CSV."),
+    "time": msg("The workbook took too long to read. Split it or save it as CSV."),
+    "inflates": msg("The uncompressed workbook is larger than %(most)s MB. Split it or save it as CSV."),
+    "rows": msg("The sheet has cells below row %(most)s. Clear them or split the list."),
+    "columns": msg("The sheet has cells beyond column %(most)s. Clear them and try again."),
     "sparse": msg(
-        "The sheet reaches to row %(rows)s and column %(columns)s but is almost empty. "
-        "Clear what stands far from the table."
+        "The sheet extends to row %(rows)s and column %(columns)s but is mostly empty. Clear any cells "
+        "outside the table."
     ),
 }
 _NOTICE_MESSAGES: Final[dict[str, LazyMessage]] = {
@@ -47,24 +47,24 @@ _NOTICE_MESSAGES: Final[dict[str, LazyMessage]] = {
         "Open the workbook, save it, and upload it again."
     ),
     "formula-zeros": msg(
-        "Some rows contain only formulas that give 0, and were treated as empty (rows: %(rows)s). "
-        "If they should have values, open the workbook, save it, and upload it again."
+        "Rows containing only formulas that return 0 were treated as empty (rows: %(rows)s). If they "
+        "should have values, open the workbook, save it and upload it again."
     ),
     "zeros-among-text": msg(
-        "Some formulas give 0 in a column that has no other numbers (rows: %(rows)s). "
-        "Check whether they refer to empty cells, or open the workbook and save it to calculate them."
+        "Some formulas return 0 in a column with no other numbers (rows: %(rows)s). Check for "
+        "references to empty cells, or open and save the workbook to recalculate."
     ),
     "years-in-date-cells": msg(
-        "Some date cells appear to contain only a year, and were read as that year (rows: %(rows)s). "
-        "A spreadsheet shows 2015 as 7 July 1905, for example. If you meant the early date, enter it as text."
+        "Some dates were read as years (rows: %(rows)s), because spreadsheets show a year such as 2015 "
+        "as 7 July 1905. If you meant the date shown, enter it as text."
     ),
     "dates-among-text": msg(
-        "A column of text contains dates (rows: %(rows)s). "
-        "If the spreadsheet turned a name into a date, format the cell as text and enter the name again."
+        "A text column contains dates (rows: %(rows)s). If a name was converted to a date, format the "
+        "cell as text and re-enter the name."
     ),
     "early-dates": msg(
-        "Check the early dates (rows: %(rows)s). "
-        "A spreadsheet turns a year typed into a date cell, such as 2015, into a date such as 7 July 1905."
+        "Check the unusually early dates (rows: %(rows)s). Spreadsheets convert a year in a date cell, "
+        "such as 2015, to a date such as 7 July 1905."
     ),
 }
 _MAX_LISTED_ROWS: Final = 10

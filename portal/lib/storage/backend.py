@@ -21,8 +21,7 @@ class StorageUnavailableError(OSError):
     """
 
     sentence: Final[LazyMessage] = msg(
-        "The files of this portal cannot be reached at the moment, and nothing was changed. "
-        "Try again in a few minutes."
+        "File storage is temporarily unavailable. No changes were made. Try again in a few minutes."
     )
 
 

@@ -56,9 +56,9 @@ class FileStore:
         if data is None:
             data = self._brought_back(digest)
         if data is None:
-            raise NotFound(msg("A file is missing from the store. Tell the administrator."))
+            raise NotFound(msg("A stored file is missing. Contact your administrator."))
         if digest_bytes(data) != digest:
-            raise NotFound(msg("A file in the store is damaged. Tell the administrator."))
+            raise NotFound(msg("A stored file is damaged. Contact your administrator."))
         return data
 
     def remove(self, digest: str) -> None:

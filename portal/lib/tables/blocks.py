@@ -91,7 +91,7 @@ def split_blocks(
         if headings not in layouts:
             if len(layouts) >= MAX_LAYOUTS:
                 raise ReadError(
-                    msg("The sheet holds too many different tables. Put all rows under one header row."),
+                    msg("The sheet contains too many tables. Combine them under one header row."),
                     line=grid.lines[header],
                 )
             stop = min(end, header + SAMPLE_SIZE)

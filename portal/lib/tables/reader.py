@@ -26,8 +26,7 @@ __all__ = ["MappedTable", "ReadError", "map_table", "open_source", "read_table"]
 PREVIEW_ROWS: Final = 12
 """Number of raw rows from the top of a file that the preview shows."""
 TOO_MANY_CELLS: Final = msg(
-    "This row has more cells than there are columns. A cell with a separator in it needs "
-    'quotation marks (") around it.'
+    'This row has too many cells. If a cell contains the separator, enclose it in quotation marks (").'
 )
 _MAX_HEADER_CELLS: Final = 256
 
@@ -49,9 +48,17 @@ def open_source(source: bytes | str, schema: TableSchema, choices: ImportChoices
     if len(source) > schema.max_bytes:
         if schema.max_bytes < 1 << 20:
             raise ReadError(
-                msg("The file is larger than %(most)s KB. Divide it.", most=schema.max_bytes >> 10)
+                msg(
+                    "The file is larger than %(most)s KB. Split it into smaller files.",
+                    most=schema.max_bytes >> 10,
+                )
             )
-        raise ReadError(msg("The file is larger than %(most)s MB. Divide it.", most=schema.max_bytes >> 20))
+        raise ReadError(
+            msg(
+                "The file is larger than %(most)s MB. Split it into smaller files.",
+                most=schema.max_bytes >> 20,
+            )
+        )
     table = _open(source, choices.file, schema.max_rows)
     matcher = HeadingMatcher(schema, choices.saved_columns)
     if not choices.file.sheet and (sheet := choose_sheet(matcher, table)) != table.how.sheet:
@@ -76,7 +83,9 @@ def map_table(table: Table, schema: TableSchema, choices: ImportChoices | None =
     runs = _find_runs(blocks, selection)
     lines = _join([grid.lines[rows] for _, rows in runs])
     if len(lines) > schema.max_rows:
-        message = msg("The file has more than %(most)s rows. Divide it.", most=schema.max_rows)
+        message = msg(
+            "The file has more than %(most)s rows. Split it into smaller files.", most=schema.max_rows
+        )
         raise ReadError(message, line=lines[schema.max_rows])
     layout = ImportReport(
         file=table.how,
@@ -157,7 +166,7 @@ def _resolve_header(matcher: HeadingMatcher, grid: Grid, chosen: int | None) -> 
     if header.clear or header.known > 1:
         return header.index, []
     message = msg(
-        "We guessed that line %(line)s is the header row. If it holds data, change the header row.",
+        "Line %(line)s was used as the header row. If it contains data, change the header row.",
         line=grid.lines[header.index],
     )
     return header.index, [Notice("guessed-header", message)]

@@ -51,8 +51,8 @@ class RowSelection:
         different = [block.header for block in blocks[1:] if get_row(self._grid, block.header) != headings]
         if different:
             message = msg(
-                "The sheet holds more than one table. Each was read by its own header row "
-                "(lines: %(lines)s). Check the rows below them.",
+                "The sheet contains several tables, each read using its own header row (lines: "
+                "%(lines)s). Check the rows below each header.",
                 lines=self._format_lines([header, *different] if header >= 0 else different),
             )
             self.notices.append(Notice("several-tables", message))
@@ -69,8 +69,8 @@ class RowSelection:
         wide = [index for index, row in rows.items() if count_texts(row) >= min(width, max(2, width / 2))]
         if wide or len(rows) > 3:
             message = msg(
-                "Rows above the header row were not read (lines: %(lines)s). "
-                "If they hold data, move them below it or choose another header row.",
+                "Rows above the header row were skipped (lines: %(lines)s). If they contain data, move "
+                "them below it or select another header row.",
                 lines=self._format_lines(rows),
             )
             self.notices.append(Notice("rows-above-header", message))
@@ -115,10 +115,10 @@ class RowSelection:
             self._ask("hidden-rows", message, msg("Import the hidden rows?"), reasons, "include")
         if struck:
             message = msg(
-                "Some rows are struck out in the sheet (lines: %(lines)s).", lines=self._format_lines(struck)
+                "Some rows are crossed out in the sheet (lines: %(lines)s).", lines=self._format_lines(struck)
             )
-            reasons = dict.fromkeys(struck, msg("Struck-out row"))
-            self._ask("struck-rows", message, msg("Import the struck-out rows?"), reasons, "include")
+            reasons = dict.fromkeys(struck, msg("Crossed-out row"))
+            self._ask("struck-rows", message, msg("Import the crossed-out rows?"), reasons, "include")
 
     def _ask(
         self,
@@ -134,9 +134,9 @@ class RowSelection:
             answer = default
         if answer == "skip":
             self.reasons.update(rows)
-            message = msg("%(finding)s They are skipped.", finding=finding)
+            message = msg("%(finding)s They will be skipped.", finding=finding)
         else:
-            message = msg("%(finding)s They are included.", finding=finding)
+            message = msg("%(finding)s They will be included.", finding=finding)
         self.notices.append(Notice(key, message))
         self.questions.append(Question(key, prompt, _OPTIONS, answer))
 

@@ -22,9 +22,9 @@ TOTAL: Final = msg("Total or count")
 NOTE: Final = msg("Note or footer")
 SECTION: Final = msg("Section heading")
 EXAMPLE: Final = msg("Example row")
-FORM_HINTS: Final = msg("Instructions for filling in the columns")
-ZEROS: Final = msg("Only zeros, as from formulas over empty cells")
-ROW_NUMBER: Final = msg("Only a row number")
+FORM_HINTS: Final = msg("Column instructions")
+ZEROS: Final = msg("Zeros only (for example, formulas that refer to empty cells)")
+ROW_NUMBER: Final = msg("Row number only")
 
 _UNIT: Final = r"(?:作品|件|点|本|冊|曲|社|名|人|タイトル|(?:work|title|item|record|row|member|film|book)s?)"
 _TOTAL_WORD: Final = (

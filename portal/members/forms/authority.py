@@ -31,12 +31,12 @@ class AuthorityClaimForm(StepUpForm):
 
     permission = Permission.authority_claim
 
-    kind = RadioField(_l("What does the authority rest on?"), validate_choice=False)
+    kind = RadioField(_l("Basis of authority"), validate_choice=False)
     words = StringField(
-        _l("Title held, or who gave the power"), [InputRequired(), Length(max=MAX_BASIS_LENGTH)]
+        _l("Job title or grantor of authority"), [InputRequired(), Length(max=MAX_BASIS_LENGTH)]
     )
-    document_date = DateField(_l("Date of the document"), [Optional(), validate_year])
-    valid_until = DateField(_l("Valid until, if it is for a time"), [Optional(), validate_year])
+    document_date = DateField(_l("Document date"), [Optional(), validate_year])
+    valid_until = DateField(_l("Expiry date (optional)"), [Optional(), validate_year])
     files = MultipleFileField(_l("Documents"), render_kw=_FILE_INPUT_ATTRS)
 
     def offer(self, *, staff: bool) -> None:
@@ -66,13 +66,13 @@ class AuthorityDecisionForm(StepUpForm):
     permission = Permission.authority_verify
 
     shown = HiddenField()
-    reason = TextAreaField(_l("Reason, if you refuse"), [Optional(), Length(max=MAX_REASON)])
+    reason = TextAreaField(_l("Reason (if rejecting)"), [Optional(), Length(max=MAX_REASON)])
 
 
 class AuthorityQuestionForm(Form):
     """A question from staff to the member about a claim."""
 
-    question = TextAreaField(_l("Question to the member"), [InputRequired(), Length(max=MAX_REASON)])
+    question = TextAreaField(_l("Question for the member"), [InputRequired(), Length(max=MAX_REASON)])
 
 
 class AuthorityEvidenceForm(StepUpForm):
@@ -80,8 +80,8 @@ class AuthorityEvidenceForm(StepUpForm):
 
     permission = Permission.authority_claim
 
-    answer = TextAreaField(_l("Answer, or a note to the association"), [Optional(), Length(max=MAX_REASON)])
-    files = MultipleFileField(_l("Further documents"), render_kw=_FILE_INPUT_ATTRS)
+    answer = TextAreaField(_l("Reply or note to the association"), [Optional(), Length(max=MAX_REASON)])
+    files = MultipleFileField(_l("Additional documents"), render_kw=_FILE_INPUT_ATTRS)
 
 
 class AuthorityWithdrawalForm(StepUpForm):

@@ -40,7 +40,7 @@ class SetupForm(Form):
     officer_email = StringField(
         _l("Their email address"), [Length(max=320)], render_kw={"inputmode": "email"}
     )
-    officer_title = StringField(_l("Job title of the person who countersigns"), [Length(max=120)])
+    officer_title = StringField(_l("Countersigner’s job title"), [Length(max=120)])
 
     def to_answers(self, default_zone: str) -> members.SetupAnswers:
         """Return the submitted values. *default_zone* applies if the form had no time zone field."""

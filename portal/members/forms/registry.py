@@ -56,18 +56,18 @@ class CheckboxesField(SelectMultipleField):  # type: ignore[misc]  # WTForms has
 class MemberForm(Form):
     """A member's entry. Field names match the columns of the members CSV file."""
 
-    kind = SelectField(_l("Kind"), choices=_KINDS)
-    name_en = StringField(_l("Legal name in Latin letters"), [Length(max=200)])
-    name_ja = StringField(_l("Legal name in Japanese"), [Length(max=200)], render_kw={"lang": "ja"})
+    kind = SelectField(_l("Type"), choices=_KINDS)
+    name_en = StringField(_l("Legal name (Latin script)"), [Length(max=200)])
+    name_ja = StringField(_l("Legal name (Japanese)"), [Length(max=200)], render_kw={"lang": "ja"})
     legal_name = StringField(_l("Legal name in another script (optional)"), [Optional(), Length(max=200)])
     name_kana = StringField(_l("Reading (katakana)"), [Length(max=200)], render_kw={"lang": "ja"})
     category = StringField(_l("Category (optional)"), [Optional(), Length(max=64)])
     country = StringField(_l("Country code"), [InputRequired(), Length(max=2)], default="JP")
-    weight = IntegerField(_l("Weight"), [InputRequired(), NumberRange(1, 1_000_000)], default=1)
-    slug = StringField(_l("Your own code for it"), [Length(max=64)])
+    weight = IntegerField(_l("Voting weight"), [InputRequired(), NumberRange(1, 1_000_000)], default=1)
+    slug = StringField(_l("Member code"), [Length(max=64)])
     corporate_number = StringField(_l("Corporate number (法人番号)"), [Length(max=20)])
     lei = StringField("LEI", [Length(max=20)])
-    contact_email = StringField(_l("E-mail address of its legal department"), [Length(max=320)])
+    contact_email = StringField(_l("Legal department email address"), [Length(max=320)])
     shown = HiddenField()
     besides = HiddenField()
 
@@ -103,7 +103,7 @@ class MemberImportForm(Form):
     """Upload of a members CSV file for preview."""
 
     file = FileField(
-        _l("Members table (CSV, XLSX)"),
+        _l("Member list (CSV, XLSX)"),
         [FileRequired(_l("Choose a file."))],
         render_kw={"accept": TABLE_FILE_TYPES},
     )
@@ -121,13 +121,13 @@ class InviteForm(StepUpForm):
 
     permission = Permission.invitation_send
     typed = ("email", "roles")
-    email = StringField(_l("E-mail address"), [InputRequired(), Length(max=320)], render_kw={"type": "email"})
+    email = StringField(_l("Email address"), [InputRequired(), Length(max=320)], render_kw={"type": "email"})
     name = StringField(_l("Name"), [Length(max=200)])
     roles = CheckboxesField(_l("Roles"))
     title_ja = StringField(_l("Job title in Japanese"), [Length(max=120)], render_kw={"lang": "ja"})
     title_en = StringField(_l("Job title in English"), [Length(max=120)])
-    authority = StringField(_l("On what basis may this person sign?"), [Length(max=500)])
-    language = SelectField(_l("Language of the mail"), choices=list(LANGUAGE_NAMES.items()))
+    authority = StringField(_l("Basis of signing authority"), [Length(max=500)])
+    language = SelectField(_l("Email language"), choices=list(LANGUAGE_NAMES.items()))
 
     @property
     def title(self) -> dict[str, str]:
@@ -139,10 +139,10 @@ class InviteManyForm(StepUpForm):
     """Bulk invitations, one person per line, pasted or uploaded."""
 
     permission = Permission.invitation_send
-    lines = TextAreaField(_l("A line for each person"), [Length(max=1_000_000)])
-    file = FileField(_l("Or a file (CSV, XLSX)"), render_kw={"accept": TABLE_FILE_TYPES})
-    roles = CheckboxesField(_l("Roles of those whose line names none"))
-    language = SelectField(_l("Language of the mail"), choices=list(LANGUAGE_NAMES.items()))
+    lines = TextAreaField(_l("Invitees, one per line"), [Length(max=1_000_000)])
+    file = FileField(_l("Or upload a file (CSV, XLSX)"), render_kw={"accept": TABLE_FILE_TYPES})
+    roles = CheckboxesField(_l("Default roles"))
+    language = SelectField(_l("Email language"), choices=list(LANGUAGE_NAMES.items()))
 
 
 class SeatForm(StepUpForm):
@@ -169,9 +169,9 @@ class HandOverForm(StepUpForm):
     permission = Permission.seat_manage
     typed = ("email",)
     email = StringField(
-        _l("E-mail address of the colleague"), [InputRequired(), Length(max=320)], render_kw={"type": "email"}
+        _l("Successor’s email address"), [InputRequired(), Length(max=320)], render_kw={"type": "email"}
     )
-    name = StringField(_l("Name of the colleague"), [InputRequired(), Length(max=200)])
+    name = StringField(_l("Successor’s name"), [InputRequired(), Length(max=200)])
 
 
 class AcceptInvitationForm(Form):
@@ -186,19 +186,19 @@ class AcceptInvitationForm(Form):
 class DeclineInvitationForm(Form):
     """An optional reason for declining an invitation."""
 
-    reason = TextAreaField(_l("If you like, say why"), [Length(max=2_000)])
+    reason = TextAreaField(_l("Reason (optional)"), [Length(max=2_000)])
 
 
 class ReferralForm(Form):
     """A referral of an invitation to a colleague."""
 
-    colleague = StringField(_l("The colleague’s name"), [InputRequired(), Length(max=200)])
+    colleague = StringField(_l("Colleague’s name"), [InputRequired(), Length(max=200)])
     colleague_email = StringField(
-        _l("The colleague’s e-mail address"),
+        _l("Colleague’s email address"),
         [InputRequired(), Length(max=320)],
         render_kw={"type": "email"},
     )
-    why = TextAreaField(_l("If you like, say why"), [Length(max=2_000)])
+    why = TextAreaField(_l("Reason (optional)"), [Length(max=2_000)])
 
 
 class InviteReferredForm(StepUpForm):
@@ -212,7 +212,7 @@ class InvitationEmailForm(StepUpForm):
 
     permission = Permission.invitation_send
     typed = ("email",)
-    email = StringField(_l("E-mail address"), [InputRequired(), Length(max=320)], render_kw={"type": "email"})
+    email = StringField(_l("Email address"), [InputRequired(), Length(max=320)], render_kw={"type": "email"})
     name = StringField(_l("Name"), [Length(max=200)])
 
 
@@ -231,14 +231,14 @@ class ProviderForm(StepUpForm):
     """An identity provider. The issuer cannot be changed, and an empty secret keeps the stored one."""
 
     permission = Permission.provider_manage
-    name = StringField(_l("Name, as its people know it"), [InputRequired(), Length(max=200)])
-    issuer = StringField(_l("Issuer"), [Length(max=500)], render_kw={"inputmode": "url"})
-    client_id = StringField(_l("Client id"), [InputRequired(), Length(max=300)])
+    name = StringField(_l("Display name"), [InputRequired(), Length(max=200)])
+    issuer = StringField(_l("Issuer URL"), [Length(max=500)], render_kw={"inputmode": "url"})
+    client_id = StringField(_l("Client ID"), [InputRequired(), Length(max=300)])
     secret = PasswordField(
         _l("Client secret"), [Length(max=1_000)], render_kw={"autocomplete": "new-password"}
     )
-    domains = TextAreaField(_l("Mail domains"), [InputRequired(), Length(max=2_000)])
-    max_age = IntegerField(_l("Signed in there at most … hours ago"), [Optional(), NumberRange(1, 720)])
+    domains = TextAreaField(_l("Email domains"), [InputRequired(), Length(max=2_000)])
+    max_age = IntegerField(_l("Maximum time since sign-in (hours)"), [Optional(), NumberRange(1, 720)])
 
     @property
     def values(self) -> dict[str, Any]:

@@ -26,10 +26,10 @@ from portal.web.forms import Form, StepUpForm
 from portal.web.layout import CALENDAR_CHOICES, LANGUAGE_NAMES
 
 _ORDERS = [
-    ("gojuon", _l("Japanese order, by reading")),
-    ("alphabetical", _l("Alphabetical, by Latin name")),
-    ("category", _l("By category, then by reading")),
-    ("associations_first", _l("Associations first, then companies by reading")),
+    ("gojuon", _l("Japanese kana order")),
+    ("alphabetical", _l("Alphabetical, by Latin-script name")),
+    ("category", _l("By category, then in kana order")),
+    ("associations_first", _l("Associations, then companies, in kana order")),
 ]
 
 
@@ -68,16 +68,16 @@ class AssociationDetailsForm(SettingsForm):
     """The association's name, address, language and time zone."""
 
     section = HiddenField(default="details")  # Distinguishes this form from `AssociationForm`.
-    name_en = StringField(_l("Name in Latin letters"), [Length(max=200)])
-    name_ja = StringField(_l("Name in Japanese"), [Length(max=200)], render_kw={"lang": "ja"})
+    name_en = StringField(_l("Name (Latin script)"), [Length(max=200)])
+    name_ja = StringField(_l("Name (Japanese)"), [Length(max=200)], render_kw={"lang": "ja"})
     code = StringField(_l("Reference prefix"), [InputRequired(), Length(max=12)])
-    address_en = TextAreaField(_l("Address in Latin letters"), [Length(max=1_000)])
-    address_ja = TextAreaField(_l("Address in Japanese"), [Length(max=1_000)], render_kw={"lang": "ja"})
-    contact = StringField(_l("Email address for replies"), [InputRequired(), Length(max=320)])
-    language = SelectField(_l("Default language of emails"), choices=list(LANGUAGE_NAMES.items()))
+    address_en = TextAreaField(_l("Address (Latin script)"), [Length(max=1_000)])
+    address_ja = TextAreaField(_l("Address (Japanese)"), [Length(max=1_000)], render_kw={"lang": "ja"})
+    contact = StringField(_l("Reply-to email address"), [InputRequired(), Length(max=320)])
+    language = SelectField(_l("Default email language"), choices=list(LANGUAGE_NAMES.items()))
     timezone = TimeZoneField(_l("Time zone"))
-    calendar = SelectField(_l("Years in Japanese dates"), choices=CALENDAR_CHOICES)
-    order_rule = SelectField(_l("Order of the signatories"), [Optional()], choices=_ORDERS)
+    calendar = SelectField(_l("Year format in Japanese dates"), choices=CALENDAR_CHOICES)
+    order_rule = SelectField(_l("Order of signatories"), [Optional()], choices=_ORDERS)
 
     @property
     def choices(self) -> dict[str, Any]:
@@ -120,17 +120,17 @@ class ReminderSettingsForm(SettingsForm):
     """The schedules of automatic reminders."""
 
     vote_reminders = StringField(
-        _l("Days before the deadline on which to remind signers"),
+        _l("Signer reminders (days before the deadline)"),
         [Length(max=40)],
         default=_format_days(members.get_vote_reminder_days({})),
     )
     vote_reminders_most = IntegerField(
-        _l("Maximum reminders per company and vote"),
+        _l("Maximum reminders per company per vote"),
         [Optional(), NumberRange(min=0, max=20)],
         default=members.get_max_vote_reminders({}),
     )
     reminders = StringField(
-        _l("Days after an account invitation on which to remind"),
+        _l("Invitation reminders (days after sending)"),
         [Length(max=40)],
         default=_format_days(members.get_invitation_reminder_days({})),
     )
@@ -166,12 +166,10 @@ class ReminderSettingsForm(SettingsForm):
 class SigningRulesForm(SettingsForm):
     """Optional rules that apply in addition to the assurance level."""
 
-    two_people = BooleanField(_l("Preparer and signatory must be two people."))
-    officers_apart = BooleanField(_l("Officers who countersign may not have run the campaign."))
-    second_factor_for_all = BooleanField(_l("Everybody signs in with a second factor."))
-    addressee_edition = BooleanField(
-        _l("Members may download the addressee’s edition of a letter they signed.")
-    )
+    two_people = BooleanField(_l("Require different people to prepare and sign an answer"))
+    officers_apart = BooleanField(_l("Prevent officers from countersigning campaigns they ran"))
+    second_factor_for_all = BooleanField(_l("Require two-step verification for all users"))
+    addressee_edition = BooleanField(_l("Let members download the recipient edition of letters they signed"))
 
     @property
     def choices(self) -> dict[str, Any]:

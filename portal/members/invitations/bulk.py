@@ -127,7 +127,7 @@ def _plan_line(  # noqa: PLR0917 - a step of plan_invitations
     if line.name and (problem := get_invitee_name_error(line.name)):
         problems.append(problem)
     if not chosen or not chosen <= MEMBER_ROLES:
-        problems.append(msg("Choose at least one role, of those that this seat can have."))
+        problems.append(msg("Select at least one of the available roles."))
     if problem := get_authority_error(chosen, line.authority):
         problems.append(problem)
     if member is not None and not problems:
@@ -135,7 +135,7 @@ def _plan_line(  # noqa: PLR0917 - a step of plan_invitations
         first = seen.setdefault((member.id, address_key(line.email)), line.line)
         if first != line.line:
             value = f"{line.member}, {line.email}"
-            problems.append(msg("“%(value)s” stands in line %(line)s already.", value=value, line=first))
+            problems.append(msg("“%(value)s” is already on line %(line)s.", value=value, line=first))
         try:
             check_not_already_invited(session, act, line.email, member.id)
         except PortalError as refusal:
@@ -173,9 +173,7 @@ def invite_many(
     plan = plan_invitations(session, act, lines=lines, roles=roles, language=language)
     require_permission(act, Permission.invitation_send, about=step_up_binding(BULK_INVITE_BINDING, shown))
     if plan.digest != shown:
-        raise StaleDataError(
-            msg("Something changed since you looked at the list. Look at it again, then send it.")
-        )
+        raise StaleDataError(msg("The list has changed since the preview. Review it again before sending."))
     if not only_right and len(plan.right) < len(plan.rows):
         raise ValidationError(
             FieldError(f"line {row.line}", problem) for row in plan.rows for problem in row.problems
@@ -224,9 +222,11 @@ class _MemberIndex:
         if len(matches) == 1:
             return matches[0], None, ()
         if matches:
-            message = msg("%(n)s members are called “%(name)s”; give the code.", n=len(matches), name=typed)
+            message = msg(
+                "%(n)s members are named “%(name)s”. Use the member code.", n=len(matches), name=typed
+            )
             return None, message, tuple(member.slug or member.id for member in matches)
-        return None, msg("No member is called “%(name)s”.", name=typed), self._like(typed)
+        return None, msg("Member “%(name)s” not found.", name=typed), self._like(typed)
 
     def _like(self, typed: str) -> tuple[str, ...]:
         self.looked_up += 1

@@ -50,7 +50,7 @@ INVITATIONS_SCHEMA: Final = TableSchema(
         *NAME_FIELDS,
         TableField(
             "authority",
-            msg("Authority"),
+            msg("Signing authority"),
             split_headings(
                 "basis of authority|authority|signing authority|basis|権限の根拠|署名権限の根拠|署名権限|権限"
             ),
@@ -67,7 +67,7 @@ INVITATIONS_SCHEMA: Final = TableSchema(
         ),
         TableField(
             "honorific",
-            msg("Form of address (not imported)"),
+            msg("Honorific (not imported)"),
             split_headings("salutation|name prefix|敬称"),
             ("title",),
             accepts=is_honorific,
@@ -173,7 +173,7 @@ def _ask_about_unknown_words(rows: Sequence[ContactRow], answers: Mapping[str, s
             questions.setdefault(key, Question(key, msg("Which role is “%(word)s”?", word=word), roles))
         if (word := row.values.get("language", "")) and not _find_language(word):
             key = _get_question_key("language", word)
-            prompt = msg("Which language should be used for “%(word)s”?", word=word)
+            prompt = msg("Which language is “%(word)s”?", word=word)
             questions.setdefault(key, Question(key, prompt, languages))
     return [
         replace(question, answer=answers[key]) if answers.get(key) in dict(question.options) else question
@@ -192,13 +192,13 @@ def _parse_line(
     for word in unknown:
         answer = answers.get(_get_question_key("role", word))
         if not answer:
-            problems.append(msg("“%(word)s” is not a role of a member’s people.", word=word))
+            problems.append(msg("“%(word)s” is not a valid role for a member’s users.", word=word))
         elif answer != _USE_DEFAULT:
             roles = (roles or frozenset()) | {Role(answer)}
     word = values.get("language", "")
     language = word and (_find_language(word) or answers.get(_get_question_key("language", word)))
     if word and not language:
-        problems.append(msg("“%(word)s” is not a language of the portal.", word=word))
+        problems.append(msg("“%(word)s” is not a supported language.", word=word))
     line = InvitationLine(
         row.line,
         values.get("member_code") or values.get("member", ""),
@@ -215,7 +215,7 @@ def _parse_line(
 
 def _get_recipient_errors(line: InvitationLine, seen: dict[tuple[str, str], int]) -> list[LazyMessage]:
     if not line.member:
-        return [msg("Say for which member: its code, its corporate number, its LEI or its exact name.")]
+        return [msg("Enter the member’s code, corporate number, LEI or exact name.")]
     if not line.email:
         return [msg("Enter the person’s email address.")]
     if problem := get_email_error(line.email):
@@ -224,7 +224,7 @@ def _get_recipient_errors(line: InvitationLine, seen: dict[tuple[str, str], int]
     if first == line.line:
         return []
     value = f"{line.member}, {line.email}"
-    return [msg("“%(value)s” stands in line %(line)s already.", value=value, line=first)]
+    return [msg("“%(value)s” is already on line %(line)s.", value=value, line=first)]
 
 
 def _parse_title(text: str) -> dict[str, str]:

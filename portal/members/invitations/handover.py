@@ -39,10 +39,10 @@ def hand_over(session: Session, act: Actor, *, seat_id: str, email: str, name: s
     current = load_seat(session, seat_id)
     if address_key(email) == address_key(current.email):
         raise ValidationError(
-            [FieldError("email", msg("Give the address of the colleague, not of the person who leaves."))]
+            [FieldError("email", msg("Enter the successor’s email address, not the current user’s."))]
         )
     if get_pending_successor(session, act, seat_id=seat_id) is not None:
-        raise Conflict(msg("Somebody has been asked to take this seat over. Withdraw that invitation first."))
+        raise Conflict(msg("A successor has already been invited. Withdraw that invitation first."))
     sent = create_invitation(
         session,
         act,

@@ -45,7 +45,7 @@ def redirect_invitation(
             ("colleague_email", get_email_error(email)),
             (
                 "why",
-                msg("At most %(n)s characters.", n=_MAX_REASON_LENGTH)
+                msg("Enter no more than %(n)s characters.", n=_MAX_REASON_LENGTH)
                 if len(reason) > _MAX_REASON_LENGTH
                 else None,
             ),
@@ -53,7 +53,12 @@ def redirect_invitation(
         if message is not None
     ]
     if not problems and address_key(email) == row.email_key:
-        problems = [FieldError("colleague_email", msg("This is the address that was invited; name another."))]
+        problems = [
+            FieldError(
+                "colleague_email",
+                msg("This invitation was sent to that email address. Enter a different one."),
+            )
+        ]
     if problems:
         raise ValidationError(problems)
     row.state = transition(INVITATION_MOVES, row.state, InvitationState.redirected, describe_invitation(row))
@@ -74,7 +79,7 @@ def invite_referred_colleague(session: Session, act: Actor, *, invitation_id: st
     about = step_up_binding(*get_referral_binding_parts(invitation_id, referred_email or ""))
     row = lock_managed_invitation(session, act, Permission.invitation_send, invitation_id, about)
     if row.state is not InvitationState.redirected or row.settled_at is not None:
-        raise Conflict(msg("This has been dealt with already."))
+        raise Conflict(msg("This has already been handled."))
     view = create_invitation(
         session,
         act,
@@ -102,7 +107,7 @@ def dismiss_invitation_answer(session: Session, act: Actor, *, invitation_id: st
     """Mark a declined or referred invitation as reviewed, with no further action."""
     row = lock_managed_invitation(session, act, Permission.invitation_follow, invitation_id)
     if row.state not in {InvitationState.redirected, InvitationState.declined} or row.settled_at is not None:
-        raise Conflict(msg("This has been dealt with already."))
+        raise Conflict(msg("This has already been handled."))
     row.settled_at = act.at
     session.flush()
     log.append(session, act, "members:invitation:settled", row.id, {})

@@ -154,7 +154,7 @@ def create_invitation(
 def require_current_member(member: Member) -> None:
     """Raise `Conflict` if the member has left the association."""
     if member.left_at is not None:
-        raise Conflict(msg("This company is no longer a member of the association."))
+        raise Conflict(msg("This company is no longer a member."))
 
 
 def _get_invitee_errors(email: str, name: str) -> list[FieldError]:
@@ -172,7 +172,7 @@ def get_invitee_name_error(name: str) -> LazyMessage | None:
     character can disguise one name as another (UAX #9; Trojan Source, CVE-2021-42574).
     """
     if any(unicodedata.category(c) in {"Cc", "Cf", "Cs", "Co", "Zl", "Zp"} for c in name.strip()):
-        return msg("There are invisible control characters in this text; type it again.")
+        return msg("This text contains invisible control characters. Type it again.")
     return identity.get_person_name_error(name)
 
 
@@ -187,14 +187,14 @@ def check_not_already_invited(session: Session, act: Actor, email: str, member_i
         )
     ).first()
     if waiting is not None:
-        raise Conflict(msg("%(email)s is invited already. Send that invitation again instead.", email=email))
+        raise Conflict(msg("%(email)s has already been invited. Resend the invitation instead.", email=email))
     person = identity.find_person(session, email)
     if person is not None:
         seat = sa.select(Seat.id).where(
             Seat.person_id == person.id, Seat.member_id == member_id, Seat.ended_at.is_(None)
         )
         if session.scalar(seat) is not None:
-            raise Conflict(msg("%(email)s has a seat there already. Change its roles instead.", email=email))
+            raise Conflict(msg("%(email)s already has access. Change their roles instead.", email=email))
 
 
 def insert_invitation(
@@ -274,7 +274,7 @@ def resend_invitation(session: Session, act: Actor, *, invitation_id: str) -> In
     """Resend an invitation with a new link that is valid for 14 days. The old link stops working."""
     row = lock_managed_invitation(session, act, Permission.invitation_follow, invitation_id)
     if row.state is not InvitationState.pending:
-        raise Conflict(msg("This invitation has been answered or withdrawn."))
+        raise Conflict(msg("This invitation has already been answered or withdrawn."))
     row.sent_at, row.expires_at = act.at, act.at + INVITATION_LIFETIME
     row.reminders, row.reminded_at = 0, None
     _send_new_link(session, act, row)
@@ -358,7 +358,7 @@ def has_pending_invitations(session: Session) -> bool:
 
 def describe_invitation(row: Invitation) -> LazyMessage:
     """Return the phrase that names an invitation in error messages."""
-    return msg("The invitation of %(email)s", email=row.email)
+    return msg("The invitation to %(email)s", email=row.email)
 
 
 # --- Answering ---
@@ -378,9 +378,7 @@ def _get_by_hash(session: Session, hashed: str, *, lock: bool) -> Invitation:
     query = query.with_for_update() if lock else query
     row = session.scalars(query.execution_options(populate_existing=True)).first()
     if row is None:
-        raise NotFound(
-            msg("This link is not (or no longer) valid. Ask the association for a new invitation.")
-        )
+        raise NotFound(msg("This link is invalid or has expired. Ask the association for a new invitation."))
     return row
 
 
@@ -403,13 +401,15 @@ def lock_open_invitation(session: Session, act: Actor, hashed: str) -> Invitatio
     """Lock and return the invitation with this token hash. Raises `Conflict` if it cannot be answered."""
     row = _get_by_hash(session, hashed, lock=True)
     if row.state is InvitationState.accepted:
-        raise Conflict(msg("This invitation was accepted already. Sign in with your password."))
+        raise Conflict(msg("This invitation has already been accepted. Sign in with your password."))
     if row.state is InvitationState.redirected:
-        raise Conflict(msg("You have named a colleague instead. Ask the association for a new invitation."))
+        raise Conflict(
+            msg("You referred this invitation to a colleague. Ask the association if you need a new one.")
+        )
     if row.state is not InvitationState.pending:
         raise Conflict(msg("This invitation was declined or withdrawn. Ask the association for a new one."))
     if act.at >= row.expires_at:
-        raise Conflict(msg("This invitation has expired. Ask the association to send it again."))
+        raise Conflict(msg("This invitation has expired. Ask the association to resend it."))
     if row.member_id is not None:
         require_current_member(db.lock_row(session, Member, row.member_id))
     return row
@@ -427,14 +427,11 @@ def accept_invitation(
     row = lock_open_invitation_by_token(session, act, token)
     person = identity.find_person(session, row.email)
     if act.person_id is not None and (person is None or person.id != act.person_id):
-        raise Conflict(
-            msg(
-                "You are signed in as somebody else than the invited person. "
-                "Sign out, then open the link again."
-            )
-        )
+        raise Conflict(msg("This invitation is for a different account. Sign out, then open the link again."))
     if act.person_id is None and find_account(session, row.email) is not None:
-        raise Conflict(msg("You have an account with this address. Sign in, then open the link again."))
+        raise Conflict(
+            msg("You already have an account with this email address. Sign in, then open the link again.")
+        )
     grant = None
     if person is not None and act.person_id is None:
         if password is None:
@@ -492,7 +489,7 @@ def decline_invitation(session: Session, act: Actor, *, token: str, reason: str)
     """Decline an invitation with an optional reason. To refer a colleague, use `redirect_invitation`."""
     row = lock_open_invitation_by_token(session, act, token)
     if len(reason) > 2_000:
-        raise ValidationError([FieldError("reason", msg("At most %(n)s characters.", n=2_000))])
+        raise ValidationError([FieldError("reason", msg("Enter no more than %(n)s characters.", n=2_000))])
     row.state = transition(INVITATION_MOVES, row.state, InvitationState.declined, describe_invitation(row))
     row.answered_at, row.reason = act.at, reason.strip() or None
     session.flush()
@@ -510,7 +507,7 @@ def create_first_administrator(session: Session, act: Actor, *, email: str, name
         raise NotFound
     seats = session.scalars(sa.select(Seat).where(Seat.member_id.is_(None), Seat.ended_at.is_(None)))
     if any(Role.administrator.value in seat.roles for seat in seats):
-        raise Conflict(msg("There is an administrator already; administrators invite further staff."))
+        raise Conflict(msg("An administrator already exists. Ask them to invite other staff."))
     if problem := get_email_error(email):
         raise ValidationError([FieldError("email", problem)])
     pending = sa.select(Invitation).where(

@@ -70,11 +70,11 @@ class ParsedRow:
             self.errors.setdefault(key, reason)
         elif key == "country":
             message = msg(
-                "%(reason)s The cell is ignored. A new member’s country will be Japan.", reason=reason
+                "%(reason)s This cell will be ignored. New members default to Japan.", reason=reason
             )
             self.warnings.setdefault(key, message)
         else:
-            self.warnings.setdefault(key, msg("%(reason)s The cell is ignored.", reason=reason))
+            self.warnings.setdefault(key, msg("%(reason)s This cell will be ignored.", reason=reason))
 
 
 def _fold(text: str) -> str:
@@ -144,9 +144,7 @@ def parse_row(
     for key, text in texts.items():
         if _means_no_value(key, texts):
             if key in NAME_FIELDS and text.isascii() and text.isalpha():
-                row.warnings[key] = msg(
-                    "“%(text)s” looks like a placeholder, not a name. The cell is ignored.", text=text
-                )
+                row.warnings[key] = msg("“%(text)s” looks like a placeholder and will be ignored.", text=text)
             continue
         value = answers.get(get_question_key(key, text)) or _parse_cell(key, text, above.get(key, ""))
         if isinstance(value, str):
@@ -173,7 +171,7 @@ def _reject_split_name(row: ParsedRow, cells: Mapping[str, str]) -> None:
             and not (is_country(following) or is_kind(following))
         ):
             row.errors[key] = msg(
-                "The name “%(name)s” is split over two cells. Put it in one cell, or in quotation marks.",
+                "The name “%(name)s” is split across two cells. Put it in one cell or in quotation marks.",
                 name=f"{name},{following}",
             )
 
@@ -202,7 +200,7 @@ def _parse_cell(key: str, text: str, above: str) -> str | LazyMessage:
         return text and _parse_value(key, text)
     if above and key in _REPEATABLE_FIELDS:
         return above
-    return msg("Write the value in full instead of “%(text)s”.", text=text)
+    return msg("Enter the full value instead of “%(text)s”.", text=text)
 
 
 def _parse_value(key: str, text: str) -> str | LazyMessage:
@@ -211,15 +209,17 @@ def _parse_value(key: str, text: str) -> str | LazyMessage:
             "We don’t recognise the country “%(text)s”. Use its name or a code such as JP.", text=text
         )
     if key == "kind":
-        return find_kind(text) or msg("“%(text)s” is neither “company” nor “association”.", text=text)
+        return find_kind(text) or msg("Enter “company” or “association” instead of “%(text)s”.", text=text)
     if key == "weight":
         match = _WEIGHT.fullmatch(text)
-        return match[1].replace(",", "") if match else msg("The weight is a whole number from 1.")
+        return (
+            match[1].replace(",", "") if match else msg("Voting weight must be a whole number of 1 or more.")
+        )
     if key == "corporate_number":
         if is_scientific_notation(text):
             return msg(
-                "The spreadsheet has shortened this number to “%(text)s”. "
-                "Format the column as text and enter all 13 digits again.",
+                "The spreadsheet shortened this number to “%(text)s”. Format the column as text and "
+                "re-enter all 13 digits.",
                 text=text,
             )
         # A company's invoice registration number is its corporate number with a T in front.

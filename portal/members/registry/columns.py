@@ -78,7 +78,7 @@ _FIELDS: Final = (
         ("id", "account id", "番号"),
     ),
     TableField(
-        "name_en", msg("Legal name in Latin letters"),
+        "name_en", msg("Legal name (Latin script)"),
         (*ENGLISH_NAME_HEADINGS, "company name", "company", "organization name", "organisation name",
          "organization", "organisation", "account name", "business name", "corporate name", "entity name",
          "member company", "member name", "publisher name", "studio name", "employer", "firma",
@@ -86,7 +86,7 @@ _FIELDS: Final = (
         ("name", "member", "publisher", "studio", "firm"),
     ),
     TableField(
-        "name_ja", msg("Legal name in Japanese"),
+        "name_ja", msg("Legal name (Japanese)"),
         (*JAPANESE_NAME_HEADINGS, *_JAPANESE_NAMES, "会員企業", "会員社", "加盟社", "出版社名",
          "会社", "企業"),
         ("会員", "出版社", "名前", "company name", "company", "organization"), cells.has_japanese_script,
@@ -110,14 +110,14 @@ _FIELDS: Final = (
          "país"), cells.is_country,
     ),
     TableField(
-        "contact_email", msg("E-mail address"),
+        "contact_email", msg("Email address"),
         ("contact_email", "contact e-mail", "email", "e-mail", "email address", "e-mail address", "mail",
          "mail address", "メール", "メールアドレス", "Eメール", "Eメールアドレス", "電子メール",
          "連絡先メール", "連絡先メールアドレス", "担当メール", "担当者メール", "担当者メールアドレス"),
         ("contact", "連絡先"), cells.is_email,
     ),
     TableField(
-        "weight", msg("Weight"),
+        "weight", msg("Voting weight"),
         ("weight", "votes", "vote weight", "voting weight", "number of votes", "重み", "議決権", "議決権数",
          "票数", "口数"),
     ),

@@ -142,9 +142,7 @@ def apply_import(
     if plan.problems:
         raise ValidationError(plan.problems)
     if (shown or any(line.changes for line in plan.lines)) and shown != plan.digest:
-        raise StaleDataError(
-            msg("The registry is not what this table was compared with. Compare them again.")
-        )
+        raise StaleDataError(msg("The member list has changed since the preview. Preview the import again."))
     return tuple(
         registry.edit_member(
             session,
@@ -210,7 +208,7 @@ def _find_conflicts(
     for import_line in lines:
         number, member = import_line.line, import_line.member
         if member and first.setdefault(member.id, number) != number:
-            message = msg("This is the same member as in line %(line)s.", line=first[member.id])
+            message = msg("This member is already on line %(line)s.", line=first[member.id])
             yield number, FieldError(f"line {number}", message)
         if not import_line.changes:
             continue

@@ -34,8 +34,8 @@ def read_members_table(data: bytes, choices: ImportChoices) -> MappedTable:
         heading = table.heading(key)
         if heading and normalize_header(heading) not in choices.saved_columns and is_personal(table):
             message = msg(
-                "The column “%(column)s” is not imported because it may refer to contact people. "
-                "If it refers to the companies, change the column mapping.",
+                "The column “%(column)s” was skipped because it may describe contacts. If it describes "
+                "companies, change the column mapping.",
                 column=heading,
             )
             table = replace(
@@ -68,8 +68,7 @@ def _find_name_column(source: Table, table: MappedTable, choices: ImportChoices)
             fields[position] = "name_en"
             table = map_table(source, MEMBERS_SCHEMA, replace(choices, header_row=header, columns=fields))
             message = msg(
-                "We guessed that column %(column)s holds the members’ names. "
-                "Check the header row and the column mapping.",
+                "Column %(column)s appears to contain member names. Check the header row and column mapping.",
                 column=position + 1,
             )
             notices = (*table.layout.notices, Notice("guessed-column", message))

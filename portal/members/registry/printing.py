@@ -20,7 +20,9 @@ def check_printable(line: str) -> LazyMessage | None:
     if line.isascii() and line.isprintable():
         return None
     if code := describe_unprintable_char(line) or describe_unprintable_char(line, "serif-bold"):
-        return msg("No typeface of the letter has the character %(code)s; write it another way.", code=code)
+        return msg(
+            "The character %(code)s cannot be printed in letters. Use a different character.", code=code
+        )
     return None
 
 
@@ -36,5 +38,5 @@ def check_address(address: Mapping[str, Sequence[str]]) -> LazyMessage | None:
         if message := next(filter(None, map(check_printable, lines)), None):
             return message
         if count_printed_lines(lines) > MAX_ADDRESS_LINES:
-            return msg("The address is too long. It can take at most %(n)s lines.", n=MAX_ADDRESS_LINES)
+            return msg("The address must be %(n)s lines or fewer.", n=MAX_ADDRESS_LINES)
     return None

@@ -69,7 +69,9 @@ def set_association(
         raise ValidationError(problems)
     row = session.get(Association, 1, with_for_update=True)
     if shown and row is not None and get_association(session).digest != shown:
-        raise StaleDataError(msg("Somebody changed the association meanwhile. Read again what it is now."))
+        raise StaleDataError(
+            msg("Another user has changed the association’s details. Review the latest version.")
+        )
     values: dict[str, Any] = {
         "names": _drop_blank(names),
         "code": code,
@@ -198,7 +200,7 @@ def edit_member(
     _validate_row(row, require_reading=require_reading)
     member = db.lock_row(session, Member, member_id)
     if member_view(member).digest != shown:
-        raise StaleDataError(msg("Somebody changed this member meanwhile. Read again what it is now."))
+        raise StaleDataError(msg("Another user has changed this member. Review the latest version."))
     _check_unique(session, row, member_id)
     for name, value in _to_column_values(row).items():
         setattr(member, name, value)
@@ -282,7 +284,7 @@ def _check_unique(session: Session, row: validation.MemberRow, own: str | None) 
             name = original_language(other.names, other.country)
             raise DuplicateMemberError(
                 msg(
-                    "“%(value)s” already belongs to %(name)s. Edit that member instead of entering it twice.",
+                    "“%(value)s” already belongs to %(name)s. Edit that member instead.",
                     value=value,
                     name=other.names.get(name, ""),
                 ),

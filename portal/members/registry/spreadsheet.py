@@ -53,7 +53,7 @@ def read_members_csv(data: bytes, choices: ImportChoices | None = None) -> Parse
     repeats another, is left out of ``rows``. Any other invalid cell is ignored, with a warning in ``report``.
     """
     if len(data) > MAX_BYTES:
-        message = msg("The file is larger than %(n)s MB; this is not a members table.", n=MAX_BYTES >> 20)
+        message = msg("The file must be %(n)s MB or smaller.", n=MAX_BYTES >> 20)
         return ParsedMembersFile(problems=(FieldError("line 1", message),))
     choices = choices or ImportChoices()
     try:
@@ -61,9 +61,7 @@ def read_members_csv(data: bytes, choices: ImportChoices | None = None) -> Parse
     except ReadError as error:
         return ParsedMembersFile(problems=(FieldError(f"line {error.line or 1}", error.sentence),))
     if table.missing:
-        message = msg(
-            "We found no column with the members’ names. Give it the heading “Company name” or “会社名”."
-        )
+        message = msg("No column of member names was found. Use the heading “Company name” or “会社名”.")
         parsed = ParsedMembersFile(
             problems=(FieldError("line 1", message),), report=table.build_report(failed=len(table.lines))
         )
@@ -82,10 +80,8 @@ def report_missing_readings(rows: Iterable[MemberRow]) -> tuple[Notice, ...]:
     if not (count := sum(map(lacks_reading, rows))):
         return ()
     message = msg_plural(
-        "%(n)s Japanese name has no reading (フリガナ). "
-        "Add it so that letters list the member in the right order.",
-        "%(n)s Japanese names have no reading (フリガナ). "
-        "Add them so that letters list the members in the right order.",
+        "%(n)s Japanese name has no reading (kana). Add one so that it sorts correctly in letters.",
+        "%(n)s Japanese names have no reading (kana). Add readings so that they sort correctly in letters.",
         count,
     )
     return (Notice(MISSING_READINGS, message),)
@@ -186,4 +182,4 @@ def _find_duplicates(
         ("name_ja" if "ja" in row.names else "name_en", name),
     ):
         if value and (first := seen.setdefault((key, value), line)) != line:
-            yield key, msg("“%(value)s” is already in line %(line)s.", value=value, line=first)
+            yield key, msg("“%(value)s” is already on line %(line)s.", value=value, line=first)

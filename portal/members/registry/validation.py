@@ -86,7 +86,7 @@ def lacks_reading(row: MemberRow) -> bool:
 
 def _iter_row_errors(row: MemberRow, *, require_reading: bool) -> Iterator[tuple[str, LazyMessage]]:
     if not row.names:
-        yield "name_en", msg("Give the legal name, in Latin letters, in Japanese script, or in both.")
+        yield "name_en", msg("Enter the legal name in Latin script, Japanese or both.")
     for where, text in (
         ("name_en", row.names.get("en", "")),
         ("name_ja", row.names.get("ja", "")),
@@ -97,35 +97,38 @@ def _iter_row_errors(row: MemberRow, *, require_reading: bool) -> Iterator[tuple
         if len(text) > (
             max_length := 64 if where == "category" else _MAX_TEXT_LENGTH
         ):  # The database column's length.
-            yield where, msg("At most %(n)s characters.", n=max_length)
+            yield where, msg("Enter no more than %(n)s characters.", n=max_length)
         if any(unicodedata.category(c) in {"Cc", "Cf", "Cs"} for c in remove_joiners(text)):
             # Bidirectional marks could disguise a printed name as another.
-            yield where, msg("There are invisible control characters in this text; type it again.")
+            yield where, msg("This text contains invisible control characters. Type it again.")
         elif where != "name_kana" and (message := check_printable(text)):
             yield where, message
     if require_reading and lacks_reading(row):
-        yield "name_kana", msg("Give the reading in katakana; the Japanese order of names rests on it.")
+        yield "name_kana", msg("Enter the reading in katakana. It is used to sort names.")
     if any("CJK" in unicodedata.name(c, "") for c in row.reading):
-        yield "name_kana", msg("A reading is written in katakana, without kanji.")
+        yield "name_kana", msg("Enter the reading in katakana, without kanji.")
     yield from _iter_attribute_errors(row)
 
 
 def _iter_attribute_errors(row: MemberRow) -> Iterator[tuple[str, LazyMessage]]:
     if row.country not in get_member_country_codes():
-        yield "country", msg("“%(code)s” is not a country code like JP, US or FR.", code=row.country)
+        yield (
+            "country",
+            msg("“%(code)s” is not a valid country code. Use a code such as JP, US or FR.", code=row.country),
+        )
     if row.kind not in {"company", "association"}:
-        yield "kind", msg("A member is a company or an association.")
+        yield "kind", msg("Select “Company” or “Association”.")
     if row.slug is not None and not re.fullmatch(r"[\w.-]{1,64}", row.slug):
-        yield "slug", msg("A code has letters, digits, hyphens and dots only.")
+        yield "slug", msg("The code can contain only letters, digits, hyphens and full stops.")
     if not 1 <= row.weight <= 1_000_000:
-        yield "weight", msg("The weight is a whole number from 1.")
+        yield "weight", msg("Voting weight must be a whole number of 1 or more.")
     if row.corporate_number is not None and not corporate.is_valid(row.corporate_number):
         yield (
             "corporate_number",
-            msg("This is not a 法人番号: 13 digits, the first of which checks the others."),
+            msg("Enter a valid 13-digit corporate number (法人番号). The first digit is a check digit."),
         )
     if row.lei is not None and not lei_number.is_valid(row.lei):
-        yield "lei", msg("This is not an LEI: 20 letters and digits, the last two of which check the others.")
+        yield "lei", msg("Enter a valid 20-character LEI. The last two characters are check digits.")
     if row.contact_email and (problem := get_email_error(row.contact_email)):
         yield "contact_email", problem
 
@@ -147,7 +150,7 @@ def get_association_errors(
     """Return all validation errors of the association's details."""
     problems = []
     if not any(name.strip() for name in names.values()):
-        problems.append(FieldError("names", msg("Give the association’s name.")))
+        problems.append(FieldError("names", msg("Enter the association’s name.")))
     for language, name in names.items():
         if problem := check_printable(name):
             problems.append(FieldError(f"name_{language}", problem))
@@ -155,9 +158,9 @@ def get_association_errors(
         if problem := check_address({language: lines}):
             problems.append(FieldError(f"address_{language}", problem))
     if not re.fullmatch(r"[A-Z][A-Z0-9]{1,11}", code):
-        problems.append(FieldError("code", msg("The code has 2 to 12 capital letters and digits, like FCA.")))
+        problems.append(FieldError("code", msg("Enter 2 to 12 capital letters or digits, such as FCA.")))
     if problem := get_email_error(contact) or check_printable(contact):
         problems.append(FieldError("contact", problem))
     if order_rule not in set(OrderRule):
-        problems.append(FieldError("order_rule", msg("There is no such order of names.")))
+        problems.append(FieldError("order_rule", msg("Select a sort order from the list.")))
     return tuple(problems)

@@ -44,9 +44,9 @@ from portal.members.seats.service import (
     seat_views,
 )
 
-REASON_REQUIRED_MESSAGE: Final = msg("Say why, in a few words.")
+REASON_REQUIRED_MESSAGE: Final = msg("Enter a brief reason.")
 OWN_AUTHORITY_MESSAGE: Final = msg(
-    "Nobody claims or verifies their own authority. Ask somebody else of your company, or the association."
+    "You cannot request or verify your own signing authority. Ask a colleague or the association."
 )
 
 
@@ -115,7 +115,7 @@ def _require_other_person(act: Actor, concerned: SeatView) -> None:
 def get_upload_errors(uploads: Sequence[EvidenceUpload], there: int = 0) -> list[FieldError]:
     """Validate evidence uploads and return the errors. *there* is the number of files already attached."""
     if len(uploads) + there > MAX_FILES:
-        return [FieldError("files", msg("At most %(n)s files.", n=MAX_FILES))]
+        return [FieldError("files", msg("Attach no more than %(n)s files.", n=MAX_FILES))]
     messages = (get_evidence_file_error(upload.name, upload.data) for upload in uploads)
     return [FieldError("files", message) for message in messages if message is not None]
 
@@ -163,13 +163,13 @@ def add_evidence(
     require_administrator(act, row.member_id)
     _require_other_person(act, load_seat(session, row.id))
     if claim.state is not AuthorityState.claimed:
-        raise Conflict(msg("This claim has been decided; make a new one."))
+        raise Conflict(msg("This request has already been decided. Submit a new one."))
     file_count = len(_select_files(session, claim.id))
     problems = get_upload_errors(uploads, file_count)
     if not uploads and not answer.strip():
-        problems.append(FieldError("answer", msg("Write an answer, or add a file.")))
+        problems.append(FieldError("answer", msg("Enter a reply or attach a file.")))
     if len(answer) > MAX_REASON:
-        problems.append(FieldError("answer", msg("At most %(n)s characters.", n=MAX_REASON)))
+        problems.append(FieldError("answer", msg("Enter no more than %(n)s characters.", n=MAX_REASON)))
     if problems:
         raise ValidationError(problems)
     _store_evidence(session, act, claim, uploads, files)
@@ -194,7 +194,7 @@ def verify_authority(session: Session, act: Actor, *, claim_id: str, shown: str)
     """
     claim, row, view = _lock_for_decision(session, act, claim_id, shown)
     if row.ended_at is not None:
-        raise Conflict(msg("This seat has ended."))
+        raise Conflict(msg("This user has been removed."))
     authority_store.mark_claim_verified(
         session, act, row, claim, by=act.person_id, name=view.seat.person_name
     )
@@ -216,7 +216,7 @@ def ask_about_authority(session: Session, act: Actor, *, claim_id: str, question
     """Send the member a question about a claim, which stays pending."""
     claim, _row = _lock_claim(session, act, Permission.authority_verify, claim_id, to_look=True)
     if claim.state is not AuthorityState.claimed:
-        raise Conflict(msg("This claim has been decided; make a new one."))
+        raise Conflict(msg("This request has already been decided. Submit a new one."))
     claim.question, claim.asked_at = _validate_reason(question, "question"), act.at
     claim.answer, claim.answered_at = None, None
     session.flush()
@@ -251,15 +251,16 @@ def _lock_for_decision(
     view = claim_view(session, claim)
     _require_other_person(act, view.seat)
     if claim.claimed_by is not None and claim.claimed_by == act.person_id:
-        raise Forbidden(msg("Whoever claims an authority does not verify it. Ask a colleague."))
+        raise Forbidden(msg("You cannot verify a request that you submitted. Ask a colleague."))
     if is_same_person_name(view.claimed_by_name, view.seat.person_name) and view.claimed_by is not None:
         raise Forbidden(
-            msg("Whoever claims this bears the name of the person concerned. Have somebody else claim it.")
+            msg(
+                "The requester has the same name as the person being verified. Someone else must submit "
+                "the request."
+            )
         )
     if shown != view.digest:
-        raise StaleDataError(
-            msg("The claim is not what was on your screen. Read it again before you decide.")
-        )
+        raise StaleDataError(msg("The request has changed since you opened it. Review it again."))
     return claim, row, view
 
 
@@ -267,7 +268,7 @@ def _validate_reason(text: str, where: str = "reason") -> str:
     if not text.strip():
         raise ValidationError([FieldError(where, REASON_REQUIRED_MESSAGE)])
     if len(text.strip()) > MAX_REASON:
-        raise ValidationError([FieldError(where, msg("At most %(n)s characters.", n=MAX_REASON))])
+        raise ValidationError([FieldError(where, msg("Enter no more than %(n)s characters.", n=MAX_REASON))])
     return text.strip()
 
 

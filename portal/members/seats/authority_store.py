@@ -65,7 +65,9 @@ def mark_claim_verified(
 ) -> None:
     """Mark a claim as verified for *name*, withdrawing the previously verified authority."""
     withdraw_seat_claims(session, act, seat, states=(AuthorityState.verified,), reason=None)
-    row.state = transition(AUTHORITY_MOVES, row.state, AuthorityState.verified, msg("The claim of authority"))
+    row.state = transition(
+        AUTHORITY_MOVES, row.state, AuthorityState.verified, msg("The request to verify signing authority")
+    )
     row.verified_by, row.verified_at, row.verified_name, row.vouched = by, act.at, name, vouched
     session.flush()
     log.append(session, act, "members:authority:verified", row.id, {"seat": seat.id, "vouched": vouched})
@@ -110,7 +112,7 @@ def close_claim(
     session: Session, act: Actor, row: Authority, state: AuthorityState, reason: str | None
 ) -> None:
     """Refuse or withdraw one claim."""
-    row.state = transition(AUTHORITY_MOVES, row.state, state, msg("The claim of authority"))
+    row.state = transition(AUTHORITY_MOVES, row.state, state, msg("The request to verify signing authority"))
     row.closed_by, row.closed_at, row.reason = act.person_id, act.at, reason
     session.flush()
     log.append(session, act, f"members:authority:{state.value}", row.id, {"seat": row.seat_id})

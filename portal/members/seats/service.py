@@ -241,25 +241,29 @@ def require_seat_permission(
 def require_administrator(act: Actor, member_id: str | None) -> None:
     """Require an administrator for the association's own seats and invitations."""
     if member_id is None and not act.roles & {Role.administrator, Role.system}:
-        raise Forbidden(msg("Only an administrator of the association manages its seats and invitations."))
+        raise Forbidden(msg("Only administrators can manage staff users and invitations."))
 
 
 def get_authority_error(roles: Collection[Role], authority: str) -> LazyMessage | None:
     """Return an error message if *authority* is not a valid basis for *roles*, or None."""
     if Role.signatory in roles and not authority.strip():
-        return msg("Say on what basis this person may sign for the company, for example the office held.")
-    return msg("At most %(n)s characters.", n=MAX_BASIS_LENGTH) if len(authority) > MAX_BASIS_LENGTH else None
+        return msg("Enter the basis of this person’s signing authority, such as their position.")
+    return (
+        msg("Enter no more than %(n)s characters.", n=MAX_BASIS_LENGTH)
+        if len(authority) > MAX_BASIS_LENGTH
+        else None
+    )
 
 
 def check_roles(act: Actor, member_id: str | None, roles: Collection[Role], *, for_self: bool) -> None:
     """Reject roles that the seat cannot have or the actor may not grant, and any grant to oneself."""
     allowed = STAFF_ROLES if member_id is None else MEMBER_ROLES
     if not roles or not set(roles) <= allowed:
-        raise Conflict(msg("Choose at least one role, of those that this seat can have."))
+        raise Conflict(msg("Select at least one of the available roles."))
     if member_id is None and Role.system not in act.roles and Role.administrator not in act.roles:
-        raise Forbidden(msg("Only an administrator of the association gives its roles."))
+        raise Forbidden(msg("Only administrators can assign staff roles."))
     if for_self and Role.system not in act.roles:
-        raise Forbidden(msg("Nobody gives a role to themselves. Ask somebody else who manages these seats."))
+        raise Forbidden(msg("You cannot assign yourself a role. Ask someone else who manages users."))
 
 
 def add_seat(
@@ -376,7 +380,7 @@ def grant_roles(
     check_roles(act, row.member_id, roles, for_self=bool(added_roles) and row.person_id == act.person_id)
     if added_roles & BINDING_ROLES:
         raise Conflict(
-            msg("Nobody is made a signatory or an officer here: claim the authority for the person.")
+            msg("To assign the Signer or Officer role, request verification of the user’s signing authority.")
         )
     row.roles = sorted(role.value for role in roles)
     row.title = dict(title) if title is not None else row.title
@@ -431,7 +435,7 @@ def lock_managed_seat(session: Session, act: Actor, permission: Permission, seat
     require_administrator(act, member_id[0])
     row = db.lock_row(session, Seat, seat_id)
     if row.ended_at is not None:
-        raise Conflict(msg("This seat has ended."))
+        raise Conflict(msg("This user has been removed."))
     return row
 
 
@@ -462,8 +466,8 @@ def _check_manager_remains(session: Session, act: Actor, changed: Seat, was_mana
     if not _has_other_manager(session, changed, lock=True):
         raise Conflict(
             msg(
-                "This is the last person who manages your company’s seats. "
-                "Make somebody else a manager first, hand the seat over, or ask the association."
+                "This is your only company admin. Add another admin first, hand over to a successor, or "
+                "contact the association."
             )
         )
 
@@ -476,7 +480,7 @@ def _check_administrator_remains(session: Session, changed: Seat, was_administra
     seats = [seat for seat in session.scalars(query) if Role.administrator.value in seat.roles]
     people = identity.get_people(session, {seat.person_id for seat in seats})
     if all(person.disabled for person in people.values()):
-        raise Conflict(msg("The association needs an administrator: make somebody else one first."))
+        raise Conflict(msg("At least one administrator is required. Add another administrator first."))
 
 
 def choose_seat(session: Session, act: Actor, *, session_id: str, seat_id: str) -> identity.SessionGrant:
@@ -492,8 +496,8 @@ def choose_seat(session: Session, act: Actor, *, session_id: str, seat_id: str) 
     if not identity.may_act_for(session, session_id=session_id, member_id=selected.member_id):
         raise Forbidden(
             msg(
-                "You signed in with a company’s account, which lets you act for that company only. To act "
-                "for somebody else, sign out, then sign in with your password."
+                "Single sign-on gives you access to one company only. To switch, sign out and sign in "
+                "with your password."
             )
         )
     return identity.set_seat(session, act, session_id=session_id, seat_id=selected.id)

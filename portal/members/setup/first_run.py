@@ -142,12 +142,12 @@ def _invite_officer(session: Session, admin: Actor, answers: SetupAnswers) -> No
 
 def _get_answer_errors(answers: SetupAnswers) -> list[FieldError]:
     """Return all errors at once, because the password must be typed again after each attempt."""
-    choose = msg("Choose one from the list.")
+    choose = msg("Select an option from the list.")
     errors = {
         "name": get_invitee_name_error(answers.name),
         "email": get_email_error(answers.email),
         "password": get_password_error(answers.password, (answers.email, answers.name)),
-        "association": None if answers.association.strip() else msg("Give the association’s name."),
+        "association": None if answers.association.strip() else msg("Enter the association’s name."),
         "language": None if answers.language in LANGUAGES else choose,
         "timezone": None if answers.timezone in list_time_zones() else choose,
         **_get_officer_errors(answers),
@@ -163,5 +163,5 @@ def _get_officer_errors(answers: SetupAnswers) -> dict[str, LazyMessage | None]:
         "officer_title": get_job_title_error(answers.officer_title) if answers.officer_title else None,
         "officer_name": get_invitee_name_error(answers.officer_name),
         "officer_email": get_email_error(answers.officer_email)
-        or (msg("This is your own address. Choose “I do” instead.") if is_own_address else None),
+        or (msg("This is your own email address. Select “I do” instead.") if is_own_address else None),
     }

@@ -29,7 +29,7 @@ def get_job_title_error(title: str) -> LazyMessage | None:
     if not title.strip():
         return msg("Enter a job title, such as Secretary General.")
     if len(title) > MAX_JOB_TITLE_LENGTH:
-        return msg("At most %(n)s characters.", n=MAX_JOB_TITLE_LENGTH)
+        return msg("Enter no more than %(n)s characters.", n=MAX_JOB_TITLE_LENGTH)
     return None
 
 
@@ -39,11 +39,11 @@ def get_self_appointment_error(session: Session, act: Actor) -> LazyMessage | No
     staff = list_active_seats(session, None)
     administrators = {seat.person_id for seat in staff if Role.administrator in seat.roles}
     if not act.is_staff or act.person_id not in administrators:
-        return msg("Only an administrator of the association gives its roles.")
+        return msg("Only administrators can assign staff roles.")
     if any(seat.person_id == act.person_id and Role.officer in seat.roles for seat in staff):
         return msg("You are already an officer.")
     if association is None or association.assurance is not Assurance.standard:
-        return msg("At the Strict assurance level, you cannot give yourself a role.")
+        return msg("You cannot assign yourself a role at the Strict assurance level.")
     if len(administrators) > 1:
         return msg("Ask another administrator to make you an officer.")
     return None

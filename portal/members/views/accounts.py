@@ -35,13 +35,13 @@ class AccountActionForm(StepUpForm):
 
 
 _ACTIONS: dict[str, tuple[Callable[..., Any], LazyMessage]] = {
-    "sign_out": (members.revoke_person_sessions, msg("The person is signed out everywhere.")),
-    "disable": (members.disable_person, msg("The account is disabled.")),
+    "sign_out": (members.revoke_person_sessions, msg("User signed out of all sessions.")),
+    "disable": (members.disable_person, msg("Account disabled.")),
     "forget": (
         members.reset_person_factors,
-        msg("The second factors are taken away. The person sets up new ones at the next sign-in."),
+        msg("Two-step verification reset. The user can set it up again at their next sign-in."),
     ),
-    "enable": (members.enable_person, msg("The account is enabled again.")),
+    "enable": (members.enable_person, msg("Account enabled.")),
 }
 
 

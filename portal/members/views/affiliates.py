@@ -60,6 +60,6 @@ def _apply_change(member_id: str) -> LazyMessage:
     act, sister_id = current_actor(), request.form.get("sister", "")
     if request.form.get("do") == "remove":
         db.run(members.remove_affiliate, act, member_id=sister_id)
-        return msg("The company was taken out of the group.")
+        return msg("Affiliate removed.")
     db.run(members.add_affiliate, act, member_id=member_id, sister_id=sister_id)
-    return msg("The two are sister companies now.")
+    return msg("Affiliate added.")

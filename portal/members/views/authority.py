@@ -59,7 +59,7 @@ def claim_authority(seat_id: str) -> ResponseReturnValue:
         except PortalError as error:
             problems = collect_form_errors(form, error)
         else:
-            message = msg("The claim waits for the association to verify it.")
+            message = msg("Request submitted for verification.")
             return flash_and_redirect(message, "members.authority", authority_id=claim.id)
     page = render_template("members/claim.html", form=form, seat=seat, problems=problems)
     return page, 422 if request.method == "POST" else 200
@@ -178,9 +178,9 @@ def decide(authority_id: str) -> ResponseReturnValue:
                 shown=shown,
                 reason=form.reason.data or "",
             )
-            return msg("The claim is refused; the member is told.")
+            return msg("Request rejected. The member will be notified.")
         db.run(members.verify_authority, act, claim_id=authority_id, shown=shown)
-        return msg("The authority is verified; the person can sign from now on.")
+        return msg("Signing authority verified. The user can now sign.")
 
     return _handle_claim_form(authority_id, form, act_on_it)
 
@@ -197,7 +197,7 @@ def ask_about(authority_id: str) -> ResponseReturnValue:
             claim_id=authority_id,
             question=form.question.data or "",
         )
-        return msg("The question is sent to the member.")
+        return msg("Question sent to the member.")
 
     return _handle_claim_form(authority_id, form, act_on_it)
 
@@ -216,7 +216,7 @@ def evidence(authority_id: str) -> ResponseReturnValue:
             uploads=read_evidence_uploads(form.files),
             files=_get_evidence_store(),
         )
-        return msg("It is added; the association is told.")
+        return msg("Request updated. The association will be notified.")
 
     return _handle_claim_form(authority_id, form, act_on_it)
 
@@ -228,7 +228,7 @@ def withdraw(authority_id: str) -> ResponseReturnValue:
 
     def act_on_it() -> LazyMessage:
         db.run(members.withdraw_authority, form.prove(), claim_id=authority_id, reason=form.reason.data or "")
-        return msg("It is withdrawn; nothing can be signed on it any more.")
+        return msg("Signing authority withdrawn.")
 
     return _handle_claim_form(authority_id, form, act_on_it)
 

@@ -76,7 +76,7 @@ def invite_named(invitation_id: str) -> ResponseReturnValue:
     except (ValidationError, StepUpRequiredError, RateLimitExceeded) as error:
         return _render_invitation(history, form, collect_form_errors(form, error)), error.status
     endpoint, values = get_seats_endpoint(view.member_id)
-    return flash_and_redirect(msg("%(email)s has been invited.", email=view.email), endpoint, **values)
+    return flash_and_redirect(msg("Invitation sent to %(email)s.", email=view.email), endpoint, **values)
 
 
 @route(bp, "/invitations/<invitation_id>/aside", Permission.invitation_follow, methods=["POST"])
@@ -84,7 +84,7 @@ def set_aside(invitation_id: str) -> ResponseReturnValue:
     """Mark an invitation's answer as reviewed, with no further action."""
     view = db.run(members.dismiss_invitation_answer, current_actor(), invitation_id=invitation_id)
     endpoint, values = get_seats_endpoint(view.member_id)
-    return flash_and_redirect(msg("The answer is set aside; it stays in the list."), endpoint, **values)
+    return flash_and_redirect(msg("Marked as handled."), endpoint, **values)
 
 
 @route(bp, "/invitations/<invitation_id>/reminders", Permission.invitation_follow, methods=["POST"])
@@ -92,7 +92,7 @@ def reminders(invitation_id: str) -> ResponseReturnValue:
     """Enable or disable reminders for an invitation."""
     on = request.form.get("remind") == "yes"
     db.run(members.set_reminders, current_actor(), invitation_id=invitation_id, remind=on)
-    message = msg("Reminders are on.") if on else msg("No reminders are sent any more.")
+    message = msg("Reminders turned on.") if on else msg("Reminders turned off.")
     return flash_and_redirect(message, "members.sent", invitation_id=invitation_id)
 
 
@@ -118,7 +118,7 @@ def address(invitation_id: str) -> ResponseReturnValue:
             problems = collect_form_errors(form, error)
         else:
             message = msg(
-                "A new invitation is on its way to %(email)s; the earlier link is worth nothing.",
+                "New invitation sent to %(email)s. The previous link no longer works.",
                 email=view.email,
             )
             return flash_and_redirect(message, "members.sent", invitation_id=view.id)
@@ -191,5 +191,5 @@ def _send_many(
         shown=shown,
         only_right=only_right,
     )
-    message = msg_plural("%(n)s person has been invited.", "%(n)s people have been invited.", len(sent))
+    message = msg_plural("%(n)s invitation sent.", "%(n)s invitations sent.", len(sent))
     return flash_and_redirect(message, "members.index")

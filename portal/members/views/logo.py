@@ -47,7 +47,7 @@ def logo(member_id: str) -> ResponseReturnValue:
         else:
             files = current_app.extensions["rensho-house"].files
             db.run(members.set_member_logo, act, member_id=member_id, png=png, files=files)
-            message = msg("The logo has been removed.") if png is None else msg("The logo has been saved.")
+            message = msg("Logo removed.") if png is None else msg("Logo saved.")
             if round_id:
                 return flash_and_redirect(message, "signoffs.sign", round_id=round_id)
             return flash_and_redirect(message, "members.logo", member_id=member_id)

@@ -137,9 +137,7 @@ def new() -> ResponseReturnValue:
             problems, duplicate = _collect_form_errors(form, error), getattr(error, "member_id", None)
         else:
             if view is not None:
-                return flash_and_redirect(
-                    msg("The member has been entered."), "members.show", member_id=view.id
-                )
+                return flash_and_redirect(msg("Member added."), "members.show", member_id=view.id)
     page = render_template(
         "members/edit.html",
         form=form,
@@ -183,9 +181,7 @@ def edit(member_id: str) -> ResponseReturnValue:
         except (ValidationError, Conflict) as error:
             problems, duplicate = _collect_form_errors(form, error), getattr(error, "member_id", None)
         else:
-            return flash_and_redirect(
-                msg("The member has been changed."), "members.show", member_id=member_id
-            )
+            return flash_and_redirect(msg("Member updated."), "members.show", member_id=member_id)
     page = render_template(
         "members/edit.html", form=form, member=view, problems=problems, duplicate=duplicate
     )
@@ -263,8 +259,8 @@ def confirm() -> ResponseReturnValue:
         choices=read_import_choices(request.form, members.MEMBERS_SCHEMA),
     )
     message = msg_plural(
-        "%(n)s member has been entered or changed.",
-        "%(n)s members have been entered or changed.",
+        "%(n)s member added or updated.",
+        "%(n)s members added or updated.",
         len(imported),
     )
     return flash_and_redirect(message, "members.index")

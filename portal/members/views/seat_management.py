@@ -91,7 +91,7 @@ def _invite(member_id: str | None) -> ResponseReturnValue:
         else:
             endpoint, values = get_seats_endpoint(member_id)
             return flash_and_redirect(
-                msg("%(email)s has been invited.", email=sent.email), endpoint, **values
+                msg("Invitation sent to %(email)s.", email=sent.email), endpoint, **values
             )
     page = render_template(
         "members/invite.html", form=form, member=member, problems=problems, known=candidates
@@ -104,7 +104,7 @@ def resend(invitation_id: str) -> ResponseReturnValue:
     """Resend an invitation with a new link."""
     sent = db.run(members.resend_invitation, current_actor(), invitation_id=invitation_id)
     endpoint, values = get_seats_endpoint(sent.member_id)
-    message = msg("A new link is on its way to %(email)s; the old one is worth nothing.", email=sent.email)
+    message = msg("New invitation sent to %(email)s. The previous link no longer works.", email=sent.email)
     return flash_and_redirect(message, endpoint, **values)
 
 
@@ -113,7 +113,7 @@ def revoke(invitation_id: str) -> ResponseReturnValue:
     """Revoke an invitation."""
     member_id = db.run(members.revoke_invitation, current_actor(), invitation_id=invitation_id)
     endpoint, values = get_seats_endpoint(member_id)
-    return flash_and_redirect(msg("The invitation has been withdrawn."), endpoint, **values)
+    return flash_and_redirect(msg("Invitation withdrawn."), endpoint, **values)
 
 
 # --- Seats ---
@@ -195,7 +195,8 @@ def hand_over(seat_id: str) -> ResponseReturnValue:
         else:
             endpoint, values = get_seats_endpoint(view.member_id)
             message = msg(
-                "%(email)s is invited. The seat ends when the invitation is accepted.", email=sent.email
+                "Invitation sent to %(email)s. The current user will be removed when it is accepted.",
+                email=sent.email,
             )
             return flash_and_redirect(message, endpoint, **values)
     page = render_template(
@@ -208,6 +209,6 @@ def _apply_seat_change(form: SeatForm | EndSeatForm, seat_id: str) -> LazyMessag
     act = form.prove()
     if isinstance(form, EndSeatForm):
         db.run(members.end_seat, act, seat_id=seat_id)
-        return msg("The seat has ended.")
+        return msg("User removed.")
     db.run(members.grant_roles, act, seat_id=seat_id, roles=form.roles.roles, title=form.title)
-    return msg("The seat has been changed.")
+    return msg("User updated.")

@@ -96,7 +96,7 @@ def _handle_new_provider(member_id: str | None) -> ResponseReturnValue:
         except (ValidationError, Conflict, StepUpRequiredError, RateLimitExceeded) as error:
             problems = _collect_form_errors(form, error)
         else:
-            message = msg("The provider has been entered. Ask it now whether everything fits.")
+            message = msg("Identity provider added. Test the connection next.")
             return flash_and_redirect(message, "members.provider", provider_id=added.id)
     page = render_template(
         "members/new_provider.html",
@@ -157,12 +157,12 @@ def _apply_provider_action(
         db.run(
             identity.change_provider, act, provider_id=provider_id, setup=current_sso_config(), **form.values
         )
-        return msg("The provider has been changed.")
+        return msg("Identity provider updated.")
     if action == "enable":
         db.run(identity.enable_provider, act, provider_id=provider_id)
-        return msg("The provider is in use again.")
+        return msg("Identity provider enabled.")
     db.run(identity.disable_provider, act, provider_id=provider_id)
-    return msg("The provider is out of use; who had signed in with it is signed out and told by mail.")
+    return msg("Identity provider disabled. Its users have been signed out and will be notified by email.")
 
 
 def _render_provider(

@@ -112,24 +112,28 @@ def open_backup_archive(path: Path) -> Iterator[BackupReader]:
         archive = ZipFile(path)
     except BadZipFile as error:
         raise InvalidBackupError(
-            msg("%(path)s is no backup of this portal, or was cut short.", path=path)
+            msg("%(path)s is not a Rensho backup, or is incomplete.", path=path)
         ) from error
     with archive:
         try:
             manifest = json.loads(archive.read(MANIFEST))
             if manifest["format"] != BACKUP_FORMAT:
                 raise InvalidBackupError(
-                    msg("The backup is of a newer portal (%(format)s); use that.", format=manifest["format"])
+                    msg(
+                        "This backup was created by a newer version of Rensho (%(format)s). Use that "
+                        "version.",
+                        format=manifest["format"],
+                    )
                 )
             parts = dict(manifest["parts"])
         except (KeyError, TypeError, ValueError, BadZipFile) as error:
             raise InvalidBackupError(
-                msg("%(path)s is no backup of this portal, or was cut short.", path=path)
+                msg("%(path)s is not a Rensho backup, or is incomplete.", path=path)
             ) from error
         for name, digest in parts.items():
             if _hash_part(archive, name) != digest:
                 raise InvalidBackupError(
-                    msg("The backup is damaged: %(part)s is not what was written.", part=name)
+                    msg("The backup is damaged: %(part)s does not match the original.", part=name)
                 )
         yield BackupReader(archive, manifest)
 

@@ -28,7 +28,7 @@ def encrypt_key_files(files: Mapping[str, bytes], passphrase: str) -> bytes:
     """Encrypt *files*, keyed by name, with *passphrase*. Return the salt, nonce and ciphertext."""
     if len(passphrase) < MIN_PASSPHRASE_LENGTH:
         raise PortalError(
-            msg("The passphrase for the keys needs at least %(n)s characters.", n=MIN_PASSPHRASE_LENGTH)
+            msg("The key passphrase must be at least %(n)s characters.", n=MIN_PASSPHRASE_LENGTH)
         )
     salt, nonce = os.urandom(_SALT_BYTES), os.urandom(_NONCE_BYTES)
     plain = json.dumps({name: b64encode(data).decode() for name, data in files.items()}).encode()
@@ -47,7 +47,7 @@ def decrypt_key_files(data: bytes, passphrase: str) -> dict[str, bytes]:
     try:
         plain = ChaCha20Poly1305(_derive_key(passphrase, salt)).decrypt(nonce, rest, _ASSOCIATED_DATA)
     except InvalidTag as error:
-        raise PortalError(msg("This is not the passphrase with which the keys were sealed.")) from error
+        raise PortalError(msg("Incorrect passphrase for the keys.")) from error
     return {name: b64decode(value) for name, value in json.loads(plain).items()}
 
 

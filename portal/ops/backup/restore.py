@@ -46,7 +46,7 @@ class InconsistentBackupError(PortalError):
 
     def __init__(self, problems: list[LazyMessage]) -> None:
         self.problems = problems
-        super().__init__(msg("The backup does not hold together, and nothing of it was kept:"))
+        super().__init__(msg("The backup is inconsistent, so nothing was restored:"))
 
 
 def restore_backup(
@@ -61,8 +61,8 @@ def restore_backup(
     if full := dump.list_nonempty_tables(database):
         raise PortalError(
             msg(
-                "This installation is in use (%(tables)s …). A backup is only put back into an empty one: "
-                "give another folder (RENSHO_DATA) or database (DATABASE_URL).",
+                "This installation already contains data (%(tables)s …). To restore a backup, specify "
+                "an empty folder (RENSHO_DATA) or database (DATABASE_URL).",
                 tables=", ".join(full[:3]),
             )
         )
@@ -113,8 +113,8 @@ def _require_matching_secret(local_secrets: Iterable[str], backup: BackupReader)
     }:
         raise PortalError(
             msg(
-                "The backup was made with another secret than this installation has: second factors cannot "
-                "be checked with it. Set RENSHO_SECRET_KEY as it was, or put back the file keys/secret."
+                "The backup was created with a different secret key, so two-step verification would not "
+                "work. Restore the original RENSHO_SECRET_KEY or keys/secret file."
             )
         )
 
@@ -123,18 +123,21 @@ def _restore_keys(house: Installation, backup: BackupReader, passphrase: str | N
     folder = house.settings.keys_dir
     if house.log_key.memory.exists():
         raise PortalError(
-            msg("The keys in %(folder)s have signed another log. Give another RENSHO_DATA.", folder=folder)
+            msg(
+                "The keys in %(folder)s have signed another log. Set RENSHO_DATA to a different folder.",
+                folder=folder,
+            )
         )
     if "keys" not in backup.manifest["parts"]:
         raise PortalError(
             msg(
-                "The backup holds no keys, and the log can only go on with its own. Put the folder keys of "
-                "the old installation in the place of %(folder)s first.",
+                "The log needs its original keys, which are not in this backup. First replace "
+                "%(folder)s with the old installation’s “keys” folder.",
                 folder=folder,
             )
         )
     if passphrase is None:
-        raise PortalError(msg("The backup holds the keys too; give their passphrase with --keys."))
+        raise PortalError(msg("The backup includes the keys. Use --keys to supply their passphrase."))
     keys = key_encryption.decrypt_key_files(backup.data("keys"), passphrase)
     # The secret was generated here, not configured.
     is_generated = _read_text_if_exists(folder / "secret") == house.settings.secret_key
@@ -150,7 +153,9 @@ def _restore_keys(house: Installation, backup: BackupReader, passphrase: str | N
     except (NoteError, SealKeyError) as error:
         raise PortalError(error.sentence) from error
     if installation.log_key.vkey != backup.manifest["log"]["key"]:
-        raise InvalidBackupError(msg("The backup is damaged: %(part)s is not what was written.", part="keys"))
+        raise InvalidBackupError(
+            msg("The backup is damaged: %(part)s does not match the original.", part="keys")
+        )
     return installation
 
 
@@ -182,9 +187,8 @@ def _reject_outdated_backup(house: Installation, manifest: Mapping[str, Any], ne
     if last is not None and last.size > entries:
         raise log.LogInconsistentError(
             msg(
-                "The backup has %(now)s entries of the log, but a checkpoint over %(signed)s was signed. "
-                "It is older than what was signed; take a newer backup. If there is none, read “When the "
-                "database is lost” in docs/operating.md.",
+                "The backup has %(now)s log entries, but a signed checkpoint covers %(signed)s. Use a "
+                "newer backup. If you have none, see “When the database is lost” in docs/operating.md.",
                 now=entries,
                 signed=last.size,
             )
@@ -201,7 +205,7 @@ def _restore_files(house: Installation, backup: BackupReader, folder: str) -> It
         digest = store.put(data)
         if digest != f"sha256:{name}":
             raise InvalidBackupError(
-                msg("The backup is damaged: %(part)s is not what was written.", part=name)
+                msg("The backup is damaged: %(part)s does not match the original.", part=name)
             )
         if not store.sound(digest):  # An existing file of the same size was not overwritten, and is corrupt.
             store.remove(digest)
@@ -213,7 +217,12 @@ def _restore_tables(database: db.Database, backup: BackupReader) -> None:
     """Migrate to the backup's revision, load the tables, then migrate to the latest revision."""
     revision = backup.manifest["revision"]
     if not db.is_known_revision(revision):
-        raise PortalError(msg("The backup is of a newer portal (%(format)s); use that.", format=revision))
+        raise PortalError(
+            msg(
+                "This backup was created by a newer version of Rensho (%(format)s). Use that version.",
+                format=revision,
+            )
+        )
     if db.get_schema_revision(database) not in {None, revision}:
         db.run_migrations(database, "base", down=True)
     db.run_migrations(database, revision)
@@ -229,8 +238,8 @@ def _find_integrity_problems(
     """Return the integrity problems of the log, the register of letters and the referenced files."""
     problems = list(integrity.verify_log(session, house.log_key).problems)
     if log.get_root_hash(session).hex() != manifest["log"]["root"]:
-        problems.append(msg("The log has another root than when the backup was made."))
+        problems.append(msg("The log’s root hash does not match the backup."))
     problems += register_check.find_register_mismatches(session, act)
     for digest in sorted(list_column_digests(session) - files - frozenset(manifest["missing"])):
-        problems.append(msg("The backup lacks the file %(digest)s.", digest=digest))
+        problems.append(msg("File %(digest)s is missing from the backup.", digest=digest))
     return problems

@@ -62,20 +62,22 @@ class HealthCheck:
         except Exception as error:  # noqa: BLE001 - a check that crashes has failed
             # The exception's message may contain stored data, or the password in the database URL.
             kind = type(error).__name__
-            problem = msg("The check “%(name)s” could not be made (%(reason)s).", name=self.name, reason=kind)
+            problem = msg("The “%(name)s” check could not run (%(reason)s).", name=self.name, reason=kind)
         return HealthCheckResult(self.name, problem is None, problem or self.well)
 
 
 def _check_database(_house: Installation, act: Actor) -> LazyMessage | None:
     db.read(lambda session, _act: db.get_server_time(session), act)
     if db.get_database().lacks_standby:
-        return msg("The database’s synchronous standby does not answer. Until it does, nothing is saved.")
+        return msg(
+            "The synchronous standby database is not responding. Changes cannot be saved until it recovers."
+        )
     return None
 
 
 def _check_migrations(_house: Installation, _act: Actor) -> LazyMessage | None:
     if db.is_schema_behind(db.get_database()):
-        return msg("The database lacks migrations of this program. Run `rensho init`.")
+        return msg("The database has pending migrations. Run `rensho init`.")
     return None
 
 
@@ -87,7 +89,7 @@ def _check_file_store(house: Installation, _act: Actor) -> LazyMessage | None:
         stored = house.files.get(digest)
     finally:
         house.files.remove(digest)
-    return None if stored == data else msg("The file store does not give back what it was given.")
+    return None if stored == data else msg("File storage failed the read-back test.")
 
 
 def _check_seal(house: Installation, act: Actor) -> LazyMessage | None:
@@ -96,7 +98,9 @@ def _check_seal(house: Installation, act: Actor) -> LazyMessage | None:
         return problem
     deadline = db.read(vote_metrics.get_last_open_deadline, act)
     if deadline is not None and house.sealer.not_after < deadline:
-        return msg("The seal’s certificate ends before the last open vote does. Set a new one in time.")
+        return msg(
+            "The seal certificate expires before the last open vote closes. Replace it before it expires."
+        )
     return None
 
 
@@ -109,9 +113,9 @@ def _check_clock(_house: Installation, act: Actor) -> LazyMessage | None:
 
     database_time, last = db.read(times, act)
     if database_time is not None and abs(database_time - act.at) > MAX_CLOCK_SKEW:
-        return msg("The clocks of this machine and of the database differ by more than a minute.")
+        return msg("The server and database clocks differ by more than a minute.")
     if last is not None and last - act.at > MAX_CLOCK_SKEW:
-        return msg("This machine’s clock is behind the last entry of the log by more than a minute.")
+        return msg("The server clock is more than a minute behind the latest log entry.")
     return None
 
 
@@ -120,12 +124,12 @@ def _check_log(house: Installation, act: Actor) -> None:
 
 
 HEALTH_CHECKS: Final = (
-    HealthCheck("database", _check_database, msg("The database answers.")),
-    HealthCheck("migrations", _check_migrations, msg("The database has all migrations of this program.")),
-    HealthCheck("files", _check_file_store, msg("Files are kept and given back.")),
-    HealthCheck("seal", _check_seal, msg("The seal can be used until the last open vote has ended.")),
-    HealthCheck("clock", _check_clock, msg("The clock agrees with the database and the log.")),
-    HealthCheck("log", _check_log, msg("The log continues what was signed last.")),
+    HealthCheck("database", _check_database, msg("The database is responding.")),
+    HealthCheck("migrations", _check_migrations, msg("All database migrations have been applied.")),
+    HealthCheck("files", _check_file_store, msg("File storage is working.")),
+    HealthCheck("seal", _check_seal, msg("The seal remains valid until all open votes close.")),
+    HealthCheck("clock", _check_clock, msg("The server clock is consistent with the database and the log.")),
+    HealthCheck("log", _check_log, msg("The log is consistent with the last signed checkpoint.")),
 )
 """The checks in dependency order: when one fails, later ones often fail for the same reason."""
 

@@ -150,7 +150,7 @@ def _submit(
     }
     if "circulate" in request.form:
         db.run(service.circulate_letter, form.prove(), **arguments)
-        sentence = msg("The draft was circulated for comments. Send it for signature when it is ready.")
+        sentence = msg("Draft circulated for comments. Send it for signature when it is ready.")
         return flash_and_redirect(sentence, "drafting.letter", letter_id=current.letter.id)
     view = db.run(
         service.send_for_signature,
@@ -161,7 +161,7 @@ def _submit(
         **arguments,
         **vars(form.chosen),
     )
-    return flash_and_redirect(msg("The letter was sent for signature."), "signoffs.show", round_id=view.id)
+    return flash_and_redirect(msg("Letter sent for signature."), "signoffs.show", round_id=view.id)
 
 
 def _render_review(

@@ -86,7 +86,7 @@ def prepare_answer(
     row = db.lock_row(session, Round, round_id)
     line = lock_roll_entry(session, act, row)
     if act.person_id is None:
-        raise Forbidden(msg("An answer is prepared by a person."))
+        raise Forbidden(msg("Only a user can prepare an answer."))
     decision = parse_decision(decision)
     view = tally.build_round_view(session, row)
     require_open(view, act)
@@ -160,23 +160,18 @@ def check_two_person_rule(
     if Role.system in act.roles or not requires_two_people(session, act):
         return None
     if last is None or not last.is_about(shown):
-        raise Conflict(
-            msg(
-                "The association wants two people: a colleague prepares the answer to what is on this page, "
-                "then you sign it. Nobody has prepared one yet."
-            )
-        )
+        raise Conflict(msg("A colleague must prepare an answer to this version before you can sign."))
     if is_own:
         raise Conflict(
             msg(
-                "The association wants two people, and you prepared this answer yourself. "
-                "Have a colleague prepare it, or have another signatory sign it."
+                "You cannot sign an answer that you prepared. Ask a colleague to prepare it, or another "
+                "signer to sign it."
             )
         )
     raise Conflict(
         msg(
-            "The association wants two people: sign the answer as %(name)s prepared it, "
-            "or have it prepared anew with your changes.",
+            "Sign the answer as %(name)s prepared it, or ask a colleague to prepare it again with your "
+            "changes.",
             name=last.person_name,
         )
     )

@@ -56,7 +56,7 @@ from portal.signoffs.rounds.frame import redact_frame
 from portal.signoffs.seat_check import require_live_seat
 
 RESERVATION_CHANGED_MESSAGE: Final = msg(
-    "The association’s answer changed after you opened this page. Read it again."
+    "The association’s reply has changed since you opened this page. Read it again."
 )
 
 
@@ -152,7 +152,7 @@ def _require_same_answer(
     )
     if resubmitted != original:
         raise StaleDataError(
-            msg("This form was sent before with another answer, which was placed. Is it wrong? Answer anew.")
+            msg("A different answer was already submitted with this form. To change it, answer again.")
         )
 
 
@@ -183,11 +183,11 @@ def withdraw_signoff(
     close_if_past_deadline(session, act, row)
     view = tally.build_round_view(session, row)
     if view.state not in {RoundState.open, RoundState.carried}:
-        raise Conflict(msg("This vote is over without a result; there is nothing to withdraw from."))
+        raise Conflict(msg("This vote ended without a result, so there is nothing to withdraw."))
     latest = tally.get_latest_answers(session, round_id)
     answered = [(line, latest[line.member_id]) for line in lines if line.member_id in latest]
     if not answered:
-        raise Conflict(msg("Your company has no answer in this vote that could be withdrawn."))
+        raise Conflict(msg("Your company has no answer to withdraw in this vote."))
     if shown is not None and shown != get_withdrawal_effect(view, act.at):
         raise StaleDataError(WITHDRAWAL_CHANGED_MESSAGE)
     if row.frozen_at is not None:
@@ -207,7 +207,7 @@ def _select_approvals(answered: list[tuple[RollEntry, SignoffView]]) -> list[tup
     """Return the approvals among the answers. Raises `Conflict` if there is none."""
     approvals = [(line, current) for line, current in answered if current.approves]
     if not approvals:
-        raise Conflict(msg("The vote is closed and counted. Only an approval can still be withdrawn."))
+        raise Conflict(msg("The vote has closed. Only approvals can be withdrawn now."))
     return approvals
 
 
@@ -263,8 +263,8 @@ def _select_signed(
     if signed:
         return signed
     if any(line.member_id in gone for line, _ in answered):
-        raise Conflict(msg("Your company has withdrawn from this letter already."))
-    raise Conflict(msg("Your company is not behind this letter; there is nothing to withdraw."))
+        raise Conflict(msg("Your company has already withdrawn from this letter."))
+    raise Conflict(msg("Your company has no approval of this letter to withdraw."))
 
 
 # --- Reservations ---
@@ -283,7 +283,7 @@ def answer_reservation(
     close_if_past_deadline(session, act, row)
     view = tally.build_round_view(session, row)
     if not view.settles:
-        raise Conflict(msg("This vote is over; the reservation stands as it is."))
+        raise Conflict(msg("This vote has ended, so the reservation cannot be changed."))
     error = check_text(" ".join(answer.split()), MAX_REASON)
     if error is not None:
         raise ValidationError([FieldError("answer", error)])
@@ -326,10 +326,10 @@ def lift_reservation(
     row = session.get_one(Round, signoff.round_id)
     close_if_past_deadline(session, act, row)
     if not tally.build_round_view(session, row).settles:
-        raise Conflict(msg("This vote is over; the reservation stands as it is."))
+        raise Conflict(msg("This vote has ended, so the reservation cannot be changed."))
     current = tally.get_latest_answers(session, signoff.round_id).get(signoff.member_id)
     if current is None or current.id != signoff.id:
-        raise Conflict(msg("Your company has answered anew since; this reservation no longer stands."))
+        raise Conflict(msg("This reservation no longer applies because your company has answered again."))
     lifted = transition(
         RESERVATION_TRANSITIONS, reservation.state, ReservationState.lifted, msg("The reservation")
     )
@@ -363,7 +363,7 @@ def _lock_reservation(
 def find_receipt_by_key(session: Session, line: RollEntry, key: str) -> ReceiptView | None:
     """Return the receipt already recorded under this idempotency key, if any. Package-internal."""
     if not 8 <= len(key) <= 64:
-        raise ValidationError([FieldError("key", msg("Load the page again and send the form once more."))])
+        raise ValidationError([FieldError("key", msg("Reload the page and submit the form again."))])
     row = db.first_or_none(_query_by_key(session, line.round_id, line.member_id, key))
     return None if row is None else build_receipt_view(session, row)
 

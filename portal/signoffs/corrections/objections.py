@@ -108,16 +108,19 @@ def object_to_amendments(
         return status
     if not view.takes_acts(act.at):
         raise Conflict(
-            msg("This vote is over. Until the letter has its number you can withdraw your answer.")
+            msg("This vote has ended. You can withdraw your answer until the letter has a reference number.")
         )
     if shown != view.revision_digest:
         raise StaleDataError(STALE_CONTENT_MESSAGES["revision"])
     if status is None or status.bearing is AnswerValidity.stale or not status.answer.approves:
         raise Conflict(
-            msg("No approval of your company would count for the corrected text; there is nothing to stop.")
+            msg(
+                "You do not need to object. Your company has no approval that would apply to the "
+                "corrected text."
+            )
         )
     if status.until is None:
-        raise Conflict(msg("The time to object is over. You can still change or withdraw your answer."))
+        raise Conflict(msg("The objection period has ended. You can still change or withdraw your answer."))
     for amendment in status.since:
         if act.at < amendment.object_until:
             _insert_objection(session, act, amendment, line=line, reason=reason, authority=authority)

@@ -45,15 +45,15 @@ from portal.signoffs.seat_check import is_same_person, needs_second_person, requ
 
 AMENDMENT_FORMAT: Final = "rensho/amendment/1"
 CHANGE_CATEGORY_LABELS: Final[Mapping[ChangeCategory, LazyMessage]] = {
-    ChangeCategory.structure: msg("A passage, its place, its number or its deadline is another one"),
-    ChangeCategory.demand: msg("A demand has other words"),
-    ChangeCategory.negation: msg("A negation changes"),
-    ChangeCategory.figure: msg("A number, a date or an amount changes"),
-    ChangeCategory.force: msg("It changes how far something binds or reaches"),
-    ChangeCategory.name: msg("A name or a defined term changes"),
-    ChangeCategory.heading: msg("A heading has other words"),
-    ChangeCategory.wording: msg("A word is another one"),
-    ChangeCategory.marks: msg("Punctuation changes where it may change the meaning"),
+    ChangeCategory.structure: msg("Change to a paragraph or its position, number or deadline"),
+    ChangeCategory.demand: msg("Change to a demand"),
+    ChangeCategory.negation: msg("Change to a negation"),
+    ChangeCategory.figure: msg("Change to a number, date or amount"),
+    ChangeCategory.force: msg("Change in obligation or scope"),
+    ChangeCategory.name: msg("Change to a name or defined term"),
+    ChangeCategory.heading: msg("Change to a heading"),
+    ChangeCategory.wording: msg("Change to a word"),
+    ChangeCategory.marks: msg("Punctuation change that may affect the meaning"),
 }
 """User-facing description of each category."""
 
@@ -96,13 +96,13 @@ def propose_correction(
     if shown != view.revision_digest:
         raise StaleDataError(STALE_CONTENT_MESSAGES["revision"])
     if _find_pending(session, round_id) is not None:
-        raise Conflict(msg("Another correction waits for a second person. Confirm it or take it back first."))
+        raise Conflict(msg("Another correction is awaiting confirmation. Confirm or withdraw it first."))
     if (error := check_text(" ".join(reason.split()), MAX_REASON)) is not None:
         raise ValidationError([FieldError("reason", error)])
     document = draft_corrections.build_corrected_document(session, view.revision_id, texts)
     old = drafting.load_revision(session, view.revision_id)
     if document.digest == old.digest:
-        raise Conflict(msg("Nothing is corrected yet: the text is the one that is voted on."))
+        raise Conflict(msg("You have not changed the text."))
     refused = {
         (change.language, change.carries, change.before, change.after): change
         for change in find_flagged_changes(old.document, document, _collect_protected_names(session, view))
@@ -114,7 +114,7 @@ def propose_correction(
                 FieldError(f"text_{change.language}", describe_flagged_change(change))
                 for change in refused.values()
             ],
-            msg("This is more than a correction of spelling, punctuation or layout."),
+            msg("Only spelling, punctuation and layout can be corrected."),
         )
     draft_corrections.screen_correction(session, act, letter_id=view.letter_id, document=document)
     new = Correction(
@@ -166,7 +166,7 @@ def discard_correction(
 
 
 NOT_PENDING_MESSAGE: Final = msg(
-    "This correction no longer waits: it was confirmed, or taken back. Look at the vote again."
+    "This correction has already been confirmed or withdrawn. Return to the vote."
 )
 
 
@@ -210,19 +210,17 @@ def confirm_correction(
     if is_same_person(act, correction.proposed_by, correction.proposed_by_name) and needs_second_person(
         session, act, view.frame, Permission.correction_confirm
     ):
-        raise Forbidden(msg("You proposed this correction; another person of the association confirms it."))
+        raise Forbidden(msg("You proposed this correction, so a colleague must confirm it."))
     authority = require_live_seat(session, act, Permission.correction_confirm)
     missing = [finding for finding in correction.findings if finding.key not in accepted or finding.refused]
     if missing:
         raise ValidationError(
             [FieldError("accepted", describe_flagged_change(finding)) for finding in missing],
-            msg("Look at each of these changes, and say that it is only a slip."),
+            msg("Confirm that each of these changes only fixes a typo."),
         )
     until = act.at + window
     if until > row.deadline:
-        raise Conflict(
-            msg("The time to object would end after the vote. Extend the deadline first, then confirm.")
-        )
+        raise Conflict(msg("The objection period would end after the deadline. Extend the deadline first."))
     _apply_correction(session, act, view, correction, until, authority)
     return tally.list_amendments(session, round_id)[-1]
 
@@ -321,12 +319,12 @@ def _truncate(text: str) -> str:
 
 def _require_open(view: RoundView, act: Actor) -> None:
     if not view.takes_acts(act.at):
-        raise Conflict(msg("This vote is over; its text is not corrected any more."))
+        raise Conflict(msg("This vote has ended, so its text cannot be corrected."))
 
 
 def _require_person_id(act: Actor) -> str:
     if act.person_id is None:
-        raise Forbidden(msg("A correction takes two people."))
+        raise Forbidden(msg("A correction requires two people."))
     return act.person_id
 
 

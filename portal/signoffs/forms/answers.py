@@ -35,18 +35,18 @@ DECISION_LABELS: Final[Mapping[Decision, tuple[LazyMessage, str]]] = {
 }
 ROUND_STATE_LABELS: Final[Mapping[RoundState, tuple[LazyMessage, str]]] = {
     RoundState.open: (msg("open"), "info"),
-    RoundState.carried: (msg("carried"), "good"),
-    RoundState.lapsed: (msg("lapsed, quorum not reached"), "bad"),
+    RoundState.carried: (msg("passed"), "good"),
+    RoundState.lapsed: (msg("failed (quorum not met)"), "bad"),
     RoundState.cancelled: (msg("cancelled"), "plain"),
 }
 CLOSE_CODE_LABELS: Final[Mapping[CloseCode, LazyMessage]] = {
     CloseCode.superseded: msg("A newer revision of the letter was published."),
-    CloseCode.abandoned: msg("The association has given the letter up."),
+    CloseCode.abandoned: msg("The association has abandoned the letter."),
 }
 VISIBILITY_LABELS: Final[Mapping[Visibility, LazyMessage]] = {
-    Visibility.nothing: msg("nothing"),
-    Visibility.counts: msg("how many have approved"),
-    Visibility.names: msg("who has approved and may be named publicly"),
+    Visibility.nothing: msg("No information"),
+    Visibility.counts: msg("Number of approvals"),
+    Visibility.names: msg("Names of approving members that agree to be named publicly"),
 }
 LIKE_NAMING: Final = "same"
 """The default listing choice: works are shown wherever the member's name is."""
@@ -96,7 +96,7 @@ class SignoffForm(StepUpForm):
         choices=[
             (LIKE_NAMING, _l("Everyone who sees our name")),
             ("public", _l("The public, if we are named publicly")),
-            ("addressee", _l("The recipients only")),
+            ("addressee", _l("Only the recipients")),
             ("withheld", _l("Nobody")),
         ],
         validate_choice=False,
@@ -204,7 +204,7 @@ class ReservationAnswerForm(Form):
 class CancelRoundForm(Form):
     """The reason for cancelling a round."""
 
-    reason = TextAreaField(_l("Reason, for the members"), validators=[InputRequired(), Length(max=2_000)])
+    reason = TextAreaField(_l("Reason (shown to members)"), validators=[InputRequired(), Length(max=2_000)])
 
 
 class ExtendDeadlineForm(Form):
@@ -212,10 +212,10 @@ class ExtendDeadlineForm(Form):
 
     deadline = DateTimeLocalField(
         _l("New deadline"),
-        validators=[InputRequired(_l("Give a deadline.")), validate_year],
+        validators=[InputRequired(_l("Enter a deadline.")), validate_year],
         format=["%Y-%m-%dT%H:%M", "%Y-%m-%dT%H:%M:%S"],
     )
-    reason = TextAreaField(_l("Reason, for the members"), validators=[InputRequired(), Length(max=2_000)])
+    reason = TextAreaField(_l("Reason (shown to members)"), validators=[InputRequired(), Length(max=2_000)])
     shown = HiddenField()
 
 
@@ -239,5 +239,5 @@ class ReturnToDraftingForm(StepUpForm):
     permission = Permission.countersignature_refuse
 
     reason = TextAreaField(
-        _l("Why the letter goes back"), validators=[InputRequired(_l("Say why.")), Length(max=2_000)]
+        _l("Reason for sending back"), validators=[InputRequired(_l("Enter a reason.")), Length(max=2_000)]
     )

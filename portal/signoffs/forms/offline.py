@@ -30,25 +30,25 @@ class OfflineSourceForm(Form):
     """Who answered outside the portal, how and when, with the evidence."""
 
     key = HiddenField()
-    name = StringField(_l("Who spoke for the company"), [InputRequired(), Length(max=MAX_NAME)])
-    office = StringField(_l("Office held in the company"), [InputRequired(), Length(max=MAX_NAME)])
+    name = StringField(_l("Company representative"), [InputRequired(), Length(max=MAX_NAME)])
+    office = StringField(_l("Representative’s job title"), [InputRequired(), Length(max=MAX_NAME)])
     channel = RadioField(
-        _l("How the company said it"),
+        _l("How the answer was given"),
         choices=[
             (Channel.telephone.value, _l("By telephone")),
-            (Channel.paper.value, _l("On paper")),
-            (Channel.mail.value, _l("By e-mail")),
+            (Channel.paper.value, _l("In writing")),
+            (Channel.mail.value, _l("By email")),
             (Channel.meeting.value, _l("In a meeting")),
         ],
         validate_choice=False,
     )
     at = DateTimeLocalField(
-        _l("When it was said, or arrived"),
+        _l("Date and time received"),
         format=["%Y-%m-%dT%H:%M", "%Y-%m-%dT%H:%M:%S"],
         validators=[InputRequired(), validate_year],
     )
     files = MultipleFileField(
-        _l("What shows it"),
+        _l("Supporting evidence"),
         render_kw={"accept": "application/pdf,image/png,image/jpeg,message/rfc822,text/plain,.eml,.txt"},
     )
 
@@ -61,7 +61,7 @@ class OfflineSourceForm(Form):
 class OfflineWithdrawalForm(OfflineSourceForm):
     """A company's withdrawal of its approval."""
 
-    reason = TextAreaField(_l("The company’s reason (optional)"), [Optional(), Length(max=2_000)])
+    reason = TextAreaField(_l("Company’s reason (optional)"), [Optional(), Length(max=2_000)])
 
     @property
     def entered(self) -> dict[str, Any]:
@@ -83,45 +83,43 @@ class OfflineAnswerForm(OfflineSourceForm):
     consents = HiddenField()
     frame = HiddenField()
     decision = RadioField(
-        _l("What the company decided"),
+        _l("Company’s answer"),
         choices=[
-            (Decision.approve.value, _l("It approves")),
-            (Decision.approve_with_reservation.value, _l("It approves, with a reservation about one part")),
-            (Decision.abstain.value, _l("It abstains")),
-            (Decision.decline.value, _l("It declines")),
+            (Decision.approve.value, _l("Approves")),
+            (Decision.approve_with_reservation.value, _l("Approves with a reservation")),
+            (Decision.abstain.value, _l("Abstains")),
+            (Decision.decline.value, _l("Declines")),
         ],
         validate_choice=False,
     )
-    text = BooleanField(_l("The company said that it approves this text."))
-    mandate = BooleanField(_l("The company said that the association may send the letter in its name."))
+    text = BooleanField(_l("The company stated that it approves this text."))
+    mandate = BooleanField(_l("The company authorised the association to send the letter in its name."))
     naming = RadioField(
-        _l("How the company may be named"),
+        _l("Company name listing"),
         choices=[
-            ("", _l("Nothing was said: it is only counted")),
-            ("public", _l("Publicly: in the addressee’s edition and in the public one")),
-            ("addressee", _l("To the addressee only; in the public edition it is only counted")),
-            ("unnamed", _l("Not at all: it is only counted")),
+            ("", _l("Not stated (counted but not named)")),
+            ("public", _l("Named in both editions")),
+            ("addressee", _l("Named in the recipient edition only (counted in the public edition)")),
+            ("unnamed", _l("Counted but not named")),
         ],
         default="",
         validate_choice=False,
     )
     listing = RadioField(
-        _l("Where its works may be listed"),
+        _l("Where works may be listed"),
         choices=[
-            ("", _l("Nothing was said: nowhere")),
-            ("public", _l("In both editions, where the company is named")),
-            ("addressee", _l("In the addressee’s edition only")),
-            ("withheld", _l("Nowhere")),
+            ("", _l("Not stated (withheld)")),
+            ("public", _l("In each edition that names the company")),
+            ("addressee", _l("In the recipient edition only")),
+            ("withheld", _l("In neither edition")),
         ],
         default="",
         validate_choice=False,
     )
-    corrections = BooleanField(_l("The company said that it allows editorial corrections."))
-    section = SelectField(_l("The reservation is about"), validate_choice=False)
-    reservation = TextAreaField(
-        _l("The reservation, in the company’s words"), [Optional(), Length(max=2_000)]
-    )
-    reason = TextAreaField(_l("Its reason, if it declines"), [Optional(), Length(max=2_000)])
+    corrections = BooleanField(_l("The company agreed to editorial corrections."))
+    section = SelectField(_l("Subject of the reservation"), validate_choice=False)
+    reservation = TextAreaField(_l("Reservation, as stated by the company"), [Optional(), Length(max=2_000)])
+    reason = TextAreaField(_l("Reason for declining"), [Optional(), Length(max=2_000)])
 
     @property
     def entered(self) -> dict[str, Any]:
@@ -156,4 +154,4 @@ class RejectOfflineAnswerForm(Form):
     """The reason for rejecting an offline answer."""
 
     shown = HiddenField()
-    reason = TextAreaField(_l("Why it is not confirmed"), [InputRequired(), Length(max=2_000)])
+    reason = TextAreaField(_l("Reason for not confirming"), [InputRequired(), Length(max=2_000)])

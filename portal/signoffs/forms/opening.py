@@ -31,20 +31,20 @@ DEFAULT_SUPPLEMENT_RULE: Final = {"kind": "count", "at_least": 1}
 """The default rule for a supplement: one approval is enough."""
 PRESET_LABELS: Final[Mapping[str, LazyMessage]] = {
     "simple majority": msg("Simple majority"),
-    "two thirds": msg("Two thirds"),
+    "two thirds": msg("Two-thirds"),
     "unanimity": msg("Unanimity"),
-    "each category": msg("Majority, and each category"),
+    "each category": msg("Majority, including every category"),
 }
 """Labels for the quorum rule presets."""
 CONDITION_KIND_LABELS: Final[Mapping[str, LazyMessage]] = {
-    "share": msg("A share of the members"),
-    "count": msg("A number of approvals"),
+    "share": msg("Share of members"),
+    "count": msg("Number of approvals"),
     "category_at_least": msg("Approvals from one category"),
-    "must_include": msg("Members who must approve"),
-    "declines_at_most": msg("A limit to declines"),
-    "works_at_least": msg("A number of works"),
-    "all": msg("A group of which all hold"),
-    "any": msg("A group of which one holds"),
+    "must_include": msg("Required members"),
+    "declines_at_most": msg("Limit on declines"),
+    "works_at_least": msg("Number of works"),
+    "all": msg("Group (all conditions)"),
+    "any": msg("Group (any condition)"),
 }
 """Labels for the kinds of condition in the rule editor."""
 
@@ -54,36 +54,36 @@ class RoundTermsForm(Form):
 
     abstentions = RadioField(
         _l("Abstentions"),
-        choices=[("against", _l("count as declining")), ("ignored", _l("are left out of the count"))],
+        choices=[("against", _l("Count as declining")), ("ignored", _l("Exclude from the count"))],
         default="against",
     )
     reservations = RadioField(
         _l("Approvals with a reservation"),
-        choices=[("count", _l("count at once")), ("hold", _l("count once the reservation is lifted"))],
+        choices=[("count", _l("Count immediately")), ("hold", _l("Count once the reservation is lifted"))],
         default="count",
     )
     own = TextAreaField(
-        _l("A rule as JSON"),
-        description=_l("What you put here takes the place of the conditions above."),
+        _l("Approval rule (JSON)"),
+        description=_l("Overrides the conditions above."),
         validators=[Optional(), Length(max=20_000)],
         render_kw={"spellcheck": "false"},
     )
     deadline = DateTimeLocalField(
         _l("Deadline"),
-        validators=[InputRequired(_l("Give a deadline.")), validate_year],
+        validators=[InputRequired(_l("Enter a deadline.")), validate_year],
         format=["%Y-%m-%dT%H:%M", "%Y-%m-%dT%H:%M:%S"],
     )
     visibility = RadioField(
-        _l("What members see of each other before the letter is issued"),
+        _l("What members can see about each other before the letter is issued"),
         choices=[
-            (Visibility.nothing.value, _l("nothing")),
-            (Visibility.counts.value, _l("how many have approved")),
-            (Visibility.names.value, _l("who has approved and may be named publicly")),
+            (Visibility.nothing.value, _l("No information")),
+            (Visibility.counts.value, _l("Number of approvals")),
+            (Visibility.names.value, _l("Names of approving members that agree to be named publicly")),
         ],
         default=Visibility.nothing.value,
     )
     officers_needed = IntegerField(
-        _l("Officers who countersign"), default=1, validators=[InputRequired(), NumberRange(min=1, max=20)]
+        _l("Countersignatures required"), default=1, validators=[InputRequired(), NumberRange(min=1, max=20)]
     )
 
     @property
@@ -178,7 +178,7 @@ def read_rule_editor(
     except ValidationError as error:
         form.own.errors = [
             *form.own.errors,
-            msg("Nothing of this is taken over yet.").render(current_language()),
+            msg("These changes have not been applied.").render(current_language()),
         ]
         editor.problems = error.problems
         return editor
@@ -209,8 +209,8 @@ def _parse_json_rule(text: str) -> dict[str, Any]:
         value = parse_json(text)
     except ValueError as error:
         raise ValidationError(
-            [FieldError("own", msg("This is not JSON: %(error)s", error=str(error)))]
+            [FieldError("own", msg("Invalid JSON: %(error)s", error=str(error)))]
         ) from error
     if not isinstance(value, dict):
-        raise ValidationError([FieldError("own", msg("A rule is a JSON object."))])
+        raise ValidationError([FieldError("own", msg("The rule must be a JSON object."))])
     return parse_rule(value)

@@ -60,7 +60,7 @@ def notify_offline_answer_recorded(
         return
     member = members.load_member(session, signoff.member_id)
     if not member.contact_email:
-        raise Conflict(msg("Nobody of this company can be told. Give it a contact address first."))
+        raise Conflict(msg("This company cannot be notified. Add a contact email address first."))
     outbox.enqueue_message(
         session,
         act,

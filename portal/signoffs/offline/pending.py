@@ -40,8 +40,5 @@ def require_no_pending_withdrawal(session: Session, round_id: str) -> None:
     """Raise `Conflict` while a withdrawal awaits confirmation. The caller must hold the round's lock."""
     if list_pending_withdrawals(session, round_id):
         raise Conflict(
-            msg(
-                "A company’s withdrawal is waiting to be confirmed. "
-                "Staff must confirm it or send it back before the letter can be issued."
-            )
+            msg("Staff must confirm or send back a pending withdrawal before the letter can be issued.")
         )

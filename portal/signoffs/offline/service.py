@@ -63,7 +63,7 @@ from portal.signoffs.seat_check import is_same_person, needs_second_person, requ
 OFFLINE_LOG_KIND: Final = "signoffs:act:recorded"
 """Kind of the audit log entry that is written, in addition to the usual one, for an offline sign-off."""
 ANSWERED_DIRECTLY_MESSAGE: Final = msg(
-    "The company’s own signatory has answered here. Staff cannot replace that answer."
+    "The company’s signer has answered in the portal. Staff cannot replace that answer."
 )
 
 
@@ -137,7 +137,7 @@ def record_offline_answer(
     row = db.lock_row(session, Round, round_id)
     line = session.get(RollEntry, (round_id, member_id))
     if line is None:
-        raise NotFound(msg("This company is not on the roll of this vote."))
+        raise NotFound(msg("This company is not eligible for this vote."))
     existing = session.scalar(
         sa.select(OfflineAnswer).where(OfflineAnswer.round_id == round_id, OfflineAnswer.key == key)
     )
@@ -197,7 +197,9 @@ def _require_recordable(
     require_current(view, get_current_submission(session, view.campaign_id, member_id), shown)
     _require_nothing_newer(session, view.id, member_id, heard.at)
     if any(answer.state == "waiting" for answer in _load_views(session, view.id, member_id)):
-        raise Conflict(msg("An answer of this company waits already. Have it confirmed or sent back first."))
+        raise Conflict(
+            msg("This company already has a pending answer. It must be confirmed or sent back first.")
+        )
 
 
 def _validate_content(
@@ -256,11 +258,9 @@ def _store_evidence_file(upload: members.EvidenceUpload, files: EvidenceStore) -
 def _require_independent(session: Session, act: Actor, member_id: str, said_by: str) -> None:
     """Raise `Forbidden` if the actor has a seat at the member or is the person who gave the answer."""
     if any(seat.person_id == act.person_id for seat in members.list_active_seats(session, member_id)):
-        raise Forbidden(
-            msg("You have a seat at this company. Somebody else of the staff records its answer.")
-        )
+        raise Forbidden(msg("You are a user at this company, so a colleague must record its answer."))
     if is_same_person_name(act.person_name, said_by):
-        raise Forbidden(msg("Nobody records their own word. Ask a colleague."))
+        raise Forbidden(msg("You cannot record your own answer. Ask a colleague."))
 
 
 def _require_nothing_newer(session: Session, round_id: str, member_id: str, said_at: datetime) -> None:
@@ -292,7 +292,7 @@ def confirm_offline_answer(session: Session, act: Actor, *, heard_id: str, shown
     require_permission(act, Permission.answer_confirm, about=step_up_binding(heard_id, shown))
     row, _answer, view = _lock_offline_answer(session, heard_id, shown)
     if view.state == "returned":
-        raise Conflict(msg("This answer was sent back. Enter it anew."))
+        raise Conflict(msg("This answer was sent back. Record it again."))
     if view.signoff_id is not None:
         return build_receipt_view(session, session.get_one(Signoff, view.signoff_id))
     _require_second_person(session, act, view)
@@ -338,11 +338,13 @@ def reject_offline_answer(
     require_permission(act, Permission.answer_record)
     _row, answer, view = _lock_offline_answer(session, heard_id, shown)
     if view.state != "waiting":
-        raise Conflict(msg("This answer has been decided on already."))
+        raise Conflict(msg("This answer has already been processed."))
     if not reason.strip():
-        raise ValidationError([FieldError("reason", msg("Say why, in a few words."))])
+        raise ValidationError([FieldError("reason", msg("Enter a brief reason."))])
     if len(reason.strip()) > MAX_REASON:
-        raise ValidationError([FieldError("reason", msg("At most %(n)s characters.", n=MAX_REASON))])
+        raise ValidationError(
+            [FieldError("reason", msg("Enter no more than %(n)s characters.", n=MAX_REASON))]
+        )
     _insert_outcome(session, act, view, reason=reason.strip())
     log.append(session, act, "signoffs:answer:returned", heard_id, {"round": view.round_id})
     decided = _to_offline_view(session, answer)
@@ -363,7 +365,7 @@ def _lock_offline_answer(
     row = db.lock_row(session, Round, answer.round_id)
     view = _to_offline_view(session, answer)
     if shown != view.digest:
-        raise Conflict(msg("This is not the answer that was on your screen. Load the page again."))
+        raise Conflict(msg("This answer has changed. Reload the page."))
     return row, answer, view
 
 
@@ -373,7 +375,7 @@ def _require_second_person(session: Session, act: Actor, view: OfflineAnswerView
     if is_same_person(act, view.person_id, view.person_name) and needs_second_person(
         session, act, frame, Permission.answer_confirm
     ):
-        raise Forbidden(msg("Whoever enters an answer does not confirm it. Ask a colleague."))
+        raise Forbidden(msg("You cannot confirm an answer that you recorded. Ask a colleague."))
     _require_independent(session, act, view.member_id, view.heard["name"])
 
 

@@ -34,8 +34,8 @@ class Channel(StrEnum):
 
 CHANNEL_LABELS: Final[Mapping[Channel, LazyMessage]] = {
     Channel.telephone: msg("by telephone"),
-    Channel.paper: msg("on paper"),
-    Channel.mail: msg("by e-mail"),
+    Channel.paper: msg("in writing"),
+    Channel.mail: msg("by email"),
     Channel.meeting: msg("in a meeting"),
 }
 
@@ -55,22 +55,20 @@ def validate_answer_source(
 ) -> Iterator[FieldError]:
     """Yield errors for missing details and for a time before the round opened or in the future."""
     for field, text, sentence in (
-        ("name", heard.name, msg("Say who spoke for the company.")),
-        ("office", heard.office, msg("Say which office this person holds in the company.")),
+        ("name", heard.name, msg("Enter the representative’s name.")),
+        ("office", heard.office, msg("Enter the representative’s job title.")),
     ):
         if not text.strip():
             yield FieldError(field, sentence)
         elif len(text) > MAX_NAME:
-            yield FieldError(field, msg("At most %(n)s characters.", n=MAX_NAME))
+            yield FieldError(field, msg("Enter no more than %(n)s characters.", n=MAX_NAME))
     if heard.channel not in set(Channel):
-        yield FieldError("channel", msg("Say by which way the company answered."))
+        yield FieldError("channel", msg("Select how the company answered."))
     # The time is entered to the minute, and the round may have opened during that minute.
     if heard.at < opened_at.replace(second=0, microsecond=0):
-        yield FieldError(
-            "at", msg("This was before the vote opened: the company cannot have meant this text.")
-        )
+        yield FieldError("at", msg("Enter a time after the vote opened."))
     if heard.at > now:
-        yield FieldError("at", msg("This time has not come yet."))
+        yield FieldError("at", msg("The time cannot be in the future."))
 
 
 def apply_consent_defaults(consents: Mapping[str, Any]) -> dict[str, Any]:
@@ -87,9 +85,9 @@ def apply_consent_defaults(consents: Mapping[str, Any]) -> dict[str, Any]:
 def validate_evidence_files(files: Sequence[tuple[str, bytes]]) -> Iterator[FieldError]:
     """Yield errors for the evidence files, given as (name, bytes). At least one is required."""
     if not files:
-        yield FieldError("files", msg("Add what shows it: the scan, the note of the call, or the mail."))
+        yield FieldError("files", msg("Attach evidence, such as a scan, call note or email."))
     if len(files) > MAX_FILES:
-        yield FieldError("files", msg("At most %(n)s files.", n=MAX_FILES))
+        yield FieldError("files", msg("Attach no more than %(n)s files.", n=MAX_FILES))
     for name, data in files:
         if not data:
             yield FieldError("files", msg("%(name)s is empty.", name=name))
@@ -97,7 +95,7 @@ def validate_evidence_files(files: Sequence[tuple[str, bytes]]) -> Iterator[Fiel
             yield FieldError("files", msg("%(name)s is larger than %(n)s MB.", name=name, n=MAX_BYTES >> 20))
         elif detect_evidence_type(data) is None:
             yield FieldError(
-                "files", msg("%(name)s is no whole PDF, PNG or JPEG file, and no text or mail.", name=name)
+                "files", msg("%(name)s is not a valid PDF, PNG, JPEG, text or email file.", name=name)
             )
 
 

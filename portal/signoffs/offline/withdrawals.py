@@ -25,7 +25,7 @@ from portal.signoffs.offline.validation import (
 from portal.signoffs.preconditions import MAX_REASON, get_current_digests, get_removal_error
 from portal.signoffs.receipts.document import DisplayedDigests
 
-NEWER_ANSWER_MESSAGE: Final = msg("The company has said something else since. Its latest word counts.")
+NEWER_ANSWER_MESSAGE: Final = msg("The company has since given another answer, which takes precedence.")
 
 
 def get_withdrawable_approval(session: Session, view: RoundView, member_id: str) -> SignoffView:
@@ -58,7 +58,7 @@ def validate_withdrawal(
     """
     approval = get_withdrawable_approval(session, view, member_id)
     if any(pending.member_id == member_id for pending in list_pending_withdrawals(session, view.id)):
-        raise Conflict(msg("A withdrawal of this company is already waiting to be confirmed."))
+        raise Conflict(msg("This company already has a pending withdrawal."))
     reason = " ".join(reason.split())
     problems = [
         *validate_answer_source(heard, opened_at=view.opened_at, now=act.at),

@@ -255,7 +255,7 @@ def _evaluate_condition(count: _GroupedVotes, condition: Json) -> ConditionResul
         missing = (
             None
             if have <= most
-            else msg_plural("%(n)s decline too many", "%(n)s declines too many", have - most)
+            else msg_plural("%(n)s decline over the limit", "%(n)s declines over the limit", have - most)
         )
         return ConditionResult(kind, have <= most, have, most, describe_condition(condition, {}), missing)
     if kind == "works_at_least":
@@ -264,7 +264,7 @@ def _evaluate_condition(count: _GroupedVotes, condition: Json) -> ConditionResul
             None
             if have >= need
             else msg_plural(
-                "approvals that bring %(n)s more work", "approvals that bring %(n)s more works", need - have
+                "approvals covering %(n)s more work", "approvals covering %(n)s more works", need - have
             )
         )
         return ConditionResult(kind, have >= need, have, need, describe_condition(condition, {}), missing)
@@ -318,7 +318,7 @@ def _evaluate_must_include(count: _GroupedVotes, condition: Json) -> ConditionRe
     missing = None
     if absent:
         missing = msg(
-            "the approval of %(members)s",
+            "approval from %(members)s",
             members=join_clauses([format_member_name(member, names) for member in absent], together=True),
         )
     return ConditionResult(
@@ -371,10 +371,12 @@ def _describe_share_shortfall(count: _GroupedVotes, condition: Json, have: int, 
         return have + extra >= _compute_threshold(condition, base + grown)
 
     if most == 0 or not enough(most):
-        return msg("approvals that can come only from members who change their answer")
+        return msg("approvals from members who would have to change their answer")
     more = bisect_left(range(1, most + 1), True, key=enough) + 1
     if weighted:
         return msg_plural(
-            "approvals with a weight of %(n)s more", "approvals with a weight of %(n)s more", more
+            "approvals with a further voting weight of %(n)s",
+            "approvals with a further voting weight of %(n)s",
+            more,
         )
     return _describe_more_approvals(more)

@@ -66,7 +66,7 @@ def parse_rule(value: str | Json) -> dict[str, Any]:
     }
     if not problems and sum(1 for _ in _walk_conditions(rule["condition"])) > MAX_CONDITIONS:
         problems.append(
-            FieldError("condition", msg("A rule has at most %(most)s conditions.", most=MAX_CONDITIONS))
+            FieldError("condition", msg("A rule can have up to %(most)s conditions.", most=MAX_CONDITIONS))
         )
     if problems:
         raise ValidationError(problems)
@@ -105,7 +105,7 @@ def _parse_rule_text(text: str) -> Json:
             value = parse_json(text)
         except ValueError as error:
             raise ValidationError(
-                [FieldError("rule", msg("This is not JSON: %(error)s", error=str(error)))]
+                [FieldError("rule", msg("Invalid JSON: %(error)s", error=str(error)))]
             ) from error
         if isinstance(value, dict):
             return value
@@ -114,7 +114,8 @@ def _parse_rule_text(text: str) -> Json:
             FieldError(
                 "rule",
                 msg(
-                    "“%(text)s” is no rule; write a share (2/3, 75%%), a number (24) or: %(presets)s.",
+                    "“%(text)s” is not a valid rule. Enter a share (2/3, 75%%), a number (24) or one "
+                    "of: %(presets)s.",
                     text=text[:60],
                     presets=", ".join(RULE_PRESETS),
                 ),
@@ -146,7 +147,9 @@ def bind_members(rule: Json, ids: Mapping[str, str]) -> dict[str, Any]:
     if missing:
         raise ValidationError(
             [
-                FieldError("condition", msg("The rule names “%(key)s”, who is not on the roll.", key=key))
+                FieldError(
+                    "condition", msg("The rule names “%(key)s”, which is not an eligible member.", key=key)
+                )
                 for key in missing
             ]
         )
@@ -183,7 +186,7 @@ def _parse_choice(value: Json, key: str, names: Sequence[str], problems: list[Fi
     if choice in names:
         return str(choice)
     problems.append(
-        FieldError(f"{where}{key}", msg("This must be one of: %(names)s.", names=", ".join(names)))
+        FieldError(f"{where}{key}", msg("Use one of these values: %(names)s.", names=", ".join(names)))
     )
     return names[0]
 
@@ -193,7 +196,7 @@ def _parse_integer(value: Json, key: str, problems: list[FieldError], where: str
     if isinstance(number, int) and not isinstance(number, bool) and least <= number <= 10**9:
         return number
     problems.append(
-        FieldError(f"{where}.{key}", msg("This must be a whole number, %(least)s or more.", least=least))
+        FieldError(f"{where}.{key}", msg("Enter a whole number of at least %(least)s.", least=least))
     )
     return least
 
@@ -222,7 +225,7 @@ def _parse_condition(value: object, where: str, problems: list[FieldError], dept
     kind = value.get("kind") if isinstance(value, Mapping) else None
     if not isinstance(value, Mapping) or not isinstance(kind, str) or kind not in _FIELDS:
         problems.append(
-            FieldError(f"{where}.kind", msg("This must be one of: %(names)s.", names=", ".join(_FIELDS)))
+            FieldError(f"{where}.kind", msg("Use one of these values: %(names)s.", names=", ".join(_FIELDS)))
         )
         return {"kind": "all", "of": []}
     problems.extend(_check_unknown_fields(value, f"{where}.", _FIELDS[kind] | {"kind"}))
@@ -238,14 +241,14 @@ def _parse_condition(value: object, where: str, problems: list[FieldError], dept
     if kind == "category_at_least":
         category = value.get("category")
         if not isinstance(category, str) or not category:
-            problems.append(FieldError(f"{where}.category", msg("Name the category.")))
+            problems.append(FieldError(f"{where}.category", msg("Specify a category.")))
         result["category"] = category
     return result
 
 
 def _check_unknown_fields(value: Json, where: str, known: AbstractSet[str]) -> list[FieldError]:
     return [
-        FieldError(f"{where}{key}", msg("There is no such field; check the spelling."))
+        FieldError(f"{where}{key}", msg("Unknown field. Check the spelling."))
         for key in value
         if key not in known
     ]
@@ -255,18 +258,20 @@ def _parse_members(value: Json, where: str, problems: list[FieldError]) -> list[
     members = value.get("members")
     if isinstance(members, list) and members and all(isinstance(member, str) for member in members):
         return list(dict.fromkeys(members))
-    problems.append(FieldError(f"{where}.members", msg("List the members, at least one.")))
+    problems.append(FieldError(f"{where}.members", msg("Specify at least one member.")))
     return []
 
 
 def _parse_children(value: Json, where: str, problems: list[FieldError], depth: int) -> list[dict[str, Any]]:
     parts = value.get("of")
     if not isinstance(parts, list) or not parts:
-        problems.append(FieldError(f"{where}.of", msg("List the conditions, at least one.")))
+        problems.append(FieldError(f"{where}.of", msg("Add at least one condition.")))
         return []
     if depth >= MAX_DEPTH:
         problems.append(
-            FieldError(f"{where}.of", msg("Conditions may be nested %(most)s deep.", most=MAX_DEPTH))
+            FieldError(
+                f"{where}.of", msg("Conditions can be nested up to %(most)s levels deep.", most=MAX_DEPTH)
+            )
         )
         return []
     return [
@@ -278,7 +283,7 @@ def _parse_share_condition(value: Json, where: str, problems: list[FieldError]) 
     bounds = [key for key in ("at_least", "more_than") if key in value]
     result: dict[str, Any] = {"kind": "share"}
     if len(bounds) != 1:
-        problems.append(FieldError(where, msg("A share is “at_least” or “more_than”, one of the two.")))
+        problems.append(FieldError(where, msg("Specify either “at_least” or “more_than” for a share.")))
     else:
         part = parse_share(value[bounds[0]])
         if part is None or (part == 1 and bounds[0] == "more_than"):
@@ -314,11 +319,11 @@ NamesById = Mapping[str, Mapping[str, str] | None]
 def describe_quorum_rule(rule: Json, names: NamesById | None = None) -> LazyMessage:
     """Describe a parsed rule in prose. *names* supplies the names of the members that it mentions."""
     return msg(
-        "The letter is carried when %(condition)s. %(abstentions)s %(reservations)s",
+        "The vote passes if %(condition)s. %(abstentions)s %(reservations)s",
         condition=describe_condition(rule["condition"], names or {}),
         abstentions=msg("Abstentions count as declining.")
         if rule["abstentions"] == "against"
-        else msg("Whoever abstains is left out of the count."),
+        else msg("Abstentions are not counted."),
         reservations=msg("An approval with a reservation counts as an approval.")
         if rule["reservations"] == "count"
         else msg("An approval with a reservation counts once the reservation is lifted."),
@@ -336,8 +341,8 @@ def describe_condition(condition: Json, names: NamesById) -> LazyMessage:
         return _describe_share(condition)
     if kind == "category_at_least":
         return msg_plural(
-            "at least %(n)s member of the category “%(category)s” approves",
-            "at least %(n)s members of the category “%(category)s” approve",
+            "at least %(n)s member in the category “%(category)s” approves",
+            "at least %(n)s members in the category “%(category)s” approve",
             condition["at_least"],
             category=get_category_label(condition["category"]),
         )
@@ -354,8 +359,8 @@ def describe_condition(condition: Json, names: NamesById) -> LazyMessage:
         )
     if kind == "works_at_least":
         return msg_plural(
-            "the members who approve list at least %(n)s work",
-            "the members who approve list at least %(n)s works",
+            "approving members list at least %(n)s work",
+            "approving members list at least %(n)s works",
             condition["at_least"],
         )
     parts = [parenthesize_group(child, describe_condition(child, names)) for child in condition["of"]]
@@ -373,20 +378,20 @@ def _describe_share(condition: Json) -> LazyMessage:
     part = condition.get("at_least") or condition["more_than"]
     weight = condition["by"] == "weight"
     if condition["of"] == "roll":
-        base = msg("the weight of all members on the roll") if weight else msg("all members on the roll")
+        base = msg("eligible members (by voting weight)") if weight else msg("all eligible members")
     else:
-        base = msg("the weight of those who answered") if weight else msg("those who answered")
+        base = msg("responding members (by voting weight)") if weight else msg("responding members")
     if "more_than" in condition:
         return msg("more than %(part)s of %(base)s approve", part=part, base=base)
     if part == "1":
-        return msg("the whole of %(base)s approve", base=base) if weight else _describe_unanimity(condition)
+        return msg("all %(base)s approve", base=base) if weight else _describe_unanimity(condition)
     return msg("at least %(part)s of %(base)s approve", part=part, base=base)
 
 
 def _describe_unanimity(condition: Json) -> LazyMessage:
     if condition["of"] == "roll":
-        return msg("all members on the roll approve")
-    return msg("all those who answered approve")
+        return msg("all eligible members approve")
+    return msg("all responding members approve")
 
 
 def join_clauses(sentences: Sequence[LazyMessage], *, together: bool) -> LazyMessage:

@@ -13,10 +13,10 @@ from portal.core.i18n.dates import DateStyle, format_instant
 from portal.core.i18n.messages import LazyMessage, get_localized_text, msg
 
 ANSWER_LABELS: Final[Mapping[str, LazyMessage]] = {
-    "approve": msg("approves"),
-    "approve_with_reservation": msg("approves with a reservation"),
-    "abstain": msg("abstains"),
-    "decline": msg("declines"),
+    "approve": msg("Approved"),
+    "approve_with_reservation": msg("Approved with a reservation"),
+    "abstain": msg("Abstained"),
+    "decline": msg("Declined"),
     "withdraw": msg("has withdrawn its answer"),
 }
 """Labels for `portal.signoffs.models.Decision`."""
@@ -27,22 +27,22 @@ RECEIPT_FACTOR_LABELS: Final[Mapping[str, LazyMessage]] = {
     "passkey": msg("Passkey"),
     "totp": msg("Authenticator app"),
     "recovery": msg("Recovery code"),
-    "oidc": msg("Company’s account"),
+    "oidc": msg("Company account"),
     "email_code": msg("Emailed code"),
 }
 """Labels for `portal.core.actor.FactorKind`."""
 _NAMING: Final[Mapping[str, LazyMessage]] = {
-    "public": msg("publicly"),
-    "addressee": msg("to the addressee only"),
-    "unnamed": msg("not at all"),
+    "public": msg("everyone"),
+    "addressee": msg("recipients only"),
+    "unnamed": msg("not named"),
 }
-_LISTING: Final[Mapping[str, LazyMessage]] = {**_NAMING, "withheld": msg("nowhere")}
+_LISTING: Final[Mapping[str, LazyMessage]] = {**_NAMING, "withheld": msg("withheld")}
 CONSENT_LABELS: Final[Mapping[str, LazyMessage]] = {
-    "text": msg("The text"),
-    "mandate": msg("The mandate"),
-    "naming": msg("Naming"),
+    "text": msg("Consent to the text"),
+    "mandate": msg("Authorisation to send"),
+    "naming": msg("Name disclosure"),
     "listing": msg("Listing of works"),
-    "corrections": msg("Corrections"),
+    "corrections": msg("Editorial corrections"),
 }
 CONSENT_VALUE_LABELS: Final[Mapping[str, Mapping[Any, LazyMessage]]] = {
     "text": {True: msg("given")},
@@ -79,11 +79,11 @@ def describe_receipt_answer(receipt: Mapping[str, Any], language: str) -> list[t
     lines = [
         (msg("Answer"), ANSWER_LABELS[act["decision"]].render(language)),
         (msg("Answered by"), str(person["name"])),
-        (msg("Placed"), _format_time(act["evidence"]["signed_at"], language)),
+        (msg("Answered at"), _format_time(act["evidence"]["signed_at"], language)),
     ]
     if recorded:
         staff = [recorded[part]["person"]["name"] for part in ("entered", "confirmed")]
-        lines.append((msg("Recorded by the association’s staff"), ", ".join(staff)))
+        lines.append((msg("Recorded by staff"), ", ".join(staff)))
     return lines
 
 
@@ -92,7 +92,7 @@ def describe_voiding(act: Mapping[str, Any], language: str) -> list[tuple[LazyMe
     evidence = act["evidence"]
     return [
         (msg("Approval voided by"), str(evidence["person"]["name"])),
-        (msg("Voided"), _format_time(evidence["signed_at"], language)),
+        (msg("Voided at"), _format_time(evidence["signed_at"], language)),
         (msg("Reason for voiding"), str(act["reason"])),
     ]
 
@@ -102,7 +102,7 @@ def describe_receipt_authority(receipt: Mapping[str, Any], language: str) -> lis
     act = receipt["act"]
     if act.get("recorded"):  # The evidence describes the staff who recorded the answer, not the signer.
         office = act["recorded"]["said_by"].get("office")
-        return [(msg("On what authority"), str(office))] if office else []
+        return [(msg("Basis of authority"), str(office))] if office else []
     evidence, prepared = act["evidence"], act.get("prepared")
     record, proof = evidence.get("authority_record") or {}, evidence.get("proof") or {}
     checked = (
@@ -111,7 +111,7 @@ def describe_receipt_authority(receipt: Mapping[str, Any], language: str) -> lis
         else ""
     )
     rows = [
-        (msg("On what authority"), evidence.get("authority") or ""),
+        (msg("Basis of authority"), evidence.get("authority") or ""),
         (msg("Authority stated by"), record["verified_by"] or msg("the association").render(language))
         if record.get("vouched")
         else (msg("Authority verified by"), checked),
@@ -121,7 +121,7 @@ def describe_receipt_authority(receipt: Mapping[str, Any], language: str) -> lis
             f"{prepared['person']['name']} {_format_time(prepared['at'], language)}" if prepared else "",
         ),
         (msg("Signed in with"), _format_factors(evidence.get("signed_in_with") or (), language)),
-        (msg("Confirmed for this act with"), _format_factors(proof.get("factors") or (), language)),
+        (msg("Identity confirmed with"), _format_factors(proof.get("factors") or (), language)),
     ]
     return [(name, str(value)) for name, value in rows if value]
 

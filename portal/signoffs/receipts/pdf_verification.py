@@ -22,15 +22,15 @@ def verify_receipt_pdf(data: bytes, document: Mapping[str, Any], vkey: str) -> R
     result = verify_proof_document(document, vkey)
     same = result.holds and data in _render_candidates(document)
     detail = (
-        msg("They are just what the portal prints for this answer.")
+        msg("The pages match the portal’s receipt for this answer.")
         if same
         else msg(
-            "They are not what this program prints for the file embedded in the PDF. "
-            "Believe that file, not the pages: take it out and check it alone."
+            "The pages do not match the file embedded in the PDF. Do not rely on them. Extract the file "
+            "and verify it separately."
         )
     )
     return replace(
-        result, steps=(*result.steps, ReceiptCheck("pages", msg("The pages"), holds=same, seen=detail))
+        result, steps=(*result.steps, ReceiptCheck("pages", msg("PDF pages"), holds=same, seen=detail))
     )
 
 

@@ -20,8 +20,8 @@ _MALFORMED_ERRORS: Final = (KeyError, TypeError, AttributeError, ValueError, Rec
 """Exceptions that reading a malformed, untrusted document can raise."""
 
 
-VERIFIED_MESSAGE: Final = msg("The log holds exactly the answer in this receipt.")
-NOT_VERIFIED_MESSAGE: Final = msg("Not proved: this file does not show that the log holds this answer.")
+VERIFIED_MESSAGE: Final = msg("The answer in this receipt matches the transparency log.")
+NOT_VERIFIED_MESSAGE: Final = msg("This file does not prove that the answer is in the transparency log.")
 
 
 @dataclass(frozen=True)
@@ -70,35 +70,33 @@ def verify_proof_document(document: Mapping[str, Any], vkey: str) -> ReceiptVeri
     steps: tuple[ReceiptCheck, ...] = (
         _run_check(
             "receipt",
-            msg("The receipt"),
+            msg("Receipt contents"),
             lambda: document["format"] == PROOF_FORMAT and verify_receipt(document["receipt"]),
-            msg(
-                "Answer, consents and all that was printed around the text have the digests they should have."
-            ),
-            msg("Something in it was changed, or it is no receipt: the digests do not fit."),
+            msg("The answer, consents and letter details match their hashes."),
+            msg("The hashes do not match. The file has been altered or is not a receipt."),
         ),
         _run_check(
             "text",
-            msg("The text of the letter"),
+            msg("Letter text"),
             lambda: _text_matches(document),
-            msg("It is in the file, and is the one that was on the signatory’s screen."),
-            msg("The text in the file is not the one that was answered."),
+            msg("The text in the file matches the text shown to the signer."),
+            msg("The text in the file differs from the text shown to the signer."),
         ),
         _run_check(
             "opening",
-            msg("The entry in the log"),
+            msg("Log entry"),
             lambda: _opening_matches(document),
-            msg("It speaks of exactly this answer."),
-            msg("It does not speak of this answer."),
+            msg("The entry matches this answer."),
+            msg("The entry does not match this answer."),
         ),
         _check_inclusion(document, vkey),
     )
     if isinstance(document, Mapping) and "voiding" in document:
         check = _run_check(
             "voiding",
-            msg("The voiding"),
+            msg("Voiding record"),
             lambda: _voiding_matches(document, vkey),
-            msg("The log also shows that the association voided this approval. It does not count."),
+            msg("The log shows that the association voided this approval, so it does not count."),
             msg("The file does not prove that this approval was voided."),
         )
         steps += (check,)
@@ -145,27 +143,30 @@ def _opening_matches(document: Mapping[str, Any]) -> bool:
 
 def _check_inclusion(document: Mapping[str, Any], vkey: str) -> ReceiptCheck:
     """Check that the entry is included in a checkpoint signed with *vkey*."""
-    name, title = "log", msg("The log’s signature")
+    name, title = "log", msg("Log signature")
     try:
         if set(document) - {"voiding"} != {"format", "receipt", "text", "opening", "proof", "vkey"}:
             return ReceiptCheck(
-                name, title, holds=False, seen=msg("There is more in the file than belongs to a receipt.")
+                name,
+                title,
+                holds=False,
+                seen=msg("The file contains data that does not belong in a receipt."),
             )
         if document["vkey"] != vkey.strip():
             return ReceiptCheck(
                 name,
                 title,
                 holds=False,
-                seen=msg("The receipt names another key than the one it is checked with."),
+                seen=msg("The key named in the receipt differs from the verification key."),
             )
         proof = TlogProof.parse(document["proof"])
         checkpoint = proof.verify(merkle.leaf_hash(proof.extra or b""), Verifier.parse(vkey.strip()))
     except NoteError as error:
         return ReceiptCheck(name, title, holds=False, seen=error.sentence)
     except _MALFORMED_ERRORS:
-        return ReceiptCheck(name, title, holds=False, seen=msg("There is no proof in the file."))
+        return ReceiptCheck(name, title, holds=False, seen=msg("The file contains no proof."))
     detail = msg(
-        "%(origin)s has signed for its first %(size)s entries; this one is number %(index)s of them.",
+        "This is entry %(index)s of the first %(size)s entries signed by %(origin)s.",
         origin=checkpoint.origin,
         size=checkpoint.size,
         index=proof.index + 1,

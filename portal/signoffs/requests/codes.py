@@ -121,7 +121,7 @@ def _use_code(
     result = db.run(attempt, act)
     if result is None:
         message = msg(
-            "That code is wrong or has expired. Use the code in the latest email, or get a new one."
+            "The code is incorrect or has expired. Use the code in the latest email, or request a new one."
         )
         raise ValidationError([FieldError("code", message)])
     return result
@@ -132,7 +132,7 @@ def _lock_for_code(session: Session, act: Actor, request_id: str | None) -> Sign
     if links.needs_sign_in(session, row):
         raise Forbidden(msg("You cannot use an emailed code here. Sign in to continue."))
     if row.wrong_codes >= MAX_WRONG_CODES:
-        raise Forbidden(msg("Too many wrong codes were entered. Ask the association to send a new link."))
+        raise Forbidden(msg("Too many incorrect codes. Ask the association for a new link."))
     return row
 
 

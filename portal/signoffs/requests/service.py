@@ -114,7 +114,7 @@ def request_works(
     """Ask a colleague to provide the member's works list, in place of any earlier one. They cannot sign."""
     view = _lock_member(session, act, round_id, member_id)
     if not has_schedule(view.frame):
-        raise Conflict(msg("This letter has no list of works."))
+        raise Conflict(msg("This letter has no schedule of works."))
     row = _build_request(
         session, act, round_id, member_id, name=name, email=email, language=language, message=message
     )
@@ -252,7 +252,7 @@ def _lock_member(session: Session, act: Actor, round_id: str, member_id: str) ->
 
 def _require_open(view: RoundView, act: Actor) -> None:
     if not view.takes_acts(act.at):
-        raise Conflict(msg("This vote takes no answers any more."))
+        raise Conflict(msg("This vote is no longer accepting answers."))
 
 
 def _lock_current(
@@ -262,7 +262,7 @@ def _lock_current(
     view = _lock_roll_entry(session, round_id, member_id)
     rows = _list_current(session, member_id, Round.id == round_id, ~SignatureRequest.for_works)
     if not rows:
-        raise Conflict(msg("Nobody has been asked to sign for this company yet."))
+        raise Conflict(msg("No signature request has been sent to this company."))
     return rows[0], view
 
 
@@ -291,8 +291,10 @@ def _build_request(
     errors = {
         "name": get_invitee_name_error(name),
         "email": get_email_error(email),
-        "message": msg("At most %(n)s characters.", n=MAX_MESSAGE) if len(message) > MAX_MESSAGE else None,
-        "title": msg("At most %(n)s characters.", n=MAX_TITLE) if len(title) > MAX_TITLE else None,
+        "message": msg("Enter no more than %(n)s characters.", n=MAX_MESSAGE)
+        if len(message) > MAX_MESSAGE
+        else None,
+        "title": msg("Enter no more than %(n)s characters.", n=MAX_TITLE) if len(title) > MAX_TITLE else None,
     }
     person = None if errors["email"] else identity.find_person(session, email)
     if person is not None and person.disabled:

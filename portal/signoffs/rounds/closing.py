@@ -74,16 +74,13 @@ def close_round(session: Session, act: Actor, *, round_id: str) -> RoundView:
     if row.state is RoundState.open and not verdict.reached:
         raise Conflict(
             msg(
-                "The quorum is not reached; still missing: %(missing)s.",
+                "Quorum not met. Still needed: %(missing)s.",
                 missing=_join_messages(verdict.missing),
             )
         )
     if verdict.provisional:
         raise Conflict(
-            msg(
-                "The companies that have not answered could still change the result. "
-                "Wait for their answers or for the deadline."
-            )
+            msg("Outstanding answers could still change the result. Wait for them or for the deadline.")
         )
     return _mark_carried(session, act, row)
 
@@ -96,7 +93,7 @@ def _require_objection_period_over(session: Session, act: Actor, view: RoundView
         )
         if AnswerValidity.waits in validities.values():
             raise Conflict(
-                msg("The text was corrected, and members may still object. Close the vote after that.")
+                msg("Members can still object to a correction. Close the vote after the objection period.")
             )
 
 
@@ -107,7 +104,7 @@ def cancel_round(session: Session, act: Actor, *, round_id: str, reason: str) ->
     reason = reason.strip()
     if not reason or len(reason) > MAX_REASON:
         raise ValidationError(
-            [FieldError("reason", msg("Say why, in at most %(most)s characters.", most=MAX_REASON))]
+            [FieldError("reason", msg("Enter a reason of up to %(most)s characters.", most=MAX_REASON))]
         )
     return _mark_cancelled(session, act, row, reason)
 
@@ -226,7 +223,7 @@ def abandon_letter(session: Session, act: Actor, *, letter_id: str) -> None:
     # Lock rounds before the letter, as elsewhere. This also waits for an issuance that holds a carried round.
     rows = [db.lock_row(session, Round, round_id) for round_id in session.scalars(query).all()]
     if any(row.frozen_at is not None for row in rows):
-        raise Conflict(msg("The letter has its number already; it cannot be given up any more."))
+        raise Conflict(msg("The letter already has a reference number and cannot be abandoned."))
     drafting.mark_letter_abandoned(session, act, letter_id=letter_id)
     for row in rows:
         if row.state is RoundState.open:
@@ -338,7 +335,7 @@ def freeze_for_issue(
     )  # Locked first, as in `open_round`, because the issue's row references the campaign.
     carried = tally.find_carried_row(session, letter_id)
     if carried is None:
-        raise Conflict(msg("The letter is not carried by a vote, or the officers sent it back."))
+        raise Conflict(msg("The letter has not been approved in a vote, or the officers returned it."))
     row = db.lock_row(session, Round, carried.id)
     drafting.lock_letter(session, letter_id)
     view = tally.build_round_view(session, row)
@@ -350,7 +347,7 @@ def freeze_for_issue(
     if not verdict.reached:
         raise Conflict(
             msg(
-                "The quorum no longer holds; still missing: %(missing)s.",
+                "The quorum is no longer met. Still needed: %(missing)s.",
                 missing=_join_messages(verdict.missing),
             )
         )
@@ -399,7 +396,7 @@ def _mark_refused(session: Session, act: Actor, row: Round, reason: str | None) 
         COUNTERSIGNING_TRANSITIONS,
         countersigning.state,
         CountersigningState.refused,
-        msg("The officers’ part"),
+        msg("The countersigning process"),
     )
     countersigning.reason, countersigning.closed_at, countersigning.closed_by = reason, act.at, act.person_id
     return countersigning
@@ -415,12 +412,10 @@ def preview_issuance(session: Session, act: Actor, *, round_id: str) -> Issuance
     row = get_round_row(session, round_id)
     view = tally.build_round_view(session, row)
     if row.frozen_at is not None:
-        raise Conflict(msg("The letter has its number already; there is no draft of it any more."))
+        raise Conflict(msg("The letter already has a reference number, so the draft is no longer available."))
     sent_back = view.countersigning is not None and view.countersigning.state is CountersigningState.refused
     if view.state not in {RoundState.open, RoundState.carried} or view.superseded or sent_back:
-        raise Conflict(
-            msg("This vote leads to no letter any more; look at the letter’s latest text instead.")
-        )
+        raise Conflict(msg("No letter will be issued from this vote. See the latest revision instead."))
     return _build_snapshot(session, act.at, row, view, tally.get_verdict(session, row.id, act.at))
 
 
@@ -454,8 +449,8 @@ def _build_snapshot(
 
 def _require_issuable(view: RoundView) -> None:
     if view.state is not RoundState.carried or view.countersigning is None:
-        raise Conflict(msg("The letter is not carried by a vote."))
+        raise Conflict(msg("The letter has not been approved in a vote."))
     if view.countersigning.state is not CountersigningState.complete:
-        raise Conflict(msg("The officers have not all countersigned yet."))
+        raise Conflict(msg("The letter does not yet have all required countersignatures."))
     if view.superseded:
-        raise Conflict(msg("A newer revision was published after the vote; put that one to the vote."))
+        raise Conflict(msg("A newer revision was published after the vote. Open a vote on that revision."))

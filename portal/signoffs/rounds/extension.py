@@ -46,7 +46,7 @@ def extend_round(
     drafting.lock_letter(session, row.letter_id)
     _require_running(tally.build_round_view(session, row), act)
     if shown != row.deadline:
-        raise StaleDataError(msg("Somebody else has moved the deadline meanwhile. Look at it again."))
+        raise StaleDataError(msg("Another user has changed the deadline. Check it again."))
     deadline, reason = deadline.astimezone(UTC), reason.strip()
     _validate_extension(row.deadline, deadline, reason)
     change = DeadlineChange(
@@ -77,20 +77,22 @@ def extend_round(
 
 def _require_running(view: RoundView, act: Actor) -> None:
     if view.state is not RoundState.open:
-        raise Conflict(msg("This vote is over."))
+        raise Conflict(msg("This vote has ended."))
     if act.at >= view.deadline:
-        raise Conflict(msg("The deadline has passed; it cannot be moved any more. Open a new vote."))
+        raise Conflict(msg("The deadline has passed and cannot be extended. Open a new vote."))
     if view.superseded:
-        raise Conflict(msg("A newer revision was published; this vote takes no answers any more."))
+        raise Conflict(
+            msg("This vote is no longer accepting answers because a newer revision was published.")
+        )
 
 
 def _validate_extension(current: datetime, requested: datetime, reason: str) -> None:
     problems = []
     if requested <= current:
-        problems.append(FieldError("deadline", msg("The new deadline must be later than the present one.")))
+        problems.append(FieldError("deadline", msg("Enter a deadline later than the current one.")))
     if not reason or len(reason) > MAX_REASON:
         problems.append(
-            FieldError("reason", msg("Say why, in at most %(most)s characters.", most=MAX_REASON))
+            FieldError("reason", msg("Enter a reason of up to %(most)s characters.", most=MAX_REASON))
         )
     if problems:
         raise ValidationError(problems)
@@ -136,7 +138,7 @@ def restrict_visibility(session: Session, act: Actor, *, round_id: str, visibili
     drafting.lock_letter(session, row.letter_id)
     _require_running(tally.build_round_view(session, row), act)
     if VISIBILITY_ORDER.index(visibility) < VISIBILITY_ORDER.index(row.visibility):
-        raise Conflict(msg("While a vote runs, members can be shown less of each other, never more."))
+        raise Conflict(msg("During a vote, you can only reduce what members see about each other."))
     if visibility is not row.visibility:
         row.visibility = visibility
         session.flush()

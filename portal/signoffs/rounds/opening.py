@@ -42,21 +42,14 @@ MAX_REASON: Final = 2_000
 """Maximum length of a reason, in characters."""
 
 STALE_PREVIEW_MESSAGES: Final[Mapping[str, LazyMessage]] = {
-    "revision": msg(
-        "A newer revision was published after you opened this page. Read again what is put to the vote."
-    ),
-    "roll": msg(
-        "Who votes, or what is known of a member, changed after you opened this page. Read the roll again."
-    ),
-    "rule": msg("The rule is not the one that this page showed. Read it again before you open the vote."),
-    "frame": msg(
-        "The addressee, the exhibits or something else printed around the text changed after you opened this "
-        "page. Read it again."
-    ),
-    "consents": msg("The words of the consents changed after you opened this page. Read it again."),
+    "revision": msg("A newer revision has been published since you opened this page. Review it first."),
+    "roll": msg("The eligible members or their details have changed. Review them again."),
+    "rule": msg("The approval rule has changed. Review it before opening the vote."),
+    "frame": msg("The recipient, exhibits or other letter details have changed. Review them again."),
+    "consents": msg("The consent wording has changed. Read it again."),
     "terms": msg(
-        "The deadline, the officers or what members see of each other are not as this page showed them. Read "
-        "them again before you open the vote."
+        "The deadline, number of countersignatures or visibility setting has changed. Review the "
+        "settings before opening the vote."
     ),
 }
 """Error message for each field of `OpeningDigests` that has changed since the preview."""
@@ -97,7 +90,7 @@ def open_round(
     bound = parse_rule_for_roll(rule, lines)
     if not 1 <= officers_needed <= MAX_OFFICERS:
         raise ValidationError(
-            [FieldError("officers_needed", msg("At least one officer countersigns, 20 at most."))]
+            [FieldError("officers_needed", msg("The number of countersignatures must be between 1 and 20."))]
         )
     deadline = deadline.astimezone(UTC)
     letter_frame = frame.build_frame(session, act, letter, lines)
@@ -163,7 +156,7 @@ def add_to_roll(
     row = db.lock_row(session, Round, round_id)
     before = tally.build_round_view(session, row)
     if not before.takes_acts(act.at):
-        raise Conflict(msg("This vote has ended. No more companies can be added."))
+        raise Conflict(msg("This vote has ended, so companies cannot be added."))
     if session.get(RollEntry, (round_id, member_id)) is not None:
         name = LocalizedName("—", names=members.load_member(session, member_id).names)
         raise Conflict(msg("%(company)s has already been asked to sign.", company=name))

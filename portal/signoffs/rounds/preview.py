@@ -199,30 +199,27 @@ def _list_member_warnings(facts: RollFacts, *, collects_works: bool = True) -> t
     lacks = []
     if not facts.has_signatory:
         lacks.append(
-            msg(
-                "Nobody may sign for it yet. Until a signatory is verified it cannot answer, and counts as "
-                "not having answered."
-            )
+            msg("No verified signer. The member cannot answer without one and counts as not having answered.")
         )
     if collects_works and facts.submission is None:
         lacks.append(
             msg(
-                "It has submitted no works list. It can do so until it signs; without one it can "
-                "approve, and the letter lists none of its works."
+                "No works list. Unless the member submits one before signing, the letter will list none "
+                "of its works."
             )
         )
     elif facts.submission == "returned":
         lacks.append(
             msg(
-                "Its works list was returned. It can submit it again until it signs; otherwise it can "
-                "approve, and the letter lists none of its works."
+                "Works list returned. Unless the member resubmits it before signing, the letter will "
+                "list none of its works."
             )
         )
     return tuple(lacks)
 
 
 _INELIGIBILITY_REASONS = {
-    "invited": msg("was asked and has not answered"),
+    "invited": msg("has not replied to the invitation"),
     "declined": msg("declined to take part"),
     "left": msg("left the campaign"),
 }

@@ -81,12 +81,12 @@ def check_round_readiness(facts: RoundReadinessFacts) -> tuple[CheckResult, ...]
 
 def _check_letter(facts: RoundReadinessFacts) -> tuple[CheckResult, ...]:
     if facts.abandoned:
-        return (CheckResult("letter", Severity.stop, msg("The letter was given up."), "letter"),)
+        return (CheckResult("letter", Severity.stop, msg("The letter was abandoned."), "letter"),)
     if facts.revision is None:
         sentence = msg("There is no published revision to vote on.")
         return (CheckResult("revision", Severity.stop, sentence, "letter"),)
     revision = CheckResult(
-        "revision", Severity.good, msg("Revision %(n)s is put to the vote.", n=facts.revision)
+        "revision", Severity.good, msg("Members will vote on revision %(n)s.", n=facts.revision)
     )
     problems = tuple(
         result
@@ -96,17 +96,19 @@ def _check_letter(facts: RoundReadinessFacts) -> tuple[CheckResult, ...]:
     )
     return (
         revision,
-        *(problems or (CheckResult("text", Severity.good, msg("The text has all that a letter needs.")),)),
+        *(problems or (CheckResult("text", Severity.good, msg("The text is complete.")),)),
     )
 
 
 def _check_roll(facts: RoundReadinessFacts) -> tuple[CheckResult, ...]:
     if not facts.roll:
-        sentence = msg("No member has joined the campaign; there is nobody to vote.")
+        sentence = msg("No members have joined the campaign, so a vote cannot be held.")
         return (CheckResult("roll", Severity.stop, sentence, "campaign"),)
     items = [
         CheckResult(
-            "roll", Severity.good, msg_plural("%(n)s member votes.", "%(n)s members vote.", len(facts.roll))
+            "roll",
+            Severity.good,
+            msg_plural("%(n)s member is eligible.", "%(n)s members are eligible.", len(facts.roll)),
         )
     ]
     without_signatory = [member for member in facts.roll if not member.has_signatory]
@@ -115,7 +117,7 @@ def _check_roll(facts: RoundReadinessFacts) -> tuple[CheckResult, ...]:
             CheckResult(
                 "signatories",
                 Severity.mind,
-                msg("Nobody may sign yet for: %(names)s.", names=_format_names(without_signatory)),
+                msg("No signer yet: %(names)s.", names=_format_names(without_signatory)),
                 "members",
             )
         )
@@ -125,14 +127,14 @@ def _check_roll(facts: RoundReadinessFacts) -> tuple[CheckResult, ...]:
             CheckResult(
                 "works",
                 Severity.mind,
-                msg("Still without a works list: %(names)s.", names=_format_names(without_works)),
+                msg("No works list yet: %(names)s.", names=_format_names(without_works)),
                 "works",
             )
         )
     if facts.unsettled:
         sentence = msg_plural(
-            "%(n)s title stands in several lists and is not settled; it stays out of the schedule.",
-            "%(n)s titles stand in several lists and are not settled; they stay out of the schedule.",
+            "%(n)s shared work is unresolved and will be left out of the schedule.",
+            "%(n)s shared works are unresolved and will be left out of the schedule.",
             facts.unsettled,
         )
         items.append(CheckResult("claims", Severity.mind, sentence, "claims"))
@@ -144,10 +146,10 @@ def _check_roll(facts: RoundReadinessFacts) -> tuple[CheckResult, ...]:
         items.append(CheckResult("examples", Severity.mind, sentence, "letter"))
     elif facts.strangers:
         sentence = msg_plural(
-            "The brief wants %(names)s as an example; no member that votes has this name or lists this work, "
-            "so the letter will not mention it.",
-            "The brief wants %(names)s as examples; no member that votes has these names or lists these "
-            "works, so the letter will not mention them.",
+            "The example %(names)s in the brief matches no eligible member or listed work and will be "
+            "omitted.",
+            "The examples %(names)s in the brief match no eligible member or listed work and will be "
+            "omitted.",
             len(facts.strangers),
             names=join_clauses([msg("“%(name)s”", name=name) for name in facts.strangers], together=True),
         )
@@ -159,16 +161,18 @@ def _check_round(facts: RoundReadinessFacts) -> tuple[CheckResult, ...]:
     items: list[CheckResult] = []
     if facts.open_round:
         items.append(
-            CheckResult("open-round", Severity.stop, msg("A vote on this letter is open already."), "round")
+            CheckResult("open-round", Severity.stop, msg("A vote on this letter is already open."), "round")
         )
     if facts.carried_round:
-        sentence = msg("The letter has been carried; it is with the officers or issued.")
+        sentence = msg(
+            "The letter has already been approved and is awaiting countersignature or has been issued."
+        )
         items.append(CheckResult("carried-round", Severity.stop, sentence, "round"))
     if facts.deadline < facts.at + MIN_ROUND_DURATION:
-        sentence = msg("The deadline must be at least an hour away.")
+        sentence = msg("Set a deadline at least one hour from now.")
         items.append(CheckResult("deadline", Severity.stop, sentence, "round"))
     if facts.roll and not facts.reachable:
-        sentence = msg("The rule cannot be reached even if every member approves.")
+        sentence = msg("The approval rule cannot be met even if every member approves.")
         items.append(CheckResult("rule", Severity.stop, sentence, "round"))
     return (*items, *_check_officers(facts), *_check_seal(facts))
 
@@ -181,9 +185,8 @@ def _check_seal(facts: RoundReadinessFacts) -> Iterator[CheckResult]:
         yield CheckResult("seal", Severity.stop, facts.seal.problem, "seal")
     elif facts.seal.until < facts.deadline + ISSUANCE_MARGIN:
         sentence = msg(
-            "The certificate of the association’s seal ends on %(day)s. That is too soon after the deadline: "
-            "officers still have to countersign then. Whoever runs the portal has to set a new certificate "
-            "first.",
+            "The seal certificate expires on %(day)s, leaving too little time to countersign after the "
+            "deadline. Ask the portal’s operator to renew it first.",
             day=lazy_date(facts.seal.until.date()),
         )
         yield CheckResult("seal", Severity.stop, sentence, "seal")
@@ -193,17 +196,16 @@ def _check_officers(facts: RoundReadinessFacts) -> Iterator[CheckResult]:
     """Check that enough officers can countersign. The number required is fixed when the round opens."""
     if facts.officers < facts.officers_needed:
         sentence = msg(
-            "Officers who have to countersign: %(needed)s. Officers whose authority is verified: %(n)s. Seat "
-            "more officers, or ask for fewer.",
+            "Too few officers have verified signing authority (%(n)s available, %(needed)s required). "
+            "Add officers or require fewer countersignatures.",
             needed=facts.officers_needed,
             n=facts.officers,
         )
         yield CheckResult("officers", Severity.stop, sentence, "officers")
     elif facts.officers_free < facts.officers_needed:
         sentence = msg(
-            "Whoever published the text or opens the vote may not countersign. Officers who have to: "
-            "%(needed)s. Officers who remain: %(n)s. Seat another officer, or have somebody else open "
-            "the vote.",
+            "Officers who publish the text or open the vote cannot countersign (%(n)s available, "
+            "%(needed)s required). Add an officer or ask a colleague to open the vote.",
             needed=facts.officers_needed,
             n=facts.officers_free,
         )

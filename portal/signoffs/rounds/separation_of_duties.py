@@ -35,8 +35,7 @@ def find_duty_conflict(session: Session, act: Actor, row: Round) -> LazyMessage 
     if involvement is None:
         return None
     return msg(
-        "%(part)s The association wants officers who had no part in running the campaign: have another "
-        "officer countersign.",
+        "%(part)s An officer who did not help run the campaign must countersign instead.",
         part=involvement,
     )
 
@@ -86,7 +85,7 @@ def _build_involvement_queries(
             sa.select(DeadlineChange.round_id).where(
                 DeadlineChange.round_id == round_id, DeadlineChange.person_id == person_id
             ),
-            msg("You moved the deadline of this vote."),
+            msg("You extended the deadline for this vote."),
         ),
         (
             sa.select(OfflineAnswer.round_id)
@@ -101,6 +100,6 @@ def _build_involvement_queries(
             sa.select(Signoff.round_id)
             .join(Reservation, Reservation.signoff_id == Signoff.id)
             .where(Signoff.round_id == round_id, Reservation.answered_by == person_id),
-            msg("You answered a member’s reservation in this vote."),
+            msg("You replied to a member’s reservation in this vote."),
         ),
     )

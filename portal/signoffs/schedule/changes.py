@@ -22,7 +22,8 @@ from portal.signoffs.schedule import snapshots
 from portal.works import service as works
 
 LETTER_CHANGED_MESSAGE: Final = msg(
-    "A company withdrew or took back works after you opened this page. Read the changes, then try again."
+    "A company has withdrawn its approval or removed works since you opened this page. Review the "
+    "changes and try again."
 )
 
 

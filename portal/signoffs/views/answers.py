@@ -57,9 +57,7 @@ from portal.web.responses import flash_and_redirect
 from portal.web.submissions.guard import has_own_key
 from portal.works import service as works
 
-_UNSEEN_LIST_MESSAGE = msg(
-    "Your company has submitted a list of works. Check it below, then send your answer."
-)
+_UNSEEN_LIST_MESSAGE = msg("Your company has submitted a works list. Check it below, then send your answer.")
 
 
 @route(bp, "/rounds/<round_id>/sign", Permission.round_read, methods=("GET", "POST"))
@@ -77,7 +75,7 @@ def process_answer(act: Actor, round_id: str, form: SignoffForm) -> ResponseRetu
     try:
         if request.form.get("do") == "prepare":
             db.run(service.prepare_answer, act, round_id=round_id, **form.answer())
-            sentence = msg("The answer is prepared; your company’s signatories are told.")
+            sentence = msg("Answer prepared. Your company’s signers will be notified.")
             return flash_and_redirect(sentence, "signoffs.sign", round_id=round_id)
         receipt = db.run(
             _declare_and_submit,
@@ -256,7 +254,9 @@ def _ask_colleague(round_id: str, *, for_works: bool) -> ResponseReturnValue:
         except PortalError as error:
             problems = to_form_errors(error)
     if sent is not None and for_works:
-        message = msg("We have asked %(name)s to upload the list. Sign once it is there.", name=sent.name)
+        message = msg(
+            "We have asked %(name)s to upload the list. Sign once it has been submitted.", name=sent.name
+        )
         return flash_and_redirect(message, "signoffs.sign", round_id=round_id)
     # No redirect after passing on the signature: that ends a code session, which could open no further page.
     page = render_template(
@@ -292,7 +292,7 @@ def withdraw(round_id: str) -> ResponseReturnValue:
                 reason=form.reason.data or "",
                 shown=form.shown.data or "",
             )
-            sentence = msg("Your company’s answer is withdrawn. This is the receipt.")
+            sentence = msg("Answer withdrawn. This is your receipt.")
             return flash_and_redirect(sentence, "signoffs.receipt", signoff_id=receipt_.signoff.id)
         except PortalError as error:
             problems = to_form_errors(error)
@@ -327,13 +327,13 @@ def lift(round_id: str, reservation_id: str) -> ResponseReturnValue:
                 shown=form.shown.data or "",
                 round_id=round_id,
             )
-            return flash_and_redirect(msg("The reservation is lifted."), "signoffs.sign", round_id=round_id)
+            return flash_and_redirect(msg("Reservation lifted."), "signoffs.sign", round_id=round_id)
         except PortalError as error:
             problems = to_form_errors(error)
     ballot = db.read(service.get_ballot, act, round_id=round_id)
     reservation = ballot.stands.reservation if ballot.stands else None
     if reservation is None or reservation.id != reservation_id:
-        raise NotFound(msg("Your company has answered anew since; this reservation no longer stands."))
+        raise NotFound(msg("This reservation no longer applies because your company has answered again."))
     problems = merge_form_errors(
         refresh_digest_fields(form, {"shown": reservation.digest}, {"shown": RESERVATION_CHANGED_MESSAGE}),
         problems,

@@ -39,8 +39,8 @@ class ProposeCorrectionForm(Form):
 
     shown = HiddenField()
     reason = TextAreaField(
-        _l("What is corrected, and why"),
-        validators=[InputRequired(_l("Say what is corrected.")), Length(max=2_000)],
+        _l("Description and reason"),
+        validators=[InputRequired(_l("Describe the correction.")), Length(max=2_000)],
     )
 
 
@@ -117,7 +117,7 @@ def correct(round_id: str) -> ResponseReturnValue:
                 texts={code: form[f"text_{code}"].data for code in texts},
                 reason=form.reason.data or "",
             )
-            sentence = msg("The correction is proposed. It joins the vote once it is confirmed.")
+            sentence = msg("Correction proposed. It takes effect once confirmed.")
             return flash_and_redirect(sentence, "signoffs.correction", round_id=round_id)
         except NotFound:
             raise
@@ -166,7 +166,7 @@ def confirm_correction(round_id: str) -> ResponseReturnValue:
     except PortalError as error:
         return _render_pending_correction(current_actor(), round_id, form, to_form_errors(error))
     return flash_and_redirect(
-        msg("The text is corrected; every member on the roll is told."), "signoffs.show", round_id=round_id
+        msg("Text corrected. All eligible members will be notified."), "signoffs.show", round_id=round_id
     )
 
 
@@ -186,7 +186,7 @@ def end_correction(round_id: str) -> ResponseReturnValue:
         return _render_pending_correction(
             act, round_id, ConfirmCorrectionForm(formdata=None), to_form_errors(error)
         )
-    return flash_and_redirect(msg("The text stays as it is."), "signoffs.show", round_id=round_id)
+    return flash_and_redirect(msg("The correction was not applied."), "signoffs.show", round_id=round_id)
 
 
 def _render_pending_correction(
@@ -232,7 +232,9 @@ def object_to(round_id: str) -> ResponseReturnValue:
                 shown=form.shown.data or "",
                 reason=form.reason.data or "",
             )
-            sentence = msg("Your company objects: its approval does not count for the corrected text.")
+            sentence = msg(
+                "Objection recorded. Your company’s approval does not apply to the corrected text."
+            )
             return flash_and_redirect(sentence, "signoffs.sign", round_id=round_id)
         except PortalError as error:
             problems = to_form_errors(error)

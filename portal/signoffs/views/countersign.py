@@ -66,9 +66,7 @@ def countersign(round_id: str) -> ResponseReturnValue:
                 frame_digest=form.frame.data or "",
                 changes_digest=request.form.get("changes"),
             )
-            return flash_and_redirect(
-                msg("Your countersignature is placed."), "signoffs.countersign", round_id=round_id
-            )
+            return flash_and_redirect(msg("Letter countersigned."), "signoffs.countersign", round_id=round_id)
         except PortalError as error:
             problems = to_form_errors(error)
     return render_countersign_page(act, round_id, form=form, problems=problems)
@@ -85,7 +83,7 @@ def refuse(round_id: str) -> ResponseReturnValue:
     except PortalError as error:
         return render_countersign_page(act, round_id, refuse_form=form, problems=to_form_errors(error))
     return flash_and_redirect(
-        msg("The letter goes back to drafting; the reason is with the staff."),
+        msg("Letter sent back to drafting. Staff can see your reason."),
         "signoffs.show",
         round_id=round_id,
     )

@@ -141,7 +141,7 @@ def _check_answer(opened: LinkView, form: LinkForm) -> tuple[FieldError, ...]:
     view, act = opened.round, current_actor()
     try:
         if opened.for_works:
-            raise Forbidden(msg("You were asked for the list of works only, and cannot sign."))
+            raise Forbidden(msg("You cannot sign because you were only asked for the works list."))
         preconditions.require_open(view, act)
         preconditions.require_current(view, preconditions.SubmissionRef(None, None, 0), form.shown)
         if not (form.title.data or "").strip():

@@ -133,7 +133,7 @@ def _submit(
         raise
     except PortalError as error:
         return None, to_form_errors(error)
-    sentence = msg("It is written down, and counts once it is confirmed.")
+    sentence = msg("Recorded. It takes effect once confirmed.")
     return flash_and_redirect(sentence, "signoffs.heard_answer", heard_id=entered.id), ()
 
 
@@ -141,7 +141,7 @@ def _get_roll_line(act: Actor, round_id: str, member_id: str) -> service.RollLin
     lines = db.read(lambda session, _act: service.get_roll(session, round_id), act)
     line = next((entry for entry in lines if entry.member_id == member_id), None)
     if line is None:
-        raise NotFound(msg("This company is not on the roll of this vote."))
+        raise NotFound(msg("This company is not eligible for this vote."))
     return line
 
 
@@ -226,7 +226,7 @@ def confirm_heard(heard_id: str) -> ResponseReturnValue:
         except PortalError as error:
             problems = to_form_errors(error)
         else:
-            sentence = msg("The answer is placed, and the company is told. This is the receipt.")
+            sentence = msg("Answer confirmed. The company will be notified.")
             return flash_and_redirect(sentence, "signoffs.receipt", signoff_id=placed.signoff.id)
     return _render_offline_answer(current_actor(), heard_id, form, None, problems)
 
@@ -251,7 +251,7 @@ def send_back(heard_id: str) -> ResponseReturnValue:
             problems = to_form_errors(error)
         else:
             return flash_and_redirect(
-                msg("It is sent back and counts for nothing."), "signoffs.heard", round_id=view.round_id
+                msg("Answer sent back. It will not be counted."), "signoffs.heard", round_id=view.round_id
             )
     return _render_offline_answer(current_actor(), heard_id, None, form, problems)
 

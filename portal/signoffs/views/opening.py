@@ -77,7 +77,7 @@ def open_(letter_id: str) -> ResponseReturnValue:
                 **terms,
             )
             return flash_and_redirect(
-                msg("The vote is open; the members are told."), "signoffs.show", round_id=view.id
+                msg("Vote opened. Members will be notified."), "signoffs.show", round_id=view.id
             )
         except PortalError as error:
             editor.problems, editor.status = to_form_errors(error), error.status

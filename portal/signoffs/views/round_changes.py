@@ -54,7 +54,7 @@ def extend(round_id: str) -> ResponseReturnValue:
             except PortalError as error:
                 problems = to_form_errors(error)
             else:
-                sentence = msg("The deadline is moved; everybody on the roll is told.")
+                sentence = msg("Deadline extended. All eligible members will be notified.")
                 return flash_and_redirect(sentence, "signoffs.show", round_id=round_id)
     form.shown.data = view.deadline.isoformat()
     page = render_template(
@@ -83,9 +83,7 @@ def tighten(round_id: str) -> ResponseReturnValue:
         raise
     except PortalError as error:
         return render_round_page(act, round_id, to_form_errors(error))
-    return flash_and_redirect(
-        msg("Members see less of each other from now on."), "signoffs.show", round_id=round_id
-    )
+    return flash_and_redirect(msg("Visibility restricted."), "signoffs.show", round_id=round_id)
 
 
 _BOARD_PARAMS: Final = ("q", "state", "category", "vote", "sort", "order")
@@ -98,7 +96,7 @@ def remind(round_id: str) -> ResponseReturnValue:
     act, chosen = current_actor(), request.form.getlist("member")
     view = db.read(service.get_round, act, round_id=round_id)
     if not chosen and not request.form.get("all"):
-        sentence: LazyMessage = msg("Nobody was chosen, so nobody was reminded.")
+        sentence: LazyMessage = msg("Select at least one member to remind.")
     else:
         try:
             result = reminders.send_manual_reminders(act, round_id=round_id, member_ids=chosen or None)
@@ -116,11 +114,11 @@ def remind(round_id: str) -> ResponseReturnValue:
 def _summarize_reminders(result: reminders.ReminderResult) -> LazyMessage:
     """Summarize how many members were reminded and why others were skipped."""
     recent, spent, alone = result.recent, result.spent, result.alone
-    summary = msg_plural("%(n)s member was reminded.", "%(n)s members were reminded.", result.sent)
+    summary = msg_plural("Reminder sent to %(n)s member.", "Reminders sent to %(n)s members.", result.sent)
     others = (
-        (recent, msg("Reminded within the last day already: %(n)s.", n=recent)),
-        (spent, msg("No reminder left by the association’s rule: %(n)s.", n=spent)),
-        (alone, msg("Without anybody who can sign or manage: %(n)s.", n=alone)),
+        (recent, msg("Members skipped (reminded in the last 24 hours): %(n)s.", n=recent)),
+        (spent, msg("Members skipped (reminder limit reached): %(n)s.", n=spent)),
+        (alone, msg("Members skipped (no signer or company admin): %(n)s.", n=alone)),
     )
     for _n, detail in (pair for pair in others if pair[0]):
         summary = msg("%(first)s %(second)s", first=summary, second=detail)

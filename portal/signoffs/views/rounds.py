@@ -93,9 +93,9 @@ def close(round_id: str) -> ResponseReturnValue:
 
 def _describe_closed_state(state: str) -> LazyMessage:
     return {
-        "carried": msg("The letter is carried; the officers are asked to countersign."),
-        "lapsed": msg("The deadline has passed without a quorum; the vote has lapsed."),
-    }.get(state, msg("The vote is over."))
+        "carried": msg("The vote passed. Officers have been asked to countersign."),
+        "lapsed": msg("The vote failed because the quorum was not met by the deadline."),
+    }.get(state, msg("The vote has ended."))
 
 
 @route(bp, "/rounds/<round_id>/cancel", Permission.round_cancel, methods=("POST",))
@@ -107,7 +107,7 @@ def cancel(round_id: str) -> ResponseReturnValue:
     except PortalError as error:
         return render_round_page(act, round_id, to_form_errors(error))
     return flash_and_redirect(
-        msg("The vote is cancelled; the members are told."), "signoffs.show", round_id=round_id
+        msg("Vote cancelled. Members will be notified."), "signoffs.show", round_id=round_id
     )
 
 
@@ -132,11 +132,11 @@ def answer(round_id: str, reservation_id: str) -> ResponseReturnValue:
         raise
     except PortalError as error:
         return render_round_page(act, round_id, to_form_errors(error))
-    return flash_and_redirect(msg("The answer is sent to the member."), "signoffs.show", round_id=round_id)
+    return flash_and_redirect(msg("Reply sent to the member."), "signoffs.show", round_id=round_id)
 
 
 @route(bp, "/drafts/<letter_id>/abandon", Permission.letter_abandon, methods=("POST",))
 def abandon(letter_id: str) -> ResponseReturnValue:
     """Abandon a letter. This view is here because `portal.drafting` cannot check whether it was issued."""
     db.run(service.abandon_letter, current_actor(), letter_id=letter_id)
-    return flash_and_redirect(msg("The letter is given up."), "drafting.letter", letter_id=letter_id)
+    return flash_and_redirect(msg("Letter abandoned."), "drafting.letter", letter_id=letter_id)

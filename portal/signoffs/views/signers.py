@@ -59,7 +59,7 @@ def request_signer(round_id: str, member_id: str) -> ResponseReturnValue:
         except PortalError as error:
             problems = to_form_errors(error)
         else:
-            notice = msg("The request was sent to %(email)s.", email=sent.email)
+            notice = msg("Request sent to %(email)s.", email=sent.email)
             return flash_and_redirect(notice, "signoffs.show", round_id=round_id)
     page = render_template(
         "signoffs/request_signer.html",
@@ -84,7 +84,7 @@ def resend(round_id: str, member_id: str) -> ResponseReturnValue:
     except PortalError as error:
         return render_round_page(act, round_id, to_form_errors(error))
     return flash_and_redirect(
-        msg("The request was sent again. The earlier link no longer works."),
+        msg("Request resent. The previous link no longer works."),
         "signoffs.show",
         round_id=round_id,
     )

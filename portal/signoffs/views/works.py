@@ -97,4 +97,4 @@ def confirm_works(round_id: str) -> ResponseReturnValue:
     if not result.submitted:
         message = msg("Fix or remove the rows with errors, then submit the list.")
         return flash_and_redirect(message, "works.to_mend", campaign_id=result.campaign_id)
-    return flash_and_redirect(msg("Your list of works is submitted."), "signoffs.sign", round_id=round_id)
+    return flash_and_redirect(msg("Works list submitted."), "signoffs.sign", round_id=round_id)

@@ -100,8 +100,8 @@ def get_void_error(session: Session, view: RoundView, signoff: SignoffView) -> L
     is_held = signoff.voice is VoteChoice.reserve and view.rule["reservations"] == "hold"
     if is_held and _counts_share_of_answers(view.rule["condition"]):
         return msg(
-            "This approval does not count while its reservation is open, and voiding it would raise the "
-            "share of approvals among the answers. You can void it if the reservation is lifted."
+            "You can void this approval only if its reservation is lifted. It does not count at "
+            "present, and voiding it would raise the approval rate."
         )
     return None
 

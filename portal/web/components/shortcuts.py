@@ -43,19 +43,19 @@ SHORTCUTS: Final[Sequence[Shortcut]] = (
     Shortcut(("?",), msg("Show this list"), target="#keys"),
     Shortcut(("/",), msg("Search"), target="#find", permission=Permission.search_use),
     Shortcut(
-        ("m",), msg("Go to the main button of the page"), target="main .btn:not(.btn-secondary, .btn-danger)"
+        ("m",), msg("Go to the page’s main button"), target="main .btn:not(.btn-secondary, .btn-danger)"
     ),
-    Shortcut(("j",), msg("Next line of the table"), target="row+"),
-    Shortcut(("k",), msg("Line before in the table"), target="row-"),
-    Shortcut(("n",), msg("Next page of the table"), target="a[rel=next]"),
-    Shortcut(("p",), msg("Page before of the table"), target="a[rel=prev]"),
+    Shortcut(("j",), msg("Next row"), target="row+"),
+    Shortcut(("k",), msg("Previous row"), target="row-"),
+    Shortcut(("n",), msg("Next page"), target="a[rel=next]"),
+    Shortcut(("p",), msg("Previous page"), target="a[rel=prev]"),
     Shortcut(("g", "h"), msg("Home"), endpoint="desk.home"),
     Shortcut(("g", "c"), msg("Campaigns"), endpoint="campaigns.index", permission=Permission.campaign_read),
     Shortcut(("g", "m"), msg("Members"), endpoint="members.index", permission=Permission.member_read),
     Shortcut(
-        ("g", "i"), msg("Mail log"), endpoint="notifications.index", permission=Permission.messages_read
+        ("g", "i"), msg("Email log"), endpoint="notifications.index", permission=Permission.messages_read
     ),
-    Shortcut(("g", "v"), msg("Check a letter"), endpoint="letters.verify"),
+    Shortcut(("g", "v"), msg("Verify a letter"), endpoint="letters.verify"),
     Shortcut(("g", "a"), msg("Your account"), endpoint="identity.account"),
 )
 

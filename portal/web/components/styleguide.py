@@ -82,7 +82,7 @@ _SAMPLE_TABLE = TableSpec(
     columns=(TableColumn("name", _l("Name")), TableColumn("works", _l("Works"), numeric=True, falls=True)),
     sort="name",
     choices=(TableFilter("country", _l("Country"), (("JP", _l("Japan")), ("FR", _l("France")))),),
-    text=_l("Search names and readings"),
+    text=_l("Search by name or reading"),
 )
 
 
@@ -111,7 +111,7 @@ def _build_sample_redline() -> list[Any]:
                 _RedlineSpan("at any time", emphasis=True),
                 _RedlineSpan("."),
             ],
-            told=gettext("Moved here; it was demand %(n)s.", n=2),
+            told=gettext("Previously demand %(n)s.", n=2),
         ),
     ]
 
@@ -134,7 +134,7 @@ def _build_sample_letter() -> dict[str, Any]:
 
 def _build_sample_chart() -> ChartFigure:
     """Return a sample chart with its data table."""
-    names = [gettext("approve"), gettext("other answers"), gettext("no answer yet")]
+    names = [gettext("Approved"), gettext("Other answers"), gettext("Not answered")]
     stacks = [bars.StackedBar("animation", (9, 1, 4)), bars.StackedBar("publishing", (3, 0, 2))]
     title = gettext("Participation by category")
     labels = ChartLabels("sample", title, "; ".join(f"{stack.label} {stack.total}" for stack in stacks))
@@ -157,7 +157,7 @@ def _build_sample_campaign_row(waiting: Any, now: datetime) -> Any:
         title={"en": "Fable Video 2", "ja": "「Fable Video 2」の件"},
         addressee={"names": {"en": "Example Motion Labs, Inc."}},
     )
-    condition = SimpleNamespace(have=23, need=24, sentence=msg("Members that have approved"))
+    condition = SimpleNamespace(have=23, need=24, sentence=msg("Members who have approved"))
     board = SimpleNamespace(
         campaign=campaign,
         issue=None,
@@ -173,7 +173,7 @@ def _build_sample_task(steps: list[LazyMessage]) -> Any:
     task_steps = [SimpleNamespace(words=label, unit="rows") for label in steps]
     return SimpleNamespace(
         id="0",
-        title=msg("Read “%(name)s”", name="works.xlsx"),
+        title=msg("Import “%(name)s”", name="works.xlsx"),
         state=SimpleNamespace(value="running"),
         is_open=True,
         steps=task_steps,
@@ -184,7 +184,7 @@ def _build_sample_task(steps: list[LazyMessage]) -> Any:
         percent=44,
         left=msg("less than a minute"),
         is_quiet=lambda _now: True,
-        said=msg_plural("%(n)s row is left out.", "%(n)s rows are left out.", 3),
+        said=msg_plural("%(n)s row will be skipped.", "%(n)s rows will be skipped.", 3),
     )
 
 
@@ -198,8 +198,8 @@ def styleguide() -> ResponseReturnValue:
     form = SampleForm(formdata=None, one="JP", which="yes", agreed=True, some=["a"])
     form.wrong.errors = [_l("This field is required.")]
     todo = SimpleNamespace(
-        sentence=msg("Open the vote on the latest revision."),
-        label=msg("Open the vote"),
+        sentence=msg("Open a vote on the latest revision."),
+        label=msg("Open vote"),
         endpoint="desk.home",
         values={},
         permission=Permission.desk_open.value,
@@ -219,9 +219,7 @@ def styleguide() -> ResponseReturnValue:
         redline=_build_sample_redline(),
         letter=_build_sample_letter(),
         waiting=todo,
-        errand=_build_sample_task(
-            [msg("Read the file"), msg("Check every row"), msg("Keep the rows for the preview")]
-        ),
+        errand=_build_sample_task([msg("Read file"), msg("Validate rows"), msg("Prepare preview")]),
         square=Markup('<svg width="66" height="66"><path d="M9 9h21v21h-21z"/></svg>'),
         title={"en": "General Counsel", "ja": "法務部長"},
         digest="sha256:" + "3f9a" * 16,

@@ -218,7 +218,7 @@ def format_countdown(instant: datetime) -> str:
     """Return the time left until *instant* in days, hours or minutes: “8 days left”, or “passed”."""
     seconds = (instant - datetime.now(UTC)).total_seconds()
     if seconds <= 0:
-        return str(gettext("passed"))
+        return str(gettext("deadline passed"))
     minutes = int(seconds // 60)
     if minutes >= 48 * 60:
         return str(ngettext("%(num)s day left", "%(num)s days left", minutes // (24 * 60)))

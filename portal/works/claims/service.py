@@ -92,7 +92,9 @@ def settle_claims(
     require_permission(act, Permission.claim_settle)
     campaigns.get_campaign(session, act, campaign_id)
     if not reason.strip():
-        raise ValidationError([FieldError("reason", msg("Say on what basis; it is kept with the decision."))])
+        raise ValidationError(
+            [FieldError("reason", msg("Enter a reason. It is recorded with the decision."))]
+        )
     by_key = {claim.key: claim for claim in _derive_current(session, campaign_id).claims}
     if keys is None:
         keys = [key for key, claim in by_key.items() if not claim.settled]
@@ -100,15 +102,18 @@ def settle_claims(
     for key in dict.fromkeys(keys):
         claim = by_key.get(key)
         if claim is None:
-            raise NotFound(msg("This title does not stand in two lists any more."))
+            raise NotFound(msg("This work is no longer listed by more than one member."))
         if shown is not None and shown.get(key) != claim.digest:
-            raise StaleDataError(
-                msg("Somebody has answered, or lists the title anew. Look at it again, then decide.")
-            )
+            raise StaleDataError(msg("The claims to this work have changed. Review them before you decide."))
         chosen = claim.claiming if owners is None else frozenset(owners.get(key, ()))
         if not chosen or not chosen <= claim.claiming:
             raise ValidationError(
-                [FieldError("reason", msg("Choose for each title whose it is, of those who claim it."))]
+                [
+                    FieldError(
+                        "reason",
+                        msg("For each work, select at least one owner from the members that claim it."),
+                    )
+                ]
             )
         if chosen != claim.finding.owners:
             new.append((claim, chosen))
@@ -186,7 +191,7 @@ def _record_answers(
     for key, requested in answers.items():
         claim = own_by_key.get(key)
         if claim is None:
-            raise NotFound(msg("This title does not stand in another member’s list any more."))
+            raise NotFound(msg("This work is no longer on another member’s list."))
         before = claim.answers[member_id]
         if requested is None and before is not None and before.ours:
             continue
@@ -197,7 +202,7 @@ def _record_answers(
         if answer.share is not None and derived.decided.shares_given(member_id, keys) >= MAX_SHARE_ANSWERS:
             raise Conflict(
                 msg(
-                    "Your company has given its share of a title %(n)s times. Ask the association to decide.",
+                    "You can declare your share of a work only %(n)s times. Ask the association to decide.",
                     n=MAX_SHARE_ANSWERS,
                 )
             )

@@ -110,23 +110,24 @@ def parse_cell_text(column: WorkField, cell: str) -> str:
     if is_error_value(cell):
         raise CellError(
             msg(
-                "This cell shows the spreadsheet error “%(text)s”. Correct the formula or type the value.",
+                "This cell contains the spreadsheet error “%(text)s”. Correct the formula or enter the "
+                "value.",
                 text=cell.strip()[:80],
             )
         )
     cell = strip_formula_guard(cell)
     if INVISIBLE.search(cell):
-        raise CellError(msg("There are invisible control characters in this cell. Type the text again."))
+        raise CellError(msg("This cell contains hidden control characters. Retype the text."))
     cleaned = clean_text(cell, multiline=column in MULTI_VALUE_COLUMNS)
     if len(cleaned) > max_cell_length(column):
-        raise CellError(msg("This is longer than %(most)s characters.", most=max_cell_length(column)))
+        raise CellError(msg("The text must be %(most)s characters or fewer.", most=max_cell_length(column)))
     if (
         column in PRINTED_COLUMNS
         and not cleaned.isascii()
         and (code := describe_unprintable_char(cleaned, "sans"))
     ):
         raise CellError(
-            msg("No typeface of the letter has the character %(code)s; write it another way.", code=code)
+            msg("The character %(code)s cannot be printed in letters. Use a different character.", code=code)
         )
     return cleaned
 
@@ -155,7 +156,9 @@ def parse_work_url(given: str) -> str:
     if _URL_WITHOUT_SCHEME.fullmatch(url):
         url = f"https://{url}"
     if not _URL.fullmatch(url) or len(url) > MAX_URL:
-        raise CellError(msg("“%(text)s” is no web address. It begins with https://.", text=given[:80]))
+        raise CellError(
+            msg("“%(text)s” is not a valid URL. Enter one that starts with https://.", text=given[:80])
+        )
     return url
 
 
@@ -217,7 +220,10 @@ def parse_listing(given: str) -> WorkListing | None:
     parsed = _LISTINGS.get(_fold_answer(given))
     if parsed is None:
         raise CellError(
-            msg("“%(text)s” is not understood. Write public, addressee, or withheld.", text=given)
+            msg(
+                "We don’t recognise the listing “%(text)s”. Use public, recipient only or withheld.",
+                text=given,
+            )
         )
     return parsed
 
@@ -230,7 +236,7 @@ def parse_holder_role(given: str) -> HolderRole | None:
     if parsed is None:
         raise CellError(
             msg(
-                "“%(text)s” is no role we know. Write owner, author, licensee, committee, or agent.",
+                "We don’t recognise the role “%(text)s”. Use owner, author, licensee, committee or agent.",
                 text=given[:80],
             )
         )
@@ -248,8 +254,8 @@ def parse_rights(given: str) -> tuple[WorkRight, ...]:
     if None in parsed:
         raise CellError(
             msg(
-                "“%(text)s” is not understood. Write all, or some of: reproduction, transmission, "
-                "adaptation, merchandising, neighbouring.",
+                "We don’t recognise “%(text)s”. Use “all”, or any of reproduction, transmission, "
+                "adaptation, merchandising and neighbouring.",
                 text=given[:80],
             )
         )
@@ -260,7 +266,7 @@ def parse_reserved(given: str) -> bool | None:
     """Parse whether text and data mining is reserved."""
     parsed = _YES_NO.get(_fold_answer(given))
     if parsed is None and not _is_blank(given):
-        raise CellError(msg("“%(text)s” is not understood. Write yes or no.", text=given[:80]))
+        raise CellError(msg("We don’t recognise “%(text)s”. Enter yes or no.", text=given[:80]))
     return parsed
 
 
@@ -285,12 +291,12 @@ def parse_partial_date(
 def _describe_date_error(error: dates.DateError, text: str) -> LazyMessage:
     if isinstance(error, dates.AmbiguousDateError):
         return msg(
-            "The order of day and month in “%(text)s” is unclear. Write the year first, as in 2012-04-13.",
+            "The date “%(text)s” is ambiguous. Enter the year first, for example 2012-04-13.",
             text=text,
         )
     if isinstance(error, dates.ImpossibleDateError):
-        return msg("“%(text)s” is no possible date.", text=text)
-    return msg("“%(text)s” is not a date. Write 2012, 2012-04-13 or 平成24年.", text=text)
+        return msg("“%(text)s” is not a valid date.", text=text)
+    return msg("“%(text)s” is not a date. Use a format such as 2012, 2012-04-13 or 平成24年.", text=text)
 
 
 def parse_ownership_share(given: str, *, percent: bool = False) -> Fraction | None:
@@ -300,7 +306,12 @@ def parse_ownership_share(given: str, *, percent: bool = False) -> Fraction | No
     """
     parsed = parse_share(given, percent=percent)
     if parsed is None and not _is_blank(given):
-        raise CellError(msg("“%(text)s” is no share. Write 50%% or 1/3.", text=given[:80]))
+        raise CellError(
+            msg(
+                "“%(text)s” is not a valid share. Enter a percentage or fraction, such as 50%% or 1/3.",
+                text=given[:80],
+            )
+        )
     return parsed
 
 
@@ -340,7 +351,7 @@ def parse_co_owners(given: str) -> tuple[CoOwner, ...]:
     if _is_blank(given):
         return ()
     if is_ditto(given):
-        raise CellError(msg("“%(text)s” refers to another row. Write the names in full.", text=given))
+        raise CellError(msg("“%(text)s” refers to another row. Enter the names in full.", text=given))
     if "|" not in given:
         given = CO_OWNER_SEPARATOR.sub(lambda match: "\n" if match["separator"] else match[0], given)
     by_name: dict[str, CoOwner] = {}
@@ -348,10 +359,10 @@ def parse_co_owners(given: str) -> tuple[CoOwner, ...]:
         owner = _parse_co_owner(entry)
         by_name.setdefault(owner.name, owner)
     if len(by_name) > MAX_CO_OWNERS:
-        raise CellError(msg("There are more than %(most)s names.", most=MAX_CO_OWNERS))
+        raise CellError(msg("Enter no more than %(most)s names.", most=MAX_CO_OWNERS))
     total = sum((owner.share for owner in by_name.values() if owner.share is not None), Fraction(0))
     if total > 1:
-        raise CellError(msg("The shares of the co-owners add up to more than 100 %."))
+        raise CellError(msg("The co-owners’ shares add up to more than 100%."))
     return tuple(by_name.values())
 
 
@@ -386,9 +397,9 @@ def parse_other_titles(given: str) -> tuple[OtherTitle, ...]:
         return ()
     titles = dict.fromkeys(_parse_other_title(entry) for entry in _split_entries(given, _TITLE_SEPARATOR))
     if len(titles) > MAX_TITLES:
-        raise CellError(msg("There are more than %(most)s titles.", most=MAX_TITLES))
+        raise CellError(msg("Enter no more than %(most)s titles.", most=MAX_TITLES))
     if any(len(title.text) > MAX_TEXT for title in titles):
-        raise CellError(msg("This is longer than %(most)s characters.", most=MAX_TEXT))
+        raise CellError(msg("The text must be %(most)s characters or fewer.", most=MAX_TEXT))
     return tuple(titles)
 
 
@@ -413,7 +424,7 @@ def parse_territories(given: str) -> tuple[str, ...]:
     except UnknownTerritoryError as error:
         raise CellError(
             msg(
-                "“%(text)s” is no country we know. Write names or codes of countries, or “worldwide”.",
+                "We don’t recognise the country “%(text)s”. Enter country names or codes, or “worldwide”.",
                 text=error.text[:80],
             )
         ) from error

@@ -73,9 +73,9 @@ class IdentifierValidity(StrEnum):
 
 
 _VALIDITY_LABELS: Final = {
-    IdentifierValidity.fits: msg("check character fits"),
-    IdentifierValidity.not_written: msg("form only: check character left out"),
-    IdentifierValidity.no_character: msg("form only: no check character"),
+    IdentifierValidity.fits: msg("check digit valid"),
+    IdentifierValidity.not_written: msg("format checked (check digit omitted)"),
+    IdentifierValidity.no_character: msg("format checked (no check digit)"),
 }
 SCHEMES_WITHOUT_CHECKSUM: Final = frozenset(
     {
@@ -185,8 +185,8 @@ def parse_identifier_slow(scheme: IdentifierScheme, plain: str) -> Identifier:
     if is_scientific_notation(plain):
         raise InvalidIdentifierError(
             msg(
-                "A spreadsheet has shortened this number to “%(text)s”. "
-                "Make its column one of texts there, and enter the number again.",
+                "Your spreadsheet shortened this number to “%(text)s”. Format the column as text and "
+                "re-enter the number.",
                 text=plain,
             )
         )
@@ -196,7 +196,11 @@ def parse_identifier_slow(scheme: IdentifierScheme, plain: str) -> Identifier:
         raise _checksum_error(scheme, plain) from error
     except InvalidLength as error:
         raise InvalidIdentifierError(
-            msg("“%(text)s” has the wrong length for %(scheme)s.", text=plain, scheme=SCHEME_NAMES[scheme])
+            msg(
+                "“%(text)s” is the wrong length for the %(scheme)s format.",
+                text=plain,
+                scheme=SCHEME_NAMES[scheme],
+            )
         ) from error
     except (ValidationError, ValueError) as error:
         if isinstance(error, InvalidIdentifierError):
@@ -217,7 +221,7 @@ def parse_prefixed_identifier(text: str) -> Identifier:
         return parse_identifier(scheme, plain)
     raise InvalidIdentifierError(
         msg(
-            "“%(text)s” does not say what it is. Write its kind in front, as in “ISBN 978-…”.",
+            "Add the identifier type before “%(text)s”, for example “ISBN 978-…”.",
             text=plain[:80],
         )
     )
@@ -232,15 +236,14 @@ def _compact(text: str) -> str:
 
 def _format_error(scheme: IdentifierScheme, text: str) -> InvalidIdentifierError:
     return InvalidIdentifierError(
-        msg("“%(text)s” does not have the form of %(scheme)s.", text=text, scheme=SCHEME_NAMES[scheme])
+        msg("“%(text)s” is not a valid %(scheme)s identifier.", text=text, scheme=SCHEME_NAMES[scheme])
     )
 
 
 def _checksum_error(scheme: IdentifierScheme, text: str) -> InvalidIdentifierError:
     return InvalidIdentifierError(
         msg(
-            "The check character of %(scheme)s “%(text)s” does not fit: "
-            "a digit was mistyped or two changed places.",
+            "The check digit of %(scheme)s “%(text)s” is incorrect. Check for mistyped or transposed digits.",
             text=text,
             scheme=SCHEME_NAMES[scheme],
         )

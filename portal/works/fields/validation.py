@@ -136,7 +136,7 @@ def parse_work_columns(
     if "" in titles:
         for index, title in enumerate(titles):
             if not title and valid[index]:
-                reject(index, WorkField.title_main, msg("The title is missing."))
+                reject(index, WorkField.title_main, msg("Enter a title."))
     works = WorkColumns(
         {
             "title": titles,
@@ -263,7 +263,7 @@ def _validate_cross_fields(works: WorkColumns, report: CellErrorReporter) -> Non
     if any(until):
         for index, (first, last) in enumerate(zip(since, until, strict=True)):
             if first and last and last < first[: len(last)]:
-                report(index, WorkField.until, msg("The rights end before they begin."))
+                report(index, WorkField.until, msg("The rights end date cannot be before the start date."))
     shares = works.fields["share"]
     if any(shares):
         for index, (own_share, others) in enumerate(zip(shares, works.fields["co_owners"], strict=True)):
@@ -271,7 +271,7 @@ def _validate_cross_fields(works: WorkColumns, report: CellErrorReporter) -> Non
                 report(
                     index,
                     WorkField.share,
-                    msg("Your share and those of the co-owners add up to more than 100 %."),
+                    msg("Your share and the co-owners’ shares add up to more than 100%."),
                 )
 
 

@@ -91,16 +91,16 @@ KIND_LABELS: Final[Mapping[WorkKind, LazyMessage]] = {
     WorkKind.other: msg("Other"),
 }
 LISTING_LABELS: Final[Mapping[WorkListing, LazyMessage]] = {
-    WorkListing.public: msg("Publicly"),
-    WorkListing.addressee: msg("To the addressee only"),
-    WorkListing.withheld: msg("Not at all"),
+    WorkListing.public: msg("Public"),
+    WorkListing.addressee: msg("Recipients only"),
+    WorkListing.withheld: msg("Withheld"),
 }
 ROLE_LABELS: Final[Mapping[HolderRole, LazyMessage]] = {
-    HolderRole.owner: msg("Owner of the copyright"),
+    HolderRole.owner: msg("Copyright owner"),
     HolderRole.author: msg("Author"),
     HolderRole.licensee: msg("Exclusive licensee"),
-    HolderRole.committee: msg("Member of the production committee"),
-    HolderRole.agent: msg("Agent of the owner"),
+    HolderRole.committee: msg("Production committee member"),
+    HolderRole.agent: msg("Owner’s agent"),
 }
 RIGHT_LABELS: Final[Mapping[WorkRight, LazyMessage]] = {
     WorkRight.reproduction: msg("Reproduction"),
@@ -113,8 +113,8 @@ TITLE_LABELS: Final[Mapping[TitleType, LazyMessage]] = {
     TitleType.formal: msg("full title"),
     TitleType.short: msg("short title"),
     TitleType.former: msg("former title"),
-    TitleType.translated: msg("translation"),
-    TitleType.search: msg("to be found by"),
+    TitleType.translated: msg("translated title"),
+    TitleType.search: msg("search term"),
 }
 
 

@@ -58,7 +58,7 @@ _DATE_ORDER_LABELS: Final = {
     DateOrder.year_first: msg("Year, month, day"),
 }
 _IGNORE: Final = "ignore"
-_IGNORE_OPTION: Final = {_IGNORE: msg("Import the works without this value")}
+_IGNORE_OPTION: Final = {_IGNORE: msg("Import without this value")}
 _WORD_RULES: Final[Mapping[WorkField, tuple[Callable[[str], object], Mapping[Any, LazyMessage]]]] = {
     WorkField.kind: (cell_parsers.parse_work_kind, KIND_LABELS),
     WorkField.role: (cell_parsers.parse_holder_role, {**ROLE_LABELS, **_IGNORE_OPTION}),
@@ -193,8 +193,8 @@ class _ColumnResolver:
                 if open_questions > MAX_QUESTIONS_PER_COLUMN:
                     continue
             prompt = msg_plural(
-                "What does “%(text)s” mean in the column “%(column)s”? It appears in %(n)s row.",
-                "What does “%(text)s” mean in the column “%(column)s”? It appears in %(n)s rows.",
+                "What does “%(text)s” mean in the column “%(column)s” (%(n)s row)?",
+                "What does “%(text)s” mean in the column “%(column)s” (%(n)s rows)?",
                 count,
                 text=spellings[word].strip()[:80],
                 column=self._heading(column),
@@ -230,12 +230,10 @@ class _ColumnResolver:
                 filled[index] = filled[index - 1]
             if filled[index] in dittos or not filled[index].strip():
                 filled[index] = ""
-                message = msg(
-                    "“%(text)s” repeats the cell above, which has no value. Write it out.", text=text
-                )
+                message = msg("“%(text)s” refers to an empty cell above. Enter the value instead.", text=text)
                 self.result.invalid.append((index, column, message))
             elif column in TITLE_FIELDS:
-                message = msg("“%(text)s” was read as the title above it.", text=text)
+                message = msg("“%(text)s” was read as the title in the row above.", text=text)
                 self.result.warnings.append((index, column, message))
         self.cells[column] = filled
 
@@ -243,7 +241,7 @@ class _ColumnResolver:
         """Warn about "none", because the empty value that it gives does not mean "no rights"."""
         messages = {
             text: msg(
-                "“%(text)s” was read as not specified. If you hold no rights, remove the work.", text=text
+                "“%(text)s” was treated as not specified. If you hold no rights, remove the work.", text=text
             )
             for text in self._find_marks(column, is_negation)
         }
@@ -272,8 +270,8 @@ class _ColumnResolver:
         ]
         if column in TITLE_FIELDS:
             message = msg_plural(
-                "In the column “%(column)s”, %(n)s placeholder such as “%(text)s” was read as empty.",
-                "In the column “%(column)s”, %(n)s placeholders such as “%(text)s” were read as empty.",
+                "In the column “%(column)s”, %(n)s placeholder (“%(text)s”) was treated as blank.",
+                "In the column “%(column)s”, %(n)s placeholders such as “%(text)s” were treated as blank.",
                 len(emptied),
                 column=self._heading(column),
                 text=next(iter(emptied.values())),
@@ -285,7 +283,7 @@ class _ColumnResolver:
         order = style.order
         if style.ambiguous:
             prompt = msg(
-                "In which order are dates such as “%(text)s” written in the column “%(column)s”?",
+                "Which date format does the column “%(column)s” use (for example, “%(text)s”)?",
                 text=style.ambiguous,
                 column=heading,
             )
@@ -294,7 +292,7 @@ class _ColumnResolver:
             order = DateOrder(answer) if answer else None
         if style.short_year:
             message = msg(
-                "The column “%(column)s” has two-digit years, as in “%(text)s”. Check the century.",
+                "The column “%(column)s” has two-digit years, such as “%(text)s”. Check the century.",
                 column=heading,
                 text=style.short_year,
             )
@@ -325,13 +323,13 @@ class _ColumnResolver:
         unit = "percent" if says_percent or has_large else "fraction"
         if says_percent != has_large:
             prompt = msg(
-                "How is a share such as “%(text)s” meant in the column “%(column)s”?",
+                "How should shares such as “%(text)s” in the column “%(column)s” be read?",
                 text=small[0],
                 column=heading,
             )
             options = {
-                "percent": msg("As a percentage: 1 is 1%"),
-                "fraction": msg("As a fraction: 1 is 100%"),
+                "percent": msg("As a percentage (1 = 1%)"),
+                "fraction": msg("As a fraction (1 = 100%)"),
             }
             unit = self._ask("share-unit", prompt, options, unit)
         if unit == "percent":
@@ -372,7 +370,7 @@ class _ColumnResolver:
         answers = self._ask_about_words(column, unclear, LISTING_LABELS)
         undecided = {
             text: msg(
-                "It is unclear whether “%(text)s” allows listing, so the work is withheld until you decide.",
+                "The listing “%(text)s” is unclear, so this work is withheld until you choose a listing.",
                 text=text[:80],
             )
             for text in unclear
@@ -384,7 +382,7 @@ class _ColumnResolver:
         if public and is_vague and not is_chosen:
             # 公開 under 状態 may only mean that the work has been released.
             prompt = msg(
-                "Does the column “%(column)s” say which works may be listed publicly?", column=heading
+                "Does the column “%(column)s” show which works may be listed publicly?", column=heading
             )
             if self._ask("listing-column", prompt, {"yes": msg("Yes"), "no": msg("No")}) != "yes":
                 self._ignore(column, public)

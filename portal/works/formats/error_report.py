@@ -13,7 +13,7 @@ from portal.lib.spreadsheets.formulas import escape_formula
 from portal.lib.spreadsheets.reader import Grid, ReadOptions, open_table
 from portal.works.formats.spreadsheet import MAX_ROWS, RowProblem
 
-ERROR_COLUMN_HEADER: Final = msg("To mend")
+ERROR_COLUMN_HEADER: Final = msg("Problems to fix")
 
 
 @dataclass(frozen=True)

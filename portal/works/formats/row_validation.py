@@ -118,7 +118,7 @@ class RowValidator:
             for warning in warnings if len(self.warnings) < MAX_PROBLEMS else ():
                 message = warning.sentence
                 if warning.holds in ignored:
-                    message = msg("%(reason)s This cell is not imported.", reason=message)
+                    message = msg("%(reason)s This cell will not be imported.", reason=message)
                 self.warnings.append(CellIssue(line, warning.column, message))
             return True
         self.left_out += 1

@@ -87,7 +87,7 @@ SMALL_ROWS: Final = 2_000
 SMALL_BYTES: Final = 512 << 10
 
 NO_TITLES: Final = msg(
-    "No column says that it holds titles. Call one “%(ja)s” or “%(en)s”; the template has the others.",
+    "No title column found. Name one column “%(ja)s” or “%(en)s”. See the template for the other headings.",
     ja=COLUMN_HEADERS[WorkField.title_main][1],
     en=COLUMN_HEADERS[WorkField.title_main][0],
 )
@@ -220,7 +220,7 @@ def read_works_file(
     mapping, total = ColumnMapping.from_report(table.layout), len(table.lines)
     if not total and table.layout.total <= mapping.row + 1:
         last = source.grid.lines[mapping.row] if mapping.row >= 0 else 0
-        raise ReadError(msg("There is no row below the column names."), line=last + 1, column=1)
+        raise ReadError(msg("There is no data below the header row."), line=last + 1, column=1)
     resolved = ResolvedColumns({})
     if mapping.has_title:
         told(0, total)
@@ -273,8 +273,8 @@ def _check_ignored_columns(grid: Grid, report: ImportReport) -> Iterator[Notice]
             mark = find_listing_mark(cells)
         if mark:
             message = msg(
-                "The column “%(column)s” is not read, but it contains “%(text)s”. "
-                "Check whether those works may be listed.",
+                "The column “%(column)s” was skipped, but it contains “%(text)s”. Check whether those "
+                "works may be listed.",
                 column=report.headings[position] or position + 1,
                 text=mark,
             )

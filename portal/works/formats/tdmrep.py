@@ -144,24 +144,25 @@ def _build_readme(servers: Sequence[TdmSite], language: str) -> str:
 
 _README_PARAGRAPHS: Final = (
     msg(
-        "These files tell programs that text and data mining of your works is reserved (TDM Reservation "
-        "Protocol of a W3C Community Group)."
+        "These files notify crawlers that you reserve text and data mining rights in your works. They "
+        "use the TDM Reservation Protocol, published by a W3C Community Group."
     ),
     msg(
-        "There is a folder for each web server. Put what is in it at the top of that server, so that the "
-        "files are found at these addresses:"
+        "There is one folder per web server. Copy its contents to that server’s document root so that "
+        "the files are available at these URLs:"
     ),
     msg(
-        "Do this only on servers that your company runs. If another company runs one, send it the folder and "
-        "ask. If there is a tdmrep.json already, add these rules to it."
+        "Install the files only on servers that your company runs. For other servers, send the folder "
+        "to the operator and ask them to install it. If tdmrep.json already exists, add these rules to "
+        "it."
     ),
     msg(
-        "An address that ends in / stands for everything beneath it, any other for that page alone. Look "
-        "through the rules before you publish them."
+        "A URL that ends in / covers everything under it. Any other URL covers only that page. Review "
+        "the rules before you publish them."
     ),
-    msg("Your computer may hide folders whose name begins with a dot. They must be copied all the same."),
+    msg("Folders whose names start with a dot may be hidden on your computer. Make sure you copy them too."),
     msg(
-        "What the files do not do: they stop no program, and they say nothing about copies of your works "
-        "elsewhere. Whether they are enough is for your lawyers to say."
+        "These files do not block crawlers or cover copies of your works hosted elsewhere. Ask your "
+        "lawyers whether they are sufficient."
     ),
 )

@@ -235,7 +235,7 @@ def replace_rows(
 def require_list_capacity(session: Session, row: WorksList, number: int, *, add: bool = True) -> None:
     """Raise `Conflict` unless *number* rows fit in the list, in addition to its rows if *add*."""
     if (count_rows(session, row.id) if add else 0) + number > MAX_ROWS:
-        raise Conflict(msg("A list can have %(most)s rows at most.", most=MAX_ROWS))
+        raise Conflict(msg("A list cannot have more than %(most)s rows.", most=MAX_ROWS))
 
 
 # --- Single rows ---
@@ -309,7 +309,7 @@ def undo_last_change(session: Session, act: Actor, *, campaign_id: str, member_i
     require_permission(act, Permission.works_edit, member_id=member_id)
     row = open_list_for_editing(session, act, campaign_id, member_id, shown=shown)
     if not undo.can_undo_change(session, row):
-        raise StaleDataError(msg("The last change cannot be undone any more."))
+        raise StaleDataError(msg("The last change can no longer be undone."))
     undo.restore_undo_point(session, row)
     mark_list_changed(row, act)
     log.append(session, act, "works:list:undone", row.id, {"version": row.version})
@@ -435,11 +435,12 @@ def open_list_for_editing(
     """
     row = lock_or_create_list(session, act, campaign_id, member_id)
     if shown is not None and row.version != shown:
-        raise StaleDataError(msg("The list was changed meanwhile. Look at it again before you change it."))
+        raise StaleDataError(msg("The list has changed since you opened it. Review it and try again."))
     if row.state in {ListState.submitted, ListState.accepted}:
         raise Conflict(
             msg(
-                "The list is submitted. To change it, ask the secretariat to return it; then submit it again."
+                "This list has been submitted. To make changes, ask the association to return it, then "
+                "resubmit it."
             )
         )
     return row

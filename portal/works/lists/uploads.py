@@ -270,12 +270,10 @@ def confirm_upload(
     row = open_list_for_editing(session, act, campaign_id, member_id)
     _row, upload = _get_pending_upload(session, campaign_id, member_id)
     if upload.upload_id != shown:
-        raise StaleDataError(
-            msg("The file was read again meanwhile. Look at the preview before you confirm.")
-        )
+        raise StaleDataError(msg("The preview has changed. Review it before you confirm."))
     if upload.version != row.version and count_rows(session, row.id):
         raise StaleDataError(
-            msg("The list was changed since the file was read. Read it again before you confirm.")
+            msg("The list has changed since the file was read. Update the preview before you confirm.")
         )
     content = _unpack_content(upload)
     require_list_capacity(session, row, content["new"] if add else upload.rows, add=add)
@@ -452,5 +450,5 @@ def _get_pending_upload(session: Session, campaign_id: str, member_id: str) -> t
     row = find_list(session, campaign_id, member_id)
     upload = session.get(Upload, row.id) if row is not None else None
     if row is None or upload is None:
-        raise NotFound(msg("No uploaded file waits to be confirmed."))
+        raise NotFound(msg("There is no upload to confirm."))
     return row, upload

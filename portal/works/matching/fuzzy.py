@@ -83,7 +83,7 @@ def find_similar_titles(
                 scores[pair] = max(score, scores.get(pair, 0))
     years = [int(day[:4]) if day else None for day in works.fields["published"]]
     pairs = [
-        SimilarPair(a, b, score, msg("titles %(score)s %% alike", score=score))
+        SimilarPair(a, b, score, msg("titles %(score)s%% similar", score=score))
         for (a, b), score in scores.items()
         if (a, b) not in besides
         and _are_years_close(years[a], years[b])
@@ -101,10 +101,10 @@ def _describe_shared_key(key: str, first: WorkRow, second: WorkRow) -> LazyMessa
     if key_type == "id":
         return msg("same %(number)s", number=SCHEME_NAMES[IdentifierScheme(value.partition(":")[0])])
     if key_type == "at":
-        return msg("same web address")
+        return msg("same URL")
     if _are_distinct(first, second):
         return None
-    return msg("same title, kind and year") if first.published else msg("same title and kind")
+    return msg("same title, type and year") if first.published else msg("same title and type")
 
 
 def _are_distinct(first: WorkRow, second: WorkRow) -> bool:

@@ -106,12 +106,12 @@ def _load_both_lists(
 
 # --- CSV export ---
 
-_CHANGE_LABELS: Final = {"added": msg("New"), "changed": msg("Changed"), "gone": msg("Taken out")}
+_CHANGE_LABELS: Final = {"added": msg("New"), "changed": msg("Changed"), "gone": msg("Removed")}
 
 
 def write_changes_csv(listed: Sequence[WorkDifference], language: str) -> bytes:
     """Write the changes as CSV, with a line for each changed field and each added or removed work."""
-    headers = (msg("What happened"), msg("Title of the work"), msg("Column"), msg("Before"), msg("Now"))
+    headers = (msg("Events"), msg("Work title"), msg("Column"), msg("Before"), msg("Now"))
     return write_safe_csv(
         [[header.render(language) for header in headers], *_iter_csv_rows(listed, language)]
     )
@@ -154,10 +154,10 @@ def enqueue_changes_export(
         act,
         kind=LIST_CHANGES_TASK,
         key=f"{LIST_CHANGES_TASK}:{submission_id or f'{campaign_id}:{member_id}:{version}'}:{act.language}",
-        title=msg("What changed since submission %(number)s", number=earlier.number),
-        steps=(TaskStep(msg("Fetch the works"), 1), TaskStep(msg("Compare them"), 3, ProgressUnit.rows)),
+        title=msg("Changes since submission %(number)s", number=earlier.number),
+        steps=(TaskStep(msg("Load works"), 1), TaskStep(msg("Compare lists"), 3, ProgressUnit.rows)),
         payload=scope,
-        onward=NextLink(onward, msg("Back to the works")),
+        onward=NextLink(onward, msg("Back to works list")),
     )
 
 

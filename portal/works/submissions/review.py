@@ -80,13 +80,13 @@ def save_work_remark(
     require_permission(act, Permission.works_return)
     row, submission = _lock_for_review(session, campaign_id, member_id, submission_id)
     if row.state is ListState.returned:
-        raise Conflict(msg("The list is returned already; the member is mending it."))
+        raise Conflict(msg("This list has already been returned to the member."))
     if not 1 <= number <= submission.count:
         raise NotFound
     text = text.strip()
     if len(text) > MAX_REMARK:
         raise ValidationError(
-            [FieldError("text", msg("This is longer than %(most)s characters.", most=MAX_REMARK))]
+            [FieldError("text", msg("The text must be %(most)s characters or fewer.", most=MAX_REMARK))]
         )
     old = session.get(WorkRemark, (submission_id, number))
     if old is not None:
@@ -121,7 +121,10 @@ def return_submission(
             [
                 FieldError(
                     "reason",
-                    msg("Say what has to be mended, here or at single works; the member will read it."),
+                    msg(
+                        "Describe the changes required, or add review notes to individual works. The "
+                        "member will see what you write."
+                    ),
                 )
             ]
         )
@@ -177,9 +180,9 @@ def _lock_for_review(
         raise NotFound
     latest = get_latest_submission(session, campaign_id, member_id)
     if latest is None or latest.id != submission_id:
-        raise StaleDataError(msg("The member has submitted another list meanwhile. Look at that one."))
+        raise StaleDataError(msg("The member has submitted a newer list. Review that list instead."))
     if row.state is ListState.draft:
-        raise Conflict(msg("The member is changing this list; wait until it is submitted again."))
+        raise Conflict(msg("The member is editing this list. Wait until it is resubmitted."))
     return row, submission
 
 

@@ -132,7 +132,7 @@ def submit_list(
         raise ValidationError([FieldError("consent", msg("Choose where your works may be listed."))])
     row = lock_works_list(session, campaign_id, member_id)
     if shown is not None and row.version != shown:
-        raise StaleDataError(msg("The list was changed meanwhile. Look at it again before you submit it."))
+        raise StaleDataError(msg("The list has changed since you opened it. Review it before you submit."))
     row.state = _reopen_if_returned(row.state)
     row.state = transition(LIST_TRANSITIONS, row.state, ListState.submitted, msg("The works list"))
     row.consent, row.reason, row.changed_at = WorkListing(consent), None, act.at
@@ -141,7 +141,7 @@ def submit_list(
     columns = _fill_default_consent(_load_draft_columns(session, row), row.consent)
     if not columns["title"]:
         raise ValidationError(
-            [FieldError("list", msg("The list is empty. Upload a table or add works first."))]
+            [FieldError("list", msg("The list is empty. Upload a file or add works first."))]
         )
     submission = _create_submission(session, act, row, columns)
     remarks.carry_remarks_forward(session, row, submission)
@@ -181,8 +181,8 @@ def _reopen_if_returned(state: ListState) -> ListState:
 
 def _invalid_rows_message(waiting: int) -> LazyMessage:
     return msg_plural(
-        "%(n)s row still waits to be mended. Mend it, or take it out, before you submit the list.",
-        "%(n)s rows still wait to be mended. Mend them, or take them out, before you submit the list.",
+        "%(n)s row has errors. Fix or remove it before you submit.",
+        "%(n)s rows have errors. Fix or remove them before you submit.",
         waiting,
     )
 

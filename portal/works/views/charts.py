@@ -16,9 +16,9 @@ def build_kind_year_chart(figures: WorksStatistics) -> ChartFigure:
     """Chart works by kind and year of first publication. Its data table uses the same year ranges."""
     kind_labels = {kind: KIND_LABELS[kind].render(current_language()) for kind in figures.kinds}
     counts = {kind_labels[kind]: years for kind, years in figures.kinds.items()}
-    unknown = gettext("year not known")
+    unknown = gettext("Year unknown")
     bins, rows = bars.bin_by_year(counts)
-    title = gettext("Works by kind and year")
+    title = gettext("Works by type and year")
     chart_labels = ChartLabels(
         "works",
         title,
@@ -35,7 +35,7 @@ def build_kind_year_chart(figures: WorksStatistics) -> ChartFigure:
         if counts
         else (),
         build_chart_table(
-            [gettext("Kind"), gettext("Year"), gettext("Works")],
+            [gettext("Type"), gettext("Year"), gettext("Works")],
             [
                 (label, years, n)
                 for label, (row, other) in rows.items()
@@ -43,5 +43,5 @@ def build_kind_year_chart(figures: WorksStatistics) -> ChartFigure:
                 if n
             ],
         ),
-        gettext("No works have been given yet."),
+        gettext("No works have been submitted yet."),
     )

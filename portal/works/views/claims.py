@@ -29,18 +29,18 @@ CLAIMS_PAGE_SIZE: Final = 50
 
 STATE_LABELS: Final[dict[ClaimState, tuple[LazyMessage, str]]] = {
     ClaimState.waits: (msg("Open"), "wait"),
-    ClaimState.excess: (msg("More than 100 %"), "bad"),
+    ClaimState.excess: (msg("Shares exceed 100%"), "bad"),
     ClaimState.joint: (msg("Jointly owned"), "good"),
-    ClaimState.single: (msg("One owner"), "good"),
-    ClaimState.nobodys: (msg("Given up by all"), "plain"),
+    ClaimState.single: (msg("Sole owner"), "good"),
+    ClaimState.nobodys: (msg("All claims withdrawn"), "plain"),
 }
 OWN_LABELS: Final[dict[MemberClaimStatus, tuple[LazyMessage, str]]] = {
-    MemberClaimStatus.asked: (msg("Waits for you"), "wait"),
-    MemberClaimStatus.waits: (msg("Answered, not settled yet"), "info"),
-    MemberClaimStatus.excess: (msg("More than 100 %"), "bad"),
+    MemberClaimStatus.asked: (msg("Awaiting your answer"), "wait"),
+    MemberClaimStatus.waits: (msg("Answered, not yet resolved"), "info"),
+    MemberClaimStatus.excess: (msg("Shares exceed 100%"), "bad"),
     MemberClaimStatus.joint: (msg("Jointly owned"), "good"),
-    MemberClaimStatus.single: (msg("Yours alone"), "good"),
-    MemberClaimStatus.given_up: (msg("You said: not ours"), "plain"),
+    MemberClaimStatus.single: (msg("Solely owned by your company"), "good"),
+    MemberClaimStatus.given_up: (msg("Claim withdrawn"), "plain"),
     MemberClaimStatus.others: (msg("Not listed under your company"), "plain"),
 }
 _LABEL_CONTEXT: Final[dict[str, Any]] = {
@@ -83,15 +83,15 @@ def mark(campaign_id: str) -> ResponseReturnValue:
     if request.form.get("do") == "none":
         number = db.run(service.answer_claims, act, **arguments, answer=NOT_OURS)
         message = msg_plural(
-            "You have said that %(n)s title is not yours.",
-            "You have said that %(n)s titles are not yours.",
+            "%(n)s work marked as not yours.",
+            "%(n)s works marked as not yours.",
             number,
         )
     else:
         number = db.run(service.mark_joint, act, **arguments)
         message = msg_plural(
-            "You have said that %(n)s title is owned jointly.",
-            "You have said that %(n)s titles are owned jointly.",
+            "%(n)s work marked as jointly owned.",
+            "%(n)s works marked as jointly owned.",
             number,
         )
     return flash_and_redirect(message, ".claims", campaign_id=campaign_id)
@@ -121,14 +121,14 @@ def answer_claim(campaign_id: str, claim_key: str) -> ResponseReturnValue:
         db.run(service.answer_claims, act, **scope, keys=[claim_key], answer=form.answer(own_claim.row))
     except Conflict as error:
         return _render_claim(act, campaign_id, own_claim, form, error, error.status)
-    return flash_and_redirect(msg("Your answer is kept."), ".claims", campaign_id=campaign_id)
+    return flash_and_redirect(msg("Answer saved."), ".claims", campaign_id=campaign_id)
 
 
 def _get_own_claim(act: Actor, campaign_id: str, claim_key: str) -> OwnClaim:
     member_claims = db.read(service.list_own_claims, act, **member_scope(act, campaign_id))
     own_claim = next((item for item in member_claims if item.key == claim_key), None)
     if own_claim is None:
-        raise NotFound(msg("This title does not stand in another member’s list any more."))
+        raise NotFound(msg("This work is no longer on another member’s list."))
     return own_claim
 
 
@@ -198,9 +198,7 @@ def settle(campaign_id: str) -> ResponseReturnValue:
         number = db.run(service.settle_claims, act, campaign_id=campaign_id, **arguments)
     except (ValidationError, Conflict) as error:
         return _render_staff_claims(act, campaign_id, form, error, error.status)
-    message = msg_plural(
-        "It is decided whose %(n)s title is.", "It is decided whose %(n)s titles are.", number
-    )
+    message = msg_plural("Ownership resolved for %(n)s work.", "Ownership resolved for %(n)s works.", number)
     return flash_and_redirect(message, ".claims", campaign_id=campaign_id)
 
 

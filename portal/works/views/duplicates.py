@@ -71,14 +71,16 @@ def decide_double(campaign_id: str) -> ResponseReturnValue:
     action = request.form.get("do")
     if action == "ask":
         db.run(duplicates.mark_rows_distinct, act, **scope, **pair, apart=False)
-        return flash_and_redirect(msg("The pair is shown again."), ".show_doubles", campaign_id=campaign_id)
+        return flash_and_redirect(
+            msg("Pair restored to possible duplicates."), ".show_doubles", campaign_id=campaign_id
+        )
     if action == "two":
         db.run(duplicates.mark_rows_distinct, act, **scope, **pair)
-        message, undo_url = msg("They stay two works."), url_for(".decide_double", campaign_id=campaign_id)
+        message, undo_url = msg("Both works kept."), url_for(".decide_double", campaign_id=campaign_id)
         fields = {"first": pair["first"], "second": pair["second"], "version": pair["shown"], "do": "ask"}
     else:
         db.run(duplicates.merge_rows, act, **scope, **pair)
-        message, undo_url = msg("The two are one work now."), url_for(".undo", campaign_id=campaign_id)
+        message, undo_url = msg("Works merged."), url_for(".undo", campaign_id=campaign_id)
         fields = {"version": pair["shown"] + 1}
     undo_fields = {name: str(value) for name, value in fields.items()}
     return flash_undo_and_redirect(message, undo_url, undo_fields, ".show_doubles", campaign_id=campaign_id)

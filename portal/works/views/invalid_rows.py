@@ -59,7 +59,7 @@ def mend(campaign_id: str, number: int) -> ResponseReturnValue:
     if form.validate_on_submit():
         problems, status = save_work_form(act, scope, form, number=target, mends=number)
         if not problems:
-            return redirect_to_list_with_undo(msg("The work is in your list now."), act, campaign_id)
+            return redirect_to_list_with_undo(msg("Work added to your list."), act, campaign_id)
     elif form.errors:
         problems, status = (), 422
     return render_page("row", act, campaign_id, form=form, number=None, mends=row, problems=problems), status
@@ -82,7 +82,7 @@ def take_out(campaign_id: str) -> ResponseReturnValue:
         number=int(row_number) if row_number else None,
         shown=int(version),
     )
-    message = msg_plural("%(n)s row is taken out.", "%(n)s rows are taken out.", number)
+    message = msg_plural("%(n)s row removed.", "%(n)s rows removed.", number)
     return redirect_to_list_with_undo(message, act, campaign_id)
 
 

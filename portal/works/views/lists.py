@@ -134,7 +134,7 @@ def _handle_work_form(campaign_id: str, number: int | None) -> ResponseReturnVal
         if not problems:
             if _is_inline_edit() and number is not None:
                 return _render_table_row(campaign_id, number, saved=True)
-            return redirect_to_list_with_undo(msg("The work is saved."), act, campaign_id)
+            return redirect_to_list_with_undo(msg("Work saved."), act, campaign_id)
     template = "row"
     if _is_inline_edit() and number is not None:
         if "line" in request.args:
@@ -172,7 +172,7 @@ def save_work_form(
     except Conflict as error:  # The list or the campaign has changed.
         problems: tuple[FieldError, ...] = (FieldError("", error.sentence),)
         if isinstance(error, StaleDataError):
-            problems += (FieldError("", msg("Look at the list; then save again, or leave it.")),)
+            problems += (FieldError("", msg("If you still want to make this change, save again.")),)
             form.version.raw_data = None
             form.version.data = db.read(service.get_works_list, act, **here).version
         return problems, error.status
@@ -208,7 +208,7 @@ def delete_row(campaign_id: str, number: int) -> ResponseReturnValue:
     if not (version.isascii() and version.isdigit() and len(version) < 9):
         raise NotFound
     db.run(service.delete_row, act, **member_scope(act, campaign_id), number=number, shown=int(version))
-    return redirect_to_list_with_undo(msg("The work is taken out of the list."), act, campaign_id)
+    return redirect_to_list_with_undo(msg("Work removed from the list."), act, campaign_id)
 
 
 def redirect_to_list_with_undo(sentence: LazyMessage, act: Actor, campaign_id: str) -> ResponseReturnValue:
@@ -227,7 +227,7 @@ def undo(campaign_id: str) -> ResponseReturnValue:
     if not (version.isascii() and version.isdigit() and len(version) < 9):
         raise NotFound
     db.run(service.undo_last_change, act, **member_scope(act, campaign_id), shown=int(version))
-    return flash_and_redirect(msg("The last change is undone."), ".show", campaign_id=campaign_id)
+    return flash_and_redirect(msg("Last change undone."), ".show", campaign_id=campaign_id)
 
 
 @route(bp, "/campaigns/<campaign_id>/works/submit", Permission.works_submit, methods=("GET", "POST"))

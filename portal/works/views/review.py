@@ -151,9 +151,9 @@ def remark(campaign_id: str, member_id: str, submission_id: str, number: int) ->
         return _render_submitted_work(scope, submission_id, number, error.problems)
     if text.strip():
         return flash_and_redirect(
-            msg("The remark is kept. The member reads it when you return the list."), ".staff", **scope
+            msg("Review note saved. The member will see it when you return the list."), ".staff", **scope
         )
-    return flash_and_redirect(msg("There is no remark at this work any more."), ".staff", **scope)
+    return flash_and_redirect(msg("Review note removed."), ".staff", **scope)
 
 
 @route(
@@ -168,7 +168,7 @@ def accept(campaign_id: str, member_id: str) -> ResponseReturnValue:
     db.run(
         service.accept_submission, current_actor(), **scope, submission_id=request.form.get("submission", "")
     )
-    return flash_and_redirect(msg("The works list is accepted."), ".staff", **scope)
+    return flash_and_redirect(msg("Works list accepted."), ".staff", **scope)
 
 
 @route(bp, "/campaigns/<campaign_id>/works/accept", Permission.works_accept, methods=("POST",))
@@ -179,9 +179,9 @@ def accept_several(campaign_id: str) -> ResponseReturnValue:
     number = db.run(
         service.accept_submissions, current_actor(), campaign_id=campaign_id, submission_ids=chosen
     )
-    message = msg_plural("%(n)s works list is accepted.", "%(n)s works lists are accepted.", number)
+    message = msg_plural("%(n)s works list accepted.", "%(n)s works lists accepted.", number)
     return flash_and_redirect(
-        message if number else msg("Choose at least one list."), ".show", campaign_id=campaign_id
+        message if number else msg("Select at least one list."), ".show", campaign_id=campaign_id
     )
 
 
@@ -203,6 +203,4 @@ def return_(campaign_id: str, member_id: str) -> ResponseReturnValue:
         )
     except ValidationError as error:
         return _render_review(campaign_id, member_id, form, 422, error.problems)
-    return flash_and_redirect(
-        msg("The works list is returned; the member gets a message."), ".staff", **scope
-    )
+    return flash_and_redirect(msg("Works list returned. The member will be notified."), ".staff", **scope)

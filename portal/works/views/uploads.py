@@ -224,7 +224,7 @@ def confirm(campaign_id: str) -> ResponseReturnValue:
     if action == "discard":
         db.run(service.discard_upload, act, **scope)
         return flash_and_redirect(
-            msg("The file was discarded. Your list has not changed."), ".show", campaign_id=campaign_id
+            msg("File discarded. Your list has not changed."), ".show", campaign_id=campaign_id
         )
     if not form.validate_on_submit() or action not in {"replace", "add"}:
         return _redirect_to_preview(campaign_id)
@@ -232,7 +232,7 @@ def confirm(campaign_id: str) -> ResponseReturnValue:
     if (task_id := db.run(tasks.enqueue_confirm_upload, act, **scope, shown=upload_id, add=add)) is not None:
         return redirect_to_task(task_id)
     number = db.run(service.confirm_upload, act, **scope, shown=upload_id, add=add)
-    message = msg_plural("%(n)s work is in your list now.", "%(n)s works are in your list now.", number)
+    message = msg_plural("Your list now has %(n)s work.", "Your list now has %(n)s works.", number)
     if add:
-        message = msg_plural("%(n)s work is new or changed.", "%(n)s works are new or changed.", number)
+        message = msg_plural("%(n)s work added or updated.", "%(n)s works added or updated.", number)
     return redirect_to_list_with_undo(message, act, campaign_id)
