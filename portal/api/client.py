@@ -37,7 +37,7 @@ class ApiResponse:
         try:
             return json.loads(self.body)
         except ValueError:
-            raise PortalError(msg("The server at this URL is not the portal.")) from None
+            raise PortalError(msg("This URL does not point to the portal.")) from None
 
 
 class ApiClient:

@@ -52,7 +52,7 @@ EXPORT_TABLES: Final = {
     "proposals": ExportTable(msg("Proposals"), "drafts"),
     "clauses": ExportTable(msg("Clauses")),
     "rounds": ExportTable(msg("Votes"), "campaigns"),
-    "signoffs": ExportTable(msg("Vote answers"), "rounds"),
+    "signoffs": ExportTable(msg("Answers to votes"), "rounds"),
     "issues": ExportTable(msg("Issued letters"), "campaigns"),
     "letters": ExportTable(msg("Published letters")),
     "deliveries": ExportTable(msg("Deliveries"), "campaigns"),

@@ -47,7 +47,7 @@ class RotateWebhookSecretForm(StepUpForm):
     """Rotate a webhook endpoint's signing secret."""
 
     permission = Permission.webhook_manage
-    at_once = BooleanField(_l("Revoke the old secret immediately (if it may have leaked)"))
+    at_once = BooleanField(_l("Revoke the old secret immediately (for example, after a leak)"))
 
 
 class WebhookForm(StepUpForm):

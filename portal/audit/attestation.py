@@ -215,7 +215,7 @@ def build_attestation_files(session: Session, _act: Actor, *, position: int) -> 
         stamps = (row.evidence for row in attestations if row.kind is AttestationKind.stamped)
         files |= {f"{size}/checkpoint.{number}.tst": token for number, token in enumerate(stamps, start=1)}
     if not files:
-        raise NotFound(msg("No witness or time-stamp authority has attested this entry."))
+        raise NotFound(msg("No witness or time-stamp authority has attested to this entry."))
     return files
 
 

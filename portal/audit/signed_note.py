@@ -65,7 +65,7 @@ class Verifier:
         """Parse ``name+hex(key id)+base64(type || key)``. Raises `NoteError` if it is invalid."""
         name, *rest = vkey.strip("\n").split("+", 2)
         if len(rest) != 2 or not is_key_name(name):
-            raise NoteError(msg("The verifier key must be in the format name+key id+key."))
+            raise NoteError(msg("The verifier key must be in the format “name+key ID+key”."))
         material = from_base64(rest[1])
         if material is None or len(material) != 33 or material[:1] != ED25519:
             raise NoteError(msg("The verifier key is not an Ed25519 key."))
@@ -95,7 +95,7 @@ class Signer:
 
     def __init__(self, name: str, seed: bytes) -> None:
         if not is_key_name(name):
-            raise NoteError(msg("The log name must not be empty or contain spaces or plus signs."))
+            raise NoteError(msg("Enter a log name without spaces or plus signs."))
         self._key = Ed25519PrivateKey.from_private_bytes(seed)
         self.verifier = Verifier(name, self._key.public_key().public_bytes_raw())
 
@@ -197,7 +197,7 @@ class Checkpoint:
         _check_characters(text)
         lines = text.split("\n")
         if len(lines) < 4 or lines.pop() or not all(lines):
-            raise NoteError(msg("A checkpoint must have at least three lines and no blank lines."))
+            raise NoteError(msg("A checkpoint must have at least three lines, none of them blank."))
         root = from_base64(lines[2])
         if not _DECIMAL.fullmatch(lines[1]):
             raise NoteError(msg("The checkpoint size is not a plain decimal number."))

@@ -91,7 +91,9 @@ def opening(position: int) -> ResponseReturnValue:
     """Download an entry's content and the salt that verifies it. Staff only."""
     entry_opening = db.read(log.get_opening_at, current_actor(), position=_validate_position(position))
     if entry_opening is None:
-        raise NotFound(msg("No opening data is available. The entry is public or its salt has been erased."))
+        raise NotFound(
+            msg("No salt or content to download. The entry is public or its salt has been erased.")
+        )
     response = Response(canonical_json(entry_opening), mimetype="application/json")
     response.headers.set("Content-Disposition", "attachment", filename=f"entry-{position}.opening.json")
     return response
@@ -139,7 +141,7 @@ def _load_proof(session: Session, act: Actor, *, position: int) -> str:
     if public_entry is None:
         raise NotFound
     if signed is None or position >= signed.size:
-        raise NotFound(msg("This entry is not in a checkpoint yet. It will be included within an hour."))
+        raise NotFound(msg("This entry is not in a checkpoint yet. Try again in an hour."))
     return log.build_inclusion_proof(session, position, signed).text()
 
 

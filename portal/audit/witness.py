@@ -57,7 +57,7 @@ class Cosigner:
             raise NoteError(
                 msg(
                     "The key for witness %(name)s is not a cosignature key. Copy it exactly as "
-                    "published, in the format name+key id+key.",
+                    "published (“name+key ID+key”).",
                     name=name,
                 )
             )

@@ -16,14 +16,14 @@ ORDER_LABELS: dict[str, Any] = {
     "gojuon": _l("Japanese syllabary order (五十音順)"),
     "alphabetical": _l("Alphabetical by English name"),
     "category": _l("By category"),
-    "associations_first": _l("Associations first, then by reading"),
+    "associations_first": _l("Associations first, then Japanese syllabary order"),
 }
 """Labels for `portal.members.names.OrderRule`."""
 
 
 SIGNATORY_STYLE_LABELS: dict[str, Any] = {
     SignatoryStyle.names.value: _l("Company names only"),
-    SignatoryStyle.signers.value: _l("With each signer’s name, title and date"),
+    SignatoryStyle.signers.value: _l("With each signer’s name, job title and signing date"),
     SignatoryStyle.logos.value: _l("With company logos"),
 }
 

@@ -86,10 +86,12 @@ def _iter_type_errors(value: Mapping[str, Any]) -> Iterator[FieldError]:
 def _iter_contact_errors(contact: Mapping[str, str]) -> Iterator[FieldError]:
     for key, text in contact.items():
         if len(text) > MAX_CONTACT_LENGTH:
-            yield FieldError(f"contact_{key}", msg("Enter at most %(n)s characters.", n=MAX_CONTACT_LENGTH))
+            yield FieldError(
+                f"contact_{key}", msg("Enter no more than %(n)s characters.", n=MAX_CONTACT_LENGTH)
+            )
         elif not text.isprintable():
             yield FieldError(
-                f"contact_{key}", msg("This text contains invisible control characters. Type it again.")
+                f"contact_{key}", msg("This text contains hidden control characters. Retype it.")
             )
         elif message := check_printable(text):
             yield FieldError(f"contact_{key}", message)

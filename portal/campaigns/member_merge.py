@@ -42,13 +42,13 @@ def plan_participation_merge(session: Session, *, twin_id: str, kept_id: str) ->
         ):
             refusals.append(
                 msg(
-                    "In the campaign “%(title)s”, one record is taking part and the other has declined. "
-                    "Check with the company, then have one record leave or the other join.",
+                    "One record is taking part in “%(title)s” and the other has declined. Ask the "
+                    "company to leave or join the campaign so that both records agree.",
                     title=title,
                 )
             )
         elif duplicate.state not in _ACTIVE_STATES:
-            stays.append(msg("Answer in the campaign “%(title)s”", title=title))
+            stays.append(msg("Reply to the invitation to “%(title)s”", title=title))
         else:
             moves.append(msg("Participation in the campaign “%(title)s”", title=title))
     return MergePlan(tuple(refusals), tuple(moves), tuple(stays))

@@ -38,13 +38,13 @@ def check_setting_can_change(session: Session, campaign_id: str) -> None:
     )
     if session.scalar(sa.select(has_vote)):
         message = msg(
-            "You cannot change “Collect works lists” while a vote is open or after one has passed. "
-            "Cancel the open vote, or start a new campaign."
+            "You cannot change “Collect works lists” once a vote is open or has passed. Cancel the open "
+            "vote or start a new campaign."
         )
     elif session.scalar(sa.select(sa.exists().where(_LISTS.c.campaign_id == campaign_id))):
         message = msg(
-            "You cannot turn off “Collect works lists” because a member has started a list. For a "
-            "letter without works lists, start a new campaign."
+            "You cannot turn off “Collect works lists” because a member has started a list. Create a "
+            "new campaign instead."
         )
     else:
         return

@@ -139,7 +139,7 @@ def _set_field(body: dict[str, Any], schema: type[RequestModel], field: str) -> 
         body[last] = _parse_value(schema, name, text)
     except (ValueError, TypeError, AttributeError, OSError) as error:
         message = msg(
-            "Invalid field “%(field)s”. Use name=text, name:=JSON or name=@file with an existing file.",
+            "Invalid field “%(field)s”. Use name=text, name:=JSON or name=@file (the file must exist).",
             field=field,
         )
         raise PortalError(message) from error

@@ -111,7 +111,7 @@ def restore(file: Path, keys: Path | None, checkpoint: Path | None) -> None:
         return
     print_message(
         msg(
-            "Restored the backup of %(at)s (letters: %(letters)s, files: %(files)s, log entries: "
+            "Restored the backup from %(at)s (letters: %(letters)s, files: %(files)s, log entries: "
             "%(entries)s).",
             at=f"{result.made_at:%Y-%m-%d %H:%M} UTC",
             letters=result.letters,
@@ -122,22 +122,19 @@ def restore(file: Path, keys: Path | None, checkpoint: Path | None) -> None:
     if newest is None:
         print_message(
             msg(
-                "Before starting the portal, check the log against the latest available checkpoint "
-                "(--checkpoint). If the old installation signed its log after the backup, this one must "
-                "not continue that log."
+                "Before starting the portal, check the log against the latest checkpoint "
+                "(--checkpoint). Do not add to the log if the old installation signed it after the "
+                "backup."
             )
         )
     if not result.may_sweep:
         print_message(
             msg(
-                "File clean-up is disabled because the existing files may belong to another running "
-                "installation. Once this is the only installation, delete the “owner” file from the "
-                "“files” and “passing” folders."
+                "File clean-up is disabled because another installation may be using these files. Once "
+                "it has been retired, delete the “owner” file from the “files” and “passing” folders."
             )
         )
-    print_message(
-        msg("You can now start the portal. Emails that were queued at the time of the backup will be sent.")
-    )
+    print_message(msg("You can now start the portal. Any queued emails in the backup will be sent."))
     _report_missing_files(result.missing)
 
 

@@ -166,5 +166,5 @@ def attest() -> None:
     for latest in db.read(attestation.list_latest_attestations, act):
         print_message(msg("Entries attested by %(name)s: %(size)s", name=latest.name, size=latest.size))
     for name, reason in failed:
-        print_error(msg("%(name)s did not attest the log. %(reason)s", name=name, reason=reason))
+        print_error(msg("Could not get an attestation from %(name)s. %(reason)s", name=name, reason=reason))
     sys.exit(1 if failed else 0)

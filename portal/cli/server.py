@@ -175,8 +175,8 @@ def _require_free_port(port: int) -> None:
         except OSError as error:
             print_error(
                 msg(
-                    "Port %(port)s is unavailable (%(reason)s). The portal may already be running. Stop "
-                    "it, or use another port, such as PORT=%(next)s",
+                    "Port %(port)s is unavailable (%(reason)s). Check whether the portal is already "
+                    "running, or try PORT=%(next)s",
                     port=port,
                     next=port + 1,
                     reason=error.strerror,

@@ -50,5 +50,5 @@ PKCS11: Final = Extra("pkcs11", ("pkcs11",), msg("PKCS#11 support"))
 READINGS: Final = Extra(
     "readings",
     ("sudachipy", "sudachidict_small"),
-    msg("The Japanese dictionary for suggesting readings and checking corrections"),
+    msg("The Japanese dictionary (used for reading suggestions and correction checks)"),
 )

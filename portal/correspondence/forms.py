@@ -64,7 +64,7 @@ class ConfirmDeliveryForm(Form):
 class FailDeliveryForm(Form):
     """Record that a delivery failed."""
 
-    at = DateTimeLocalField(_l("Date discovered"), [InputRequired(), validate_year], id="fail-at")
+    at = DateTimeLocalField(_l("Date failure was discovered"), [InputRequired(), validate_year], id="fail-at")
     note = TextAreaField(_l("Reason for failure"), [InputRequired(), Length(max=8_000)])
 
 
@@ -104,7 +104,7 @@ class InquiryForm(Form):
     """Submit a member's inquiry."""
 
     text = TextAreaField(
-        _l("Your observations and the impact on your company"), [InputRequired(), Length(max=8_000)]
+        _l("What you observed and how it affects your company"), [InputRequired(), Length(max=8_000)]
     )
     url = StringField(_l("Related URL"), [Optional(), Length(max=2_000)])
     exhibits = MultipleFileField(_l("Exhibits"))

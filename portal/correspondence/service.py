@@ -329,7 +329,7 @@ def _validate_assessments(demanded: Iterable[Demand], assessed: Mapping[int, Ass
         for number in sorted(numbers - assessed.keys())
     ]
     unknown = [
-        FieldError(f"demand {number}", msg("The letter has no demand with this number."))
+        FieldError(f"demand {number}", msg("Demand not found in this letter."))
         for number in sorted(assessed.keys() - numbers)
     ]
     if missing or unknown:
@@ -357,7 +357,7 @@ def _get_issue(session: Session, act: Actor, issue_id: str) -> IssueView:
 
 def _require_sealed(issue: IssueView) -> IssueView:
     if issue.state not in _SEALED_STATES:
-        raise Conflict(msg("You can record deliveries and responses once the letter is sealed."))
+        raise Conflict(msg("You can only record deliveries and responses after the letter is sealed."))
     return issue
 
 

@@ -63,7 +63,7 @@ def build_quorum_chart(vote: VoteStats | None) -> ChartFigure:
                 said=labels,
                 have=gettext("Current"),
                 possible=gettext("If all remaining members approve"),
-                need=gettext("Required or maximum allowed"),
+                need=gettext("Required minimum or allowed maximum"),
                 width=width,
             )
         )
@@ -73,7 +73,7 @@ def build_quorum_chart(vote: VoteStats | None) -> ChartFigure:
             [
                 gettext("Condition"),
                 gettext("Now"),
-                gettext("Required or allowed"),
+                gettext("Threshold"),
                 gettext("Maximum possible"),
             ],
             [(meter.label, meter.have, meter.need, meter.possible) for meter in meters],
@@ -230,12 +230,16 @@ def _build_map_note(works: WorksStatistics, bases: Mapping[str, int]) -> str:
     worldwide, silent = works.worldwide, works.silent
     missing = sum(not maps.is_on_map(code) for code in {*works.territories, *bases})
     notes = [
-        gettext(
-            "Numbers show how many works are claimed in each territory. Rings show where members are based."
-        ),
+        gettext("Numbers show works claimed per territory. Rings show where members are based."),
         ngettext("%(num)s work is claimed worldwide.", "%(num)s works are claimed worldwide.", worldwide),
-        ngettext("%(num)s work has no territory.", "%(num)s works have no territory.", silent),
-        ngettext("%(num)s territory is not on the map.", "%(num)s territories are not on the map.", missing),
+        ngettext(
+            "%(num)s work has no territory specified.", "%(num)s works have no territory specified.", silent
+        ),
+        ngettext(
+            "%(num)s territory is not shown on the map.",
+            "%(num)s territories are not shown on the map.",
+            missing,
+        ),
     ]
     relevant = [note for note, n in zip(notes, (1, worldwide, silent, missing), strict=True) if n]
     return ("" if current_language() == "ja" else " ").join(relevant)

@@ -75,12 +75,13 @@ def build_round_event(round_: RoundView, moved: Sequence[DeadlineExtension]) -> 
         )
         for extension in moved
     ]
+    label = gettext("Vote deadline")
     return _to_content_lines(
         uid=f"{round_.id}@rensho",
         dtstamp=moved[-1].at if moved else round_.opened_at,
         sequence=len(moved),
         dtstart=round_.deadline,
-        summary=f"{gettext('Vote deadline')}: {subject}",
+        summary=f"{label}: {subject}",
         description="\n".join(history) or None,
     )
 

@@ -83,7 +83,7 @@ def _describe_sso_providers(session: Session, twin_id: str) -> Iterator[LazyMess
 def _describe_inquiries(session: Session, twin_id: str) -> Iterator[LazyMessage]:
     count = correspondence.count_inquiries(session, twin_id)
     if count:
-        yield msg_plural("%(n)s inquiry about an output", "%(n)s inquiries about outputs", count)
+        yield msg_plural("%(n)s inquiry about AI output", "%(n)s inquiries about AI output", count)
 
 
 def _describe_discussion(session: Session, twin_id: str) -> Iterator[LazyMessage]:
@@ -107,9 +107,7 @@ def merge_members(session: Session, act: Actor, *, kept_id: str, twin_id: str, s
     members_member_merge.lock_merge_entries(session, twin_id=twin_id, kept_id=kept_id)
     preview = _build_preview(session, act, kept_id, twin_id)
     if preview.digest != shown:
-        raise StaleDataError(
-            msg("The records have changed since you opened this page. Review the merge again.")
-        )
+        raise StaleDataError(msg("The records have changed. Review the merge again."))
     if preview.moving.refusals:
         raise Conflict(preview.moving.refusals[0])
     ids = {"twin_id": twin_id, "kept_id": kept_id}

@@ -76,8 +76,8 @@ def list_general_todos(session: Session, act: Actor) -> tuple[TodoItem, ...]:
     items = []
     if waiting := members.count_pending_claims(session, act):
         sentence = msg_plural(
-            "%(n)s signing authority request needs verification.",
-            "%(n)s signing authority requests need verification.",
+            "%(n)s request to verify signing authority is pending.",
+            "%(n)s requests to verify signing authority are pending.",
             waiting,
         )
         label = msg("Review requests")
@@ -143,7 +143,7 @@ def _get_vote_step(board: CampaignStatus, round_: signoffs.RoundView) -> TodoIte
         )
     if round_.countersigning and round_.countersigning.state == "open":
         return TodoItem(
-            msg("The letter is waiting for an officer to countersign."),
+            msg("The letter is awaiting an officer’s countersignature."),
             "signoffs.countersign",
             at,
             msg("Review and countersign"),
@@ -205,7 +205,7 @@ def _list_other_todos(session: Session, act: Actor, board: CampaignStatus) -> It
                 held_count,
             ),
             "drafting.wording",
-            msg("View items awaiting counsel"),
+            msg("View items for counsel to review"),
             Permission.wording_clear,
         )
     if board.round is not None and board.issue is None:
@@ -313,8 +313,8 @@ def _list_withdrawal_todos(session: Session, issue: IssueView) -> Iterable[TodoI
     if gone := supplements.list_unrecorded_withdrawals(session, issue):
         yield TodoItem(
             msg_plural(
-                "%(n)s member has withdrawn from %(reference)s since its reference number was assigned.",
-                "%(n)s members have withdrawn from %(reference)s since its reference number was assigned.",
+                "%(n)s member has withdrawn from %(reference)s since it was numbered.",
+                "%(n)s members have withdrawn from %(reference)s since it was numbered.",
                 len(gone),
                 reference=issue.reference,
             ),

@@ -36,10 +36,7 @@ _SERVER_DOWN_STATES = {"57P01", "57P02", "57P03"}
 _READ_ONLY_STATE = "25006"  # Read-only transaction: a failover if we were writing, otherwise a bug.
 _SQLITE_LOCKED = "database is locked"
 _DISK_FULL = "53100"
-_DISK_FULL_MESSAGE = msg(
-    "Your changes were not saved because the portal’s storage is full. Contact the association and try "
-    "again later."
-)
+_DISK_FULL_MESSAGE = msg("Your changes were not saved because storage is full. Contact the association.")
 
 
 def before_commit(session: Session, hook: Callable[[Session], None], *, once_key: str | None = None) -> None:
@@ -108,9 +105,7 @@ def _require_standby(session: Session, database: Database) -> None:
     session.connection()
     if database.lacks_standby:
         raise DatabaseBusyError(
-            msg(
-                "Your changes were not saved because the standby database is not responding. Try again later."
-            )
+            msg("Your changes were not saved because of a database problem. Try again later.")
         )
 
 

@@ -34,7 +34,7 @@ PURPOSE_LABELS: Final[Mapping[ClausePurpose, LazyMessage]] = {
     ClausePurpose.demands: msg("Introduction to demands"),
     ClausePurpose.demand: msg("Demand"),
     ClausePurpose.remedies: msg("Remedies"),
-    ClausePurpose.talks: msg("Offer of talks"),
+    ClausePurpose.talks: msg("Invitation to negotiate"),
     ClausePurpose.rights: msg("Reservation of rights"),
 }
 JURISDICTION_LABELS: Final[Mapping[str, LazyMessage]] = {

@@ -44,8 +44,7 @@ class StaleTextError(StaleDataError):
     def __init__(self, language: str, theirs: WorkingCopyText, yours: str) -> None:
         super().__init__(
             msg(
-                "%(name)s saved changes while you were editing. Your text is still here, and nothing "
-                "was overwritten.",
+                "%(name)s saved changes while you were editing. Your text has not been saved yet.",
                 name=theirs.saved_by_name or msg("Another user"),
             )
         )
@@ -375,7 +374,7 @@ def publish_revision(
     require_not_abandoned(view)
     texts = _load_working_copy(session, view)
     if {language: text.version for language, text in texts.items()} != dict(versions):
-        raise StaleDataError(msg("The draft has changed since you opened this page. Review it again."))
+        raise StaleDataError(msg("The draft has changed. Review it again."))
     note = note.strip()
     if (not note and view.revisions) or len(note) > MAX_NOTE:
         raise ValidationError(
@@ -556,8 +555,7 @@ def require_editable_text(view: LetterView) -> None:
     if view.supplements and view.revisions:
         raise Conflict(
             msg(
-                "A supplement must have the same text as %(reference)s. To change the wording, create a "
-                "new letter.",
+                "A supplement must use the text of %(reference)s. To change it, create a new letter.",
                 reference=view.supplements.reference,
             )
         )

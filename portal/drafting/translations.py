@@ -40,7 +40,7 @@ def set_languages(
     service.require_editable_text(view)
     copy = service.get_working_copy(session, act, letter_id=letter_id)
     if {language: text.version for language, text in copy.items()} != dict(versions):
-        raise StaleDataError(msg("The draft has changed since you opened this page. Review it again."))
+        raise StaleDataError(msg("The draft has changed. Review it again."))
     if not all(LANGUAGE.fullmatch(code) and source in copy for code, source in sources.items()):
         raise ValidationError([FieldError("languages", msg("Use a language code such as en or ja."))])
     if len(sources) > MAX_LANGUAGES:

@@ -122,7 +122,7 @@ def _get_rejection_reason(
 ) -> LazyMessage | None:
     if not matches:
         return msg(
-            "“%(title)s” is not in the works list. Copy the title from the list or enter its number.",
+            "“%(title)s” is not in the works list. Enter its exact title or number.",
             title=line,
         )
     if len(matches) > 1:
@@ -137,13 +137,12 @@ def _get_rejection_reason(
         return msg("Another member also lists “%(title)s”. Resolve its ownership first.", title=line)
     if unsettled is not None:
         return msg(
-            "“%(title)s” is not listed under this company. A notice can include only the company’s own "
-            "works.",
+            "“%(title)s” is not listed as this company’s work, so it cannot be included.",
             title=line,
         )
     if act.is_staff and matches[0].row.consent is not WorkListing.public:
         return msg(
-            "“%(title)s” cannot be listed publicly. Notices are published, so only the member can "
+            "“%(title)s” is not listed publicly. Because notices are published, only its owner can "
             "include it.",
             title=line,
         )

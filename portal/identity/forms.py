@@ -48,7 +48,7 @@ class AccountForm(Form):
     timezone = SelectField(_l("Time zone"))
     appearance = SelectField(
         _l("Appearance"),
-        choices=[("", _l("Match device")), ("light", _l("Light")), ("dark", _l("Dark"))],
+        choices=[("", _l("Use device setting")), ("light", _l("Light")), ("dark", _l("Dark"))],
     )
 
     def __init__(self, *args: Any, **values: Any) -> None:

@@ -64,9 +64,8 @@ class CopyView:
                 day=day,
             )
         return msg(
-            "This is an archival copy of the issued letter, time-stamped again on %(day)s. It cannot "
-            "show whether the seal certificate was revoked, because the certificate lists no revocation "
-            "service.",
+            "This is an archival copy of the issued letter, time-stamped again on %(day)s. Revocation "
+            "cannot be checked because the seal certificate lists no revocation service.",
             day=day,
         )
 
@@ -177,7 +176,7 @@ def publish_issue(session: Session, act: Actor, *, issue_id: str, confirmed: boo
     require_permission(act, Permission.letter_publish)
     require_predecessors_published(session, db.lock_row(session, Issue, issue_id))
     if (until := get_embargo_end(session, issue_id)) is not None and act.at < until:
-        raise Conflict(msg("The letter is under embargo. To publish it now, cancel the embargo first."))
+        raise Conflict(msg("Cancel the embargo to publish this letter now."))
     require_publication_confirmed(session, issue_id, confirmed=confirmed)
     return _transition_issue(session, act, issue_id, IssueState.published)
 

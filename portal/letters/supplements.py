@@ -84,7 +84,7 @@ def start_supplement(session: Session, act: Actor, *, issue_id: str) -> str:
     if pending := _find_pending_supplement(session, row):
         return pending
     if not _list_unsigned_ids(session, row):
-        raise Conflict(msg("All participating members have signed. Invite more members to take part first."))
+        raise Conflict(msg("All participating members have signed. Invite more members first."))
     of = SupplementedLetter(
         row.reference, row.record["date"], row.round_id, sorted(_get_signatory_ids(session, row))
     )
@@ -152,7 +152,7 @@ def add_notice(session: Session, act: Actor, *, issue_id: str, kind: str, text: 
     if kind == NoticeKind.withdrawal:
         if not (withdrawn := list_unrecorded_withdrawals(session, view)):
             raise Conflict(
-                msg("There are no withdrawals to record. Only members can withdraw their own approval.")
+                msg("There are no withdrawals to record. Only a member can withdraw its approval.")
             )
         _append_notice(session, act, row, NoticeKind.withdrawal, texts, withdrawn)
     elif kind != NoticeKind.correction or not texts:

@@ -42,7 +42,7 @@ KIND_LABELS: Final[Mapping[AuthorityKind, LazyMessage]] = {
     AuthorityKind.power_of_attorney: msg("Power of attorney"),
     AuthorityKind.internal_rule: msg("Delegation under internal rules"),
     AuthorityKind.office: msg("Position in the association"),
-    AuthorityKind.stated: msg("Declared by the inviter"),
+    AuthorityKind.stated: msg("Declared in the invitation"),
 }
 DOCUMENTED_KINDS: Final = frozenset(
     {AuthorityKind.representative, AuthorityKind.power_of_attorney, AuthorityKind.internal_rule}

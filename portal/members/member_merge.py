@@ -121,7 +121,7 @@ def _find_blockers(session: Session, duplicate: Member, survivor: Member) -> lis
             blockers.append(
                 msg(
                     "These companies have different identifiers (%(what)s: %(one)s and %(other)s). "
-                    "Correct the wrong one, or link the companies as affiliates.",
+                    "Correct the identifier or link them as affiliates.",
                     what=name,
                     one=duplicate_value,
                     other=survivor_value,
@@ -170,7 +170,7 @@ def _describe_people_moves(session: Session, duplicate: Member, survivor: Member
     ]
     obsolete = _find_obsolete_invitations(session, duplicate.id, survivor.id)
     return messages + [
-        msg("The invitation to %(email)s will be withdrawn.", email=invitation.email)
+        msg("The invitation to %(email)s will be revoked.", email=invitation.email)
         if invitation.id in obsolete
         else msg("The invitation to %(email)s", email=invitation.email)
         for invitation in _list_pending_invitations(session, duplicate.id)

@@ -127,13 +127,10 @@ def resend_message(session: Session, act: Actor, *, message_id: str) -> str:
     require_permission(act, Permission.messages_repeat)
     row = db.lock_row(session, Message, message_id)
     if row.state not in _UNDELIVERED:
-        raise Conflict(msg("This email cannot be resent because no delivery failure has been reported."))
+        raise Conflict(msg("You can resend an email only if its delivery failed."))
     if row.template in SECRET_LINK_TEMPLATES:
         raise Conflict(
-            msg(
-                "This email contained a personal link and cannot be resent. Send a new one from the "
-                "original page."
-            )
+            msg("Emails with personal links cannot be resent. Send a new one from the original page.")
         )
     moved = sa.select(Message.id).where(
         Message.template == ADDRESS_CHANGED, Message.recipient == row.recipient, Message.id > row.id

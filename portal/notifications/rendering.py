@@ -162,7 +162,7 @@ def render_message(
     if not first.startswith("Subject: ") or not body.strip():
         raise PermanentMailError(f"{template}.txt must begin with a line “Subject: …” and have a text")
     notes = [
-        msg("%(name)s could not be attached. You can download it from the link above.", name=name)
+        msg("%(name)s could not be attached. Download it using the link above.", name=name)
         for name in omitted_files
     ]
     if association:

@@ -123,14 +123,14 @@ def _describe_deleted_data(session: Session, person: identity.PersonView) -> Ite
 def _describe_retained_data(session: Session, person: identity.PersonView) -> Iterator[LazyMessage]:
     if count := sum(_count_rows(session, table, column, person.id) for table, column in EVIDENCE_COLUMNS):
         yield msg_plural(
-            "%(n)s signed record with the user’s name, as evidence for a letter or its clauses",
-            "%(n)s signed records with the user’s name, as evidence for letters and their clauses",
+            "%(n)s signed record naming the user (evidence for a letter or its clauses)",
+            "%(n)s signed records naming the user (evidence for letters or their clauses)",
             count,
         )
     if _has_signed(session, person.id):
         yield msg("Job title and signing authority for those records")
-    yield msg("Emails to others that mention the user, until their retention period ends")
-    yield msg("The log, which contains no names")
+    yield msg("Other people’s emails that mention the user (until the retention period ends)")
+    yield msg("Log entries (these contain no names)")
 
 
 def erase_account(session: Session, act: Actor, *, person_id: str, shown: str) -> None:

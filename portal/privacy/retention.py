@@ -44,13 +44,13 @@ RETENTION_RULES: Final = (
             "Records of answers and countersignatures: name, job title, signing authority and "
             "supporting documents, time, IP address and browser"
         ),
-        msg("To prove that a letter was approved, in case of legal claims"),
+        msg("To prove that a letter was approved, in the event of a legal claim"),
         until=msg("As long as the letter may be relied on, even if the account is erased"),
     ),
     RetentionRule(
         "log",
         msg("Activity log"),
-        msg("To prove that records have not been altered. People appear only as salted hashes"),
+        msg("To prove that records have not been altered (individuals appear only as salted hashes)"),
         until=msg("Indefinitely"),
     ),
     RetentionRule(
@@ -81,14 +81,14 @@ RETENTION_RULES: Final = (
     ),
     RetentionRule(
         "files",
-        msg("Files generated for you to download"),
+        msg("Files generated for download"),
         msg("To let you download them again"),
         days=7,
         choice=(1, 30),
     ),
     RetentionRule(
         "mails",
-        msg("Sent emails: email address and content (for a campaign, the period starts at its last email)"),
+        msg("Sent emails: email address and content (for campaigns, retention runs from the last email)"),
         msg("To let staff check that a company was notified in time"),
         days=365,
         choice=(90, 3650),

@@ -98,9 +98,9 @@ def check_demo_accounts(act: Actor) -> LazyMessage | None:
     if not emails:
         return None
     return msg(
-        "These demo accounts are enabled, and their password is published: %(emails)s. "
-        "Unless this installation is only a demo, disable each with “rensho person disable EMAIL”. "
-        "If one of them is the only administrator, add another administrator first.",
+        "These demo accounts are enabled and use a public password: %(emails)s. Unless this is a demo, "
+        "disable each with “rensho person disable EMAIL”. If one is the only administrator, add another "
+        "first.",
         emails=", ".join(emails),
     )
 
@@ -167,9 +167,8 @@ def create_demo_data(at: datetime, house: Installation) -> str:
     if not db.read(_is_empty_installation, system_actor(at)):
         raise PortalError(
             msg(
-                "The demo cannot run in %(folder)s: this installation already has its own association, "
-                "users or invitations. No demo data was added. Set RENSHO_DATA to another folder, "
-                "and unset DATABASE_URL if it is set.",
+                "The demo cannot run because %(folder)s already has an association, users or "
+                "invitations. Set RENSHO_DATA to another folder and unset DATABASE_URL.",
                 folder=str(house.settings.data_dir),
             )
         )
@@ -388,8 +387,8 @@ def _describe_sign_in(settings: Settings) -> list[LazyMessage]:
     if not settings.is_local_without_proxy:
         return [
             msg(
-                "The demo sign-in works only on this computer. "
-                "Unset RENSHO_BASE_URL and RENSHO_TRUSTED_PROXIES to use it."
+                "Demo sign-in works only locally. To use it, unset RENSHO_BASE_URL and "
+                "RENSHO_TRUSTED_PROXIES."
             )
         ]
     return [

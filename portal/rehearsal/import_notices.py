@@ -65,7 +65,10 @@ def _describe_question(question: Question) -> LazyMessage:
     """Return a question with the answer in effect, since a rehearsal cannot prompt for one."""
     answer = dict(question.options).get(question.answer)
     if answer is None:
-        return msg("%(question)s Not answered. Edit the file to make this clear.", question=question.prompt)
+        return msg(
+            "%(question)s No answer was given. Edit the file to remove the ambiguity.",
+            question=question.prompt,
+        )
     return msg("%(question)s Answer used: %(answer)s", question=question.prompt, answer=answer)
 
 

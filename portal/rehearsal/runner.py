@@ -320,9 +320,7 @@ def _close_and_issue(context: _RehearsalContext, round_id: str, letter_id: str) 
     if not verdict.reached:
         context.report.table()
         missing = _join_messages(verdict.missing)
-        raise Conflict(
-            msg("No letter was issued because the quorum was not met. Still needed: %(what)s", what=missing)
-        )
+        raise Conflict(msg("Quorum not met, so no letter was issued. Still needed: %(what)s", what=missing))
     with context.report.phase(msg("Countersign, issue, seal"), 3) as step:
         round_ = db.run(signoffs.close_round, context.staff(), round_id=round_id)
         step()

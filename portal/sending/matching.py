@@ -91,7 +91,7 @@ def _iter_errors(match: Match, candidates: int, *, repeated: bool) -> Iterator[L
         yield msg("Enter the company’s name.")
     elif candidates > 1:
         yield msg(
-            "Several members are named “%(name)s”. Select one from the member list.", name=signer.company
+            "More than one member matches “%(name)s”. Select one from the member list.", name=signer.company
         )
     elif repeated:
         yield msg("This company is listed twice. Enter one signer per company.")

@@ -121,7 +121,9 @@ def describe_naming(naming: Naming) -> LazyMessage:
     """Return a message that explains the effect of a naming choice on the letter."""
     return {
         Naming.public: msg("Named in both the recipient and public editions."),
-        Naming.addressee: msg("Named in the recipient edition only, and counted in the public edition."),
+        Naming.addressee: msg(
+            "Named in the recipient edition, and counted but not named in the public edition."
+        ),
         Naming.unnamed: msg("Counted, but not named in either edition."),
     }[naming]
 

@@ -80,7 +80,7 @@ def countersign_letter(
     letter = drafting.lock_letter(session, row.letter_id)
     countersigning = _get_countersigning(session, row)
     if act.person_id is None:
-        raise Forbidden(msg("Only a user can countersign."))
+        raise Forbidden(msg("Sign in with a user account to countersign."))
     existing = session.scalars(
         sa.select(Countersignature).where(
             Countersignature.round_id == round_id, Countersignature.person_id == act.person_id
@@ -181,9 +181,9 @@ def _require_countersignable(session: Session, act: Actor, view: RoundView, part
     if part.state is CountersigningState.complete:
         raise Conflict(msg("The letter already has all required countersignatures."))
     if view.superseded:
-        raise Conflict(msg("A newer revision was published after the vote. Open a vote on that revision."))
+        raise Conflict(msg("A newer revision has been published since this vote. Open a new vote."))
     if not tally.get_verdict(session, view.id, act.at).reached:
-        raise Conflict(msg("The quorum is no longer met. The letter returns to drafting."))
+        raise Conflict(msg("The quorum is no longer met. The letter will return to drafting."))
 
 
 def _require_printable(texts: Iterable[str]) -> None:
@@ -196,8 +196,8 @@ def _require_printable(texts: Iterable[str]) -> None:
         if not plain and (code := describe_unprintable_char(text, "serif-bold")):
             raise Conflict(
                 msg(
-                    "“%(text)s” cannot be printed because no font has the character %(code)s. Change "
-                    "your name or job title before signing.",
+                    "“%(text)s” contains a character that cannot be printed (%(code)s). Change your "
+                    "name or job title before signing.",
                     text=escape_for_message(text),
                     code=code,
                 )

@@ -22,8 +22,8 @@ def plan_signoff_merge(session: Session, *, twin_id: str) -> MergePlan:
     running = [row for row in rounds if tally.build_round_view(session, row).leads_to_letter]
     refusals = tuple(
         msg(
-            "This member is eligible to vote on revision %(number)s of “%(subject)s”, which is still in "
-            "progress. Before merging, issue the letter, close the vote or abandon the letter.",
+            "This member is in an ongoing vote on revision %(number)s of “%(subject)s”. Close the vote, "
+            "or issue or abandon the letter, before merging.",
             number=drafting.load_revision(session, row.revision_id).number,
             subject=get_localized_text(drafting.load_letter(session, row.letter_id).title, "ja"),
         )

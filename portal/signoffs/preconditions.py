@@ -28,8 +28,8 @@ MAX_REASON: Final = 2_000
 
 
 STALE_CONTENT_MESSAGES: Final = {
-    "revision": msg("The text has changed since you opened this page. Read it again before answering."),
-    "submission": msg("Your works list has changed since you opened this page. Check it before answering."),
+    "revision": msg("The text has changed. Read it again before answering."),
+    "submission": msg("Your works list has changed. Check it before answering."),
     "consents": msg("The consent wording has changed. Read it again."),
     "frame": msg(
         "The recipient, order of signatories or exhibits have changed. Check them before answering."
@@ -52,8 +52,7 @@ class WithdrawalEffect(StrEnum):
 
 
 WITHDRAWAL_CHANGED_MESSAGE: Final = msg(
-    "The vote or letter has changed status, so withdrawing now has different consequences. Read this "
-    "page again first."
+    "The consequences of withdrawing have changed. Read this page again before you withdraw."
 )
 
 
@@ -93,9 +92,7 @@ def parse_decision(value: Decision | str) -> Decision:
 def require_open(view: RoundView, act: Actor) -> None:
     """Raise `Conflict` if the round no longer accepts answers, or `StaleDataError` if superseded."""
     if view.superseded and view.state is RoundState.open:
-        raise StaleDataError(
-            msg("This vote has ended because a newer revision was published. Read the new text.")
-        )
+        raise StaleDataError(msg("This vote has ended because a newer revision was published."))
     if not view.takes_acts(act.at):
         raise Conflict(msg("This vote is no longer accepting answers."))
 
@@ -129,7 +126,7 @@ def get_removal_error(view: RoundView) -> LazyMessage | None:
     """Return the reason that staff can no longer void an approval or record a withdrawal, if any."""
     if view.frozen_at is not None:
         return msg("The letter already has a reference number, so its approvals cannot be changed.")
-    return None if view.leads_to_letter else msg("This vote ended without a letter.")
+    return None if view.leads_to_letter else msg("This vote ended without a letter being issued.")
 
 
 def get_current_digests(view: RoundView, submission: str | None) -> DisplayedDigests:

@@ -33,9 +33,7 @@ def require_live_seat(session: Session, act: Actor, permission: Permission) -> M
         return require_declared_authority(session, act, permission)
     seat = members.lock_own_seat(session, act, *POLICY[permission].roles)
     if seat is None:
-        raise Forbidden(
-            msg("You no longer have permission to do this because your access or role has ended.")
-        )
+        raise Forbidden(msg("You no longer have permission to do this."))
     return members.authority_record(session, seat.standing) if seat.standing else None
 
 

@@ -153,11 +153,11 @@ __all__ = [
 
 CANNOT_LEAVE_MESSAGES: Final = {
     RoundState.open: msg(
-        "Your company is eligible for an open vote. Decline in that vote, then leave once it has ended."
+        "Your company is included in an open vote. To leave, decline the letter and wait for the vote to end."
     ),
     RoundState.carried: msg(
-        "Withdraw your company’s approval before leaving. The vote has passed, so the letter would "
-        "otherwise be sent in your company’s name."
+        "The vote has passed. Withdraw your approval before leaving, or the letter will be sent in your "
+        "company’s name."
     ),
 }
 """The reason that a member cannot leave its campaign, by the state of the blocking round."""

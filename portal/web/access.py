@@ -142,10 +142,7 @@ def _require_same_seat() -> None:
     user, form_seat_id = get_signed_in_user(), request.form.get(SEAT_FIELD)
     if user.seat_id is None:
         raise StaleDataError(
-            msg(
-                "You have not selected an organisation, or your access to it has ended. Select an "
-                "organisation to continue."
-            )
+            msg("Select an organisation to continue. None is selected, or your access has ended.")
         )
     if form_seat_id is not None and form_seat_id != user.seat_id:
         current_label, form_label = (
@@ -154,8 +151,8 @@ def _require_same_seat() -> None:
         )
         raise StaleDataError(
             msg(
-                "This page was opened for %(then)s, but you are now acting for %(now)s. Nothing was "
-                "changed. Select the correct organisation and reload the page.",
+                "You opened this page for %(then)s but are now acting for %(now)s. Nothing was changed. "
+                "Switch organisation and reload the page.",
                 now=current_label,
                 then=form_label,
             )

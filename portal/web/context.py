@@ -29,7 +29,11 @@ class SignInRequiredError(PortalError):
     code = "sign-in-needed"
 
     def __init__(self) -> None:
-        super().__init__(msg("Your session has ended. Nothing was changed, and your input has been kept."))
+        super().__init__(
+            msg(
+                "Your session has ended. Your changes were not applied, but you do not need to re-enter them."
+            )
+        )
 
 
 class SecondFactorRequiredError(PortalError):
@@ -41,8 +45,8 @@ class SecondFactorRequiredError(PortalError):
     def __init__(self) -> None:
         super().__init__(
             msg(
-                "This action requires two-step verification. Nothing was changed, and your input has been "
-                "kept."
+                "This action requires two-step verification. Your changes were not applied, but you do "
+                "not need to re-enter them."
             )
         )
 

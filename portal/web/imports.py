@@ -204,9 +204,7 @@ def _parse_columns(
     for position in shown:
         key = form.get(f"column-{position}", "")
         if key in labels and key in columns.values():
-            message = msg(
-                "Two columns are mapped to “%(field)s”. Select it for one column only.", field=labels[key]
-            )
+            message = msg("Select “%(field)s” for one column only.", field=labels[key])
             problems.append(FieldError(f"column-{position}", message))
         columns[position] = key if key in labels else None
     if problems:

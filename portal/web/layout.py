@@ -39,7 +39,7 @@ bp = Blueprint("shell", __name__)
 
 LANGUAGE_NAMES: Mapping[str, str] = {tag: get_native_language_name(tag) for tag in LANGUAGES}
 """Each language's native name, by tag."""
-CALENDAR_CHOICES = [("western", _l("Western years (2026年)")), ("era", _l("Japanese eras (令和8年)"))]
+CALENDAR_CHOICES = [("western", _l("Western calendar (2026年)")), ("era", _l("Japanese calendar (令和8年)"))]
 """The form choices for the calendar used in Japanese dates."""
 
 

@@ -65,7 +65,7 @@ def get_security_headers(*, secure: bool) -> Mapping[str, str]:
 _HTTP_ERROR_MESSAGES: dict[int, LazyMessage] = {
     400: msg("The request could not be processed. Go back and try again."),
     404: msg("This page does not exist, or you do not have permission to view it."),
-    405: msg("This page does not support that action. Go back and try again."),
+    405: msg("That action is not available on this page."),
     413: msg("The file is too large. Split it or reduce its size."),
     429: msg("Too many attempts. Try again later."),
     500: msg("Something went wrong. No changes were made. Please try again."),
@@ -198,7 +198,7 @@ def add_retry_after(answer: ResponseReturnValue, refusal: PortalError | None) ->
 
 def _handle_http_error(error: HTTPException) -> ResponseReturnValue:
     if isinstance(error, CSRFError):
-        sentence = msg("This form has expired. Go back, reload the page and submit it again.")
+        sentence = msg("This form has expired. Go back, reload the page and try again.")
         return _build_error_response(400, "form-expired", sentence)
     status = error.code or 500
     if status < 400:

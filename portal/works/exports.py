@@ -54,27 +54,27 @@ class WorksExportFormat:
 EXPORT_FORMATS: Final[Mapping[str, WorksExportFormat]] = {
     "xlsx": WorksExportFormat(
         "XLSX",
-        msg("For Excel and other spreadsheets. You can edit the file and upload it again."),
+        msg("For editing in Excel. You can upload the edited file."),
         ".xlsx",
         "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet",
     ),
     "csv": WorksExportFormat(
         "CSV",
-        msg("For spreadsheets and other applications. You can edit the file and upload it again."),
+        msg("For spreadsheets and other applications. You can upload the edited file."),
         ".csv",
         "text/csv",
     ),
     "json": WorksExportFormat(
         "JSON",
-        msg("For your own systems. Includes all fields and a hash of the list."),
+        msg("For your own systems. Includes all fields and the list’s hash."),
         ".json",
         "application/json",
     ),
     "tdmrep": WorksExportFormat(
         "TDMRep",
         msg(
-            "For your web servers. Notifies crawlers that text and data mining rights are reserved, and "
-            "who to contact."
+            "For your web servers. Tells crawlers that you reserve text and data mining rights, and who "
+            "to contact."
         ),
         "-tdmrep.zip",
         "application/zip",
@@ -203,7 +203,7 @@ def _write_reservations(export: WorksExportContent, language: str) -> bytes:
         url for url, is_reserved in zip(fields["url"], fields["reserved"], strict=True) if is_reserved and url
     ]
     if not tdmrep.group_by_site(addresses):
-        raise Conflict(msg("No works in this list have both a URL and a text and data mining reservation."))
+        raise Conflict(msg("No works have both a URL and a text and data mining opt-out."))
     return tdmrep.build_tdmrep_archive(addresses, export.holder, language)
 
 

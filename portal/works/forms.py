@@ -114,7 +114,7 @@ class WorkForm(Form):
         self.rights.choices = [(right.value, label.render(locale)) for right, label in RIGHT_LABELS.items()]
         self.reserved.choices = [("", _l("Not specified")), ("yes", _l("Yes")), ("no", _l("No"))]
         self.kind.choices = [(kind.value, label.render(locale)) for kind, label in KIND_LABELS.items()]
-        default = [("", _l("Use the default chosen at submission"))]
+        default = [("", _l("Use the list’s default"))]
         listing = [(consent.value, label.render(locale)) for consent, label in LISTING_LABELS.items()]
         self.consent.choices = [*default, *listing]
         return self
@@ -132,11 +132,7 @@ class WorkForm(Form):
         titles = (self.title.data or "", self.title_ja.data or "")
         japanese_title = next((title for title in titles if readings.is_japanese(title)), "")
         reading = readings.suggest_reading(japanese_title)
-        return (
-            _("Suggested reading: %(reading)s. Check that it is correct.", reading=reading)
-            if reading
-            else None
-        )
+        return _("Check the suggested reading: %(reading)s.", reading=reading) if reading else None
 
     def cells(self) -> dict[WorkField, str]:
         """Return the values as cell texts, as they would appear in a file."""
@@ -270,5 +266,5 @@ class SettleForm(Form):
 
     reason = TextAreaField(
         _l("Reason for decision"),
-        validators=[InputRequired(_l("Enter a reason. It is recorded with the decision.")), Length(max=2000)],
+        validators=[InputRequired(_l("Enter a reason for the decision.")), Length(max=2000)],
     )

@@ -50,12 +50,7 @@ class InvalidTokenError(PortalError):
     code: ClassVar[str] = "token-needed"
 
     def __init__(self) -> None:
-        super().__init__(
-            msg(
-                "Send a valid token in the header “Authorization: Bearer …”. Staff can create their own "
-                "tokens."
-            )
-        )
+        super().__init__(msg("Send a valid staff API token in the header “Authorization: Bearer …”."))
 
 
 @dataclass(frozen=True)

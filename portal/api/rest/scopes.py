@@ -30,14 +30,14 @@ class Scope(StrEnum):
 
 SCOPE_LABELS: Final[Mapping[Scope, LazyMessage]] = {
     Scope.members_read: msg("View members, users and invitations"),
-    Scope.members_write: msg("Edit the member list, resend and revoke invitations"),
+    Scope.members_write: msg("Edit the member list, and resend or revoke invitations"),
     Scope.campaigns_read: msg("View campaigns and exhibits"),
     Scope.campaigns_write: msg("Manage campaigns and add exhibits"),
     Scope.works_read: msg("View submitted works"),
     Scope.works_write: msg("Accept and return works lists"),
     Scope.letters_read: msg("View drafts, revisions and issued letters"),
-    Scope.letters_write: msg("Draft letters, and publish revisions and issued letters"),
-    Scope.rounds_read: msg("View votes and who has answered"),
+    Scope.letters_write: msg("Draft and publish letters and revisions"),
+    Scope.rounds_read: msg("View votes and see who has answered"),
     Scope.rounds_write: msg("Open, extend, close and cancel votes"),
     Scope.requests_write: msg("Send letters for signature and choose signers"),
     Scope.deliveries_read: msg("View deliveries, responses and inquiries"),

@@ -255,7 +255,7 @@ def get_response(session: Session, act: Actor, response_id: Id) -> LetterRespons
     return LetterResponse.of(correspondence.get_response(session, act, response_id=response_id))
 
 
-@api.at("GET /campaigns/{campaign_id}/demands", READ, msg("List demands and their status"))
+@api.at("GET /campaigns/{campaign_id}/demands", READ, msg("List demands and their statuses"))
 def list_demands(
     session: Session, act: Actor, campaign_id: Id, paging: Paging, house: Installation
 ) -> Page[Demand]:

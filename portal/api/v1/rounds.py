@@ -154,7 +154,7 @@ def open_round(session: Session, act: Actor, revision_id: Id, body: Opening, hou
     view = signoffs.open_round(session, act, letter_id=letter_id, seal=seal, **body.model_dump())
     # Checked under the letter's lock; the error rolls the new round back.
     if view.revision_id != revision_id:
-        raise StaleDataError(msg("A newer revision exists. You can only open a vote on the latest revision."))
+        raise StaleDataError(msg("You can only open a vote on the latest revision."))
     return _serialize_round(view)
 
 

@@ -78,8 +78,8 @@ def _reject_step_up() -> Iterator[None]:
     except StepUpRequiredError as error:
         raise Conflict(
             msg(
-                "At the Strict assurance level, the API can only send requests to existing signers. "
-                "Invite new signers first."
+                "At the Strict assurance level, you must invite new signers before sending them "
+                "requests through the API."
             )
         ) from error
 

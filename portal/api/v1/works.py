@@ -96,7 +96,7 @@ def list_submissions(session: Session, act: Actor, campaign_id: Id, paging: Pagi
     return paging.page(map(Submission.of, latest.values()))
 
 
-@api.at("GET /submissions/{submission_id}/works", READ, msg("List the works in a list"))
+@api.at("GET /submissions/{submission_id}/works", READ, msg("List the entries in a works list"))
 def list_works(session: Session, act: Actor, submission_id: Id, paging: Counting) -> Page[Work]:
     """List a submission's works, ordered by number."""
     rows = works.get_submitted_range(

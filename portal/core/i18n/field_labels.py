@@ -74,7 +74,7 @@ ERROR_FIELD_LABELS: Final[Mapping[str, LazyMessage]] = {
     "received_at": msg("Time received"),
     "reservation": msg("Reservation"),
     "rule": msg("Approval rule"),
-    "section_id": msg("Subject of the reservation"),
+    "section_id": msg("Subject of reservation"),
     "sha256": msg("File hash (SHA-256)"),
     "slug": msg("Code"),
     "subject": msg("Subject"),

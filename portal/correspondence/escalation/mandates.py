@@ -55,7 +55,7 @@ class NegotiationClearance:
         if not self.names:
             return _NO_MANDATE
         if not self.cleared:
-            return msg("Counsel has not approved joint negotiation by this group of members.")
+            return msg("Counsel has not approved joint negotiation by these members.")
         return None
 
 
@@ -127,7 +127,7 @@ def record_negotiation_opinion(
         raise Conflict(_NO_MANDATE)
     if clearance.circle != circle:
         raise StaleDataError(
-            msg("A mandate was granted or revoked after you opened this page. Review the members again.")
+            msg("A mandate has just been granted or revoked. Review the list of members again.")
         )
     row = NegotiationOpinion(
         campaign_id=campaign_id,

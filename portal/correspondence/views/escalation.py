@@ -84,7 +84,7 @@ def follow_up(issue_id: str) -> ResponseReturnValue:
         )
         return page, result.status
     return flash_and_redirect(
-        msg("Draft created. Review it and edit as needed."), "drafting.edit", letter_id=result.id
+        msg("Draft created and ready for review."), "drafting.edit", letter_id=result.id
     )
 
 

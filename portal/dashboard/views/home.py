@@ -189,7 +189,7 @@ def _build_participation_item(steps: MemberChecklist) -> dict[str, Any]:
     labels: dict[str, tuple[LazyMessage, LazyMessage | None]] = {
         "invited": (msg("This does not commit your company to anything."), msg("Answer")),
         "joined": (msg("Your company is taking part."), None),
-        "declined": (msg("Your company has declined but can still join."), msg("View or change")),
+        "declined": (msg("Your company has declined but can still take part."), msg("View or change")),
         "left": (msg("Your company has left this campaign."), None),
     }
     text, action = labels[state]
@@ -204,7 +204,7 @@ def _build_participation_item(steps: MemberChecklist) -> dict[str, Any]:
 
 def _describe_works_status(steps: MemberChecklist) -> LazyMessage:
     if steps.submission is None:
-        return msg("List the works this letter covers in a CSV or Excel file.")
+        return msg("Upload a CSV or Excel file listing the works this letter covers.")
     if steps.submission.state == "returned":
         return msg("The association has returned your list. Correct it and resubmit.")
     if steps.claims:
@@ -234,11 +234,11 @@ def _describe_draft_status(steps: MemberChecklist) -> LazyMessage:
         return msg("We will email you when the draft is ready.")
     if steps.answered:
         return msg_plural(
-            "The association has replied to %(n)s of your comments. The reply is next to the paragraph.",
-            "The association has replied to %(n)s of your comments. The replies are next to the paragraphs.",
+            "The association has replied to %(n)s of your comments.",
+            "The association has replied to %(n)s of your comments.",
             steps.answered,
         )
-    return msg("Revision %(n)s is the latest.", n=steps.revision.number)
+    return msg("The latest is revision %(n)s.", n=steps.revision.number)
 
 
 def _build_signoff_item(steps: MemberChecklist) -> dict[str, Any]:
@@ -248,10 +248,10 @@ def _build_signoff_item(steps: MemberChecklist) -> dict[str, Any]:
         return {**task, "text": msg("We will email you when the vote opens.")}
     href = url_for("signoffs.sign", round_id=ballot.round.id)
     if ballot.round.sent_back:
-        text = msg("The letter is being revised. We will contact you when a new vote opens.")
+        text = msg("The letter is being revised. We will contact you about the next vote.")
         return {**task, "href": href, "action": msg("View"), "text": text}
     if ballot.has_unsigned_list:
-        text = msg("Your works list changed after your company signed. Sign again to confirm it.")
+        text = msg("Your works list has changed since your company signed. Review it and sign again.")
         return {**task, "state": "now", "href": href, "action": msg("Review and sign"), "text": text}
     if ballot.answered or (ballot.stands is not None and not ballot.round.takes_acts(datetime.now(UTC))):
         return {

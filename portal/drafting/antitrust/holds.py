@@ -142,10 +142,8 @@ def require_cleared_text(session: Session, letter_id: str, document: Document) -
     if blocked:
         raise Conflict(
             msg_plural(
-                "%(n)s paragraph may raise competition law concerns. Counsel must clear it before "
-                "members can see it.",
-                "%(n)s paragraphs may raise competition law concerns. Counsel must clear them before "
-                "members can see them.",
+                "%(n)s paragraph needs competition law review by counsel before members can see it.",
+                "%(n)s paragraphs need competition law review by counsel before members can see them.",
                 len(blocked),
             )
         )

@@ -339,7 +339,7 @@ def _parse_coalition(reader: BriefFieldReader, value: Mapping[str, Any]) -> Coal
         reader.known(flagship, f"{where}.", {"member", "works"})
         member = reader.line(flagship, "member", f"{where}.member")
         if member is None:
-            reader.refuse(f"{where}.member", msg("Enter one of the member’s names."))
+            reader.refuse(f"{where}.member", msg("Enter the member’s name."))
         flagships.append(Flagship(member or "", reader.words(flagship, "works", f"{where}.works")))
     return Coalition(categories is True, tuple(flagships))
 
@@ -418,7 +418,8 @@ def _parse_exhibit(reader: BriefFieldReader, value: Mapping[str, Any], n: int, l
     if not isinstance(number, int) or not lowest <= number <= _MAX_EXHIBIT_NUMBER:
         number = lowest
         reader.refuse(
-            f"{where}.number", msg("Number the exhibits in order. This one must be %(n)s.", n=lowest)
+            f"{where}.number",
+            msg("Number the exhibits consecutively. This should be exhibit %(n)s.", n=lowest),
         )
     sha256 = reader.line(value, "sha256", f"{where}.sha256")
     if sha256 is not None and not re.fullmatch(r"sha256:[0-9a-f]{64}", sha256):

@@ -184,7 +184,7 @@ class _Composer:
             slots = self.slots(language)
             for place in SLOT.findall(clause.text[language]):
                 if not slots[place]:
-                    self.refuse(place, msg("The letter needs this information. Add it to the brief."))
+                    self.refuse(place, msg("Add this required information to the brief."))
             if marks:
                 slots = {place: escape_inline(words) for place, words in slots.items()}
             text = clause.text[language]
@@ -234,7 +234,7 @@ class _Composer:
             self.refuse(
                 section,
                 msg(
-                    "The library has no “%(purpose)s” clause for “%(jurisdiction)s” in this type of letter.",
+                    "The library has no “%(purpose)s” clause for this letter type in “%(jurisdiction)s”.",
                     purpose=purpose.value,
                     jurisdiction=under,
                 ),
@@ -328,7 +328,7 @@ class _Composer:
                 self.refuse(
                     f"frames[{n}]",
                     msg(
-                        "The library has no rebuttal of “%(argument)s” for the selected jurisdictions.",
+                        "No clause rebuts “%(argument)s” in the selected jurisdictions.",
                         argument=ARGUMENT_LABELS.get(frame, frame),
                     ),
                 )

@@ -79,7 +79,7 @@ def _check_identity(clause: Clause) -> Iterator[FieldError]:
     if not ID.fullmatch(clause.id) or len(clause.id) > MAX_ID:
         yield FieldError(
             "id",
-            msg("Use lower-case letters and digits separated by hyphens, for example us-voice."),
+            msg("Use hyphen-separated lower-case letters and digits, for example us-voice."),
         )
     beginning = f"{clause.jurisdiction}-frame-"
     if clause.purpose is ClausePurpose.frame and not clause.id.startswith(beginning):

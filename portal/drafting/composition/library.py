@@ -116,7 +116,7 @@ def add_clause_version(session: Session, act: Actor, *, clause: Clause, after: i
     if after is not None:
         newest = _load_history(session, clause.id).newest
         if newest.number != after:
-            raise StaleDataError(msg("Another user has saved a new version of this clause. Review it first."))
+            raise StaleDataError(msg("Another user has updated this clause. Review the new version first."))
         if custom_clauses.clause_to_json(newest.clause) == custom_clauses.clause_to_json(clause):
             raise Conflict(msg("Nothing has changed since the latest version."))
         number = after + 1

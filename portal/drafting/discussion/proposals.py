@@ -80,8 +80,8 @@ class PassageChanged(Conflict):
     def __init__(self, then: str, now: str | None, wanted: str) -> None:
         super().__init__(
             msg(
-                "The proposal was not applied because this paragraph has changed in the draft. Compare "
-                "the texts, then accept with changes or decline."
+                "The proposal was not applied because the paragraph has changed. Accept it with changes "
+                "or decline it."
             )
         )
         self.then, self.now, self.wanted = then, now, wanted

@@ -34,13 +34,13 @@ from portal.drafting.text.edits import ChangeKind, TextChange, make_insertion
 from portal.drafting.text.inline import escape_inline
 from portal.drafting.text.validation import check_block_text, check_heading_text
 
-_BEFORE_FIRST_SECTION_ERROR: Final = msg("Text above the subject is not part of the letter.")
+_BEFORE_FIRST_SECTION_ERROR: Final = msg("Text above the subject line is not part of the letter.")
 _NEW_HEADING_ERROR: Final = msg("Only staff can add headings or sections.")
 _HEADING_REMOVED_ERROR: Final = msg("Only staff can remove the subject or a heading.")
 _DEADLINE_ERROR: Final = msg(
-    "This demand was not imported because its deadline is invalid. Use the format [by 2027-01-31]."
+    "This demand was not imported. Enter its deadline in the format [by 2027-01-31]."
 )
-_TABLE_ERROR: Final = msg("Only staff can add a column or a first row to a table.")
+_TABLE_ERROR: Final = msg("Only staff can add a table column or insert a row at the top.")
 
 
 @dataclass(frozen=True)

@@ -64,10 +64,7 @@ def open_docx(data: bytes, *, allow_linked: bool = False) -> DocxParts:
         raise make_file_error(msg("The file is larger than %(most)s MB.", most=MAX_BYTES // 2**20))
     if data.startswith(b"\xd0\xcf\x11\xe0"):
         raise make_file_error(
-            msg(
-                "The file is password-protected or in the old .doc format. Save it as .docx without a "
-                "password."
-            )
+            msg("Password-protected and .doc files are not supported. Save as .docx without a password.")
         )
     try:
         with zipfile.ZipFile(io.BytesIO(data)) as archive:
@@ -82,7 +79,7 @@ class _Package:
         self._names = archive.namelist()
         self._left = MAX_READ
         if len(self._names) > MAX_PARTS or len(set(self._names)) != len(self._names):
-            raise make_file_error(msg("The file has duplicate parts or too many parts."))
+            raise make_file_error(msg("The file’s internal structure is invalid or too complex."))
         if any(info.flag_bits & 1 for info in archive.infolist()):
             raise make_file_error(msg("The file is password-protected. Save it without a password."))
 
@@ -151,7 +148,7 @@ class _Package:
             elif kind not in _ALLOWED_EXTERNAL_TYPES and not self._allow_linked:
                 raise make_file_error(
                     msg(
-                        "The file loads external content (%(what)s). Remove it and save again.",
+                        "The file links to external content (%(what)s). Remove the link and try again.",
                         what="".join(c for c in target if c.isprintable())[:200],
                     )
                 )
@@ -190,7 +187,7 @@ class _Package:
         if root.getroottree().docinfo.internalDTD is not None:
             raise make_file_error(
                 msg(
-                    "The file contains a document type declaration, which is not allowed: %(name)s.",
+                    "The file contains unsupported XML (a DOCTYPE in %(name)s).",
                     name=name,
                 )
             )

@@ -66,7 +66,9 @@ class ClauseForm(Form):
     valid_from = DateField(_l("First valid date"), [Optional(), validate_year])
     valid_until = DateField(_l("Last valid date"), [Optional(), validate_year])
     optional = RadioField(_l("Included in"), default="yes")
-    order = IntegerField(_l("Order within purpose"), [InputRequired(), NumberRange(0, 999)], default=50)
+    order = IntegerField(
+        _l("Order among clauses with the same purpose"), [InputRequired(), NumberRange(0, 999)], default=50
+    )
     not_with = StringField(_l("Incompatible clauses"), [Optional(), Length(max=MAX_NOTE)])
     note = TextAreaField(
         _l("Change summary"), [DataRequired(_l("Describe what changed and why.")), Length(max=MAX_REASON)]
@@ -87,7 +89,7 @@ class ClauseForm(Form):
         ]
         self.optional.choices = [
             ("no", _l("All letters of the matching type and jurisdiction")),
-            ("yes", _l("Only letters whose brief selects it")),
+            ("yes", _l("Only letters whose brief specifies this clause")),
         ]
 
     def show(self, clause: Clause, number: int) -> None:

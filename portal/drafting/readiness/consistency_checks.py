@@ -169,7 +169,10 @@ def check_deadlines(reading: CheckContext) -> Iterator[CheckResult]:
         if day is None:
             continue
         if day <= inputs.today:
-            sentence = msg("The deadline (%(day)s) is before the letter can be sent.", day=lazy_date(day))
+            sentence = msg(
+                "The deadline (%(day)s) is before the earliest date the letter can be sent.",
+                day=lazy_date(day),
+            )
             yield passage.item("deadlines", Severity.mind, sentence)
         elif inputs.due is not None and day <= inputs.due:
             sentence = msg("The deadline (%(day)s) is before the vote closes.", day=lazy_date(day))

@@ -93,7 +93,7 @@ def check_example(reading: CheckContext) -> Iterator[CheckResult]:
         return any(passage.exhibits for passage in passages if not passage.is_demand)
 
     yield from _warn_if_missing(
-        reading, "example", msg("No observed example is supported by an exhibit."), has
+        reading, "example", msg("The letter includes no observed fact supported by an exhibit."), has
     )
 
 
@@ -164,7 +164,9 @@ def check_talks_offer(reading: CheckContext) -> Iterator[CheckResult]:
             if passage.is_of(ClausePurpose.talks)
         )
 
-    yield from _warn_if_missing(reading, "talks", msg("The letter does not offer talks."), has)
+    yield from _warn_if_missing(
+        reading, "talks", msg("The letter does not invite the recipient to negotiate."), has
+    )
 
 
 def check_demand_count(reading: CheckContext) -> Iterator[CheckResult]:
@@ -173,7 +175,7 @@ def check_demand_count(reading: CheckContext) -> Iterator[CheckResult]:
     if not count:
         yield CheckResult("demands", Severity.mind, msg("The letter has no demands."), "text")
     elif count > MAX_RECOMMENDED_DEMANDS:
-        sentence = msg("The letter has %(n)s demands. A shorter list is harder to ignore.", n=count)
+        sentence = msg("The letter has %(n)s demands. Consider reducing the number.", n=count)
         yield CheckResult("demands", Severity.mind, sentence, "text")
 
 

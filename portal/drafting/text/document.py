@@ -234,7 +234,7 @@ def check_font_coverage(text: str) -> LazyMessage | None:
     for style in ("serif", "serif-bold", "serif-italic"):
         code = describe_unprintable_char(text, style)
         if code:
-            return msg("The letter’s fonts do not support the character %(code)s. Replace it.", code=code)
+            return msg("Replace the character %(code)s, which the letter’s fonts do not support.", code=code)
     return None
 
 

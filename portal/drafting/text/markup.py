@@ -97,7 +97,7 @@ _UNSUPPORTED_MARKUP: Final[tuple[tuple[re.Pattern[str], LazyMessage], ...]] = (
         re.compile(r"\[[^\[\]]*+\]\([^()]*+[()]"),
         msg("Links and images are not supported. Enter the URL as plain text."),
     ),
-    (re.compile(r"^\s*[-+•]\s"), msg("Lists can only be used for numbered demands. Use sentences instead.")),
+    (re.compile(r"^\s*[-+•]\s"), msg("Only numbered demands can be lists. Rewrite this as a paragraph.")),
     (
         re.compile(r"`[^`]+`|^\s*>\s|^\s*\|.*\|\s*$"),
         msg("A paragraph can only contain text, *emphasis* and footnotes."),

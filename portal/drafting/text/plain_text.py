@@ -103,7 +103,7 @@ def parse_source(source: str) -> ParsedText:
         )
     parser = SourceParser(source)
     if parser.subject is None:
-        parser.report(1, msg("Start with #, a space and the subject."))
+        parser.report(1, msg("Start the first line with # and a space, followed by the subject."))
     if parser.problems:
         raise ValidationError(parser.problems)
     return parser.text

@@ -136,6 +136,6 @@ def _find_numbering_errors(sections: Sequence[Section], language: str) -> Iterat
                 continue
             if block.number != expected:
                 yield FieldError(
-                    where, msg("Number the demands in order. This one must be %(n)s.", n=expected)
+                    where, msg("Number the demands consecutively. This should be demand %(n)s.", n=expected)
                 )
             expected += 1

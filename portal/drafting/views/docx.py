@@ -151,9 +151,7 @@ def take_word(revision_id: str) -> ResponseReturnValue:
     digest = f"sha256:{form.file.data}"
     if request.form.get("do") == "discard":
         _get_upload_store(act).remove(digest)
-        return flash_and_redirect(
-            msg("Upload cancelled. Nothing was submitted."), ".revision", revision_id=revision_id
-        )
+        return flash_and_redirect(msg("Upload cancelled."), ".revision", revision_id=revision_id)
     reading = _read_upload(revision, _get_upload_store(act).get(digest))
     chosen = set(request.form.getlist("take"))
     changes = [change for number, change in enumerate(reading.changes) if f"change-{number}" in chosen]

@@ -186,7 +186,7 @@ def propose(revision_id: str, section_id: str, block_id: str, code: str) -> Resp
 
 def _describe_submission(*, is_held: bool) -> LazyMessage:
     if is_held:
-        return msg("Submitted. The association’s counsel must review it before other members can see it.")
+        return msg("Submitted. Other members cannot see it until the association’s counsel has reviewed it.")
     return msg("Submitted. You can check its status on this page.")
 
 

@@ -316,9 +316,7 @@ def brief_begin(campaign_id: str) -> ResponseReturnValue:
         version=version,
     )
     message: LazyMessage = (
-        msg("Answers copied. Review each step and update as needed.")
-        if source_brief
-        else msg("Answers cleared.")
+        msg("Answers copied. Check each step.") if source_brief else msg("Answers cleared.")
     )
     return flash_and_redirect(message, "drafting.brief", campaign_id=campaign_id)
 

@@ -15,14 +15,14 @@ _MISSING_ANSWERS: Final[Mapping[str, LazyMessage]] = {
     "fields": msg("Enter the industries your members work in."),
     "about": msg("Enter the note in every language of the letter, or leave it blank."),
     "delivery": msg("Enter how you will send the letter."),
-    "addressee.agent.names": msg("Enter the agent’s name, or leave all the agent’s details blank."),
-    "addressee.agent.address": msg("Enter the agent’s address, or leave all the agent’s details blank."),
+    "addressee.agent.names": msg("Enter the agent’s name or clear the agent’s details."),
+    "addressee.agent.address": msg("Enter the agent’s address or clear the agent’s details."),
     "product.names": msg("Enter the product name."),
     "product.kind": msg("Enter a short description of the product."),
     "product.launched": msg("Enter the product’s release date."),
     "facts.text": msg("Describe what happened."),
     "demands.text": msg("Enter your demand in every language of the letter."),
-    "channel": msg("Enter the channel for members’ claims."),
+    "channel": msg("Enter where members should send their claims."),
 }
 """Messages for empty answers, keyed by the question's path without row number and language."""
 

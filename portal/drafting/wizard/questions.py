@@ -57,7 +57,7 @@ PUBLICATION_CHOICES: Final[Mapping[Publication, LazyMessage]] = {
 }
 BASIS_CHOICES: Final[Mapping[FactBasis, LazyMessage]] = {
     FactBasis.observed: msg("We observed it, and an exhibit shows it"),
-    FactBasis.belief: msg("Members believe it (stated as a belief in the letter)"),
+    FactBasis.belief: msg("Members believe it (stated as a belief)"),
 }
 DEMAND_LABELS: Final[Mapping[str, LazyMessage]] = {
     "stop-training": msg("Stop training on members’ works without permission"),
@@ -69,7 +69,7 @@ DEMAND_LABELS: Final[Mapping[str, LazyMessage]] = {
     "preserve-evidence": msg("Preserve records"),
     "delete-copies": msg("Delete the copies and retrain the model"),
     "answer-claims": msg("Name a contact and respond to members’ claims"),
-    "answer-claims-by-channel": msg("Answer claims sent through a named channel"),
+    "answer-claims-by-channel": msg("Respond to claims sent to a designated contact point"),
     "talk-licences": msg("Name a contact for licensing talks"),
     "written-confirmation": msg("Confirm the planned action in writing"),
 }
@@ -168,12 +168,12 @@ def _ask_coalition(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
             *builder.texts(
                 "fields",
                 msg("Members’ industries"),
-                hint=msg("The letter says: “… whose members are active in …”"),
+                hint=msg("Completes the phrase “… whose members are active in …”."),
             ),
             builder.one(
                 "coalition.categories",
                 QuestionKind.yes,
-                msg("Also list the industries of the members named in the letter"),
+                msg("Include the industries of members named in the letter"),
                 optional=True,
             ),
             *builder.texts(
@@ -212,7 +212,7 @@ def _ask_flagship(builder: QuestionBuilder, row: str) -> Iterable[WizardQuestion
         QuestionKind.lines,
         msg("Best-known works"),
         optional=True,
-        hint=msg("Enter one title per line, as it appears in the member’s works list."),
+        hint=msg("One title per line, exactly as in the member’s works list."),
     )
 
 
@@ -257,10 +257,7 @@ def _ask_addressee(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
                 msg("Agent’s name"),
                 needed=False,
                 optional=True,
-                hint=msg(
-                    "If the company has an agent for legal notices, enter the agent’s name and postal "
-                    "address."
-                ),
+                hint=msg("Complete this if the company has an agent for legal notices."),
             ),
             *builder.texts(
                 "addressee.agent.address",
@@ -318,7 +315,7 @@ def _ask_facts(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
                 QuestionKind.numbers,
                 msg("Exhibits"),
                 options=exhibits,
-                hint=msg("Select at least one if you observed this fact."),
+                hint=msg("Select at least one exhibit if you observed this fact."),
             )
 
     return builder.rows("facts", fact, msg("Fact %(n)s"))
@@ -426,12 +423,12 @@ def _ask_demands(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
         msg("Claims about individual outputs"),
         builder.texts(
             "channel",
-            msg("Channel for members’ claims"),
+            msg("Where members should send claims"),
             optional=True,
             needed=False,
             hint=msg(
-                "Needed only for the demand “Answer claims sent through a named channel”."
-                " For example, “the form for rightholders on your website”."
+                "Required only if a demand refers to it. For example, “the form for rightholders on "
+                "your website”."
             ),
         ),
     )
@@ -449,7 +446,7 @@ def _ask_tone(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
                 QuestionKind.many,
                 msg("Letter languages"),
                 builder.part.get("languages", list(builder.languages)),
-                hint=msg("Later steps ask for text in these languages only."),
+                hint=msg("You will enter text only in the languages you select."),
                 options=language_options,
                 needed=True,
             ),
@@ -463,9 +460,9 @@ def _ask_tone(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
             builder.one(
                 "translation",
                 QuestionKind.one,
-                msg("Presentation of the other language"),
+                msg("How to include the other language"),
                 options=(
-                    ("", msg("As an equal part of the letter")),
+                    ("", msg("In the main body of the letter")),
                     (TranslationLayout.annex, msg("As a translation in an annex, for information only")),
                 ),
             ),

@@ -43,8 +43,7 @@ class StaleStepError(StaleDataError):
     def __init__(self, theirs: SavedStep) -> None:
         super().__init__(
             msg(
-                "%(name)s saved this page while you were editing. Nothing was overwritten. Copy any "
-                "changes you need and save again.",
+                "%(name)s saved this page while you were editing. Compare the answers and save again.",
                 name=theirs.saved_by_name or msg("Another user"),
             )
         )
@@ -195,7 +194,7 @@ def _build_brief(view: WizardState) -> Any:
 def _require_version(session: Session, act: Actor, campaign_id: str, version: int) -> WizardState:
     view = get_wizard_state(session, act, campaign_id=campaign_id)
     if view.version != version:
-        raise StaleDataError(msg("The answers changed after you opened this page. Check them and try again."))
+        raise StaleDataError(msg("The answers have changed. Check them and try again."))
     return view
 
 

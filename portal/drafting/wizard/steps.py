@@ -55,12 +55,12 @@ STEP_TITLES: Final[Mapping[WizardStep, LazyMessage]] = {
 }
 STEP_INSTRUCTIONS: Final[Mapping[WizardStep, LazyMessage]] = {
     WizardStep.tone: msg("Choose the languages, the letter type and what to publish."),
-    WizardStep.coalition: msg("The names and number of signatories are added automatically."),
+    WizardStep.coalition: msg("The signatories’ names and total number are added automatically."),
     WizardStep.addressee: msg("Check the recipient and delivery method."),
-    WizardStep.product: msg("Describe the product or release concerned."),
+    WizardStep.product: msg("Describe the product the letter is about."),
     WizardStep.facts: msg("Enter each fact separately. Observed facts need an exhibit."),
     WizardStep.law: msg("Choose the jurisdictions and the arguments to rebut."),
-    WizardStep.demands: msg("List what you want the company to do. Each demand can have a deadline."),
+    WizardStep.demands: msg("List your demands, with a deadline for each if needed."),
 }
 EXAMPLE_BRIEFS: Final[Mapping[str, str]] = {
     "jp": "brief.toml",

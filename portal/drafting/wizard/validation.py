@@ -138,7 +138,7 @@ def _locate_error(
         return problem
     if where == "channel":
         return FieldError(
-            where, msg("Enter the channel for members’ claims. One of your demands refers to it.")
+            where, msg("One of your demands needs a contact point for members’ claims. Enter one.")
         )
     if where.startswith("demands["):
         return FieldError(

@@ -131,12 +131,7 @@ def _is_email_limit_reached(session: Session, act: Actor, person_id: str) -> boo
 
 
 def _invalid_link_error() -> NotFound:
-    return NotFound(
-        msg(
-            "This link is invalid or has expired. Reset links can be used only once, within 30 minutes. "
-            "Request a new one."
-        )
-    )
+    return NotFound(msg("This link is invalid, already used or more than 30 minutes old. Request a new one."))
 
 
 def read_reset_link(session: Session, act: Actor, *, token: str) -> ResetView:
@@ -163,7 +158,7 @@ def reset_password(act: Actor, *, token: str, new: str) -> None:
     )
     problem = passwords.get_password_error(new, (view.email, view.name), second_factor=has_second_factor)
     if problem is None and _is_current_password(act, view, new):
-        problem = msg("Choose a password that is different from your current one.")
+        problem = msg("Your new password must be different from your current one.")
     if problem is not None:
         raise ValidationError([FieldError("new", problem)])
     new_hash = passwords.hash_password(new)

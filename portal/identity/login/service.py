@@ -118,7 +118,7 @@ def get_second_step(session: Session, act: Actor, *, token: str) -> SecondStep |
 
 
 def _step_expired_error() -> Forbidden:
-    return Forbidden(msg("This sign-in has expired or is already complete. Enter your password again."))
+    return Forbidden(msg("This sign-in attempt is no longer valid. Enter your password again."))
 
 
 def _get_step_purpose(session: Session, act: Actor, token: str) -> tuple[AuthPurpose, datetime]:
@@ -229,7 +229,7 @@ def change_password(act: Actor, *, token: str, old: str, new: str) -> SessionGra
         new, (view.email, view.person_name), second_factor=has_second_factor
     )
     if problem is None and new == old:
-        problem = msg("Choose a password that is different from your current one.")
+        problem = msg("Your new password must be different from your current one.")
     if problem is not None:
         raise ValidationError([FieldError("new", problem)])
     new_hash = passwords.hash_password(new)

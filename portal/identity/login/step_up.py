@@ -213,10 +213,7 @@ def _verify_answer(
             [
                 FieldError(
                     "password",
-                    msg(
-                        "Enter a verification code or use your passkey. A password alone is not enough "
-                        "for this action."
-                    ),
+                    msg("This action requires a verification code or passkey."),
                 )
             ]
         )

@@ -209,7 +209,7 @@ def set_up_app(session: Session, act: Actor, *, token: str, offer: FactorOffer, 
     step = totp.verify_totp_code(offer.secret, code, act.at, 0)
     if step is None:
         raise ValidationError(
-            [FieldError("new_code", msg("Incorrect code. Check that the time on your phone is correct."))]
+            [FieldError("new_code", msg("Incorrect code. Check your phone’s time settings."))]
         )
     store_totp_secret(session, act, person_id=person_id, secret=offer.secret, step=step)
     store_recovery_codes(session, act, person_id=person_id, recovery=offer.recovery)
@@ -257,18 +257,10 @@ def _check_factor_removable(factors: EnrolledFactors, *, needed: bool) -> None:
         return
     if needed:
         raise Conflict(
-            msg(
-                "Your account requires two-step verification. Add another passkey or an authenticator "
-                "app before removing this one."
-            )
+            msg("Two-step verification is required. Add another passkey or authenticator app first.")
         )
     if factors.password_short:
-        raise Conflict(
-            msg(
-                "Your password is too short to use without two-step verification. Choose a longer "
-                "password first."
-            )
-        )
+        raise Conflict(msg("Choose a longer password before turning off two-step verification."))
 
 
 def _finish_factor_removal(
@@ -359,10 +351,7 @@ def create_registration_options(session: Session, act: Actor, *, session_id: str
 
 def passkeys_unavailable_message() -> LazyMessage:
     """Return the message that explains why passkeys are unavailable."""
-    return msg(
-        "Passkeys work only over HTTPS with a domain name (not an IP address), or on localhost. Use an "
-        "authenticator app instead."
-    )
+    return msg("Passkeys require localhost or HTTPS with a domain name. Use an authenticator app instead.")
 
 
 def add_passkey(

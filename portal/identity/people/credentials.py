@@ -39,9 +39,7 @@ def set_first_password(session: Session, act: Actor, *, person_id: str, password
     """Give a password to a person who has only used emailed codes. Raises `ValidationError` if it is weak."""
     person = db.lock_row(session, Person, person_id)
     if has_credentials(session, person_id):
-        raise Conflict(
-            msg("You already have an account with this email address. Sign in, then open the link again.")
-        )
+        raise Conflict(msg("You already have an account. Sign in, then open the link again."))
     if problem := passwords.get_password_error(password, (person.email, person.name)):
         raise ValidationError([FieldError("password", problem)])
     person.password_hash = passwords.hash_password(password)

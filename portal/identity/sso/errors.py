@@ -14,9 +14,7 @@ from portal.core.i18n.messages import LazyMessage, msg
 
 REASONS: Final[Mapping[str, LazyMessage]] = {
     # Callback
-    "state": msg(
-        "This sign-in was started in another browser, is more than 10 minutes old or has already been used."
-    ),
+    "state": msg("This sign-in request is from another browser, more than 10 minutes old or already used."),
     "parameters": msg("A required parameter in the response is missing or duplicated."),
     "response-iss": msg("The response names a different identity provider (iss)."),
     "cancelled": msg("Sign-in was cancelled at your company’s identity provider."),
@@ -48,7 +46,7 @@ REASONS: Final[Mapping[str, LazyMessage]] = {
     "nbf": msg("The ID token is not yet valid."),
     "nonce": msg("The ID token does not match this sign-in request (nonce)."),
     "at-hash": msg("The ID token does not match the access token (at_hash)."),
-    "auth-time": msg("The authentication time is missing or too long ago (auth_time)."),
+    "auth-time": msg("The authentication time is missing or not recent enough (auth_time)."),
     "sub": msg("The ID token’s subject is missing or invalid (sub)."),
     "userinfo-sub": msg("The identity provider returned userinfo for a different user."),
     # User identity
@@ -68,12 +66,11 @@ REASONS: Final[Mapping[str, LazyMessage]] = {
 """Error messages by reason code."""
 
 ADVICE: Final[Mapping[str, LazyMessage]] = {
-    "state": msg("Start signing in again from this browser."),
+    "state": msg("Try signing in again in this browser."),
     "cancelled": msg("Try again, or sign in with your password."),
     "unknown": msg(
-        "If you have a portal account, sign in with your password and link your company account under "
-        "“Your account”. If you were invited, open the link in the invitation email and accept with "
-        "your company account."
+        "Sign in with your password and link your company account under “Your account”. If you are a "
+        "new user, open your invitation link and accept with your company account."
     ),
     "known-address": msg("Sign in with your password, then link your company account under “Your account”."),
     "other-person": msg("Sign in as that user, or unlink the company account from that user first."),

@@ -220,7 +220,7 @@ def address() -> ResponseReturnValue:
             problems, refusal = _collect_form_errors(form, error), error
         else:
             return flash_and_redirect(
-                msg("Check your new email address for a confirmation link."), "identity.account"
+                msg("Open the confirmation link sent to your new email address."), "identity.account"
             )
     page = render_template("identity/address.html", form=form, problems=problems)
     return add_retry_after((page, 422 if request.method == "POST" else 200), refusal)
@@ -264,7 +264,7 @@ EVENT_LABELS: dict[identity.EventKind, LazyMessage] = {
     _KIND.sessions_ended: msg("Sessions ended"),
     _KIND.disabled: msg("Account disabled"),
     _KIND.enabled: msg("Account re-enabled"),
-    _KIND.factors_forgotten: msg("Two-step verification reset (reported lost)"),
+    _KIND.factors_forgotten: msg("Two-step verification reset (lost device)"),
     _KIND.seat_given: msg("Access granted"),
     _KIND.seat_changed: msg("Access changed"),
     _KIND.seat_ended: msg("Access removed"),

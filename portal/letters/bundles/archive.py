@@ -22,15 +22,15 @@ _UNSAFE_CHARACTERS = re.compile(r"[^A-Za-z0-9._-]+|\.{2,}")
 
 FOLDERS: Final[Mapping[str, LazyMessage]] = {
     "public": msg(
-        "Public edition. Names only members that agreed to be named publicly. You may share it with anyone."
+        "Public edition, naming only members that agreed to be named publicly. You may share it freely."
     ),
-    "addressee": msg("Recipient edition. For the recipient only. Do not share it with anyone else."),
+    "addressee": msg("Recipient edition. Share it only with the recipient."),
     "exhibits": msg("Original files of the exhibits enclosed with the letter."),
-    "own": msg("Your company’s receipt, showing what it approved and proof that its answer was logged."),
-    "checking": msg("Files for verifying either edition without the portal."),
+    "own": msg("Your company’s receipt, with what it approved and proof that its answer was logged."),
+    "checking": msg("Files for verifying either edition offline."),
     "association": msg(
         "Approval records and exhibits, for the association’s files and court use only. Do not share "
-        "them, as they identify members that asked not to be named."
+        "them. They identify members that asked not to be named."
     ),
 }
 FILES: Final[tuple[tuple[str, LazyMessage], ...]] = (
@@ -41,17 +41,17 @@ FILES: Final[tuple[tuple[str, LazyMessage], ...]] = (
     ),
     (
         r"checking/letter\.archival\.tlog-proof",
-        msg("Log proof for the archival copies"),
+        msg("Transparency log proof for the archival copies"),
     ),
     (r".*/record\.[a-z]+\.json", msg("Machine-readable record of this edition (rensho/letter/1)")),
     (r".*/schedule\.[a-z]+\.csv", msg("Schedule of works for this edition")),
     (r".*/schedule\.[a-z]+\.xlsx", msg("Schedule of works as a spreadsheet (only the CSV file is sealed)")),
-    (r"checking/letter\.tlog-proof", msg("Log proof for these files")),
+    (r"checking/letter\.tlog-proof", msg("Transparency log proof for these files")),
     (r"checking/seal\.pem", msg("The association’s seal certificate")),
-    (r"checking/log\.vkey", msg("The association’s log key")),
+    (r"checking/log\.vkey", msg("The association’s transparency log key")),
     (
         r"checking/log\.now\.vkey",
-        msg("Current log key, for checkpoint.txt and the archival copies’ proof"),
+        msg("Current log key, for verifying checkpoint.txt and the proof for the archival copies"),
     ),
     (r"checking/checkpoint\.txt", msg("Signed log checkpoint at the time of export")),
     (r"association/record\.full\.json", msg("Full record, cryptographically linked to both editions")),
@@ -117,8 +117,8 @@ _STEPS: Final = (
         "Windows: certutil -hashfile public\\letter.public.pdf SHA256)."
     ),
     msg(
-        "Get the seal certificate and log key directly from the association and compare them with the "
-        "files in checking/. A forged letter could come with matching forged keys."
+        "Keys can be forged too. Get the seal certificate and log key directly from the association and "
+        "compare them with the files in checking/."
     ),
     msg(
         "Upload the PDF on the portal’s “Verify a letter” page, or verify it offline with the free "

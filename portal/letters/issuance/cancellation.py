@@ -42,9 +42,7 @@ def cancel_issue(session: Session, act: Actor, *, issue_id: str, reason: str) ->
     if issue.state is IssueState.void:
         return build_issue_view(session, issue)
     if issue.state is not IssueState.reserved:
-        raise Conflict(
-            msg("The letter has been sealed and cannot be cancelled. You can withdraw it instead.")
-        )
+        raise Conflict(msg("A sealed letter cannot be cancelled. Withdraw it instead."))
     closing.release_cancelled_round(
         session, act, round_id=issue.round_id, reference=issue.reference, reason=reason
     )

@@ -41,22 +41,22 @@ def get_fix(found: Disclosure) -> str:
 def _describe_risk(found: Disclosure) -> LazyMessage:
     if found.effect is Effect.omitted:
         return msg(
-            "Exhibit %(n)s mentions %(name)s. That text is omitted from any edition that cannot show "
-            "the name.",
+            "Exhibit %(n)s mentions %(name)s. This text is omitted from editions in which the name is "
+            "withheld.",
             n=found.exhibit,
             name=found.term,
         )
     if found.effect is Effect.warns:
         return msg(
-            "The letter may refer to %(name)s, which might have to remain unnamed. Check this text: "
+            "The letter may refer to %(name)s, whose name may need to be withheld. Check this text: "
             "“%(passage)s”",
             name=found.term,
             passage=found.passage,
         )
     if found.kind is TermKind.company:
         return msg(
-            "The letter mentions %(name)s. It can be issued only if this member approves it and agrees to be "
-            "named publicly.",
+            "The letter mentions %(name)s, so it can be issued only if that member approves it and "
+            "agrees to be named publicly.",
             name=found.term,
         )
     return msg(

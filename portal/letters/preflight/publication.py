@@ -94,7 +94,7 @@ def find_publication_warning(session: Session, issue_id: str) -> LazyMessage | N
     letter_id = session.get_one(Issue, issue_id).letter_id
     choice = find_publication_choice(session, letter_id, edition.projection["sections"])
     if choice is Publication.nothing:
-        return msg("This letter was drafted on the basis that it would not be published.")
+        return msg("This letter was not drafted for publication.")
     if choice is Publication.letter and edition.projection["signatories"]["named"]:
         return msg(
             "This letter states that it is published without member names, but its public edition "
@@ -106,4 +106,4 @@ def find_publication_warning(session: Session, issue_id: str) -> LazyMessage | N
 def require_publication_confirmed(session: Session, issue_id: str, *, confirmed: bool) -> None:
     """Raise `Conflict` if publishing contradicts the publication choice and the user has not confirmed it."""
     if not confirmed and (warning := find_publication_warning(session, issue_id)) is not None:
-        raise Conflict(msg("%(warning)s Confirm that you want to publish it anyway.", warning=warning))
+        raise Conflict(msg("%(warning)s Tick the box to publish anyway.", warning=warning))

@@ -138,8 +138,8 @@ def _open_session(token: Pkcs11Token) -> Iterator[tuple[Any, Any]]:
 
 
 _WRONG_PIN: Final = msg(
-    "The seal token rejected the PIN in RENSHO_SEAL_PASSPHRASE. Correct it before restarting the "
-    "portal. The token locks after a few failed attempts."
+    "The seal token rejected the PIN in RENSHO_SEAL_PASSPHRASE. Correct it before restarting, as "
+    "repeated failures lock the token."
 )
 
 

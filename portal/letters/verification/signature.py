@@ -180,7 +180,7 @@ def _extract_cms(data: bytes, place: SignatureRange) -> bytes:
     except (ValueError, TypeError) as error:
         raise SignatureError(msg("The signature cannot be read.")) from error
     if raw[: len(der)] != der or raw[len(der) :].strip(b"\x00"):
-        raise SignatureError(msg("There is unexpected data after the signature, in its reserved space."))
+        raise SignatureError(msg("The space reserved for the signature contains unexpected trailing data."))
     return der
 
 

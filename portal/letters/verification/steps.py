@@ -90,7 +90,10 @@ def run_file_steps(
     if len(data) > MAX_BYTES:
         step = _failed_step(StepName.signature, msg("The file is too large to be a letter."))
         return (
-            [step, *(_impossible_step(name, msg("The file was not read.")) for name in list(StepName)[2:])],
+            [
+                step,
+                *(_impossible_step(name, msg("The file was not checked.")) for name in list(StepName)[2:]),
+            ],
             {},
             False,
         )
@@ -221,7 +224,7 @@ def _check_signature(case: _VerificationContext) -> VerificationStep:
 def _describe_signature_count(number: int) -> LazyMessage:
     if number == 0:
         return msg("The file is not signed.")
-    return msg("The file has %(n)s signatures. A letter must have exactly one.", n=number)
+    return msg("The file has %(n)s signatures instead of one.", n=number)
 
 
 def _check_coverage(case: _VerificationContext) -> VerificationStep:
@@ -308,7 +311,7 @@ def _check_embedded_files(case: _VerificationContext, projection: Mapping[str, A
         return msg("The record specifies a different seal certificate.")
     # The signature does not cover its timestamp, so anyone can add or remove one.
     if "timestamp" in case.facts and (case.facts["timestamp"] is not None) is not is_stamped:
-        return msg("The record and the signature disagree on whether there is a time stamp.")
+        return msg("The record and the signature differ on whether a time stamp is present.")
     return None
 
 
@@ -321,7 +324,7 @@ def _check_log_proof(
     try:
         verifier, proof = Verifier.parse(log_vkey.strip()), TlogProof.parse(proof_text)
         if proof.extra is None:
-            return _failed_step(name, msg("The proof does not include the entry."))
+            return _failed_step(name, msg("The proof does not include the log entry."))
         checkpoint = proof.verify(merkle.leaf_hash(proof.extra), verifier)
     except NoteError as error:
         return _failed_step(name, error.sentence)
@@ -346,9 +349,9 @@ def _check_log_entry(case: _VerificationContext, data: bytes, verifier: Verifier
         payload = entry["payload"]
         editions = {digests["file"]: (edition, digests) for edition, digests in payload["editions"].items()}
         if entry["kind"] != (ARCHIVED_ENTRY_KIND if case.copy else ISSUED_ENTRY_KIND):
-            return msg("The entry does not record the issue of a letter.")
+            return msg("The log entry is not for an issued letter.")
         if case.digest not in editions:
-            return msg("This file differs from the issued file recorded in the entry.")
+            return msg("This file does not match the issued file recorded in the log.")
         edition, digests = editions[case.digest]
         logged = (
             edition,
@@ -367,14 +370,14 @@ def _check_log_entry(case: _VerificationContext, data: bytes, verifier: Verifier
                 digest_bytes(case.schedule),
             )
             if logged != embedded or projection["rehearsal"] is not payload["rehearsal"]:
-                return msg("The entry does not match the embedded record.")
+                return msg("The log entry does not match the embedded record.")
             # A copy may have been logged under another key. The letter inside it is verified separately.
             if projection["log"]["vkey"] != verifier.vkey and not (
                 case.copy and projection["log"]["origin"] == verifier.name
             ):
                 return msg("The record specifies a different log.")
     except (ValueError, KeyError, TypeError, AttributeError):
-        return msg("The entry cannot be read.")
+        return msg("The log entry cannot be read.")
     return None
 
 

@@ -86,8 +86,8 @@ _STATUS_MESSAGES: Final[Mapping[VerificationStatus, LazyMessage]] = {
         "This file is marked as a draft. It is not a letter issued by the association."
     ),
     VerificationStatus.not_checked: msg(
-        "This file could not be verified. The check ran out of time or memory, or was interrupted. This "
-        "does not indicate whether the file is authentic."
+        "This file could not be verified because the check was interrupted or ran out of time or "
+        "memory. It may or may not be authentic."
     ),
 }
 
@@ -124,7 +124,8 @@ class Verdict:
         """The message that describes the status."""
         if self.genuine and self.facts.get("rehearsal"):
             return msg(
-                "This file is a genuine rehearsal copy. It is not a letter and was not sent to anyone."
+                "This file is a genuine rehearsal copy. It is not an official letter and was not sent "
+                "to anyone."
             )
         return _STATUS_MESSAGES[self.finding]
 

@@ -28,7 +28,7 @@ class LetterheadForm(Form):
 
     logo = FileField(_l("Logo"))
     no_logo = BooleanField(_l("Remove logo from future letters"))
-    stamp = FileField(_l("Association’s stamp image"))
+    stamp = FileField(_l("Association stamp image"))
     no_stamp = BooleanField(_l("Remove stamp image from future letters"))
 
     @property

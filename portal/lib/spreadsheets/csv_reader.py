@@ -178,8 +178,8 @@ class _RowParser:
             return True
         if swallows_tabs or all(count == len(row) - 1 for count in counts):
             message = msg(
-                "Lines %(first)s to %(last)s were read as one row because they are enclosed in "
-                'quotation marks ("). If they are separate rows, remove the quotation marks.',
+                "Lines %(first)s to %(last)s were read as one row. If they are separate rows, remove "
+                'the quotation marks (") around them.',
                 first=self._line,
                 last=self._line + len(self._row_lines) - 1,
             )
@@ -224,8 +224,8 @@ class _RowParser:
 def _quote_error(line: int) -> ReadError:
     return ReadError(
         msg(
-            'The row starting on line %(line)s has an unclosed or stray quotation mark ("). To include '
-            'one in a cell, type it twice ("").',
+            'The row starting on line %(line)s has an unmatched quotation mark ("). To include one in a '
+            'cell, type it twice ("").',
             line=line,
         ),
         line=line,

@@ -69,8 +69,8 @@ def find_garbled_text(text: str) -> tuple[Notice, ...]:
     if match is None:
         return ()
     message = msg(
-        "Line %(line)s contains “%(text)s”. Characters may have been lost when the table was saved. "
-        "If so, save the original again as XLSX or “CSV UTF-8”.",
+        "Line %(line)s contains “%(text)s”. If characters are missing, save the original again as XLSX "
+        "or “CSV UTF-8”.",
         line=text.count("\n", 0, match.start()) + 1,
         text=match[0],
     )
@@ -128,8 +128,7 @@ def _decoding_error(data: bytes, offset: int) -> ReadError:
     line = data.count(b"\n", 0, offset) + 1
     return ReadError(
         msg(
-            "Line %(line)s could not be read. The file is damaged, uses mixed encodings or is not a "
-            "text file. Save it as “CSV UTF-8”.",
+            "Line %(line)s could not be read as text. Save the file as “CSV UTF-8” and try again.",
             line=line,
         ),
         line=line,
@@ -294,8 +293,8 @@ def _with_notice(text: str, encoding: str, alternative: str = "") -> DecodedText
         )
     else:
         message = msg(
-            "The encoding is uncertain, so the file was read as %(name)s. If “%(text)s” looks wrong, "
-            "select another encoding or save the file as “CSV UTF-8”.",
+            "The file was assumed to be %(name)s. If “%(text)s” looks wrong, select another encoding or "
+            "save the file as “CSV UTF-8”.",
             **values,
         )
     return DecodedText(text, encoding, (Notice("uncertain-encoding", message),))

@@ -34,8 +34,8 @@ _ERROR_MESSAGES: Final[dict[str, LazyMessage]] = {
     "memory": msg("The workbook is too large to read. Split it or save it as CSV."),
     "time": msg("The workbook took too long to read. Split it or save it as CSV."),
     "inflates": msg("The uncompressed workbook is larger than %(most)s MB. Split it or save it as CSV."),
-    "rows": msg("The sheet has cells below row %(most)s. Clear them or split the list."),
-    "columns": msg("The sheet has cells beyond column %(most)s. Clear them and try again."),
+    "rows": msg("The sheet has data below row %(most)s. Clear it or split the list."),
+    "columns": msg("The sheet has data beyond column %(most)s. Clear it and try again."),
     "sparse": msg(
         "The sheet extends to row %(rows)s and column %(columns)s but is mostly empty. Clear any cells "
         "outside the table."
@@ -43,28 +43,28 @@ _ERROR_MESSAGES: Final[dict[str, LazyMessage]] = {
 }
 _NOTICE_MESSAGES: Final[dict[str, LazyMessage]] = {
     "uncalculated-formulas": msg(
-        "Some formulas have no saved result and were read as #CALC! (rows: %(rows)s). "
-        "Open the workbook, save it, and upload it again."
+        "Some formulas have no saved result and were read as #CALC! (rows: %(rows)s). Open and save the "
+        "workbook, then upload it again."
     ),
     "formula-zeros": msg(
-        "Rows containing only formulas that return 0 were treated as empty (rows: %(rows)s). If they "
-        "should have values, open the workbook, save it and upload it again."
+        "Rows with only formulas that return 0 were skipped (rows: %(rows)s). If they should have "
+        "values, open and save the workbook, then upload it again."
     ),
     "zeros-among-text": msg(
-        "Some formulas return 0 in a column with no other numbers (rows: %(rows)s). Check for "
-        "references to empty cells, or open and save the workbook to recalculate."
+        "Some formulas in a text column return 0 (rows: %(rows)s). Check for references to empty cells, "
+        "or recalculate and save the workbook."
     ),
     "years-in-date-cells": msg(
-        "Some dates were read as years (rows: %(rows)s), because spreadsheets show a year such as 2015 "
-        "as 7 July 1905. If you meant the date shown, enter it as text."
+        "Some dates were read as years, for example 7 July 1905 as 2015 (rows: %(rows)s). If you meant "
+        "the date, enter it as text."
     ),
     "dates-among-text": msg(
         "A text column contains dates (rows: %(rows)s). If a name was converted to a date, format the "
         "cell as text and re-enter the name."
     ),
     "early-dates": msg(
-        "Check the unusually early dates (rows: %(rows)s). Spreadsheets convert a year in a date cell, "
-        "such as 2015, to a date such as 7 July 1905."
+        "Some dates are unusually early (rows: %(rows)s). Check whether a year such as 2015 was "
+        "converted to 7 July 1905."
     ),
 }
 _MAX_LISTED_ROWS: Final = 10

@@ -131,7 +131,8 @@ class _Mapper:
         for position, key in enumerate(self.fields):
             if key is not None and position in self.guessed:
                 message = msg(
-                    "Column %(column)s appears to contain “%(field)s”. Check the column mapping.",
+                    "Column %(column)s was matched to “%(field)s” based on its contents. Check the "
+                    "column mapping.",
                     column=self._describe(position),
                     field=self.matcher.fields[key].label,
                 )
@@ -146,8 +147,8 @@ class _Mapper:
             label = self.matcher.fields[match.key].label
             if match.exactness is Exactness.weak and match.key not in self.fields:
                 message = msg(
-                    "Column %(column)s was skipped because its values do not look like “%(field)s”. To "
-                    "import it, change the column mapping.",
+                    "Column %(column)s was skipped because its values do not match the field "
+                    "“%(field)s”. To import it, change the column mapping.",
                     column=self._describe(position),
                     field=label,
                 )
@@ -163,8 +164,8 @@ class _Mapper:
             )
             if is_repeated or (is_rival and best.exactness is not Exactness.saved):
                 message = msg(
-                    "Columns %(used)s and %(unused)s both match “%(field)s”. Only %(used)s was read. "
-                    "Check the column mapping. If tables are side by side, move one below the other.",
+                    "Columns %(used)s and %(unused)s both match “%(field)s”, so only %(used)s was read. "
+                    "Check the column mapping, or move side-by-side tables one below the other.",
                     used=self._describe(winner),
                     unused=self._describe(position),
                     field=label,

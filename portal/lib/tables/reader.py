@@ -203,8 +203,7 @@ def _report_hidden_columns(grid: Grid, header: int, fields: Sequence[str | None]
     if not names:
         return []
     message = msg(
-        "Some columns are hidden in the sheet but were read (%(columns)s). "
-        "To leave them out, change the column mapping.",
+        "Hidden columns were included (%(columns)s). To exclude them, change the column mapping.",
         columns=", ".join(names),
     )
     return [Notice("hidden-columns", message)]

@@ -51,8 +51,8 @@ class RowSelection:
         different = [block.header for block in blocks[1:] if get_row(self._grid, block.header) != headings]
         if different:
             message = msg(
-                "The sheet contains several tables, each read using its own header row (lines: "
-                "%(lines)s). Check the rows below each header.",
+                "The sheet contains several tables (header rows: %(lines)s). Check that each was read "
+                "correctly.",
                 lines=self._format_lines([header, *different] if header >= 0 else different),
             )
             self.notices.append(Notice("several-tables", message))

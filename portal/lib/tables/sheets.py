@@ -49,8 +49,8 @@ def report_other_sheets(matcher: HeadingMatcher, table: Table) -> list[Notice]:
     if not names:
         return []
     message = msg(
-        "Only the sheet “%(sheet)s” was read. Other sheets also contain data: %(others)s. Select "
-        "another sheet, or copy all rows into one sheet.",
+        "Only the sheet “%(sheet)s” was read. To include other sheets (%(others)s), select one or "
+        "combine them into a single sheet.",
         sheet=table.how.sheet,
         others=", ".join(names[:10]) + ("…" if len(names) > 10 else ""),
     )

@@ -170,10 +170,12 @@ def _ask_about_unknown_words(rows: Sequence[ContactRow], answers: Mapping[str, s
     for row in rows:
         for word in read_roles(row.values.get("roles", ""))[1][:_MAX_QUESTIONS]:
             key = _get_question_key("role", word)
-            questions.setdefault(key, Question(key, msg("Which role is “%(word)s”?", word=word), roles))
+            questions.setdefault(
+                key, Question(key, msg("Select the role that matches “%(word)s”.", word=word), roles)
+            )
         if (word := row.values.get("language", "")) and not _find_language(word):
             key = _get_question_key("language", word)
-            prompt = msg("Which language is “%(word)s”?", word=word)
+            prompt = msg("Select the language that matches “%(word)s”.", word=word)
             questions.setdefault(key, Question(key, prompt, languages))
     return [
         replace(question, answer=answers[key]) if answers.get(key) in dict(question.options) else question
@@ -192,7 +194,7 @@ def _parse_line(
     for word in unknown:
         answer = answers.get(_get_question_key("role", word))
         if not answer:
-            problems.append(msg("“%(word)s” is not a valid role for a member’s users.", word=word))
+            problems.append(msg("The role “%(word)s” cannot be assigned to a member’s users.", word=word))
         elif answer != _USE_DEFAULT:
             roles = (roles or frozenset()) | {Role(answer)}
     word = values.get("language", "")

@@ -42,7 +42,7 @@ def hand_over(session: Session, act: Actor, *, seat_id: str, email: str, name: s
             [FieldError("email", msg("Enter the successor’s email address, not the current user’s."))]
         )
     if get_pending_successor(session, act, seat_id=seat_id) is not None:
-        raise Conflict(msg("A successor has already been invited. Withdraw that invitation first."))
+        raise Conflict(msg("A successor has already been invited. Revoke that invitation first."))
     sent = create_invitation(
         session,
         act,

@@ -56,7 +56,7 @@ def redirect_invitation(
         problems = [
             FieldError(
                 "colleague_email",
-                msg("This invitation was sent to that email address. Enter a different one."),
+                msg("Enter a different email address from the one that was invited."),
             )
         ]
     if problems:

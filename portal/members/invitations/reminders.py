@@ -83,7 +83,7 @@ def set_reminders(session: Session, act: Actor, *, invitation_id: str, remind: b
     """Enable or disable reminders for an invitation."""
     row = lock_managed_invitation(session, act, Permission.invitation_follow, invitation_id)
     if row.state is not InvitationState.pending:
-        raise Conflict(msg("This invitation has already been answered or withdrawn."))
+        raise Conflict(msg("This invitation has already been answered or revoked."))
     if row.remind != remind:
         row.remind = remind
         session.flush()
@@ -106,11 +106,7 @@ def correct_invitation_email(
     row = lock_managed_invitation(session, act, Permission.invitation_send, invitation_id, about)
     if address_key(email) == row.email_key:
         raise ValidationError(
-            [
-                FieldError(
-                    "email", msg("This invitation was sent to that email address. Enter a different one.")
-                )
-            ]
+            [FieldError("email", msg("Enter a different email address from the one that was invited."))]
         )
     row.state = transition(INVITATION_MOVES, row.state, InvitationState.revoked, describe_invitation(row))
     session.flush()

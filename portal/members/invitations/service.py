@@ -172,7 +172,7 @@ def get_invitee_name_error(name: str) -> LazyMessage | None:
     character can disguise one name as another (UAX #9; Trojan Source, CVE-2021-42574).
     """
     if any(unicodedata.category(c) in {"Cc", "Cf", "Cs", "Co", "Zl", "Zp"} for c in name.strip()):
-        return msg("This text contains invisible control characters. Type it again.")
+        return msg("This text contains hidden control characters. Retype it.")
     return identity.get_person_name_error(name)
 
 
@@ -274,7 +274,7 @@ def resend_invitation(session: Session, act: Actor, *, invitation_id: str) -> In
     """Resend an invitation with a new link that is valid for 14 days. The old link stops working."""
     row = lock_managed_invitation(session, act, Permission.invitation_follow, invitation_id)
     if row.state is not InvitationState.pending:
-        raise Conflict(msg("This invitation has already been answered or withdrawn."))
+        raise Conflict(msg("This invitation has already been answered or revoked."))
     row.sent_at, row.expires_at = act.at, act.at + INVITATION_LIFETIME
     row.reminders, row.reminded_at = 0, None
     _send_new_link(session, act, row)
@@ -407,7 +407,7 @@ def lock_open_invitation(session: Session, act: Actor, hashed: str) -> Invitatio
             msg("You referred this invitation to a colleague. Ask the association if you need a new one.")
         )
     if row.state is not InvitationState.pending:
-        raise Conflict(msg("This invitation was declined or withdrawn. Ask the association for a new one."))
+        raise Conflict(msg("This invitation was declined or revoked. Ask the association for a new one."))
     if act.at >= row.expires_at:
         raise Conflict(msg("This invitation has expired. Ask the association to resend it."))
     if row.member_id is not None:
@@ -429,9 +429,7 @@ def accept_invitation(
     if act.person_id is not None and (person is None or person.id != act.person_id):
         raise Conflict(msg("This invitation is for a different account. Sign out, then open the link again."))
     if act.person_id is None and find_account(session, row.email) is not None:
-        raise Conflict(
-            msg("You already have an account with this email address. Sign in, then open the link again.")
-        )
+        raise Conflict(msg("You already have an account. Sign in, then open the link again."))
     grant = None
     if person is not None and act.person_id is None:
         if password is None:

@@ -31,7 +31,7 @@ def prepare_logo(data: bytes) -> bytes:
     try:
         return resize_to_png(data, _MAX_SIZE)
     except UnusableImageError as error:
-        message = msg("We cannot read this image. Choose a PNG, JPEG, WebP or GIF file.")
+        message = msg("This image could not be read. Choose a PNG, JPEG, WebP or GIF file.")
         raise ValidationError([FieldError("logo", message)]) from error
 
 

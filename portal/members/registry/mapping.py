@@ -34,8 +34,8 @@ def read_members_table(data: bytes, choices: ImportChoices) -> MappedTable:
         heading = table.heading(key)
         if heading and normalize_header(heading) not in choices.saved_columns and is_personal(table):
             message = msg(
-                "The column “%(column)s” was skipped because it may describe contacts. If it describes "
-                "companies, change the column mapping.",
+                "The column “%(column)s” was skipped because it appears to contain contact details. To "
+                "import it, change the column mapping.",
                 column=heading,
             )
             table = replace(

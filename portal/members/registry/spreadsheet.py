@@ -108,7 +108,7 @@ def _parse_rows(table: MappedTable, answers: Mapping[str, str]) -> ParsedMembers
             texts.get("slug", "").strip().isdigit()
             and sum(bool(text.strip()) for text in texts.values()) == 1
         ):
-            unused.append(SkippedRow(line, msg("The row has a number but no name"), texts["slug"]))
+            unused.append(SkippedRow(line, msg("Row with a number but no name"), texts["slug"]))
             continue
         parsed = cells.parse_row(texts, parsed.values, answers, detect_language=detect_language)
         row = parsed.build_member_row()
@@ -153,7 +153,9 @@ def _ask_about_unknown_words(table: MappedTable, answers: Mapping[str, str]) -> 
             question_key = cells.get_question_key(key, word)
             answer = answers.get(question_key, "")
             prompt = msg(
-                "What does “%(word)s” mean in the column “%(column)s”?", word=word, column=table.heading(key)
+                "Select the value that matches “%(word)s” in the column “%(column)s”.",
+                word=word,
+                column=table.heading(key),
             )
             yield Question(question_key, prompt, tuple(options.items()), answer if answer in options else "")
 

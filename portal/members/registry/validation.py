@@ -100,11 +100,11 @@ def _iter_row_errors(row: MemberRow, *, require_reading: bool) -> Iterator[tuple
             yield where, msg("Enter no more than %(n)s characters.", n=max_length)
         if any(unicodedata.category(c) in {"Cc", "Cf", "Cs"} for c in remove_joiners(text)):
             # Bidirectional marks could disguise a printed name as another.
-            yield where, msg("This text contains invisible control characters. Type it again.")
+            yield where, msg("This text contains hidden control characters. Retype it.")
         elif where != "name_kana" and (message := check_printable(text)):
             yield where, message
     if require_reading and lacks_reading(row):
-        yield "name_kana", msg("Enter the reading in katakana. It is used to sort names.")
+        yield "name_kana", msg("Enter the reading in katakana.")
     if any("CJK" in unicodedata.name(c, "") for c in row.reading):
         yield "name_kana", msg("Enter the reading in katakana, without kanji.")
     yield from _iter_attribute_errors(row)
@@ -125,10 +125,10 @@ def _iter_attribute_errors(row: MemberRow) -> Iterator[tuple[str, LazyMessage]]:
     if row.corporate_number is not None and not corporate.is_valid(row.corporate_number):
         yield (
             "corporate_number",
-            msg("Enter a valid 13-digit corporate number (法人番号). The first digit is a check digit."),
+            msg("Enter a valid 13-digit corporate number (法人番号)."),
         )
     if row.lei is not None and not lei_number.is_valid(row.lei):
-        yield "lei", msg("Enter a valid 20-character LEI. The last two characters are check digits.")
+        yield "lei", msg("Enter a valid 20-character LEI.")
     if row.contact_email and (problem := get_email_error(row.contact_email)):
         yield "contact_email", problem
 

@@ -46,7 +46,8 @@ from portal.members.seats.service import (
 
 REASON_REQUIRED_MESSAGE: Final = msg("Enter a brief reason.")
 OWN_AUTHORITY_MESSAGE: Final = msg(
-    "You cannot request or verify your own signing authority. Ask a colleague or the association."
+    "You cannot submit or verify a request for your own signing authority. Ask a colleague or the "
+    "association."
 )
 
 
@@ -163,7 +164,7 @@ def add_evidence(
     require_administrator(act, row.member_id)
     _require_other_person(act, load_seat(session, row.id))
     if claim.state is not AuthorityState.claimed:
-        raise Conflict(msg("This request has already been decided. Submit a new one."))
+        raise Conflict(msg("This request has already been processed. Submit a new one."))
     file_count = len(_select_files(session, claim.id))
     problems = get_upload_errors(uploads, file_count)
     if not uploads and not answer.strip():
@@ -216,7 +217,7 @@ def ask_about_authority(session: Session, act: Actor, *, claim_id: str, question
     """Send the member a question about a claim, which stays pending."""
     claim, _row = _lock_claim(session, act, Permission.authority_verify, claim_id, to_look=True)
     if claim.state is not AuthorityState.claimed:
-        raise Conflict(msg("This request has already been decided. Submit a new one."))
+        raise Conflict(msg("This request has already been processed. Submit a new one."))
     claim.question, claim.asked_at = _validate_reason(question, "question"), act.at
     claim.answer, claim.answered_at = None, None
     session.flush()
@@ -254,10 +255,7 @@ def _lock_for_decision(
         raise Forbidden(msg("You cannot verify a request that you submitted. Ask a colleague."))
     if is_same_person_name(view.claimed_by_name, view.seat.person_name) and view.claimed_by is not None:
         raise Forbidden(
-            msg(
-                "The requester has the same name as the person being verified. Someone else must submit "
-                "the request."
-            )
+            msg("The requester and the signer have the same name. Ask someone else to submit the request.")
         )
     if shown != view.digest:
         raise StaleDataError(msg("The request has changed since you opened it. Review it again."))

@@ -228,7 +228,7 @@ def withdraw(authority_id: str) -> ResponseReturnValue:
 
     def act_on_it() -> LazyMessage:
         db.run(members.withdraw_authority, form.prove(), claim_id=authority_id, reason=form.reason.data or "")
-        return msg("Signing authority withdrawn.")
+        return msg("Signing authority revoked.")
 
     return _handle_claim_form(authority_id, form, act_on_it)
 

@@ -113,7 +113,7 @@ def revoke(invitation_id: str) -> ResponseReturnValue:
     """Revoke an invitation."""
     member_id = db.run(members.revoke_invitation, current_actor(), invitation_id=invitation_id)
     endpoint, values = get_seats_endpoint(member_id)
-    return flash_and_redirect(msg("Invitation withdrawn."), endpoint, **values)
+    return flash_and_redirect(msg("Invitation revoked."), endpoint, **values)
 
 
 # --- Seats ---

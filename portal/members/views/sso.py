@@ -96,7 +96,7 @@ def _handle_new_provider(member_id: str | None) -> ResponseReturnValue:
         except (ValidationError, Conflict, StepUpRequiredError, RateLimitExceeded) as error:
             problems = _collect_form_errors(form, error)
         else:
-            message = msg("Identity provider added. Test the connection next.")
+            message = msg("Identity provider added. Next, test the connection.")
             return flash_and_redirect(message, "members.provider", provider_id=added.id)
     page = render_template(
         "members/new_provider.html",

@@ -120,8 +120,7 @@ def open_backup_archive(path: Path) -> Iterator[BackupReader]:
             if manifest["format"] != BACKUP_FORMAT:
                 raise InvalidBackupError(
                     msg(
-                        "This backup was created by a newer version of Rensho (%(format)s). Use that "
-                        "version.",
+                        "This backup requires a newer version of Rensho (%(format)s).",
                         format=manifest["format"],
                     )
                 )

@@ -47,7 +47,7 @@ def decrypt_key_files(data: bytes, passphrase: str) -> dict[str, bytes]:
     try:
         plain = ChaCha20Poly1305(_derive_key(passphrase, salt)).decrypt(nonce, rest, _ASSOCIATED_DATA)
     except InvalidTag as error:
-        raise PortalError(msg("Incorrect passphrase for the keys.")) from error
+        raise PortalError(msg("The key passphrase is incorrect.")) from error
     return {name: b64decode(value) for name, value in json.loads(plain).items()}
 
 

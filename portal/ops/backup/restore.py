@@ -61,8 +61,8 @@ def restore_backup(
     if full := dump.list_nonempty_tables(database):
         raise PortalError(
             msg(
-                "This installation already contains data (%(tables)s …). To restore a backup, specify "
-                "an empty folder (RENSHO_DATA) or database (DATABASE_URL).",
+                "This installation already contains data (%(tables)s …). Restore to an empty folder "
+                "(RENSHO_DATA) or database (DATABASE_URL).",
                 tables=", ".join(full[:3]),
             )
         )
@@ -113,8 +113,8 @@ def _require_matching_secret(local_secrets: Iterable[str], backup: BackupReader)
     }:
         raise PortalError(
             msg(
-                "The backup was created with a different secret key, so two-step verification would not "
-                "work. Restore the original RENSHO_SECRET_KEY or keys/secret file."
+                "Two-step verification needs the secret key used for this backup. Restore the original "
+                "RENSHO_SECRET_KEY or keys/secret file."
             )
         )
 
@@ -131,8 +131,8 @@ def _restore_keys(house: Installation, backup: BackupReader, passphrase: str | N
     if "keys" not in backup.manifest["parts"]:
         raise PortalError(
             msg(
-                "The log needs its original keys, which are not in this backup. First replace "
-                "%(folder)s with the old installation’s “keys” folder.",
+                "This backup does not include the log’s keys. First replace %(folder)s with the old "
+                "installation’s “keys” folder.",
                 folder=folder,
             )
         )
@@ -219,7 +219,7 @@ def _restore_tables(database: db.Database, backup: BackupReader) -> None:
     if not db.is_known_revision(revision):
         raise PortalError(
             msg(
-                "This backup was created by a newer version of Rensho (%(format)s). Use that version.",
+                "This backup requires a newer version of Rensho (%(format)s).",
                 format=revision,
             )
         )

@@ -69,9 +69,7 @@ class HealthCheck:
 def _check_database(_house: Installation, act: Actor) -> LazyMessage | None:
     db.read(lambda session, _act: db.get_server_time(session), act)
     if db.get_database().lacks_standby:
-        return msg(
-            "The synchronous standby database is not responding. Changes cannot be saved until it recovers."
-        )
+        return msg("Changes cannot be saved because the synchronous standby database is not responding.")
     return None
 
 
@@ -89,7 +87,7 @@ def _check_file_store(house: Installation, _act: Actor) -> LazyMessage | None:
         stored = house.files.get(digest)
     finally:
         house.files.remove(digest)
-    return None if stored == data else msg("File storage failed the read-back test.")
+    return None if stored == data else msg("Data written to file storage could not be read back correctly.")
 
 
 def _check_seal(house: Installation, act: Actor) -> LazyMessage | None:
@@ -98,9 +96,7 @@ def _check_seal(house: Installation, act: Actor) -> LazyMessage | None:
         return problem
     deadline = db.read(vote_metrics.get_last_open_deadline, act)
     if deadline is not None and house.sealer.not_after < deadline:
-        return msg(
-            "The seal certificate expires before the last open vote closes. Replace it before it expires."
-        )
+        return msg("The seal certificate will expire while a vote is still open. Renew it before then.")
     return None
 
 
@@ -127,7 +123,7 @@ HEALTH_CHECKS: Final = (
     HealthCheck("database", _check_database, msg("The database is responding.")),
     HealthCheck("migrations", _check_migrations, msg("All database migrations have been applied.")),
     HealthCheck("files", _check_file_store, msg("File storage is working.")),
-    HealthCheck("seal", _check_seal, msg("The seal remains valid until all open votes close.")),
+    HealthCheck("seal", _check_seal, msg("The seal certificate is valid until all open votes close.")),
     HealthCheck("clock", _check_clock, msg("The server clock is consistent with the database and the log.")),
     HealthCheck("log", _check_log, msg("The log is consistent with the last signed checkpoint.")),
 )

@@ -150,7 +150,7 @@ def _submit(
     }
     if "circulate" in request.form:
         db.run(service.circulate_letter, form.prove(), **arguments)
-        sentence = msg("Draft circulated for comments. Send it for signature when it is ready.")
+        sentence = msg("Draft circulated for comments.")
         return flash_and_redirect(sentence, "drafting.letter", letter_id=current.letter.id)
     view = db.run(
         service.send_for_signature,

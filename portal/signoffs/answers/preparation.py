@@ -86,7 +86,7 @@ def prepare_answer(
     row = db.lock_row(session, Round, round_id)
     line = lock_roll_entry(session, act, row)
     if act.person_id is None:
-        raise Forbidden(msg("Only a user can prepare an answer."))
+        raise Forbidden(msg("Sign in with a user account to prepare an answer."))
     decision = parse_decision(decision)
     view = tally.build_round_view(session, row)
     require_open(view, act)
@@ -160,18 +160,14 @@ def check_two_person_rule(
     if Role.system in act.roles or not requires_two_people(session, act):
         return None
     if last is None or not last.is_about(shown):
-        raise Conflict(msg("A colleague must prepare an answer to this version before you can sign."))
+        raise Conflict(msg("A colleague must prepare an answer for this version before you can sign."))
     if is_own:
         raise Conflict(
-            msg(
-                "You cannot sign an answer that you prepared. Ask a colleague to prepare it, or another "
-                "signer to sign it."
-            )
+            msg("You cannot sign an answer that you prepared. Ask a colleague to prepare or sign it instead.")
         )
     raise Conflict(
         msg(
-            "Sign the answer as %(name)s prepared it, or ask a colleague to prepare it again with your "
-            "changes.",
+            "Sign the answer as %(name)s prepared it, or ask a colleague to revise it.",
             name=last.person_name,
         )
     )

@@ -55,9 +55,7 @@ from portal.signoffs.rounds.closing import close_if_past_deadline, return_if_quo
 from portal.signoffs.rounds.frame import redact_frame
 from portal.signoffs.seat_check import require_live_seat
 
-RESERVATION_CHANGED_MESSAGE: Final = msg(
-    "The association’s reply has changed since you opened this page. Read it again."
-)
+RESERVATION_CHANGED_MESSAGE: Final = msg("The association’s reply has changed. Read it again.")
 
 
 def submit_signoff(
@@ -183,7 +181,7 @@ def withdraw_signoff(
     close_if_past_deadline(session, act, row)
     view = tally.build_round_view(session, row)
     if view.state not in {RoundState.open, RoundState.carried}:
-        raise Conflict(msg("This vote ended without a result, so there is nothing to withdraw."))
+        raise Conflict(msg("This vote ended without passing, so there is nothing to withdraw."))
     latest = tally.get_latest_answers(session, round_id)
     answered = [(line, latest[line.member_id]) for line in lines if line.member_id in latest]
     if not answered:
@@ -264,7 +262,7 @@ def _select_signed(
         return signed
     if any(line.member_id in gone for line, _ in answered):
         raise Conflict(msg("Your company has already withdrawn from this letter."))
-    raise Conflict(msg("Your company has no approval of this letter to withdraw."))
+    raise Conflict(msg("Your company has no approval to withdraw for this letter."))
 
 
 # --- Reservations ---
@@ -329,7 +327,7 @@ def lift_reservation(
         raise Conflict(msg("This vote has ended, so the reservation cannot be changed."))
     current = tally.get_latest_answers(session, signoff.round_id).get(signoff.member_id)
     if current is None or current.id != signoff.id:
-        raise Conflict(msg("This reservation no longer applies because your company has answered again."))
+        raise Conflict(msg("This reservation has been superseded by your company’s later answer."))
     lifted = transition(
         RESERVATION_TRANSITIONS, reservation.state, ReservationState.lifted, msg("The reservation")
     )

@@ -115,7 +115,7 @@ def object_to_amendments(
     if status is None or status.bearing is AnswerValidity.stale or not status.answer.approves:
         raise Conflict(
             msg(
-                "You do not need to object. Your company has no approval that would apply to the "
+                "You do not need to object. No approval from your company will carry over to the "
                 "corrected text."
             )
         )

@@ -165,9 +165,7 @@ def discard_correction(
     log.append(session, act, "signoffs:correction:ended", row.id, {"round": round_id})
 
 
-NOT_PENDING_MESSAGE: Final = msg(
-    "This correction has already been confirmed or withdrawn. Return to the vote."
-)
+NOT_PENDING_MESSAGE: Final = msg("This correction has already been confirmed or withdrawn.")
 
 
 def confirm_correction(

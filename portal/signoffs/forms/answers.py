@@ -41,12 +41,12 @@ ROUND_STATE_LABELS: Final[Mapping[RoundState, tuple[LazyMessage, str]]] = {
 }
 CLOSE_CODE_LABELS: Final[Mapping[CloseCode, LazyMessage]] = {
     CloseCode.superseded: msg("A newer revision of the letter was published."),
-    CloseCode.abandoned: msg("The association has abandoned the letter."),
+    CloseCode.abandoned: msg("The association has decided not to proceed with the letter."),
 }
 VISIBILITY_LABELS: Final[Mapping[Visibility, LazyMessage]] = {
     Visibility.nothing: msg("No information"),
     Visibility.counts: msg("Number of approvals"),
-    Visibility.names: msg("Names of approving members that agree to be named publicly"),
+    Visibility.names: msg("Names of approving members (only those that agree to be named publicly)"),
 }
 LIKE_NAMING: Final = "same"
 """The default listing choice: works are shown wherever the member's name is."""
@@ -92,7 +92,7 @@ class SignoffForm(StepUpForm):
         validate_choice=False,
     )
     listing = RadioField(
-        _l("Who may see your works?"),
+        _l("Who may see your works list?"),
         choices=[
             (LIKE_NAMING, _l("Everyone who sees our name")),
             ("public", _l("The public, if we are named publicly")),

@@ -33,15 +33,15 @@ PRESET_LABELS: Final[Mapping[str, LazyMessage]] = {
     "simple majority": msg("Simple majority"),
     "two thirds": msg("Two-thirds"),
     "unanimity": msg("Unanimity"),
-    "each category": msg("Majority, including every category"),
+    "each category": msg("Majority, with an approval from every category"),
 }
 """Labels for the quorum rule presets."""
 CONDITION_KIND_LABELS: Final[Mapping[str, LazyMessage]] = {
-    "share": msg("Share of members"),
+    "share": msg("Proportion of members"),
     "count": msg("Number of approvals"),
     "category_at_least": msg("Approvals from one category"),
     "must_include": msg("Required members"),
-    "declines_at_most": msg("Limit on declines"),
+    "declines_at_most": msg("Maximum number declining"),
     "works_at_least": msg("Number of works"),
     "all": msg("Group (all conditions)"),
     "any": msg("Group (any condition)"),
@@ -74,11 +74,14 @@ class RoundTermsForm(Form):
         format=["%Y-%m-%dT%H:%M", "%Y-%m-%dT%H:%M:%S"],
     )
     visibility = RadioField(
-        _l("What members can see about each other before the letter is issued"),
+        _l("What members see about each other before the letter is issued"),
         choices=[
             (Visibility.nothing.value, _l("No information")),
             (Visibility.counts.value, _l("Number of approvals")),
-            (Visibility.names.value, _l("Names of approving members that agree to be named publicly")),
+            (
+                Visibility.names.value,
+                _l("Names of approving members (only those that agree to be named publicly)"),
+            ),
         ],
         default=Visibility.nothing.value,
     )

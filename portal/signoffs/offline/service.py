@@ -258,7 +258,7 @@ def _store_evidence_file(upload: members.EvidenceUpload, files: EvidenceStore) -
 def _require_independent(session: Session, act: Actor, member_id: str, said_by: str) -> None:
     """Raise `Forbidden` if the actor has a seat at the member or is the person who gave the answer."""
     if any(seat.person_id == act.person_id for seat in members.list_active_seats(session, member_id)):
-        raise Forbidden(msg("You are a user at this company, so a colleague must record its answer."))
+        raise Forbidden(msg("You are one of this company’s users, so a colleague must record its answer."))
     if is_same_person_name(act.person_name, said_by):
         raise Forbidden(msg("You cannot record your own answer. Ask a colleague."))
 

@@ -255,7 +255,7 @@ def _evaluate_condition(count: _GroupedVotes, condition: Json) -> ConditionResul
         missing = (
             None
             if have <= most
-            else msg_plural("%(n)s decline over the limit", "%(n)s declines over the limit", have - most)
+            else msg_plural("%(n)s fewer member declining", "%(n)s fewer members declining", have - most)
         )
         return ConditionResult(kind, have <= most, have, most, describe_condition(condition, {}), missing)
     if kind == "works_at_least":
@@ -371,12 +371,12 @@ def _describe_share_shortfall(count: _GroupedVotes, condition: Json, have: int, 
         return have + extra >= _compute_threshold(condition, base + grown)
 
     if most == 0 or not enough(most):
-        return msg("approvals from members who would have to change their answer")
+        return msg("approvals from members that have already answered differently")
     more = bisect_left(range(1, most + 1), True, key=enough) + 1
     if weighted:
         return msg_plural(
-            "approvals with a further voting weight of %(n)s",
-            "approvals with a further voting weight of %(n)s",
+            "approvals worth %(n)s more in voting weight",
+            "approvals worth %(n)s more in voting weight",
             more,
         )
     return _describe_more_approvals(more)

@@ -114,8 +114,8 @@ def _parse_rule_text(text: str) -> Json:
             FieldError(
                 "rule",
                 msg(
-                    "“%(text)s” is not a valid rule. Enter a share (2/3, 75%%), a number (24) or one "
-                    "of: %(presets)s.",
+                    "“%(text)s” is not a valid rule. Enter a proportion (2/3, 75%%), a number (24) or "
+                    "one of: %(presets)s.",
                     text=text[:60],
                     presets=", ".join(RULE_PRESETS),
                 ),
@@ -290,7 +290,7 @@ def _parse_share_condition(value: Json, where: str, problems: list[FieldError]) 
             problems.append(
                 FieldError(
                     f"{where}.{bounds[0]}",
-                    msg("Write the share as a fraction or a percentage (text, in JSON): “2/3” or “75%”."),
+                    msg("Enter a fraction or percentage, such as “2/3” or “75%” (as a string in JSON)."),
                 )
             )
         result[bounds[0]] = "1" if part is None else str(part)
@@ -323,10 +323,10 @@ def describe_quorum_rule(rule: Json, names: NamesById | None = None) -> LazyMess
         condition=describe_condition(rule["condition"], names or {}),
         abstentions=msg("Abstentions count as declining.")
         if rule["abstentions"] == "against"
-        else msg("Abstentions are not counted."),
-        reservations=msg("An approval with a reservation counts as an approval.")
+        else msg("Abstentions are excluded from the count."),
+        reservations=msg("Approvals with a reservation are counted.")
         if rule["reservations"] == "count"
-        else msg("An approval with a reservation counts once the reservation is lifted."),
+        else msg("Approvals with a reservation count once the reservation is lifted."),
     )
 
 

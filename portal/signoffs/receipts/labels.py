@@ -112,7 +112,7 @@ def describe_receipt_authority(receipt: Mapping[str, Any], language: str) -> lis
     )
     rows = [
         (msg("Basis of authority"), evidence.get("authority") or ""),
-        (msg("Authority stated by"), record["verified_by"] or msg("the association").render(language))
+        (msg("Authority declared by"), record["verified_by"] or msg("the association").render(language))
         if record.get("vouched")
         else (msg("Authority verified by"), checked),
         *_describe_request(evidence.get("signature_request"), language),

@@ -25,7 +25,7 @@ def verify_receipt_pdf(data: bytes, document: Mapping[str, Any], vkey: str) -> R
         msg("The pages match the portal’s receipt for this answer.")
         if same
         else msg(
-            "The pages do not match the file embedded in the PDF. Do not rely on them. Extract the file "
+            "Do not rely on these pages, as they differ from the PDF’s embedded file. Extract that file "
             "and verify it separately."
         )
     )

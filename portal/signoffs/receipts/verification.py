@@ -96,7 +96,7 @@ def verify_proof_document(document: Mapping[str, Any], vkey: str) -> ReceiptVeri
             "voiding",
             msg("Voiding record"),
             lambda: _voiding_matches(document, vkey),
-            msg("The log shows that the association voided this approval, so it does not count."),
+            msg("The log shows that the association voided this approval. It does not count."),
             msg("The file does not prove that this approval was voided."),
         )
         steps += (check,)

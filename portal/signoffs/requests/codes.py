@@ -120,9 +120,7 @@ def _use_code(
 
     result = db.run(attempt, act)
     if result is None:
-        message = msg(
-            "The code is incorrect or has expired. Use the code in the latest email, or request a new one."
-        )
+        message = msg("The code is incorrect or has expired. Use the latest code or request a new one.")
         raise ValidationError([FieldError("code", message)])
     return result
 

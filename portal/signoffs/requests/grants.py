@@ -78,7 +78,7 @@ def lock_granted_request(session: Session, act: Actor, permission: Permission) -
         SignatureRequest, act.grant.request_id, with_for_update=True, populate_existing=True
     )
     if not links.is_valid(session, act, row) or _get_role(row) not in POLICY[permission].roles:
-        raise Forbidden(msg("You are no longer the requested signer for this company."))
+        raise Forbidden(msg("You are no longer this company’s designated signer."))
     return row
 
 

@@ -42,14 +42,13 @@ MAX_REASON: Final = 2_000
 """Maximum length of a reason, in characters."""
 
 STALE_PREVIEW_MESSAGES: Final[Mapping[str, LazyMessage]] = {
-    "revision": msg("A newer revision has been published since you opened this page. Review it first."),
+    "revision": msg("A newer revision has been published. Review it first."),
     "roll": msg("The eligible members or their details have changed. Review them again."),
     "rule": msg("The approval rule has changed. Review it before opening the vote."),
     "frame": msg("The recipient, exhibits or other letter details have changed. Review them again."),
     "consents": msg("The consent wording has changed. Read it again."),
     "terms": msg(
-        "The deadline, number of countersignatures or visibility setting has changed. Review the "
-        "settings before opening the vote."
+        "The deadline, number of countersignatures or visibility has changed. Review the settings again."
     ),
 }
 """Error message for each field of `OpeningDigests` that has changed since the preview."""

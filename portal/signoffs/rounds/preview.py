@@ -198,22 +198,12 @@ def _list_member_warnings(facts: RollFacts, *, collects_works: bool = True) -> t
     """Return warnings about a member's missing signatory or works list."""
     lacks = []
     if not facts.has_signatory:
-        lacks.append(
-            msg("No verified signer. The member cannot answer without one and counts as not having answered.")
-        )
+        lacks.append(msg("No verified signer. The member cannot answer yet and counts as not responding."))
     if collects_works and facts.submission is None:
-        lacks.append(
-            msg(
-                "No works list. Unless the member submits one before signing, the letter will list none "
-                "of its works."
-            )
-        )
+        lacks.append(msg("No works list. To have works listed, the member must submit one before signing."))
     elif facts.submission == "returned":
         lacks.append(
-            msg(
-                "Works list returned. Unless the member resubmits it before signing, the letter will "
-                "list none of its works."
-            )
+            msg("Works list returned. To have works listed, the member must resubmit it before signing.")
         )
     return tuple(lacks)
 

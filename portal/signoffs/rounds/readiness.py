@@ -102,7 +102,7 @@ def _check_letter(facts: RoundReadinessFacts) -> tuple[CheckResult, ...]:
 
 def _check_roll(facts: RoundReadinessFacts) -> tuple[CheckResult, ...]:
     if not facts.roll:
-        sentence = msg("No members have joined the campaign, so a vote cannot be held.")
+        sentence = msg("A vote cannot be held until members join the campaign.")
         return (CheckResult("roll", Severity.stop, sentence, "campaign"),)
     items = [
         CheckResult(
@@ -138,10 +138,11 @@ def _check_roll(facts: RoundReadinessFacts) -> tuple[CheckResult, ...]:
             facts.unsettled,
         )
         items.append(CheckResult("claims", Severity.mind, sentence, "claims"))
+    quoted = [msg("“%(name)s”", name=name) for name in facts.strangers]
     if facts.strangers and not facts.collects_works:
         sentence = msg(
             "The letter will not mention %(names)s as an example.",
-            names=join_clauses([msg("“%(name)s”", name=name) for name in facts.strangers], together=True),
+            names=join_clauses(quoted, together=True),
         )
         items.append(CheckResult("examples", Severity.mind, sentence, "letter"))
     elif facts.strangers:
@@ -151,7 +152,7 @@ def _check_roll(facts: RoundReadinessFacts) -> tuple[CheckResult, ...]:
             "The examples %(names)s in the brief match no eligible member or listed work and will be "
             "omitted.",
             len(facts.strangers),
-            names=join_clauses([msg("“%(name)s”", name=name) for name in facts.strangers], together=True),
+            names=join_clauses(quoted, together=True),
         )
         items.append(CheckResult("examples", Severity.mind, sentence, "letter"))
     return tuple(items)
@@ -164,9 +165,7 @@ def _check_round(facts: RoundReadinessFacts) -> tuple[CheckResult, ...]:
             CheckResult("open-round", Severity.stop, msg("A vote on this letter is already open."), "round")
         )
     if facts.carried_round:
-        sentence = msg(
-            "The letter has already been approved and is awaiting countersignature or has been issued."
-        )
+        sentence = msg("The letter has already been approved.")
         items.append(CheckResult("carried-round", Severity.stop, sentence, "round"))
     if facts.deadline < facts.at + MIN_ROUND_DURATION:
         sentence = msg("Set a deadline at least one hour from now.")
@@ -185,8 +184,8 @@ def _check_seal(facts: RoundReadinessFacts) -> Iterator[CheckResult]:
         yield CheckResult("seal", Severity.stop, facts.seal.problem, "seal")
     elif facts.seal.until < facts.deadline + ISSUANCE_MARGIN:
         sentence = msg(
-            "The seal certificate expires on %(day)s, leaving too little time to countersign after the "
-            "deadline. Ask the portal’s operator to renew it first.",
+            "The seal certificate expires on %(day)s, leaving too little time to countersign. Ask the "
+            "portal’s operator to renew it first.",
             day=lazy_date(facts.seal.until.date()),
         )
         yield CheckResult("seal", Severity.stop, sentence, "seal")

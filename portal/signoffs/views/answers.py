@@ -333,7 +333,7 @@ def lift(round_id: str, reservation_id: str) -> ResponseReturnValue:
     ballot = db.read(service.get_ballot, act, round_id=round_id)
     reservation = ballot.stands.reservation if ballot.stands else None
     if reservation is None or reservation.id != reservation_id:
-        raise NotFound(msg("This reservation no longer applies because your company has answered again."))
+        raise NotFound(msg("This reservation has been superseded by your company’s later answer."))
     problems = merge_form_errors(
         refresh_digest_fields(form, {"shown": reservation.digest}, {"shown": RESERVATION_CHANGED_MESSAGE}),
         problems,

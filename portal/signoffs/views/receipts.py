@@ -51,7 +51,7 @@ def receipt_proof(signoff_id: str) -> ResponseReturnValue:
     """Download the sign-off's audit log inclusion proof."""
     proof = db.read(service.get_log_proof_text, current_actor(), signoff_id=signoff_id)
     if proof is None:
-        raise NotFound(msg("The transparency log has not signed this entry yet. Try again in a few seconds."))
+        raise NotFound(msg("The log entry is still being signed. Try again in a few seconds."))
     return _make_download(
         proof.encode(), "text/plain; charset=utf-8", f"receipt-{signoff_id[-8:]}.tlog-proof"
     )
@@ -77,7 +77,7 @@ def _load_proof_document(signoff_id: str) -> Mapping[str, Any]:
     vkey = current_app.extensions["rensho-log-key"].vkey
     document = db.read(service.get_proof_document, current_actor(), signoff_id=signoff_id, vkey=vkey)
     if document is None:
-        raise NotFound(msg("The transparency log has not signed this entry yet. Try again in a few seconds."))
+        raise NotFound(msg("The log entry is still being signed. Try again in a few seconds."))
     return document
 
 

@@ -100,8 +100,8 @@ def get_void_error(session: Session, view: RoundView, signoff: SignoffView) -> L
     is_held = signoff.voice is VoteChoice.reserve and view.rule["reservations"] == "hold"
     if is_held and _counts_share_of_answers(view.rule["condition"]):
         return msg(
-            "You can void this approval only if its reservation is lifted. It does not count at "
-            "present, and voiding it would raise the approval rate."
+            "This approval can be voided only after its reservation is lifted. Voiding it now would "
+            "raise the approval rate."
         )
     return None
 

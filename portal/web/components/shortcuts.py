@@ -42,9 +42,7 @@ _MAIN_BUTTON: Final = "main .btn:not(.btn-secondary, .btn-danger)"
 SHORTCUTS: Final[Sequence[Shortcut]] = (
     Shortcut(("?",), msg("Show this list"), target="#keys"),
     Shortcut(("/",), msg("Search"), target="#find", permission=Permission.search_use),
-    Shortcut(
-        ("m",), msg("Go to the page’s main button"), target="main .btn:not(.btn-secondary, .btn-danger)"
-    ),
+    Shortcut(("m",), msg("Go to the main button"), target="main .btn:not(.btn-secondary, .btn-danger)"),
     Shortcut(("j",), msg("Next row"), target="row+"),
     Shortcut(("k",), msg("Previous row"), target="row-"),
     Shortcut(("n",), msg("Next page"), target="a[rel=next]"),

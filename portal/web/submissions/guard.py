@@ -111,7 +111,7 @@ def _replay(submission: Submission) -> BaseResponse:
         return redirect(request.full_path.rstrip("?"), 307)
     if not location:
         return make_response(handle_portal_error(RepeatedSubmissionError()))
-    message = msg("This form was already submitted and has not been processed again.")
+    message = msg("This form has already been submitted.")
     flash(message.render(current_language()), "done")
     return redirect(location, 303)
 

@@ -25,9 +25,7 @@ class RepeatedSubmissionError(PortalError):
     code = "already-submitted"
 
     def __init__(self) -> None:
-        super().__init__(
-            msg("This form was already submitted. Check whether it took effect before you fill it in again.")
-        )
+        super().__init__(msg("This form has already been submitted. Check the result before trying again."))
 
 
 @dataclass

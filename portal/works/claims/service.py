@@ -92,9 +92,7 @@ def settle_claims(
     require_permission(act, Permission.claim_settle)
     campaigns.get_campaign(session, act, campaign_id)
     if not reason.strip():
-        raise ValidationError(
-            [FieldError("reason", msg("Enter a reason. It is recorded with the decision."))]
-        )
+        raise ValidationError([FieldError("reason", msg("Enter a reason for the decision."))])
     by_key = {claim.key: claim for claim in _derive_current(session, campaign_id).claims}
     if keys is None:
         keys = [key for key, claim in by_key.items() if not claim.settled]
@@ -111,7 +109,7 @@ def settle_claims(
                 [
                     FieldError(
                         "reason",
-                        msg("For each work, select at least one owner from the members that claim it."),
+                        msg("Select at least one claimant as the owner of each work."),
                     )
                 ]
             )

@@ -110,8 +110,7 @@ def parse_cell_text(column: WorkField, cell: str) -> str:
     if is_error_value(cell):
         raise CellError(
             msg(
-                "This cell contains the spreadsheet error “%(text)s”. Correct the formula or enter the "
-                "value.",
+                "This cell contains the error “%(text)s”. Correct the formula or enter a value.",
                 text=cell.strip()[:80],
             )
         )
@@ -254,8 +253,8 @@ def parse_rights(given: str) -> tuple[WorkRight, ...]:
     if None in parsed:
         raise CellError(
             msg(
-                "We don’t recognise “%(text)s”. Use “all”, or any of reproduction, transmission, "
-                "adaptation, merchandising and neighbouring.",
+                "We don’t recognise “%(text)s”. Enter “all”, or one or more of: reproduction, "
+                "transmission, adaptation, merchandising, neighbouring.",
                 text=given[:80],
             )
         )

@@ -75,7 +75,7 @@ class IdentifierValidity(StrEnum):
 _VALIDITY_LABELS: Final = {
     IdentifierValidity.fits: msg("check digit valid"),
     IdentifierValidity.not_written: msg("format checked (check digit omitted)"),
-    IdentifierValidity.no_character: msg("format checked (no check digit)"),
+    IdentifierValidity.no_character: msg("format checked (this type has no check digit)"),
 }
 SCHEMES_WITHOUT_CHECKSUM: Final = frozenset(
     {
@@ -243,7 +243,7 @@ def _format_error(scheme: IdentifierScheme, text: str) -> InvalidIdentifierError
 def _checksum_error(scheme: IdentifierScheme, text: str) -> InvalidIdentifierError:
     return InvalidIdentifierError(
         msg(
-            "The check digit of %(scheme)s “%(text)s” is incorrect. Check for mistyped or transposed digits.",
+            "%(scheme)s “%(text)s” has an incorrect check digit. Check the number for typos.",
             text=text,
             scheme=SCHEME_NAMES[scheme],
         )

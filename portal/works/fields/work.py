@@ -77,7 +77,7 @@ KIND_LABELS: Final[Mapping[WorkKind, LazyMessage]] = {
     WorkKind.film: msg("Film"),
     WorkKind.ova: msg("Video release"),
     WorkKind.ona: msg("Web series"),
-    WorkKind.special: msg("Special"),
+    WorkKind.special: msg("TV special"),
     WorkKind.series: msg("Series"),
     WorkKind.game: msg("Game"),
     WorkKind.manga: msg("Manga"),

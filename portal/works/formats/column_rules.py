@@ -103,7 +103,7 @@ def restrict_listings(resolved: ResolvedColumns, found: Iterable[tuple[int, Work
         if not isinstance(current, WorkListing) or order.index(listing) > order.index(current):
             cells[index] = listing.value
             message = msg(
-                "The column “%(column)s” says “%(text)s”, so the listing was set to “%(listing)s”.",
+                "The listing was set to “%(listing)s” because the column “%(column)s” contains “%(text)s”.",
                 column=heading,
                 text=text[:80],
                 listing=LISTING_LABELS[listing],
@@ -233,16 +233,14 @@ class _ColumnResolver:
                 message = msg("“%(text)s” refers to an empty cell above. Enter the value instead.", text=text)
                 self.result.invalid.append((index, column, message))
             elif column in TITLE_FIELDS:
-                message = msg("“%(text)s” was read as the title in the row above.", text=text)
+                message = msg("“%(text)s” was replaced with the title from the row above.", text=text)
                 self.result.warnings.append((index, column, message))
         self.cells[column] = filled
 
     def _warn_about_negations(self, column: WorkField) -> None:
         """Warn about "none", because the empty value that it gives does not mean "no rights"."""
         messages = {
-            text: msg(
-                "“%(text)s” was treated as not specified. If you hold no rights, remove the work.", text=text
-            )
+            text: msg("“%(text)s” was treated as blank. If you hold no rights, remove the work.", text=text)
             for text in self._find_marks(column, is_negation)
         }
         self._warn(column, messages)
@@ -370,7 +368,7 @@ class _ColumnResolver:
         answers = self._ask_about_words(column, unclear, LISTING_LABELS)
         undecided = {
             text: msg(
-                "The listing “%(text)s” is unclear, so this work is withheld until you choose a listing.",
+                "We don’t recognise “%(text)s”, so this work is withheld until you choose a listing.",
                 text=text[:80],
             )
             for text in unclear

@@ -144,23 +144,19 @@ def _build_readme(servers: Sequence[TdmSite], language: str) -> str:
 
 _README_PARAGRAPHS: Final = (
     msg(
-        "These files notify crawlers that you reserve text and data mining rights in your works. They "
-        "use the TDM Reservation Protocol, published by a W3C Community Group."
+        "These files tell crawlers that you reserve text and data mining rights, using a W3C Community "
+        "Group’s TDM Reservation Protocol."
+    ),
+    msg("Copy each folder’s contents to the matching web server’s document root, so that these URLs work:"),
+    msg(
+        "If another company runs the server, ask it to install the files. If tdmrep.json already "
+        "exists, add these rules to it."
     ),
     msg(
-        "There is one folder per web server. Copy its contents to that server’s document root so that "
-        "the files are available at these URLs:"
+        "A URL ending in / covers everything under it. Other URLs cover a single page. Review the rules "
+        "before publishing."
     ),
-    msg(
-        "Install the files only on servers that your company runs. For other servers, send the folder "
-        "to the operator and ask them to install it. If tdmrep.json already exists, add these rules to "
-        "it."
-    ),
-    msg(
-        "A URL that ends in / covers everything under it. Any other URL covers only that page. Review "
-        "the rules before you publish them."
-    ),
-    msg("Folders whose names start with a dot may be hidden on your computer. Make sure you copy them too."),
+    msg("Be sure to copy folders whose names start with a dot, which may be hidden."),
     msg(
         "These files do not block crawlers or cover copies of your works hosted elsewhere. Ask your "
         "lawyers whether they are sufficient."

@@ -172,7 +172,7 @@ def save_work_form(
     except Conflict as error:  # The list or the campaign has changed.
         problems: tuple[FieldError, ...] = (FieldError("", error.sentence),)
         if isinstance(error, StaleDataError):
-            problems += (FieldError("", msg("If you still want to make this change, save again.")),)
+            problems += (FieldError("", msg("To apply your change anyway, save again.")),)
             form.version.raw_data = None
             form.version.data = db.read(service.get_works_list, act, **here).version
         return problems, error.status
