@@ -139,7 +139,7 @@ examples: $(VENV)/.run $(CATALOGUES) ## build the example letters in docs/exampl
 	@$(BIN)/python -m portal.rehearsal.example_letters
 
 .PHONY: access
-access: $(VENV)/.dev $(CATALOGUES) ## generate docs/access.md from the policy and the routes
+access: $(VENV)/.dev $(CATALOGUES) ## generate docs/reference/permissions.md from the policy and the routes
 	@$(BIN)/python -m tests.devtools.access_docs
 
 .PHONY: bench
@@ -151,11 +151,11 @@ measure-works: $(VENV)/.dev $(CATALOGUES) ## time each step of importing 100,000
 	@$(BIN)/python -m tests.works.measure
 
 .PHONY: identifiers
-identifiers: $(VENV)/.run $(CATALOGUES) ## measure which typos check digits catch, for docs/identifiers.md
+identifiers: $(VENV)/.run $(CATALOGUES) ## measure which typos check digits catch, for docs/reference/identifiers.md
 	@$(BIN)/python -m tests.devtools.identifier_report
 
 .PHONY: licences
-licences: $(VENV)/.dev ## generate docs/licences.md from the runtime dependencies
+licences: $(VENV)/.dev ## generate docs/reference/licences.md from the runtime dependencies
 	@$(BIN)/python -m tests.devtools.licences
 
 $(VENV)/.audit: BIN := $(VENV)/audit/bin

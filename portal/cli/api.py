@@ -1,4 +1,4 @@
-"""``rensho api``: a command-line client with one command per REST operation (docs/api-client.md).
+"""``rensho api``: a command-line client with one command per REST operation (docs/api.md).
 
 It works over HTTP and needs no local installation. Also available as ``python -m portal.cli.api``.
 """

@@ -1,7 +1,7 @@
 """Encrypt data at rest with keys derived from the installation's secret.
 
 During key rotation there are two secrets: the first encrypts, and either can decrypt (see
-docs/security/keys-and-data.md). Every function that takes a secret accepts one string or a tuple.
+docs/security.md). Every function that takes a secret accepts one string or a tuple.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Log rejected requests as JSON lines for security monitoring (docs/security/logging.md).
+"""Log rejected requests as JSON lines for security monitoring (docs/security.md).
 
 The transparency log records completed actions. This log records failed attempts: failed sign-ins, denied
 permissions, missing CSRF tokens, requests for missing or other people's objects, and exceeded rate limits. It

@@ -17,7 +17,7 @@ from portal.members.registry import columns as members
 from portal.members.registry import logos
 from portal.works.formats import spreadsheet as works
 
-FILES, WRITING = "security/input-and-files.md", "writing.md"
+FILES, WRITING = "security.md", "writing.md"
 
 
 def read_limits(page, row, column):
@@ -31,15 +31,15 @@ def read_limits(page, row, column):
 @pytest.mark.parametrize(
     ("row", "expected"),
     [
-        ("works list", [works.MAX_BYTES, works.MAX_ROWS, MAX_INFLATED]),
-        ("members", [members.MAX_BYTES, members.MAX_ROWS]),
-        ("brief", [brief.MAX_BYTES]),
-        ("letter text", [package.MAX_BYTES, document.MAX_TOTAL, document.MAX_TEXT]),
-        ("member's logo", [logos.MAX_LOGO_BYTES]),
-        ("letter to be checked", [verification.MAX_UPLOAD]),
-        ("exhibit", [MAX_EXHIBIT_BYTES]),
+        ("Works list", [works.MAX_BYTES, works.MAX_ROWS, MAX_INFLATED]),
+        ("Member list", [members.MAX_BYTES, members.MAX_ROWS]),
+        ("Brief", [brief.MAX_BYTES]),
+        ("Letter text", [package.MAX_BYTES, document.MAX_TOTAL, document.MAX_TEXT]),
+        ("Member logo", [logos.MAX_LOGO_BYTES]),
+        ("Letter to verify", [verification.MAX_UPLOAD]),
+        ("Exhibit", [MAX_EXHIBIT_BYTES]),
         (
-            "evidence of authority or of an offline answer",
+            "Evidence of authority or of an offline answer",
             [authority_rules.MAX_BYTES, authority_rules.MAX_FILES],
         ),
     ],
@@ -49,7 +49,7 @@ def test_file_limits(row, expected):
 
 
 def test_other_files_are_limited_by_the_request_size(app):
-    assert read_limits(FILES, "proof of delivery, response", 3) == [app.config["MAX_CONTENT_LENGTH"]]
+    assert read_limits(FILES, "Proof of delivery, response", 3) == [app.config["MAX_CONTENT_LENGTH"]]
 
 
 @pytest.mark.parametrize(

@@ -1,4 +1,4 @@
-"""``make access``: generate docs/access.md, with one row per route, from `POLICY` and the URL map."""
+"""``make access``: generate docs/reference/permissions.md from `POLICY` and the URL map."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from portal.help.permission_labels import (
 )
 from portal.web.access import get_endpoint_access
 
-PAGE: Final = ROOT / "docs" / "access.md"
+PAGE: Final = ROOT / "docs" / "reference" / "permissions.md"
 _LANGUAGE: Final = "en"
 
 BY_TOKEN: Final = frozenset(f"v1.{name}" for name, operation in OPERATIONS.items() if operation.scope)
@@ -31,70 +31,70 @@ BY_TOKEN: Final = frozenset(f"v1.{name}" for name, operation in OPERATIONS.items
 
 WHY_PUBLIC: Final[Mapping[str, str]] = {
     **{
-        f"v1.{name}": f"needs a token with `{operation.scope}`, not a session; then its seat's roles decide"
+        f"v1.{name}": f"Requires an API token with `{operation.scope}`; its owner's roles apply"
         for name, operation in OPERATIONS.items()
         if operation.scope
     },
-    "api.docs": "says what programs may ask",
-    "api.feed": "calendar programs cannot sign in; the address holds a secret of one seat",
-    "v1.access_token": "needs the secret of an OAuth client",
-    "v1.description": "says what programs may ask",
-    "v1.get_checkpoint": "the log is for everybody to check",
-    "v1.get_letter": "published letters are public",
-    "v1.list_letters": "published letters are public",
-    "v1.verify": "anybody may ask whether a file is a letter; limited by address",
-    "assets.file": "style sheet and script of every page",
-    "audit.attested": "the log is for everybody to check",
-    "audit.bundle": "the log is for everybody to check; entries are commitments that tell nothing",
-    "audit.checkpoint": "the log is for everybody to check",
-    "audit.entry": "the log is for everybody to check; entries are commitments that tell nothing",
-    "audit.index": "the log is for everybody to check",
-    "audit.proof": "the log is for everybody to check",
-    "audit.tile": "the log is for everybody to check",
-    "audit.vkey": "the key that the log is checked with",
-    "correspondence.letter": "published letters are public",
-    "correspondence.letter_pdf": "published letters are public",
-    "correspondence.press_kit": "published letters are public",
-    "correspondence.press_statement": "published letters are public",
-    "correspondence.published": "published letters are public",
-    "demo.sign_in": "demo accounts only, in demo mode, for direct loopback requests; otherwise 404",
-    "desk.home": "the first page; signed in, it is one's own home",
-    "desk.privacy": "whoever has an account, or is asked to, may know what is kept of them",
-    "healthz": "says that the portal answers, and no more",
-    "help.index": "help is for everybody",
-    "help.roles": "a company should know who may do what with its data",
-    "help.words": "help is for everybody",
-    "identity.ask_reset": "whoever forgot the password is not signed in; the answer is the same for every address",
-    "identity.company": "finds the company's own sign-in; limited by address",
-    "identity.oidc_callback": "where the company's provider sends the browser back; bound to what it began",
-    "identity.oidc_start": "leads to the company's provider",
-    "identity.reset": "opened by the holder of a link: 256 bits, used once, 30 minutes",
-    "identity.reset_sent": "what to expect after asking for such a link",
-    "identity.authenticator": "in demo mode, for direct loopback requests; otherwise 404",
-    "identity.passkey": "whoever signs in is not signed in yet; limited by account and address",
-    "identity.passkey_options": "what a browser needs to ask for a passkey; tells nothing of anybody",
-    "identity.second": "the second step of sign-in, after the first",
-    "identity.sign_in": "whoever signs in is not signed in yet; limited by account and address",
-    "identity.sign_out": "ends one's own session, if there is one",
-    "letters.download_by_link": "gives the PDF that its email has attached; ends with the signer's request",
-    "letters.link_preview": "the letter that a personal link shows, as a draft PDF",
-    "letters.log_vkey": "the key that a letter is checked with",
-    "letters.seal_pem": "the certificate that a letter is checked with",
-    "letters.verify": "whoever receives a letter checks it without an account; limited by address",
-    "letters.verify_reference": "where the code on a letter leads",
-    "members.setup": "opened by the holder of the setup link: 256 bits, used once, 24 hours, only while the installation is empty",
-    "members.invitation": "opened by the holder of a link: 256 bits, used once, 14 days",
-    "metrics": "needs a token of the settings; without one there is no such page",
-    "notifications.inbox": "in demo mode or without a mail server, for direct loopback requests; otherwise 404",
-    "notifications.mail": "in demo mode or without a mail server, for direct loopback requests; otherwise 404",
-    "signoffs.link": "a personal link (256 bits) shows the letter; answering needs an emailed code or a sign-in",
-    "signoffs.link_logo": "the member's own logo on the page of a personal link, if the letter prints logos",
-    "signoffs.link_code": "where the holder of a personal link enters the emailed code; rate-limited",
-    "shell.switch": "the language of the page",
-    "policy_reports": "browsers send here, by themselves, what a page's security policy kept out",
-    "readyz": "says which of its checks are well, and no more; a load balancer has no account",
-    "static": "files of the pages",
-    "styleguide.styleguide": "while the demonstration runs; else there is no such page",
+    "api.docs": "API documentation",
+    "api.feed": "Calendar clients cannot sign in; the URL contains a per-user token",
+    "v1.access_token": "Requires an OAuth client secret",
+    "v1.description": "API documentation",
+    "v1.get_checkpoint": "Anyone can audit the log",
+    "v1.get_letter": "Published letters are public",
+    "v1.list_letters": "Published letters are public",
+    "v1.verify": "Anyone can verify a letter; rate-limited by IP address",
+    "assets.file": "Static assets",
+    "audit.attested": "Anyone can audit the log",
+    "audit.bundle": "Anyone can audit the log; confidential entries are salted commitments",
+    "audit.checkpoint": "Anyone can audit the log",
+    "audit.entry": "Anyone can audit the log; confidential entries are salted commitments",
+    "audit.index": "Anyone can audit the log",
+    "audit.proof": "Anyone can audit the log",
+    "audit.tile": "Anyone can audit the log",
+    "audit.vkey": "The log's public key",
+    "correspondence.letter": "Published letters are public",
+    "correspondence.letter_pdf": "Published letters are public",
+    "correspondence.press_kit": "Published letters are public",
+    "correspondence.press_statement": "Published letters are public",
+    "correspondence.published": "Published letters are public",
+    "demo.sign_in": "Demo accounts only, in demo mode, for direct loopback requests; otherwise 404",
+    "desk.home": "Start page; shows the dashboard after sign-in",
+    "desk.privacy": "Privacy notice",
+    "healthz": "Liveness check",
+    "help.index": "Public help",
+    "help.roles": "Explains who can access a member's data",
+    "help.words": "Public help",
+    "identity.ask_reset": "Password reset; the response is the same for every email address",
+    "identity.company": "Finds a company's identity provider; rate-limited by IP address",
+    "identity.oidc_callback": "Single sign-on callback, bound to the browser that started it",
+    "identity.oidc_start": "Redirects to the identity provider",
+    "identity.reset": "Requires a single-use 256-bit link, valid for 30 minutes",
+    "identity.reset_sent": "Confirms a password reset request",
+    "identity.authenticator": "In demo mode, for direct loopback requests; otherwise 404",
+    "identity.passkey": "Sign-in; rate-limited by account and IP address",
+    "identity.passkey_options": "Passkey challenge; contains no user data",
+    "identity.second": "Second step of sign-in; requires the first",
+    "identity.sign_in": "Sign-in; rate-limited by account and IP address",
+    "identity.sign_out": "Ends the current session, if any",
+    "letters.download_by_link": "Returns the PDF attached to the email; expires with the signature request",
+    "letters.link_preview": "Draft PDF of the letter behind a personal link",
+    "letters.log_vkey": "The log's public key",
+    "letters.seal_pem": "The seal's certificate",
+    "letters.verify": "Anyone can verify a letter; rate-limited by IP address",
+    "letters.verify_reference": "Target of the code printed on a letter",
+    "members.setup": "Requires a single-use 256-bit link, valid for 24 hours while the installation is empty",
+    "members.invitation": "Requires a single-use 256-bit link, valid for 14 days",
+    "metrics": "Requires the metrics token; 404 if none is configured",
+    "notifications.inbox": "In demo mode or without a mail server, for direct loopback requests; otherwise 404",
+    "notifications.mail": "In demo mode or without a mail server, for direct loopback requests; otherwise 404",
+    "signoffs.link": "A personal link (256 bits) shows the letter; answering needs an emailed code or a sign-in",
+    "signoffs.link_logo": "The member's own logo on the page of a personal link, if the letter prints logos",
+    "signoffs.link_code": "Code entry for a personal link; rate-limited",
+    "shell.switch": "Changes the interface language",
+    "policy_reports": "Receives Content Security Policy reports from browsers",
+    "readyz": "Readiness check for load balancers",
+    "static": "Static assets",
+    "styleguide.styleguide": "Demo mode only; otherwise 404",
 }
 """Why each public route needs no sign-in. A test fails for a public route that is not listed."""
 
@@ -113,8 +113,8 @@ def _roles(roles: frozenset[Role]) -> str:
     """Describe a set of roles in as few words as possible."""
     parts = []
     for group, name in (
-        (HELP_MEMBER_ROLES, "every role of a member"),
-        (HELP_STAFF_ROLES, "every role of the association"),
+        (HELP_MEMBER_ROLES, "all member roles"),
+        (HELP_STAFF_ROLES, "all staff roles"),
     ):
         held = [role.value.replace("_", " ") for role in group if role in roles]
         if held:
@@ -124,7 +124,7 @@ def _roles(roles: frozenset[Role]) -> str:
 
 def _describe_step_up(permission: Permission) -> str:
     proof = POLICY[permission].proof
-    return "" if proof is None else f"{int(proof.total_seconds()) // 60} min, for this act"
+    return "" if proof is None else f"{int(proof.total_seconds()) // 60} min"
 
 
 def _table(rows: Iterable[Iterable[str]]) -> list[str]:
@@ -132,7 +132,7 @@ def _table(rows: Iterable[Iterable[str]]) -> list[str]:
 
 
 def _format_area(routes: Iterable[Route]) -> list[str]:
-    lines = _table([["what", "method", "address", "permission", "roles", "proof"], ["---"] * 6])
+    lines = _table([["Action", "Method", "Path", "Permission", "Roles", "Step-up"], ["---"] * 6])
     for route in routes:
         permission = Permission(route.access)
         words = PERMISSION_LABELS[permission].render(_LANGUAGE)
@@ -142,32 +142,30 @@ def _format_area(routes: Iterable[Route]) -> list[str]:
     return lines
 
 
-HEAD: Final = """# Who may do what
+HEAD: Final = """# Permissions
 
-Made by `make access` from the one `POLICY` table (`portal/core/permissions.py`) and the routes; a test fails while this
-page is older than they are. In the portal, in Japanese and English: *Who may do what* (`/help/roles`).
+Generated by `make access` from the routes and `POLICY` in `portal/core/permissions.py`. Users see a summary at `/help/roles`.
 
-- A route declares one permission, or that it is for everybody. A route that declares nothing is closed.
-- The use case behind it asks for the permission again, and looks whose the thing is.
-- Another company's thing is answered like one that does not exist: 404. Who lacks the role is told so (403) of
-  what they can see, and else 404 too.
-- *proof*: the act takes a factor given within that time for just this act on just this text, whenever one signed in.
-- What every role × ownership is answered stands in `tests/application/access/matrix.csv`, and is walked by a test.
+- Every route declares one permission or is marked public. Any other route is denied.
+- The use case checks the permission again, along with ownership.
+- Another member's resources return 404. A user without the role gets 403 for a resource they can see, and otherwise 404.
+- *Step-up* is how long an identity confirmation remains valid. It covers only that action on that content.
+- `tests/application/access/matrix.csv` lists the tested response for each role and owner.
 
-## What is shown of a thing
+## Data visibility
 
-| of | a member sees | the association sees |
+| Data | Members see | Staff see |
 | --- | --- | --- |
-| its own entry, people, works lists, sign-offs, reservations, inquiries | all | all |
-| another member's works, people, comments, reservations | nothing | all |
-| whether another member has signed, before the letter is issued | nothing; counts or names where the vote says so | all |
-| works that several list | that another lists it, not who | who |
-| an issued letter | the editions that it appears in, or the public one | both, and the full record |
-| a delivery | channel, dates and proof; not the note for the staff | all |
-| a log entry | its commitment, as everybody | what it commits to |
+| A member's own details, users, works lists, answers, reservations and inquiries | All | All |
+| Another member's works, users, comments and reservations | Nothing | All |
+| Who has signed, before the letter is issued | Nothing, unless the vote shares counts or names | All |
+| Shared works | That another member lists the work | Which members list it |
+| An issued letter | The editions they appear in, or the public edition | Both editions and the full record |
+| A delivery | Channel, dates and proof | Also the staff note |
+| A log entry | The public commitment | Its content |
 
-What is changed: a use case takes the fields that it names and no other; what can be derived (a letter's state, who
-signs, how a name is printed) is taken from no form. What was submitted, signed, numbered or issued is never changed.
+Use cases accept only the fields they name. Derived values, such as a letter's state and signatories, are never read from a
+form. Anything submitted, signed, numbered or issued is immutable.
 """
 
 
@@ -180,7 +178,7 @@ def document(routes: Iterable[Route]) -> str:
     lines = [HEAD]
     for area, group in groupby(permitted, key=lambda route: route.access.split(":")[0]):
         lines += [f"## {FEATURE_LABELS[area].render(_LANGUAGE)}", "", *_format_area(group), ""]
-    lines += ["## For everybody", "", *_table([["method", "address", "why"], ["---"] * 3])]
+    lines += ["## Routes without a session", "", *_table([["Method", "Path", "Reason"], ["---"] * 3])]
     lines += _table(
         [route.method, f"`{route.address}`", WHY_PUBLIC[route.endpoint]]
         for route in routes

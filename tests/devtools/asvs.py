@@ -83,7 +83,7 @@ def load_statements(path: Path = STATEMENTS) -> Statements:
 
 @cache
 def exists(place: str) -> bool:
-    """Return True if a link such as ``docs/log.md#some-heading`` points to an existing file and heading."""
+    """Return True if a link such as ``docs/verifying.md#some-heading`` points to an existing file and heading."""
     name, _, heading = place.partition("#")
     path = ROOT / name
     return path.is_file() and (not heading or heading in _headings(path.read_text(encoding="utf-8")))

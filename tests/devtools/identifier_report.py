@@ -2,8 +2,8 @@
 
 Valid numbers are generated for each scheme. Every character is replaced by every other allowed one, and every
 pair of different adjacent characters is swapped. A typo is detected if
-`portal.works.fields.identifiers.parse_identifier` rejects it. docs/identifiers.md has the results for 1,000 numbers per
-scheme.
+`portal.works.fields.identifiers.parse_identifier` rejects it. docs/reference/identifiers.md has the
+results for 1,000 numbers per scheme.
 """
 
 from __future__ import annotations
@@ -131,9 +131,9 @@ def measure(kind: IdentifierFormat, how_many: int = NUMBERS) -> DetectionResult:
 
 
 def table(found: Iterable[DetectionResult]) -> list[str]:
-    """Return the lines of the table in docs/identifiers.md."""
+    """Return the lines of the table in docs/reference/identifiers.md."""
     return [
-        "| number | wrong characters | caught | share | swapped neighbours | caught | share |",
+        "| Identifier | Substitutions | Caught | Rate | Transpositions | Caught | Rate |",
         "|---|--:|--:|--:|--:|--:|--:|",
         *(
             f"| {result.name} | {result.changes.tried:,} | {result.changes.caught:,} | {result.changes.share} "

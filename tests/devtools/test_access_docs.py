@@ -1,4 +1,4 @@
-"""`docs/access.md` is what `make access` would write, and says of every public route why it is public."""
+"""The permissions reference is current and gives a reason for every public route."""
 
 import pytest
 from flask import Flask

@@ -61,7 +61,7 @@ def test_a_test_counts_only_if_it_passed(tmp_path: Path) -> None:
 def test_a_place_that_is_not_there_is_told(tmp_path: Path) -> None:
     path = tmp_path / "asvs.toml"
     path.write_text(
-        '[chapter.6]\nname = "x"\nrequirements = "6.1.1"\n[documented]\n"6.1.1" = "docs/log.md#no-such-heading"\n'
+        '[chapter.6]\nname = "x"\nrequirements = "6.1.1"\n[documented]\n"6.1.1" = "docs/verifying.md#no-such-heading"\n'
         "[not_applicable]\n[untested]\n",
         "utf-8",
     )

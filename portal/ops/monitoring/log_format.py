@@ -1,6 +1,6 @@
 """Log formatters for standard error: readable lines, or JSON for a log collector.
 
-Neither format contains personal data or secrets (docs/security/logging.md). The application logs structured
+Neither format contains personal data or secrets (docs/security.md). The application logs structured
 data as ``facts``. Any other text could contain anything, so exceptions are reduced to their type and
 location, and other libraries' messages to their format string. Email addresses, IP addresses, query strings
 and tokens are redacted from what remains.

@@ -2,7 +2,7 @@
 
 Three properties are distinct: the format is valid, the check character is valid, and the number is
 registered. Only the first two can be checked offline. `IdentifierValidity` reports which of them hold, and
-`docs/identifiers.md` describes what each scheme can detect.
+`docs/reference/identifiers.md` describes what each scheme can detect.
 
 python-stdnum validates the schemes it supports. ISWC (ISO 15707), EIDR, DOI, JASRAC codes and catalogue
 numbers are implemented here. `portal.works.fields.identifier_cleanup` strips the text around a number, and

@@ -70,8 +70,8 @@ def test_words_of_this_place_and_person_make_no_password(made_of_them):
 
 
 def documented_words() -> set[str]:
-    text = (ROOT / "docs" / "security" / "signing-in.md").read_text("utf-8")
-    return set(re.findall(r"[a-z]+", text.split("## Words")[1].split("## Ways")[0].lower()))
+    text = (ROOT / "docs" / "security.md").read_text("utf-8")
+    return set(re.findall(r"[a-z]+", text.split("### Password rules")[1].split("###")[0].lower()))
 
 
 @pytest.mark.asvs("6.1.2")

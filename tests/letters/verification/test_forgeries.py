@@ -150,7 +150,7 @@ def test_no_changed_byte_is_accepted():
 @cache
 def listed():
     """The rows of the list in docs/verifying.md: kind and what it takes to tell it."""
-    part = DOCS.read_text(encoding="utf-8").partition("## What only the log or the register can tell")[2]
+    part = DOCS.read_text(encoding="utf-8").partition("## What only the log or the register can detect")[2]
     return dict(re.findall(r"^\| ([^|]+?) \| (log|register) \|", part.partition("\n## ")[0], re.MULTILINE))
 
 

@@ -116,7 +116,7 @@ def test_nothing_private_is_written(app, written, form, monkeypatch):
     assert "test.breaks" in text
     assert text.count("ValueError") == 3
     assert "tests/ops/monitoring/test_log_format.py" in text
-    refusals = [line for line in text.splitlines() if "refused" in line]  # they have the address: logging.md
+    refusals = [line for line in text.splitlines() if "refused" in line]  # they have the address: security.md
     rest = "\n".join(line for line in text.splitlines() if line not in refusals).casefold()
     escaped = {kind: json.dumps(one)[1:-1].casefold() for kind, one in PLANTED.items()}
     assert [kind for kind, one in PLANTED.items() if one.casefold() in rest or escaped[kind] in rest] == []

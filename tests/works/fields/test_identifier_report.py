@@ -1,4 +1,4 @@
-"""What check characters catch and what they miss, slip by slip; `docs/identifiers.md` says the same."""
+"""The typos that check characters detect, as documented in docs/reference/identifiers.md."""
 
 import re
 
@@ -22,7 +22,7 @@ MODULO_11 = ("ISBN-10", "ISSN", "ISNI")
 EAN = ("ISBN-13", "ISMN", "GTIN-13 (EAN, JAN)")
 MOD_37_36 = ("ISAN", "ISAN with version", "EIDR", "GRid")
 SHORT = 50
-DOC = ROOT / "docs" / "identifiers.md"
+DOC = ROOT / "docs" / "reference" / "identifiers.md"
 
 
 def missed(kind, slips_of):
@@ -83,7 +83,7 @@ def test_iswc_misses_what_its_weights_make_a_multiple_of_10():
 
 def documented():
     """The table's lines."""
-    return re.findall(r"^\|.*(?:caught|--:|%).*\|$", DOC.read_text("utf-8"), re.MULTILINE)
+    return re.findall(r"^\|.*(?:Caught|--:|%).*\|$", DOC.read_text("utf-8"), re.MULTILINE)
 
 
 def test_the_table_in_the_docs_is_the_one_that_is_measured():

@@ -173,7 +173,7 @@ func logged(proof string, verifier note.Verifier) ([]byte, error) {
 	return entry, tlog.CheckRecord(path, size, root, index, tlog.RecordHash(entry))
 }
 
-// opened says whether the entry, which shows only a hash, is about this receipt (docs/log.md).
+// opened says whether the entry, which shows only a hash, is about this receipt (docs/verifying.md).
 func opened(entry []byte, opening, receipt object) error {
 	var told struct{ Content string }
 	if err := json.Unmarshal(entry, &told); err != nil {

@@ -1,0 +1,54 @@
+"""Relative links in Markdown files, and manual pages cited in the source, must exist."""
+
+import re
+from functools import cache
+from pathlib import Path
+
+from portal.config import ROOT
+
+FENCED_CODE = re.compile(r"^```.*?^```$", re.MULTILINE | re.DOTALL)
+INLINE_CODE = re.compile(r"`[^`\n]*`")
+LINK = re.compile(r"\]\(([^)\s]+)\)|\b(?:src|srcset|href)=\"([^\"]+)\"")
+CITATION = re.compile(r"(?<![\w/.])docs/[\w/-]+\.\w+(?:#[\w-]+)?")
+SOURCE_SUFFIXES = {".py", ".md", ".toml", ".html", ".txt"}
+
+
+def read_prose(page: Path) -> str:
+    return FENCED_CODE.sub("", page.read_text("utf-8"))
+
+
+@cache
+def list_anchors(page: Path) -> set[str]:
+    headings = re.findall(r"^#+ +(.+?) *$", read_prose(page), re.MULTILINE)
+    return {re.sub(r"[^\w\- ]", "", heading.lower()).replace(" ", "-") for heading in headings}
+
+
+def target_exists(page: Path, link: str) -> bool:
+    name, _, anchor = link.partition("#")
+    target = page.parent / name if name else page
+    return target.exists() and (not anchor or anchor in list_anchors(target))
+
+
+def test_relative_links_resolve() -> None:
+    pages = [*ROOT.glob("*.md"), *ROOT.glob("docs/**/*.md"), *ROOT.glob("tests/*/README.md")]
+    links = [
+        (page, markdown or html)
+        for page in pages
+        for markdown, html in LINK.findall(INLINE_CODE.sub("", read_prose(page)))
+        if ":" not in markdown + html
+    ]
+    assert links
+    assert [f"{page.name}: {link}" for page, link in links if not target_exists(page, link)] == []
+
+
+def test_cited_pages_exist() -> None:
+    sources = [path for path in ROOT.glob("portal/**/*") if path.suffix in SOURCE_SUFFIXES]
+    sources += [path for path in ROOT.glob("deploy/**/*") if path.is_file()]
+    citations = [
+        (path.relative_to(ROOT), cited)
+        for path in sources
+        for cited in CITATION.findall(path.read_text("utf-8", errors="replace"))
+    ]
+    assert citations
+    readme = ROOT / "README.md"
+    assert [f"{path}: {cited}" for path, cited in citations if not target_exists(readme, cited)] == []
