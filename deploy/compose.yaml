@@ -1,4 +1,4 @@
-# The whole stack on one machine: `docker compose -f deploy/compose.yaml up -d` (see docs/deploying.md first).
+# The whole stack on one machine: `docker compose -f deploy/compose.yaml up -d` (see docs/deployment.md first).
 # Secrets and the host name are in deploy/.env, which only you should be able to read.
 name: rensho
 
@@ -15,12 +15,12 @@ x-portal: &portal
   stop_grace_period: 120s
   volumes: ["data:/var/lib/rensho"]
   environment: &settings
-    RENSHO_BASE_URL: https://${RENSHO_HOST:?the name under which people reach the portal}
+    RENSHO_BASE_URL: https://${RENSHO_HOST:?the public host name}
     RENSHO_TRUSTED_PROXIES: "1"
     RENSHO_MAIL: ${RENSHO_MAIL:?smtps://user:password@host}
-    RENSHO_MAIL_FROM: ${RENSHO_MAIL_FROM:?the address from which mail is sent}
+    RENSHO_MAIL_FROM: ${RENSHO_MAIL_FROM:?the sender email address}
     RENSHO_SECRET_KEY: ${RENSHO_SECRET_KEY:?openssl rand -hex 32}
-    RENSHO_SECRET_KEY_ALSO: ${RENSHO_SECRET_KEY_ALSO:-}  # during secret rotation (docs/operating.md)
+    RENSHO_SECRET_KEY_ALSO: ${RENSHO_SECRET_KEY_ALSO:-}  # during secret rotation (docs/operations.md)
     # The portal connects to whichever host accepts writes.
     DATABASE_URL: postgresql://rensho:${DATABASE_PASSWORD:?openssl rand -hex 32}@/rensho?host=primary&host=standby&target_session_attrs=read-write&connect_timeout=3
     RENSHO_FILES: http://bucket:9000/rensho

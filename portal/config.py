@@ -169,7 +169,7 @@ def _load_secret_key(env: Mapping[str, str], data_dir: Path) -> str:
     if secret is not None:
         if len(secret) < 32:
             raise InvalidSettingError(
-                "RENSHO_SECRET_KEY has fewer than 32 characters; give a long random one."
+                "RENSHO_SECRET_KEY must be at least 32 characters long. Use a random value."
             )
         return secret
     path = data_dir / "keys" / "secret"
@@ -188,9 +188,7 @@ def _load_fallback_secret(env: Mapping[str, str], data_dir: Path) -> str:
     """Return the second accepted secret key: from the environment, or retired by `rensho secret change`."""
     secret = _read_secret(env, "RENSHO_SECRET_KEY_ALSO")
     if secret and len(secret) < 32:
-        raise InvalidSettingError(
-            "RENSHO_SECRET_KEY_ALSO has fewer than 32 characters; no secret here ever had."
-        )
+        raise InvalidSettingError("RENSHO_SECRET_KEY_ALSO must be at least 32 characters long.")
     previous_path = data_dir / "keys" / PREVIOUS_SECRET_FILE
     return (
         secret
@@ -211,7 +209,7 @@ def _read_path(env: Mapping[str, str], name: str) -> Path | None:
     if text is None:
         return None
     if not Path(text).is_file():
-        raise InvalidSettingError(f"{name} names a file that is not there: {text}")
+        raise InvalidSettingError(f"{name} names a file that does not exist: {text}")
     return Path(text).resolve()
 
 
@@ -232,7 +230,7 @@ def _read_metrics_token(env: Mapping[str, str]) -> str:
     token = _read_secret(env, "RENSHO_METRICS_TOKEN")
     if token and len(token) < 32:
         raise InvalidSettingError(
-            "RENSHO_METRICS_TOKEN has fewer than 32 characters; give a long random one."
+            "RENSHO_METRICS_TOKEN must be at least 32 characters long. Use a random value."
         )
     return token
 
@@ -255,12 +253,12 @@ def _read_bucket_settings(env: Mapping[str, str]) -> dict[str, str]:
         or not parts.path.strip("/")
     ):
         raise InvalidSettingError(
-            "RENSHO_FILES must be the address of a bucket, like https://s3.example/bucket or "
-            "https://s3.example/bucket/folder, without user name and password."
+            "RENSHO_FILES must be a bucket URL, such as https://s3.example/bucket or "
+            "https://s3.example/bucket/folder, without a user name or password."
         )
     if not key or not secret:
         raise InvalidSettingError(
-            "RENSHO_FILES names a bucket; give RENSHO_FILES_KEY and RENSHO_FILES_SECRET (or its file) too."
+            "RENSHO_FILES also requires RENSHO_FILES_KEY and RENSHO_FILES_SECRET (or its _FILE variable)."
         )
     region = env.get("RENSHO_FILES_REGION", "us-east-1")
     return {"files_at": url, "files_region": region, "files_key": key, "files_secret": secret}
@@ -274,7 +272,7 @@ def _read_tsa_urls(env: Mapping[str, str], name: str) -> tuple[str, ...]:
     urls = tuple(env.get(name, "").split())
     for url in urls:
         if not _is_http_url(url):
-            raise InvalidSettingError(f"{name} has “{url}”; it must be addresses like https://tsa.example")
+            raise InvalidSettingError(f"{name} contains “{url}”; use URLs such as https://tsa.example")
     return urls
 
 
@@ -282,8 +280,8 @@ def _read_witnesses(env: Mapping[str, str]) -> tuple[tuple[str, str], ...]:
     tokens = env.get("RENSHO_LOG_WITNESSES", "").split()
     if len(tokens) % 2 or len(tokens) > 2 * MAX_WITNESSES or not all(map(_is_http_url, tokens[1::2])):
         raise InvalidSettingError(
-            f"RENSHO_LOG_WITNESSES must name up to {MAX_WITNESSES} witnesses, each by its key, a space and "
-            "its address: witness.example+1a2b3c4d+BA… https://witness.example"
+            f"RENSHO_LOG_WITNESSES must list at most {MAX_WITNESSES} witnesses, each as its key, a space and "
+            "its URL: witness.example+1a2b3c4d+BA… https://witness.example"
         )
     return tuple(zip(tokens[::2], tokens[1::2], strict=True))
 
@@ -314,7 +312,7 @@ def from_environment(env: Mapping[str, str] | None = None) -> Settings:
     base_url = env.get("RENSHO_BASE_URL", f"http://localhost:{env.get('PORT', '8000')}").rstrip("/")
     if not _is_http_url(base_url):
         raise InvalidSettingError(
-            f"RENSHO_BASE_URL is “{base_url}”; it must be like https://portal.association.example"
+            f"RENSHO_BASE_URL is “{base_url}”; use a URL such as https://portal.association.example"
         )
     mail = env.get("RENSHO_MAIL", "inbox")
     if mail != "inbox" and urlsplit(mail).scheme not in {"smtp", "smtps"}:
@@ -326,13 +324,11 @@ def from_environment(env: Mapping[str, str] | None = None) -> Settings:
         ZoneInfo(timezone)
     except (KeyError, ValueError, OSError) as error:
         raise InvalidSettingError(
-            f"RENSHO_TIMEZONE is “{timezone}”; it must be a name like Asia/Tokyo"
+            f"RENSHO_TIMEZONE is “{timezone}”; use a time zone such as Asia/Tokyo"
         ) from error
     p12, module = _read_path(env, "RENSHO_SEAL_P12"), _read_path(env, "RENSHO_SEAL_MODULE")
     if p12 and module:
-        raise InvalidSettingError(
-            "RENSHO_SEAL_P12 and RENSHO_SEAL_MODULE are both set; the seal has one key."
-        )
+        raise InvalidSettingError("Set RENSHO_SEAL_P12 or RENSHO_SEAL_MODULE, not both.")
     return Settings(
         data_dir=data_dir,
         database_url=env.get("DATABASE_URL", f"sqlite:///{data_dir / 'rensho.db'}"),

@@ -57,7 +57,7 @@ def test_the_seal_has_one_key_and_its_passphrase_may_be_in_a_file(tmp_path):
     both = {"RENSHO_SEAL_PASSPHRASE_FILE": str(secret), "RENSHO_SEAL_PASSPHRASE": "1357"}
     with pytest.raises(InvalidSettingError, match="not both"):
         settings(tmp_path, **both)
-    with pytest.raises(InvalidSettingError, match="one key"):
+    with pytest.raises(InvalidSettingError, match="not both"):
         settings(tmp_path, RENSHO_SEAL_P12=str(secret), RENSHO_SEAL_MODULE=str(secret))
 
 

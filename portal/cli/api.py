@@ -29,9 +29,7 @@ if TYPE_CHECKING:
 
 # Escape control characters, so that each item is one line and members' text cannot control the terminal.
 _ESCAPES: Final = {code: repr(chr(code))[1:-1] for code in (*range(0x20), *range(0x7F, 0xA0), ord("\\"))}
-_FIELDS_HELP: Final = (
-    "FIELDS are name=text, name:=JSON or name=@file; a.b=… is a field within a field. Names: "
-)
+_FIELDS_HELP: Final = "FIELDS are name=text, name:=JSON or name=@file; a.b=… sets a nested field. Names: "
 
 
 class _LazyCommandGroup(click.Group):
@@ -74,14 +72,14 @@ def _build_parameters(operation: Operation) -> Iterator[click.Parameter]:
     if operation.body:
         yield click.Argument(["fields"], nargs=-1)
     if operation.paging:
-        yield click.Option(["--cursor"], default="", help="begin behind this item")
+        yield click.Option(["--cursor"], default="", help="start after this item")
     if operation.writes:
-        yield click.Option(["--key"], help="an Idempotency-Key: run again with it, nothing is done twice")
+        yield click.Option(["--key"], help="an Idempotency-Key, which makes retries safe")
     if operation.answer:
         formats = click.Choice(["table", "tsv", "json", *tabular.EXPORT_MEDIA_TYPES])
         yield click.Option(["--format"], type=formats, help="default: table on a terminal, else tsv")
-        yield click.Option(["--columns", "-c"], help="these only, with commas between them")
-        yield click.Option(["--no-header", "-H"], is_flag=True, help="tsv without the line of headings")
+        yield click.Option(["--columns", "-c"], help="comma-separated columns to show")
+        yield click.Option(["--no-header", "-H"], is_flag=True, help="omit the TSV header row")
 
 
 def _run_operation(operation: Operation, **options: Any) -> None:

@@ -61,7 +61,7 @@ def role_sql(role: str) -> Iterator[str]:
 def auditor_role(role: str) -> None:
     """Print SQL for a read-only PostgreSQL role.
 
-    ROLE can read the log, letters, votes and sign-offs, and nothing else. Run it as the owner of the tables:
+    ROLE can read the log, letters, votes and answers, and nothing else. Run it as the owner of the tables:
     rensho auditor-role | psql "$DATABASE_URL"
     """
     if not re.fullmatch(r"[a-z_][a-z0-9_]{0,62}", role):

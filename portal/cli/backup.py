@@ -28,7 +28,7 @@ from portal.core.i18n.messages import msg
     "--keys",
     type=click.Path(path_type=Path),
     metavar="FILE",
-    help="the keys too, sealed with the passphrase in FILE",
+    help="include the keys, encrypted with the passphrase in FILE",
 )
 def backup(file: Path, keys: Path | None) -> None:
     """Back up the database, log and files to FILE.
@@ -74,13 +74,13 @@ def backup(file: Path, keys: Path | None) -> None:
     "--keys",
     type=click.Path(path_type=Path),
     metavar="FILE",
-    help="the passphrase of the backup's keys is in FILE",
+    help="decrypt the keys with the passphrase in FILE",
 )
 @click.option(
     "--checkpoint",
     type=click.Path(path_type=Path),
     metavar="FILE",
-    help="the newest checkpoint of the log that anybody has: an older backup is refused",
+    help="the newest known log checkpoint; an older backup is rejected",
 )
 def restore(file: Path, keys: Path | None, checkpoint: Path | None) -> None:
     """Restore and verify the backup FILE.

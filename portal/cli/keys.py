@@ -90,7 +90,7 @@ def change_secret() -> None:
 def renew_secret() -> None:
     """Re-encrypt stored values with the new secret.
 
-    These include second factors and client secrets. Run this before you remove the old secret.
+    These include authenticator secrets and client secrets. Run this before you remove the old secret.
     """
     require_database()
     renewed, unreadable = db.run(renew, system_actor(datetime.now(UTC)), secrets=get_settings().secrets)
@@ -146,7 +146,7 @@ def change_log_key() -> None:
 
 @group.command("attest")
 def attest() -> None:
-    """Have the latest log checkpoint attested now.
+    """Request attestations of the latest log checkpoint.
 
     Contacts the configured witnesses and timestamp authorities.
     """

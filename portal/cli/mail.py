@@ -16,9 +16,9 @@ from portal.core.i18n.messages import msg
 @group.command("bounces")
 @click.argument("file", type=click.File("rb"))
 def bounces(file: BinaryIO) -> None:
-    """Mark the messages that bounced.
+    """Record bounced emails.
 
-    FILE is a returned message or an mbox; use - for standard input. It is safe to process a file twice.
+    FILE is a bounce report or an mbox; use - for standard input. It is safe to process a file twice.
     """
     from portal.notifications.bounces import process_bounces
     from portal.notifications.dsn import MAX_MAILBOX_BYTES

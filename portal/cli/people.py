@@ -60,9 +60,9 @@ def person_enable(email: str) -> None:
 @person.command("forget-factors")
 @click.argument("email")
 def person_forget_factors(email: str) -> None:
-    """Reset the second factors of EMAIL.
+    """Reset two-step verification for EMAIL.
 
-    The user sets up new ones at the next sign-in.
+    The user sets it up again at the next sign-in.
     """
     from portal.members import service as members
 

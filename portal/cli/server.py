@@ -43,7 +43,7 @@ from portal.core.i18n.messages import msg
 def worker(once: bool, again: bool, drop: bool) -> None:
     """Run background jobs until stopped.
 
-    The worker sends mail, seals letters, closes votes and signs log checkpoints.
+    The worker sends email, seals letters, closes votes and signs log checkpoints.
     """
     from portal import db
     from portal.jobs import queue

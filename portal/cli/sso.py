@@ -56,14 +56,20 @@ def list_() -> None:
 
 
 @oidc.command("add")
-@click.option("--member", "slug", metavar="CODE", help="the member's code; without it, the association")
-@click.option("--name", required=True, help="how its people know it")
-@click.option("--issuer", required=True, help="letter by letter, like https://login.company.example")
+@click.option("--member", "slug", metavar="CODE", help="the member's code (default: the association)")
+@click.option("--name", required=True, help="the name shown to users")
+@click.option("--issuer", required=True, help="the exact issuer URL, such as https://login.company.example")
 @click.option("--client-id", required=True)
-@click.option("--domain", "domains", multiple=True, required=True, help="a mail domain; may be repeated")
-@click.option("--hours", type=click.IntRange(1, 720), default=12, show_default=True, help="see max_age")
-@click.option("--no-auth-time", is_flag=True, help="the provider cannot say when somebody signed in")
-@click.option("--secret", prompt="Client secret", hide_input=True, help="asked for if it is not given")
+@click.option("--domain", "domains", multiple=True, required=True, help="an email domain; may be repeated")
+@click.option(
+    "--hours",
+    type=click.IntRange(1, 720),
+    default=12,
+    show_default=True,
+    help="maximum hours since sign-in at the provider",
+)
+@click.option("--no-auth-time", is_flag=True, help="the provider does not send auth_time")
+@click.option("--secret", prompt="Client secret", hide_input=True, help="prompted for if omitted")
 def add(*, slug: str | None, hours: int, no_auth_time: bool, **given: Any) -> None:
     """Add an identity provider.
 
@@ -106,7 +112,7 @@ def add(*, slug: str | None, hours: int, no_auth_time: bool, **given: Any) -> No
 def test(provider_id: str) -> None:
     """Check a provider's configuration and keys.
 
-    The exit status is 1 if nobody could sign in with the provider.
+    The exit status is 1 if the provider cannot be used to sign in.
     """
     from portal.identity import service as identity
 

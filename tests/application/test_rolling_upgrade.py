@@ -1,4 +1,4 @@
-"""Old nodes run on the new tables until each has been started anew (docs/operating.md, "A new version").
+"""Old nodes run on the new tables until each has been restarted (docs/operations.md, "Upgrading").
 
 So a migration only adds. One that does more says why that is no harm, or what has to be stopped first, in a
 constant ``OLD_CODE`` of its file.

@@ -1,4 +1,4 @@
-"""``make bench``: measure every performance goal, print the table and write docs/benchmarks.md.
+"""``make bench``: run the benchmarks, print the results and write docs/reference/benchmarks.md.
 
 If parts are named, only those are measured and nothing is written. Requires Linux, PostgreSQL, nginx, 10 GB
 of memory (for typst) and an otherwise idle machine.
@@ -24,10 +24,10 @@ def main() -> int:
     """Run the benchmarks. Return 1 if a goal is missed without a documented reason."""
     parser = argparse.ArgumentParser(prog="python -m tests.bench", description=__doc__)
     parser.add_argument("parts", nargs="*", metavar="|".join(table.PARTS))
-    parser.add_argument("--keep", type=Path, help="a folder in which the associations stay for the next time")
+    parser.add_argument("--keep", type=Path, help="store the generated data in this folder for reuse")
     options = parser.parse_args()
     if unknown := set(options.parts) - set(table.PARTS):
-        parser.error(f"there is no part {min(unknown)}; there are {', '.join(table.PARTS)}")
+        parser.error(f"unknown part {min(unknown)}; choose from {', '.join(table.PARTS)}")
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # Stop the child processes on SIGTERM too.
     results = {}
     with tempfile.TemporaryDirectory(prefix="rensho-") as temporary:
@@ -38,7 +38,7 @@ def main() -> int:
             with ProcessPoolExecutor(1, multiprocessing.get_context("fork")) as pool:
                 results[name] = pool.submit(_measure, name, folder).result()
     if not options.parts:
-        (ROOT / "docs" / "benchmarks.md").write_text(table.page(results), encoding="utf-8")
+        (ROOT / "docs" / "reference" / "benchmarks.md").write_text(table.page(results), encoding="utf-8")
     return int(any(not (row.is_met or row.limit) for rows in results.values() for row in rows))
 
 

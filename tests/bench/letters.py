@@ -45,9 +45,7 @@ def _short(folder: Path, *, trial: bool) -> Iterator[Row]:
     own = map(call, [letters_subprocess.ours(letter) for letter in letters])
     other = map(call, [letters_subprocess.typst(letter) for letter in letters])
     ours, typst = time_interleaved(lambda: next(own), lambda: next(other), times=times, warm=not trial)
-    yield Row(
-        "letter of 36 members, warm worker", ours, 0.5, "typst", typst, limit="A short letter against typst"
-    )
+    yield Row("letter with 36 members, warm worker", ours, 0.5, "typst", typst, limit="Short letters")
     first = letters[0]
     ours, typst = time_interleaved(
         lambda: _run_in_subprocess("ours", first),
@@ -56,9 +54,7 @@ def _short(folder: Path, *, trial: bool) -> Iterator[Row]:
         warm=not trial,
     )
     _check(first, 0)
-    yield Row(
-        "letter of 36 members, cold process", ours, 5, "typst", typst, limit="A short letter against typst"
-    )
+    yield Row("letter with 36 members, new process", ours, 5, "typst", typst, limit="Short letters")
 
 
 def _long(folder: Path, *, trial: bool) -> Iterator[Row]:
@@ -75,7 +71,7 @@ def _long(folder: Path, *, trial: bool) -> Iterator[Row]:
     _check(long, few)
     work = f"letter with {few:,} rows"
     yield Row(work, ours, 0.3, "typst", typst)
-    yield Row(work, ours, 6, "compressing its pages", floor, limit="A schedule against zlib")
+    yield Row(work, ours, 6, "page compression alone", floor, limit="Long schedules")
     work, against = f"letter with {many:,} rows", f"with {few:,} rows"
     yield Row(f"{work}, time", large, 11, against, ours)
     yield Row(f"{work}, memory", large_memory, 2, against, memory)

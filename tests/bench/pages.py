@@ -20,6 +20,15 @@ from tests.bench.query_counter import count_queries, invalidate_query_cache
 from tests.faults.clients import cookie_for
 from tests.support.sessions import client_for
 
+LABELS = {
+    "stranger's home": "public home",
+    "check a letter": "verify a letter",
+    "board": "campaign status",
+    "member's home": "member home",
+    "sign-off": "signing page",
+}
+"""Labels for the table, where they differ from the names in `ten_pages`."""
+
 
 @contextmanager
 def served(app: str, environment: Mapping[str, str]) -> Iterator[http.client.HTTPConnection]:
@@ -107,7 +116,7 @@ def _statements(folder: Path, size: Size) -> Iterator[Row]:
             invalidate_query_cache(db.get_database())
             with count_queries() as cold:
                 client.get(path)
-            label = f"{name}, warm: statements ({cold.statements} just after a write)"
+            label = f"{LABELS.get(name, name)}, warm: statements ({cold.statements} after a write)"
             yield Row(label, Attempts([warm.statements], ""), 12)
 
 
@@ -123,12 +132,12 @@ def rows(folder: Path, *, trial: bool) -> Iterator[Row]:
         times = {name: _time_loads((floor, few[name], many[name]), rounds, each) for name in few}
         for name, (least, ours, _) in times.items():
             yield Row(
-                f"{name}, warm", _summarize(ours, fmean), 3, "Flask, Jinja, one query", _summarize(least, fmean),
-                limit="A page is mostly its template",
+                f"{LABELS.get(name, name)}, warm", _summarize(ours, fmean), 3,
+                "Flask, Jinja, one query", _summarize(least, fmean), limit="Page rendering",
             )  # fmt: skip
         for name, (_, ours, grown) in times.items():
             yield Row(
-                f"{name}, warm, {large}: p95",
+                f"{LABELS.get(name, name)}, warm, {large}: p95",
                 _summarize(grown, _p95),
                 1.5,
                 str(small),
@@ -136,7 +145,8 @@ def rows(folder: Path, *, trial: bool) -> Iterator[Row]:
             )
         for name in few:
             yield Row(
-                f"{name}, just after a write, {large}", _after_a_write(large_base, many[name], rounds), None,
+                f"{LABELS.get(name, name)}, after a write, {large}",
+                _after_a_write(large_base, many[name], rounds), None,
                 str(small), _after_a_write(small_base, few[name], rounds),
             )  # fmt: skip
     yield from _statements(folder, small)

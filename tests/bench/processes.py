@@ -33,11 +33,11 @@ def rows(folder: Path, *, trial: bool) -> Iterator[Row]:
                 for master in list_child_pids(running.pid)
                 for worker in list_child_pids(master)
             )
-        work = f"a web worker after {loads:,} pages and files"
+        work = f"web process after {loads:,} pages and files"
         yield Row(f"{work}: resident", Attempts(sizes[:1], "MB"), 150, limit="Memory")
-        yield Row(f"{work}: shared with no other process", Attempts(sizes[1:], "MB"), None)
+        yield Row(f"{work}: private", Attempts(sizes[1:], "MB"), None)
         yield Row(
-            "`make run` again, to the first page",
+            "`make run` restart, time to first page",
             Attempts([_start(data) for _ in range(1 if trial else 5)]),
             3,
         )

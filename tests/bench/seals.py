@@ -83,7 +83,7 @@ def _sealing(pdf: bytes, house: Installation, *, trial: bool) -> Row:
         times=1 if trial else 5,
         warm=not trial,
     )
-    return Row(f"seal, {pages_in(pdf):,} pages", ours, 1.1, "pyHanko’s plain call", plain)
+    return Row(f"seal, {pages_in(pdf):,} pages", ours, 1.1, "pyHanko alone", plain)
 
 
 def _known(sealed: bytes, record: dict[str, Any], house: Installation, *, trial: bool) -> Row:
@@ -104,7 +104,7 @@ def _known(sealed: bytes, record: dict[str, Any], house: Installation, *, trial:
     db.run(register, verification.system_actor_now())
     summing = partial(subprocess.check_output, ["sha256sum", path])
     ours, summed = time_interleaved(verify, summing, times=1 if trial else 15)
-    return Row(f"verify a known letter, {pages_in(sealed):,} pages", ours, 2, "sha256sum", summed)
+    return Row(f"verify a registered letter, {pages_in(sealed):,} pages", ours, 2, "sha256sum", summed)
 
 
 def _hostile(files: list[bytes], app: Flask, house: Installation) -> Iterator[Row]:
@@ -126,10 +126,10 @@ def _hostile(files: list[bytes], app: Flask, house: Installation) -> Iterator[Ro
             sent = uploader.submit(_timed, partial(upload, data))
             meanwhile.append(_median_page_time(page, until=sent.done))
             waited.append(sent.result())
-    work = "verify a hostile file, the worst of them"
+    work = "verify a hostile file, worst case"
     yield Row(f"{work}, time", Attempts([max(waited)]), 10)
     yield Row(f"{work}, memory", Attempts([max(_megabytes(data, house) for data in files)], "MB"), 512)
-    yield Row("a page while a hostile file is checked", Attempts(meanwhile), 1.5, "before", Attempts(calm))
+    yield Row("page load while verifying a hostile file", Attempts(meanwhile), 1.5, "idle", Attempts(calm))
 
 
 def _timed(work: Callable[[], None]) -> float:

@@ -1,4 +1,4 @@
-"""The benchmark still runs, at toy sizes and with no time judged; and its table says what was measured."""
+"""Run the benchmarks at small sizes without asserting times, and check the table's format."""
 
 import importlib
 import sys
@@ -29,7 +29,7 @@ def test_a_part_runs_and_its_limits_are_explained(part, tmp_path, monkeypatch):
         ({"goal": 3}, "≤ 3× | met |"),
         ({"goal": 2}, "≤ 2× | **MISSED** |"),
         ({"goal": 2, "at_least": True}, "≥ 2× | met |"),
-        ({"goal": 2, "limit": "A sign-off, whole"}, "≤ 2× | [missed](performance.md#a-sign-off-whole) |"),
+        ({"goal": 2, "limit": "A sign-off, whole"}, "≤ 2× | [missed](../performance.md#a-sign-off-whole) |"),
         ({"goal": None}, " |  |"),
     ],
 )

@@ -76,13 +76,13 @@ def _measure_signoff(app: Flask, name: str, times: int, each: int) -> Row:
         )
     ours, theirs = (Attempts([each / seconds for seconds in some.values], "/s") for some in taken)
     return Row(
-        f"sign-off on {name}",
+        f"answers on {name}",
         ours,
         0.4,
-        "one INSERT and its commit",
+        "one INSERT and COMMIT",
         theirs,
         at_least=True,
-        limit="A sign-off",
+        limit="Recording an answer",
     )
 
 
@@ -98,7 +98,7 @@ def _measure_verdict(times: int) -> Row:
     rule = parse_rule({"kind": "all", "of": list(CONDITIONS)})
     assert len(evaluate_quorum(rule, roll, votes).conditions) == 10
     (ours,) = time_interleaved(partial(evaluate_quorum, rule, roll, votes), times=times)
-    return Row("quorum verdict, 2,000 members, 10 conditions", ours, 0.005)
+    return Row("quorum evaluation, 2,000 members, 10 conditions", ours, 0.005)
 
 
 def _measure_proof(folder: Path, size: int) -> Iterator[Row]:
@@ -119,9 +119,9 @@ def _measure_proof(folder: Path, size: int) -> Iterator[Row]:
     taken = time_interleaved(*(partial(prove, place) for place in places), times=1, warm=False)
     db.set_database(None)
     database.dispose()
-    work = f"proof of one entry in a log of {size:,}"
+    work = f"inclusion proof in a log of {size:,}"
     yield Row(work, Attempts([attempts.middle for attempts in taken]), 0.005)
-    yield Row(work, Attempts(read, "hashes read"), 20, limit="A proof in the log")
+    yield Row(work, Attempts(read, "hashes read"), 20, limit="Log proofs")
 
 
 def _fill_log(size: int) -> bytes:

@@ -31,7 +31,7 @@ def rows(folder: Path, *, trial: bool) -> Iterator[Row]:
         ("confirm and submit", (measure.LIST, measure.SUBMIT)),
     ):
         ours = Attempts([sum(done[step] for step in steps) for _, done in measured.rounds])
-        yield Row(f"import of {count:,} rows, XLSX: {name}", ours, 6, "python-calamine reads it", reading)
+        yield Row(f"import of {count:,} rows, XLSX: {name}", ours, 6, "reading with python-calamine", reading)
     yield _matching(
         folder, TRIAL if trial else LARGEST, WorkColumns.of(spreadsheet.read_works_file(data).rows), times
     )
@@ -57,4 +57,4 @@ def _matching(folder: Path, size: Size, own: WorkColumns, times: int) -> Row:
             session.rollback()
 
         ours, sorting = time_interleaved(match, lambda: sorted(keys), times=times, warm=False)
-    return Row(f"matching {len(works):,} against {size.works:,}", ours, 25, "sorting their keys", sorting)
+    return Row(f"matching {len(works):,} against {size.works:,}", ours, 25, "sorting the keys", sorting)

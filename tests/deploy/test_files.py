@@ -116,7 +116,7 @@ def test_the_nodes_ports_are_the_same_everywhere(compose):
     ports = {"127.0.0.1:8001", "127.0.0.1:8002"}
     assert set(re.findall(r"server (127[^ ;]+)", text("nginx.conf"))) == ports
     assert set(re.findall(r"127\.0\.0\.1:\d+", text("Caddyfile"))) == ports
-    guide = (ROOT / "docs" / "deploying.md").read_text("utf-8")
+    guide = (ROOT / "docs" / "deployment.md").read_text("utf-8")
     assert {f"127.0.0.1:{port}" for port in re.findall(r"rensho-web@(\d+)", guide)} == ports
     assert compose["services"]["proxy"]["environment"]["RENSHO_NODES"] == "web1:8000 web2:8000"
 
@@ -148,7 +148,7 @@ def test_the_guide_names_settings_that_there_are():
         "RENSHO_HISTORIES_SEED",
     }
     assert said <= NAMES | of_the_files
-    listed = (ROOT / "docs" / "settings.md").read_text("utf-8")
+    listed = (ROOT / "docs" / "deployment.md").read_text("utf-8")
     assert sorted(name for name in NAMES if f"`{name}`" not in listed) == []
 
 

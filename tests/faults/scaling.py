@@ -1,4 +1,4 @@
-"""Capacity planning: compute the tables of docs/scaling.md from measured costs and assumptions.
+"""Capacity planning: compute the tables of docs/performance.md from measured costs and assumptions.
 
 ``python -m tests.faults.scaling --core-speed 2 --machine 8`` recomputes them for other processors and prices.
 """
@@ -143,7 +143,7 @@ def main() -> None:
     def chosen(group: type[T]) -> T:
         return group(**{field.name: options[field.name] for field in fields(group)})
 
-    for heading, shared in (("An installation for each", False), ("Processes shared by all", True)):
+    for heading, shared in (("One installation per association", False), ("Shared processes", True)):
         print(f"{heading}:\n\n{table(chosen(Costs), chosen(Usage), chosen(Prices), shared=shared)}\n")
 
 

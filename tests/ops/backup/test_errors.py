@@ -113,7 +113,7 @@ def test_a_database_behind_what_was_signed_is_refused(backup, house, empty):
     with pytest.raises(LogInconsistentError):  # it is remembered by the keys
         put_back(backup, open_installation(replace(there.settings, secret_key=secret)))
     assert dump.list_nonempty_tables(db.get_database()) == []
-    (there.settings.keys_dir / "checkpoint.last").unlink()  # for reading only, as docs/operating.md says
+    (there.settings.keys_dir / "checkpoint.last").unlink()  # for reading only, as docs/operations.md says
     assert put_back(backup, open_installation(replace(there.settings, secret_key=secret))).entries == 5
 
 

@@ -1,4 +1,4 @@
-"""docs/scaling.md says what the figures give, and the figures what they should."""
+"""Check the capacity model, and that docs/performance.md shows its results."""
 
 from dataclasses import replace
 
@@ -10,7 +10,7 @@ from tests.faults.scaling import Costs, Prices, Usage, cpu_seconds_per_letter, e
 
 @pytest.mark.parametrize("shared", [False, True])
 def test_the_page_has_the_tables_as_they_are_worked_out(shared):
-    assert table(Costs(), Usage(), Prices(), shared=shared) in (ROOT / "docs" / "scaling.md").read_text()
+    assert table(Costs(), Usage(), Prices(), shared=shared) in (ROOT / "docs" / "performance.md").read_text()
 
 
 def test_a_letters_time_by_hand():
