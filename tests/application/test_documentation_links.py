@@ -9,7 +9,7 @@ from portal.config import ROOT
 FENCED_CODE = re.compile(r"^```.*?^```$", re.MULTILINE | re.DOTALL)
 INLINE_CODE = re.compile(r"`[^`\n]*`")
 LINK = re.compile(r"\]\(([^)\s]+)\)|\b(?:src|srcset|href)=\"([^\"]+)\"")
-CITATION = re.compile(r"(?<![\w/.])docs/[\w/-]+\.\w+(?:#[\w-]+)?")
+CITATION = re.compile(r"(?<![\w/.])docs/[\w/-]+\.\w+(?:#[\w-]+)?", re.ASCII)
 SOURCE_SUFFIXES = {".py", ".md", ".toml", ".html", ".txt"}
 
 
