@@ -133,7 +133,7 @@ class Person:
 
     def signs_in(self) -> None:
         self.opens("/sign-in")
-        self.fills("E-mail address", self.email)
+        self.fills("Email address", self.email)
         self.fills("Password", self.password)
         self.clicks("Sign in")
         self.gives_the_second_factor()
@@ -141,7 +141,7 @@ class Person:
     def gives_the_second_factor(self) -> None:
         """Enter a TOTP code, taken from `code` or from the demo's authenticator page."""
         self.fills("Code from your authenticator app", (self.code or self._shown_code)())
-        self.clicks("Go on")
+        self.clicks("Continue")
 
     def _shown_code(self) -> str:
         until = time.monotonic() + 40  # If the current codes are used up, wait for the next.
@@ -157,14 +157,14 @@ class Person:
         """Enrol an authenticator app on the open setup page."""
         secret = self.page.locator("code.secret").inner_text().replace("-", "")
         code = totp.generate_code(secret, totp.get_time_step(datetime.now(UTC)))
-        self.fills("The 6 digits that the app shows", code)
-        self.clicks("Confirm and go on")
+        self.fills("6-digit verification code", code)
+        self.clicks("Verify and continue")
 
     def accepts_the_invitation(self) -> None:
         self.fills("Your name", self.name)
         self.fills("Choose a password", self.password)
-        self.clicks("Accept the invitation")
-        self.sees("Invitation accepted.", "Set up a second factor")
+        self.clicks("Accept invitation")
+        self.sees("Invitation accepted.", "Set up two-step verification")
         self.sets_up_an_app()
 
     def downloads(self, label: str, panel: str, folder: Path) -> Path:
