@@ -76,11 +76,11 @@ def test_an_answer_that_is_lost_makes_nothing_twice(run, monkeypatch):
 def test_refusals_are_sentences_and_a_status(run, monkeypatch):
     monkeypatch.setattr(client, "RETRY_DELAYS", ())
     for result, said in (
-        (run("create-member", "category=games"), "names: Please fill this in."),
+        (run("create-member", "category=games"), "names: This field is required."),
         (run("create-member", "weight:=x"), "cannot be read"),
         (run("list-members", "-c", "nmae"), "names.ja"),
         (run("list-members", PORTAL_TOKEN="x", LC_ALL="ja_JP.UTF-8"), "トークン"),
-        (run("list-members", PORTAL_URL="http://localhost:1"), "could not be asked"),
+        (run("list-members", PORTAL_URL="http://localhost:1"), "Could not connect to"),
         (run("list-members", PORTAL_URL="http://portal.example"), "https"),
     ):
         assert (result.exit_code, result.stdout, said in result.stderr) == (1, "", True), result.stderr

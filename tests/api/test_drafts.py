@@ -43,5 +43,5 @@ def test_a_clause_says_that_no_lawyer_reviewed_it(api):
     assert clauses
     for clause in clauses:
         assert clause["model_drafted"]
-        assert clause["review"].endswith("not reviewed by a lawyer")
-        assert ("model-checked" in clause["review"]) == (clause["verified_on"] is not None)
+        assert clause["review"].endswith("Not reviewed by a lawyer.")
+        assert ("Citation checked by AI" in clause["review"]) == (clause["verified_on"] is not None)

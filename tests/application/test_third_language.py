@@ -101,9 +101,9 @@ def test_pages_speak_it_and_run_its_way(told: dict) -> None:
         html = told["pages"][tag]
         page(html)
         assert f'<html lang="{tag}" dir="{way}"' in html
-    assert "ar·Check a letter" in told["pages"]["ar"]
-    assert "Check a letter" in told["pages"]["pl"]
-    assert "·Check a letter" not in told["pages"]["pl"]  # not translated: English
+    assert "ar·Verify a letter" in told["pages"]["ar"]
+    assert "Verify a letter" in told["pages"]["pl"]
+    assert "·Verify a letter" not in told["pages"]["pl"]  # not translated: English
 
 
 def test_the_switcher_offers_each_by_its_own_name(told: dict) -> None:

@@ -22,8 +22,8 @@ def test_texts_are_found_where_they_stand() -> None:
     places = {name.split("/")[0] for message in found for name, _line in message.locations}
     assert places == {"portal", "templates"}
     assert found.get("Published letters") is not None  # a template
-    assert found.get("It cannot have arrived before it left.") is not None  # a sentence
-    assert found.get("To whom and where") is not None  # a label
+    assert found.get("The delivery date cannot be before the dispatch date.") is not None  # a sentence
+    assert found.get("Destination") is not None  # a label
 
 
 @pytest.mark.parametrize(
@@ -96,9 +96,9 @@ def test_only_a_catalogue_that_promises_all_must_have_all(
     [
         ("重み", "議決権数"),
         ("投票", "承認手続"),
-        ("催促", "再通知"),
-        ("督促", "再通知"),
-        ("リマインド", "再通知"),
+        ("催促", "リマインダー"),
+        ("督促", "リマインダー"),
+        ("リマインド", "リマインダー"),
     ],
 )
 def test_japanese_has_one_term_for_one_thing(other: str, term: str) -> None:

@@ -116,7 +116,7 @@ def _hostile(files: list[bytes], app: Flask, house: Installation) -> Iterator[Ro
 
     def upload(data: bytes) -> None:
         answer = submit(app.test_client(), "/verify", file=(io.BytesIO(data), "letter.pdf"))
-        assert "never registered a file with these bytes" in answer.text
+        assert "is not in the association’s register" in answer.text
 
     page()
     waited, calm, meanwhile = [], [], []

@@ -48,7 +48,7 @@ def test_a_drawing_is_saved_as_it_was_drawn(browser: Browser, site, url: str) ->
         page.mouse.move(box["x"] + box["width"] * 0.9, box["y"] + 50, steps=8)
         page.mouse.up()
         page.get_by_role("button", name="Save drawing").click()
-        page.get_by_text("Your signature was saved.").wait_for()
+        page.get_by_text("Signature saved.").wait_for()
         assert page.evaluate("document.documentElement.scrollWidth") == 320
     image = db.read(signatures.find_own_signature, site.stage.officers[0])["signature"]
     assert 480 < image["width"] < 660, "half of the pad's 1,200 pixels"
@@ -58,8 +58,8 @@ def test_typing_and_removing_work_without_javascript(browser: Browser, site, url
     with browser.new_context(java_script_enabled=False, reduced_motion="reduce") as context:
         page = open_page(context, site, url)
         assert not page.locator("canvas").is_visible()
-        page.get_by_label("Your name as you sign it").fill("M. Hoshikawa")
+        page.get_by_label("Name to print as your signature").fill("M. Hoshikawa")
         page.get_by_role("button", name="Save typed signature").click()
         page.get_by_text("M. Hoshikawa").wait_for()
         page.get_by_role("button", name="Remove signature").click()
-        page.get_by_text("You have not added a signature").wait_for()
+        page.get_by_text("Until you add a signature").wait_for()

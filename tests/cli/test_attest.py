@@ -57,6 +57,6 @@ def test_the_command_says_who_has_attested_and_who_has_not(attested):
     done = app.test_cli_runner().invoke(args=["portal", "attest"])
     assert done.exit_code == 1
     assert "attested by 127.0.0.1: 3" in done.output
-    assert f"{witness.name} has not attested" in done.output
+    assert f"Could not get an attestation from {witness.name}" in done.output
     witness.instead = None
     assert app.test_cli_runner().invoke(args=["portal", "attest"]).exit_code == 0

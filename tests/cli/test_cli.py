@@ -34,7 +34,7 @@ from tests.conftest import make_act
 from tests.rehearsal.files import rehearse, verify_offline, write_inputs
 from tests.support.servers import ROOT, free_port, running_portal
 
-UNSET = "not set up"
+UNSET = "to set up or upgrade the database"
 
 
 def in_use(data: Path) -> Installation:
@@ -119,7 +119,7 @@ def test_init_gives_the_first_administrator_a_link_that_works_once(tmp_path):
         data, "init", "--admin", "sakura@alliance.example", "--name", "雲野 さくら", PORT="8123"
     )
     assert said.returncode == 0, said.stderr
-    assert "The database is at the newest migration." in said.stdout
+    assert "The database is up to date." in said.stdout
     (token,) = re.findall(r"sakura@alliance\.example .* http://localhost:8123/invitation/(\S+)", said.stdout)
     assert len(token) >= 43  # 256 bits
     assert token.encode() not in (data / "rensho.db").read_bytes()
@@ -251,7 +251,7 @@ def test_verify_tells_missing_files_and_a_missing_database_apart_from_a_bad_lett
     letter = tmp_path / "letter.pdf"
     letter.write_bytes(b"%PDF-1.7")
     said = run_command(tmp_path / "data", "verify", tmp_path / "nowhere.pdf")
-    assert (said.returncode, said.stderr) == (2, f"There is no file {tmp_path / 'nowhere.pdf'}.\n")
+    assert (said.returncode, said.stderr) == (2, f"File not found: {tmp_path / 'nowhere.pdf'}\n")
     said = run_command(tmp_path / "data", "verify", tmp_path)
     assert said.returncode == 2
     said = run_command(tmp_path / "data", "verify", letter)
@@ -280,7 +280,7 @@ def test_verify_offline_needs_key_certificate_and_proof(tmp_path):
     for left_out in (0, 2, 4):
         said = run_command(data, "verify", "--offline", *full[:left_out], *full[left_out + 2 :], letter)
         assert said.returncode == 1
-        assert said.stdout.startswith("Nothing shows that this file is a letter")
+        assert said.stdout.startswith("There is no evidence that this file is a letter")
     # What is no key, certificate or proof at all is none, and no trouble of the program's.
     for wrong in (1, 3, 5):
         given_wrongly = [*full[:wrong], letter, *full[wrong + 1 :]]
@@ -302,7 +302,7 @@ def test_doctor_finds_a_sound_installation_sound(issued, tmp_path):
     said = run_command(issued, "doctor")
     assert said.returncode == 0, said.stdout + said.stderr
     assert "BAD" not in said.stdout
-    assert re.search(r"^ok  The log is whole: \d+ entries\.$", said.stdout, re.MULTILINE)
+    assert re.search("^ok  The log is intact \\(\\d+ entries\\)\\.$", said.stdout, re.MULTILINE)
 
 
 def test_doctor_warns_about_demo_accounts(issued, tmp_path):
@@ -336,8 +336,8 @@ def test_doctor_finds_a_changed_log_row(spoiled):
     said = run_command(spoiled, "doctor")
     assert said.returncode == 1, said.stdout + said.stderr
     assert said.stdout.count("BAD") >= 1
-    assert "The log is whole" not in said.stdout
-    assert "Every registered file is there" in said.stdout
+    assert "The log is intact" not in said.stdout
+    assert "All registered files are present" in said.stdout
 
 
 @pytest.mark.parametrize("how", ["missing", "damaged"])
@@ -355,7 +355,7 @@ def test_doctor_finds_a_missing_or_damaged_registered_file(spoiled, how):
     said = run_command(spoiled, "doctor")
     assert said.returncode == 1
     assert re.search(r"^BAD sha256:[0-9a-f]{64}: .*(missing|damaged)", said.stdout, re.MULTILINE), said.stdout
-    assert "The log is whole" in said.stdout
+    assert "The log is intact" in said.stdout
 
 
 # --- up -------------------------------------------------------------------------------------------
@@ -392,7 +392,7 @@ def test_up_refuses_to_add_the_demo_to_a_real_installation(tmp_path):
     run_command(tmp_path, "init", "--admin", "secretary@association.example")
     result = run_command(tmp_path, "up", RENSHO_DEMO="yes", PORT=str(free_port()))
     assert result.returncode == 1
-    assert result.stderr.startswith(f"The demo cannot run in {tmp_path}")
+    assert result.stderr.startswith(f"The demo cannot run because {tmp_path}")
     assert counted(tmp_path)["member"] == 0
 
 
@@ -417,9 +417,9 @@ def test_up_says_that_the_port_is_taken(tmp_path, somebody):
         with running_portal(tmp_path / "first") as running:
             said = up(tmp_path / "data", int(running.url.rpartition(":")[2]))
     assert said.returncode == 1
-    assert re.search(r"^Port \d+ of this machine cannot be used .* PORT=\d+$", said.stderr, re.MULTILINE)
+    assert re.search("^Port \\d+ is unavailable .* PORT=\\d+$", said.stderr, re.MULTILINE)
     assert "Traceback" not in said.stderr
-    assert "Rensho is at" not in said.stdout
+    assert "Rensho is running at" not in said.stdout
 
 
 def up(data: Path, port: int) -> subprocess.CompletedProcess:

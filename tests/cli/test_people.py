@@ -51,13 +51,13 @@ def test_accounts_are_disabled_enabled_and_signed_out(tmp_path):
 
     tokens = [start_test_session(people[EMAIL].id).token for _ in range(2)]
     assert all(map(is_live, tokens))
-    assert says("sessions", "end", EMAIL.upper()) == (0, "2 browsers are signed out.\n")
+    assert says("sessions", "end", EMAIL.upper()) == (0, "Ended 2 sessions.\n")
     assert not any(map(is_live, tokens))
     token = start_test_session(people[EMAIL].id).token
     assert says("person", "disable", EMAIL)[0] == 0
     assert not is_live(token)
     code, told = says("person", "disable", "boss@alliance.example")  # the last administrator
-    assert (code, "needs an administrator" in told) == (1, True)
+    assert (code, "At least one administrator is required" in told) == (1, True)
     assert says("person", "enable", EMAIL)[0] == 0
     assert is_live(start_test_session(people[EMAIL].id).token)
     code, told = says("sessions", "end", "nobody@alliance.example")

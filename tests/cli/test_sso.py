@@ -78,7 +78,7 @@ def test_added_listed_put_out_of_use(at_the_terminal) -> None:
     assert at_the_terminal("disable", id_)[0] == 0
     assert at_the_terminal("list") == (0, line.replace("enabled", "disabled"))
     status, told = at_the_terminal("disable", id_)
-    assert (status, "not in use any more" in told) == (1, True)
+    assert (status, "has been disabled" in told) == (1, True)
 
 
 def test_the_associations_own_and_one_that_tells_no_time(at_the_terminal) -> None:
@@ -134,7 +134,7 @@ def test_a_provider_that_fits_and_one_that_does_not(at_the_terminal, server) -> 
     discovery.clear_discovery_cache()
     server.lies = ProviderFaults()
     id_ = added(at_the_terminal, issuer=server.issuer)
-    assert at_the_terminal("test", id_) == (0, "Everything fits.\n")
+    assert at_the_terminal("test", id_) == (0, "No configuration problems found.\n")
     server.lies = ProviderFaults(metadata=lambda said: {**said, "issuer": "https://evil.example", "response_types_supported": []})  # fmt: skip
     status, told = at_the_terminal("test", id_)
     assert (status, len(told.splitlines())) == (1, 2)
@@ -144,7 +144,7 @@ def test_a_provider_that_fits_and_one_that_does_not(at_the_terminal, server) -> 
     assert at_the_terminal("test", id_)[0] == 1
     nobody = added(at_the_terminal, issuer="https://127.0.0.1:1/nobody")
     status, told = at_the_terminal("test", nobody)
-    assert (status, "no whole answer" in told) == (1, True)
+    assert (status, "timed out, or its URL is not allowed" in told) == (1, True)
 
 
 def test_disabling_signs_out_and_tells_by_mail(at_the_terminal) -> None:

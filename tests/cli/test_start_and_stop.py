@@ -48,7 +48,7 @@ def test_a_database_that_is_behind_stops_the_start_with_a_sentence(data: Path):
     key.remember(sign_checkpoint(key.signer, 1, b"\1" * 32))  # over an entry that the database has not
     done = run_command(data, "doctor")
     assert done.returncode == 3, done.stderr
-    assert "restore the newest backup" in done.stderr
+    assert "Restore the latest backup" in done.stderr
     assert "Traceback" not in done.stderr
 
 

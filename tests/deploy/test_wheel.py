@@ -84,7 +84,7 @@ def test_a_rehearsal_issues_two_letters_that_verify(rensho, home):
 def test_the_demo_serves_pages_in_both_languages(rensho, home):
     port = free_port()
     with running_server([rensho, "demo"], home / "demo.log", build_environment(PORT=str(port)), cwd=home):
-        for language, heading in (("en", "Sign in"), ("ja", "サインイン")):
+        for language, heading in (("en", "Sign in"), ("ja", "ログイン")):
             request = Request(f"http://localhost:{port}/sign-in", headers={"Accept-Language": language})
             with urlopen(request, timeout=30) as response:
                 page = response.read().decode()

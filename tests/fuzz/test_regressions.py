@@ -145,7 +145,7 @@ def test_a_table_that_is_no_ascii_and_a_form_without_its_key(site):  # noqa: F81
 
 
 @pytest.mark.parametrize(
-    ("acts", "said"), [(False, "nothing was changed"), (True, "Look first whether it was done")]
+    ("acts", "said"), [(False, "No changes were made"), (True, "Check whether your action took effect")]
 )
 def test_an_error_after_the_act_does_not_deny_the_act(plain, acts, said):
     def breaks():

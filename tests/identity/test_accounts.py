@@ -226,7 +226,7 @@ def test_a_changed_password_is_told(browser):
     browser.post("/account/password", page="/account", old=PASSWORD, new=NEW_PASSWORD)
     (mail,) = list_identity_mails("password_changed")
     assert mail.to == EMAIL
-    assert "by a link" not in mail.text
+    assert "using an emailed link" not in mail.text
 
 
 def test_seats_that_others_give_change_and_end_are_told(who):
@@ -241,7 +241,7 @@ def test_seats_that_others_give_change_and_end_are_told(who):
     assert [mail.subject for mail in told] == [
         "You have been added as a user",
         "Your roles have changed",
-        "Your access has ended",
+        "Your access has been removed",
     ]
     assert all("Kaze Ltd." in mail.text for mail in told)
     kinds = [one.kind.value for one in db.read(identity.account_events, make_act(person_id=who.id))]
@@ -299,7 +299,7 @@ def test_the_holder_of_the_link_is_told_to_sign_in(who, tmp_path):
     app = small_app(tmp_path)
     token = db.run(members.create_first_administrator, make_system_actor(), email=EMAIL, name="Aya")
     assert db.read(members.read_invitation, make_system_actor(), token=token).has_account
-    assert "Sign in first" in Browser(app).get(f"/invitation/{token}")
+    assert "Sign in to accept" in Browser(app).get(f"/invitation/{token}")
 
 
 def test_links_of_a_disabled_person_are_worth_nothing(app, browser, who):

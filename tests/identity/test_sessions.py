@@ -286,7 +286,7 @@ def test_a_form_sent_at_that_moment_is_to_be_sent_again(house):
     _steps_up(house)
     answer = other.client.post("/account", data={"csrf_token": token, "name": "X", "language": "en"})
     assert answer.status_code == 409
-    assert "Send it once more" in answer.text
+    assert "Another request from this browser was in progress" in answer.text
     assert db.read(identity.list_sessions, make_act(person_id=house.who.id))[0].person_name != "X"
 
 
@@ -402,7 +402,7 @@ def test_the_page_of_an_account(house):
     boss.post(path, do="disable", password=PASSWORD)
     assert "/sign-in" in house.browser.where("/account")
     house.browser.post("/sign-in", 422, email=EMAIL, password=PASSWORD)
-    assert "disabled" in boss.get(path)
+    assert "Disabled" in boss.get(path)
     boss.post(path, do="enable", password=PASSWORD)
     house.browser.sign_in(EMAIL, PASSWORD)
     house.browser.get("/account")
@@ -493,8 +493,8 @@ def test_the_owner_reads_what_happened(house):
     house.browser.sign_in(EMAIL, PASSWORD)
     assert kinds(house.who)[:3] == ["signed_in", "seat_changed", "failed"]
     page = house.browser.get("/account/events")
-    assert "A sign-in failed" in page
-    assert "by somebody else" in page
+    assert "Failed sign-in" in page
+    assert "Another authorised user" in page
 
 
 def test_nobody_reads_what_happened_to_another(house):

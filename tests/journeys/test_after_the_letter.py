@@ -68,9 +68,9 @@ def now() -> str:
 def staff_issue_separately(all_: Coalition) -> None:
     """Issue a letter that was only countersigned, as in earlier releases."""
     all_.staff.opens(all_.vote)
-    all_.staff.clicks("Issue the letter")
+    all_.staff.clicks("Issue letter")
     all_.staff.proves_who_it_is()
-    all_.staff.clicks("Issue the letter now")
+    all_.staff.clicks("Issue letter")
     all_.staff.opens(all_.vote)
 
 
@@ -78,9 +78,9 @@ def publishes(all_: Coalition) -> tuple[str, str, Path]:
     """The letter's page, its reference, its public edition."""
     staff = all_.staff
     staff.page.reload()  # The status page of the vote.
-    staff.clicks("View the issued letter")
+    staff.clicks("View issued letter")
     staff.waits_for("Schedule of works (CSV)")
-    staff.clicks("Publish the public edition")
+    staff.clicks("Publish public edition")
     pdf = staff.downloads("Letter (PDF", "Public edition", all_.folder)
     return staff.page.url, pdf.name.removesuffix(".public.pdf"), pdf
 
@@ -88,36 +88,36 @@ def publishes(all_: Coalition) -> tuple[str, str, Path]:
 def delivers(all_: Coalition, channel: str) -> None:
     staff, slip = all_.staff_at_the_correspondence(), all_.folder / "slip.txt"
     slip.write_text(channel, "utf-8")
-    staff.clicks("Prepare a delivery")
-    staff.picks("How it is delivered", channel)
-    staff.fills("To whom and where", "Example Motion Labs, Legal")
-    staff.clicks("Prepare the delivery")
-    staff.fills("When it left", now())
-    staff.gives_the_file("Proof of dispatch (posting slip, sent mail, screenshot)", slip)
-    staff.clicks("Record the dispatch")
-    staff.fills("When it arrived", now())
-    staff.clicks("Record the arrival")
-    staff.sees("Confirmed", "slip.txt", "雲野")
+    staff.clicks("Prepare delivery")
+    staff.picks("Delivery method", channel)
+    staff.fills("Destination", "Example Motion Labs, Legal")
+    staff.clicks("Prepare delivery")
+    staff.fills("Dispatch date", now())
+    staff.gives_the_file("Proof of dispatch (postal receipt, sent email or screenshot)", slip)
+    staff.clicks("Record dispatch")
+    staff.fills("Delivery date", now())
+    staff.clicks("Record delivery")
+    staff.sees("Delivery confirmed", "slip.txt", "雲野")
 
 
 def a_partial_response_leads_to_a_follow_up(all_: Coalition) -> None:
     staff = all_.staff_at_the_correspondence()
-    staff.clicks("Record a response")
-    staff.fills("When it was received", now())
-    staff.fills("Who answers", "General Counsel")
-    staff.fills("What it says, in short", "Some outputs are filtered now.")
-    for choice in staff.page.get_by_label("Met in part").all():
+    staff.clicks("Record response")
+    staff.fills("Time received", now())
+    staff.fills("Respondent", "General Counsel")
+    staff.fills("Brief summary", "Some outputs are filtered now.")
+    for choice in staff.page.get_by_label("Partly met").all():
         choice.check()
-    staff.clicks("Record the response")
-    staff.clicks("What can be done next")
-    staff.sees("Suggested now")
-    staff.clicks("Prepare the follow-up letter")
-    staff.fills("New deadline for what is not met", f"{datetime.now(UTC) + timedelta(days=60):%Y-%m-%d}")
-    staff.clicks("Compose")
-    staff.clicks("Publish a revision")
-    staff.fills("What changed and why", "We ask again.")
+    staff.clicks("Record response")
+    staff.clicks("Next steps")
+    staff.sees("Recommended")
+    staff.clicks("Prepare follow-up letter")
+    staff.fills("New deadline for outstanding demands", f"{datetime.now(UTC) + timedelta(days=60):%Y-%m-%d}")
+    staff.clicks("Create draft")
+    staff.clicks("Publish revision")
+    staff.fills("Changes and reasons", "We ask again.")
     staff.clicks("Publish")
-    staff.sees("Follow-up to our letter", "Demand 1 has been met only in part.")
+    staff.sees("Follow-up to our letter", "Demand 1 has been only partly met.")
 
 
 def three_join(all_: Coalition, letter: str) -> list[str]:
@@ -125,9 +125,9 @@ def three_join(all_: Coalition, letter: str) -> list[str]:
     staff = all_.staff
     staff.opens(letter)
     staff.clicks("Supplements")
-    staff.clicks("Begin a supplement for these members")
+    staff.clicks("Create supplement for these members")
     staff.sees("3 members vote", "least 1 member approves")
-    staff.clicks("Open the vote")
+    staff.clicks("Open vote")
     vote, joiners = staff.page.url, [all_.signatory(act) for act in all_.late]
     for one in joiners:
         one.opens(f"{vote}/sign")
@@ -142,7 +142,7 @@ def three_join(all_: Coalition, letter: str) -> list[str]:
 
 def carries(all_: Coalition, vote: str) -> None:
     all_.staff.opens(vote)
-    all_.staff.clicks("Close the vote now")
+    all_.staff.clicks("Close vote now")
     all_.officer.opens(f"{vote}/countersign")
     all_.officer.page.get_by_label("Your password", exact=True).first.fill(PASSWORD)
     all_.officer.clicks("Countersign and issue")
@@ -151,7 +151,7 @@ def carries(all_: Coalition, vote: str) -> None:
 def the_follow_up_goes_out(all_: Coalition, draft: str) -> Path:
     """Its public edition. Members approve as in any vote; three did so by clicking a moment ago."""
     all_.staff.opens(f"{draft}/rounds/new")
-    all_.staff.clicks("Open the vote")
+    all_.staff.clicks("Open vote")
     vote = all_.staff.page.url
     for act in _signatories():
         if act.member_id in {one.member_id for one in (*all_.early, *all_.late)} - {all_.leaver.member_id}:
@@ -167,10 +167,10 @@ def one_withdraws(all_: Coalition, letter: str) -> str:
     member.proves_who_it_is()
     member.clicks("Withdraw")
     staff.opens(letter)
-    staff.clicks("Write a supplement")
+    staff.clicks("Create supplement")
     staff.proves_who_it_is()
-    staff.clicks("Enter it in the register")
-    staff.sees("The supplement is in the register.", member.name)
+    staff.clicks("Add to register")
+    staff.sees("Supplement added to the register.", member.name)
     return member.name
 
 
@@ -180,7 +180,7 @@ def test_everything_says_the_same(browser: Browser, tmp_path: Path) -> None:
         all_ = Coalition(browser, portal, tmp_path)
         staff_issue_separately(all_)
         letter, first, first_pdf = publishes(all_)
-        delivers(all_, "E-mail")
+        delivers(all_, "Email")
         delivers(all_, "Registered post")
         a_partial_response_leads_to_a_follow_up(all_)
         follow_up = portal.path("/drafts/*")
@@ -189,16 +189,16 @@ def test_everything_says_the_same(browser: Browser, tmp_path: Path) -> None:
         _page, second, second_pdf = publishes(all_)
 
         said = (
-            f"3 more members joined by the supplement {second}.",
+            f"Supplement {second} added 3 members.",
             "1 member has withdrawn",
             "no longer speaks for 1 member",
-            "10 members stand behind it now.",
+            "10 members now support the letter.",
         )
         stranger = all_.stranger
-        for pdf, words in ((first_pdf, said), (second_pdf, [f"join the letter {first}"])):
+        for pdf, words in ((first_pdf, said), (second_pdf, [f"adds members to letter {first}"])):
             stranger.opens("/verify")
-            stranger.gives_the_file("The letter’s PDF", pdf)
-            stranger.clicks("Check this file")
+            stranger.gives_the_file("Letter PDF", pdf)
+            stranger.clicks("Verify file")
             stranger.sees("This file is genuine", *words)
         for address in (f"/verify/{first}", f"/letters/{first}/press", f"/letters/{first}"):
             stranger.opens(address)
@@ -232,10 +232,10 @@ def test_everything_says_the_same(browser: Browser, tmp_path: Path) -> None:
         }
 
         third_pdf = the_follow_up_goes_out(all_, follow_up)
-        assert strip_whitespace("Demand 1 has been met only in part.") in strip_whitespace(
+        assert strip_whitespace("Demand 1 has been only partly met.") in strip_whitespace(
             extract_pdf_text(third_pdf.read_bytes())
         )
         stranger.opens("/verify")
-        stranger.gives_the_file("The letter’s PDF", third_pdf)
-        stranger.clicks("Check this file")
+        stranger.gives_the_file("Letter PDF", third_pdf)
+        stranger.clicks("Verify file")
         stranger.sees("This file is genuine", f"Follow-up to our letter {first}")

@@ -98,28 +98,28 @@ def the_first_administrator_comes_in(sakura: Person, portal: RunningPortal) -> N
 
 def she_enters_the_association(sakura: Person) -> None:
     sakura.clicks("Name your association")
-    sakura.fills("Name in Latin letters", "Fictional Content Alliance")
-    sakura.fills("Name in Japanese", "架空コンテンツ連合会")
+    sakura.fills("Name (Latin script)", "Fictional Content Alliance")
+    sakura.fills("Name (Japanese)", "架空コンテンツ連合会")
     sakura.fills("Reference prefix", "FCA")
-    sakura.fills("Address in Latin letters", "4-1 Sora Building\nTokyo 000-0000, Japan")
-    sakura.fills("Address in Japanese", "〒000-0000 東京都三日月区雲ノ町4-1")
-    sakura.fills("Email address for replies", "secretariat@alliance.example")
+    sakura.fills("Address (Latin script)", "4-1 Sora Building\nTokyo 000-0000, Japan")
+    sakura.fills("Address (Japanese)", "〒000-0000 東京都三日月区雲ノ町4-1")
+    sakura.fills("Reply-to email address", "secretariat@alliance.example")
     sakura.clicks("Save")
     sakura.sees("Settings saved.")
 
 
 def she_invites_an_officer(sakura: Person, makoto: Person) -> None:
-    sakura.clicks("People")
-    sakura.clicks("Invite a person")
-    sakura.fills("E-mail address", makoto.email)
+    sakura.clicks("Users")
+    sakura.clicks("Invite user")
+    sakura.fills("Email address", makoto.email)
     sakura.fills("Name", makoto.name)
     sakura.chooses("Officer", begins=True)
     sakura.fills("Job title in Japanese", "代表理事")
     sakura.fills("Job title in English", "Representative Director")
-    sakura.picks("Language of the mail", "English")
+    sakura.picks("Email language", "English")
     sakura.proves_who_it_is()
-    sakura.clicks("Send the invitation")
-    sakura.sees(f"{makoto.email} has been invited.", "waiting for an answer")
+    sakura.clicks("Send invitation")
+    sakura.sees(f"Invitation sent to {makoto.email}.", "Awaiting reply")
 
 
 def the_officer_accepts_from_the_mail(makoto: Person) -> None:
@@ -132,59 +132,59 @@ def the_officer_accepts_from_the_mail(makoto: Person) -> None:
 def staff_enters_a_new_member(sakura: Person) -> None:
     sakura.clicks("Members")
     sakura.clicks("Add member")
-    sakura.fills("Legal name in Latin letters", "Takahashi Eizo Inc.")
-    sakura.fills("Legal name in Japanese", "髙橋映像株式会社")
+    sakura.fills("Legal name (Latin script)", "Takahashi Eizo Inc.")
+    sakura.fills("Legal name (Japanese)", "髙橋映像株式会社")
     sakura.fills("Reading (katakana)", "タカハシエイゾウ")
     sakura.fills("Category (optional)", "animation")
     sakura.clicks("Save")
-    sakura.sees("The member has been entered.", "髙橋映像株式会社")
+    sakura.sees("Member added.", "髙橋映像株式会社")
 
 
 def staff_invites_its_signatory(sakura: Person, naoko: Person) -> None:
-    sakura.clicks("Invite a person")
-    sakura.fills("E-mail address", naoko.email)
+    sakura.clicks("Invite user")
+    sakura.fills("Email address", naoko.email)
     sakura.fills("Name", naoko.name)
-    sakura.chooses("Signatory", begins=True)
+    sakura.chooses("Signer", begins=True)
     sakura.fills("Job title in English", "General Counsel")
-    sakura.fills("On what basis may this person sign?", "General Counsel, power of attorney of 1 April 2026")
-    sakura.picks("Language of the mail", "English")
+    sakura.fills("Basis of signing authority", "General Counsel, power of attorney of 1 April 2026")
+    sakura.picks("Email language", "English")
     sakura.proves_who_it_is()
-    sakura.clicks("Send the invitation")
-    sakura.sees(f"{naoko.email} has been invited.")
+    sakura.clicks("Send invitation")
+    sakura.sees(f"Invitation sent to {naoko.email}.")
 
 
 def staff_sets_up_a_campaign_and_asks_the_member(sakura: Person) -> None:
     sakura.clicks("Campaigns")
     sakura.clicks("New campaign")
-    sakura.fills("Title in English", "Fable Video 2: use of members' works")
-    sakura.fills("Title in Japanese", "「Fable Video 2」における会員著作物の利用について")
-    sakura.fills("What it is about, in English", "A service returns clips that show our members' characters.")
-    sakura.fills("Name of the organisation or person", "Example Motion Labs, Inc.")
+    sakura.fills("Title (English)", "Fable Video 2: use of members' works")
+    sakura.fills("Title (Japanese)", "「Fable Video 2」における会員著作物の利用について")
+    sakura.fills("Summary (English)", "A service returns clips that show our members' characters.")
+    sakura.fills("Organisation or person", "Example Motion Labs, Inc.")
     sakura.fills("Postal address (optional)", "100 Invention Way\nSample City, CA 90000")
     sakura.chooses("Collect works lists")
     sakura.clicks("Save")
-    sakura.sees("The campaign is set up. Now ask members to take part.")
+    sakura.sees("Campaign created. Next, invite members to take part.")
     sakura.chooses("Takahashi Eizo Inc.", begins=True)
-    sakura.clicks("Ask these members")
-    sakura.sees("Participants", "asked")
+    sakura.clicks("Invite selected members")
+    sakura.sees("Participants", "Asked")
 
 
 def staff_composes_the_letter_and_publishes_a_revision(sakura: Person, folder: Path) -> None:
     sakura.clicks("Home")
-    sakura.clicks("Write the letter")
+    sakura.clicks("Write letter")
     brief = folder / "brief.toml"
     brief.write_text(dump_toml(load_example().as_json()), encoding="utf-8")
     sakura.gives_the_file("Or upload a file", brief)
     sakura.clicks("Continue")
     sakura.sees("Letter created.")
-    sakura.clicks("Add the files under Exhibits")
+    sakura.clicks("Upload exhibit files")
     sakura.gives_the_captured_files(folder, 4)
-    sakura.clicks("Add these exhibits")
-    sakura.sees("4 exhibits are added.")
-    sakura.clicks("Publish a revision")
-    sakura.fills("What changed and why", "The first revision, for your comments.")
+    sakura.clicks("Add exhibits")
+    sakura.sees("4 exhibits added.")
+    sakura.clicks("Publish revision")
+    sakura.fills("Changes and reasons", "The first revision, for your comments.")
     sakura.clicks("Publish")
-    sakura.sees("The revision is published.", "Example Motion Labs")
+    sakura.sees("Revision published.", "Example Motion Labs")
 
 
 def staff_opens_the_vote(sakura: Person) -> None:
@@ -192,7 +192,7 @@ def staff_opens_the_vote(sakura: Person) -> None:
     sakura.clicks("Review and send")
     sakura.sees("Signers", "Takahashi Eizo Inc.")
     sakura.clicks("Send for signature")
-    sakura.sees("The letter was sent for signature.")
+    sakura.sees("Letter sent for signature.")
 
 
 def staff_declares_the_letter_carried(sakura: Person) -> None:
@@ -200,10 +200,10 @@ def staff_declares_the_letter_carried(sakura: Person) -> None:
     sakura.sees("Enough members have signed")
     sakura.clicks("View status")
     sakura.clicks("Overview")
-    sakura.sees("approves")
+    sakura.sees("Approved")
     sakura.clicks("Status")
-    sakura.clicks("Close the vote now")
-    sakura.sees("The letter is carried; the officers are asked to countersign.")
+    sakura.clicks("Close vote now")
+    sakura.sees("The vote passed. Officers have been asked to countersign.")
 
 
 def staff_opens_the_issued_letter(sakura: Person) -> None:
@@ -218,10 +218,10 @@ def staff_opens_the_issued_letter(sakura: Person) -> None:
 def the_officer_countersigns_from_the_mail(makoto: Person) -> None:
     makoto.opens_the_mail("Please countersign")
     makoto.follows_the_link("/rounds/")
-    makoto.sees("Takahashi Eizo Inc.", "Preview the letter (PDF)")
+    makoto.sees("Takahashi Eizo Inc.", "Preview letter (PDF)")
     makoto.page.get_by_label("Your password", exact=True).first.fill(makoto.password)
     makoto.clicks("Countersign and issue")
-    makoto.sees("The letter is issued.", "FCA-")
+    makoto.sees("Letter issued.", "FCA-")
 
 
 # --- the member -----------------------------------------------------------------------------------
@@ -230,9 +230,9 @@ def the_officer_countersigns_from_the_mail(makoto: Person) -> None:
 def the_member_accepts_from_the_mail(naoko: Person) -> None:
     naoko.opens_the_mail("invites you to act for Takahashi Eizo Inc.")
     naoko.follows_the_link("/invitation/")
-    naoko.sees("Takahashi Eizo Inc.", "Signatory")
+    naoko.sees("Takahashi Eizo Inc.", "Signer")
     naoko.accepts_the_invitation()
-    naoko.sees("has not been asked to take part in anything yet")
+    naoko.sees("No campaigns yet.")
 
 
 def the_member_joins_from_the_mail(naoko: Person) -> None:
@@ -240,15 +240,15 @@ def the_member_joins_from_the_mail(naoko: Person) -> None:
     naoko.follows_the_link("/campaigns/")
     naoko.sees("A service returns clips that show our members' characters.")
     naoko.clicks("Take part")
-    naoko.sees("Your company takes part.")
+    naoko.sees("Your company is taking part.")
 
 
 def the_member_uploads_its_works_and_sees_what_is_wrong(naoko: Person, folder: Path) -> None:
     table = folder / "works.csv"
     table.write_text(WORKS, encoding="utf-8-sig")
-    naoko.clicks("Open the works list")
+    naoko.clicks("Open works list")
     naoko.gives_the_file("File", table)
-    naoko.clicks("Read the file")
+    naoko.clicks("Read file")
     naoko.sees(
         "1 row has errors",
         "20x1",
@@ -260,16 +260,16 @@ def the_member_uploads_its_works_and_sees_what_is_wrong(naoko: Person, folder: P
 
 def the_member_confirms_and_submits(naoko: Person) -> None:
     naoko.clicks("Import works")
-    naoko.sees("3 works are in your list now.", "髙橋さんの灯台")
-    naoko.clicks("Mend them")
+    naoko.sees("Your list now has 3 works.", "髙橋さんの灯台")
+    naoko.clicks("Fix errors")
     naoko.sees("20x1")
     naoko.clicks("Remove")
-    naoko.sees("1 row is taken out.")
-    naoko.clicks("Submit the list")
-    naoko.chooses("Publicly")
+    naoko.sees("1 row removed.")
+    naoko.clicks("Submit list")
+    naoko.chooses("Public")
     naoko.clicks("Submit")
-    naoko.sees("3 works are submitted")
-    naoko.clicks("Your steps")
+    naoko.sees("3 works submitted")
+    naoko.clicks("Your tasks")
     naoko.sees("3 works submitted.")
 
 
@@ -277,8 +277,8 @@ def the_member_reads_the_text(naoko: Person) -> None:
     naoko.clicks("Home")
     naoko.clicks("Letter")
     naoko.sees("Example Motion Labs", "Fable Video 2")
-    naoko.clicks("I have read it")
-    naoko.sees("Noted: you have read this revision.")
+    naoko.clicks("Mark as read")
+    naoko.sees("Revision marked as read.")
 
 
 def the_member_signs_off(naoko: Person) -> None:
@@ -293,7 +293,7 @@ def the_member_signs_off(naoko: Person) -> None:
     naoko.sees("Your answer was not sent.")
     naoko.proves_who_it_is()  # what she chose is still there
     naoko.clicks("Approve and sign")
-    naoko.sees("This is your receipt.", "髙橋映像株式会社", "approves")
+    naoko.sees("This is your receipt.", "髙橋映像株式会社", "Approved")
 
 
 def the_member_downloads_the_public_letter(naoko: Person, folder: Path) -> Path:
@@ -326,9 +326,9 @@ def it_says_who_signed_and_for_which_works(letter: Path) -> None:
 
 def a_stranger_finds_it_genuine(stranger: Person, letter: Path) -> None:
     stranger.opens("/")
-    stranger.clicks("Check a letter")
-    stranger.gives_the_file("The letter’s PDF", letter)
-    stranger.clicks("Check this file")
+    stranger.clicks("Verify a letter")
+    stranger.gives_the_file("Letter PDF", letter)
+    stranger.clicks("Verify file")
     stranger.sees(
         "This file is genuine", letter.name.removesuffix(".public.pdf"), "Example Motion Labs, Inc."
     )
@@ -337,8 +337,8 @@ def a_stranger_finds_it_genuine(stranger: Person, letter: Path) -> None:
 def a_copy_with_one_byte_more_is_refused(stranger: Person, letter: Path) -> None:
     copy = letter.with_name("copy.pdf")
     copy.write_bytes(letter.read_bytes() + b"\n")
-    stranger.gives_the_file("The letter’s PDF", copy)
-    stranger.clicks("Check this file")
+    stranger.gives_the_file("Letter PDF", copy)
+    stranger.clicks("Verify file")
     stranger.sees("This file is not genuine.")
     assert "This file is genuine" not in stranger.reads()
 
@@ -368,25 +368,25 @@ def test_a_member_signs_off_in_japanese(browser: Browser, tmp_path: Path):
 
 def he_signs_in(shota: Person) -> None:
     shota.signs_in()
-    shota.sees("Your company’s steps")
+    shota.sees("Your company’s tasks")
     assert "銀河ほたる動画株式会社" in shota.page.locator("header").inner_text()
 
 
 def he_finds_his_works(shota: Person) -> None:
-    shota.clicks("Open the works list")
+    shota.clicks("Open works list")
     shota.sees("夜汽車のリンゴ", "空飛ぶ図書館")
-    shota.clicks("Your steps")
+    shota.clicks("Your tasks")
 
 
 def he_reads_and_signs_off(shota: Person) -> None:
     shota.clicks("Letter")
-    shota.clicks("I have read it")
+    shota.clicks("Mark as read")
     shota.clicks("Home")
     shota.clicks("Review and sign")
     shota.sees("銀河ほたる動画株式会社", "Review and sign")
     shota.chooses("Name us to the recipients only")
     shota.proves_who_it_is()
     shota.clicks("Approve and sign")
-    shota.sees("Your answer has been recorded. This is your receipt.", "to the addressee only")
+    shota.sees("Your answer has been recorded. This is your receipt.", "recipients only")
     shota.opens_the_mail("【回答控え】")
     shota.sees("銀河ほたる動画株式会社")

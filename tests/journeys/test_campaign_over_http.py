@@ -175,8 +175,8 @@ def submit_works(signer: User, campaign: str) -> None:
     signer.follow_mail("/campaigns/").submit_form(answer="join")
     signer.open_page(f"{campaign}/works").submit_form(file=(io.BytesIO(table), "works.csv"))
     signer.submit_form(do="replace")
-    signer.open_page(f"{campaign}/works/submit").submit_form(consent="public")
-    assert "1 work is submitted" in signer.text
+    signer.open_page(f"{campaign}/works/submit").submit_form(consent="public edition")
+    assert "1 work submitted" in signer.text
 
 
 def publish_draft(staff: User, campaign: str) -> str:
@@ -194,5 +194,5 @@ def publish_draft(staff: User, campaign: str) -> str:
 def open_vote(staff: User, draft: str) -> str:
     deadline = f"{datetime.now(UTC) + timedelta(days=14):%Y-%m-%dT%H:%M}"
     staff.open_page(f"{draft}/rounds/new").submit_form(deadline=deadline, check="1").submit_form(open="1")
-    assert "The vote is open" in staff.text
+    assert "Vote opened." in staff.text
     return staff.path

@@ -59,8 +59,8 @@ def test_the_board_follows_without_being_loaded_again(
     figure = staff.page.locator(".figures > div").filter(has_text="Approvals").locator(".v")
     before = int(figure.inner_text())
     staff.page.evaluate("window.untouched = true")
-    staff.page.get_by_text("The figures as a table").click()
-    boxes = staff.page.get_by_role("checkbox", name="Choose", exact=False)
+    staff.page.get_by_text("View as table").click()
+    boxes = staff.page.get_by_role("checkbox", name="Select", exact=False)
     boxes.last.check()
     member = sitting(browser, portal, demo.FEATURED_EMAILS[1])
     member.opens(member.page.locator("main a", has_text="Review and sign").first.get_attribute("href") or "")
@@ -70,10 +70,7 @@ def test_the_board_follows_without_being_loaded_again(
     expect(figure).to_have_text(str(before + 1))
     assert staff.page.evaluate("window.untouched"), "the page was loaded again"
     assert staff.page.locator("td input:checked").count() == 1, "who was chosen is forgotten"
-    assert (
-        staff.page.locator("details").filter(has_text="The figures as a table").get_attribute("open")
-        is not None
-    )
+    assert staff.page.locator("details").filter(has_text="View as table").get_attribute("open") is not None
 
 
 def test_keys_lead_and_can_be_turned_off(staff: Person) -> None:
@@ -95,7 +92,7 @@ def test_keys_lead_and_can_be_turned_off(staff: Person) -> None:
     page.keyboard.press("?")
     dialog = page.get_by_role("dialog", name="Keyboard shortcuts")
     expect(dialog).to_be_visible()
-    dialog.get_by_label("Keys do something in this browser").uncheck()
+    dialog.get_by_label("Enable keyboard shortcuts in this browser").uncheck()
     page.keyboard.press("Escape")
     expect(dialog).not_to_be_visible()
     page.keyboard.press("?")
@@ -103,7 +100,7 @@ def test_keys_lead_and_can_be_turned_off(staff: Person) -> None:
     expect(dialog).not_to_be_visible()
     page.get_by_role("button", name="Keyboard shortcuts").click()
     expect(dialog).to_be_visible()
-    dialog.get_by_label("Keys do something in this browser").check()
+    dialog.get_by_label("Enable keyboard shortcuts in this browser").check()
 
 
 def test_menus_close_with_escape_and_give_the_focus_back(staff: Person) -> None:
@@ -124,15 +121,15 @@ def test_a_file_is_dropped_where_it_is_asked_for(browser: Browser, portal: Runni
     stranger = open_user_browser(browser, portal.url)
     stranger.opens("/verify")
     place = stranger.page.locator("[data-drop]")
-    expect(place).to_contain_text("Drop the file here")
+    expect(place).to_contain_text("Drag and drop a file here")
     transfer = stranger.page.evaluate_handle(
         "() => { const data = new DataTransfer(); data.items.add(new File(['%PDF-1.7'], '書簡.pdf', {type: 'application/pdf'})); return data; }"
     )
     place.dispatch_event("dragover", {"dataTransfer": transfer})
-    expect(place).to_contain_text("Let go")
+    expect(place).to_contain_text("Drop to select")
     place.dispatch_event("drop", {"dataTransfer": transfer})
     expect(place.locator("output")).to_have_text("書簡.pdf (8 B)")
-    stranger.clicks("Check this file")
+    stranger.clicks("Verify file")
     stranger.sees("Result")
     assert stranger.complaints == []
 
@@ -162,31 +159,31 @@ def test_a_work_is_changed_where_it_stands_and_the_change_undone(
     member = sitting(browser, portal, "taku@hoshizora.example")  # takes part and has given no works yet
     member.clicks("Works")
     for title in ("First Light", "Second Light"):
-        member.clicks("Add one work by hand")
-        member.fills("Title of the work", title)
+        member.clicks("Add work manually")
+        member.fills("Work title", title)
         member.clicks("Save")
     page = member.page
     page.evaluate("window.untouched = true")
     page.get_by_role("link", name="Edit First Light").click()
-    field = page.get_by_label("Title of the work", exact=True)
+    field = page.get_by_label("Work title", exact=True)
     expect(field).to_be_focused()
     page.get_by_role("link", name="Edit Second Light").click()  # two rows at once
-    expect(page.get_by_label("Title of the work", exact=True)).to_have_count(2)
+    expect(page.get_by_label("Work title", exact=True)).to_have_count(2)
     first = page.locator("#work-1")
     first.get_by_label("First published").fill("20x1")
     first.get_by_role("button", name="Save").click()
-    expect(first.get_by_role("alert")).to_contain_text("is not a date")
+    expect(first.get_by_role("alert")).to_contain_text("is not a valid date")
     first.get_by_label("First published").fill("2014")
-    first.get_by_label("Title of the work", exact=True).fill("First Light, again")
+    first.get_by_label("Work title", exact=True).fill("First Light, again")
     first.get_by_role("button", name="Save").click()
     expect(first).to_contain_text("First Light, again")
     expect(first).to_contain_text("2014")
     expect(first.get_by_role("link", name="Edit First Light, again")).to_be_focused()
-    page.locator("#work-2").get_by_role("link", name="Leave it as it was").click()
+    page.locator("#work-2").get_by_role("link", name="Cancel").click()
     expect(page.locator("#work-2")).to_contain_text("Second Light")
     assert page.evaluate("window.untouched"), "the page was loaded again"
     with page.expect_navigation():
         first.get_by_role("button", name="Undo").click()
-    member.sees("The last change is undone.")
+    member.sees("Last change undone.")
     assert "again" not in member.reads()
     assert member.complaints == []

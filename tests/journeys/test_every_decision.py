@@ -43,10 +43,10 @@ def hands(browser: Browser, voting: Site, width: int, language: str, who: str = 
 @pytest.mark.parametrize(
     ("decision", "told", "width", "language"),
     [
-        ("Approve", "approves", pages.NARROW, "en"),
-        ("Approve with a reservation", "approves with a reservation", pages.DESKTOP, "ja"),
-        ("Abstain", "abstains", pages.NARROW, "ja"),
-        ("Decline", "declines", pages.DESKTOP, "en"),
+        ("Approve", "Approved", pages.NARROW, "en"),
+        ("Approve with a reservation", "Approved with a reservation", pages.DESKTOP, "ja"),
+        ("Abstain", "Abstained", pages.NARROW, "ja"),
+        ("Decline", "Declined", pages.DESKTOP, "en"),
     ],
 )
 def test_a_company_decides(
@@ -60,11 +60,11 @@ def test_a_company_decides(
         one.goes_to(one.page.get_by_text(one.said("Other answers")).element_handle(), "the other answers")
         one.page.keyboard.press("Enter")
         one.ticks(decision)
-    approves = told.startswith("approves")
+    approves = told.startswith("Approved")
     assert one.page.get_by_label(one.said("Name us publicly"), exact=True).is_visible() == approves
     if "reservation" in told:
         one.types("Your reservation", "「穏やかに」")
-    if told == "declines":
+    if told == "Declined":
         one.types("Reason for declining", "The second demand goes too far.")
     one.types("Your password", PASSWORD)
     one.presses("Approve and sign" if approves else "Send answer")
@@ -87,7 +87,7 @@ def test_a_company_lifts_its_reservation_objects_and_withdraws(browser: Browser,
     def does(name: str, way: str, button: str):
         both[name].opens(f"/rounds/{round_id}/sign")
         both[name].presses(way)
-        if way == "Object":
+        if way == "Submit objection":
             both[name].types("Reason (optional)", "The comma changes it.")
         both[name].types("Your password", PASSWORD)
         both[name].presses(button)
@@ -99,15 +99,15 @@ def test_a_company_lifts_its_reservation_objects_and_withdraws(browser: Browser,
             signoffs.submit_signoff, act, round_id=round_id, decision="approve_with_reservation", shown=get_displayed_digests(ballot, act),
             key=new_id(), consents=CONSENTS, reservation={"section_id": "demands", "text": "Milder."},
         )  # fmt: skip
-        assert does(name, "Lift the reservation", "Lift the reservation").stands.reservation.state == "lifted"
+        assert does(name, "Lift reservation", "Lift reservation").stands.reservation.state == "lifted"
     correct_typo(round_id)
     for name, act in acts.items():
-        does(name, "Object", "Object")
+        does(name, "Submit objection", "Submit objection")
         assert act.member_id not in db.read(
             lambda session, now: tally.get_pending_approvals(session, round_id, now.at), act
         )
         approve_round(replace(act, at=datetime.now(UTC)), round_id)
-        assert does(name, "Withdraw the answer", "Withdraw").stands is None
+        assert does(name, "Withdraw answer", "Withdraw").stands is None
 
 
 @pytest.mark.parametrize("language", ["en", "ja"])

@@ -70,34 +70,34 @@ def she_accepts(naoko: KeyboardUser, link: str) -> None:
     naoko.skips_to_the_content()
     naoko.types("Your name", NAME)
     naoko.types("Choose a password", "short")
-    naoko.presses("Accept the invitation")
+    naoko.presses("Accept invitation")
     naoko.is_told_first_what_is_wrong()
     naoko.types("Choose a password", PASSWORD)
-    naoko.presses("Accept the invitation")
-    naoko.sees("Invitation accepted.", "Set up a second factor")
+    naoko.presses("Accept invitation")
+    naoko.sees("Invitation accepted.", "Set up two-step verification")
     secret = naoko.page.locator("code.secret").inner_text().replace("-", "")
-    naoko.types("The 6 digits that the app shows", "000 000")
-    naoko.presses("Confirm and go on")
+    naoko.types("6-digit verification code", "000 000")
+    naoko.presses("Verify and continue")
     naoko.is_told_first_what_is_wrong()
     code = totp.generate_code(secret, totp.get_time_step(datetime.now(UTC)))
-    naoko.types("The 6 digits that the app shows", code)
-    naoko.presses("Confirm and go on")
+    naoko.types("6-digit verification code", code)
+    naoko.presses("Verify and continue")
 
 
 def she_takes_part_and_gives_her_works(naoko: KeyboardUser, folder: Path) -> None:
     naoko.presses("Take part")
-    naoko.sees("Your company takes part.")
+    naoko.sees("Your company is taking part.")
     naoko.presses("Works")
     table = folder / "works.csv"
     table.write_text(WORKS, encoding="utf-8-sig")
     naoko.gives_the_file("File", table)
-    naoko.presses("Read the file")
+    naoko.presses("Read file")
     naoko.sees("1 row has errors")
     naoko.presses("Import works")
-    naoko.sees("2 works are in your list now.")
-    naoko.presses("Mend them")
+    naoko.sees("Your list now has 2 works.")
+    naoko.presses("Fix errors")
     naoko.presses("Remove")
-    naoko.sees("1 row is taken out.")
+    naoko.sees("1 row removed.")
 
 
 def she_corrects_a_row_and_submits(naoko: KeyboardUser) -> None:
@@ -106,13 +106,13 @@ def she_corrects_a_row_and_submits(naoko: KeyboardUser) -> None:
     naoko.presses("Save", stays=True)
     naoko.is_told_first_what_is_wrong()
     naoko.types("First published", "2019")
-    naoko.types("Title of the work", "川辺の白い猫")
+    naoko.types("Work title", "川辺の白い猫")
     naoko.presses("Save", stays=True)
-    naoko.sees("saved", "川辺の白い猫")
-    naoko.presses("Submit the list")
-    naoko.ticks("Publicly")
+    naoko.sees("Saved", "川辺の白い猫")
+    naoko.presses("Submit list")
+    naoko.ticks("Public")
     naoko.presses("Submit")
-    naoko.sees("2 works are submitted")
+    naoko.sees("2 works submitted")
 
 
 def she_reads_the_draft(naoko: KeyboardUser, folder: Path) -> None:
@@ -124,15 +124,15 @@ def she_reads_the_draft(naoko: KeyboardUser, folder: Path) -> None:
     propose_through_word(naoko, folder)
     naoko.presses("Home")
     naoko.presses("Read")
-    naoko.presses("I have read it")
-    naoko.sees("Noted: you have read this revision.")
+    naoko.presses("Mark as read")
+    naoko.sees("Revision marked as read.")
 
 
 def she_has_her_say(naoko: KeyboardUser) -> None:
-    naoko.presses("Comment")
+    naoko.presses("Add comment")
     naoko.types("Your comment", "Please say when.")
-    naoko.presses("Comment")
-    naoko.sees("Kept.", "Please say when.")
+    naoko.presses("Add comment")
+    naoko.sees("Submitted.", "Please say when.")
     naoko.presses("Back to revision 1")
 
 
@@ -146,7 +146,7 @@ def she_signs_off(naoko: KeyboardUser) -> None:
     naoko.is_told_first_what_is_wrong()
     naoko.types("Your password", PASSWORD)
     naoko.presses("Approve and sign")
-    naoko.sees("This is your receipt.", "髙橋映像株式会社", "approves")
+    naoko.sees("This is your receipt.", "髙橋映像株式会社", "Approved")
 
 
 def she_reads_japanese_and_leaves(naoko: KeyboardUser) -> None:
@@ -160,12 +160,12 @@ def she_reads_japanese_and_leaves(naoko: KeyboardUser) -> None:
 
 
 def she_checks_a_letter(naoko: KeyboardUser, folder: Path) -> None:
-    naoko.presses("Check a letter")
+    naoko.presses("Verify a letter")
     file = folder / "letter.pdf"
     file.write_bytes(b"%PDF-1.7 not one of ours")
-    naoko.gives_the_file("The letter’s PDF", file)
-    naoko.presses("Check this file")
-    naoko.sees("Nothing shows that this file is a letter of the association.")
+    naoko.gives_the_file("Letter PDF", file)
+    naoko.presses("Verify file")
+    naoko.sees("There is no evidence that this file is a letter from the association.")
 
 
 @pytest.mark.soak
@@ -180,12 +180,12 @@ def test_staff_opens_a_vote(browser: Browser, portal: Site, screen: str) -> None
     publish_first_draft(staff, campaign_id)
     sakura = hands(browser, portal, screen)
     sakura.opens("/sign-in")
-    sakura.types("E-mail address", STAFF_EMAIL)
+    sakura.types("Email address", STAFF_EMAIL)
     sakura.types("Password", PASSWORD)
     sakura.presses("Sign in")
     sakura.types("Code from your authenticator app", next_code(STAFF_EMAIL))
-    sakura.presses("Go on")
+    sakura.presses("Continue")
     sakura.presses("Review and send")
     sakura.sees("Signers")
     sakura.presses("Send for signature")
-    sakura.sees("The letter was sent for signature.")
+    sakura.sees("Letter sent for signature.")

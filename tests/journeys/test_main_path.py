@@ -66,7 +66,7 @@ class Journey:
         secretary.fill("Your email address", secretary.email)
         secretary.enter_credential("Choose a password", PASSWORD)
         secretary.fill("Association name", "Fictional Printers Guild")
-        secretary.fill("Job title of the person who countersigns", "Secretary General")
+        secretary.fill("Countersigner’s job title", "Secretary General")
         if officer:
             secretary.tick("Someone else")
             secretary.fill("Their full name", "Makoto Hoshikawa")
@@ -98,14 +98,14 @@ class Journey:
         box = member.find_control("Approve and sign").bounding_box()
         assert 0 <= box["y"] <= PHONE["height"] - box["height"], "the button needs scrolling"
         if works:
-            member.press("Upload your list of works")
+            member.press("Upload your works list")
             member.enter_credential("Six-digit code", self.mail.take(email, CODE)[0])
             member.press("Continue")
             table = self.folder / "works.csv"
             table.write_text("Title,Type,Year\nThe Lighthouse Keeper,anime,2014\n")
-            member.find_field("Your list of works").set_input_files(table)
+            member.find_field("Works list").set_input_files(table)
             member.press("Upload")
-            member.press("Use this list")
+            member.press("Submit this list")
         member.fill("Your job title", "General Counsel")
         member.press("Approve and sign")
         if not works:
@@ -130,15 +130,15 @@ class Journey:
 
     def _read_letter(self, user):
         return extract_pdf_text(
-            user.download("Download the letter (PDF)", self.folder / "letter.pdf").read_bytes()
+            user.download("Download letter (PDF)", self.folder / "letter.pdf").read_bytes()
         )
 
 
 def enrol_authenticator(user):
     secret = user.page.locator("code.secret").inner_text().replace("-", "")
     code = totp.generate_code(secret, totp.get_time_step(datetime.now(UTC)))
-    user.enter_credential("The 6 digits that the app shows", code)
-    user.press("Confirm and go on")
+    user.enter_credential("6-digit verification code", code)
+    user.press("Verify and continue")
 
 
 def report(row, counts):
@@ -165,7 +165,7 @@ def test_every_role_stays_within_its_budget(start):
     secretary = journey.set_up(officer=officer.email)
     officer.open(journey.mail.take(officer.email, r"http://\S+/invitation/\S+")[0])
     officer.enter_credential("Choose a password", PASSWORD)
-    officer.press("Accept the invitation")
+    officer.press("Accept invitation")
     enrol_authenticator(officer)
     officer.take_counts()
 

@@ -73,9 +73,9 @@ def test_a_pasted_letter_is_edited_amended_and_issued(browser, portal, tmp_path)
         sign_in(browser, portal, email) for email in (stage.STAFF_EMAIL, stage.EMAIL, stage.OFFICER_EMAIL)
     )
 
-    sakura.clicks("Write the letter")
+    sakura.clicks("Write letter")
     sakura.page.get_by_role("textbox", name="Paste your letter").evaluate(PASTE, PASTED)
-    sakura.sees("Images and drawings were left out.", "ferries")
+    sakura.sees("Images and drawings were removed.", "ferries")
     sakura.clicks("Continue")
     edit_with_the_toolbar(sakura)
     publish(sakura)
@@ -84,15 +84,15 @@ def test_a_pasted_letter_is_edited_amended_and_issued(browser, portal, tmp_path)
         naoko.opens(sakura.page.url)
         with naoko.page.expect_navigation():
             naoko.page.locator("main :is(li, td)", has_text=old).last.get_by_role(
-                "link", name="Comment"
+                "link", name="Add comment"
             ).click()
-        naoko.page.get_by_text("Propose other words (English)").click()
-        place_cursor(naoko.page.get_by_role("textbox", name="The wording").locator("p"), at_end=None)
+        naoko.page.get_by_text("Propose a change (English)").click()
+        place_cursor(naoko.page.get_by_role("textbox", name="Proposed wording").locator("p"), at_end=None)
         naoko.page.keyboard.type(new)
-        naoko.clicks("Propose")
-    sakura.clicks("All comments and proposals")
-    sakura.clicks("Accept this wording")
-    sakura.clicks("Accept this wording")
+        naoko.clicks("Submit proposal")
+    sakura.clicks("View comments and proposals")
+    sakura.clicks("Accept proposal")
+    sakura.clicks("Accept proposal")
     sakura.opens(sakura.page.url.replace("/comments", "/edit"))
     publish(sakura)
 
@@ -102,12 +102,12 @@ def test_a_pasted_letter_is_edited_amended_and_issued(browser, portal, tmp_path)
     naoko.proves_who_it_is()
     naoko.clicks("Approve and sign")
     sakura.opens(f"/rounds/{round_.id}")
-    sakura.clicks("Close the vote now")
+    sakura.clicks("Close vote now")
     makoto.opens(f"/rounds/{round_.id}/countersign")
     makoto.page.get_by_label("Your password", exact=True).first.fill(makoto.password)
     makoto.clicks("Countersign and issue")
     sakura.opens(f"/rounds/{round_.id}")
-    sakura.clicks("View the issued letter")
+    sakura.clicks("View issued letter")
     sakura.waits_for("Letter (PDF")
     letter = sakura.downloads("Letter (PDF", "Public edition", tmp_path)
 
@@ -135,10 +135,10 @@ def edit_with_the_toolbar(sakura):
     place_cursor(last, at_end=None)
     press(sakura, "Bold")
     keyboard.press("Control+k")
-    sakura.fills("Web or email address", "javascript:alert(1)")
+    sakura.fills("URL or email address", "javascript:alert(1)")
     keyboard.press("Enter")
-    expect(sakura.page.get_by_role("dialog")).to_contain_text("Enter an address that starts with")
-    sakura.fills("Web or email address", "ports.example/contact")
+    expect(sakura.page.get_by_role("dialog")).to_contain_text("Enter a URL that starts with")
+    sakura.fills("URL or email address", "ports.example/contact")
     keyboard.press("Enter")
     expect(last.locator("a[href='https://ports.example/contact'] strong")).to_be_visible()
     place_cursor(last)
@@ -162,10 +162,10 @@ def edit_with_the_toolbar(sakura):
 
 
 def publish(sakura):
-    sakura.clicks("Publish a revision")
-    sakura.fills("What changed and why", "For your comments.")
+    sakura.clicks("Publish revision")
+    sakura.fills("Changes and reasons", "For your comments.")
     sakura.clicks("Publish")
-    sakura.sees("The revision is published.")
+    sakura.sees("Revision published.")
 
 
 def check_lists_and_replacing_everything(sakura):

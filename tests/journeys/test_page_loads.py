@@ -92,12 +92,12 @@ def she_accepts_and_gives_her_works(naoko: Person, link: str, folder: Path) -> N
     table = folder / "works.csv"
     table.write_text(WORKS, encoding="utf-8-sig")
     naoko.gives_the_file("File", table)
-    naoko.clicks("Read the file")
+    naoko.clicks("Read file")
     naoko.clicks("Import works")
-    naoko.clicks("Submit the list")
-    naoko.chooses("Publicly")
+    naoko.clicks("Submit list")
+    naoko.chooses("Public")
     naoko.clicks("Submit")
-    naoko.sees("2 works are submitted")
+    naoko.sees("2 works submitted")
 
 
 def she_reads_and_signs_off(naoko: Person) -> None:
@@ -106,7 +106,7 @@ def she_reads_and_signs_off(naoko: Person) -> None:
     naoko.sees("Example Motion Labs", "髙橋映像株式会社")
     naoko.proves_who_it_is()
     naoko.clicks("Approve and sign")
-    naoko.sees("This is your receipt.", "approves")
+    naoko.sees("This is your receipt.", "Approved")
 
 
 # --- the secretariat ------------------------------------------------------------------------------
@@ -196,9 +196,9 @@ def she_enters_and_invites(sakura: Person, rows: list[dict[str, str]], folder: P
     table.write_bytes(as_csv(rows))
     sakura.clicks("Members")
     sakura.clicks("Import members")
-    sakura.gives_the_file("Members table (CSV, XLSX)", table)
-    sakura.clicks("Look at the table")
-    sakura.clicks("Enter these members")
+    sakura.gives_the_file("Member list (CSV, XLSX)", table)
+    sakura.clicks("Preview import")
+    sakura.clicks("Add members")
     sakura.sees("36 members")
     sakura.clicks("Bulk invite")
     sakura.page.locator("#lines").fill(
@@ -207,18 +207,18 @@ def she_enters_and_invites(sakura: Person, rows: list[dict[str, str]], folder: P
             for row in rows
         )
     )
-    sakura.clicks("Look at the lines")
+    sakura.clicks("Preview invitations")
     sakura.proves_who_it_is()
-    sakura.clicks("Send these invitations")
-    sakura.sees("36 people have been invited.")
+    sakura.clicks("Send invitations")
+    sakura.sees("36 invitations sent.")
 
 
 def she_sets_up_a_campaign_and_asks_all(sakura: Person) -> None:
     sakura.clicks("Campaigns")
     sakura.clicks("New campaign")
-    sakura.fills("Title in English", "Fable Video 2: use of members' works")
-    sakura.fills("Title in Japanese", "「Fable Video 2」における会員著作物の利用について")
-    sakura.fills("Name of the organisation or person", "Example Motion Labs, Inc.")
+    sakura.fills("Title (English)", "Fable Video 2: use of members' works")
+    sakura.fills("Title (Japanese)", "「Fable Video 2」における会員著作物の利用について")
+    sakura.fills("Organisation or person", "Example Motion Labs, Inc.")
     sakura.fills("Postal address (optional)", "100 Invention Way\nSample City, CA 90000")
     sakura.chooses("Collect works lists")
     sakura.clicks("Save")
@@ -226,7 +226,7 @@ def she_sets_up_a_campaign_and_asks_all(sakura: Person) -> None:
     assert boxes.count() == 36
     for box in boxes.all():
         box.check()
-    sakura.clicks("Ask these members")
+    sakura.clicks("Invite selected members")
 
 
 def their_people_come_in_and_take_part(portal: Site, staff: Actor, rows: list[dict[str, str]]) -> None:
@@ -252,21 +252,21 @@ def their_people_come_in_and_take_part(portal: Site, staff: Actor, rows: list[di
 
 def she_writes_publishes_and_opens(sakura: Person, folder: Path) -> None:
     sakura.clicks("Home")
-    sakura.clicks("Write the letter")
+    sakura.clicks("Write letter")
     brief = folder / "brief.toml"
     brief.write_text(dump_toml(load_example().as_json()), encoding="utf-8")
     sakura.gives_the_file("Or upload a file", brief)
     sakura.clicks("Continue")
     sakura.sees("Letter created.")
-    sakura.clicks("Add the files under Exhibits")
+    sakura.clicks("Upload exhibit files")
     sakura.gives_the_captured_files(folder, 4)
-    sakura.clicks("Add these exhibits")
-    sakura.sees("4 exhibits are added.")
-    sakura.clicks("Publish a revision")
-    sakura.fills("What changed and why", "The first revision, for your comments.")
+    sakura.clicks("Add exhibits")
+    sakura.sees("4 exhibits added.")
+    sakura.clicks("Publish revision")
+    sakura.fills("Changes and reasons", "The first revision, for your comments.")
     sakura.clicks("Publish")
     sakura.clicks("Home")
     sakura.clicks("Review and send")
     sakura.sees("Signers")
     sakura.clicks("Send for signature")
-    sakura.sees("The letter was sent for signature.")
+    sakura.sees("Letter sent for signature.")

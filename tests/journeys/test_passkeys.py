@@ -76,11 +76,11 @@ def naoko_with_a_passkey(browser: Browser, portal: Site) -> tuple[Person, Phone,
     naoko.opens(mailed_link(portal, EMAIL))
     naoko.fills("Your name", NAME)
     naoko.fills("Choose a password", PASSWORD)
-    naoko.clicks("Accept the invitation")
-    naoko.sees("Set up a second factor")
+    naoko.clicks("Accept invitation")
+    naoko.sees("Set up two-step verification")
     kept = naoko.page.locator("ol.codes code").all_inner_texts()
     assert len(kept) == 10
-    naoko.clicks("Make a passkey")
+    naoko.clicks("Create passkey")
     expect(naoko.page).to_have_url(re.compile(r"/campaigns/|/$"))
     assert len(phone.passkeys) == 1
     return naoko, phone, kept
@@ -106,7 +106,7 @@ def test_a_passkey_from_the_first_to_the_next(browser: Browser, portal: Site) ->
     naoko, phone, kept = naoko_with_a_passkey(browser, portal)
     signs_in_with_it(naoko)
     naoko.clicks("Take part")
-    naoko.sees("Your company takes part.")
+    naoko.sees("Your company is taking part.")
     she_invites_a_colleague_with_it(naoko, get_only_id(portal, "member"))
     open_vote(staff, publish_first_draft(staff, campaign_id))
     she_signs_off_with_it(naoko)
@@ -120,18 +120,18 @@ def test_a_passkey_from_the_first_to_the_next(browser: Browser, portal: Site) ->
 def she_invites_a_colleague_with_it(naoko: Person, member_id: str) -> None:
     """The passkey signs what is in the form; what is typed differently after that is not invited."""
     naoko.opens(f"/members/{member_id}/invite")
-    naoko.fills("E-mail address", "haru@takahashi.example")
+    naoko.fills("Email address", "haru@takahashi.example")
     naoko.chooses("Contributor", begins=True)
-    naoko.clicks("Confirm with your passkey")
-    naoko.sees("haru@takahashi.example has been invited.")
+    naoko.clicks("Confirm with passkey")
+    naoko.sees("Invitation sent to haru@takahashi.example.")
 
 
 def she_signs_off_with_it(naoko: Person) -> None:
     naoko.clicks("Home")
     naoko.clicks("Review and sign")
     # She is her company's only signatory: with one thing left to do, the form goes off by itself.
-    naoko.clicks("Confirm with your passkey")
-    naoko.sees("This is your receipt.", "approves")
+    naoko.clicks("Confirm with passkey")
+    naoko.sees("This is your receipt.", "Approved")
 
 
 def factors_of_the_signoff(portal: Site) -> list[str]:
@@ -144,18 +144,18 @@ def she_loses_it_and_recovers(naoko: Person, phone: Phone, code: str) -> None:
     phone.another()
     signs_out(naoko)
     naoko.page.get_by_role("button", name="Sign in with a passkey").click()
-    naoko.sees("Nothing was confirmed.")
-    naoko.fills("E-mail address", EMAIL)
+    naoko.sees("Passkey verification was not completed.")
+    naoko.fills("Email address", EMAIL)
     naoko.fills("Password", PASSWORD)
     naoko.clicks("Sign in")
-    naoko.sees("Your second factor")
+    naoko.sees("Two-step verification")
     naoko.page.get_by_text("Use a recovery code").click()
     naoko.fills("Recovery code", code)
-    naoko.clicks("Go on")
-    naoko.sees("Set up a second factor")
-    naoko.clicks("Make a passkey")
-    naoko.opens_the_mail("A recovery code was used for your account")
-    naoko.sees("9 codes are left")
+    naoko.clicks("Continue")
+    naoko.sees("Set up two-step verification")
+    naoko.clicks("Create passkey")
+    naoko.opens_the_mail("One of your recovery codes was used")
+    naoko.sees("You have 9 codes left")
 
 
 def she_removes_the_lost_one(naoko: Person) -> None:
@@ -165,7 +165,7 @@ def she_removes_the_lost_one(naoko: Person) -> None:
     rows.first.locator("summary", has_text="Remove").click()
     with naoko.page.expect_navigation():
         rows.first.get_by_role("button", name="Remove").click()
-    naoko.sees("The passkey is removed")
+    naoko.sees("Passkey removed.")
     assert rows.count() == 1
 
 
@@ -182,13 +182,13 @@ def test_what_is_refused(browser: Browser, portal: Site) -> None:
     naoko.opens("/sign-in")
     phone.verifies(False)
     naoko.page.get_by_role("button", name="Sign in with a passkey").click()
-    naoko.sees("Nothing was confirmed.")
+    naoko.sees("Passkey verification was not completed.")
     phone.verifies(True)
     phone.is_copied_from_an_old_backup()
     naoko.clicks("Sign in with a passkey")
-    naoko.sees("The passkey was not accepted.")
-    naoko.opens_the_mail("A passkey of your account was refused")
-    naoko.sees("it counted fewer uses than before")
+    naoko.sees("The passkey could not be verified.")
+    naoko.opens_the_mail("One of your passkeys was rejected")
+    naoko.sees("it may have been copied")
 
 
 def an_answer_is_sent_again(naoko: Person, sent: dict[str, str]) -> None:
@@ -199,13 +199,13 @@ def an_answer_is_sent_again(naoko: Person, sent: dict[str, str]) -> None:
         naoko.home + "/sign-in/passkey", form={"csrf_token": token, "passkey": sent["passkey"]}
     )
     assert again.status == 422
-    assert "The passkey was not accepted." in again.text()
+    assert "The passkey could not be verified." in again.text()
 
 
 def test_a_browser_without_passkeys_says_so(browser: Browser, portal: Site) -> None:
     somebody = open_user_browser(browser, portal.url)
     somebody.page.add_init_script("delete window.PublicKeyCredential")
     somebody.opens("/sign-in")
-    somebody.sees("This browser knows no passkeys.")
+    somebody.sees("This browser does not support passkeys.")
     expect(somebody.page.get_by_role("button", name="Sign in with a passkey")).to_be_hidden()
     assert somebody.complaints == []

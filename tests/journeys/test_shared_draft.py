@@ -49,13 +49,13 @@ def test_a_member_has_its_say(browser: Browser, portal: Site) -> None:
     staff_accepts_one_and_declines_the_other(sakura, f"/drafts/{revision.letter_id}/comments")
     staff_publishes_the_next_revision(sakura)
 
-    naoko.opens_the_mail("Your wording is accepted")
-    naoko.opens_the_mail("Your wording is declined")
+    naoko.opens_the_mail("Proposal accepted")
+    naoko.opens_the_mail("Proposal declined")
     she_reads_what_became_of_it(naoko, f"/drafts/{revision.letter_id}/comments")
     assert naoko.complaints == sakura.complaints == []
 
 
-def goes_to_the_passage(person: Person, words: str, link: str = "Comment") -> None:
+def goes_to_the_passage(person: Person, words: str, link: str = "Add comment") -> None:
     with person.page.expect_navigation():
         person.page.locator(".paper p").filter(has_text=words).get_by_role("link", name=link).click()
 
@@ -69,44 +69,44 @@ def goes_back(person: Person, words: str) -> None:
 def she_comments(naoko: Person) -> None:
     goes_to_the_passage(naoko, SECOND)
     naoko.fills("Your comment", CAPTURED)
-    naoko.clicks("Comment")
-    naoko.sees("Kept.", CAPTURED)
+    naoko.clicks("Add comment")
+    naoko.sees("Submitted.", CAPTURED)
     goes_back(naoko, SECOND)
 
 
 def she_proposes(naoko: Person, passage: str, old: str, new: str) -> None:
     with naoko.page.expect_navigation():
         naoko.page.locator(".paper p").filter(has_text=passage).locator("a").last.click()
-    naoko.page.get_by_text("Propose other words (English)").click()
-    wording = naoko.page.get_by_role("textbox", name="The wording").first
+    naoko.page.get_by_text("Propose a change (English)").click()
+    wording = naoko.page.get_by_role("textbox", name="Proposed wording").first
     wording.fill(wording.inner_text().strip().replace(old, new, 1))
-    naoko.clicks("Propose")
-    naoko.sees("Kept.", "not decided yet")
+    naoko.clicks("Submit proposal")
+    naoko.sees("Submitted.", "Under consideration")
     goes_back(naoko, passage)
 
 
 def staff_accepts_one_and_declines_the_other(sakura: Person, address: str) -> None:
     sakura.opens(address)
-    sakura.clicks("Accept this wording")
-    sakura.sees("The wording stands in the working copy.")
-    sakura.page.locator("summary").filter(has_text="Decline this wording").click()
+    sakura.clicks("Accept proposal")
+    sakura.sees("Draft updated.")
+    sakura.page.locator("summary").filter(has_text="Reject proposal").click()
     sakura.fills("Why", REASON)
-    sakura.clicks("Decline this wording")
-    sakura.sees("Declined.", "wording accepted", "wording declined")
+    sakura.clicks("Reject proposal")
+    sakura.sees("Proposal declined.", "Accepted as proposed", "Not accepted")
 
 
 def staff_publishes_the_next_revision(sakura: Person) -> None:
-    sakura.clicks("Edit the text")
-    sakura.clicks("Publish a revision")
-    sakura.fills("What changed and why", "The letter will be public.")
+    sakura.clicks("Edit draft")
+    sakura.clicks("Publish revision")
+    sakura.fills("Changes and reasons", "The letter will be public.")
     sakura.clicks("Publish")
-    sakura.sees("The revision is published.", "We will publish this letter")
+    sakura.sees("Revision published.", "We will publish this letter")
 
 
 def she_reads_what_became_of_it(naoko: Person, address: str) -> None:
     naoko.opens(address)
-    naoko.sees("wording accepted", "wording declined", REASON)
-    naoko.clicks("Read revision 2")
+    naoko.sees("Accepted as proposed", "Not accepted", REASON)
+    naoko.clicks("View revision 2")
     naoko.sees("We will publish this letter")
     goes_to_the_passage(naoko, SECOND, "1 comment")
     naoko.sees(CAPTURED)

@@ -42,10 +42,10 @@ def signs_in_there(one: Person, who: str) -> None:
 
 def goes_to_the_company(one: Person, address: str = "aya@mizuki.example") -> None:
     one.opens("/sign-in")
-    one.clicks("Sign in with your company’s account")
-    one.fills("Your e-mail address at work", address)
-    one.clicks("Go on")
-    one.page.locator("main").get_by_role("link", name=re.compile("^Go on at")).click()
+    one.clicks("Sign in with your company account")
+    one.fills("Work email address", address)
+    one.clicks("Continue")
+    one.page.locator("main").get_by_role("link", name=re.compile("^Continue to")).click()
 
 
 def is_in_as(one: Person, email: str) -> None:
@@ -65,7 +65,7 @@ def test_the_invited_comes_in_and_comes_again(company: SsoWorld, somebody: Perso
     company.update("DELETE FROM person WHERE id = :id", id=company.aya)
     company.invite("aya@mizuki.example")
     somebody.opens(f"/invitation/{TOKEN}")
-    somebody.clicks("Accept with your account at Mizuki")
+    somebody.clicks("Accept with your Mizuki account")
     signs_in_there(somebody, "aya")
     somebody.sees("Invitation accepted.")
     is_in_as(somebody, "aya@mizuki.example")
@@ -87,18 +87,18 @@ def with_a_password(person_id: str) -> None:
 def test_an_account_is_linked_and_unlinked_each_with_a_proof(company: SsoWorld, somebody: Person) -> None:
     with_a_password(company.aya)
     somebody.opens("/sign-in")
-    somebody.fills("E-mail address", somebody.email)
+    somebody.fills("Email address", somebody.email)
     somebody.fills("Password", PASSWORD)
     somebody.clicks("Sign in")
     somebody.opens("/account/company")
-    somebody.clicks("Link it")
-    somebody.sees("Please confirm")
+    somebody.clicks("Link account")
+    somebody.sees("Confirm your identity")
     assert count_sign_in_rows()["oidc_identity"] == 0
     somebody.proves_who_it_is()
-    somebody.clicks("Link it")
-    somebody.page.locator("main").get_by_role("link", name=re.compile("^Go on at")).click()
+    somebody.clicks("Link account")
+    somebody.page.locator("main").get_by_role("link", name=re.compile("^Continue to")).click()
     signs_in_there(somebody, "aya")
-    somebody.sees("Your company’s account is linked.")
+    somebody.sees("Company account linked.")
     signs_out(somebody)
     goes_to_the_company(somebody)  # the company still knows her: nothing is typed there
     is_in_as(somebody, somebody.email)
@@ -108,15 +108,17 @@ def test_an_account_is_linked_and_unlinked_each_with_a_proof(company: SsoWorld, 
     somebody.clicks("Unlink")
     expect(somebody.page).to_have_url(re.compile("/sign-in"))  # the session had come by that account
     goes_to_the_company(somebody)
-    somebody.sees("The sign-in was refused", "is not linked to an account here", "sign in with your password")
+    somebody.sees(
+        "Sign-in failed", "is not linked to a portal account", "Sign in with your password and link"
+    )
 
 
 @pytest.mark.parametrize(
     ("who", "invited", "words"),
     [
-        ("una", "una@mizuki.example", "does not call the e-mail address verified"),
-        ("mallory", "mina2@mizuki.example", "not of a domain that was agreed"),
-        ("aya", "mina2@mizuki.example", "another e-mail address than the invited one"),
+        ("una", "una@mizuki.example", "has not verified the email address"),
+        ("mallory", "mina2@mizuki.example", "email domain is not allowed"),
+        ("aya", "mina2@mizuki.example", "does not match the invitation"),
     ],
 )
 def test_a_refusal_is_a_page_that_says_why_and_what_to_do(
@@ -128,9 +130,9 @@ def test_a_refusal_is_a_page_that_says_why_and_what_to_do(
 ) -> None:
     company.invite(invited)
     somebody.opens(f"/invitation/{TOKEN}")
-    somebody.clicks("Accept with your account at Mizuki")
+    somebody.clicks("Accept with your Mizuki account")
     signs_in_there(somebody, who)
-    somebody.sees("The sign-in was refused", words, "For your company’s IT department", "To the sign-in")
+    somebody.sees("Sign-in failed", words, "Details for your IT department", "Back to sign-in")
     assert count_sign_in_rows() == company.before
     somebody.opens("/account")
     expect(somebody.page).to_have_url(re.compile("/sign-in"))

@@ -42,7 +42,7 @@ def test_nothing_is_lost(browser: Browser, portal: Site) -> None:
     writes(sakura, "Text in English", "Sakura wrote this.", at_the_end=True)
     writes(sakura, "Text in Japanese", "さくらが書きました。", at_the_end=True)
     writes(kaede, "Text in English", "Kaede wrote this.", at_the_end=False, refused=True)
-    kaede.sees("Press Save to see both texts.")
+    kaede.sees("Select “Save” to see both versions.")
     puts_both_together(kaede, "Sakura wrote this.")
 
     writes(sakura, "Text in English", "Sakura went on.", at_the_end=True, refused=True)
@@ -74,7 +74,7 @@ def writes(person: Person, label: str, words: str, *, at_the_end: bool, refused:
 def puts_both_together(person: Person, theirs: str) -> None:
     person.clicks("Save")
     expect(person.page.locator("main ins").filter(has_text=theirs).first).to_be_visible()
-    person.clicks("Put both texts together")
-    person.sees("Nothing is saved yet")
+    person.clicks("Merge changes")
+    person.sees("Changes merged. Check the text, then save.")
     person.clicks("Save")
     person.sees("Saved.")

@@ -65,38 +65,38 @@ def she_comes_in_and_gives_her_works(naoko: Person, link: str, folder: Path) -> 
     table = folder / "works.csv"
     table.write_text(WORKS, encoding="utf-8-sig")
     naoko.gives_the_file("File", table)
-    naoko.clicks("Read the file")
+    naoko.clicks("Read file")
     naoko.clicks("Import works")
     naoko.clicks("Edit 星空の灯台")
     naoko.fills("First published", "2015")
     naoko.clicks("Save")
-    naoko.clicks("Submit the list")
-    naoko.chooses("Publicly")
+    naoko.clicks("Submit list")
+    naoko.chooses("Public")
     naoko.clicks("Submit")
-    naoko.sees("1 work is submitted")
+    naoko.sees("1 work submitted")
 
 
 def staff_looks_around_and_opens_the_vote(sakura: Person) -> None:
     sakura.signs_in()
-    for label in ("Members", "Settings", "Mail log", "Campaigns"):
+    for label in ("Members", "Settings", "Email log", "Campaigns"):
         sakura.clicks(label)
     sakura.clicks("Home")
     sakura.clicks("Review and send")
     sakura.sees("Signers")
     sakura.clicks("Send for signature")
-    sakura.sees("The letter was sent for signature.")
+    sakura.sees("Letter sent for signature.")
 
 
 def she_reads_and_signs_off(naoko: Person) -> None:
     naoko.clicks("Home")
     naoko.clicks("Letter")
-    naoko.clicks("I have read it")
-    naoko.sees("Noted: you have read this revision.")
+    naoko.clicks("Mark as read")
+    naoko.sees("Revision marked as read.")
     naoko.clicks("Home")
     naoko.clicks("Review and sign")
     naoko.proves_who_it_is()
     naoko.clicks("Approve and sign")
-    naoko.sees("This is your receipt.", "approves")
+    naoko.sees("This is your receipt.", "Approved")
 
 
 def staff_sees_the_quorum(sakura: Person) -> None:
@@ -104,4 +104,4 @@ def staff_sees_the_quorum(sakura: Person) -> None:
     sakura.sees("Enough members have signed")
     sakura.clicks("View status")
     sakura.clicks("Overview")
-    sakura.sees("approves")
+    sakura.sees("Approved")

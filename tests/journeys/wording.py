@@ -8,24 +8,24 @@ from tests.journeys.keyboard import KeyboardUser
 
 def propose_wording(naoko: KeyboardUser) -> None:
     """Propose new wording for a passage and return to the revision."""
-    naoko.presses("Comment")
-    naoko.types("The wording", "Our members ask for an answer within ten days.")
+    naoko.presses("Add comment")
+    naoko.types("Proposed wording", "Our members ask for an answer within ten days.")
     naoko.types("Why", "Two weeks are too long.")
-    naoko.presses("Propose")
+    naoko.presses("Submit proposal")
     naoko.sees("within ten days", "Two weeks are too long.")
     naoko.presses("Back to revision 1")
 
 
 def propose_through_word(naoko: KeyboardUser, folder: Path) -> None:
     """Download the revision as a Word file, edit it, and upload it as a proposal and a comment."""
-    letter = naoko.downloads("Download as Word", folder / "letter.docx")
+    letter = naoko.downloads("Download Word file", folder / "letter.docx")
     word = WordSimulator(letter.read_bytes())
     word.replace("promptly", "within ten days")
     word.remark("This letter concerns", "Is this so for every work?")
     letter.write_bytes(word.save())
-    naoko.presses("Upload your edited Word file")
-    naoko.gives_the_file("The Word file (.docx)", letter)
-    naoko.presses("See what is in it")
+    naoko.presses("Upload edited Word file")
+    naoko.gives_the_file("Word file (.docx)", letter)
+    naoko.presses("Preview changes")
     naoko.sees("within ten days", "Is this so for every work?")
-    naoko.presses("Propose what is chosen")
+    naoko.presses("Submit selected items")
     naoko.sees("Proposals made: 1.", "Is this so for every work?")

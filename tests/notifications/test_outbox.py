@@ -156,5 +156,5 @@ def test_nothing_is_sent_again_to_an_address_that_was_given_up(database, inbox):
     with db.transaction() as session:
         session.execute(sa.text("UPDATE message SET state = 'bounced'"))
     add("changed", template=outbox.ADDRESS_CHANGED, context={"person_id": "p"})
-    with pytest.raises(Conflict, match="another address"):
+    with pytest.raises(Conflict, match="email address has changed"):
         db.run(outbox.resend_message, make_act(Role.case_manager, at=ACT.at), message_id=plain)

@@ -35,7 +35,7 @@ def test_text_lists_are_found_and_a_second_file_is_reported(given):
     result = read(given)
     assert result.lists["eclair"].name.lower() == "eclair.txt"
     (notice,) = result.notices
-    assert "yoshida.txt: This file is not read" in str(notice)
+    assert "yoshida.txt: File skipped" in str(notice)
 
 
 def test_bad_optional_cells_are_warnings(given):
@@ -79,4 +79,4 @@ def test_questions_name_the_answer_used_and_long_lists_are_cut():
     lines = [str(line) for line in describe_import(Path("a.csv"), report)]
     assert lines[0] == "a.csv: Hidden? Answer used: Keep"
     assert "Order? Not answered." in lines[1]
-    assert lines[-2] == "a.csv: 5 more are not listed."
+    assert lines[-2] == "a.csv: 5 more not shown."

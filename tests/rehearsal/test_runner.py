@@ -186,7 +186,7 @@ def test_pdfsig_says_valid_and_total(out, edition):
 def test_the_command_accepts_both_letters_and_says_that_they_are_rehearsals(out, edition, tmp_path):
     said = verify_offline(tmp_path, out / f"letter.{edition}.pdf", out, edition)
     assert said.returncode == 0, said
-    assert said.stdout.startswith("This file is a genuine rehearsal. It is not a letter")
+    assert said.stdout.startswith("This file is a genuine rehearsal copy. It is not an official letter")
 
 
 def test_the_public_letter_does_not_pass_with_the_proof_of_another_rehearsal(out, given, tmp_path):
@@ -204,7 +204,7 @@ def test_below_the_quorum_there_is_no_letter_and_the_sentence_says_what_is_missi
     shutil.copytree(out, given.out, ignore=shutil.ignore_patterns("notes.txt"))
     run = run_command(given.folder / "var", "rehearse", given.members, given.works, given.out, "--approve", 2)
     assert run.returncode == 1
-    assert "The quorum is not reached, so there is no letter. Missing:" in run.stderr
+    assert "Quorum not met, so no letter was issued. Still needed:" in run.stderr
     assert re.search(r"Missing: .*\b1\b", run.stderr), run.stderr
     assert "Traceback" not in run.stderr
     assert "Sign-offs: 2" in run.stdout
@@ -328,11 +328,11 @@ BAD = {
     "a member without a name": ("members.csv", "line 3", "column"),
     "a member without a code": ("members.csv", "line 3", "code"),
     "only the header": ("members.csv", "no member"),
-    "no works folder": ("nowhere", "no such folder"),
-    "a list is missing": ("yamazaki.csv", "no works list"),
+    "no works folder": ("nowhere", "Folder not found"),
+    "a list is missing": ("yamazaki.csv", "No works list found"),
     "a bad share": ("yoshida.csv", "line 3", "column 持分", "150%"),
-    "no title column": ("eclair.csv", "No column says that it holds titles"),
-    "a list without works": ("eclair.csv", "line 2", "no row"),
+    "no title column": ("eclair.csv", "No title column found"),
+    "a list without works": ("eclair.csv", "line 2", "no data below the header row"),
     "a title that no typeface has": ("eclair.csv", "line 2", "column Title", "U+20000"),
     "a name that no typeface has": ("members.csv", "line 3", "U+20000"),
     "no brief file": ("nowhere.toml", "cannot be read"),
@@ -366,7 +366,7 @@ def test_the_command_says_file_line_column_and_reason_and_ends_with_1(given):
     assert run.returncode == 1
     assert run.stdout == ""
     first, *rest = run.stderr.splitlines()
-    assert first == "The works lists cannot be used; nothing was done."
+    assert first == "The works lists are invalid. The rehearsal was not run."
     assert len(rest) == 2
     assert rest[0].startswith(f"  {given.works}/yoshida.csv, line 2, column 持分: ")
     assert "150%" in rest[0]
@@ -381,7 +381,7 @@ def test_a_letter_that_cannot_be_made_is_no_success(given, monkeypatch):
         raise ValueError("No typeface here has the character U+20000 of “A film”.")
 
     monkeypatch.setattr("portal.letters.issuance.service.render_letter_pdf", fails)
-    with pytest.raises(Conflict, match=r"The letter cannot be made: No typeface .* of “A film”"):
+    with pytest.raises(Conflict, match="The letter could not be created: No typeface .* of “A film”"):
         rehearse(given)
     assert not given.out.exists()
 

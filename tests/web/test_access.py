@@ -73,7 +73,7 @@ def test_a_route_that_declares_no_access_is_closed(app):
 def test_a_form_that_was_open_too_long_says_so(app):
     answer = app.test_client().post("/sign-in", data={"email": "a", "password": "b"})
     assert answer.status_code == 400
-    assert "open for too long" in answer.text
+    assert "This form has expired" in answer.text
 
 
 def test_the_language_can_be_chosen_and_stays(app):

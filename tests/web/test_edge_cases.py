@@ -41,13 +41,13 @@ def test_a_busy_database_is_said_in_a_sentence(plain, monkeypatch):
     monkeypatch.setattr(db, "read", busy)
     answer = plain.test_client().get("/sign-in")
     assert (answer.status_code, answer.headers["Retry-After"]) == (503, "10")
-    assert "nothing is lost" in answer.text
+    assert "The portal is busy. Nothing was changed." in answer.text
     monkeypatch.setattr(db, "read", read)
     monkeypatch.setattr("portal.identity.views.login.render_template", busy)
     answer = plain.test_client().get("/sign-in")
     assert (answer.status_code, answer.headers["Retry-After"]) == (503, "10")
     PageValidator(answer.text)
-    assert "nothing is lost" in answer.text
+    assert "The portal is busy. Nothing was changed." in answer.text
 
 
 # --- names ----------------------------------------------------------------------------------------
@@ -88,7 +88,7 @@ def test_nul_in_a_form_is_refused(plain):
     client = plain.test_client()
     for fields in ({"email": "a\x00@b.example"}, {"a\x00": "b"}):
         assert client.post("/sign-in", data=fields).status_code == 400
-        assert "open for too long" not in client.post("/sign-in", data=fields).text
+        assert "This form has expired" not in client.post("/sign-in", data=fields).text
 
 
 @pytest.mark.parametrize("path", ["/log?before=" + HUGE, "/log?before=-1", "/log?before=x", "/log?before=0"])
@@ -137,7 +137,7 @@ def test_forms_take_dates_within_reach(plain, form, typed, accepted):
         made.validate()
         assert (made[name].errors == []) == accepted, made[name].errors
         if not accepted:
-            assert made[name].errors == ["Give a date between the years 1990 and 2100."]
+            assert made[name].errors == ["Enter a date between 1990 and 2100."]
 
 
 @pytest.mark.parametrize("dialect", [sqlite.dialect(), postgresql.dialect()])
@@ -171,7 +171,7 @@ def test_a_typed_work_stays_when_the_list_changed(app):
     answer = submit(one, new, title="霧の灯台守", version=old, **fields)
     assert answer.status_code == 409
     assert "霧の灯台守" in answer.text
-    assert "The list was changed meanwhile" in answer.text
+    assert "The list has changed since you opened it" in answer.text
     now = version_of(answer.text)
     assert now != old
     assert submit(one, new, title="霧の灯台守", version=now, **fields).status_code == 303
@@ -194,7 +194,7 @@ def test_a_reason_stays_when_the_proof_is_stale(app):
     assert "The second demand was met." in wrong.text
     empty = staff.post(f"{home}/withdraw", data={**typed, "reason": " "})
     assert empty.status_code == 422
-    assert "Say why the letter is withdrawn" in empty.text
+    assert "Enter a reason for withdrawal" in empty.text
 
 
 # --- checking, by anyone --------------------------------------------------------------------------
@@ -226,7 +226,7 @@ def test_a_process_checks_one_file_at_a_time(plain, monkeypatch):
     token = re.search(r'name="csrf_token"[^>]*value="([^"]+)"', client.get("/verify").text).group(1)
     answer = client.post("/verify", data={"csrf_token": token, "file": (io.BytesIO(b"two"), "two.pdf")})
     assert answer.status_code == 503
-    assert "Many files are being checked now; try again in a minute." in answer.text
+    assert "The verification service is busy. Try again in a minute." in answer.text
     PageValidator(answer.text)
     leave.set()
     one.join(5)

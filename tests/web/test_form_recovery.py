@@ -80,7 +80,7 @@ def test_a_form_acts_for_whom_its_page_was_opened(browser, person):
     answer = browser.client.post(address, data={**fields, "email": "new-address@a.example"})
     assert answer.status_code == 409
     PageValidator(answer.text)
-    assert "You now act for B Inc. in this browser; this page was opened for A Inc." in answer.text
+    assert "You opened this page for A Inc. but are now acting for B Inc." in answer.text
     assert "new-address@a.example" in answer.text  # not lost
     assert "/seats" in answer.text
 
@@ -165,7 +165,7 @@ def test_a_form_sent_after_the_session_ended_is_sent_after_signing_in(browser, p
     answer = browser.client.post("/sign-in/second", data={**fields, "code": next_code(EMAIL)})
     assert answer.status_code == 200
     PageValidator(answer.text)
-    assert "<p>You act for " in answer.text
+    assert "<p>Acting for " in answer.text
     again = fields_of(answer.text, "/members/new")
     assert "my own secret phrase" not in answer.text
     done = browser.client.post("/members/new", data=again)

@@ -132,7 +132,7 @@ def test_the_macros_put_notices_first_and_escape_the_files_text(app):
             '{{ imports.summary(p, "/x") }}{{ imports.details(p) }}{{ imports.options(p, "/x") }}',
             p=ImportPreview(REPORT, SCHEMA),
         )
-    order = ["2 are hidden", "Hidden?", "Rows in the table", "Odd:", "Sum", "How the table was read"]
+    order = ["2 are hidden", "Hidden?", "Total rows", "Odd:", "Sum", "Import settings"]
     assert sorted(order, key=html.index) == order
     assert 'name="answer-0" value="skip"' in html
     assert 'name="answer-1" value="d"' in html

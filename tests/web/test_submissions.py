@@ -58,7 +58,7 @@ def test_repeated_form_creates_nothing_and_leads_to_the_same_page(client, stage)
     first, second = client.post(NEW, data=form), client.post(NEW, data=form)
     assert count(stage, "campaign") == before + 1
     assert (second.status_code, second.location) == (303, first.location)
-    assert "already submitted" in client.get(second.location).text
+    assert "already been submitted" in client.get(second.location).text
 
 
 def test_concurrent_submissions_create_one(client, stage, monkeypatch):

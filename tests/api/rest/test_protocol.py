@@ -165,7 +165,7 @@ def test_only_the_revision_that_is_named_is_put_to_the_vote(api):
     answer = api.post(
         f"{old}/rounds", json={"rule": "1", "deadline": (now().at + timedelta(days=3)).isoformat()}
     )
-    assert "Only the latest" in answer.json["title"]
+    assert "only open a vote on the latest revision" in answer.json["title"]
     assert list_path_values()["round_id"] == rounds
 
 

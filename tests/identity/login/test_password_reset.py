@@ -87,7 +87,7 @@ def test_a_forgotten_password_is_set_anew(app, browser):
     assert not signs_in(app, PASSWORD)
     assert signs_in(app, NEW_PASSWORD)
     assert [one.template for one in list_identity_mails()] == ["reset", "password_changed"]
-    assert "by a link" in list_identity_mails()[-1].text
+    assert "using an emailed link" in list_identity_mails()[-1].text
 
 
 def test_it_comes_with_the_worker_and_the_secret_is_wiped(app, browser):

@@ -617,7 +617,7 @@ def test_a_short_password_is_good_beside_a_second_factor_only(person):
         identity.change_password(act, token=entered.token, old=PASSWORD, new="h4rb0ur")
     entered = identity.change_password(act, token=entered.token, old=PASSWORD, new=short)
     given = {"session_id": entered.session_id, "needed": False}
-    with pytest.raises(Conflict, match="too short"):
+    with pytest.raises(Conflict, match="Choose a longer password"):
         db.run(identity.remove_app, may_change(person), **given)
     entered = identity.change_password(act, token=entered.token, old=short, new=PASSWORD)
     db.run(identity.remove_app, may_change(person), **given)
@@ -675,7 +675,7 @@ def test_new_recovery_codes_end_the_old_ones(person, database):
 def test_the_password_step_tells_of_a_second_factor_only_when_the_password_is_right(person):
     with_app(person)
     for email in (EMAIL, "nobody@mizuki.example"):
-        with pytest.raises(Forbidden, match="do not belong together"):
+        with pytest.raises(Forbidden, match="Incorrect email address or password"):
             login.sign_in(stranger(), email=email, password="not the password at all")
 
 

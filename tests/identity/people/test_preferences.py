@@ -131,14 +131,14 @@ def test_a_get_does_not_switch(inside, person):
 
 
 def test_refusals_are_in_the_persons_language(inside):
-    assert "ページがない" in inside.get("/nothing-here", 404)
+    assert "ページが見つからない" in inside.get("/nothing-here", 404)
     inside.post("/language", language="en", page="/account", next="/account")
-    assert "There is no such page" in inside.get("/nothing-here", 404)
+    assert "This page does not exist" in inside.get("/nothing-here", 404)
 
 
 def test_what_was_done_is_said_in_the_language_just_chosen(inside):
     inside.post("/account", **{**ACCOUNT, "language": "en"})
-    assert "Your account has been changed." in inside.get("/account")
+    assert "Account updated." in inside.get("/account")
 
 
 # --- dates, zones, appearance -----------------------------------------------------------------------
@@ -247,7 +247,7 @@ def test_the_preview_is_what_a_mail_would_be(inside):
     inside.post("/account", **{**ACCOUNT, "calendar": "era"})
     page = inside.get("/account")
     assert "水城 彩 様" in page
-    assert msg("Subject of the letter").render("ja") in page
+    assert msg("Letter subject").render("ja") in page
 
 
 def test_times_are_typed_in_the_persons_zone(inside):

@@ -281,7 +281,7 @@ def test_where_it_cannot_be_so_accepted_it_is_not_offered(world, browser, email,
 def test_linking_and_unlinking(world) -> None:
     browser = signed_in(world, world.aya)
     page = "/account/company"
-    assert "Link it" in browser.get(page)
+    assert "Link account" in browser.get(page)
     link = f"/account/company/{world.provider}/link"
     browser.post(link, 401, page=page)
     browser.post(link, 422, page=page, password="wrong")
@@ -349,12 +349,12 @@ def test_an_administrator_sets_it_up(world) -> None:
     assert "hoshi-music.example" in text
     assert f"{at.rpartition('/')[2]}/callback" in text
     assert "s" * 30 not in text
-    assert "Everything fits." in browser.post(at, 200, do="ask")
+    assert "No configuration problems found." in browser.post(at, 200, do="ask")
     world.server.lies = ProviderFaults(
         metadata=lambda given: {**given, "response_types_supported": [], "issuer": "https://other.example"}
     )
     text = browser.post(at, 200, do="ask")
-    assert "does not offer the code flow" in text
+    assert "does not support the authorisation code flow" in text
     assert "https://other.example" in text
     changed = {**given, "name": "Hoshi Music", "secret": "", "domains": "hoshi.example", "max_age": ""}
     browser.post(at, 401, do="save", **changed)
@@ -362,9 +362,9 @@ def test_an_administrator_sets_it_up(world) -> None:
     assert "Hoshi Music" in browser.get(f"/members/{world.other}/sign-in")
     browser.get("/association/sign-in")
     assert browser.post(at, do="disable") == at
-    assert "Out of use" in browser.get(at)
+    assert "Disabled since" in browser.get(at)
     assert browser.post(at, do="enable") == at
-    assert "Out of use" not in browser.get(at)
+    assert "Disabled since" not in browser.get(at)
 
 
 def test_disabling_ends_the_sessions_and_tells_the_people(world, browser) -> None:

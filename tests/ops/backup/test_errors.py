@@ -61,11 +61,11 @@ def changed(path, name: str, change):
 def test_without_the_keys_a_log_cannot_go_on(backup, house, empty):
     done = create.create_backup(backup, now(), house=house)
     there = empty("sqlite")
-    with pytest.raises(PortalError, match="holds no keys"):
+    with pytest.raises(PortalError, match="does not include the log’s keys"):
         put_back(backup, there)
     shutil.rmtree(there.settings.keys_dir)
     shutil.copytree(house.settings.keys_dir, there.settings.keys_dir)
-    with pytest.raises(PortalError, match="another secret"):
+    with pytest.raises(PortalError, match="needs the secret key used for this backup"):
         put_back(backup, replace(house, settings=replace(there.settings, secret_key="s" * 40)))
     assert put_back(backup, open_installation(there.settings)).entries == done.entries
 
@@ -80,7 +80,7 @@ def test_keys_need_their_passphrase_and_are_needed(backup, house, empty):
     there = empty("sqlite")
     with pytest.raises(PortalError, match="--keys"):
         put_back(backup, there, passphrase=None)
-    with pytest.raises(PortalError, match="not the passphrase"):
+    with pytest.raises(PortalError, match="passphrase is incorrect"):
         put_back(backup, there, passphrase="another passphrase")
     with pytest.raises(PortalError, match="12 characters"):
         key_encryption.encrypt_key_files({}, "short")
@@ -98,7 +98,7 @@ def test_a_damaged_file_is_refused(backup, empty, damage):
         with zipfile.ZipFile(backup) as archive:
             data[archive.getinfo("tables/log_entry.jsonl").header_offset + 200] ^= 1
     backup.write_bytes({"cut": data[:-100], "flipped": data, "no backup": b"a letter"}[damage])
-    with pytest.raises(InvalidBackupError, match="damaged" if damage == "flipped" else "cut short"):
+    with pytest.raises(InvalidBackupError, match="damaged" if damage == "flipped" else "is incomplete"):
         put_back(backup, empty("sqlite"))
     assert dump.list_nonempty_tables(db.get_database()) == []
 
@@ -107,7 +107,7 @@ def test_a_database_behind_what_was_signed_is_refused(backup, house, empty):
     add(1)
     newest = db.run(log.sign_checkpoint, now(), key=house.log_key).text  # published, and in no backup
     there = empty("sqlite")
-    with pytest.raises(LogInconsistentError, match="5 entries of the log, but a checkpoint over 6"):
+    with pytest.raises(LogInconsistentError, match="5 log entries, but a signed checkpoint covers 6"):
         put_back(backup, there, newest=newest)
     secret = (there.settings.keys_dir / "secret").read_text()
     with pytest.raises(LogInconsistentError):  # it is remembered by the keys
@@ -121,7 +121,7 @@ def test_a_changed_history_is_refused_and_taken_away_again(backup, empty):
     changed(backup, "tables/log_entry.jsonl", lambda data: data.replace(b'"x"', b'"y"', 1))
     with pytest.raises(InconsistentBackupError) as caught:
         put_back(backup, empty("sqlite"))
-    assert "says something else than its row" in " ".join(map(str, caught.value.problems))
+    assert "does not match its database row" in " ".join(map(str, caught.value.problems))
     assert dump.list_nonempty_tables(db.get_database()) == []
 
 

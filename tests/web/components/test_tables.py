@@ -194,15 +194,15 @@ def test_heads_say_how_the_list_is_sorted_and_keep_its_filters(app, staff):
     )
     root = page(html)
     heads = {text_of(one).rstrip(" ▲▼↕"): one for one in root.iter("th") if one.get("scope") == "col"}
-    assert heads["Weight"].get("aria-sort") == "ascending"
-    assert [one.get("aria-sort") for name, one in heads.items() if name != "Weight"] == [None] * (
+    assert heads["Voting weight"].get("aria-sort") == "ascending"
+    assert [one.get("aria-sort") for name, one in heads.items() if name != "Voting weight"] == [None] * (
         len(heads) - 1
     )
     href = heads["Name"].find("a").get("href")
     assert "category=c0" in href
     assert "search=%E3%83%9F%E3%83%89%E3%83%AA" in href
     assert "sort=" not in href, "the default is not written out"
-    assert heads["Signatory"].find("a") is None
+    assert heads["Signer"].find("a") is None
     assert tuple(re.search(r'<input type="hidden" (name="sort") (value="weight")', html).groups()) == (
         'name="sort"',
         'value="weight"',
@@ -222,7 +222,7 @@ def test_filters_and_pages_of_the_registry(app, staff):
     assert 'rel="prev"' in second
     assert client.get("/members?page=99").text.count('name="member"') == 23
     assert text_of(page(client.get("/members?country=FR").text)).count("アオイ社") == 1
-    assert "No member was found" in client.get("/members?signatory=yes").text
+    assert "No members found" in client.get("/members?signatory=yes").text
     assert client.get("/members?signatory=no&country=FR").text.count('name="member"') == 1
     assert client.get("/members?select=all").text.count(' checked><label class="unseen" for="choose-') == 50
     assert ' checked><label class="unseen"' not in first
@@ -237,7 +237,7 @@ def test_a_signatory_counts_once_verified(app, staff):
     client = client_with_new_seat(app, staff)
     assert "Zeta Inc." in client.get("/members?signatory=yes").text
     db.run(lambda s, _a: s.execute(sa.text("UPDATE person SET name = 'Other'")) and None, act)
-    assert "No member was found" in client.get("/members?signatory=yes").text
+    assert "No members found" in client.get("/members?signatory=yes").text
 
 
 def test_the_chosen_are_exported_and_can_be_imported_again(app, staff):
@@ -260,12 +260,12 @@ def test_the_chosen_are_asked_to_take_part(app, staff):
     client = client_with_new_seat(app, staff)
     ids = [one.id for one in db.read(members.list_members, staff)][:2]
     query = "&".join(f"member={one}" for one in [*ids, "nonsense"])
-    assert "There is no campaign yet." in client.get(f"/campaigns/ask?{query}").text
+    assert "No campaigns yet." in client.get(f"/campaigns/ask?{query}").text
     campaign = db.run(
         campaigns.create_campaign, staff, title={"en": "Case"}, addressee={"names": {"en": "X"}}, summary={}
     )
-    assert "No member is chosen" in client.get("/campaigns/ask").text
-    assert "2 members are chosen" in client.get(f"/campaigns/ask?{query}").text
+    assert "No members selected" in client.get("/campaigns/ask").text
+    assert "2 members selected" in client.get(f"/campaigns/ask?{query}").text
     answer = submit(client, "/campaigns/ask", on=f"/campaigns/ask?{query}", member=ids, campaign=campaign.id)
     assert answer.status_code == 303
     asked = db.read(lambda s, _a: campaigns.list_participants(s, campaign.id), staff)
@@ -302,7 +302,7 @@ def test_the_board(app, staff):
     ):
         text = client.get(f"{here}?{query}").text
         assert [name for name in english if name in text] == some, query
-    assert "No member is found so." in client.get(f"{here}?q=zzz").text
+    assert "No members match these filters." in client.get(f"{here}?q=zzz").text
 
 
 def test_messages(app, staff):
@@ -318,7 +318,7 @@ def test_messages(app, staff):
     assert client.get("/messages?page=77&state=sent").text.count("<tr>") == 66
     assert client.get("/messages?kind=works/returned").text.count("<tr>") == 45
     assert client.get("/messages?q=B002@").text.count("<tr>") == 2
-    assert "No message is found so." in client.get("/messages?q=b%25").text
+    assert "No emails match your filters." in client.get("/messages?q=b%25").text
     order = in_column(client.get("/messages?sort=to&order=asc").text, "A001@", "A129@", "b000@")
     assert order == ["A001@", "A129@", "b000@"]
     assert "A129@" in client.get("/messages?sort=attempts").text.split("<tbody>")[1][:200]
@@ -361,10 +361,10 @@ def test_works_of_a_member_and_what_was_submitted(app):
         ):
             text = client.get(f"{address}?{query}").text.split('id="content"')[1]
             assert [title for title in titles if title in text] == some, query
-    assert "Nothing submitted" in submitted.get(here).text
+    assert "Not submitted" in submitted.get(here).text
     assert submitted.get(f"{here}?state=submitted").text.count('<th scope="row">') == 1
     assert submitted.get(f"{here}?state=none&sort=works").text.count('<th scope="row">') == 1
-    assert "No member is found so." in submitted.get(f"{here}?q=zzz").text
+    assert "No members match these filters." in submitted.get(f"{here}?q=zzz").text
 
 
 @pytest.mark.parametrize("code", LANGUAGES)
