@@ -84,14 +84,14 @@ def test_an_answer_that_was_lost_is_asked_for_again(database, key):
 @pytest.mark.parametrize(
     ("trouble", "said"),
     [
-        ({"size": 9}, "has seen this log with 9 entries"),
-        ({"size": 3, "root": bytes(32)}, "does not continue what the witness saw"),
-        ({"knows": Signer("portal.example/log", bytes(32)).verifier}, "does not know this log’s key"),
-        ({"key_id": bytes(4)}, "not signed by a key that is known"),
+        ({"size": 9}, "has seen 9 entries"),
+        ({"size": 3, "root": bytes(32)}, "inconsistent with the witness’s record"),
+        ({"knows": Signer("portal.example/log", bytes(32)).verifier}, "does not recognise the log key"),
+        ({"key_id": bytes(4)}, "not signed with a known key"),
         ({"instead": (200, "<html>\n")}, "malformed"),
         ({"instead": (200, "x" * 200_000)}, "too large"),
-        ({"instead": (409, "9" * 5_000)}, "does not continue"),
-        ({"url": "http://127.0.0.1:1"}, "No usable answer"),
+        ({"instead": (409, "9" * 5_000)}, "inconsistent with the witness’s record"),
+        ({"url": "http://127.0.0.1:1"}, "No valid response"),
     ],
 )
 def test_trouble_is_said_and_nothing_kept(database, key, trouble, said):
@@ -116,5 +116,5 @@ def test_a_wrong_time_and_a_forged_signature_are_not_kept(database, key, kind):
 def test_what_is_no_witnesss_key_is_refused(key):
     good = FakeWitness(key.vkey).vkey
     for vkey in ("", "w", key.vkey, good[:-4], "other" + good):
-        with pytest.raises(NoteError, match="not one for cosignatures"):
+        with pytest.raises(NoteError, match="not a cosignature key"):
             Cosigner.parse(vkey)

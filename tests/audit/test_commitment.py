@@ -163,15 +163,15 @@ def test_salt_and_content_do_not_share_bytes():
 @pytest.mark.parametrize(
     ("statement", "problem"),
     [
-        ("UPDATE log_entry SET salt = (SELECT salt FROM log_entry WHERE position = 0) WHERE position = 1", "is not opened by"),
-        ("UPDATE log_entry SET content = (SELECT content FROM log_entry WHERE position = 0) WHERE position = 1", "is not opened by"),
-        ("UPDATE log_entry SET content = NULL WHERE position = 1", "is not opened by"),
-        ("UPDATE log_entry SET content = '[]' WHERE position = 1", "is not opened by"),
-        ("UPDATE log_entry SET kind = 'members:member:added' WHERE position = 1", "Entry 1 says something else"),
-        ("UPDATE log_entry SET subject = 'other' WHERE position = 1", "Entry 1 says something else"),
-        ("UPDATE log_entry SET person = 'other' WHERE position = 1", "Entry 1 says something else"),
-        ("UPDATE log_entry SET person = NULL WHERE position = 1", "Entry 1 says something else"),
-        ("UPDATE log_entry SET salt = NULL, kind = 'members:member:added' WHERE position = 1", "Entry 1 says something else"),
+        ("UPDATE log_entry SET salt = (SELECT salt FROM log_entry WHERE position = 0) WHERE position = 1", "does not match its stored content"),
+        ("UPDATE log_entry SET content = (SELECT content FROM log_entry WHERE position = 0) WHERE position = 1", "does not match its stored content"),
+        ("UPDATE log_entry SET content = NULL WHERE position = 1", "does not match its stored content"),
+        ("UPDATE log_entry SET content = '[]' WHERE position = 1", "does not match its stored content"),
+        ("UPDATE log_entry SET kind = 'members:member:added' WHERE position = 1", "Entry 1 does not match its database row"),
+        ("UPDATE log_entry SET subject = 'other' WHERE position = 1", "Entry 1 does not match its database row"),
+        ("UPDATE log_entry SET person = 'other' WHERE position = 1", "Entry 1 does not match its database row"),
+        ("UPDATE log_entry SET person = NULL WHERE position = 1", "Entry 1 does not match its database row"),
+        ("UPDATE log_entry SET salt = NULL, kind = 'members:member:added' WHERE position = 1", "Entry 1 does not match its database row"),
     ],
 )  # fmt: skip
 def test_the_recheck_opens_every_entry(database, statement, problem):

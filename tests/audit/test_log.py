@@ -233,7 +233,7 @@ def test_a_database_that_is_behind_is_refused(database, key, tmp_path):
     with fresh.write.begin() as connection:
         db.Base.metadata.create_all(connection, tables=TABLES)
     db.set_database(fresh)
-    with pytest.raises(log.LogInconsistentError, match="has 0 entries, but a checkpoint over 5"):
+    with pytest.raises(log.LogInconsistentError, match="has 0 entries, but a signed checkpoint covers 5"):
         start(key)
     db.run(add, ACT, count=5, start=50)  # as many, but another history
     with pytest.raises(log.LogInconsistentError, match="differs"):
@@ -273,7 +273,7 @@ def test_another_key_is_refused(database, key, tmp_path):
     db.run(add, ACT)
     db.run(sign, ACT, key=key)
     other = load_or_make_signer(tmp_path / "other" / "log.key", key.origin)
-    with pytest.raises(log.LogInconsistentError, match="not signed by a key"):
+    with pytest.raises(log.LogInconsistentError, match="not signed with a known key"):
         db.run(sign, ACT, key=other)
 
 
@@ -291,18 +291,18 @@ def forge(database, *statements):
 @pytest.mark.parametrize(
     ("statement", "problem"),
     [
-        ("UPDATE log_entry SET subject = 'other' WHERE position = 3", "Entry 3 says something else"),
+        ("UPDATE log_entry SET subject = 'other' WHERE position = 3", "Entry 3 does not match its database row"),
         ("UPDATE log_entry SET leaf = (SELECT leaf FROM log_entry WHERE position = 1) WHERE position = 3", "Entry 3 does not have"),
         ("UPDATE log_entry SET entry = (SELECT entry FROM log_entry WHERE position = 1) WHERE position = 3", "root"),
         ("DELETE FROM log_entry WHERE position = 3", "Position 3 is missing"),
-        ("DELETE FROM log_entry WHERE position = 6", "The head says 7 entries, there are 6"),
+        ("DELETE FROM log_entry WHERE position = 6", "The recorded log size is 7, but there are 6"),
         ("DELETE FROM log_node WHERE level = 1 AND place = 0", "Node 0 of level 1"),
         ("UPDATE log_node SET hash = (SELECT hash FROM log_node WHERE level=0 AND place=0) WHERE level = 1 AND place = 1", "Node 1 of level 1"),
-        ("UPDATE log_head SET size = 6", "The head says 6"),
+        ("UPDATE log_head SET size = 6", "The recorded log size is 6"),
         ("INSERT INTO log_node (level, place, hash) SELECT 5, 5, hash FROM log_node WHERE level=0 AND place=0", "nodes"),
-        ("UPDATE log_checkpoint SET text = replace(text, '7', '6')", "The checkpoint over 7 entries"),
-        ("UPDATE log_checkpoint SET size = 6", "says another number"),
-        ("UPDATE log_entry SET at = (SELECT at FROM log_entry WHERE position = 0) WHERE position = 3", "Entry 3 says something else"),
+        ("UPDATE log_checkpoint SET text = replace(text, '7', '6')", "Checkpoint at size 7"),
+        ("UPDATE log_checkpoint SET size = 6", "states a different size"),
+        ("UPDATE log_entry SET at = (SELECT at FROM log_entry WHERE position = 0) WHERE position = 3", "Entry 3 does not match its database row"),
     ],
 )  # fmt: skip
 def test_the_recheck_finds_what_was_changed(database, key, statement, problem):

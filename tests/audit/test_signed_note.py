@@ -75,7 +75,7 @@ def test_bad_names_are_refused(name):
 def test_round_trip(text):
     note = SIGNER.sign(text + "\n")
     assert verify_note(note, [OTHER.verifier, SIGNER.verifier]) == text + "\n"
-    with pytest.raises(NoteError, match="not signed by a key"):
+    with pytest.raises(NoteError, match="not signed with a known key"):
         verify_note(note, [OTHER.verifier])
 
 
@@ -137,7 +137,7 @@ def test_malformed_checkpoints_are_refused(text):
 
 def test_a_checkpoint_of_another_origin_is_refused():
     note = SIGNER.sign(Checkpoint("other.example", 7, b"r" * 32).text())
-    with pytest.raises(NoteError, match="another log"):
+    with pytest.raises(NoteError, match="different log"):
         verify_checkpoint(note, SIGNER.verifier)
 
 
@@ -149,7 +149,7 @@ def test_proof_round_trip(size, extra):
         again = TlogProof.parse(proof.text())
         assert again == proof
         assert again.verify(merkle.leaf_hash(ENTRIES[index]), SIGNER.verifier).size == size
-        with pytest.raises(NoteError, match="does not lead"):
+        with pytest.raises(NoteError, match="does not link the entry"):
             again.verify(merkle.leaf_hash(b"not logged"), SIGNER.verifier)
         with pytest.raises(NoteError, match="not signed"):
             again.verify(merkle.leaf_hash(ENTRIES[index]), OTHER.verifier)

@@ -51,7 +51,7 @@ def test_lists_and_votes_lock_the_setting(database):
     db.run(*start_list)
     with pytest.raises(ValidationError) as error:
         set_collects_works(stage, False)
-    assert "already started a list" in str(error.value.problems[0].sentence)
+    assert "has started a list" in str(error.value.problems[0].sentence)
     assert not {"schedule", "recipients", "cc"} & {*stage.open().frame, *stage.round.frame["addressee"]}
 
 

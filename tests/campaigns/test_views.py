@@ -17,7 +17,7 @@ def test_staff_set_up_and_ask_and_a_member_joins(app):
         client_of(app, house.one),
         client_of(app, house.other),
     )
-    assert "There is no campaign yet." in shown(staff.get("/campaigns"))
+    assert "No campaigns yet." in shown(staff.get("/campaigns"))
     empty = submit(staff, "/campaigns/new", order_rule="gojuon")
     assert empty.status_code == 422
     made = submit(
@@ -37,10 +37,10 @@ def test_staff_set_up_and_ask_and_a_member_joins(app):
     assert "Fable" not in other.get("/campaigns").text
     assert "Take part" in shown(one.get(home))
     assert submit(one, f"{home}/answer", on=home, answer="join").status_code == 303
-    assert "Your company takes part." in shown(one.get(home))
+    assert "Your company is taking part." in shown(one.get(home))
     assert submit(staff, f"{home}/stage", on=home, stage="letter").status_code == 303
     assert submit(staff, f"{home}/stage", on=home, stage="nowhere").status_code == 422
-    assert "coalition letter" in shown(one.get(home))
+    assert "Joint letter" in shown(one.get(home))
     assert one.get(f"{home}/edit").status_code == 403
 
 

@@ -81,13 +81,13 @@ def test_the_ladder_says_what_moved_it_and_drafts_say_what_came(served):
     assert (refused.status_code, "Silence." in refused.text) == (422, True)
     submit(staff, f"{campaign}/stage", on=f"{campaign}/stages", stage="letter", reason="Silence.")
     assert "Silence." in staff.get(f"{campaign}/stages").text
-    assert staff.get(f"{campaign}/next").text.count("A demand was refused.") == 2
+    assert staff.get(f"{campaign}/next").text.count("A demand was rejected.") == 2
     for purpose in ("regulator", "statement"):
         address = f"/issues/{issued.letter.id}/prepared/{purpose}"
         word = zipfile.ZipFile(io.BytesIO(staff.get(f"{address}?as=docx").data)).read("word/document.xml")
         for text in (staff.get(address).text, word.decode()):
-            assert "Demand 2 has been refused." in text
-            assert "要望事項1は、履行されました。" in text
+            assert "Demand 2 has been rejected." in text
+            assert "要望事項1は履行されました。" in text
             assert [n for n in range(6) if f"Company {n}" in text] == [0, 2]
 
 
@@ -116,7 +116,7 @@ def test_the_term_sheet_opens_for_just_those_whom_counsel_cleared(issued):
         )
         return circle
 
-    closed("No member has given")
+    closed("No member has granted")
     with pytest.raises(StepUpRequiredError):
         db.run(mandates.set_mandate, replace(issued.member(0), proof=None), **here, given=True)
     db.run(mandates.set_mandate, issued.member(0), **here, given=True)
@@ -134,7 +134,7 @@ def test_the_term_sheet_opens_for_just_those_whom_counsel_cleared(issued):
     assert parties() == [0, 4]
     db.run(mandates.set_mandate, issued.member(0), **here, given=False)
     db.run(campaigns.end_participation, issued.member(4), **here, member_id=issued.stage.member_ids[4])
-    closed("No member has given")
+    closed("No member has granted")
 
 
 def test_the_file_for_litigation_has_letters_responses_and_their_digests(served):

@@ -33,7 +33,7 @@ def test_only_the_embargo_that_stands_publishes(issued):
     with pytest.raises(ValidationError):
         issued.does(embargo.set_embargo, until=AT)
     issued.does(embargo.set_embargo, until=AT + HOUR)
-    with pytest.raises(Conflict, match="under embargo"):
+    with pytest.raises(Conflict, match="Cancel the embargo"):
         issued.does(letters.publish_issue)
     issued.does(embargo.set_embargo, until=AT + 2 * HOUR)
     assert state_after(1) == "sealed"
@@ -50,10 +50,8 @@ def test_nothing_is_public_until_the_worker_ends_the_embargo(served):
     issued.does(embargo.set_embargo, until=AT + HOUR)
     here = f"/issues/{issued.letter.id}"
     early = unpacked(client_of(app, issued.stage.staff).get(f"{here}/press-kit.zip"))
-    assert early["statement.en.txt"].startswith(
-        b"Under embargo: not to be reported before 21 Nov 2026, 19:00 JST"
-    )
-    assert "Under embargo" in client_of(app, issued.member(0)).get(here).text
+    assert early["statement.en.txt"].startswith(b"Embargoed until 21 Nov 2026, 19:00 JST")
+    assert "Embargoed until" in client_of(app, issued.member(0)).get(here).text
     for at, status in ((AT + HOUR / 2, 404), (AT + HOUR, 200)):
         app.extensions["rensho-worker"]().drain(at)
         for end in ("", "/press", "/press-kit.zip", "/letter.public.pdf"):
@@ -104,5 +102,5 @@ def test_link_previews_and_search_engines_read_what_the_register_says(served):
         with client.get(graph["og:image"]) as picture:
             assert picture.mimetype == "image/png"
     issued.does(letters.withdraw_issue, reason="Settled.")
-    assert '"og:description" content="This letter no longer stands.' in client.get(address).text
+    assert '"og:description" content="This letter is no longer in effect.' in client.get(address).text
     assert client.get(f"{address}/press-kit.zip").status_code == 409

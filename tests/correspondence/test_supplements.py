@@ -45,14 +45,14 @@ def test_who_joins_signs_the_same_text_to_the_same_addressee_and_counts_once(iss
     assert "Company4" not in printed
     # The public learns no more of a supplement than that there is one, until it is published after its letter.
     assert (issued.told("addressee").total, issued.told().total) == (4, 2)
-    with pytest.raises(Conflict, match="has its text"):
+    with pytest.raises(Conflict, match="contains its text"):
         issued.does(letters.publish_issue, issue_id=second.id)
     issued.does(letters.publish_issue)
     issued.does(letters.publish_issue, issue_id=second.id)
     assert [names["en"] for names in issued.told().backers] == ["Company 0, Inc.", "Company 3, Inc."]
     stage.withdraw(3)
     assert issued.told().total == 3
-    with pytest.raises(Conflict, match="the letter itself"):
+    with pytest.raises(Conflict, match="the original letter"):
         issued.does(supplements.start_supplement, issue_id=second.id)
     issued.begins()
     stage.open("1")
@@ -64,10 +64,10 @@ def test_who_joins_signs_the_same_text_to_the_same_addressee_and_counts_once(iss
 def test_a_supplement_takes_no_other_words_and_asks_nobody_twice(served):
     _app, issued = served
     stage, letter_id = issued.stage, issued.begins()
-    with pytest.raises(Conflict, match="very text"):
+    with pytest.raises(Conflict, match="must use the text"):
         db.run(drafting.save_texts, stage.staff, letter_id=letter_id, texts={"en": "# x"}, versions={"en": 1})
     text = db.read(drafting.parse_working_copy, stage.staff, letter_id=letter_id)
-    with pytest.raises(Conflict, match="very text"):
+    with pytest.raises(Conflict, match="must use the text"):
         db.run(
             corrections.publish_editorial_revision,
             stage.staff,
@@ -89,15 +89,15 @@ def test_nobody_joins_a_letter_that_no_longer_stands(served):
     letter_id = issued.begins()
     issued.carried(3)
     issued.does(letters.withdraw_issue, reason="Settled.")
-    with pytest.raises(Conflict, match="no longer stands"):
+    with pytest.raises(Conflict, match="no longer in effect"):
         db.run(issuance.reserve_issue, issued.stage.staff, letter_id=letter_id, house=issued.house)
-    with pytest.raises(Conflict, match="no longer stands"):
+    with pytest.raises(Conflict, match="no longer in effect"):
         issued.begins()
 
 
 def test_entries_are_made_once_and_name_nobody_who_is_hidden(issued):
     enter = supplements.add_notice
-    with pytest.raises(Conflict, match="No withdrawal"):
+    with pytest.raises(Conflict, match="no withdrawals to record"):
         issued.does(enter, kind="withdrawal", text={})
     for text in ({"en": " "}, {"en": "Company 1, Inc. erred."}, {"ja": "株式会社第4社"}, {"en": "x" * 2001}):
         with pytest.raises(ValidationError):
@@ -128,7 +128,7 @@ def test_a_withdrawal_waits_on_the_desk_until_its_supplement_tells_the_addressee
     issued.stage.withdraw(1)
     staff, here = client_of(app, issued.stage.staff), f"/issues/{issued.letter.id}"
     assert "has withdrawn from" in staff.get("/").text
-    assert "1 withdrawal has no supplement" in staff.get(f"{here}/supplements").text
+    assert "1 withdrawal still needs a supplement" in staff.get(f"{here}/supplements").text
     issued.does(supplements.add_notice, kind="withdrawal", text={})
     assert "has withdrawn from" not in staff.get("/").text
     assert "Company 1, Inc." in staff.get(f"{here}/prepared/supplement").text
@@ -139,13 +139,13 @@ def test_a_name_is_taken_off_in_the_open(served):
     issued.does(letters.publish_issue)
     issued.does(supplements.withdraw_name, issued.member(0))
     for member in (0, 1, 3):  # has done so, was never public, has not signed
-        with pytest.raises(Conflict, match="does not name"):
+        with pytest.raises(Conflict, match="is not named on"):
             issued.does(supplements.withdraw_name, issued.member(member))
     assert (issued.told().total, len(issued.told("addressee").backers)) == (3, 3)
     issued.stage.withdraw(0)  # nor does that bring the name back
     for address in ("/letters/{}", "/verify/{}", "/letters/{}/press"):
         page = app.test_client().get(address.format(issued.letter.reference)).text
-        assert "had its name taken off" in page
+        assert "name was removed from the public page" in page
         assert "Company 0" not in page
     told = app.test_client().get(f"/api/v1/letters/{issued.letter.reference}")
     assert (told.json["since"]["entries"][0]["kind"], "Company 0" in told.text) == ("unnaming", False)
@@ -158,7 +158,7 @@ def test_supplements_are_published_in_turn_replace_nothing_and_end_with_their_le
     issued.stage.staff = issued.stage.at(issued.stage.staff, AT.replace(minute=1))
     third = issued.joined_by(5)
     assert issued.does(letters.list_successors, issue_id=second.id) == ()
-    with pytest.raises(Conflict, match="counts its members"):
+    with pytest.raises(Conflict, match="its members count towards"):
         issued.does(letters.publish_issue, issue_id=third.id)
     for one in (second, third):
         issued.does(letters.publish_issue, issue_id=one.id)

@@ -50,7 +50,7 @@ def publish(
 def test_a_delivery_and_a_response(app: Flask, out: CorrespondenceFixture) -> None:
     staff, member = client_with_new_seat(app, out.staff), client_with_new_seat(app, out.one)
     home = f"/campaigns/{out.campaign_id}/correspondence"
-    assert "Not delivered yet." in shown(staff.get(home))
+    assert "No deliveries yet." in shown(staff.get(home))
     made = submit(
         staff,
         f"/issues/{out.issue_id}/deliveries/new",
@@ -75,7 +75,7 @@ def test_a_delivery_and_a_response(app: Flask, out: CorrespondenceFixture) -> No
         == 303
     )
     seen = shown(member.get(home))
-    assert "Confirmed" in seen
+    assert "Delivery confirmed" in seen
     assert "123-456" in seen
     assert "by Hanako" not in seen
     proof = member.get(f"{delivery}/proof")
@@ -89,7 +89,7 @@ def test_a_delivery_and_a_response(app: Flask, out: CorrespondenceFixture) -> No
     assert submit(staff, new, **partly, demand_1="partly").status_code == 422
     assert submit(staff, new, **partly, demand_1="partly", demand_2="refused").status_code == 303
     seen = shown(member.get(home))
-    assert "Met in part" in seen
+    assert "Partly met" in seen
     assert "Refused" in seen
 
 
@@ -103,7 +103,7 @@ def test_failed_delivery(app: Flask, out: CorrespondenceFixture) -> None:
         submit(staff, f"{delivery}/fail", on=delivery, at="2026-11-01T11:00", note="Returned.").status_code
         == 303
     )
-    assert "Failed" in shown(staff.get(delivery))
+    assert "Delivery failed" in shown(staff.get(delivery))
 
 
 def test_an_inquiry(app: Flask, out: CorrespondenceFixture) -> None:
@@ -132,7 +132,7 @@ def test_who_does_not_take_part(app: Flask, out: CorrespondenceFixture, who: str
 
 def test_what_is_not_published_is_not_there(app: Flask, out: CorrespondenceFixture) -> None:
     stranger = app.test_client()
-    assert "No letter has been published yet." in shown(stranger.get("/letters"))
+    assert "No letters have been published yet." in shown(stranger.get("/letters"))
     for address in ("/letters/ABC-2026-0001", "/letters/ABC-2026-0001/letter.public.pdf", "/letters/none"):
         assert stranger.get(address).status_code == 404
 

@@ -70,7 +70,7 @@ def test_an_exhibit_gets_the_number_under_which_the_letter_names_it(stage, files
     made = add(stage, files, number=3)
     assert made.number == 3
     assert waiting(stage) == [1, 2, 4]
-    with pytest.raises(ValidationError, match="needs correcting") as refused:
+    with pytest.raises(ValidationError, match="Correct 1 error") as refused:
         add(stage, files, number=3, data=b"another")
     assert "entered exhibit 3 meanwhile" in refused.value.problems[0].sentence.render("en")
     assert add(stage, files, number=3) == made  # the same once more: a form that was sent twice
@@ -120,7 +120,7 @@ def test_what_was_accepted_stays_and_what_is_missing_is_said(app):
     none = send(staff, address)
     assert none.status_code == 422
     said = text_of(page(none.text))
-    assert "Files are still missing: Exhibit 1Exhibit 2Exhibit 3Exhibit 4" in said
+    assert "Select files for these exhibits: Exhibit 1Exhibit 2Exhibit 3Exhibit 4" in said
     some = send(
         staff, address, **{
             "exhibit1-file": a_file("one"), "exhibit4-file": a_file("four"), "exhibit2-prompt": "typed meanwhile",
@@ -129,9 +129,9 @@ def test_what_was_accepted_stays_and_what_is_missing_is_said(app):
     )  # fmt: skip
     assert some.status_code == 422
     said = text_of(page(some.text))
-    assert "2 exhibits are added." in said
-    assert "Exhibit 3, Captured at: The capture cannot lie in the future." in said
-    assert "Exhibit 2: The file is still missing." in said
+    assert "2 exhibits added." in said
+    assert "Exhibit 3, Capture time: The capture date cannot be in the future." in said
+    assert "Exhibit 2: Select a file." in said
     assert "typed meanwhile" in some.text
     assert [one.number for one in kept(stage)] == [1, 4]
     rest = send(staff, address, **{f"exhibit{n}-file": a_file(str(n)) for n in (2, 3)})
@@ -143,13 +143,13 @@ def test_without_a_brief_there_are_empty_rows_and_those_left_empty_count_for_not
     stage = make_works_scenario()
     staff = client_with_new_seat(app, stage.staff)
     address = f"/campaigns/{stage.campaign_id}/exhibits/several"
-    assert "Nothing was chosen yet." in submit(staff, address).text
+    assert "Select at least one file." in submit(staff, address).text
     row = {"title_en": "A clip", "captured_at": "2026-11-01T10:00"}
     first = {f"more1-{key}": value for key, value in row.items()}
     third = {f"more3-{key}": value for key, value in row.items()}
     half = submit(staff, address, **first, **third, **{"more1-file": a_file("one")})
     assert half.status_code == 422  # the third has no file
-    assert "Choose the captured file." in half.text
+    assert "Select the exhibit file." in half.text
     assert submit(staff, address, **third, **{"more3-file": a_file("three")}).status_code == 303
     assert [one.number for one in kept(stage)] == [1, 2]
 

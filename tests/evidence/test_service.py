@@ -167,7 +167,7 @@ def test_staff_add_and_participants_look_and_download(app):
         client_with_new_seat(app, act) for act in (stage.staff, stage.one, stage.stranger)
     )
     home = f"/campaigns/{stage.campaign_id}/exhibits"
-    assert "There is no exhibit yet." in text_of(page(one.get(home).text))
+    assert "No exhibits yet." in text_of(page(one.get(home).text))
     fields = {"title_en": "A <b>clip", "captured_at": "2026-11-01T10:00", "url": "https://product.example/1"}
     assert submit(staff, f"{home}/new", **fields).status_code == 422
     hostile = (io.BytesIO(b"<script>alert(1)</script>"), "page.html")

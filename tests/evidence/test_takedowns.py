@@ -154,7 +154,7 @@ def test_what_cannot_be_said_is_refused_line_by_line(database, files):
         notice(stage, stage.staff, sent.id, {one.id: f"{ROCKET.title}\n塩の道\n夜の市\n{MIST.title}\n99"})
     said = [str(problem.sentence) for problem in refused.value.problems]
     for words, sentence in zip(
-        ("No work of the list", "2, 3", "may not be listed publicly", "another member’s list", "No work of the list"),
+        ("is not in the works list", "2, 3", "is not listed publicly", "another member’s list", "is not in the works list"),
         said, strict=True,
     ):  # fmt: skip
         assert words in sentence
@@ -184,7 +184,7 @@ def test_a_notice_names_no_work_that_is_found_to_be_another_s(database, files):
     db.run(works.settle_claims, stage.staff, **here, owners=owners)
     rocket = {"keys": [claims[1].key], "answer": NOT_OURS}
     db.run(works.answer_claims, stage.one, **stage.here(stage.one), **rocket)
-    assert ["not listed under this company" in why for why in refused()] == [True] * 3
+    assert ["not listed as this company’s work" in why for why in refused()] == [True] * 3
     db.run(
         works.return_submission,
         stage.staff,
@@ -224,7 +224,7 @@ def test_the_page_fills_in_what_is_named_and_gives_both_files(app, files):
         assert f'href="{path}"' in client.get(offer).text
         shown = client.get(path)
         assert "塩の道</textarea>" in shown.text
-        for words in ("https://x.example/1", "Who sent it, and to whom", "the portal sends nothing"):
+        for words in ("https://x.example/1", "Sender and recipient", "The portal does not send it"):
             assert words in text_of(page(shown.text))
         txt = submit(client, path, on=path, do="google", **{one.id: "塩の道"})
         assert txt.headers["Content-Disposition"] == 'attachment; filename="notice-google.txt"'
@@ -238,7 +238,7 @@ def test_the_page_fills_in_what_is_named_and_gives_both_files(app, files):
         assert submit(client, path, on=path, do="google").status_code == 422  # nothing that was not sent
         wrong = submit(client, path, on=path, do="lumen", **{one.id: "知らない題"})
         assert wrong.status_code == 422
-        assert "No work of the list is called “知らない題”" in text_of(page(wrong.text))
+        assert "“知らない題” is not in the works list" in text_of(page(wrong.text))
 
 
 def test_without_an_address_there_is_nothing_to_say(app, files):
@@ -246,6 +246,6 @@ def test_without_an_address_there_is_nothing_to_say(app, files):
     sent = stage.give(stage.one, SALT)
     exhibit(stage, files, "紙", None)
     path = f"/campaigns/{stage.campaign_id}/exhibits/notice/{stage.one.member_id}/{sent.id}"
-    assert "No exhibit has the address of a web page." in text_of(
+    assert "A notice needs at least one exhibit with a URL." in text_of(
         page(client_with_new_seat(app, stage.one).get(path).text)
     )

@@ -84,7 +84,7 @@ def test_the_association_gives_its_logo_and_takes_it_away(app):
     where = "/association/letterhead"
     bad = submit(staff, where, logo=(io.BytesIO(b"%PDF-1.7"), "logo.pdf"))
     assert bad.status_code == 422
-    assert "This file is no picture." in text_of(page(bad.text))
+    assert "Select a PNG, JPEG, WebP or GIF image." in text_of(page(bad.text))
     assert submit(staff, where, logo=(io.BytesIO(picture()), "logo.png")).status_code == 303
     shown = staff.get(f"{where}.png")
     assert shown.mimetype == "image/png"
@@ -113,6 +113,6 @@ def test_an_exhibit_is_shown_by_itself_or_by_a_still(app):
     assert add("video", b"video", pictured="y").status_code == 303
     assert add("video with a still", b"video", pictured="y", still=picture(size=(60, 30))).status_code == 303
     wrong = add("video with something", b"video", pictured="y", still=b"text")
-    assert "This file is no picture." in text_of(page(wrong.text))
+    assert "Select a PNG, JPEG, WebP or GIF image." in text_of(page(wrong.text))
     found = db.read(lambda s, _a: evidence.load_exhibits(s, stage.campaign_id), stage.staff)
     assert [one.picture and one.picture["width"] for one in found] == [300, None, None, 60]

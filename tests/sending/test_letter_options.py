@@ -70,11 +70,11 @@ def test_spelling_follows_the_governing_law_and_the_paper(brief, spelling):
 def test_options_are_saved_from_the_review_page_without_losing_the_rest(site, office):  # noqa: F811
     page = open_review(site)
     assert NUMBER not in page
-    assert "not an e-mail address" in press(
+    assert "not a valid email address" in press(
         site, page, 422, save_options="1", **OPTIONS, contact_email="ann@"
     )
     saved = press(site, page, 200, save_options="1", message="Thank you.", **OPTIONS)
-    assert all(text in saved for text in ("options were saved", "Thank you.", NUMBER))
+    assert all(text in saved for text in ("Letter options saved", "Thank you.", NUMBER))
     press(site, page, 409, send="1")
     press(site, saved, 303, send="1", **OPTIONS)
 

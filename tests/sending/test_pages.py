@@ -135,7 +135,7 @@ def test_a_changed_letter_is_shown_again_before_it_is_sent(site, office):
     page = open_review(site)
     office.edit("keep", "raise")
     again = press(site, page, 409, send="1", message="Thank you.")
-    assert all(text in again for text in ("Review it again", "raise the fees", "Thank you."))
+    assert all(text in again for text in ("Review them again", "raise the fees", "Thank you."))
     press(
         site,
         press(site, again, 422, send="1", deadline=""),
@@ -148,7 +148,7 @@ def test_a_changed_letter_is_shown_again_before_it_is_sent(site, office):
 def test_the_rule_builder_is_under_advanced(site, office):
     page = press(site, open_review(site), 200, customize="1", threshold="simple majority")
     page = press(site, page, 200, do="add rule", **{"rule.new": "count"})
-    assert "cannot be reached" in press(site, page, 409, send="1", **{"rule.2.at_least": "9"})
+    assert "cannot be met" in press(site, page, 409, send="1", **{"rule.2.at_least": "9"})
     press(site, page, 422, send="1", **{"rule.2.at_least": "many"})
     press(site, page, 303, send="1")
     (rule,) = office.column("SELECT rule FROM round")

@@ -59,7 +59,7 @@ def test_only_what_was_reviewed_is_sent(office):
 
 
 def test_a_failed_check_leaves_nothing_behind(office):
-    with pytest.raises(Conflict, match="cannot be reached"):
+    with pytest.raises(Conflict, match="cannot be met"):
         office.send(rule="5")
     assert (office.column("SELECT id FROM revision"), list_mail(office)) == ([], [])
     assert len(office.column("SELECT id FROM member")) == 3

@@ -36,7 +36,7 @@ def opens(stage):
 
 
 def answers(stage):
-    return "answered a member’s reservation"
+    return "replied to a member’s reservation"
 
 
 @pytest.mark.parametrize("part", [publishes, opens, answers])
@@ -74,7 +74,7 @@ def extends(stage, both):
         signoffs.extend_round, both, round_id=stage.round.id, deadline=deadline + timedelta(days=1),
         reason="A holiday.", shown=deadline,
     )  # fmt: skip
-    return "moved the deadline"
+    return "extended the deadline"
 
 
 def records(stage, both):

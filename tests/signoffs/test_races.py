@@ -189,7 +189,7 @@ def test_later_sign_offs_do_not_pass_whoever_waits_to_end_the_vote(stage, paused
     )
     late = paused.held_up(lambda: stage.sign(1))
     paused.go_on.set()
-    with pytest.raises(Conflict, match="no answers any more"):
+    with pytest.raises(Conflict, match="no longer accepting answers"):
         late.result()
 
 
@@ -345,7 +345,7 @@ class LastSecond:
         }
         assert {one.signoff.id for one in self.receipts} == set(kept)  # what was acknowledged, and only that
         for one in self.refused:  # nobody is turned away but because the vote is over
-            assert "takes no answers any more" in str(one), one
+            assert "no longer accepting answers" in str(one), one
         with db.get_database().readers() as session:
             entries = session.execute(
                 sa.select(LogEntry.kind, LogEntry.subject).order_by(LogEntry.position)

@@ -64,7 +64,7 @@ def running_server(
         )
     try:
         until = time.monotonic() + seconds
-        while "Rensho is at" not in log.read_text():
+        while "Rensho is running at" not in log.read_text():
             if process.poll() is not None or time.monotonic() > until:
                 raise RuntimeError(f"the portal did not start:\n{log.read_text()}")
             time.sleep(0.05)

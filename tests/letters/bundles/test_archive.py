@@ -157,7 +157,7 @@ def test_the_bundle_holds_everything_and_is_the_same_each_time(reserved, house):
     for name in files.keys() - {"README.txt"}:
         assert readme.count(name) >= 2, name  # in English and in Japanese
         assert digest_bytes(files[name]) in readme
-    assert "Do not pass it on to others." in readme
+    assert "Share it only with the recipient." in readme
     assert "書簡の検証方法" in readme
 
 

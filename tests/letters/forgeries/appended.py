@@ -271,7 +271,7 @@ def what_proves_certificates(letter: GenuineLetter) -> bytes:
     return append_revision(letter.pdf, change, quietly=True)
 
 
-@forgery(StepName.coverage, "Behind the letter there is more")
+@forgery(StepName.coverage, "has been appended to the letter")
 def an_archival_copy_with_other_words(letter: GenuineLetter) -> ForgedFile:
     """A forger with the log key registers altered content as the validation data of an archival copy."""
     pdf = a_page_painted_over(letter)

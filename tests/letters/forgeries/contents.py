@@ -43,7 +43,7 @@ def add_fake_signatory(projection: Mapping[str, Any]) -> dict[str, Any]:
     return {**projection, "signatories": changed}
 
 
-@forgery(StepName.record, "pages are not those")
+@forgery(StepName.record, "pages do not match")
 def a_changed_record(letter: GenuineLetter) -> bytes:
     """The pages are as approved, but programs that read the record find an extra company."""
     edition = letter.own
@@ -57,7 +57,7 @@ def a_changed_record(letter: GenuineLetter) -> bytes:
     )
 
 
-@forgery(StepName.record, "pages are not those")
+@forgery(StepName.record, "pages do not match")
 def changed_pages(letter: GenuineLetter) -> bytes:
     """The record is as approved, but people who read the pages find an extra company."""
     edition = letter.own
@@ -71,7 +71,7 @@ def changed_pages(letter: GenuineLetter) -> bytes:
     )
 
 
-@forgery(StepName.record, "pages are not those")
+@forgery(StepName.record, "pages do not match")
 def merged_editions(letter: GenuineLetter) -> bytes:
     """One edition's pages embed the other's record, leaking names that are not public."""
     edition, other = letter.own, letter.other
@@ -83,7 +83,7 @@ def merged_editions(letter: GenuineLetter) -> bytes:
     )
 
 
-@forgery(StepName.record, "schedule is not the one")
+@forgery(StepName.record, "schedule of works does not match")
 def the_schedule_of_another_letter(letter: GenuineLetter) -> bytes:
     """The works are real, but were claimed in another letter."""
     other = next(
@@ -94,7 +94,7 @@ def the_schedule_of_another_letter(letter: GenuineLetter) -> bytes:
     return reseal_letter(letter, render_letter_pdf(letter.own.projection, other.own.schedule))
 
 
-@forgery(StepName.record, "does not embed a record")
+@forgery(StepName.record, "record or schedule of works is missing")
 def the_record_of_the_whole_letter(letter: GenuineLetter) -> bytes:
     """A record that claims to be the full one appears more authoritative than a projection."""
     return reseal_letter(
@@ -105,7 +105,7 @@ def the_record_of_the_whole_letter(letter: GenuineLetter) -> bytes:
 # --- Detectable only with the log proof ---
 
 
-@forgery(StepName.log, "another file", told=DetectedBy.log)
+@forgery(StepName.log, "does not match the issued file", told=DetectedBy.log)
 def a_letter_that_was_never_issued(letter: GenuineLetter) -> bytes:
     """The seal's key was stolen or misused, so every part of the file is valid."""
     return reseal_letter(
@@ -113,7 +113,7 @@ def a_letter_that_was_never_issued(letter: GenuineLetter) -> bytes:
     )
 
 
-@forgery(StepName.log, "another file", told=DetectedBy.log)
+@forgery(StepName.log, "does not match the issued file", told=DetectedBy.log)
 def the_wrong_edition(letter: GenuineLetter) -> bytes:
     """The addressee edition claims to be the public one, making all its names appear public."""
     original = letter.own
@@ -123,13 +123,13 @@ def the_wrong_edition(letter: GenuineLetter) -> bytes:
     )
 
 
-@forgery(StepName.log, "another file", told=DetectedBy.log)
+@forgery(StepName.log, "does not match the issued file", told=DetectedBy.log)
 def sealed_a_second_time(letter: GenuineLetter) -> bytes:
     """The same letter is sealed again on another date, as by a worker that lost the race."""
     return reseal_letter(letter, letter.own.unsealed)
 
 
-@forgery(StepName.log, "another file", told=DetectedBy.log)
+@forgery(StepName.log, "does not match the issued file", told=DetectedBy.log)
 def another_time_stamp(letter: GenuineLetter) -> bytes | None:
     """The timestamp is replaced by one from an unknown authority, dated a year earlier."""
     if not letter.own.projection["seal"]["timestamped"]:
@@ -137,7 +137,7 @@ def another_time_stamp(letter: GenuineLetter) -> bytes | None:
     return add_timestamp(letter.pdf, AT - timedelta(days=365))
 
 
-@forgery(StepName.log, "another file", told=DetectedBy.log)
+@forgery(StepName.log, "does not match the issued file", told=DetectedBy.log)
 def the_proof_of_another_letter(letter: GenuineLetter) -> ForgedFile:
     """The proof is valid, and nobody checks which letter it is for."""
     other = next(candidate for candidate in get_genuine_letters() if candidate.name != letter.name)

@@ -139,7 +139,7 @@ def add_unreferenced_content(letter: GenuineLetter) -> tuple[bytes, bytes, int]:
     return append_raw_objects(pdf, {number: make_raw_stream(PAINT)}, trailer=None, table=False), pdf, number
 
 
-@forgery(StepName.record, "pages are not those")
+@forgery(StepName.record, "pages do not match")
 def shadow_hide_and_replace_as_sealed(letter: GenuineLetter) -> ForgedFile:
     """The alternative text is sealed with the letter, in an object that no xref table refers to."""
     smuggled, pdf, _ = add_unreferenced_content(letter)
@@ -163,7 +163,7 @@ def shadow_hide_and_replace(letter: GenuineLetter) -> ForgedFile:
     return issue_prepared_pdf(letter, smuggled + pdf[pdf.rindex(b"startxref") :], other_table)
 
 
-@forgery(StepName.record, "no part of a seal")
+@forgery(StepName.record, "added with the seal")
 def words_that_come_with_the_seal(letter: GenuineLetter) -> ForgedFile:
     """The letter is unchanged, but the seal's own update carries alternative content for later use."""
     from unittest.mock import patch

@@ -174,7 +174,7 @@ def a_stripped_signature(letter: GenuineLetter) -> bytes:
     return letter.own.unsealed
 
 
-@forgery(StepName.signature, "another certificate")
+@forgery(StepName.signature, "not signed with the association’s certificate")
 def sealed_by_another_key(letter: GenuineLetter) -> bytes:
     """A self-made certificate has the association's name, and few people check more than the name."""
     return seal_pdf(letter.own.unsealed, get_test_sealer("forger"), reason="Issued", at=AT)
@@ -191,13 +191,13 @@ def sealed_by_another_key_under_the_right_certificate(letter: GenuineLetter) -> 
     return replace_cms(letter.pdf, signature.dump(force=True))
 
 
-@forgery(StepName.signature, "has been changed")
+@forgery(StepName.signature, "changed after signing")
 def the_seal_of_another_letter(letter: GenuineLetter) -> bytes:
     """A genuine seal from the same day is transplanted from another file."""
     return replace_cms(letter.pdf, parse_cms(letter.other.pdf).dump())
 
 
-@forgery(StepName.signature, "has been changed")
+@forgery(StepName.signature, "changed after signing")
 def other_words_under_the_old_seal(letter: GenuineLetter) -> bytes:
     """The letter is rendered again without one name, and the old seal is appended."""
     edition = letter.own
@@ -247,7 +247,7 @@ def a_time_stamp_taken_away(letter: GenuineLetter) -> bytes | None:
     return replace_cms(letter.pdf, signature.dump(force=True))
 
 
-@forgery(StepName.signature, "another way")
+@forgery(StepName.signature, "signature format does not match")
 def one_certificate_more(letter: GenuineLetter) -> bytes:
     """The forger's certificate is included, in the hope that a validator will trust it."""
     signature = parse_cms(letter.pdf)
@@ -261,14 +261,14 @@ def _seal_as_forger(letter: GenuineLetter) -> bytes:
     return seal_pdf(letter.own.unsealed, get_test_sealer("forger"), reason="x", at=AT)
 
 
-@forgery(StepName.signature, "behind the signature")
+@forgery(StepName.signature, "unexpected trailing data")
 def something_behind_the_signature(letter: GenuineLetter) -> bytes:
     """Data hidden in the signature's padding does not invalidate it."""
     place = get_seal_range(letter.pdf)
     return letter.pdf[: place.end - 5] + b"CAFE" + letter.pdf[place.end - 1 :]
 
 
-@forgery(StepName.coverage, "something else than a signature")
+@forgery(StepName.coverage, "between the signed byte ranges")
 def the_signature_in_small_letters(letter: GenuineLetter) -> bytes:
     """Lower-case hex gives a "genuine" file whose digest is not in the register."""
     place = get_seal_range(letter.pdf)

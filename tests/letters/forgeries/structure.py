@@ -11,7 +11,7 @@ from portal.letters.verification.verdict import StepName
 from tests.letters.forgeries import GenuineLetter, forgery
 from tests.letters.forgeries.tools import PAINT, get_first_content_number, make_raw_stream
 
-CHANGED = "has been changed"
+CHANGED = "changed after signing"
 UNREADABLE = "cannot be read"
 """The error when the byte range no longer points at the signature."""
 

@@ -79,7 +79,7 @@ def test_a_cancelled_letter_is_issued_under_a_new_number_after_a_new_vote(stage,
     )
     portal_app.make_worker(house).drain(stage.staff.at)
     assert query(stage, sa.select(Job.state, Job.last_error).where(Job.key == key)) == [(JobState.done, None)]
-    with pytest.raises(Conflict, match="not carried"):
+    with pytest.raises(Conflict, match="has not been approved"):
         db.run(issuance.reserve_issue, stage.staff, letter_id=stage.letter_id, house=house)
 
     second = reserve(stage, house)
@@ -114,7 +114,7 @@ def test_cancelling_needs_staff_step_up_and_a_reason(stage, issue):
 
 def test_a_sealed_letter_cannot_be_cancelled(stage, issue, house):
     issuance.seal_issue(stage.staff, issue_id=issue.id, house=house)
-    with pytest.raises(Conflict, match="withdraw it instead"):
+    with pytest.raises(Conflict, match="Withdraw it instead"):
         cancel(stage, issue)
 
 

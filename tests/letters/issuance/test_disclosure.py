@@ -169,7 +169,7 @@ def test_withdrawal_reason_names_no_hidden_member(campaign):
     campaign.vote()
     issue = campaign.issue()
     for reason in ("Company 1, Inc. has withdrawn its approval.", "第2社の申出による。"):
-        with pytest.raises(Conflict, match="may not be named"):
+        with pytest.raises(Conflict, match="cannot be named"):
             db.run(letters.withdraw_issue, campaign.staff, issue_id=issue.id, reason=reason)
     db.run(letters.withdraw_issue, campaign.staff, issue_id=issue.id, reason="Company 0, Inc. has settled.")
 
@@ -178,7 +178,7 @@ def test_withdrawal_reason_has_no_withheld_title_even_in_lower_case(campaign):
     campaign.list_works(1, "Iron Orchard")
     campaign.vote()
     issue = campaign.issue()
-    with pytest.raises(Conflict, match="Iron Orchard may not be named"):
+    with pytest.raises(Conflict, match="Iron Orchard cannot be named"):
         db.run(letters.withdraw_issue, campaign.staff, issue_id=issue.id, reason="We erred on iron orchard.")
 
 
@@ -193,7 +193,7 @@ def test_member_and_staff_are_told_of_a_mention_while_the_vote_is_open(campaign)
     assert "Company 1, Inc. has not signed yet" in campaign.read(campaign.staff)
     campaign.stage.sign(1, consents=HIDDEN)
     campaign.stage.sign(2, consents={**CONSENTS, "listing": "addressee"})
-    assert campaign.read(campaign.staff).count("has answered without this consent") == 2
+    assert campaign.read(campaign.staff).count("answered without giving consent") == 2
     campaign.stage.sign(1)
     campaign.stage.sign(2)
     assert "without consent" not in campaign.read(campaign.staff)

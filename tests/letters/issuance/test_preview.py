@@ -134,7 +134,7 @@ def test_a_vote_that_leads_to_no_letter_has_no_draft(lite, house):
         round_id=lite.round.id,
         reason="The second demand is too wide.",
     )
-    with pytest.raises(Conflict, match="leads to no letter"):
+    with pytest.raises(Conflict, match="will not result in a letter"):
         draft(lite, house)
     lite.open("2/3")
     with pytest.raises(NotFound):
@@ -144,7 +144,7 @@ def test_a_vote_that_leads_to_no_letter_has_no_draft(lite, house):
     lite.carry(0, 1)
     lite.countersign()
     db.run(issuance.reserve_issue, lite.staff, letter_id=lite.letter_id, house=house)
-    with pytest.raises(Conflict, match="has its number already"):
+    with pytest.raises(Conflict, match="already has a reference number"):
         draft(lite, house)
 
 

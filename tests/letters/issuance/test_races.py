@@ -357,7 +357,7 @@ def unseen_withdrawal(stage):
 @pytest.mark.asvs("2.3.1")
 def test_the_count_is_made_again_when_the_letter_is_reserved(carried, database, house):
     unseen_withdrawal(carried)
-    with pytest.raises(PortalError, match="quorum no longer holds"):
+    with pytest.raises(PortalError, match="quorum is no longer met"):
         db.run(issuance.reserve_issue, carried.staff, letter_id=carried.letter_id, house=house)
     assert not everything(database)[0]
 

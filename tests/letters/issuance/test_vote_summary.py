@@ -123,4 +123,4 @@ def test_the_certificate_says_of_everybody_on_the_roll_who_answered_what_and_how
     *_, territories, stages, timeline = alternatives(pdf)
     assert territories.startswith("Territories.")
     assert "21 November 2026: quiet outreach" in stages
-    assert "Vote 1 closed: the quorum was reached" in timeline
+    assert "Vote 1 passed" in timeline

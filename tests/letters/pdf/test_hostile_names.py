@@ -189,7 +189,7 @@ def carried(sqlite_database, stage_of):
 @pytest.mark.parametrize("name", ["試験 花子𠀀", "Hanako \u202enekihS"])
 def test_an_officer_whose_name_cannot_be_printed_is_told_before_signing(carried, name):
     call(carried, name)
-    with pytest.raises(PortalError, match="cannot be printed in the letter"):
+    with pytest.raises(PortalError, match="character that cannot be printed"):
         carried.countersign()
 
 

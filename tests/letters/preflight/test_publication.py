@@ -35,7 +35,7 @@ def test_a_letter_published_without_names_names_nobody_in_public(portal):
     named = {edition.edition: edition.projection["signatories"]["named"] for edition in issue.editions}
     assert named["public"] == []
     assert [entry["agreed"] for entry in named["addressee"]] == ["public", "public"]
-    assert "It names no members." in portal.get(staff, f"/issues/{issue.id}")
+    assert "No members are named." in portal.get(staff, f"/issues/{issue.id}")
     db.run(letters.publish_issue, staff, issue_id=issue.id)
     for path in (f"/letters/{issue.reference}", f"/verify/{issue.reference}"):
         assert "Company 0" not in portal.app.test_client().get(path).text
@@ -44,7 +44,7 @@ def test_a_letter_published_without_names_names_nobody_in_public(portal):
 def test_a_letter_published_without_names_cannot_mention_a_member(portal):
     choose(portal, "letter")
     mention(portal, "Company 0, Inc.")
-    with pytest.raises(Conflict, match="without the members’ names"):
+    with pytest.raises(Conflict, match="will be published without member names"):
         portal.open()
 
 
@@ -54,7 +54,7 @@ def test_publishing_against_the_choice_of_nothing_needs_a_confirmation(portal):
     page, until = f"/issues/{issue.id}", staff.at + timedelta(days=1)
     for path in (page, f"{page}/publication"):
         assert 'name="confirm"' in portal.get(staff, path)
-    with pytest.raises(Conflict, match="nothing would be published"):
+    with pytest.raises(Conflict, match="not drafted for publication"):
         db.run(embargo.set_embargo, staff, issue_id=issue.id, until=until)
     db.run(embargo.set_embargo, staff, issue_id=issue.id, until=until, confirmed=True)
     db.run(embargo.cancel_embargo, staff, issue_id=issue.id)
@@ -67,7 +67,7 @@ def test_an_earlier_letter_that_names_members_against_its_text_needs_a_confirmat
     choose(portal, "letter")
     monkeypatch.setattr("portal.letters.preflight.publication.apply_publication_choice", lambda full, _: full)
     staff, issue = portal.stage.staff, portal.issue()
-    with pytest.raises(Conflict, match="its public edition has them"):
+    with pytest.raises(Conflict, match="its public edition includes them"):
         db.run(letters.publish_issue, staff, issue_id=issue.id)
     until = staff.at + timedelta(days=1)
     db.run(embargo.set_embargo, staff, issue_id=issue.id, until=until, confirmed=True)

@@ -41,7 +41,7 @@ def test_verdict_and_log_name_the_later_letter(database, stage_of, tmp_path):
     stage, house = stage_of(), open_test_installation(tmp_path / "house")
     first, second = two_letters(stage, house)
     for old, new in ((second, first.reference), (first, first.reference), (first, "FCA-2026-0099")):
-        with pytest.raises(Conflict, match="Only a later letter"):
+        with pytest.raises(Conflict, match="must be a later letter"):
             db.run(service.withdraw_issue, stage.staff, issue_id=old.id, reason="Wider.", successor=new)
     db.run(
         service.withdraw_issue, stage.staff, issue_id=first.id, reason="Wider.", successor=second.reference

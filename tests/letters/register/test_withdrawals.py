@@ -107,7 +107,7 @@ def test_staff_is_told_and_sees_whether_the_quorum_holds(stage, house):
 
 def test_who_is_not_behind_the_letter_has_nothing_to_withdraw(stage, house):
     numbered(stage, house)
-    with pytest.raises(Conflict, match="not behind this letter"):
+    with pytest.raises(Conflict, match="no approval to withdraw"):
         stage.withdraw(4, at=LATER)
     stage.withdraw(0, at=LATER)
     with pytest.raises(Conflict, match="already"):
@@ -148,4 +148,4 @@ def test_pages_and_programs_say_it(tmp_path, database, stage_of):
         staff = desk.get(f"/issues/{issue.id}").text
         assert shown in staff
         assert hidden in staff
-        assert "Write a supplement" in staff
+        assert "Create supplement" in staff

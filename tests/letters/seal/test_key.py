@@ -64,19 +64,19 @@ def test_health_tells_of_a_lost_file_and_of_the_end(tmp_path):
     house = house_with(tmp_path, datetime(2027, 3, 1, tzinfo=UTC))
     at = datetime(2027, 2, 20, tzinfo=UTC)
     assert [(good, str(said)) for good, said in verification.check_seal_health(house, at)] == [
-        (False, "The seal’s certificate expires in 9 days.")
+        (False, "The seal certificate expires in 9 days.")
     ]
     (tmp_path / "seal.p12").unlink()
     ((good, said),) = verification.check_seal_health(house, at)
     assert not good
-    assert "is not there" in str(said)
+    assert "not found" in str(said)
 
 
 def test_staff_reads_it_before_a_vote_opens(site, tmp_path):  # noqa: F811
     """The site's own key is the self-made one; its file is taken away."""
     path = f"/drafts/{site.stage.letter_id}/rounds/new"
-    assert "is not there" not in site.get(site.stage.staff, path)
+    assert "not found" not in site.get(site.stage.staff, path)
     (tmp_path / "data/keys/seal.p12").unlink()
     page = site.get(site.stage.staff, path)
-    assert "is not there" in page
+    assert "not found" in page
     assert "The vote cannot be opened yet." in page

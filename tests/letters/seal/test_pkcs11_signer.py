@@ -123,14 +123,14 @@ def test_the_key_cannot_be_taken_out(token):
 @pytest.mark.parametrize(
     ("changes", "said"),
     [
-        ({"module": "/nowhere.so"}, "/nowhere.so, is no PKCS#11 module"),
-        ({"module": "/etc/passwd"}, "is no PKCS#11 module that can be loaded"),
+        ({"module": "/nowhere.so"}, "Cannot load /nowhere.so .* as a PKCS#11 module"),
+        ({"module": "/etc/passwd"}, "Cannot load .* as a PKCS#11 module"),
         ({"token": "Seals"}, "no token “Seals” .* There are: .*“Seal”"),
         ({"token": ""}, "several tokens: .*RENSHO_SEAL_TOKEN"),
-        ({"token": "Empty"}, "holds no private key[.]"),
+        ({"token": "Empty"}, "has no private key[.]"),
         ({"key": "Letters"}, "no private key “Letters” .* It holds: “letters”"),
         ({"token": "Several"}, "several private keys: .*“(old|new)”.*RENSHO_SEAL_KEY"),
-        ({"token": "Bare"}, "no certificate for the key"),
+        ({"token": "Bare"}, "No certificate for the seal key"),
     ],
 )
 def test_what_is_wrong_is_said(token, changes, said):
@@ -145,10 +145,10 @@ def test_one_of_several_keys_is_chosen_by_its_name(token):
 def test_a_wrong_pin_is_tried_once(token, monkeypatch):
     """A token locks itself after a few; readiness pages would ask it again and again."""
     wrong = replace(token, pin="0000")
-    with pytest.raises(SealKeyError, match="refuses the PIN in RENSHO_SEAL_PASSPHRASE"):
+    with pytest.raises(SealKeyError, match="rejected the PIN in RENSHO_SEAL_PASSPHRASE"):
         load_token_sealer(wrong)
     monkeypatch.setattr(pkcs11_signer, "_select_token", lambda _token: pytest.fail("asked again"))
-    with pytest.raises(SealKeyError, match="refuses the PIN"):
+    with pytest.raises(SealKeyError, match="rejected the PIN"):
         load_token_sealer(wrong)
 
 

@@ -104,7 +104,7 @@ def test_a_time_stamp_of_another_signature_is_refused(authorities):
     first, second = (imprint.hex().upper().encode() for imprint in imprints)
     assert one.count(first) == 1
     swapped = one.replace(first, second)
-    assert "another signature" in str(verify(swapped, projection, schedule).steps[1].sentence)
+    assert "different signature" in str(verify(swapped, projection, schedule).steps[1].sentence)
 
 
 # --- what the letter says -------------------------------------------------------------------------

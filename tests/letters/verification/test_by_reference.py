@@ -19,7 +19,7 @@ from tests.correspondence.conftest import (
 from tests.correspondence.test_views import publish
 
 REFERENCE = "ABC-2026-0001"
-BUSINESS = ("Prompt Pictures", "Your video model", "Members who approved", "36", "髙橋", "Takahashi")
+BUSINESS = ("Prompt Pictures", "Your video model", "Approving members", "36", "髙橋", "Takahashi")
 
 
 @pytest.fixture
@@ -47,7 +47,7 @@ def test_before_it_is_published(app: Flask, out: CorrespondenceFixture, address:
     answer = app.test_client().get(address)
     assert answer.status_code == 200
     page = main_of(answer.text)
-    assert "Drop the PDF below to see whether your file is this letter." in page
+    assert "Upload your PDF below to verify it." in page
     assert "2026-12-01" in page
     assert "issued" in page
     assert [word for word in BUSINESS if word in page] == []
@@ -70,7 +70,7 @@ def test_withdrawn_before_it_was_published(app: Flask, out: CorrespondenceFixtur
     db.run(lambda session, _act: session.execute(sa.text(statement)), make_act())
     assert found().end_reason is None
     page = main_of(app.test_client().get(f"/verify/{REFERENCE}").text)
-    assert "This letter no longer stands." in page
+    assert "This letter is no longer in effect." in page
     assert [word for word in BUSINESS if word in page] == []
     publish(app, out, "withdrawn", "Agreed.")
     assert "Agreed." in app.test_client().get(f"/verify/{REFERENCE}").text

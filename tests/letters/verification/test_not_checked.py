@@ -84,9 +84,13 @@ def test_a_receipt_that_could_not_be_checked_has_that_status_too(file, monkeypat
 def test_the_page_neither_accuses_nor_confirms(app, monkeypatch):
     monkeypatch.setattr(subprocess, "run", partial(fail, KILLED))
     page = Browser(app).open_page("/verify").submit_form(file=(BytesIO(b"%PDF-1.7"), "letter.pdf")).text
-    result = page.partition("Result")[2].partition("Check a file")[0]
-    assert "could not be checked" in result
-    assert [word for word in ("genuine", "original", "never registered", "in order") if word in result] == []
+    result = page.partition("Result")[2].partition("Verify a file")[0]
+    assert "could not be verified" in result
+    assert [
+        word
+        for word in ("genuine", "original", "not in the association’s register", "Passed")
+        if word in result
+    ] == []
 
 
 def test_only_an_upload_is_cut_short_on_a_busy_machine(file, monkeypatch, app):

@@ -176,7 +176,7 @@ def test_sealed_with_another_key():
     )
     verdict = verify(forged)
     assert verdict.failed == (S.signature, S.log)
-    assert "another certificate" in str(verdict.step(S.signature).sentence)
+    assert "not signed with the association’s certificate" in str(verdict.step(S.signature).sentence)
     assert verdict.finding is VerificationStatus.altered
 
 
@@ -195,7 +195,7 @@ def test_sealed_again_with_the_same_key_is_not_the_one_issued():
     )
     verdict = verify(again)
     assert verdict.failed == (S.log,)
-    assert "another file" in str(verdict.step(S.log).sentence)
+    assert "does not match the issued file" in str(verdict.step(S.log).sentence)
 
 
 def approval(data, who, field="Second"):
@@ -273,7 +273,7 @@ def test_a_seal_whose_own_update_changes_the_letter_is_refused(change):
     data = certified(render_stub_pdf(projection, schedule), before_signing=change)
     verdict = verify(data, make_log_proof(make_log_entry(data, projection, schedule)))
     assert verdict.failed == (S.record,), [str(step.sentence) for step in verdict.steps]
-    assert "changes parts of the letter" in str(verdict.step(S.record).sentence)
+    assert "altered during sealing" in str(verdict.step(S.record).sentence)
 
 
 def test_a_signed_stranger_is_unknown():
@@ -312,7 +312,7 @@ def test_pages_of_one_edition_with_the_record_of_the_other_are_refused():
     data = seal_pdf(render_stub_pdf(*printed, embed=embedded), get_test_sealer(), reason="Issued", at=AT)
     verdict = verify(data, make_log_proof(make_log_entry(data, *embedded)))
     assert verdict.failed == (S.record,)
-    assert "pages are not those" in str(verdict.step(S.record).sentence)
+    assert "pages do not match" in str(verdict.step(S.record).sentence)
 
 
 def test_an_embedded_record_that_was_not_logged_is_refused():
@@ -351,12 +351,12 @@ def test_one_compressed_by_another_zlib_is_the_same_document(monkeypatch):
     [
         (
             {"schedule": {"digest": "sha256:0", "rows": 4, "works": 4, "by_kind": {}}},
-            "not the one the record names",
+            "schedule of works does not match",
         ),
-        ({"seal": {"fingerprint": "sha256:0", "timestamped": False}}, "another certificate"),
-        ({"kind": "full"}, "does not embed a record"),
-        ({"format": "other/1"}, "does not embed a record"),
-        ({"association": None}, "does not embed a record"),
+        ({"seal": {"fingerprint": "sha256:0", "timestamped": False}}, "different seal certificate"),
+        ({"kind": "full"}, "record or schedule of works is missing"),
+        ({"format": "other/1"}, "record or schedule of works is missing"),
+        ({"association": None}, "record or schedule of works is missing"),
         ({"seal": None}, "cannot be read"),
     ],
 )
@@ -373,7 +373,7 @@ def test_a_record_that_breaks_the_layout_is_refused():
     def breaks(*_):
         raise RuntimeError
 
-    assert "No letter can be made" in str(verify(data, render=breaks).step(S.record).sentence)
+    assert "cannot be regenerated" in str(verify(data, render=breaks).step(S.record).sentence)
 
 
 # --- the log --------------------------------------------------------------------------------------
@@ -390,8 +390,8 @@ def test_entries_about_something_else_are_refused():
     good = json.loads(make_log_entry(data, projection, schedule))["payload"]
     one = good["editions"]["addressee"]
     cases = [
-        ({"kind": "letters:letter:reserved"}, "not about the issue"),
-        ({"payload": good | {"editions": {}}}, "another file"),
+        ({"kind": "letters:letter:reserved"}, "not for an issued letter"),
+        ({"payload": good | {"editions": {}}}, "does not match the issued file"),
         ({"payload": good | {"reference": "FCA-2026-0002"}}, "contradict"),
         ({"payload": good | {"commitment": "sha256:0"}}, "contradict"),
         ({"payload": good | {"rehearsal": True}}, "contradict"),
@@ -412,13 +412,13 @@ def test_another_log_is_refused():
     proof = make_log_proof(make_log_entry(data, projection, schedule), other)
     assert verify(data, proof).failed == (S.log,)
     verdict = verify(data, proof, vkey=other.verifier.vkey)
-    assert "another log" in str(verdict.step(S.log).sentence)
+    assert "different log" in str(verdict.step(S.log).sentence)
 
 
 def test_a_proof_without_its_entry_is_refused():
     data, _, _, proof = make_sealed_letter()
     without = "\n".join(line for line in proof.split("\n") if not line.startswith("extra "))
-    assert "does not carry" in str(verify(data, without).step(S.log).sentence)
+    assert "does not include the log entry" in str(verify(data, without).step(S.log).sentence)
 
 
 @pytest.mark.parametrize(

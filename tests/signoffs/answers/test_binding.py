@@ -125,15 +125,15 @@ def test_a_seat_that_ended_meanwhile_binds_nobody(stage):
     stage.sign(0)
     (seat,) = db.read(lambda s, _a: members.list_active_seats(s, member_id, Role.signatory), stage.staff)
     db.run(members.end_seat, system_actor(AT), seat_id=seat.id)
-    with pytest.raises(Forbidden, match="any more"):
+    with pytest.raises(Forbidden, match="no longer have permission"):
         stage.sign(0, "abstain")
-    with pytest.raises(Forbidden, match="any more"):
+    with pytest.raises(Forbidden, match="no longer have permission"):
         stage.withdraw(0)
     stage.carry(1, 2)
     (seat, _) = db.read(lambda s, _a: members.list_active_seats(s, None, Role.officer), stage.staff)
     db.run(members.end_seat, system_actor(AT), seat_id=seat.id)
     chief = next(n for n, one in enumerate(stage.officers) if one.person_id == seat.person_id)
-    with pytest.raises(Forbidden, match="any more"):
+    with pytest.raises(Forbidden, match="no longer have permission"):
         stage.countersign(chief)
     assert stage.countersign(1 - chief).state == "complete"
 
@@ -166,7 +166,7 @@ def test_a_reservation_is_lifted_for_the_answer_that_was_read(stage):
     first = answer("We make it softer.")
     second = answer("We leave it as it is.")
     for shown in (one.digest, first.digest, ""):
-        with pytest.raises(StaleDataError, match="answer changed"):
+        with pytest.raises(StaleDataError, match="reply has changed"):
             db.run(signoffs.lift_reservation, mine, reservation_id=one.id, shown=shown)
     lifted = db.run(signoffs.lift_reservation, mine, reservation_id=one.id, shown=second.digest)
     assert lifted.state == "lifted"
@@ -180,7 +180,7 @@ def test_what_has_its_number_is_not_given_up(stage):
     stage.carry()
     stage.countersign()
     stage.freeze()
-    with pytest.raises(Conflict, match="number already"):
+    with pytest.raises(Conflict, match="already has a reference number"):
         db.run(signoffs.abandon_letter, stage.staff, letter_id=stage.letter_id)
     letter = db.read(drafting.get_letter, stage.staff, letter_id=stage.letter_id)
     assert letter.abandoned_at is None
@@ -196,7 +196,8 @@ def test_giving_up_ends_the_open_vote(stage):
 
 
 @pytest.mark.parametrize(
-    ("why", "words"), [("superseded", "A newer revision"), ("abandoned", "decided not to send this letter")]
+    ("why", "words"),
+    [("superseded", "a newer revision was published"), ("abandoned", "decided not to send this letter")],
 )
 def test_a_vote_the_portal_ended_says_why_in_the_readers_language(lite, why, words):
     lite.open()
@@ -253,7 +254,7 @@ def test_a_wrong_password_does_not_hide_what_moved(site):  # noqa: F811
     assert re.search(r'<input checked[^>]*name="naming"', kept)  # nothing moved: nothing is lost
     site.stage.submissions[member.member_id] = make_submission(9, 2)
     page = site.post(member, path, 422, **SIGN, submission=old, password="wrong").get_data(as_text=True)
-    assert "Your works list changed after you opened this page" in page
+    assert "Your works list has changed. Check it before answering." in page
     assert not db.read(
         lambda session, act: signoffs.current_signoffs(session, round_id, act.at), site.stage.staff
     )
@@ -273,7 +274,7 @@ def test_the_pages_show_what_is_printed_around_the_text(site, tmp_path):  # noqa
         (site.stage.staff, path),
     ):
         page = site.get(act, address)
-        for shown in ("Example Motion Labs, Inc.", "A captured prompt", "order of the Japanese syllabary"):
+        for shown in ("Example Motion Labs, Inc.", "A captured prompt", "in Japanese kana order"):
             assert shown in page, (address, shown)
         assert "Prompt: a young witch" in page
         assert ELSEWHERE not in page
@@ -292,7 +293,7 @@ def test_an_answer_that_changed_is_read_before_the_reservation_is_lifted(site): 
     old = re.search(r'name="shown"[^>]*value="([^"]*)"', site.get(member, path)).group(1)
     db.run(signoffs.answer_reservation, staff, reservation_id=one.id, answer="We leave it.")
     page = site.post(member, path, 422, shown=old).get_data(as_text=True)
-    assert page.count("answer changed after you opened this page") == 1
+    assert page.count("reply has changed. Read it again.") == 1
     assert "We leave it." in page
     site.post(member, path)
 
@@ -303,4 +304,4 @@ def test_the_button_that_gives_up_asks_the_room_that_knows(site):  # noqa: F811
     open_vote(site)
     assert "Editorial" not in site.get(stage.staff, f"{page}/publish")
     site.post(stage.staff, f"{page}/abandon", page=page)
-    assert "This letter was given up" in site.get(stage.staff, page)
+    assert "This letter was discarded" in site.get(stage.staff, page)

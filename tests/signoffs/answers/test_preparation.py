@@ -84,11 +84,11 @@ def test_without_the_setting_one_person_may_do_both(voting):
 
 def test_two_people_are_two_people(voting):
     want_two(voting)
-    with pytest.raises(Conflict, match="Nobody has prepared"):
+    with pytest.raises(Conflict, match="A colleague must prepare"):
         voting.sign(0)
     me = voting.signatories[voting.member_ids[0]]
     prepare(voting, me)
-    with pytest.raises(Conflict, match="you prepared this answer yourself"):
+    with pytest.raises(Conflict, match="an answer that you prepared"):
         voting.sign(0)
     clerk = colleague(voting, Role.contributor)
     prepare(voting, clerk)
@@ -105,7 +105,7 @@ def test_one_with_two_accounts_is_not_two_people(voting):
     want_two(voting)
     me = voting.signatories[voting.member_ids[0]]
     prepare(voting, colleague(voting, Role.contributor, name=f" {me.person_name.upper()}"))
-    with pytest.raises(Conflict, match="you prepared this answer yourself"):
+    with pytest.raises(Conflict, match="an answer that you prepared"):
         voting.sign(0)
     want_two(voting, wanted=False)
     assert voting.sign(0).document["act"]["prepared"] is None
@@ -118,7 +118,7 @@ def test_what_was_prepared_for_another_text_is_not_signed_for_this_one(voting):
     from tests.signoffs.stage import make_submission
 
     voting.submissions[voting.member_ids[0]] = make_submission(7)
-    with pytest.raises(Conflict, match="Nobody has prepared"):
+    with pytest.raises(Conflict, match="A colleague must prepare"):
         voting.sign(0)
     prepare(voting, clerk)
     assert voting.sign(0)

@@ -50,7 +50,7 @@ def test_the_same_form_with_another_answer_is_not_taken_for_the_first(lite):
         ("decline", {"reason": "No."}), ("approve_with_reservation", {"reservation": SOFTER}),
         ("approve", {"consents": {**first.signoff.consents.as_json(), "naming": "unnamed"}}),
     ):  # fmt: skip
-        with pytest.raises(StaleDataError, match="sent before"):
+        with pytest.raises(StaleDataError, match="already submitted with this form"):
             lite.sign(0, other, key=key, **more)
     key = new_id()
     reserved = lite.sign(1, "approve_with_reservation", key=key, reservation=SOFTER)
@@ -90,7 +90,7 @@ def test_a_reservation_lifted_after_the_deadline_changes_nothing(lite):
     lite.open(HOLDS)
     lite.sign(0)
     one = answer(lite, reserve(lite, 1))
-    with pytest.raises(Conflict, match="vote is over"):
+    with pytest.raises(Conflict, match="vote has ended"):
         lift(lite, 1, one, LATE)
     assert db.run(signoffs.close_round_if_due, lite.at(lite.staff, LATE), lite.round.id).state == "lapsed"
 
@@ -114,7 +114,7 @@ def test_what_an_officer_signed_stays_as_it_was(lite):
     assert lite.now().settles
     lite.countersign()
     for act in (lambda: lift(lite, 2, one), lambda: answer(lite, one, "Again.")):
-        with pytest.raises(Conflict, match="vote is over"):
+        with pytest.raises(Conflict, match="vote has ended"):
             act()
 
 
@@ -123,7 +123,7 @@ def test_nobody_answers_a_reservation_of_a_vote_that_is_over(lite):
     lite.open()
     one = reserve(lite, 0)
     assert db.run(signoffs.close_round_if_due, lite.at(lite.staff, LATE), lite.round.id).state == "lapsed"
-    with pytest.raises(Conflict, match="vote is over"):
+    with pytest.raises(Conflict, match="vote has ended"):
         answer(lite, one)
 
 

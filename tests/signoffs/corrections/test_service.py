@@ -139,13 +139,13 @@ def test_the_letter_has_the_corrected_text_and_the_receipt_that_which_was_signed
 
 
 def test_an_objection_in_the_last_moment_counts_and_one_after_it_does_not(corrected):
-    with pytest.raises(Conflict, match="time to object is over"):
+    with pytest.raises(Conflict, match="objection period has ended"):
         objects(corrected, 0, OVER)
     assert objects(corrected, 0, OVER - TICK).bearing is AnswerValidity.stale
     assert objects(corrected, 0, OVER - TICK).bearing is AnswerValidity.stale  # pressed twice
     assert approved(corrected, OVER) == 0
     for member in (1, 2):  # nothing of theirs would count by itself
-        with pytest.raises(Conflict, match="nothing to stop"):
+        with pytest.raises(Conflict, match="do not need to object"):
             objects(corrected, member)
     corrected.sign(0)
     assert approved(corrected, AT) == 1
@@ -171,7 +171,7 @@ def test_who_waits_for_the_time_to_object_has_answered_and_is_not_reminded(corre
 
 def test_nobody_closes_before_the_time_to_object_is_over(corrected):
     corrected.sign(2)  # with that the quorum is there
-    with pytest.raises(Conflict, match="may still object"):
+    with pytest.raises(Conflict, match="can still object"):
         db.run(signoffs.close_round, corrected.staff, round_id=corrected.round.id)
     later = corrected.at(corrected.staff, OVER)
     assert db.run(signoffs.close_round, later, round_id=corrected.round.id).state == "carried"
@@ -196,7 +196,7 @@ def test_a_count_that_pages_remember_moves_with_the_time_although_nothing_is_wri
 def test_it_takes_two_people_with_a_fresh_proof(lite):
     lite.open()
     one, other = propose(lite), second(lite)
-    with pytest.raises(Forbidden, match="another person"):
+    with pytest.raises(Forbidden, match="a colleague must confirm"):
         confirm(lite, one, lite.staff)
     with pytest.raises(StepUpRequiredError):
         confirm(lite, one, replace(other, proof=None))
@@ -211,7 +211,7 @@ def test_it_takes_two_people_with_a_fresh_proof(lite):
 
 def test_one_with_two_accounts_is_not_two_people(lite):
     lite.open()
-    with pytest.raises(Forbidden, match="another person"):
+    with pytest.raises(Forbidden, match="a colleague must confirm"):
         confirm(lite, propose(lite), second(lite, name="事務　局子"))
 
 
@@ -222,16 +222,16 @@ def test_what_carries_meaning_is_refused_and_the_rest_is_looked_at(lite):
         lambda _code, text: text.replace("repeatedly generated", "never generated"),
         lambda code, text: text + ("\n\nMore.\n" if code == "en" else "\n\n追加。\n"),
     ):
-        with pytest.raises(ValidationError, match="more than a correction"):
+        with pytest.raises(ValidationError, match="Only spelling, punctuation and layout"):
             propose(lite, change)
-    with pytest.raises(Conflict, match="Nothing is corrected"):
+    with pytest.raises(Conflict, match="have not changed the text"):
         propose(lite, lambda _code, text: text)
     one = propose(lite, lambda _code, text: text.replace("repeatedly generated", "repeatedly produced"))
     assert [finding.carries for finding in one.findings] == ["wording"]
-    with pytest.raises(Conflict, match="Another correction waits"):
+    with pytest.raises(Conflict, match="Another correction is awaiting"):
         propose(lite)
     other = second(lite)
-    with pytest.raises(ValidationError, match="only a slip"):
+    with pytest.raises(ValidationError, match="only fixes a typo"):
         confirm(lite, one, other, accepted=())
     db.run(
         corrections.discard_correction,
@@ -251,7 +251,7 @@ def test_it_joins_only_an_open_vote_that_lasts_longer_than_the_time_to_object(li
     with pytest.raises(Conflict, match="Extend the deadline"):
         confirm(lite, one, other, window=DEADLINE - AT + TICK)
     db.run(signoffs.cancel_round, lite.staff, round_id=lite.round.id, reason="A mistake.")
-    with pytest.raises(Conflict, match="vote is over"):
+    with pytest.raises(Conflict, match="vote has ended"):
         confirm(lite, one, other)
 
 

@@ -116,7 +116,7 @@ def test_it_counts_once_a_second_person_has_confirmed_it(voting):
     assert recorded["files"] == [digest_bytes(PDF)]
     said = {str(what): text for what, text in summarize_receipt(receipt.document, "en")}
     assert said["Answered by"] == "Hanako Yamada"
-    assert said["Recorded by the association’s staff"] == "First, Second"
+    assert said["Recorded by staff"] == "First, Second"
     # nothing was said of names, works and corrections
     given = stands.consents
     assert (given.naming, given.listing, given.corrections) == ("unnamed", "withheld", False)
@@ -162,9 +162,11 @@ def test_the_company_itself_and_staff_at_once(voting):
 def test_whoever_enters_it_does_not_confirm_it(voting):
     entered = enter(voting)
     me = replace(voting.at(voting.staff, LATER), person_name="First")
-    with pytest.raises(Forbidden, match="does not confirm"):
+    with pytest.raises(Forbidden, match="cannot confirm an answer that you recorded"):
         confirm(voting, entered, me)
-    with pytest.raises(Forbidden, match="does not confirm"):  # a second account of the same name
+    with pytest.raises(
+        Forbidden, match="cannot confirm an answer that you recorded"
+    ):  # a second account of the same name
         confirm(voting, entered, somebody("first"))
     assert standing(voting) == {}
 
@@ -173,11 +175,11 @@ def test_nobody_confirms_for_a_company_of_their_own_nor_their_own_word(voting):
     entered = enter(voting)
     both = somebody("Both")
     somebody("Both", voting.member_ids[0], (Role.viewer,), both.person_id)
-    with pytest.raises(Forbidden, match="a seat at this company"):
+    with pytest.raises(Forbidden, match="one of this company’s users"):
         confirm(voting, entered, both)
-    with pytest.raises(Forbidden, match="a seat at this company"):
+    with pytest.raises(Forbidden, match="one of this company’s users"):
         enter(voting, act=both)
-    with pytest.raises(Forbidden, match="their own word"):
+    with pytest.raises(Forbidden, match="your own answer"):
         confirm(voting, entered, somebody("hanako yamada"))
 
 
@@ -213,9 +215,9 @@ def test_what_moved_before_it_was_confirmed(voting):
 def test_the_companys_own_answer_is_never_replaced(voting):
     entered = enter(voting)
     voting.sign(0, "decline", reason="No.", at=LATER)
-    with pytest.raises(Conflict, match="own signatory has answered"):
+    with pytest.raises(Conflict, match="signer has answered in the portal"):
         confirm(voting, entered)
-    with pytest.raises(Conflict, match="own signatory has answered"):
+    with pytest.raises(Conflict, match="signer has answered in the portal"):
         enter(voting)
 
 
@@ -223,11 +225,11 @@ def test_the_latest_word_counts(voting):
     """A call from before the withdrawal does not undo it; one from after it is a new answer."""
     voting.sign(0)
     voting.withdraw(0, at=AT + timedelta(minutes=90))
-    with pytest.raises(Conflict, match="something else since"):
+    with pytest.raises(Conflict, match="since given another answer"):
         enter(voting)
     heard = OfflineAnswerSource("Hanako Yamada", "Head of Legal", Channel.mail, AT + timedelta(minutes=100))
     assert confirm(voting, enter(voting, heard=heard))
-    with pytest.raises(Conflict, match="something else since"):
+    with pytest.raises(Conflict, match="since given another answer"):
         enter(voting, decision="decline", reason="No.")
 
 
@@ -272,20 +274,20 @@ def test_what_is_missing_is_said_at_once(voting):
     with pytest.raises(ValidationError):
         enter(voting, decision="maybe")
     enter(voting)
-    with pytest.raises(Conflict, match="waits already"):
+    with pytest.raises(Conflict, match="already has a pending answer"):
         enter(voting)
 
 
 def test_only_for_who_is_on_the_roll(voting):
     voting.member_ids.append(new_id())
-    with pytest.raises(NotFound, match="not on the roll"):
+    with pytest.raises(NotFound, match="not eligible for this vote"):
         enter(voting, 3)
 
 
 def test_after_the_vote_nothing_is_confirmed(voting):
     entered = enter(voting)
     db.run(signoffs.cancel_round, voting.staff, round_id=voting.round.id, reason="x")
-    with pytest.raises(Conflict, match="no answers any more"):
+    with pytest.raises(Conflict, match="no longer accepting answers"):
         confirm(voting, entered)
 
 

@@ -28,9 +28,9 @@ def test_a_company_that_approved_by_telephone_withdraws_after_the_vote_has_close
     voting.carry(1, 2)
     voting.countersign()
     entered = record_withdrawal(voting, reason="The board objects.")
-    with pytest.raises(Conflict, match="withdrawal is waiting"):
+    with pytest.raises(Conflict, match="send back the pending withdrawal"):
         voting.freeze()
-    with pytest.raises(Conflict, match="already waiting"):
+    with pytest.raises(Conflict, match="already has a pending withdrawal"):
         record_withdrawal(voting)
     with pytest.raises(Forbidden, match="colleague"):
         confirm(voting, entered, voting.at(voting.staff, LATER))
@@ -42,7 +42,7 @@ def test_a_company_that_approved_by_telephone_withdraws_after_the_vote_has_close
     assert "legal0@example.example" in dict(list_mail("signoffs/withdrawal_recorded"))
     assert len(list_mail("signoffs/approval_removed")) == 2
     assert {signoff.member_id for signoff in voting.freeze().signoffs} == set(voting.member_ids[1:])
-    with pytest.raises(Conflict, match="has its number"):
+    with pytest.raises(Conflict, match="already has a reference number"):
         record_withdrawal(voting, 1)
 
 
@@ -103,7 +103,7 @@ def test_it_is_recorded_and_confirmed_from_the_status_page(site):
     status = f"/rounds/{stage.round.id}"
     path = f"{status}/heard/{stage.member_ids[0]}/withdrawal"
     assert path in site.get(stage.staff, status)
-    assert "quorum is lost" not in site.get(stage.staff, path)
+    assert "the quorum is not met" not in site.get(stage.staff, path)
     with site.app.test_request_context():
         now = datetime.now(UTC).astimezone(get_user_timezone())
     fields = {
@@ -117,8 +117,8 @@ def test_it_is_recorded_and_confirmed_from_the_status_page(site):
         stage.staff, path, **fields, files=(io.BytesIO(b"They withdraw."), "note.txt")
     ).location
     assert "cannot be issued until" in site.get(stage.officers[0], f"{status}/countersign")
-    assert "to be confirmed" in site.get(stage.staff, f"{status}/heard")
+    assert "awaiting confirmation" in site.get(stage.staff, f"{status}/heard")
     receipt = site.post(second, f"{entered}/confirm", page=entered).location
-    assert "Recorded by the association’s staff" in site.get(site.member(0), receipt)
+    assert "Recorded by staff" in site.get(site.member(0), receipt)
     assert stage.member_ids[0] not in standing(stage)
     assert "no approval to withdraw" in site.get(stage.staff, path)

@@ -10,12 +10,13 @@ from collections.abc import Mapping
 from portal.signoffs.quorum.evaluation import Voter
 
 _SHARE = re.compile(
-    r"(?:(at least|more than) (\d+)(?:/(\d+))? of |the whole of |all (?=those)|(?=all))(the weight of )?(all members on the roll|those who answered) approve"
+    r"(?:(at least|more than) (\d+)(?:/(\d+))? of (?:all )?|all )"
+    r"(eligible|responding) members( \(by voting weight\))? approve"
 )
-_CATEGORY = re.compile(r"at least (\d+) members? of the category “([^”]*)” approves?")
+_CATEGORY = re.compile(r"at least (\d+) members? in the category “([^”]*)” approves?")
 _COUNT = re.compile(r"at least (\d+) members? approves?")
 _DECLINES = re.compile(r"at most (\d+) members? declines?")
-_WORKS = re.compile(r"the members who approve list at least (\d+) works?")
+_WORKS = re.compile(r"approving members list at least (\d+) works?")
 _NAMES = re.compile(r"((?:m\d+(?:, | and )?)+) approves?")  # fmt: skip
 
 
@@ -23,15 +24,15 @@ class RuleSentenceEvaluator:
     """An evaluator for one rule description, roll and set of votes."""
 
     def __init__(self, sentence: str, roll: tuple[Voter, ...], votes: Mapping[str, str]) -> None:
-        match = re.fullmatch(r"The letter is carried when (.*?)\. ([A-Z].*?\.) (An approval .*)", sentence)
+        match = re.fullmatch(r"The vote passes if (.*?)\. ([A-Z].*?\.) (Approvals .*)", sentence)
         assert match, sentence
         self.rest, abstentions, reservations = match.groups()
         abstainers_decline = {
-            "Abstentions count as declining.": True, "Whoever abstains is left out of the count.": False,
+            "Abstentions count as declining.": True, "Abstentions are excluded from the count.": False,
         }[abstentions]  # fmt: skip
         reserved_counts = {
-            "An approval with a reservation counts as an approval.": True,
-            "An approval with a reservation counts once the reservation is lifted.": False,
+            "Approvals with a reservation are counted.": True,
+            "Approvals with a reservation count once the reservation is lifted.": False,
         }[reservations]
         choices = {_to_tuple(voter): votes.get(voter.member_id) for voter in roll}
         self.yes = [
@@ -46,8 +47,8 @@ class RuleSentenceEvaluator:
         ]
         counted = [v for v, voice in choices.items() if voice != "abstain" or abstainers_decline]
         self.of = {
-            "all members on the roll": counted,
-            "those who answered": [v for v in counted if choices[v]],
+            "eligible": counted,
+            "responding": [v for v in counted if choices[v]],
         }
 
     def holds(self) -> bool:
@@ -83,7 +84,7 @@ class RuleSentenceEvaluator:
         raise AssertionError(f"nobody would understand: {self.rest}")
 
     def _share(
-        self, bound: str | None, above: str | None, below: str | None, weight: str | None, of: str
+        self, bound: str | None, above: str | None, below: str | None, of: str, weight: str | None
     ) -> bool:
         size = (lambda voter: voter[2]) if weight else (lambda _voter: 1)
         yes, everybody = sum(map(size, self.yes)), sum(map(size, self.of[of]))

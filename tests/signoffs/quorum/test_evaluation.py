@@ -274,16 +274,16 @@ def test_what_is_missing_in_words():
     assert [str(one) for one in verdict.missing] == [
         "2 more approvals",
         "1 more approval from “music”",
-        "the approval of Foo Music K.K.",
-        "1 decline too many",
+        "approval from Foo Music K.K.",
+        "1 fewer member declining",
     ]
     assert "フー音楽株式会社" in verdict.missing[2].render("ja")
 
 
 def test_the_rule_in_words():
     assert str(describe_quorum_rule(parse_rule("2/3"))) == (
-        "The letter is carried when at least 2/3 of all members on the roll approve. "
-        "Abstentions count as declining. An approval with a reservation counts as an approval."
+        "The vote passes if at least 2/3 of all eligible members approve. Abstentions count as "
+        "declining. Approvals with a reservation are counted."
     )
     rule = bind_members(parse_rule({"kind": "must_include", "members": ["foo"]}), {"foo": "m2"})
     assert list_named_members(rule) == ("m2",)

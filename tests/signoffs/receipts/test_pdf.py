@@ -114,19 +114,19 @@ def test_the_command_takes_the_pdf(proof, key, tmp_path):
 
     status, words = said(pdf)
     assert status == 0, words
-    assert "  Answer: approves with a reservation\n" in words
+    assert "  Answer: Approved with a reservation\n" in words
     assert words.count("\n  ok  ") == 5
     for bad in (pdf + b"x", pdf[:5], pdf[: len(pdf) // 2], pdf.replace(b"/Page", b"/Pagf")):
         status, words = said(bad)
         assert status == 1
-        assert words.startswith("Not proved:")
+        assert words.startswith("This file does not prove")
 
 
 def test_an_answer_that_staff_recorded_is_not_said_to_be_proved_by_the_company():
     proved = {"factors": [{"kind": "password", "at": "2026-11-21T09:00:00.000000Z"}]}
-    evidence = {"authority": "Case manager", "signed_in_with": proved["factors"], "proof": proved}
+    evidence = {"authority": "Campaign manager", "signed_in_with": proved["factors"], "proof": proved}
     own, heard = {"evidence": evidence}, {"said_by": {"name": "Naoko", "office": "General Counsel"}}
-    assert next(value for _, value in describe_receipt_authority({"act": own}, "en")) == "Case manager"
+    assert next(value for _, value in describe_receipt_authority({"act": own}, "en")) == "Campaign manager"
     assert len(describe_receipt_authority({"act": own}, "en")) == 3
     told = describe_receipt_authority({"act": {**own, "recorded": heard}}, "en")
     assert [value for _, value in told] == ["General Counsel"]

@@ -102,7 +102,7 @@ def test_the_command_line_says_whether_it_is_proved(lite, key, placed, tmp_path)
     vkey.write_text(key.vkey + "\n")
     status, words = said(app, file, "--key", vkey)
     assert status == 0
-    assert words.startswith("The log holds exactly the answer in this receipt.\n")
+    assert words.startswith("The answer in this receipt matches the transparency log.\n")
     assert "  Company: Company 1, Inc. / 株式会社第1社\n" in words
     assert "  Answer: declines\n" in words
     assert words.count("\n  ok  ") == 4
@@ -113,6 +113,6 @@ def test_the_command_line_says_whether_it_is_proved(lite, key, placed, tmp_path)
         file.write_text(bad, encoding="latin-1")
         status, words = said(app, file)
         assert status == 1
-        assert words.startswith("Not proved:")
+        assert words.startswith("This file does not prove")
         assert "Company" not in words  # nothing is told that is not proved
     assert said(app, tmp_path / "none")[0] == 2

@@ -19,8 +19,8 @@ def test_the_signer_gets_the_receipt_and_a_notice_that_needs_no_sign_in(lite):
     ask(lite)
     lite.carry(0, 1, 2)
     (receipt,), (notice,) = render_for_signer("signoffs/receipt"), render_for_signer("signoffs/carried")
-    assert "use your personal link" in receipt
-    assert "use your personal link" in notice
+    assert "use the personal link" in receipt
+    assert "use the personal link" in notice
     assert "/rounds/" not in notice
 
 

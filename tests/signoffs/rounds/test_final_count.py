@@ -17,12 +17,12 @@ def test_one_answer_does_not_carry_a_share_of_those_who_answer(site):
     stage = site.stage
     stage.open(MAJORITY_OF_ANSWERS, deadline=stage.staff.at + timedelta(days=14))
     stage.sign(0)
-    with pytest.raises(Conflict, match="could still change the result"):
+    with pytest.raises(Conflict, match="could change the result"):
         db.run(signoffs.close_round, stage.staff, round_id=stage.round.id)
     assert run_worker(stage) == "open"
     assert not list_mail("signoffs/quorum_reached")
     for path in (f"/rounds/{stage.round.id}", f"/campaigns/{stage.campaign_id}/board"):
-        assert "not yet certain" in site.get(stage.staff, path)
+        assert "Provisional" in site.get(stage.staff, path)
     assert stage.carry(1).state == "carried"
 
 
@@ -36,7 +36,7 @@ def test_only_an_approval_can_be_withdrawn_from_a_carried_round(site, decision):
     stage.sign(1, decision, reason="No.")
     stage.carry(*((0,) if decision == "abstain" else (0, 2)))
     stage.countersign()
-    with pytest.raises(Conflict, match="Only an approval"):
+    with pytest.raises(Conflict, match="Only approvals can be withdrawn"):
         stage.withdraw(1)
     assert stage.now().countersigning.state == "complete"
     assert "/withdraw" not in site.get(site.member(1), f"/rounds/{stage.round.id}/sign")

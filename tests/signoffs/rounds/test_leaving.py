@@ -23,7 +23,7 @@ def test_nobody_leaves_behind_an_approval_with_which_the_letter_goes_out(stage):
     stage.open("1/3")
     stage.sign(1, "decline", reason="No.")
     stage.carry(0, 2)
-    with pytest.raises(Conflict, match="Withdraw the answer in the vote first"):
+    with pytest.raises(Conflict, match="Withdraw your approval before leaving"):
         leave(stage)
     assert leave(stage, 1) == "left"  # it is not behind the letter
     stage.countersign()
@@ -61,17 +61,17 @@ def lead_somewhere(site, me, *pages):
 def test_the_campaigns_page_leads_from_leaving_to_withdrawing(site):
     round_id, me, home = open_vote(site), site.member(0), f"/campaigns/{site.stage.campaign_id}"
     page = site.get(me, home)
-    assert "Decline there, and leave when it has ended." in page
+    assert "To leave, decline the letter and wait for the vote to end." in page
     assert f'href="/rounds/{round_id}/sign"' in page
     for n in range(3):
         site.post(site.member(n), f"/rounds/{round_id}/sign", **SIGN)
     site.post(site.stage.staff, f"/rounds/{round_id}/close", page=f"/rounds/{round_id}")
     page = site.get(me, home)
-    assert "Withdraw the answer in the vote first, then leave." in page
+    assert "Withdraw your approval before leaving" in page
     assert f'href="/rounds/{round_id}/withdraw"' in page
     assert f'action="{home}/leave"' not in page
     refused = site.post(me, f"{home}/leave", 409, page=home).text
-    assert "Withdraw the answer in the vote first" in refused
+    assert "Withdraw your approval before leaving" in refused
     site.post(me, f"/rounds/{round_id}/withdraw")
     site.post(me, f"{home}/leave", page=home)
 
@@ -93,4 +93,4 @@ def test_who_has_left_keeps_the_text_its_answer_and_its_receipt_and_can_withdraw
     assert f'href="{here}/sign"' in steps
     lead_somewhere(site, me, f"{here}/sign", mine, f"{here}/withdraw", f"{home}/steps", home)
     site.post(me, f"{here}/withdraw")
-    assert "Your company withdrew from this letter" in site.get(me, f"{here}/sign")
+    assert "after the letter was numbered. The letter is unchanged" in site.get(me, f"{here}/sign")

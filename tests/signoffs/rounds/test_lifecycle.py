@@ -150,7 +150,7 @@ def test_a_new_revision_after_the_vote_stops_the_issue(stage):
 
 def test_only_one_vote_at_a_time(stage):
     stage.open()
-    with pytest.raises(Conflict, match="open already"):
+    with pytest.raises(Conflict, match="already open"):
         stage.open()
     stage.carry()
     with pytest.raises(Conflict, match="carried"):
@@ -272,7 +272,7 @@ def test_the_freeze_counts_again(stage, monkeypatch):
     # As if the withdrawal had forgotten to look at the quorum: the issue looks for itself.
     monkeypatch.setattr("portal.signoffs.answers.service.return_if_quorum_lost", lambda *_, **__: None)
     stage.withdraw(0)
-    with pytest.raises(Conflict, match="no longer holds"):
+    with pytest.raises(Conflict, match="quorum is no longer met"):
         stage.freeze()
 
 
@@ -429,8 +429,8 @@ def test_a_round_may_show_more(lite, visibility, tally, names):
 @pytest.mark.asvs("2.3.1")
 def test_readiness_stops_a_round(lite):
     for kw, word in [
-        ({"deadline": AT + timedelta(minutes=5)}, "an hour"),
-        ({"rule": "17"}, "cannot be reached"),
+        ({"deadline": AT + timedelta(minutes=5)}, "at least one hour"),
+        ({"rule": "17"}, "cannot be met"),
     ]:
         with pytest.raises(Conflict, match=word):
             lite.open(**kw)
@@ -441,7 +441,7 @@ def test_readiness_stops_a_round(lite):
     with pytest.raises(ValidationError):
         lite.open(officers_needed=0)
     db.run(drafting.mark_letter_abandoned, lite.staff, letter_id=lite.letter_id)
-    with pytest.raises(Conflict, match="given up"):
+    with pytest.raises(Conflict, match="discarded"):
         lite.open()
 
 
@@ -489,7 +489,7 @@ def test_an_officer_may_send_it_back(stage):
 
 def test_countersigning_shows_the_text_it_is_for(lite):
     lite.open()
-    with pytest.raises(Conflict, match="not carried"):
+    with pytest.raises(Conflict, match="has not been approved"):
         lite.countersign()
     lite.carry()
     with pytest.raises(StaleDataError):
@@ -501,7 +501,7 @@ def test_countersigning_shows_the_text_it_is_for(lite):
             frame_digest=lite.round.frame_digest,
         )
     lite.countersign()
-    with pytest.raises(Conflict, match="All countersignatures"):
+    with pytest.raises(Conflict, match="all required countersignatures"):
         lite.countersign(1)
 
 

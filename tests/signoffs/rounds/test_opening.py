@@ -47,9 +47,9 @@ def test_what_members_lack_is_said_with_what_it_means(lite):
     for seat in db.read(lambda session, _act: members.list_active_seats(session, third), lite.staff):
         db.run(members.end_seat, system_actor(AT), seat_id=seat.id)
     lacks = {one.line.member_id: " ".join(map(str, one.lacks)) for one in look(lite).roll}
-    assert "submitted no works list" in lacks[first]
-    assert "was returned" in lacks[second]
-    assert "Nobody may sign" in lacks[third]
+    assert "No works list" in lacks[first]
+    assert "Works list returned" in lacks[second]
+    assert "No verified signer" in lacks[third]
 
 
 def test_who_was_asked_and_does_not_vote_is_told_with_the_reason(lite):
@@ -73,7 +73,7 @@ def test_who_was_asked_and_does_not_vote_is_told_with_the_reason(lite):
     assert told == {
         "Company 0, Inc.": ("left the campaign", None),
         "Company 1, Inc.": ("left the campaign", "We settled alone."),
-        "Late Company, Inc.": ("was asked and has not answered", None),
+        "Late Company, Inc.": ("has not replied to the invitation", None),
     }
 
 
@@ -177,13 +177,13 @@ def test_other_terms_than_those_shown_are_not_opened(lite, other):
 def test_a_vote_that_needs_more_officers_than_there_are_does_not_open(lite):
     looked = look(lite, "1", signoffs.RoundTerms(DEADLINE, officers_needed=3))
     assert not looked.may_open
-    with pytest.raises(Conflict, match="whose authority is verified: 2"):
+    with pytest.raises(Conflict, match="verified signing authority .2 available"):
         lite.open("1", officers_needed=3)
     (seat, _) = db.read(
         lambda session, _act: members.list_active_seats(session, None, Role.officer), lite.staff
     )
     db.run(members.withdraw_authority, lite.staff, claim_id=seat.standing.id, reason="Revoked.")
-    with pytest.raises(Conflict, match="whose authority is verified: 1"):
+    with pytest.raises(Conflict, match="verified signing authority .1 available"):
         lite.open("1", officers_needed=2)
     lite.open("1", officers_needed=1)
 
@@ -248,20 +248,20 @@ def press(site, page, status=200, **more):  # noqa: F811
 
 
 def words(page):
-    return re.search(r'<p lang="en">(The letter is carried when.*?)</p>', page).group(1)
+    return re.search(r'<p lang="en">(The vote passes if.*?)</p>', page).group(1)
 
 
 def test_a_rule_is_put_together_with_buttons_alone(site):  # noqa: F811
     page = site.get(site.stage.staff, path(site))
-    assert "at least 2/3 of all members on the roll approve." in words(page)
+    assert "at least 2/3 of all eligible members approve." in words(page)
     assert "書簡が成立" in page or 'lang="ja"' in page
     page = press(site, page, do="add rule", rule__new="category_at_least")
     page = press(site, page, do="group rule.2")
     page = press(site, page, do="add rule.2", **{"rule.2.new": "count"})
     page = press(site, page, check="1", **{"rule.2.2.at_least": "3", "rule.2.1.category": "music"})
     assert (
-        "approve and (at least 1 member of the category “music” approves or at least 3 members approve)."
-        in words(page)
+        "approve and (at least 1 member in the category “music” approves or at least 3 members "
+        "approve)." in words(page)
     )
     address = press(site, page, 303, open="1")
     view = db.read(signoffs.get_round, site.stage.staff, round_id=address.rsplit("/", 1)[1])
@@ -281,9 +281,9 @@ def test_what_is_wrong_is_marked_and_what_was_typed_stays(site):  # noqa: F811
 def test_a_rule_that_cannot_be_reached_is_refused(site):  # noqa: F811
     page = press(site, site.get(site.stage.staff, path(site)), do="add rule", rule__new="count")
     page = press(site, page, check="1", **{"rule.2.at_least": "99"})
-    assert "cannot be reached" in page
+    assert "cannot be met" in page
     assert 'name="open"' not in page
-    assert "cannot be reached" in press(site, page, 409, open="1", **{"rule.2.at_least": "99"})
+    assert "cannot be met" in press(site, page, 409, open="1", **{"rule.2.at_least": "99"})
 
 
 def test_experts_give_json(site):  # noqa: F811
@@ -294,12 +294,10 @@ def test_experts_give_json(site):  # noqa: F811
         own='{"condition": {"kind": "count", "at_least": 2}, "abstentions": "ignored"}',
         check="1",
     )
-    assert words(page).startswith(
-        "The letter is carried when at least 2 members approve. Whoever abstains is left out"
-    )
+    assert words(page).startswith("The vote passes if at least 2 members approve. Abstentions are excluded")
     for text in ("{", "[]", '{"kind": "count", "at_least": "two"}'):
         page = press(site, first, 422, own=text, open="1")
-        assert "Nothing of this is taken over yet." in page
+        assert "These changes have not been applied." in page
         assert re.search(r'<textarea[^>]*id="own"[^>]*>\s*([^<]*)</textarea>', page).group(1).strip() != ""
 
 
@@ -307,13 +305,13 @@ def test_the_page_opens_only_what_it_showed(site):  # noqa: F811
     page = site.get(site.stage.staff, path(site))
     leaves(site.stage)
     again = press(site, page, 409, open="1")
-    assert "Read the roll again." in again
+    assert "The eligible members or their details have changed." in again
     assert seen(again)["roll"] != seen(page)["roll"]
-    assert re.findall(r'<th scope="row">(.*?)</th>', again.split("does not vote</caption>")[1], re.DOTALL)[
-        0
-    ].count("changed")
+    assert re.findall(
+        r'<th scope="row">(.*?)</th>', again.split("Invited but not eligible</caption>")[1], re.DOTALL
+    )[0].count("changed")
     changed = press(site, again, 409, open="1", **{"rule.1.at_least": "1/2"})
-    assert "The rule is not the one that this page showed." in changed
+    assert "The approval rule has changed." in changed
     press(site, changed, 303, open="1")
 
 
@@ -322,18 +320,18 @@ def test_what_moved_is_told_at_any_button(site):  # noqa: F811
     page = site.get(site.stage.staff, path(site))
     leaves(site.stage)
     again = press(site, page, 409, check="1")
-    assert "Read the roll again." in again
-    assert "The rule is not the one" not in press(site, again, check="1", **{"rule.1.at_least": "1/2"})
+    assert "The eligible members or their details have changed." in again
+    assert "The approval rule has changed." not in press(site, again, check="1", **{"rule.1.at_least": "1/2"})
 
 
 def test_what_if_is_counted_and_kept_nowhere(site):  # noqa: F811
     page = site.get(site.stage.staff, path(site))
-    assert "The fewest further approvals that are enough: 2." in page
+    assert "Minimum additional approvals needed: 2." in page
     page = press(site, page, count="1", approves=site.stage.member_ids[:1])
-    assert "The fewest further approvals that are enough: 1." in page
+    assert "Minimum additional approvals needed: 1." in page
     assert len(re.findall(r'name="approves"[^>]* checked', page)) == 1
     page = press(site, page, count="1", approves=site.stage.member_ids[:2])
-    assert "The fewest" not in page
+    assert "Minimum additional approvals" not in page
     assert not db.read(
         lambda session, _act: signoffs.list_letter_rounds(session, site.stage.letter_id), site.stage.staff
     )
@@ -376,11 +374,11 @@ def test_staff_asks_what_if_on_the_page_of_a_vote(site):  # noqa: F811
     address = press(site, site.get(site.stage.staff, path(site)), 303, open="1")
     assert "/what-if" in site.get(site.stage.staff, address)
     page = site.get(site.stage.staff, f"{address}/what-if")
-    assert "The fewest further approvals that are enough: 2." in page
+    assert "Minimum additional approvals needed: 2." in page
     some = "&".join(f"approves={member}" for member in site.stage.member_ids[:2])
     page = site.get(site.stage.staff, f"{address}/what-if?{some}")
-    assert "If the 2 members that you ticked approve:" in page
-    assert "The fewest" not in page
+    assert "If the 2 selected members approve:" in page
+    assert "Minimum additional approvals" not in page
 
 
 def test_the_page_tells_the_deadline_in_both_time_zones(site):  # noqa: F811

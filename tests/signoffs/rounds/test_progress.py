@@ -88,7 +88,7 @@ def test_a_round_that_a_program_opened_waits_for_that_program(lite):
 
 def test_it_cannot_close_while_missing_answers_could_defeat_it(lite):
     send(lite, MAJORITY_OF_ANSWERS)
-    with pytest.raises(Conflict, match="could still change the result"):
+    with pytest.raises(Conflict, match="could change the result"):
         lite.carry(0)
     assert lite.carry(1).state == "carried"
 

@@ -48,7 +48,7 @@ def test_a_ready_letter_may_be_voted_on():
 @pytest.mark.parametrize(
     ("change", "code", "standing", "word"),
     [
-        ({"abandoned": True}, "letter", Severity.stop, "given up"),
+        ({"abandoned": True}, "letter", Severity.stop, "discarded"),
         ({"revision": None}, "revision", Severity.stop, "no published revision"),
         (
             {"text": (CheckResult("slots", Severity.stop, msg("A place is empty."), "text"),)},
@@ -62,12 +62,12 @@ def test_a_ready_letter_may_be_voted_on():
             Severity.mind,
             "No talks",
         ),
-        ({"open_round": True}, "open-round", Severity.stop, "open already"),
+        ({"open_round": True}, "open-round", Severity.stop, "already open"),
         ({"carried_round": True}, "carried-round", Severity.stop, "carried"),
         ({"roll": ()}, "roll", Severity.stop, "nobody"),
-        ({"deadline": AT + timedelta(minutes=59)}, "deadline", Severity.stop, "an hour"),
+        ({"deadline": AT + timedelta(minutes=59)}, "deadline", Severity.stop, "at least one hour"),
         ({"unsettled": 3}, "claims", Severity.mind, "3 titles stand"),
-        ({"reachable": False}, "rule", Severity.stop, "cannot be reached"),
+        ({"reachable": False}, "rule", Severity.stop, "cannot be met"),
         ({"seal": SealFacts(AT + timedelta(days=27))}, "seal", Severity.stop, "ends on 18 Dec 2026"),
         ({"seal": SealFacts(LATER, msg("The file is not there."))}, "seal", Severity.stop, "not there"),
         ({"officers": 1, "officers_free": 0}, "officers", Severity.stop, "authority is verified: 1"),

@@ -278,4 +278,4 @@ def test_where_nobody_can_sign_managers_are_written_to(lite):
             assert until in text
             assert f"/rounds/{lite.round.id}/sign" in text
     texts = [delivery.render_email("signoffs/reminder", "en", one, MAIL)[1] for one in (of_first, of_second)]
-    assert sum("Nobody can sign for your company" in text for text in texts) == 1
+    assert sum("Your company has no signer" in text for text in texts) == 1

@@ -151,7 +151,7 @@ def test_the_member_is_asked_to_confirm_and_the_vote_waits_for_it(site, stage):
     assert run_worker(stage) == "open"
     path, me = f"/rounds/{stage.round.id}", site.member(2)
     assert "signed submission 1, with 2 works" in site.get(me, f"{path}/sign")
-    assert "Sign again to confirm it" in site.client(me).get("/", follow_redirects=True).text
+    assert "Review it and sign again" in site.client(me).get("/", follow_redirects=True).text
     assert "Signed: submission 1. Not signed: submission 2." in site.get(stage.staff, path)
     stage.sign(2)
     assert run_worker(stage) == "carried"
@@ -175,7 +175,9 @@ def test_removed_works_count_for_the_quorum_only_if_removed_after_closing(site, 
     stage.carry(0)
     submit(stage, 0, OLD)
     assert list(schedule()) == [OLD.title]
-    assert "Fewer works remain" in site.get(stage.officers[0], f"/rounds/{stage.round.id}/countersign")
+    assert "fewer works than the approval rule requires" in site.get(
+        stage.officers[0], f"/rounds/{stage.round.id}/countersign"
+    )
     stage.countersign()
     submit(stage, 0, OLD, NEW)
     assert list(schedule()) == [OLD.title]  # The officer signed without it.
@@ -229,15 +231,15 @@ def test_changes_are_shown_before_countersigning_and_issuing(site, stage):
     for target in (path, f"/rounds/{stage.round.id}/issue"):
         response = site.client(officer).post(target, data=outdated)
         assert "after you opened this page" in response.text
-        assert "No longer signs" in response.text
+        assert "No longer a signatory" in response.text
     site.post(officer, path)
     path = f"/letters/{stage.letter_id}/issue"
     page = site.get(stage.staff, path)
-    assert "since the letter was countersigned" not in page
+    assert "Changes since countersigning" not in page
     edit(stage, 0, OLD)
     response = site.client(stage.staff).post(path, data=hidden_fields(page))
     assert "after you opened this page" in response.text
-    assert SECRET.title in response.text.partition("since the letter was countersigned")[2]
+    assert SECRET.title in response.text.partition("Changes since countersigning")[2]
     assert SECRET.title in site.get(stage.staff, f"/rounds/{stage.round.id}")
     with pytest.raises(StaleDataError):
         db.run(signoffs.freeze_for_issue, stage.staff, letter_id=stage.letter_id, changes_digest="")

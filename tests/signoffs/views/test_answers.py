@@ -75,9 +75,9 @@ def test_what_is_new_is_told_from_what_was_read_and_then_from_what_was_signed(si
     site.stage.publish(change=lambda code, text: text.replace("Service", "Newcomer"))
     path = f"/rounds/{open_vote(site)}/sign"
     page = site.get(member, path)
-    assert "You read revision 1" in page
+    assert "since you read revision 1" in page
     assert "<ins>Newcomer</ins>" in page
-    assert "Your company approved revision 1" in site.get(site.member(1), path)
+    assert "since your company approved revision 1" in site.get(site.member(1), path)
     assert "What has changed" not in site.get(site.member(2), path)
 
 
@@ -87,7 +87,7 @@ def test_a_colleague_prepares_and_the_signatory_confirms(site):
     me, clerk = site.member(0), colleague(site, Role.contributor)
     alone = site.get(me, path)
     assert "Approve and sign" not in alone  # it would be refused
-    assert "Hand to the signatory" in alone
+    assert "Send to signer" in alone
     asked = site.get(clerk, path)
     assert "Approve and sign" not in asked
     assert "Signatory 0" in asked  # who can sign
@@ -102,10 +102,10 @@ def test_a_colleague_prepares_and_the_signatory_confirms(site):
 
 def test_whoever_cannot_sign_is_told_whom_to_ask(site):
     path = f"/rounds/{open_vote(site)}/sign"
-    assert "Hand to" not in site.get(site.member(0), path)  # there is nobody else
+    assert "Send to" not in site.get(site.member(0), path)  # there is nobody else
     viewer = site.get(colleague(site, Role.viewer), path)
     assert "Signatory 0" in viewer
-    assert "write to the association" in viewer
+    assert "To add a signer, contact the association" in viewer
     manager = site.get(colleague(site, Role.manager), path)
     assert f"/members/{site.stage.member_ids[0]}/invite" in manager
 
@@ -116,12 +116,12 @@ def test_whoever_cannot_sign_is_told_whom_to_ask(site):
         (
             "gojuon",
             "カブシキガイシャガクエンシャ",
-            "Listed under カ, by the reading カブシキガイシャガクエンシャ.",
+            "Listed under カ (reading: カブシキガイシャガクエンシャ).",
         ),
-        ("gojuon", "", "Listed alphabetically, by the name “Gakuen, Inc.”."),
-        ("alphabetical", "ガクエン", "Listed alphabetically, by the name “Gakuen, Inc.”."),
-        ("category", "ガクエン", "Listed in its category, under カ, by the reading ガクエン."),
-        ("associations_first", "ガクエン", "Listed under カ, by the reading ガクエン."),
+        ("gojuon", "", "Listed alphabetically as “Gakuen, Inc.”."),
+        ("alphabetical", "ガクエン", "Listed alphabetically as “Gakuen, Inc.”."),
+        ("category", "ガクエン", "Listed under カ within its category (reading: ガクエン)."),
+        ("associations_first", "ガクエン", "Listed under カ (reading: ガクエン)."),
     ],
 )
 def test_where_a_company_is_listed(rule, reading, told):
@@ -159,9 +159,9 @@ def test_other_members_read_only_the_names_that_may_be_public(site):
 @pytest.mark.parametrize(
     ("visibility", "told"),
     [
-        ("nothing", "Nothing: neither your answer nor how many have answered."),
-        ("counts", "Only how many members have approved"),
-        ("names", "the names of companies that approve and may be named publicly"),
+        ("nothing", "They cannot see your answer or how many members have answered."),
+        ("counts", "not approved or not answered, but no names"),
+        ("names", "name only if you approve and agree to be named publicly"),
     ],
 )
 def test_it_says_before_the_decision_what_others_see(site, visibility, told):
@@ -183,15 +183,15 @@ def test_it_promises_changes_until_the_vote_ends_and_withdrawing_until_the_numbe
     site.post(me, path, **SIGN)
     page = site.get(me, path)
     assert "You can change it below until the vote ends." in page
-    assert "Withdraw the answer</a></p>" in page  # a link of its own, no piece of a sentence
+    assert "Withdraw answer</a></p>" in page  # a link of its own, no piece of a sentence
     site.post(site.member(1), path, **SIGN)
-    assert "your company cannot come back" not in site.get(me, f"/rounds/{round_id}/withdraw")
+    assert "you cannot sign again after withdrawing" not in site.get(me, f"/rounds/{round_id}/withdraw")
     site.post(staff, f"/rounds/{round_id}/close", page=f"/rounds/{round_id}")
     page = site.get(me, path)
     assert "You can change it" not in page
     assert "You can change your answer" not in page
-    assert "Your company can still withdraw it until the letter has its number." in page
-    assert "your company cannot come back to this letter" in site.get(me, f"/rounds/{round_id}/withdraw")
+    assert "You can withdraw it until the letter has a reference number." in page
+    assert "you cannot sign again after withdrawing" in site.get(me, f"/rounds/{round_id}/withdraw")
 
 
 def test_a_refused_change_leaves_the_earlier_answer(site):
@@ -221,15 +221,15 @@ def test_a_letter_that_went_back_is_not_called_carried(site):
         reason="Not for members.",
     )
     page = site.get(me, path)
-    assert "the officers of the association did not countersign it" in page
+    assert "the officers did not countersign" in page
     for untrue in (
         "Not for members.",
         "An officer of the association countersigns",
-        "can still withdraw",
+        "can withdraw",
     ):
         assert untrue not in page
     page = site.get(me, steps)
-    assert "The letter is back in drafting." in page
+    assert "The letter is being revised." in page
     assert "Your company has answered." not in page
 
 
@@ -249,7 +249,7 @@ def test_nobody_withdraws_in_a_way_that_the_page_did_not_tell(site, moves):
     assert set(fields) == {"csrf_token", "key", "shown"}
     refused = site.client(me).post(path, data=fields)
     assert refused.status_code == 422
-    assert "withdrawing means something else now" in refused.text
+    assert "consequences of withdrawing have changed" in refused.text
     assert len(db.read(signoffs.get_ballot, me, round_id=round_id).acts) == 1
     site.post(me, path)  # read again, it is what the person wants
     assert len(db.read(signoffs.get_ballot, me, round_id=round_id).acts) == 2
@@ -268,7 +268,7 @@ def test_an_answer_that_may_be_placed_is_not_said_not_to_be(site, monkeypatch):
         patch.setattr(db.transactions, "_commit", unheard)
         answer = member.post(path, data=fields)
     assert (answer.status_code, answer.headers["Retry-After"]) == (503, "10")
-    assert "look first whether it was done" in answer.text
+    assert "first check whether it was processed" in answer.text
     assert not re.search("not placed|Not done", answer.text)
     assert "<dt>Your company’s answer</dt><dd>Approve</dd>" in answer.text
     assert "<dd>Name us publicly</dd>" in answer.text

@@ -18,12 +18,12 @@ def test_from_the_slip_to_the_objection(site):  # noqa: F811
 
     wrong = {name: text.replace("do not oppose", "oppose") for name, text in sent.items()}
     page = site.post(staff, f"{vote}/correct", 422, **wrong, reason="A <comma>.").get_data(as_text=True)
-    assert "A negation changes" in page
+    assert "Change to a negation" in page
     assert "A &lt;comma&gt;." in page
     assert "The Members oppose" in page
 
     site.post(staff, f"{vote}/correct", **sent, reason="A comma.")
-    assert "another person of the association confirms it" in site.get(staff, f"{vote}/correction")
+    assert "a colleague must confirm it" in site.get(staff, f"{vote}/correction")
     page = site.get(other, f"{vote}/correction")
     keys = re.findall(r'name="accepted" value="(\w+)"', page)
     assert len(keys) == 1
@@ -32,13 +32,13 @@ def test_from_the_slip_to_the_objection(site):  # noqa: F811
     site.post(other, f"{vote}/correction/confirm", **here, accepted=keys)
 
     allowed, careful = site.member(0), site.member(1)
-    assert "unless you object before" in site.get(allowed, f"{vote}/sign")
-    assert "decide anew below" in site.get(careful, f"{vote}/sign")
+    assert "unless you object by" in site.get(allowed, f"{vote}/sign")
+    assert "answer again below" in site.get(careful, f"{vote}/sign")
     assert "was corrected after" not in site.get(site.member(2), f"{vote}/sign")
-    assert "There is nothing to object to now." in site.get(careful, f"{vote}/object")
+    assert "There are no corrections you can object to." in site.get(careful, f"{vote}/object")
     site.post(allowed, f"{vote}/object", reason="Not ours.")
-    assert "decide anew below" in site.get(allowed, f"{vote}/sign")
-    assert re.search(r"Asked to decide anew</dt>\s*<dd>2", site.get(staff, vote))
+    assert "answer again below" in site.get(allowed, f"{vote}/sign")
+    assert re.search("Outdated approvals</dt>\\s*<dd>2", site.get(staff, vote))
 
 
 def _noticed(_code, text):

@@ -108,7 +108,7 @@ def test_the_link_alone_shows_the_letter_and_no_answers(site, round_id):
     assert response.headers["Referrer-Policy"] == "strict-origin"
     assert "Thank you for your help." in response.text
     assert read_defaults(response.text)["naming"] == "public"
-    for secret in ("Company 1", "/signoffs/", EMAIL, "Members that have approved"):
+    for secret in ("Company 1", "/signoffs/", EMAIL, "Members who have approved"):
         assert secret not in response.text
     assert signer.client.get(f"{signer.path}/code").location == signer.path
     assert signer.client.get(f"{signer.path}/preview.pdf").data.startswith(b"%PDF")
@@ -118,12 +118,12 @@ def test_the_link_alone_shows_the_letter_and_no_answers(site, round_id):
 def test_the_code_does_not_sign_content_that_was_not_shown(site, round_id):
     signer = ask(site, round_id)
     page = signer.start()
-    assert "The text is not the one" in signer.confirm(page, revision="sha256:other").text
+    assert "The text has changed. Read it again" in signer.confirm(page, revision="sha256:other").text
     me = site.member(0)
     preview = site.post(me, f"/rounds/{round_id}/works", file=(io.BytesIO(b"Title\nMoon"), "works.csv"))
     site.post(me, f"/rounds/{round_id}/works/confirm", page=preview.location)
     review = signer.confirm(page)
-    assert "Your company has submitted a list of works." in review.text
+    assert "Your company has submitted a works list." in review.text
     assert get_answer(site, round_id) is None
     signer.send(review, f"/rounds/{round_id}/sign", title="Counsel")
     assert get_answer(site, round_id).works == 1
@@ -164,7 +164,7 @@ def test_a_returning_signer_sees_the_changes_first_and_can_comment(site, round_i
     db.run(lambda s, act: campaigns.ensure_joined(s, act, site.stage.campaign_id, site.stage.member_ids[0]), site.stage.staff)  # fmt: skip
     signer = ask(site, open_vote(site))
     page = signer.client.get(signer.path).text
-    assert page.index("<ins>Newcomer</ins>") < page.index("The full letter")
+    assert page.index("<ins>Newcomer</ins>") < page.index("Full letter")
     comments = signer.confirm(signer.start(task="comment"))
     assert comments.request.path.startswith("/revisions/")
     assert comments.status_code == 200

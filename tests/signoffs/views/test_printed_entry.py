@@ -111,7 +111,7 @@ def test_a_logo_that_changed_after_the_page_was_opened_must_be_seen_first(site):
     fields = read_defaults(site.get(me, path))
     new = upload(site, 0, "blue")
     page = site.post(me, path, 422, **fields).text
-    assert page.count("is not the one on your screen") == 1
+    assert page.count("job title or logo has changed") == 1
     assert get_answer(site, round_id) is None
     image = f"/members/{me.member_id}/logo.png?of="
     assert [site.client(me).get(image + logo["drawn"]).status_code for logo in (old, new)] == [404, 200]
@@ -124,7 +124,9 @@ def test_only_the_member_and_staff_reach_a_logo_and_only_images_are_accepted(sit
     path, me, other = f"/members/{site.stage.member_ids[0]}/logo", site.member(0), site.member(1)
     site.get(other, f"{path}.png", 404)
     site.post(other, path, 404, page=f"/members/{other.member_id}/logo", do="remove")
-    assert "We cannot read this image" in site.post(me, path, 422, logo=(io.BytesIO(b"<svg/>"), "a.png")).text
+    assert (
+        "This image could not be read" in site.post(me, path, 422, logo=(io.BytesIO(b"<svg/>"), "a.png")).text
+    )
     assert "Choose a file." in site.post(me, path, 422).text
     with pytest.raises(ValidationError):
         members.prepare_logo(make_logo("red")[0].read() + bytes(members.MAX_LOGO_BYTES))
@@ -157,7 +159,7 @@ def test_signers_and_legal_names_are_printed_only_where_the_member_is_named(site
     assert "海角动画有限公司" in signer.client.get(signer.path).text
     assert signer.client.get(f"{signer.path}/logo.png").status_code == 404
     page = signer.confirm(signer.start())  # The scenario has a works list, which the link did not show.
-    assert "is not the one on your screen" not in page.text
+    assert "job title or logo has changed" not in page.text
     signer.send(page, f"/rounds/{round_id}/sign", title="General Counsel")
     sign(site, round_id, 1, naming="addressee")
     first, second = project(site, round_id, "addressee")[0]["signatories"]["named"]

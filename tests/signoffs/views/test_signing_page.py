@@ -86,7 +86,7 @@ def test_an_invited_member_can_comment(site):
 def test_replacing_the_list_after_signing_asks_for_a_new_signature(site, monkeypatch):
     monkeypatch.setattr(works, "get_latest_submission", get_latest_submission)  # The stage fakes it.
     round_id, me = open_vote(site), site.member(0)
-    path, warning = f"/rounds/{round_id}/sign", "Your list of works changed after your company signed."
+    path, warning = f"/rounds/{round_id}/sign", "Your works list changed after your company signed."
     site.client(me).post(f"/rounds/{round_id}/works/confirm", data=upload(site, round_id, "Title\nFirst"))
     site.post(me, path, **SIGN)
     signed = get_answer(site, round_id).submission_id
@@ -108,7 +108,7 @@ def test_an_uploaded_list_shows_its_notices_before_it_can_be_used(site):
     set_invited(site)
     upload_file = (io.BytesIO(b"Title,Year\nQuiet Pier,2019\nTotal,\n"), "works.csv")
     page = site.get(me, site.post(me, f"/rounds/{round_id}/works", file=upload_file).location)
-    assert page.index("Check this before you continue") < page.index("Use this list")
+    assert page.index("Check before you continue") < page.index("Submit this list")
 
 
 def test_the_list_cannot_be_replaced_after_the_vote(site):

@@ -16,7 +16,7 @@ def test_staff_remind_resend_and_change_the_signer(site):
     signer = f"{status}/signers/{stage.member_ids[2]}"
     page = site.get(staff, status)
     assert "Waiting for 2 companies" in page
-    assert "Close the vote now" not in page
+    assert "Close vote now" not in page
     assert OUTSIDER in page
     assert "Add company" in page
 

@@ -94,7 +94,7 @@ def test_titles_that_nobody_has_settled_are_named_before_the_vote(site, monkeypa
     answer = site.post(
         site.stage.staff, path, 200, **fields, deadline=deadline, officers_needed="1", check="1"
     ).get_data(as_text=True)
-    assert "2 titles stand in several lists and are not settled; they stay out of the schedule." in answer
+    assert "2 shared works are unresolved and will be left out of the schedule." in answer
     assert re.search(r'href="/campaigns/\w+/works/claims"', answer)
     assert asked[0] == {member_id: one.id for member_id, one in site.stage.submissions.items()}
 
@@ -105,10 +105,10 @@ def test_from_the_brief_to_the_carried_letter(site):
     draft = re.search(r"/drafts/(\w+)/edit", response.location).group(1)
     assert "一般社団法人架空コンテンツ協会" in site.get(staff, f"/drafts/{draft}/edit")
     site.post(staff, f"/drafts/{draft}/publish", note="First.", kind="material")
-    assert "Not published" not in site.get(staff, f"/campaigns/{stage.campaign_id}/letters")
+    assert "Not yet released" not in site.get(staff, f"/campaigns/{stage.campaign_id}/letters")
     stage.letter_id = draft
     round_id = open_vote(site)
-    assert "not reached" in site.get(staff, f"/rounds/{round_id}")
+    assert "Quorum not met" in site.get(staff, f"/rounds/{round_id}")
     page = site.get(site.member(0), f"/rounds/{round_id}/sign")
     assert "株式会社第0社" in page
     assert "第1社" not in page
@@ -120,13 +120,13 @@ def test_from_the_brief_to_the_carried_letter(site):
         assert (
             site.client(site.member(n)).get(receipt + "/receipt.tlog-proof").status_code == 404
         )  # not signed yet
-    assert "Close the vote now" in site.get(staff, f"/rounds/{round_id}")
+    assert "Close vote now" in site.get(staff, f"/rounds/{round_id}")
     site.post(staff, f"/rounds/{round_id}/close", page=f"/rounds/{round_id}")
     officer = stage.officers[0]
     page = site.get(officer, f"/rounds/{round_id}/countersign")
     for said in (
         "Countersign",
-        "Preview the letter (PDF)",
+        "Preview letter (PDF)",
         "2 / 2",
         "Officer 0, President",
         "株式会社第0社",
@@ -161,7 +161,7 @@ def test_reading_and_comparing(site):
     site.get(site.member(0), f"/drafts/{stage.letter_id}")
     site.get(stage.staff, f"/drafts/{stage.letter_id}")
     site.post(site.member(0), f"{path}/read", page=path)
-    assert "You have read it" in site.get(site.member(0), path)
+    assert "Marked as read" in site.get(site.member(0), path)
     stranger = replace(stage.staff)
     assert site.get(stranger, "/revisions/" + "0" * 32, 404)
     site.get(site.member(0), f"/drafts/{stage.letter_id}/edit", 403)
@@ -259,7 +259,7 @@ def test_a_stale_proof_is_asked_for_in_the_form(site):
     restore_step_up(site.app)
     assert 'name="code"' in site.get(member, path)
     page = site.post(member, path, 422, **SIGN).get_data(as_text=True)
-    assert "confirm that it is you" in page
+    assert "Confirm your identity" in page
     assert not db.read(
         lambda session, act: signoffs.current_signoffs(session, round_id, act.at), site.stage.staff
     )

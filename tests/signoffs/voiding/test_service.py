@@ -90,7 +90,7 @@ def test_only_case_staff_void_with_a_step_up_and_a_reason(voting):
     for act in (voting.officers[0], voting.signatories[voting.member_ids[1]]):
         with pytest.raises(Forbidden):
             void(voting, approval, act=act)
-    with pytest.raises(Forbidden, match="seat has ended"):
+    with pytest.raises(Forbidden, match="no longer have permission"):
         void(voting, approval, act=replace(voting.staff, person_id=voting.officers[0].person_id))
     with pytest.raises(StepUpRequiredError):
         void(voting, approval, act=replace(voting.staff, proof=None))
@@ -122,7 +122,7 @@ def test_voiding_cannot_raise_the_share_of_answers(lite):
     )
     lite.sign(0)
     held = lite.sign(1, "approve_with_reservation", reservation=RESERVATION).signoff
-    with pytest.raises(Conflict, match="raise the share"):
+    with pytest.raises(Conflict, match="raise the approval rate"):
         void(lite, held)  # 1 of 2 would become 1 of 1.
 
 
@@ -159,7 +159,7 @@ def test_the_letter_omits_the_company_and_the_certificate_says_why(lite, tmp_pat
         assert REASON not in projected
     printed = strip_whitespace(extract_pdf_text(render_certificate_pdf(record), "-raw"))
     assert strip_whitespace(REASON) in printed
-    with pytest.raises(Conflict, match="has its number"):
+    with pytest.raises(Conflict, match="already has a reference number"):
         void(lite, get_answer(lite, 1))
 
 
