@@ -79,7 +79,7 @@ def read_signer_table(source: bytes | str, choices: ImportChoices | None = None)
         return ParsedSigners((), table.problems, table.report, table.text)
     signers, errors = [], []
     for row in table.rows:
-        place = msg("Line %(n)s", n=row.line)
+        place = msg("Line %(line)s", line=row.line)
         if error := _get_row_error(row, has_header=table.report.header_row >= 0):
             errors.append(FieldError(place, error))
         else:

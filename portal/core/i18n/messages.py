@@ -14,6 +14,8 @@ from pathlib import Path
 from types import MappingProxyType
 from typing import Any
 
+from portal.core.i18n.numbers import format_parameter
+from portal.core.i18n.renamed import get_current_forms
 from portal.core.paths import PACKAGE_DIR
 
 TRANSLATIONS = PACKAGE_DIR / "translations"
@@ -88,7 +90,9 @@ class LazyMessage:
         else:
             text = translations.gettext(self.msgid)
         values = {
-            key: value.render(language) if isinstance(value, LazyMessage) else value
+            key: value.render(language)
+            if isinstance(value, LazyMessage)
+            else format_parameter(key, value, language)
             for key, value in self.params.items()
         }
         # Skip formatting when there are no parameters, so that a literal "100 %" is left intact.
@@ -127,12 +131,13 @@ def _param_to_json(value: object) -> object:
 
 
 def message_from_json(value: Mapping[str, Any]) -> LazyMessage:
-    """Rebuild a message from the output of `LazyMessage.as_json`."""
+    """Rebuild a message from the output of `LazyMessage.as_json`, in its current wording."""
     params = {
         key: message_from_json(param) if isinstance(param, Mapping) else param
         for key, param in value["params"].items()
     }
-    return LazyMessage(value["msgid"], MappingProxyType(params), value["plural"], value["n"])
+    msgid, plural = get_current_forms(value["msgid"], value["plural"])
+    return LazyMessage(msgid, MappingProxyType(params), plural, value["n"])
 
 
 def msg(msgid: str, /, **params: object) -> LazyMessage:

@@ -27,7 +27,7 @@ _ERROR_MESSAGES: Final[dict[str, LazyMessage]] = {
     "not-a-workbook": msg("This ZIP file is not a workbook. Save the table as XLSX or CSV."),
     "other-document": msg("This Office document is not a workbook. Save the table as XLSX or CSV."),
     "macros": msg("The workbook contains macros. Save it as XLSX, without macros."),
-    "links": msg("The workbook has links to other files. Save it with values only."),
+    "links": msg("The workbook has DDE links to other programs. Save it with values only."),
     "password": msg("The workbook is password-protected. Remove the password and try again."),
     "empty": msg("The workbook is empty."),
     "no-sheet": msg("The sheet “%(name)s” is missing or empty. Available sheets: %(names)s."),

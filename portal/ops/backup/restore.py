@@ -188,7 +188,7 @@ def _reject_outdated_backup(house: Installation, manifest: Mapping[str, Any], ne
         raise log.LogInconsistentError(
             msg(
                 "The backup has %(now)s log entries, but a signed checkpoint covers %(signed)s. Use a "
-                "newer backup. If you have none, see “When the database is lost” in docs/operating.md.",
+                "newer backup. If you have none, see “When the database is lost” in docs/operations.md.",
                 now=entries,
                 signed=last.size,
             )

@@ -13,6 +13,7 @@ from jinja2 import Template
 from markupsafe import Markup
 
 from portal.core.i18n import messages
+from portal.core.i18n.numbers import format_parameter
 from portal.web.context import current_language
 
 
@@ -36,10 +37,22 @@ def translate_markup(msgid: str, /, **values: Any) -> Markup:
     text = messages.load_catalogue(current_language()).gettext(msgid)
     if not values:
         return _get_cached_markup(text)
+    return _fill_placeholders(text, values)
+
+
+def translate_plural_markup(singular: str, plural: str, count: int, /, **values: Any) -> Markup:
+    """Translate like Jinja's ``ngettext()``. The *count* is available as ``%(num)s``."""
+    text = messages.load_catalogue(current_language()).ngettext(singular, plural, count)
+    return _fill_placeholders(text, {"num": count, **values})
+
+
+def _fill_placeholders(text: str, values: dict[str, Any]) -> Markup:
+    language = current_language()
     for name, value in values.items():
         if isinstance(value, str) and value.endswith("."):  # "Aoba Inc." at the end of a sentence
             text = text.replace(f"%({name})s.", f"%({name})s")
-    return Markup(text) % values  # noqa: S704 - the catalogue is trusted
+    formatted = {name: format_parameter(name, value, language) for name, value in values.items()}
+    return Markup(text) % formatted  # noqa: S704 - the catalogue is trusted
 
 
 @lru_cache(maxsize=4_096)
@@ -59,4 +72,6 @@ def init(app: Flask) -> None:
             return app.url_for(endpoint, **values)
         return fixed(endpoint, request.script_root)
 
-    app.jinja_env.globals.update(_=translate_markup, gettext=translate_markup, url_for=address)
+    app.jinja_env.globals.update(
+        _=translate_markup, gettext=translate_markup, ngettext=translate_plural_markup, url_for=address
+    )

@@ -1,0 +1,17 @@
+"""Messages that only stored errors still use (see `portal.core.i18n.renamed`).
+
+They are declared here so that the catalogues keep their translations.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from portal.core.i18n.messages import msg
+
+RETIRED_MESSAGES: Final = (
+    msg("The file could not be read. Upload it again."),
+    msg(
+        "The letter mentions %(name)s, which did not agree to be named. Remove the name and hold a new vote."
+    ),
+)

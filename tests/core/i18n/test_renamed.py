@@ -1,0 +1,46 @@
+"""Messages that the released version stored are shown in today's wording, in both languages."""
+
+import re
+
+from babel.messages.pofile import read_po
+
+from portal.core.i18n.messages import message_from_json
+from portal.core.i18n.renamed import load_renamed_messages
+from portal.core.i18n.retired import RETIRED_MESSAGES
+from tests.devtools import translations
+
+
+def find_placeholders(*texts):
+    return set(re.findall(r"%\((\w+)\)", " ".join(texts)))
+
+
+def test_a_stored_error_is_shown_in_the_current_wording():
+    stored = {
+        "msgid": "“%(text)s” is no share. Write 50%% or 1/3.",
+        "params": {"text": "most"},
+        "plural": None,
+        "n": None,
+    }
+    message = message_from_json(stored)
+    assert "“most”" in message.render("en")
+    assert "is no share" not in message.render("en")
+    assert "「most」" in message.render("ja")
+
+
+def test_every_target_is_a_translated_message():
+    """After rewording a message, update its entries in portal/translations/renamed.json."""
+    with translations.catalogue("ja").open("rb") as file:
+        japanese = read_po(file)
+    targets = [forms[0] for forms in load_renamed_messages().values()]
+    assert [target for target in targets if not translations.is_translated(japanese.get(target))] == []
+
+
+def test_no_target_needs_a_parameter_that_was_not_stored():
+    for released, forms in load_renamed_messages().items():
+        count = {"n"} if len(forms) > 1 else set()
+        assert find_placeholders(*forms) <= find_placeholders(released) | count, released
+
+
+def test_every_retired_message_is_a_target():
+    targets = {forms[0] for forms in load_renamed_messages().values()}
+    assert {message.msgid for message in RETIRED_MESSAGES} <= targets
