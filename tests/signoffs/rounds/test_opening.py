@@ -177,13 +177,13 @@ def test_other_terms_than_those_shown_are_not_opened(lite, other):
 def test_a_vote_that_needs_more_officers_than_there_are_does_not_open(lite):
     looked = look(lite, "1", signoffs.RoundTerms(DEADLINE, officers_needed=3))
     assert not looked.may_open
-    with pytest.raises(Conflict, match="verified signing authority .2 available"):
+    with pytest.raises(Conflict, match=r"verified signing authority \(2 available"):
         lite.open("1", officers_needed=3)
     (seat, _) = db.read(
         lambda session, _act: members.list_active_seats(session, None, Role.officer), lite.staff
     )
     db.run(members.withdraw_authority, lite.staff, claim_id=seat.standing.id, reason="Revoked.")
-    with pytest.raises(Conflict, match="verified signing authority .1 available"):
+    with pytest.raises(Conflict, match=r"verified signing authority \(1 available"):
         lite.open("1", officers_needed=2)
     lite.open("1", officers_needed=1)
 
@@ -254,7 +254,7 @@ def words(page):
 def test_a_rule_is_put_together_with_buttons_alone(site):  # noqa: F811
     page = site.get(site.stage.staff, path(site))
     assert "at least 2/3 of all eligible members approve." in words(page)
-    assert "書簡が成立" in page or 'lang="ja"' in page
+    assert "成立" in page or 'lang="ja"' in page
     page = press(site, page, do="add rule", rule__new="category_at_least")
     page = press(site, page, do="group rule.2")
     page = press(site, page, do="add rule.2", **{"rule.2.new": "count"})

@@ -105,7 +105,7 @@ def test_from_the_brief_to_the_carried_letter(site):
     draft = re.search(r"/drafts/(\w+)/edit", response.location).group(1)
     assert "一般社団法人架空コンテンツ協会" in site.get(staff, f"/drafts/{draft}/edit")
     site.post(staff, f"/drafts/{draft}/publish", note="First.", kind="material")
-    assert "Not yet released" not in site.get(staff, f"/campaigns/{stage.campaign_id}/letters")
+    assert "Not published" not in site.get(staff, f"/campaigns/{stage.campaign_id}/letters")
     stage.letter_id = draft
     round_id = open_vote(site)
     assert "Quorum not met" in site.get(staff, f"/rounds/{round_id}")
