@@ -133,9 +133,13 @@ def _read_association() -> None:
 
 
 def get_association_context() -> dict[str, Any]:
-    """Return the template context with the association's names and contact details."""
+    """Return the template context with the association's names, contact details and logo."""
     _read_association()
-    return {"association_names": g.association_names, "association_contact": g.association_contact}
+    return {
+        "association_names": g.association_names,
+        "association_contact": g.association_contact,
+        "association_logo": g.association.pictures.get("logo") if g.association else None,
+    }
 
 
 def get_default_calendar() -> str:

@@ -89,3 +89,11 @@ def render_letterhead_preview(session: Session, act: Actor, *, files: FileStore)
     if not images:
         raise NotFound
     return join_images([files.get(image["file"]) for image in images.values()], _HEIGHT, _GAP)
+
+
+def read_logo(session: Session, act: Actor, *, files: FileStore) -> bytes:
+    """Return the logo as a PNG. Unlike the stamp, it is public. Raise `NotFound` if there is none."""
+    association = members.find_association(session, act)
+    if association is None or "logo" not in association.pictures:
+        raise NotFound
+    return files.get(association.pictures["logo"]["file"])

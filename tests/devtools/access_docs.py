@@ -56,6 +56,7 @@ WHY_PUBLIC: Final[Mapping[str, str]] = {
     "correspondence.letter_pdf": "Published letters are public",
     "correspondence.press_kit": "Published letters are public",
     "correspondence.press_statement": "Published letters are public",
+    "letters.logo": "The association's logo is in the header of every page",
     "correspondence.published": "Published letters are public",
     "demo.sign_in": "Demo accounts only, in demo mode, for direct loopback requests; otherwise 404",
     "desk.home": "Start page; shows the dashboard after sign-in",

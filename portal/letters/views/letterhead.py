@@ -1,23 +1,24 @@
-"""Pages for uploading the association's logo and stamp."""
+"""Upload and serve the association's logo and stamp."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
 
-from flask import Response, render_template
+from flask import Response, render_template, request
 from flask.typing import ResponseReturnValue
 from flask_babel import lazy_gettext as _l
 from flask_wtf.file import FileField
 from wtforms import BooleanField
 
 from portal import db
+from portal.core.digest import digest_bytes
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.letters import letterhead
 from portal.letters.views.base import bp, current_installation
 from portal.members import service as members
-from portal.web.access import route
+from portal.web.access import public, route
 from portal.web.context import current_actor
 from portal.web.forms import Form
 from portal.web.responses import flash_and_redirect
@@ -78,3 +79,13 @@ def head_picture() -> ResponseReturnValue:
     """Return a PNG preview of the logo and stamp."""
     data = db.read(letterhead.render_letterhead_preview, current_actor(), files=current_installation().files)
     return Response(data, mimetype="image/png")
+
+
+@public(bp, "/association/logo.png")
+def logo() -> ResponseReturnValue:
+    """Return the logo for the page header. It is cacheable if ``v`` is the end of its digest."""
+    data = db.read(letterhead.read_logo, current_actor(), files=current_installation().files)
+    response = Response(data, mimetype="image/png")
+    if request.args.get("v") == digest_bytes(data)[-12:]:
+        response.headers["Cache-Control"] = "private, max-age=31536000, immutable"
+    return response

@@ -11,6 +11,7 @@ from typing import Any, Final
 from zoneinfo import ZoneInfo
 
 from babel import Locale, UnknownLocaleError
+from babel.numbers import format_decimal
 from flask import g, has_request_context
 from flask_babel import gettext, ngettext
 from flask_login import current_user
@@ -230,6 +231,13 @@ def format_countdown(instant: datetime) -> str:
 # --- Other values ---
 
 
+def format_number(value: Any) -> Any:
+    """Format an integer for the page's language (``12,345``). Other values pass through."""
+    if type(value) is not int:
+        return value
+    return format_decimal(value, locale=get_babel_locale(current_language()))
+
+
 def format_short_digest(digest: str) -> Markup:
     """Abbreviate a digest to 12 characters, with the full value in the title attribute."""
     return Markup('<code class="digest" title="{}">{}…</code>').format(
@@ -262,6 +270,7 @@ FILTERS: Final = {
     "due": format_deadline_element,
     "left": format_countdown,
     "in_language": select_translation,
+    "number": format_number,
     "short_digest": format_short_digest,
     "paragraphs": format_line_breaks,
 }
