@@ -83,17 +83,17 @@ def test_states_move_along_the_table_only():
 
 
 def test_sentences_are_rendered_at_the_edge():
-    inner = msg_plural("%(n)s entry needs correcting.", "%(n)s entries need correcting.", 2)
-    assert str(inner) == "2 entries need correcting."
-    assert inner.render("ja") == "2件の入力内容を訂正してください。"
-    assert str(msg("%(a)s | %(b)s", a=inner, b="100 %")) == "2 entries need correcting. | 100 %"
+    inner = msg_plural("Correct %(n)s error.", "Correct %(n)s errors.", 2)
+    assert str(inner) == "Correct 2 errors."
+    assert inner.render("ja") == "2件のエラーを修正してください。"
+    assert str(msg("%(a)s | %(b)s", a=inner, b="100 %")) == "Correct 2 errors. | 100 %"
     assert str(msg("100 %")) == "100 %"
 
 
 def test_invalid_tells_how_many():
     assert (
         str(ValidationError([FieldError("a", msg("x")), FieldError("b", msg("y"))]).sentence)
-        == "2 entries need correcting."
+        == "Correct 2 errors."
     )
 
 

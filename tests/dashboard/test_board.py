@@ -85,7 +85,7 @@ def test_the_last_contact_is_a_mail_or_an_act_whichever_is_later(voting):
     found = voting.contacts()
     assert [one.code for one in found] == ["approved", "signoffs/reminder", "signoffs/opened"]
     assert [len(one.reminders) for one in found] == [0, 1, 0]
-    assert "Reminder of a vote" in voting.text()
+    assert "Vote reminder" in voting.text()
 
 
 def test_a_mail_that_came_back_is_shown_until_another_arrives(voting):
@@ -118,11 +118,11 @@ def test_staff_reminds_whom_it_chose_and_comes_back_to_what_was_shown(voting):
     chosen = {"member": stage.member_ids[1], "back": "board"}
     answer = submit(voting.client, address, on=voting.here, **chosen)
     assert answer.headers["Location"].endswith(f"{voting.here}?vote=missing&sort=last")
-    assert "1 member was reminded." in voting.text()
+    assert "Reminder sent to 1 member." in voting.text()
     submit(voting.client, address, on=voting.here, **chosen)
-    assert "0 members were reminded. Reminded within the last day already: 1." in voting.text()
+    assert "Reminders sent to 0 members. Members skipped (reminded in the last 24 hours): 1." in voting.text()
     submit(voting.client, address, on=voting.here, back="board")
-    assert "Nobody was chosen" in voting.text()
+    assert "Select at least one member to remind" in voting.text()
     submit(voting.client, address, on=voting.here, all="yes", back="board")
     assert [len(one.reminders) for one in voting.contacts()] == [0, 1, 1]
 
@@ -131,10 +131,10 @@ def test_a_vote_that_lapsed_says_for_good_what_was_missing(voting):
     stage, votes = voting.stage, f"/drafts/{voting.stage.letter_id}/rounds"
     stage.sign(0)
     signoffs.close_due_rounds(stage.at(stage.staff, NOW + 5 * DAY))
-    assert "What was missing when the vote ended" in voting.text()
+    assert "Conditions not met when the vote closed" in voting.text()
     first = stage.round.id
     stage.open("2/3", deadline=NOW + 9 * DAY)
-    assert "What was missing when the vote ended" not in voting.text()
+    assert "Conditions not met when the vote closed" not in voting.text()
     text = voting.client.get(votes).text
     assert text.index("Vote 2") < text.index("Vote 1")
     assert "1 more approval" in text.split("Vote 1")[1]

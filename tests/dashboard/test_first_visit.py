@@ -28,9 +28,9 @@ def test_an_invited_member_sees_its_steps_and_can_go_everywhere_they_lead(app):
     client = client_with_new_seat(app, stage.asked)
     answer, text = visit(client)
     (steps,) = re.findall(r'<ol class="tasks">(.*?)</ol>', answer.text, re.DOTALL)
-    assert steps.index("Say whether your company takes part") < steps.index("Upload your list of works")
+    assert steps.index("Decide whether to take part") < steps.index("Upload your works list")
     assert steps.count("To do") == 1
-    assert "Companies that take part read it here." in text
+    assert "The draft is available to participating members." in text
     calendar = client.get("/calendar.ics")
     assert calendar.status_code == 200
     assert calendar.text.startswith("BEGIN:VCALENDAR")
@@ -48,7 +48,7 @@ def test_an_invited_member_sees_its_steps_and_can_go_everywhere_they_lead(app):
 @pytest.mark.parametrize(
     ("state", "says"),
     [
-        ("declined", "Your company does not take part. It can still join."),
+        ("declined", "Your company has declined but can still take part."),
         ("left", "Your company has left this campaign."),
     ],
 )
@@ -77,9 +77,9 @@ def test_a_member_that_takes_part_can_leave_on_the_campaigns_page(app):
     stage = make_works_scenario()
     client = client_with_new_seat(app, stage.one)
     home = f"/campaigns/{stage.campaign_id}"
-    assert "Leave the campaign" in client.get(home).text
+    assert "Leave campaign" in client.get(home).text
     gone = submit(client, f"{home}/leave", on=home, reason="Other plans.")
     assert gone.status_code == 303
     after = client.get(home)
     assert "has left" in after.text
-    assert "Leave the campaign" not in after.text
+    assert "Leave campaign" not in after.text

@@ -141,9 +141,9 @@ def test_people_and_invitations_go_over(stage):
         member_id=twin,
     )
     before = plan(stage).moving
-    assert "Signatory 2 has a seat" in words(before.moves)
-    assert "The authority of Signatory 2 has to be claimed and verified anew" in words(before.moves)
-    assert "The invitation of kaori@twin.example" in words(before.moves)
+    assert "User Signatory 2 (keeps the same roles" in words(before.moves)
+    assert "Signing authority for Signatory 2 must be verified again" in words(before.moves)
+    assert "The invitation to kaori@twin.example" in words(before.moves)
     merge(stage)
     assert db.read(members.list_seats, system, member_id=twin) == ()
     seats = {one.person_id: one for one in db.read(members.list_seats, system, member_id=kept)}
@@ -177,7 +177,7 @@ def test_whoever_sits_at_both_keeps_the_authority_of_the_entry_that_stays(stage)
         roles=[Role.viewer],
         member_id=kept,
     )
-    assert "The invitation of new@twin.example is withdrawn." in words(plan(stage).moving.moves)
+    assert "The invitation to new@twin.example will be revoked." in words(plan(stage).moving.moves)
     merge(stage)
     (seat,) = [one for one in db.read(members.list_seats, system, member_id=kept) if one.person_id == person]
     assert seat.roles >= {Role.signatory, Role.manager}
@@ -255,10 +255,8 @@ def test_a_list_goes_over_as_a_draft(stage):
     kept, twin = ids(stage).values()
     fill(stage, 2, "星空", "宙", submit=WorkListing.addressee)
     before = plan(stage).moving
-    assert "2 works for the campaign “Fable Video 2”; the list has to be submitted once more" in words(
-        before.moves
-    )
-    assert "1 works list as submitted" in words(before.stays)
+    assert "2 works in the campaign “Fable Video 2” (the list must be resubmitted)" in words(before.moves)
+    assert "1 submitted works list" in words(before.stays)
     merge(stage)
     assert list_of(stage, 2) is None
     row = list_of(stage, 1)
@@ -275,7 +273,7 @@ def test_a_list_goes_over_as_a_draft(stage):
 def test_two_lists_become_one_without_repeating_a_work(stage):
     fill(stage, 1, "星空", "海", submit=WorkListing.addressee)
     fill(stage, 2, "星 空", "宙", submit=WorkListing.public)
-    assert "1 work for the campaign" in words(plan(stage).moving.moves)
+    assert "1 work in the campaign" in words(plan(stage).moving.moves)
     merge(stage)
     row = list_of(stage, 1)
     assert (row.state, titles_of(row)) == ("draft", ["星空", "海", "宙"])
@@ -342,7 +340,7 @@ def test_rows_to_mend_go_over_and_stay(stage):
     db.run(works.submit_list, act, **where, consent=WorkListing.public, shown=list_of(stage, 1).version)
     fill(stage, 2, "星空")
     one_to_mend(stage, 2)
-    sentence = "1 row to mend for the campaign “Fable Video 2”; the list has to be submitted once more"
+    sentence = "1 row with errors in the campaign “Fable Video 2” (the list must be resubmitted)"
     assert sentence in words(plan(stage).moving.moves)
     merge(stage)
     row = list_of(stage, 1)
@@ -355,7 +353,7 @@ def test_inquiries_and_the_group_go_over(stage):
     kept, twin = ids(stage).values()
     db.run(correspondence.raise_inquiry, stage.signatories[twin], campaign_id=stage.campaign_id, text="Look.")
     db.run(members.add_affiliate, stage.staff, member_id=twin, sister_id=stage.member_ids[0])
-    assert "1 inquiry about an output" in words(plan(stage).moving.moves)
+    assert "1 inquiry about AI output" in words(plan(stage).moving.moves)
     merge(stage)
     assert [one.member_id for one in rows_where(Inquiry)] == [kept]
     assert {one.member_id for one in rows_where(Sister)} == {kept, stage.member_ids[0]}
@@ -390,17 +388,17 @@ def refused(stage, sentence, **change):
 
 def test_two_companies_are_not_merged(lite):
     differing(lite, corporate_number=("7000012050002", "3010001076738"))
-    refused(lite, "so they are two companies")
+    refused(lite, "have different identifiers")
 
 
 def test_nor_with_two_leis(lite):
     differing(lite, lei=("529900T8BM49AURSDO55", "5493001KJTIIGC8Y1R12"))
-    refused(lite, "so they are two companies")
+    refused(lite, "have different identifiers")
 
 
 def test_nor_a_company_with_an_association(lite):
     differing(lite, kind=("company", "association"))
-    refused(lite, "One of the two is an association")
+    refused(lite, "cannot merge an association with a company")
 
 
 def test_nor_into_one_that_left(lite):
@@ -409,16 +407,14 @@ def test_nor_into_one_that_left(lite):
 
 
 def test_nor_with_itself(lite):
-    refused(lite, "another entry than this one", twin_id=lite.member_ids[1])
+    refused(lite, "Select a different member", twin_id=lite.member_ids[1])
 
 
 def test_nor_twice(lite):
     merge(lite)
-    refused(lite, "has been merged with another already")
-    refused(lite, "has been merged with another already", kept_id=lite.member_ids[0])
-    refused(
-        lite, "has been merged with another already", kept_id=lite.member_ids[2], twin_id=lite.member_ids[0]
-    )
+    refused(lite, "has already been merged")
+    refused(lite, "has already been merged", kept_id=lite.member_ids[0])
+    refused(lite, "has already been merged", kept_id=lite.member_ids[2], twin_id=lite.member_ids[0])
 
 
 def test_nor_with_contrary_answers(lite):
@@ -426,23 +422,23 @@ def test_nor_with_contrary_answers(lite):
         campaigns.end_participation, lite.signatories[lite.member_ids[1]], campaign_id=lite.campaign_id,
         member_id=lite.member_ids[1],
     )  # fmt: skip
-    refused(lite, "one entry takes part and the other said no")
+    refused(lite, "and the other has declined")
 
 
 def test_nor_during_a_vote(lite):
     lite.open()
-    refused(lite, "It is on the roll of the vote on revision 1")
+    refused(lite, "is in an ongoing vote on revision 1")
 
 
 def test_nor_before_a_carried_letter_is_out(lite):
     lite.submissions.clear()
     lite.open()
     lite.carry()
-    refused(lite, "It is on the roll of the vote on revision 1")
+    refused(lite, "is in an ongoing vote on revision 1")
     lite.countersign(0)
     lite.freeze()
     merge(lite)
-    assert "1 sign-off, in its name of then" in words(
+    assert "1 answer, under the name used at the time" in words(
         db.read(
             lambda s, _a: signoff_member_merge.plan_signoff_merge(s, twin_id=lite.member_ids[2]),
             system_actor(AT),

@@ -63,19 +63,19 @@ def test_from_the_member_to_the_deed(app, staff, pair):
     assert here in staff.get(f"/members/{kept.id}")
     assert f"{here}?twin={twin.id}" in staff.get(here), "an entry of the same Japanese name is offered"
     assert f"{here}?twin={twin.id}" in staff.get(f"{here}?q=mizuki")
-    assert "No member was found" in staff.get(f"{here}?q=zzz")
+    assert "No members found" in staff.get(f"{here}?q=zzz")
     page = staff.get(f"{here}?twin={twin.id}")
     assert "Name in another language" not in page
     assert 'name="password"' in page
     given = {"twin": twin.id, "shown": shown(page), "page": f"{here}?twin={twin.id}"}
     assert "not be merged" not in page
-    assert "confirm that it is you" in staff.post(here, 422, **given)
-    assert "not your password" in staff.post(here, 422, **given, password="wrong")
+    assert "Confirm your identity to continue" in staff.post(here, 422, **given)
+    assert "Incorrect password" in staff.post(here, 422, **given, password="wrong")
     place = staff.post(here, **given, password=PASSWORD)
     assert place == f"/members/{kept.id}"
     told = staff.get(place)
-    assert "The two entries are one now." in told
-    assert "Entered before as" in told
+    assert "Members merged." in told
+    assert "Merged members" in told
     answer = staff.client.get(f"/members/{twin.id}")
     assert (answer.status_code, answer.headers["Location"]) == (302, f"/members/{kept.id}")
 
@@ -92,8 +92,8 @@ def test_what_stands_against_it_is_said_and_no_button_is_there(staff, pair):
 
     db.run(numbered, act)
     page = staff.get(f"/members/{kept.id}/merge?twin={twin.id}")
-    assert "so they are two companies" in page
-    assert "Merge the two entries</button>" not in page
+    assert "have different identifiers" in page
+    assert "Merge records</button>" not in page
     text = staff.post(
         f"/members/{kept.id}/merge",
         422,
@@ -101,7 +101,7 @@ def test_what_stands_against_it_is_said_and_no_button_is_there(staff, pair):
         twin=twin.id,
         shown=shown_of(kept, twin),
     )
-    assert text.count("so they are two companies") == 2
+    assert text.count("have different identifiers") == 2
 
 
 def shown_of(kept, twin):
@@ -117,33 +117,33 @@ def test_what_changed_meanwhile_is_shown_again(staff, pair):
     text = staff.post(
         f"/members/{kept.id}/merge", 422, page=f"/members/{kept.id}/merge", twin=twin.id, shown="old"
     )
-    assert "changed meanwhile" in text
+    assert "The records have changed" in text
     assert shown(text) == shown_of(kept, twin)
 
 
 def test_an_entry_that_is_not_there(staff, pair):
-    assert "no such page" in staff.get(f"/members/{pair[0].id}/merge?twin={'0' * 32}", 404)
-    assert "no such page" in staff.get(f"/members/{'0' * 32}/merge", 404)
+    assert "This page does not exist" in staff.get(f"/members/{pair[0].id}/merge?twin={'0' * 32}", 404)
+    assert "This page does not exist" in staff.get(f"/members/{'0' * 32}/merge", 404)
 
 
 def test_sisters(app, staff, pair):
     kept, twin = pair
     here = f"/members/{kept.id}/sisters"
-    assert "No sister company" in staff.get(here)
+    assert "No affiliates" in staff.get(here)
     assert ">Add</button>" in staff.get(f"{here}?q=mizuki")
-    assert "no company is its own sister" in staff.post(here, 422, do="add", sister=kept.id)
+    assert "Select a different company" in staff.post(here, 422, do="add", sister=kept.id)
     assert staff.post(here, do="add", sister=twin.id) == here
     assert "Mizuki Music Inc." in staff.get(here)
     assert f"/members/{twin.id}" in staff.get(f"/members/{kept.id}")
-    assert "sister companies already" in staff.post(here, 422, do="add", sister=twin.id)
+    assert "already affiliates" in staff.post(here, 422, do="add", sister=twin.id)
     own = manager_at(app, kept)
     page = own.get(f"/members/{kept.id}")
-    assert "Sister companies" in page
+    assert "Affiliates" in page
     assert f"/members/{twin.id}" not in page, "another company's page is not for them"
     own.get(here, 403)
     staff.post(here, do="remove", sister=twin.id)
-    assert "No sister company" in staff.get(here)
-    assert "no such page" in staff.post(here, 404, do="remove", sister=twin.id)
+    assert "No affiliates" in staff.get(here)
+    assert "This page does not exist" in staff.post(here, 404, do="remove", sister=twin.id)
 
 
 def fields(**changes):
@@ -153,7 +153,7 @@ def fields(**changes):
 def test_a_second_company_of_a_name_is_entered_when_said_again(staff, pair):
     before = staff.get("/members").count("/members/0")
     text = staff.post("/members/new", 422, **fields(name_ja="水城音楽出版株式会社"))
-    assert "There is a member of this name already" in text
+    assert "A member with this name already exists" in text
     assert staff.get("/members").count("/members/0") == before
     besides = text.split('name="besides"')[1].split('value="')[1].split('"')[0]
     assert set(besides.split()) == {one.id for one in pair}
@@ -200,7 +200,7 @@ def test_an_import_says_which_names_are_there_already(staff, pair):
     )
     assert answer.status_code == 200
     assert answer.text.count(">same name<") == 1  # mizuki is entered already, and shown as a change
-    assert "1 row has the name of a member" in answer.text
+    assert "1 row has the same name as an existing member" in answer.text
 
 
 def test_a_sisters_people_are_offered_to_staff_only(app, staff, pair):
@@ -208,12 +208,12 @@ def test_a_sisters_people_are_offered_to_staff_only(app, staff, pair):
     own = manager_at(app, twin)
     manager_at(app, kept, "kaori@mizuki.example")
     here = f"/members/{kept.id}/invite"
-    assert "People of sister companies" not in staff.get(here)
+    assert "Users at affiliates" not in staff.get(here)
     staff.post(f"/members/{kept.id}/sisters", do="add", sister=twin.id)
     page = staff.get(here)
-    assert "People of sister companies" in page
+    assert "Users at affiliates" in page
     person = page.split("/invite?person=")[1].split('"')[0]
     filled = staff.get(f"{here}?person={person}")
     assert 'value="aya@mizuki.example"' in filled
     assert "aya@mizuki.example" not in staff.get(f"{here}?person={'0' * 32}")
-    assert "People of sister companies" not in own.get(f"/members/{twin.id}/invite")
+    assert "Users at affiliates" not in own.get(f"/members/{twin.id}/invite")

@@ -45,7 +45,7 @@ def test_an_invited_member_reads_the_summary_before_it_answers(app):
         summary={"en": "Tariffs on toys."},
     )
     text = text_of(page(client_with_new_seat(app, scenario.asked).get("/", follow_redirects=True).text))
-    assert text.index("Tariffs on toys.") < text.index("Does your company take part?")
+    assert text.index("Tariffs on toys.") < text.index("Will your company take part?")
 
 
 def test_a_member_whose_signature_is_wanted_is_asked_for_nothing_else(site, round_id):
@@ -54,7 +54,7 @@ def test_a_member_whose_signature_is_wanted_is_asked_for_nothing_else(site, roun
     )
     assert f'href="/rounds/{round_id}/sign">Review and sign' in steps
     assert steps.count("To do") == 1
-    for other in ("Take part", "takes part", "Upload your list"):
+    for other in ("Take part", "Taking part", "Upload your works list"):
         assert other not in steps
 
 

@@ -101,8 +101,8 @@ def test_a_vote_in_figures(database):
     assert [count for _, count in found.vote.approvals] == [1, 1]
     assert dict(found.reached) == {"outreach": AT, "letter": AT + timedelta(days=1)}
     said = [str(one.what) for one in found.happenings]
-    assert said[0] == "Campaign set up"
-    assert {"4 members asked", "Revision 1 published", "Vote 1 opened"} <= set(said)
+    assert said[0] == "Campaign created"
+    assert {"4 members invited", "Revision 1 published", "Vote 1 opened"} <= set(said)
     assert [one.at for one in found.happenings] == sorted(one.at for one in found.happenings)
 
 
@@ -181,7 +181,7 @@ def test_before_anything_has_happened_the_page_says_so(app):
         page(client_with_new_seat(app, stage.staff).get(f"/campaigns/{stage.campaign_id}/figures").text)
     )
     assert "No vote has been opened yet." in text
-    assert "No works have been given yet." in text
+    assert "No works have been submitted yet." in text
 
 
 def test_no_formula_in_the_files(app):
@@ -228,7 +228,7 @@ def test_a_member_sees_of_the_count_what_the_round_allows(app, visibility):
             .text
         )
     )
-    shown = "How the vote stands" in text
+    shown = "Vote progress" in text
     assert shown == (visibility is not Visibility.nothing)
     assert "Company 1" not in text
 
@@ -242,7 +242,7 @@ def test_a_member_sees_its_own_works_by_kind_and_nobody_elses(app):
     text = text_of(
         page(client_with_new_seat(app, stage.one).get(f"/campaigns/{stage.campaign_id}/works").text)
     )
-    assert "Works by kind and year" in text
+    assert "Works by type and year" in text
     assert "2014" in text
     assert "1999" not in text
     here = {"campaign_id": stage.campaign_id, "member_id": stage.other.member_id}
@@ -284,8 +284,8 @@ def test_the_works_table_has_every_number_of_the_picture(app):
     )
     rows = table_of(client_with_new_seat(app, stage.staff), stage, "works")
     assert rows == [
-        ["Kind", "Year", "Works"], ["Television", "2014", "3"], ["Television", "2015", "2"], ["Television", "2016", "2"],
-        ["Film", "year not known", "1"],
+        ["Type", "Year", "Works"], ["Television", "2014", "3"], ["Television", "2015", "2"], ["Television", "2016", "2"],
+        ["Film", "Year unknown", "1"],
     ]  # fmt: skip
 
 

@@ -180,7 +180,7 @@ def _idles(session, _act):
 @pytest.mark.parametrize("way", [db.run, db.read])
 def test_nothing_goes_on_without_an_end(hasty, use_case, way):
     begun = time.monotonic()
-    with pytest.raises(DatabaseBusyError, match="nothing is lost"):
+    with pytest.raises(DatabaseBusyError, match="The portal is busy"):
         way(use_case, system_actor(AT))
     assert time.monotonic() - begun < 3
     assert way(lambda session, _act: session.scalar(sa.text("SELECT 1")), system_actor(AT)) == 1
@@ -219,7 +219,7 @@ def test_a_database_that_is_gone_is_said_to_be_gone(postgres_cluster, way):
     for url in (postgres_cluster % "postgres", f"postgresql://nobody@127.0.0.1:{free_port()}/none"):
         database = db.Database(url)
         db.set_database(database)
-        with pytest.raises(DatabaseUnreachableError, match="does not answer"):
+        with pytest.raises(DatabaseUnreachableError, match="is not responding"):
             way(is_ended, system_actor(datetime.now(UTC)))
         database.dispose()
     db.set_database(None)

@@ -35,7 +35,7 @@ def test_it_is_shown_and_tried_again(site, given_up, monkeypatch, by):
     staff, done = site.client(site.stage.staff), []
     worker = Worker({"letters.publish": lambda _act, payload: done.append(payload)})
     page = staff.get("/messages").text
-    assert "at the end of its embargo (1)" in page
+    assert "Publishing an embargoed letter (1)" in page
     assert "a-secret-key" not in page
     assert "somebody’s data" not in page
     assert not worker.drain()

@@ -42,7 +42,7 @@ def test_new_ones_are_set_up_after_the_password(lost):
     assert db.read(lambda s, a: identity.load_session(s, token, a.at), act) is None
     entered = identity.sign_in(make_act(at=act.at), email=lost.email, password=PASSWORD)
     assert isinstance(entered, identity.SessionGrant)  # no second step; the pages lead to the set-up
-    with pytest.raises(Conflict, match="no second factor"):
+    with pytest.raises(Conflict, match="has not set up two-step verification"):
         db.run(members.reset_person_factors, act, person_id=lost.id)
 
 

@@ -310,12 +310,12 @@ def test_earlier_addresses_are_the_persons_too(stage):
 
 def test_who_still_acts_for_a_company_is_not_erased(lite):
     who = lite.signatories[lite.member_ids[0]].person_id
-    with pytest.raises(Conflict, match="still has a seat"):
+    with pytest.raises(Conflict, match="Remove this user from all organisations"):
         erase(lite, who)
     end_seats(lite, who)
     with pytest.raises(StaleDataError):
         erase(lite, who, shown="sha256:" + "0" * 64)
-    with pytest.raises(Conflict, match="their own account"):
+    with pytest.raises(Conflict, match="cannot erase your own account"):
         erase(lite, lite.staff.person_id)
     member = make_act(Role.manager, member_id=lite.member_ids[0], at=AT)
     with pytest.raises(Forbidden):

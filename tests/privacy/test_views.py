@@ -52,7 +52,7 @@ def test_what_is_kept_is_asked_for_taken_along_and_erased(app, caplog):
     assert submit(member, own + "/erasure", on=own).status_code == 303
 
     keep("refused", administrator.get(erasing))
-    assert "The person still has a seat." in administrator.get(erasing).text
+    assert "Remove this user from all organisations" in administrator.get(erasing).text
     for seat in db.read(
         lambda session, _act: members.list_person_seats(session, person.person_id), stage.staff
     ):

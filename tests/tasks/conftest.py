@@ -43,9 +43,9 @@ class TaskScenario:
 
     def ask(self, act: Actor, key: str = "k", **kw) -> str:
         options = {
-            "kind": "test", "title": msg("Read “%(name)s”", name="works.csv"), "payload": {"n": 3},
-            "steps": (TaskStep(msg("Read the file"), 1), TaskStep(msg("Check every row"), 3, ProgressUnit.rows)),
-            "onward": NextLink("/campaigns", msg("To your works")), **kw,
+            "kind": "test", "title": msg("Import “%(name)s”", name="works.csv"), "payload": {"n": 3},
+            "steps": (TaskStep(msg("Read file"), 1), TaskStep(msg("Validate rows"), 3, ProgressUnit.rows)),
+            "onward": NextLink("/campaigns", msg("View works list")), **kw,
         }  # fmt: skip
         return db.run(tasks.enqueue_task, act, key=key, **options)
 
@@ -65,7 +65,7 @@ class TaskScenario:
         progress.step(1)
         data = b"made"
         file = TaskFile(self.files.put(data), "works.csv", "text/csv", len(data))
-        return TaskResult(lambda _session, _act: msg("The file has %(n)s works.", n=payload["n"]), file)
+        return TaskResult(lambda _session, _act: msg("%(n)s works exported.", n=payload["n"]), file)
 
     def messages(self) -> list[tuple]:
         with db.get_database().readers() as session:

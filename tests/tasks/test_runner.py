@@ -33,7 +33,7 @@ def test_an_errand_is_done_and_leads_on(place):
     assert (seen.state, seen.percent, seen.is_open, seen.left) == (TaskState.waiting, 0, True, None)
     place.worker().drain(time_after(seconds=1))
     seen = place.see(place.one, asked)
-    assert (seen.state, seen.percent, str(seen.said)) == (TaskState.done, 100, "The file has 3 works.")
+    assert (seen.state, seen.percent, str(seen.said)) == (TaskState.done, 100, "3 works exported.")
     assert seen.onward is not None
     assert seen.onward.path == "/campaigns"
     assert place.files.get(db.read(tasks.get_task_file, place.one, errand_id=asked).digest) == b"made"
@@ -136,7 +136,7 @@ def test_a_database_that_is_busy_is_asked_again(place, times):
     seen = place.see(place.one, asked)
     assert len(place.runs) == runner.MAX_TASK_ATTEMPTS
     assert seen.state is (TaskState.done if times < runner.MAX_TASK_ATTEMPTS else TaskState.refused)
-    assert ("too much to do" in str(seen.said)) is (times == runner.MAX_TASK_ATTEMPTS)
+    assert ("The portal is busy" in str(seen.said)) is (times == runner.MAX_TASK_ATTEMPTS)
 
 
 def test_a_fault_is_tried_again_and_given_up_at_last(place):
@@ -260,7 +260,7 @@ def test_what_took_long_is_told_by_mail_in_the_readers_language(place):
     subject, _text = delivery.render_email(
         "errands/ended", "en", {**values, "is_done": False}, mailer.get_mailer()
     )
-    assert subject.startswith("Could not be done:")
+    assert subject.startswith("Failed:")
 
 
 def test_what_was_short_is_told_only_where_the_page_was_left(place):
@@ -285,7 +285,7 @@ def test_errands_that_follow_a_job(place):
     def follow(act):
         return db.run(
             tasks.track_job, act, kind="seal", key="seal:1", title=msg("Seal %(reference)s", reference="X-1"),
-            steps=(TaskStep(msg("Read the file")), TaskStep(msg("Check every row"))), onward=tasks.NextLink("/x", msg("Look")),
+            steps=(TaskStep(msg("Read file")), TaskStep(msg("Validate rows"))), onward=tasks.NextLink("/x", msg("View")),
         )  # fmt: skip
 
     assert follow(system_actor(AT)) is None
@@ -319,14 +319,14 @@ def test_a_file_is_kept_as_long_as_was_chosen(place):
     tasks.clean_up_tasks(six, place.files, kept=week)
     assert place.files.get(db.read(tasks.get_task_file, six, errand_id=asked).digest) == b"made"
     again = db.run(
-        tasks.enqueue_task, eight, kind="test", key="again", title=msg("Look"), steps=(), payload={}, given=place.files.put(b"given")
+        tasks.enqueue_task, eight, kind="test", key="again", title=msg("View"), steps=(), payload={}, given=place.files.put(b"given")
     )  # fmt: skip
     assert db.read(tasks.has_expired_tasks, eight, kept=week)
     tasks.clean_up_tasks(eight, place.files, kept=2 * week)
     assert place.files.sound(db.read(tasks.get_task_file, eight, errand_id=asked).digest)
     tasks.clean_up_tasks(eight, place.files, kept=week)
     assert not place.files.sound(file.digest)
-    with pytest.raises(NotFound, match="no longer kept"):
+    with pytest.raises(NotFound, match="file has expired"):
         db.read(tasks.get_task_file, eight, errand_id=asked)
     assert place.files.sound(place.files.put(b"given"))  # another still reads it
     tasks.clean_up_tasks(replace(place.one, at=time_after(days=31)), place.files, kept=week)

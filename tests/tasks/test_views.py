@@ -77,21 +77,20 @@ def test_a_large_file_is_read_and_confirmed_by_the_worker(app, stage):
     waiting = shown(one.get(work))
     for words in (
         "作品 リスト.csv",
-        "You can close this page; you get a message",
-        "It waits its turn.",
-        "Look again",
-        "1 in progress",
+        "You can close this page. We will notify you",
+        "Queued",
+        "Refresh",
+        "1 running",
     ):
         assert words in waiting
-    assert "Then: Look at the preview" in waiting
+    assert "Next: View preview" in waiting
     assert "http-equiv" not in one.get(work).text
     assert stage.list(stage.one).upload is None
-    assert "1 in progress" in shown(one.get("/campaigns"))
+    assert "1 running" in shown(one.get("/campaigns"))
     drain(app)
     done = one.get(work)
-    assert (
-        f"{MANY - 3} works were read. Look at the preview, and confirm it. 3 rows are not understood."
-        in shown(done)
+    assert f"{MANY - 3} works found. Check the preview and confirm the import. 3 rows have errors." in shown(
+        done
     )
     assert f'href="{home}/preview"' in done.text
     preview = shown(one.get(f"{home}/preview"))
@@ -103,7 +102,7 @@ def test_a_large_file_is_read_and_confirmed_by_the_worker(app, stage):
     assert stage.list(stage.one).count == 0
     drain(app)
     assert stage.list(stage.one).count == MANY - 3
-    assert f"{MANY - 3} works are in your list now." in shown(one.get(answer.headers["Location"]))
+    assert f"Your list now has {MANY - 3} works." in shown(one.get(answer.headers["Location"]))
     assert one.get(f"{home}/preview").status_code == 404
 
 
@@ -112,7 +111,7 @@ def test_a_large_file_that_cannot_be_read_is_refused_with_its_place(app, stage):
     work = upload(one, home, csv_of(MANY) + b'\n"A\n').headers["Location"]
     drain(app)
     text = shown(one.get(work))
-    assert "could not be done" in text
+    assert "Failed" in text
     assert f"(line {MANY + 2})" in text
     with db.get_database().readers() as session:
         assert session.scalar(sa.text("SELECT count(*) FROM works_staged_row")) == 0
@@ -124,7 +123,7 @@ def test_a_list_submitted_meanwhile_is_not_touched(app, stage):
     work = upload(one, home, csv_of(MANY)).headers["Location"]
     stage.submit(stage.one)
     drain(app)
-    assert "The list is submitted." in shown(one.get(work))
+    assert "This list has been submitted." in shown(one.get(work))
     assert stage.list(stage.one).upload is None
 
 
@@ -133,14 +132,14 @@ def test_the_end_is_told_on_the_next_page_and_once(app, stage):
     work = upload(one, home, csv_of(MANY)).headers["Location"]
     drain(app)
     again = one.get("/campaigns", headers={"X-Looks-Again": "1"})
-    assert "works were read" not in text_of(page(again.text))  # the script shows the progress alone
-    assert "works were read" in shown(one.get("/campaigns"))
-    assert "works were read" not in shown(one.get("/campaigns"))
-    assert "works were read" in shown(one.get(work))
+    assert "works found" not in text_of(page(again.text))  # the script shows the progress alone
+    assert "works found" in shown(one.get("/campaigns"))
+    assert "works found" not in shown(one.get("/campaigns"))
+    assert "works found" in shown(one.get(work))
     assert submit(one, f"{work}/seen", on=work).status_code == 204
     with one.session_transaction() as cookie:
         cookie.pop("errands-told")  # as in another browser
-    assert "works were read" not in shown(one.get("/campaigns"))
+    assert "works found" not in shown(one.get("/campaigns"))
 
 
 def test_another_s_is_not_found(app, stage):
@@ -155,7 +154,7 @@ def test_another_s_is_not_found(app, stage):
         for path in (f"{work}/stop", f"{work}/seen"):
             assert submit(client, path, on="/account").status_code == 404
         assert "canary" not in client.get("/work").text
-        assert "in progress" not in client.get("/campaigns").text
+        assert "1 running" not in client.get("/campaigns").text
     assert "canary" in one.get("/work").text
     assert app.test_client().get(work).status_code == 303  # to sign in
 
@@ -165,7 +164,7 @@ def test_it_is_stopped(app, stage):
     work = upload(one, home, csv_of(MANY)).headers["Location"]
     assert submit(one, f"{work}/stop", on=work).status_code == 303
     drain(app)
-    assert "Nothing was changed." in shown(one.get(work))
+    assert "No changes were made." in shown(one.get(work))
     assert stage.list(stage.one).upload is None
     assert submit(one, f"{work}/stop", on="/account").status_code == 409
 
@@ -175,11 +174,11 @@ def test_in_japanese(app, stage):
     work = upload(one, home, csv_of(MANY)).headers["Location"]
     submit(one, "/language", on=work, language="ja", next=work)
     text = shown(one.get(work))
-    assert "「works.csv」の読み取り" in text
-    assert "このページは閉じても構いません。" in text
-    assert "終了後：プレビューを見る" in text
+    assert "「works.csv」のインポート" in text
+    assert "このページを閉じても処理は続行されます。" in text
+    assert "終了後：プレビューを表示" in text
     drain(app)
-    assert f"{MANY}件の著作物を読み取りました。" in shown(one.get(work))
+    assert f"著作物{MANY}件を読み込みました。" in shown(one.get(work))
 
 
 def test_long_lists_are_taken_along_by_the_worker(app, stage):
@@ -191,7 +190,7 @@ def test_long_lists_are_taken_along_by_the_worker(app, stage):
     for client, path in ((one, f"{home}/works.csv"), (one, f"{home}/works.xlsx"), (staff, f"{sent}.csv")):
         asks = client.get(path)
         assert asks.mimetype == "text/html"  # a GET makes nothing
-        assert "in the background" in shown(asks)
+        assert "You can close this page." in shown(asks)
         work = submit(client, path).headers["Location"]
         assert client.get(f"{work}/file").status_code == 404
         drain(app)
@@ -216,7 +215,7 @@ def test_the_file_of_a_member_that_left_is_no_longer_made(app, stage):
             sa.text("DELETE FROM participation WHERE member_id = :id"), {"id": stage.one.member_id}
         )
     drain(app)
-    assert "could not be done" in shown(one.get(work))
+    assert "Failed" in shown(one.get(work))
 
 
 @pytest.mark.usefixtures("forgetful")
@@ -259,4 +258,4 @@ def test_an_errand_from_another_seat_is_out_of_sight(app, stage):
     work = upload(one, home, csv_of(MANY)).headers["Location"]
     elsewhere = client_with_new_seat(app, replace(stage.one, member_id=stage.other.member_id))
     assert elsewhere.get(work).status_code == 404
-    assert "in progress" not in elsewhere.get("/campaigns").text
+    assert "1 running" not in elsewhere.get("/campaigns").text

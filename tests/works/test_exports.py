@@ -190,7 +190,7 @@ def test_only_works_with_a_reservation_and_an_address_are_declared(database):
 def test_without_any_there_is_no_file(database):
     stage = make_works_scenario()
     stage.fill(stage.one, OPEN, SILENT, HOMELESS)
-    with pytest.raises(Conflict, match="both a web address and a reservation"):
+    with pytest.raises(Conflict, match="both a URL and a text and data mining opt-out"):
         exports.write_works_export(content(stage, stage.one, "tdmrep"), "tdmrep", "en")
 
 
@@ -229,9 +229,9 @@ def test_the_page_offers_every_format_and_says_what_is_left_out(app):
     offer = one.get(f"{home}/files")
     text = text_of(page(offer.text))
     for words in (
-        "2 works go into it",
-        "1 work with a reservation has no web address",
-        "1 work does not say",
+        "Includes 2 works",
+        "1 work has an opt-out but no URL",
+        "1 work has no text and data mining opt-out",
     ):
         assert words in text
     for kind in exports.EXPORT_FORMATS:
@@ -253,7 +253,7 @@ def test_where_nothing_is_reserved_there_is_no_button_and_a_reason(app):
     offer = staff.get(f"{home}/submissions/{sent.id}/files")
     assert f"{home}/submissions/{sent.id}.json" in offer.text
     assert "tdmrep" not in offer.text
-    assert "Nothing goes into it yet" in text_of(page(offer.text))
+    assert "Nothing to export." in text_of(page(offer.text))
     assert staff.get(f"{home}/submissions/{sent.id}.tdmrep").status_code == 409
     assert (
         client_with_new_seat(app, stage.other).get(f"{home}/submissions/{sent.id}/files").status_code == 404
@@ -266,7 +266,7 @@ def test_a_large_submission_leads_back_to_itself(app, monkeypatch):
     sent = stage.give(stage.one, FOLDER, PAGE)
     staff = client_with_new_seat(app, stage.staff)
     path = f"/campaigns/{stage.campaign_id}/works/members/{stage.one.member_id}/submissions/{sent.id}"
-    assert "in the background" in text_of(page(staff.get(f"{path}/files").text))
+    assert "You can close this page." in text_of(page(staff.get(f"{path}/files").text))
     assert submit(staff, f"{path}.json", on=f"{path}/files").status_code == 303
     with db.get_database().read.connect() as connection:
         (onward,) = connection.scalars(sa.text("SELECT onward FROM errand"))

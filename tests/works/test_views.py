@@ -39,7 +39,7 @@ CSV = "題名,種別,始期,備考\n霧の灯台守,テレビ,平成26年,x\n潮
 
 def test_a_member_uploads_looks_confirms_mends_and_submits(app, stage):
     one, home = client_with_new_seat(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
-    assert "There is no work in the list yet." in shown(one.get(home))
+    assert "No works yet." in shown(one.get(home))
     answer = upload(one, home, CSV)
     assert answer.status_code == 303
     assert answer.headers["Location"].endswith("/works/preview")
@@ -53,20 +53,20 @@ def test_a_member_uploads_looks_confirms_mends_and_submits(app, stage):
         "塩の道",
     ):
         assert words in preview
-    assert "waits for you to confirm" in shown(one.get(home))
+    assert "is awaiting your confirmation" in shown(one.get(home))
     assert "0 works" in shown(one.get(home))
     assert submit(one, f"{home}/confirm", on=f"{home}/preview", do="").status_code == 303
     assert one.get(f"{home}/preview").status_code == 200
     digest = re.search(r'name="shown"[^>]*value="([^"]+)"', one.get(f"{home}/preview").text).group(1)
     assert submit(one, f"{home}/confirm", on=f"{home}/preview", do="replace", shown=digest).status_code == 303
     text = shown(one.get(home))
-    assert "2 works are in your list now." in text
+    assert "Your list now has 2 works." in text
     assert "塩の道" in text
     assert one.get(f"{home}/preview").status_code == 404
 
-    assert "1 row of your files waits to be mended." in text
+    assert "1 uploaded row has errors." in text
     row = f"{home}/mend/1"
-    assert "“20x1” is not a date." in shown(one.get(row))
+    assert "“20x1” is not a valid date." in shown(one.get(row))
     version = re.search(r'name="version"[^>]*value="(\d+)"', one.get(row).text).group(1)
     fields = {
         "title": "潮騒ロケット",
@@ -78,7 +78,7 @@ def test_a_member_uploads_looks_confirms_mends_and_submits(app, stage):
     }
     bad = submit(one, row, version=version, **fields)
     assert bad.status_code == 422
-    assert "check character" in bad.text
+    assert "incorrect check digit" in bad.text
     assert "潮騒ロケット" in bad.text  # nothing typed is lost
     fields["identifiers"] = "ISBN 978-4-08-872509-3\nDOI 10.1000/x"
     assert submit(one, row, version=version, **fields).status_code == 303
@@ -97,8 +97,8 @@ def test_a_member_uploads_looks_confirms_mends_and_submits(app, stage):
     version = re.search(r'name="version"[^>]*value="(\d+)"', form).group(1)
     assert submit(one, f"{home}/submit", version=version, consent="public").status_code == 303
     text = shown(one.get(home))
-    assert "2 works are submitted, as submission 1." in text
-    assert "To change it, ask the secretariat" in text
+    assert "2 works submitted (submission 1)." in text
+    assert "To edit it, ask the association" in text
     found = stage.list(stage.one).submission
     assert found.digest in form  # the page named what would be signed
 
@@ -116,20 +116,20 @@ def test_staff_accept_the_chosen_lists_at_once(app, stage):
     assert "Accepted</span>" not in staff.get(home).text
     assert submit(staff, accepted, on=home, submission=found).status_code == 303
     after = staff.get(home).text
-    assert "2 works lists are accepted." in after
+    assert "2 works lists accepted." in after
     assert after.count("Accepted</span>") == 2
     assert 'name="submission"' not in after
     assert submit(staff, accepted, on=home).status_code == 303
-    assert "Choose at least one list." in staff.get(home).text
+    assert "Select at least one list." in staff.get(home).text
 
 
 def test_staff_accept_and_return(app, stage):
     one, staff = client_with_new_seat(app, stage.one), client_with_new_seat(app, stage.staff)
     home = f"/campaigns/{stage.campaign_id}/works"
     review = f"{home}/members/{stage.one.member_id}"
-    assert "Nothing submitted" in shown(staff.get(home))
+    assert "Not submitted" in shown(staff.get(home))
     stage.fill(stage.one, MIST)
-    assert "Nothing has been submitted yet." in shown(staff.get(review))
+    assert "No submissions yet." in shown(staff.get(review))
     assert MIST.title not in staff.get(review).text
     found = stage.submit(stage.one)
     assert MIST.title in shown(staff.get(review))
@@ -170,7 +170,7 @@ def test_lists_are_taken_along_and_come_back(app, stage):
 @pytest.mark.parametrize(
     ("data", "name", "words"),
     [
-        (b"%PDF-1.7", "works.csv", "This is a PDF"),
+        (b"%PDF-1.7", "works.csv", "PDF files are not supported"),
         (b'Title\n"A\n', "works.csv", "(line 2, column 1)"),
         (b"PK\x03\x04", "works.xlsx", "damaged"),
     ],

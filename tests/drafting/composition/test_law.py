@@ -86,13 +86,16 @@ def test_a_uk_letter_asks_where_the_model_was_trained_by_default(laws, is_asked)
 @pytest.mark.parametrize(
     ("changes", "label"),
     [
-        ({}, "Model-drafted; citation model-checked on 26 Dec 2026; not reviewed by a lawyer"),
-        ({"verified_on": None}, "Model-drafted; citation not checked; not reviewed by a lawyer"),
-        ({"verified_on": None, "citation": ""}, "Model-drafted; cites no law; not reviewed by a lawyer"),
-        ({"model_drafted": False}, "The association’s own wording; not reviewed by counsel"),
+        ({}, "Drafted by AI. Citation checked by AI on 26 Dec 2026. Not reviewed by a lawyer."),
+        ({"verified_on": None}, "Drafted by AI. Citation not checked. Not reviewed by a lawyer."),
+        (
+            {"verified_on": None, "citation": ""},
+            "Drafted by AI, with no legal citation. Not reviewed by a lawyer.",
+        ),
+        ({"model_drafted": False}, "Drafted by the association. Not reviewed by counsel."),
         (
             {"model_drafted": False, "released_on": date(2027, 1, 5)},
-            "Reviewed by the association’s counsel on 5 Jan 2027",
+            "Reviewed by the association’s counsel on 5 Jan 2027.",
         ),
     ],
 )

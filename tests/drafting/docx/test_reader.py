@@ -50,7 +50,7 @@ def told(reading):
 
 def shown(word):
     """What Word shows of the letter once all is accepted."""
-    return [one.replace("  [", " [") for one in word.texts() if "as you are used to" not in one]
+    return [one.replace("  [", " [") for one in word.texts() if "with Track Changes on" not in one]
 
 
 CASES = {
@@ -250,7 +250,7 @@ def test_comments_come_back_with_their_passage_and_words():
     word.remark("each of them", "Really?")
     word.type("They state this", 0, "In short: ", AOI)
     word.remark("In short", "Is it?")
-    word.remark("Upload your edited Word file", "Where is that?")
+    word.remark("Upload edited Word file", "Where is that?")
     reading = import_letter(word.save())
     assert [(one.language, one.place, one.quoted, one.text, one.by.author) for one in reading.comments] == [
         ("en", ("facts", "p1"), "three clips", "Which ones?", REN),
@@ -263,7 +263,7 @@ def test_comments_come_back_with_their_passage_and_words():
 
 def test_what_fits_nowhere_is_listed_with_its_text():
     word = WordSimulator(FILE)
-    word.add("Upload your edited Word file", "A line above the letter.")
+    word.add("Upload edited Word file", "A line above the letter.")
     word.replace("2026-12-18]", "soon]")
     word.remove("What has been observed")
     word.add("Our readiness to talk", "Another heading")
@@ -311,7 +311,7 @@ def test_another_text_is_refused():
     blocks = (replace(LETTER.sections["en"][0].blocks[0], text="完全に別の文書です。"),)
     section = replace(LETTER.sections["en"][0], heading="別", blocks=blocks)
     other = replace(LETTER, languages=("en",), subject={"en": "別件"}, sections={"en": (section,)})
-    with pytest.raises(ValidationError, match="another text"):
+    with pytest.raises(ValidationError, match="does not match this letter"):
         import_letter(FILE, other)
 
 
@@ -420,19 +420,19 @@ def all_remarked():
 
 
 HOSTILE = {
-    "no file": (lambda: b"", "no Word file"),
-    "text": (lambda: b"Dear Sirs", "no Word file"),
-    "old Word": (lambda: b"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1" + b"\0" * 600, "old Word file"),
-    "another ZIP": (lambda: repack_docx(FILE, {"[Content_Types].xml": None}), "no Word file"),
-    "cut off": (lambda: FILE[: len(FILE) // 2], "no Word file"),
-    "entity of a file": (lambda: with_body(BODY.replace("?>", "?>" + ENTITY, 1)), "document type"),
-    "laughs": (lambda: with_body(BODY.replace("?>", "?>" + LAUGHS, 1).replace("three", "&c;")), "document type"),
-    "bomb": (lambda: with_body(BODY.replace("three", "x" * (31 * 2**20))), "far more text"),
-    "one part many times": (lambda: with_parts({"header": (10, f"<a>{' ' * 4 * 2**20}</a>")}), "far more text"),
-    "comments on everything": (all_remarked, "far more text"),
+    "no file": (lambda: b"", "not a Word document"),
+    "text": (lambda: b"Dear Sirs", "not a Word document"),
+    "old Word": (lambda: b"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1" + b"\0" * 600, ".doc files are not supported"),
+    "another ZIP": (lambda: repack_docx(FILE, {"[Content_Types].xml": None}), "not a Word document"),
+    "cut off": (lambda: FILE[: len(FILE) // 2], "not a Word document"),
+    "entity of a file": (lambda: with_body(BODY.replace("?>", "?>" + ENTITY, 1)), "DOCTYPE"),
+    "laughs": (lambda: with_body(BODY.replace("?>", "?>" + LAUGHS, 1).replace("three", "&c;")), "DOCTYPE"),
+    "bomb": (lambda: with_body(BODY.replace("three", "x" * (31 * 2**20))), "too much text"),
+    "one part many times": (lambda: with_parts({"header": (10, f"<a>{' ' * 4 * 2**20}</a>")}), "too much text"),
+    "comments on everything": (all_remarked, "too much text"),
     "deep": (lambda: with_body(BODY.replace("<w:body>", "<w:body>" + "<w:sdt>" * 9_000)), "cannot be read"),
-    "much text": (lambda: with_body(BODY.replace("three", "x" * 1_100_000)), "far more text"),
-    "many paragraphs": (lambda: with_body(BODY.replace("<w:body>", "<w:body>" + "<w:p/>" * 11_000)), "far more text"),
+    "much text": (lambda: with_body(BODY.replace("three", "x" * 1_100_000)), "too much text"),
+    "many paragraphs": (lambda: with_body(BODY.replace("<w:body>", "<w:body>" + "<w:p/>" * 11_000)), "too much text"),
     "macros": (lambda: with_part("word/vbaProject.bin", b"x"), "macros"),
     "macros by type": (
         lambda: with_part("[Content_Types].xml", TYPES.replace("document.main+xml", "document.macroEnabled.main+xml")),
@@ -491,15 +491,15 @@ def test_text_boxes_and_pictures_are_told():
     reading = import_letter(word.save())
     assert reading.changes == ()
     assert sorted((one.text, str(one.why)) for one in reading.unplaced) == [
-        ("", "Images and drawings were left out."),
-        ("In a box", "Text boxes were left out."),
+        ("", "Images and drawings were removed."),
+        ("In a box", "Text boxes were removed."),
     ]
 
 
 def test_the_line_that_says_how_it_comes_back_may_have_said_something_else():
     """The portal's words change, and a file may have been written before."""
     word = WordSimulator(FILE)
-    guide = word.find("Upload your edited Word file")
+    guide = word.find("Upload edited Word file")
     word.delete(guide, 0, len(word.live(guide)), None)
     word.type(guide, 0, "Send this to the secretariat.", None)
     reading = import_letter(word.save())

@@ -140,5 +140,5 @@ def test_untracked_bold_is_counted(word):
 
 def test_a_file_that_shares_only_a_line_is_refused():
     other = parse_document(["en"], "en", {"en": "# Fees\n\nSomething else entirely.\n\nPublish the survey."})
-    with pytest.raises(ValidationError, match="another text"):
+    with pytest.raises(ValidationError, match="does not match this letter"):
         read(export_to_word(other))

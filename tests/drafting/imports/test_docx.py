@@ -80,9 +80,7 @@ def test_what_cannot_be_kept_is_listed_with_its_text():
 def test_a_file_with_only_a_picture_says_so():
     with pytest.raises(ValidationError) as caught:
         import_body("<w:p><w:r><w:drawing/></w:r></w:p>")
-    assert "Images and drawings were left out." in [
-        str(problem.sentence) for problem in caught.value.problems
-    ]
+    assert "Images and drawings were removed." in [str(problem.sentence) for problem in caught.value.problems]
 
 
 def test_strict_open_xml_is_read():

@@ -110,7 +110,7 @@ def test_pasted_html_is_reduced_to_the_model(html, expected, lost):
 
 
 def test_html_that_the_parser_would_cut_short_is_refused():
-    with pytest.raises(ValidationError, match="nested too deeply"):
+    with pytest.raises(ValidationError, match="formatting is too complex"):
         read_html("<div>" * 3_000 + "The end.")
 
 
@@ -126,7 +126,7 @@ def test_text_files_are_read_as_windows_saves_them(text, encoding):
 @pytest.mark.parametrize(
     ("data", "name", "cause"),
     [
-        (b"", "a.docx", "no text"),
+        (b"", "a.docx", "No text found"),
         (b"PK\3\4 cut off", "a.docx", "damaged"),
         (b"\xd0\xcf\x11\xe0", "a.docx", "password"),
         (b"x" * (10 * 2**20 + 1), "a.txt", "larger than 10 MB"),

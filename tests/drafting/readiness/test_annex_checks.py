@@ -25,7 +25,11 @@ def check(text, **changes):
         ("See Annex A (Schedule of Works).", {}, "Change it to “Annex B (Schedule of Works)”"),
         ("別紙Ｂ（作品目録）のとおりです。", {"exhibits": frozenset()}, "別紙A（作品目録）"),
         ("別紙A「証拠一覧」のとおりです。", OWN, "no exhibits"),
-        ("We object.^[See *Annex B* (Schedule of Works).]", {"has_schedule": False}, "no works lists"),
+        (
+            "We object.^[See *Annex B* (Schedule of Works).]",
+            {"has_schedule": False},
+            "does not collect works lists",
+        ),
         ("See Annex C.", {}, "no such annex"),
         ("See Annex A to this letter.", OWN, "no such annex"),
         ("本書の別紙Aをご覧ください。", OWN, "no such annex"),

@@ -105,8 +105,8 @@ def test_any_change_in_any_language_changes_the_digest(change):
     ("source", "line", "word"),
     [
         ("## Facts {#facts}\n\ntext", 1, "subject"),
-        ("# S\n# T\n## F {#f}\nx", 2, "Only the subject"),
-        ("# S\n\n## F {#f}\n\nx\n\n1. do [by 2026-13-40]", 7, "not a date"),
+        ("# S\n# T\n## F {#f}\nx", 2, "only for the subject"),
+        ("# S\n\n## F {#f}\n\nx\n\n1. do [by 2026-13-40]", 7, "not a valid date"),
         ("", 1, "subject"),
     ],
 )

@@ -30,7 +30,7 @@ def test_a_clause_is_written_released_changed_and_waits_again(app: Flask) -> Non
     answer = staff.get("/clauses/uk-voice")
     assert "The Members generally hold this." in answer.text
     assert "会員は、原則としてこのように考えております。" in answer.text
-    assert "until counsel has reviewed it" in answer.text
+    assert "Counsel must review this wording" in answer.text
     assert "Mark as reviewed" not in answer.text
 
     shown = counsel.get("/clauses/uk-voice").text
@@ -42,18 +42,18 @@ def test_a_clause_is_written_released_changed_and_waits_again(app: Flask) -> Non
     assert submit(counsel, "/clauses/uk-voice/decision", **decide, **decision).status_code == 303
     answer = counsel.get("/clauses/uk-voice")
     assert "Nori Example" in answer.text
-    assert "until counsel has reviewed it" not in answer.text
+    assert "Counsel must review this wording" not in answer.text
 
     changed = {name: value for name, value in WRITTEN.items() if name != "id"}
     changed |= {"text_en": "The Members generally hold that.", "after": "1"}
     assert submit(staff, "/clauses/uk-voice/edit", **changed).status_code == 303
     answer = staff.get("/clauses/uk-voice")
-    assert "until counsel has reviewed it" in answer.text
+    assert "Counsel must review this wording" in answer.text
     marked = [text_of(one) for tag in ("del", "ins") for one in page(answer.text).iter(tag)]
     assert marked == ["this", "that"]
     answer = submit(staff, "/clauses/uk-voice/edit", **changed)
     assert answer.status_code == 409
-    assert "Somebody else" in answer.text
+    assert "Another user" in answer.text
 
 
 def test_the_library_is_found_by_law_purpose_state_and_words(app: Flask) -> None:
@@ -61,11 +61,11 @@ def test_the_library_is_found_by_law_purpose_state_and_words(app: Flask) -> None
     everything = rows(staff.get("/clauses").text)
     assert len(everything) > 50
     assert rows(staff.get("/clauses?state=unverified").text) == [
-        one for one in everything if "needs counsel’s review" in one
+        one for one in everything if "Needs legal review" in one
     ]
     assert all("United Kingdom" in one for one in rows(staff.get("/clauses?under=uk&purpose=law").text))
     assert len(rows(staff.get("/clauses?q=29A").text)) == 2
-    assert "No clause was found." in staff.get("/clauses?q=nothingatall").text
+    assert "No clauses found." in staff.get("/clauses?q=nothingatall").text
 
 
 def test_a_clause_that_is_not_fit_keeps_what_was_typed(app: Flask) -> None:
@@ -102,17 +102,17 @@ def test_a_version_begins_from_the_newest(app: Flask) -> None:
 def test_only_counsels_review_is_shown_in_green(app: Flask) -> None:
     counsel = client_with_new_seat(app, somebody(Role.counsel, "Nori Example"))
     listed = rows(counsel.get("/clauses").text)
-    assert all("Model-drafted" in row and "not reviewed by a lawyer" in row for row in listed)
+    assert all("Drafted by AI" in row and "Not reviewed by a lawyer" in row for row in listed)
     assert [state for state, (_, tone) in STATE_LABELS.items() if tone == "good"] == [ClauseStatus.released]
 
     shown = counsel.get("/clauses/us-output").text
-    assert "Model-drafted; citation model-checked on 26 Dec 2026; not reviewed by a lawyer" in shown
+    assert "Drafted by AI. Citation checked by AI on 26 Dec 2026. Not reviewed by a lawyer." in shown
     (digest,) = (field.get("value") for field in page(shown).iter("input") if field.get("name") == "shown")
     assert "<em>Campbell v. Acuff-Rose Music, Inc.</em>" in counsel.get("/clauses/us-frame-fair-use").text
     fields = {"on": "/clauses/us-output", "shown": digest, "reason": "Read against Title 17."}
     submit(counsel, "/clauses/us-output/decision", do="release", **fields)
     shown = counsel.get("/clauses/us-output").text
-    assert "Model-drafted; reviewed by the association’s counsel on" in shown
-    assert "not reviewed by a lawyer" not in shown
+    assert "Drafted by AI. Reviewed by the association’s counsel on" in shown
+    assert "Not reviewed by a lawyer" not in shown
     submit(counsel, "/clauses/us-output/decision", do="withdraw", **fields)
-    assert "not reviewed by a lawyer" in counsel.get("/clauses/us-output").text
+    assert "Not reviewed by a lawyer" in counsel.get("/clauses/us-output").text

@@ -37,19 +37,19 @@ def test_a_member_comments_on_a_passage_and_staff_answer(app, stage):
     (thread,) = db.read(comments.list_threads, stage.staff, revision_id=latest(stage).id)
     assert "Which date?" in staff.get(f"{everything(stage)}?state=open&section={thread.place[0]}").text
     assert "Which date?" not in staff.get(f"{everything(stage)}?state=counsel").text
-    assert "1 comment or proposal on the draft is open." in staff.get("/").text
+    assert "The draft has 1 open comment or proposal." in staff.get("/").text
     answer = f"/comments/{thread.id}/answer"
     sent = submit(
         staff, answer, on=here, text="The release.", audience="participants", back=everything(stage)
     )
     assert sent.headers["Location"] == everything(stage)
     assert "The release." in me.get(here).text
-    assert "has answered 1 comment of yours" in me.get(f"/campaigns/{stage.campaign_id}/steps").text
+    assert "has replied to 1 of your comments" in me.get(f"/campaigns/{stage.campaign_id}/steps").text
     submit(staff, f"/comments/{thread.id}/resolve", on=here, back=here)
-    assert "comment or proposal on the draft" not in staff.get("/").text
+    assert "open comment" not in staff.get("/").text
     submit(me, f"/comments/{thread.id}/reopen", on=here, back="//elsewhere.example/")
     submit(me, f"/comments/{thread.id}/withdraw", on=here, back=here)
-    assert "Withdrawn by its author" in me.get(here).text
+    assert "Withdrawn by the author" in me.get(here).text
 
 
 def test_a_member_proposes_words_and_staff_take_them(app, stage):
@@ -57,9 +57,7 @@ def test_a_member_proposes_words_and_staff_take_them(app, stage):
     _place, words = block(stage)
     assert words in me.get(here).text  # the form begins with the passage
     to = f"{here}/proposals/en"
-    assert (
-        "These are the words that stand there already" in submit(me, to, on=here, **{"en-text": words}).text
-    )
+    assert "This is the same as the current wording" in submit(me, to, on=here, **{"en-text": words}).text
     submit(me, to, on=here, **{"en-text": "Shorter.", "en-reason": "It is long."})
     submit(me, to, on=here, **{"en-text": "One more.", "en-kind": "insert"})
     submit(me, to, on=here, **{"en-text": words, "en-kind": "remove"})
@@ -89,7 +87,7 @@ def test_where_the_passage_moved_on_staff_see_both_texts(app, stage):
 def test_staff_say_who_reads_what_members_write(app, stage):
     staff, me = client_of(app, stage.staff), client_of(app, member(stage))
     rules, here = f"/campaigns/{stage.campaign_id}/discussion", passage(stage)
-    assert "All members that take part" not in me.get(here).text
+    assert "All participating members" not in me.get(here).text
     assert submit(staff, rules, shared="never").status_code == 422
     submit(staff, rules, shared="moderated", named="y")
     how = db.read(policy.get_discussion_rules, stage.staff, campaign_id=stage.campaign_id)

@@ -73,7 +73,7 @@ def test_a_member_takes_a_revision_to_word_and_brings_its_wishes_back(app, stage
     assert [(one.change.text, one.source) for one in proposals] == [("within ten days", "Letter.docx")]
     assert [one.comments[0].text for one in threads] == ["Is this so for every work?"]
     assert said(other, revision) == ((), ()), "the participants are competitors"
-    assert "not here any more" in client.get(answer.location).text, "it is kept no longer than needed"
+    assert "no longer available" in client.get(answer.location).text, "it is kept no longer than needed"
 
 
 def test_another_member_cannot_look_into_a_file(app, stage, revision):
@@ -97,7 +97,7 @@ def test_a_file_that_cannot_be_read_is_refused_with_the_reason(app, stage, revis
     data = repack_docx(edited(staff, revision).save(), {"word/vbaProject.bin": b"x"})
     answer = give(staff, revision, data)
     assert answer.status_code == 422
-    assert "The file has macros." in answer.text
+    assert "The file contains macros." in answer.text
     assert give(staff, revision, b"").status_code == 422
 
 
@@ -108,7 +108,7 @@ def test_a_file_is_thrown_away(app, stage, revision):
     form = {"file": file, "name": "", "audience": "staff", "do": "discard", "take": ["change-0"]}
     submit(staff, f"/revisions/{revision.id}/word/take", on=address, **form)
     assert said(stage.staff, revision) == ((), ())
-    assert re.search("not here any more", staff.get(address).text)
+    assert re.search("no longer available", staff.get(address).text)
 
 
 def test_a_file_that_nobody_confirms_is_removed_after_a_day(tmp_path):

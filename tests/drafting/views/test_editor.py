@@ -71,7 +71,7 @@ def test_it_never_writes_over_somebody_else(app: Flask, stage: SignoffScenario) 
     for _ in range(2):  # also not the second time, with what the page then holds
         answer = staff.post(address, data=mine, headers=BY_ITSELF)
         assert answer.status_code == 409
-        assert "Press Save to see both texts." in kept(answer.text)
+        assert "Select “Save” to see both versions." in kept(answer.text)
         mine |= {name: value for name, value in fields(answer.text).items() if name.startswith("version_")}
     assert "Theirs." in texts(stage)["en"]
     assert "Mine." not in texts(stage)["en"]
@@ -97,7 +97,7 @@ def test_both_texts_are_put_together_and_saved_only_by_hand(app: Flask, stage: S
     refused = staff.post(address, data=mine)
     assert "<ins>Theirs.</ins>" in refused.text, "what was changed there is shown first"
     said, both = merged_form(staff, address, fields(refused.text))
-    assert "Nothing is saved yet" in said
+    assert "Changes merged. Check the text, then save." in said
     assert "Formal request" not in texts(stage)["en"]
     assert staff.post(address, data=both).status_code == 303
     assert "# Formal request" in texts(stage)["en"]
@@ -111,7 +111,7 @@ def test_where_both_changed_one_paragraph_both_versions_are_shown(app: Flask, st
     staff.post(address, data={**form, "text_en": form["text_en"].replace("# Request", "# Demand", 1)})
     mine = {**form, "text_en": form["text_en"].replace("# Request", "# Notice", 1)}
     said, both = merged_form(staff, address, mine)
-    assert "You both changed these passages (English)." in said
+    assert "These paragraphs have conflicting edits (English)." in said
     assert "# Demand" in both["text_en"]
     assert "# Notice" in both["text_en"]
 
@@ -168,11 +168,11 @@ def test_what_is_saved_between_two_saves_by_itself_is_not_overwritten(
 def test_two_editors_see_each_other(app: Flask, stage: SignoffScenario) -> None:
     address = f"/drafts/{stage.letter_id}/edit"
     one = client_of(app, stage.staff)
-    assert "has this page open too" not in one.get(address).text
+    assert "also has this page open" not in one.get(address).text
     colleague = a_colleague(app)
-    assert "has this page open too" in colleague.get(address).text
+    assert "also has this page open" in colleague.get(address).text
     small = one.get(address, headers={"Rensho-Look": "live"}).text
-    assert "Kaede Colleague has this page open too" in small
+    assert "Kaede Colleague also has this page open" in small
     assert "<textarea" not in small
 
 

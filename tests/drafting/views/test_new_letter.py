@@ -61,7 +61,7 @@ def edit(staff, stage, **data):
 
 def test_a_pasted_letter_opens_in_the_editor_with_its_notices(staff, stage):
     html = staff.get(start(staff, stage, text=GERMAN).location).text
-    assert "Musterweg 1" in text_of(page(html)).partition("Not everything could be kept")[2]
+    assert "Musterweg 1" in text_of(page(html)).partition("Some content was changed or removed")[2]
     assert list(sources(stage)) == ["de"]
     assert "{#" not in html
     stage.publish()

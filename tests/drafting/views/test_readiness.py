@@ -41,11 +41,11 @@ def decide(client: ValidatingClient, hold_id: str, **what: str) -> int:
 def test_the_draft_is_looked_at_and_each_place_is_linked(app: Flask, stage: SignoffScenario) -> None:
     staff = client_of(app, stage.staff)
     address = f"/drafts/{stage.letter_id}/readiness"
-    assert "Nothing in the text stops a vote." in staff.get(address).text
+    assert "No errors found in the draft." in staff.get(address).text
     change(stage, "2 October 2026", "3 October 2026")
     html = staff.get(address).text
-    assert "What stops the vote" not in html
-    assert "“3 October 2026” does not stand in the other language." in text_of(page(html))
+    assert ">Errors<" not in html
+    assert "“3 October 2026” is missing from the other language." in text_of(page(html))
     assert f'href="/drafts/{stage.letter_id}/edit#text_en"' in html
     change(stage, "Fable", "Fa\u200bble")
     assert "cannot be published yet" in staff.get(address).text
@@ -54,17 +54,17 @@ def test_the_draft_is_looked_at_and_each_place_is_linked(app: Flask, stage: Sign
 def test_words_go_to_counsel_before_members_read_them(app: Flask, stage: SignoffScenario) -> None:
     change(stage, "The Members do not oppose", "None of the Members will license. The Members do not oppose")
     staff = client_of(app, stage.staff)
-    assert "consider asking counsel" in staff.get(f"/drafts/{stage.letter_id}/publish").text
+    assert "Consider checking with counsel" in staff.get(f"/drafts/{stage.letter_id}/publish").text
     html = ask_counsel(staff, stage)
-    with pytest.raises(Conflict, match="Counsel clears it"):
+    with pytest.raises(Conflict, match="needs competition law review by counsel"):
         stage.publish()
-    assert "1 text waits for counsel." in html
-    assert "it waits for counsel" in html
-    assert "Ask counsel to read them" not in html, "it has been asked"
+    assert "1 item is awaiting review by counsel." in html
+    assert "Counsel must review it" in html
+    assert "Request legal review" not in html, "it has been asked"
     (hold,) = db.read(holds.list_pending_holds, stage.staff, campaign_id=stage.campaign_id)
     listed = staff.get(f"/campaigns/{stage.campaign_id}/wording").text
     assert "<mark>None of the Members will license</mark>" in listed
-    assert "text waits for counsel" in staff.get("/").text
+    assert "item is awaiting review by counsel" in staff.get("/").text
     assert decide(staff, hold.id, clear="1", reason="") == 422
     assert decide(staff, hold.id, refuse="1", reason="A joint refusal.") == 303
     assert "A joint refusal." in staff.get(f"/drafts/{stage.letter_id}/readiness").text

@@ -13,7 +13,7 @@ from tests.application.small_app import client_of
 from tests.lib.pdf.poppler import extract_pdf_pages
 from tests.signoffs.stage import DUE, LATER, SignoffScenario, build_scenario
 
-SINCE = "What has changed since the revision your company signed"
+SINCE = "View changes since your company signed"
 
 
 @pytest.fixture
@@ -41,12 +41,12 @@ def test_what_moved_is_said_in_words_and_the_rest_is_folded(app: Flask, stage: S
     member = client_of(app, stage.signatories[stage.member_ids[0]])
     short = member.get(f"/revisions/{second}/changes/{first}").text
     words = text_of(page(short))
-    assert len(re.findall(r"Moved here; it was paragraph 1 of “", words)) == 2, "once in each language"
-    assert len(re.findall(r"Moved away; it is now paragraph \d of “", words)) == 2
-    assert "passages are the same" in words
+    assert len(re.findall("Moved from “[^”]+”, paragraph 1\\.", words)) == 2, "once in each language"
+    assert len(re.findall("Moved to “[^”]+”, paragraph \\d\\.", words)) == 2
+    assert "unchanged paragraphs" in words
     assert f"<del>{DUE}</del><ins>{LATER}</ins>" in short
     whole = member.get(f"/revisions/{second}/changes/{first}?whole=yes").text
-    assert "passages are the same" not in whole
+    assert "unchanged paragraphs" not in whole
 
 
 def test_a_company_that_signed_gets_what_changed_since_then_first(app: Flask, stage: SignoffScenario) -> None:
@@ -63,12 +63,12 @@ def test_a_company_that_signed_gets_what_changed_since_then_first(app: Flask, st
     assert SINCE not in signed.get(f"/revisions/{first}").text
     assert SINCE not in other.get(f"/revisions/{third}").text
     assert (
-        f'href="{address}">Read what has changed since you signed'
+        f'href="{address}">Review changes since you signed'
         in signed.get(f"/campaigns/{stage.campaign_id}/steps").text
     )
     stage.open()
     assert (
-        f'href="{address}">See the reasons and the full comparison'
+        f'href="{address}">View reasons and full comparison'
         in signed.get(f"/rounds/{stage.round.id}/sign").text
     )
     notes = text_of(page(signed.get(address).text))
@@ -85,10 +85,10 @@ def test_the_redline_on_paper(app: Flask, stage: SignoffScenario) -> None:
     assert answer.mimetype == "application/pdf"
     assert "changes-1-2.pdf" in answer.headers["Content-Disposition"]
     pages = extract_pdf_pages(answer.data)
-    assert "From revision 1 to revision 2" in pages[0]
+    assert "Changes from revision 1 to 2" in pages[0]
     assert "One paragraph stands elsewhere." in pages[0]
     assert all(f"Page {number} of {len(pages)}" in text for number, text in enumerate(pages, 1))
     whole = "".join(pages)
-    assert whole.count("Moved here; it was paragraph 1 of") == 2
+    assert whole.count("Moved from “") == 2
     assert DUE + LATER in re.sub(r"\s", "", whole)
     assert member.get(f"/revisions/{second}/changes/{first}.pdf").data == answer.data

@@ -195,7 +195,7 @@ def test_it_begins_from_an_example_or_an_earlier_letter(
     sent = {**begun, "source": stage.letter_id if source == "letter" else source}
     assert staff.post(address(stage, "begin"), data=sent).status_code == 303
     assert parts(stage).lacks == {}
-    assert "The legal position" in staff.get(address(stage, "look")).text
+    assert "Legal position" in staff.get(address(stage, "look")).text
     assert brief_from_toml(staff.get(address(stage, "file")).data).demands
     from_another_tab = {**sent, "form_id": "0" * 32}
     assert staff.post(address(stage, "begin"), data=from_another_tab).status_code == 409, (
@@ -227,7 +227,7 @@ def test_continuing_saves_the_page_and_shows_its_errors(app: Flask, stage: Signo
     shown = send(staff, product, 422, **{"product-names-ja": "寓話"})
     assert errors(shown) == {
         "product-kind-ja": "Enter a short description of the product.",
-        "product-launched": "Enter the date the product was released.",
+        "product-launched": "Enter the product’s release date.",
     }
     assert "product-names-en" not in shown
     assert "Web address (optional)" in shown
@@ -248,7 +248,7 @@ def test_an_invalid_step_prevents_creating_the_letter(app: Flask, stage: Signoff
     form = {**fields(staff.get(address(stage)).text), "version": parts(stage).version}
     response = staff.post(address(stage, "look"), data=form)
     assert response.status_code == 422
-    assert "Check these answers: Languages of the letter" in response.text
+    assert "Check these answers: Letter languages" in response.text
 
 
 def test_missing_exhibit_files_are_reported_in_the_editor(app: Flask) -> None:
@@ -261,7 +261,7 @@ def test_missing_exhibit_files_are_reported_in_the_editor(app: Flask) -> None:
     form = {**fields(staff.get(address(stage)).text), "file": (io.BytesIO(brief), "brief.toml")}
     editor = staff.post(f"/campaigns/{stage.campaign_id}/letters/new", data=form).location
     assert editor.endswith("/edit")
-    assert '">Add the files under Exhibits</a>' in staff.get(editor).text
+    assert '">Upload exhibit files</a>' in staff.get(editor).text
 
 
 def test_letters_not_made_from_the_template_are_skipped(app: Flask) -> None:

@@ -46,20 +46,20 @@ def list_errors(parts: Parts, known: WizardContext = KNOWN, clauses: Sequence[Cl
 @pytest.mark.parametrize(
     ("step", "path", "value", "expected"),
     [
-        ("tone", "prevails", "fr", "prevails: Select one of the languages"),
+        ("tone", "prevails", "fr", "prevails: Select one of the letter’s languages"),
         ("tone", "tone", "rude", "tone: Select an option."),
-        ("addressee", "addressee.agent", AGENT, "Postal address: Add the addressee’s postal address"),
+        ("addressee", "addressee.agent", AGENT, "Postal address: To name an agent, first add the recipient’s postal address"),
         ("coalition", "coalition.flagships", [{"member": "A", "works": ["{x}"]}], "coalition.flagships[1].works: Use up to"),
-        ("product", "product.launched", "soon", "product.launched: Enter a real date"),
+        ("product", "product.launched", "soon", "product.launched: Enter a valid date"),
         ("product", "product.names.en", "{name}", "product.names.en: Remove the curly brackets."),
         ("product", "product.kind.en", "a \U00020000", "product.kind.en: "),
-        ("demands", "demands", [{"clause": "stop-training"}] * (MAX_DEMANDS + 1), ": These answers do not fit in the letter."),
+        ("demands", "demands", [{"clause": "stop-training"}] * (MAX_DEMANDS + 1), ": These answers cannot be used in the letter."),
         ("facts", "facts[1].exhibits", [], "facts[1].exhibits: Add or select an exhibit"),
         ("law", "jurisdictions", ["xx"], "jurisdictions: Select an option."),
         ("law", "frames", ["fair-use"], "frames: The library has no answer"),
-        ("demands", "demands", [{}], "demands[1].clause: Either select a demand"),
+        ("demands", "demands", [{}], "demands[1].clause: Select a demand or write your own"),
         ("demands", "demands", [{"clause": "retired"}], "demands[1].clause: Select an option."),
-        ("demands", "demands", [{"clause": "answer-claims-by-channel"}], "channel.en: Enter the channel"),
+        ("demands", "demands", [{"clause": "answer-claims-by-channel"}], "channel.en: One of your demands needs a contact point"),
     ],
     ids=lambda value: str(value)[:20],
 )  # fmt: skip
@@ -77,7 +77,7 @@ def test_conflicting_demands_are_reported(parts: Parts) -> None:
         "channel": {"en": "a form", "ja": "フォーム"},
     }
     (error,) = list_errors(parts)
-    assert error.startswith("demands demands[2].clause: You selected two options")
+    assert error.startswith("demands demands[2].clause: Two of the selected options are incompatible")
 
 
 @pytest.mark.parametrize(

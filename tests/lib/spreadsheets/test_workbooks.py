@@ -308,8 +308,8 @@ def test_a_legacy_workbook_is_read():
         ({"names": ("WordDocument",)}, "not a workbook"),
         ({"last_sector": 2}, "damaged"),
         ({"cells": [(0, 0, 1), (0, 60_000, 1)]}, "beyond column"),
-        ({"cells": [(0, 0, 1), (65_535, 255, 1)]}, "almost empty"),
-        ({"cells": [(0, 0, 1), (9_000, 200, 1)], "sheets": 9}, "too much memory"),
+        ({"cells": [(0, 0, 1), (65_535, 255, 1)]}, "mostly empty"),
+        ({"cells": [(0, 0, 1), (9_000, 200, 1)], "sheets": 9}, "too large to read"),
     ],
 )
 def test_a_bad_legacy_workbook_is_rejected(options, reason):

@@ -238,7 +238,7 @@ def test_the_sheet_with_the_table_is_chosen_and_others_are_reported(first, secon
     [
         ("Title|" + "Ash|" * 101, "more than 100 rows"),
         ("Title|" + "A" * 10_000, "larger than 9 KB"),
-        ("|".join(f"Title,Year,Extra {n}|Ash,2001" for n in range(31)), "too many different tables"),
+        ("|".join(f"Title,Year,Extra {n}|Ash,2001" for n in range(31)), "too many tables"),
     ],
     ids=["rows", "bytes", "tables"],
 )

@@ -111,7 +111,7 @@ def test_a_link_works_once(house, inbox):
     invite(house)
     (token,) = read_invitation_tokens(inbox)
     accept(token)
-    with pytest.raises(Conflict, match="accepted already"):
+    with pytest.raises(Conflict, match="already been accepted"):
         accept(token)
 
 
@@ -281,13 +281,13 @@ def test_bad_invitations(house, inbox, values, where):
 
 def test_an_address_is_invited_once_at_a_time(house, inbox):
     offered = invite(house)
-    with pytest.raises(Conflict, match="invited already"):
+    with pytest.raises(Conflict, match="has already been invited"):
         invite(house, email="AYA@mizuki.example")
     invite(make_member("b", "B", "", ""))  # another member is another matter
     db.run(members.revoke_invitation, make_act(Role.case_manager, at=AT), invitation_id=offered.id)
     invite(house)
     accept(read_invitation_tokens(inbox)[-1])
-    with pytest.raises(Conflict, match="has a seat"):
+    with pytest.raises(Conflict, match="already has access"):
         invite(house)
 
 

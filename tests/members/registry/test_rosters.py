@@ -48,13 +48,13 @@ def test_a_roster_is_read_without_warnings(text, expected):
 @pytest.mark.parametrize(
     ("heading", "cell", "cause"),
     [
-        ("country", "Atlantis", "will be Japan"),
-        ("email", "ask Jo", "not an e-mail address"),
+        ("country", "Atlantis", "default to Japan"),
+        ("email", "ask Jo", "not a valid email address"),
         ("法人番号", "8.01E+12", "shortened"),
-        ("lei", "12345", "not an LEI"),
+        ("lei", "12345", "valid 20-character LEI"),
         ("kana", "楓", "without kanji"),
-        ("code", "a b", "A code has"),
-        ("category", "#N/A", "spreadsheet error"),
+        ("code", "a b", "The code can contain only"),
+        ("category", "#N/A", "contains the error"),
         ("kind", "gold", "neither"),
         ("name_ja", "TBD", "placeholder"),
     ],

@@ -398,7 +398,7 @@ def test_documents_are_written_once(world):
 
 def test_a_box_makes_no_signatory(world):
     for act in (world.manager, world.staff):
-        with pytest.raises(Conflict, match="claim the authority"):
+        with pytest.raises(Conflict, match="request verification of the user’s signing authority"):
             db.run(members.grant_roles, act, seat_id=world.seat.id, roles=[Role.viewer, Role.signatory])
     seat = give_seat(make_person("o@alliance.example", "O"), None, Role.auditor)
     with pytest.raises(Conflict):

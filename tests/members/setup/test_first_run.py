@@ -44,7 +44,7 @@ def list_staff() -> tuple[members.SeatView, ...]:
 
 def test_one_page_and_a_second_factor_lead_home(sqlite_database, tmp_path):
     browser = Browser(small_app(tmp_path))
-    assert "not set up yet" in browser.get("/")
+    assert "Setup is not complete" in browser.get("/")
     path = f"/setup/{create_link()}"
     assert browser.client.get(path).headers["Referrer-Policy"] == "strict-origin"
     assert "Set up your portal" in browser.get(path)

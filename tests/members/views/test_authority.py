@@ -55,16 +55,16 @@ def test_from_claim_to_withdrawal(app, staff, firm):  # noqa: F811
     _member, boss, clerk, seats = firm
     path = f"/seats/{seats['clerk@mizuki.example'].id}/authority"
     text = send(boss, path, 422, **{**CLAIM, "document_date": ""})
-    assert "date of the document" in text
+    assert "Enter the document date" in text
     assert "General Counsel" in text  # nothing is lost
-    assert "whatever its name says" in send(boss, path, 422, files=[("poa.pdf", HTML)], **CLAIM)
-    assert "Choose what" in send(boss, path, 422, **{**CLAIM, "kind": "stated"})
-    assert "Choose what" in send(boss, path, 422, **{**CLAIM, "kind": "emperor"})
+    assert "is not a valid PDF, PNG or JPEG file" in send(boss, path, 422, files=[("poa.pdf", HTML)], **CLAIM)
+    assert "Select the basis of authority" in send(boss, path, 422, **{**CLAIM, "kind": "stated"})
+    assert "Select the basis of authority" in send(boss, path, 422, **{**CLAIM, "kind": "emperor"})
     place = send(boss, path, **CLAIM, valid_until=f"{NEXT_YEAR}-03-31")
-    assert "to be verified" in boss.get(place)
+    assert "Awaiting verification" in boss.get(place)
     assert 'value="verify"' not in boss.get(place)
     # staff is told, asks, the manager answers, staff verifies
-    assert "1 claim of authority waits" in staff.get("/")
+    assert "1 request to verify signing authority is pending" in staff.get("/")
     assert place in staff.get("/authority")
     page = staff.get(place)
     assert "poa.pdf" in page
@@ -79,18 +79,20 @@ def test_from_claim_to_withdrawal(app, staff, firm):  # noqa: F811
         field="more-files",
         **{"more-answer": "The director."},
     )
-    assert "not what was on your screen" in staff.post(
+    assert "has changed since you opened it" in staff.post(
         place + "/decide", 422, page=place, do="verify", **{"decide-shown": stale}
     )
     now = staff.get(place).split('name="decide-shown"')[1].split('value="')[1].split('"')[0]
-    assert "Say why" in staff.post(place + "/decide", 422, page=place, do="refuse", **{"decide-shown": now})
+    assert "Enter a reason" in staff.post(
+        place + "/decide", 422, page=place, do="refuse", **{"decide-shown": now}
+    )
     staff.post(place + "/decide", page=place, do="verify", **{"decide-shown": now})
     assert "確認済み" in clerk.get(place)
     assert NEXT_YEAR in staff.get(place)
-    assert "claim of authority waits" not in staff.get("/")
+    assert "to verify signing authority" not in staff.get("/")
     assert "General Counsel" in clerk.get("/seats")
     # and taken back
-    assert "Say why" in boss.post(place + "/withdraw", 422, page=place)
+    assert "Enter a reason" in boss.post(place + "/withdraw", 422, page=place)
     boss.post(place + "/withdraw", page=place, **{"withdraw-reason": "She left."})
     assert "She left." in staff.get(place)
     assert "/sign-in" in clerk.where("/account")  # signed out
@@ -126,10 +128,10 @@ def test_the_steps_ask_for_a_proof(app, staff, firm):  # noqa: F811
     place = send(boss, path, **CLAIM, password=PASSWORD)
     now = staff.get(place).split('name="decide-shown"')[1].split('value="')[1].split('"')[0]
     staff.post(place + "/decide", 422, page=place, do="verify", **{"decide-shown": now})
-    assert "not your password" in staff.post(
+    assert "Incorrect password" in staff.post(
         place + "/decide", 422, page=place, do="verify", **{"decide-shown": now, "decide-password": "wrong"}
     )
-    assert "to be verified" in staff.get(place)
+    assert "Awaiting verification" in staff.get(place)
     staff.post(
         place + "/decide", page=place, do="verify", **{"decide-shown": now, "decide-password": PASSWORD}
     )
@@ -141,11 +143,11 @@ def test_who_may_not_press_what(app, staff, firm):  # noqa: F811
     boss.get("/authority", 403)
     mine = f"/seats/{seats['boss@mizuki.example'].id}"
     assert "/authority" not in boss.get(mine).split("<main")[1].split("</main>")[0]
-    assert "own authority" in send(boss, mine + "/authority", 422, **CLAIM)
+    assert "your own signing authority" in send(boss, mine + "/authority", 422, **CLAIM)
     place = send(staff, f"/seats/{seats['clerk@mizuki.example'].id}/authority", **CLAIM)
     page = staff.get(place)
     assert 'value="verify"' not in page  # whoever claims does not verify
-    assert "does not verify" in _decide(staff, place)
+    assert "cannot verify a request that you submitted" in _decide(staff, place)
     auditor = Browser(app)
     auditor.sign_in("iris@alliance.example", PASSWORD)
     auditor.get(place)
@@ -166,13 +168,13 @@ def _decide(browser, place):
 def test_handing_over(app, staff, firm, tmp_path):  # noqa: F811
     member, boss, _clerk, seats = firm
     seat = f"/seats/{seats['boss@mizuki.example'].id}"
-    assert "last person who manages" in boss.get(seat)
-    assert "last person who manages" in boss.post(seat, 422, do="end")
+    assert "only company admin" in boss.get(seat)
+    assert "only company admin" in boss.post(seat, 422, do="end")
     boss.post(seat + "/hand-over", 422, email="boss@mizuki.example", name="B")
     assert (
         boss.post(seat + "/hand-over", email="next@mizuki.example", name="次 花子") == f"/members/{member.id}"
     )
-    assert "next@mizuki.example has been asked" in boss.get(seat)
+    assert "next@mizuki.example has been invited" in boss.get(seat)
     link = f"/invitation/{read_invitation_tokens(tmp_path / 'outbox')[-1]}"
     stranger = Browser(app)
     stranger.post(link, answer="accept", name="次 花子", password=PASSWORD)

@@ -71,7 +71,7 @@ def member_fields(**changes):
 
 
 def test_enter_edit_search(staff):
-    assert "No member was found" in staff.get("/members")
+    assert "No members found" in staff.get("/members")
     place = staff.post("/members/new", **member_fields())
     assert "くも玩具株式会社" in staff.get(place)
     text = staff.post("/members/new", 422, **member_fields(country="XX", name_kana=""))
@@ -79,11 +79,11 @@ def test_enter_edit_search(staff):
     assert text.count("field-bad") == 1
     shown = staff.get(place + "/edit").split('name="shown"')[1].split('value="')[1].split('"')[0]
     staff.post(place + "/edit", **member_fields(weight="5"), shown=shown)
-    assert "changed this member meanwhile" in staff.post(
+    assert "Another user has changed this member" in staff.post(
         place + "/edit", 422, **member_fields(weight="6"), shown=shown
     )
     assert "くも玩具" in staff.get("/members?search=ｸﾓ&category=toys")
-    assert "No member was found" in staff.get("/members?search=zzz")
+    assert "No members found" in staff.get("/members?search=zzz")
     assert "already belongs" not in staff.get("/members")
 
 
@@ -100,12 +100,12 @@ def test_import_shows_before_it_enters(staff):
     assert "line 2, column name_en" in upload(CSV.replace("Kumo Toys Inc.", "#REF!"), 422)
     assert "recognise the country “XX”" in upload(CSV.replace(",JP,", ",XX,"), 200)
     text = upload(CSV, 200)
-    assert "Columns left out: works" in text
-    assert "No member was found" in staff.get("/members")
+    assert "Ignored columns: works" in text
+    assert "No members found" in staff.get("/members")
     table = text.split('name="table"')[1].split('value="')[1].split('"')[0]
     assert staff.post("/members/import/confirm", page="/members/import", table=table) == "/members"
     assert "くも玩具株式会社" in staff.get("/members")
-    assert "entered already" in upload(CSV, 200)
+    assert "unchanged" in upload(CSV, 200)
     text = upload(CSV.replace(",JP,", ",FR,"), 200)
     assert "<del>JP</del></td><td><ins>FR</ins>" in text
     sent = {
@@ -135,9 +135,9 @@ def test_the_import_mapping_can_be_changed_and_is_remembered(staff):
         return answer.text
 
     page = send(422)
-    assert "no column with the members’ names" in page
+    assert "No column of member names" in page
     assert 'name="encoding"' in send(422, page, encoding="utf-8")
-    assert "Two columns" in send(422, page, **{"column-0": "name_en", "column-1": "name_en"})
+    assert "for one column only" in send(422, page, **{"column-0": "name_en", "column-1": "name_en"})
     page = send(422, page, encoding="cp1252")
     page = send(200, page, **{"column-0": "name_en", "column-1": "contact_email"})
     send(303, page, "/members/import/confirm")
@@ -163,14 +163,14 @@ def test_from_invitation_to_seat(app, staff, stranger, tmp_path):
     )
     (token,) = read_invitation_tokens(tmp_path / "outbox")
     page = staff.get(f"/members/{member.id}")
-    assert "mail sent" in page
+    assert "Email sent" in page
     assert token not in page
     path = f"/invitation/{token}"
     assert "水城音楽出版株式会社" in stranger.get(path)
     assert "error" in stranger.post(path, 422, answer="accept", name="水城 彩", password="short")
     assert stranger.post(path, answer="accept", name="水城 彩", password=PASSWORD) == "/"
     assert "水城 彩" in stranger.get("/seats")
-    assert "accepted already" in Browser(app).get(path)
+    assert "already been accepted" in Browser(app).get(path)
     manager = stranger
     assert manager.where("/") == "/account/second-factor?next=/"
     assert manager.sets_up_a_second_factor("/account/second-factor?next=/") == "/"
@@ -218,7 +218,7 @@ def test_a_second_company_for_somebody_with_an_account(app, staff, tmp_path):
     assert fresh.where("/campaigns") == "/seats?next=/campaigns"  # has to choose first
     seat = page.split('name="seat" value="')[1].split('"')[0]
     assert fresh.post("/seats", seat=seat, next="/account") == "/account"
-    assert "You act for" in fresh.get("/account") or "として" in fresh.get("/account")
+    assert "Acting for" in fresh.get("/account") or "として" in fresh.get("/account")
     assert (
         fresh.client.post("/seats", data={"csrf_token": fresh.token("/seats"), "seat": "0" * 32}).status_code
         == 404
@@ -235,25 +235,25 @@ def test_many(staff, tmp_path):
         return text, text.split('name="shown" value="')[1].split('"')[0]
 
     text, _shown = preview(good)
-    assert "is invited" in text
+    assert "Will be invited" in text
     assert read_invitation_tokens(tmp_path / "outbox") == []
-    assert "is invited" in preview("code,company,email,authority\nA7,mizuki,a@b.example,CEO")[0]
+    assert "Will be invited" in preview("code,company,email,authority\nA7,mizuki,a@b.example,CEO")[0]
     mixed = good + "\nmizuki musik publishing, b@b.example,, Director"
     assert "Perhaps: 水城音楽出版株式会社" in preview("水城音楽, b@b.example,, Director")[0]
     text, of_mixed = preview(mixed)
-    assert "No member is called" in text
+    assert "” not found." in text
     assert "Perhaps: 水城音楽出版株式会社" in text
     assert "line 2" in staff.post(
         "/members/invitations", 422, lines=mixed, **fields, confirm="yes", shown=of_mixed
     )
-    assert "Something changed" in staff.post(
+    assert "The list has changed since the preview" in staff.post(
         "/members/invitations", 422, lines=good, **fields, confirm="yes", shown=of_mixed
     )
     assert read_invitation_tokens(tmp_path / "outbox") == []
     staff.post("/members/invitations", lines=mixed, **fields, confirm="right", shown=of_mixed)
     assert len(read_invitation_tokens(tmp_path / "outbox")) == 1
     text, _ = preview(good)
-    assert "is invited already" in text
+    assert "has already been invited" in text
 
 
 def test_a_file_becomes_lines(staff):
@@ -266,14 +266,14 @@ def test_a_file_becomes_lines(staff):
     data["csrf_token"] = staff.token("/members/invitations")
     text = staff.client.post("/members/invitations", data=data).get_data(as_text=True)
     PageValidator(text)
-    assert "is invited" in text
+    assert "Will be invited" in text
     assert "mizuki\taya@mizuki.example" in text
     fields = {
         name: html.unescape(value)
         for name, value in re.findall(r'name="(import-state|previewed|table|lines)" value="([^"]*)"', text)
     }
     text = staff.post("/members/invitations", 422, **fields, roles="viewer", language="ja", encoding="utf-8")
-    assert "is invited" in text  # The file is read as before if the chosen encoding does not fit.
+    assert "Will be invited" in text  # The file is read as before if the chosen encoding does not fit.
 
 
 def test_a_colleague_is_named_and_invited(app, staff, stranger, tmp_path):
@@ -294,15 +294,17 @@ def test_a_colleague_is_named_and_invited(app, staff, stranger, tmp_path):
     }
     assert "field-bad" in stranger.post(path, 422, **{**named, "colleague": ""})
     assert stranger.post(path, **named) == path
-    assert "You named a colleague" in stranger.get(path) or "お知らせいただき" in stranger.get(path)
+    assert "We have not contacted your colleague" in stranger.get(
+        path
+    ) or "ご紹介ありがとうございます" in stranger.get(path)
     assert len(read_invitation_tokens(tmp_path / "outbox")) == 1  # nobody was written to
     home = staff.get("/")
-    assert "山田 一郎 says: ask 水城 彩 (aya@mizuki.example) instead." in home
+    assert "山田 一郎 suggested inviting 水城 彩 (aya@mizuki.example) instead." in home
     here = re.search(r'href="(/invitations/[0-9a-f]{32})"[^>]*>\s*Invite this colleague', home).group(1)
-    assert "the name came from whoever held the link" in staff.get(here)
+    assert "anyone with the link could have suggested them" in staff.get(here)
     staff.post(f"{here}/named", page=here)
     assert len(read_invitation_tokens(tmp_path / "outbox")) == 2
-    assert "says: ask" not in staff.get("/")
+    assert "suggested inviting" not in staff.get("/")
     sent = db.read(members.list_invitations, system_actor(NOW), member_id=member.id)
     assert "山田 一郎" in staff.get(f"/invitations/{sent[0].id}")  # what came before
 
@@ -314,7 +316,7 @@ def test_reminders_can_be_switched_off_and_set(staff, tmp_path):
     path = f"/invitations/{sent.id}"
     assert "next reminder:" in staff.get(path)
     staff.post(f"{path}/reminders", page=path, remind="no")
-    assert "no reminders" in staff.get(path)
+    assert "reminders off" in staff.get(path)
     staff.post(f"{path}/reminders", page=path, remind="yes")
     assert "next reminder:" in staff.get(f"/members/{member.id}")
     assert 'value="3, 7, 11"' in staff.get("/settings/reminders")
@@ -326,8 +328,8 @@ def test_a_wrong_address_is_mended(staff, stranger, tmp_path):
     (first,) = read_invitation_tokens(tmp_path / "outbox")
     (sent,) = db.read(members.list_invitations, system_actor(NOW), member_id=member.id)
     path = f"/invitations/{sent.id}/address"
-    assert "give another one" in staff.post(path, 422, email="X@mizuki.example", name="")
-    assert "e-mail address" in staff.post(path, 422, email="nobody", name="")
+    assert "Enter a different email address" in staff.post(path, 422, email="X@mizuki.example", name="")
+    assert "not a valid email address" in staff.post(path, 422, email="nobody", name="")
     staff.post(path, email="aya@mizuki.example", name="水城 彩")
     stranger.get(f"/invitation/{first}")
     assert "withdrawn" in stranger.get(f"/invitation/{first}")

@@ -503,7 +503,7 @@ def test_nothing_tells_who_lists_it_too(app):
     key = re.search(r'name="key" value="(\w+)"', one.get(claims).text)[1]
     title = f"{claims}/{key}"
     seen = [one.get(page).text for page in (home, claims, title, f"/campaigns/{stage.campaign_id}/steps")]
-    assert "Another member lists this title too." in seen[2]
+    assert "Another member has also listed this work." in seen[2]
 
     def answer(client, **fields):
         return submit(client, f"{title}/answer", on=title, **fields)
@@ -512,11 +512,11 @@ def test_nothing_tells_who_lists_it_too(app):
     seen += [one.get(claims).text, one.get(title).text]
     wrong = answer(one, whose="joint", share="lots", territories="Atlantis")
     assert wrong.status_code == 422
-    assert "“Atlantis” is no country" in wrong.text
-    assert "is no share" in wrong.text
+    assert "recognise the country “Atlantis”" in wrong.text
+    assert "is not a valid share" in wrong.text
     assert answer(one, whose="joint", share="2/3", rights="adaptation").status_code == 303
     seen += [wrong.text, one.get(claims).text, one.get(title).text]
-    assert "The shares given for this title add up to more than 100 %." in seen[-1]
+    assert "The declared shares add up to more than 100%." in seen[-1]
     assert "South Korea" not in seen[-1]  # where is what the other claims
     everything = staff.get(claims).text
     assert "Adaptation: Japan · South Korea" in " ".join(everything.split())

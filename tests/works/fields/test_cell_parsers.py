@@ -24,7 +24,7 @@ def test_cleans_text(cell, text):
 @pytest.mark.parametrize("cell", ["#DIV/0!", "#NAME?", "########", "Err:502"])
 def test_rejects_error_values(cell):
     assert parsers.needs_cell_checks(cell, [cell])
-    with pytest.raises(CellError, match="spreadsheet error"):
+    with pytest.raises(CellError, match="contains the error"):
         parsers.parse_cell_text(WorkField.title_main, cell)
 
 

@@ -23,9 +23,9 @@ def test_a_page_says_what_is_known_of_a_number_and_leads_outwards_without_a_trac
         stage.fill(stage.one, WorkRow("霧の灯台守", identifiers=(ISBN, SHORT_ISAN, WIKIDATA)))
         answer = client_with_new_seat(app, stage.one).get(f"/campaigns/{stage.campaign_id}/works")
     text = text_of(page(answer.text))
-    assert "ISBN 978-4-08-872509-3 ✓ check character fits" in text
-    assert "ISAN 0000-0001-8CFA-0000 form only: check character left out" in text
-    assert "Wikidata Q42 form only: no check character" in text
+    assert "ISBN 978-4-08-872509-3 ✓ check digit valid" in text
+    assert "ISAN 0000-0001-8CFA-0000 format checked (check digit omitted)" in text
+    assert "Wikidata Q42 format checked (this type has no check digit)" in text
     assert (
         '<a href="https://www.wikidata.org/wiki/Q42" rel="noopener noreferrer nofollow">Wikidata Q42</a>'
         in answer.text

@@ -94,8 +94,8 @@ def test_bad_numbers_are_refused_with_a_sentence(scheme, text):
 
 def test_the_sentence_tells_form_from_check_character():
     for scheme, text, words in (
-        ("iswc", "T-034.524.680-2", "check character"),
-        ("isbn", "9784088725094", "check character"),
+        ("iswc", "T-034.524.680-2", "incorrect check digit"),
+        ("isbn", "9784088725094", "incorrect check digit"),
         ("isbn", "97840887250", "wrong length"),
         ("doi", "hello", "form"),
     ):

@@ -136,14 +136,14 @@ def test_fifty_at_a_time(app):
     assert f'href="{home}/readings?after=50"' in first.text
     last = one.get(f"{home}/readings?after=50")
     assert last.text.count('value="ウミノミチ ダイ') == 10
-    assert "see the next" not in last.text
+    assert "Skip to next page" not in last.text
     version = stage.list(stage.one).version
     taken = submit(
         one, f"{home}/readings", on=f"{home}/readings", version=version, **{"work-1": "ウミ", "work-2": ""}
     )
     assert taken.headers["Location"] == f"{home}/readings"
     again = one.get(f"{home}/readings")
-    assert "1 work has a reading now." in text_of(page(again.text))
+    assert "1 reading saved." in text_of(page(again.text))
     assert 'name="work-1"' not in again.text
     assert 'name="work-2"' in again.text
     assert rows(stage)[0].reading == "ウミ"
@@ -158,7 +158,7 @@ def test_the_form_of_one_work_says_how_it_is_probably_read(app):
     one, home = client_with_new_seat(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
     assert "Probably シオサイロケット." in text_of(page(one.get(f"{home}/rows/1").text))
     for path in (f"{home}/rows/2", f"{home}/rows/new"):
-        assert "Probably" not in text_of(page(one.get(path).text))
+        assert "Check the suggested reading" not in text_of(page(one.get(path).text))
 
 
 def test_without_the_dictionary_the_page_says_how_to_install_it(app, monkeypatch):

@@ -111,11 +111,11 @@ REFUSED = {
     "PNG": (b"\x89PNG\r\n\x1a\n\0\0", "picture"),
     "JPEG": (b"\xff\xd8\xff\xe0\0\x10JFIF", "picture"),
     "GIF": (b"GIF89a\1\0", "picture"),
-    "web page": (b"<html><table><tr><td>Title", "web page"),
-    "web page with its type": (b"\r\n<!DOCTYPE html><title>x", "web page"),
-    "web page called .xls": ("\ufeff<table border=1><tr><td>題名".encode(), "web page"),
+    "Web pages": (b"<html><table><tr><td>Title", "Web pages"),
+    "web page with its type": (b"\r\n<!DOCTYPE html><title>x", "Web pages"),
+    "web page called .xls": ("\ufeff<table border=1><tr><td>題名".encode(), "Web pages"),
     "XML": (b"<?xml version='1.0'?><Workbook/>", "XML"),
-    "RTF": (b"{\\rtf1\\ansi Title}", "text document"),
+    "RTF": (b"{\\rtf1\\ansi Title}", "Word-processor documents"),
     "gzip": (gzip.compress(b"Title\nA\n"), "packed"),
     "7-Zip": (b"7z\xbc\xaf\x27\x1c\0\4", "packed"),
     "RAR": (b"Rar!\x1a\7\1\0", "packed"),
@@ -129,9 +129,9 @@ REFUSED = {
     "binary Excel": (build_raw_zip({"[Content_Types].xml": CONTENT_TYPES, "xl/workbook.bin": "x"}), "xlsb"),
     "OpenDocument text": (build_ods(ods_sheet(["Title"], ["A"]), kind="application/vnd.oasis.opendocument.text"), "not a workbook"),
     # text that cannot be read
-    "only names of columns": (b"Title,Year\n", "no row below"),
-    "quotation mark never closed": (b'Title\nA\n"B\nC\n', "line 3 a quotation mark"),
-    "quotation mark in the middle": (b'Title\nA\n"B" C"D\nD\n', "stands alone"),
+    "only names of columns": (b"Title,Year\n", "no data below"),
+    "quotation mark never closed": (b'Title\nA\n"B\nC\n', "line 3 has an unmatched quotation mark"),
+    "quotation mark in the middle": (b'Title\nA\n"B" C"D\nD\n', "unmatched quotation mark"),
     "damaged UTF-8": ("題名\nあ".encode() + b"\xff\xfe\xfd\x80", "line 2 cannot be read"),
     "cut in the middle of a character": ("題名\n霧".encode()[:-1], "cannot be read"),
     "half of a pair in UTF-16": (b"\xff\xfeT\0\n\0\0\xd8A\0", "line 2 cannot be read"),
@@ -142,7 +142,7 @@ REFUSED = {
     "too many blank lines": (b"Title\n" + b"\n" * 3_000_000 + b"A\n", "more than 100000 rows"),
     "too many cells in a line": (b"Title\n" + b"," * 300 + b"A\n", "Line 2 has more than 256 cells"),
     "millions of cells in a line": (b"Title\n" + b"A," * 5_000_000, "Line 2 has more than 256 cells"),
-    "one line that is far wider than all others": (b"A," * 250 + b"A\n" + b"A\n" * 50_000, "Line 1 has many more"),
+    "one line that is far wider than all others": (b"A," * 250 + b"A\n" + b"A\n" * 50_000, "Line 1 has far more"),
     # workbooks that are damaged or say what is not so
     "a beginning and nothing else": (b"PK\x03\x04 and nothing else", "damaged"),
     "an empty ZIP file": (build_raw_zip({}), "not a workbook"),
@@ -151,12 +151,12 @@ REFUSED = {
     "wrong check sum": (patched(GOOD, struct.pack("<L", zlib.crc32(BOOK.encode())), b"abcd"), "damaged"),
     "sizes said too small": (with_sizes(GOOD, 10), "damaged"),
     "sizes said too large": (with_sizes(GOOD, 100_000), "damaged"),
-    "sizes said gigantic": (with_sizes(GOOD, 0xFFFFFFF0), "unpacks to more"),
+    "sizes said gigantic": (with_sizes(GOOD, 0xFFFFFFF0), "uncompressed workbook is larger"),
     "parts over one another": (over_one_another(GOOD), "damaged"),
     "an unusual way of packing": (build_raw_zip({"[Content_Types].xml": CONTENT_TYPES, "_rels/.rels": RELS, "xl/workbook.xml": BOOK}, zipfile.ZIP_LZMA), "damaged"),
     "said to be encrypted": (patched(GOOD, b"PK\1\2\x14\x03\x14\0\0\0", b"PK\1\2\x14\x03\x14\0\1\0"), "password"),
-    "too many parts": (build_raw_xlsx(extra={f"xl/p{n}.xml": "" for n in range(1_100)}), "too many parts"),
-    "two parts of one name": (build_raw_xlsx(extra={"XL/worksheets/sheet1.xml": "<x/>"}), "two of the same name"),
+    "too many internal files": (build_raw_xlsx(extra={f"xl/p{n}.xml": "" for n in range(1_100)}), "too many internal files"),
+    "two parts of one name": (build_raw_xlsx(extra={"XL/worksheets/sheet1.xml": "<x/>"}), "two with the same name"),
     "no list of sheets": (build_raw_xlsx().replace(b"xl/workbook.xml", b"xl/notabook.xml"), "not a workbook"),
     "a sheet that is not there": (build_raw_xlsx().replace(b"xl/worksheets/sheet1.xml", b"xl/worksheets/sheet2.xml"), "content"),
     "XML that does not end": (build_raw_xlsx(sheet_xml="<worksheet><sheetData><row r='1'><c r='A1'><v>1</v>"), "damaged"),
@@ -164,7 +164,7 @@ REFUSED = {
     "no content": (build_raw_xlsx(""), "content"),
     "blank rows without end": (build_raw_xlsx("<row/>" * 100_200), "content"),
     "only a hidden sheet": (build_raw_xlsx(extra={"xl/workbook.xml": BOOK.replace("<sheet ", '<sheet state="hidden" ')}), "content"),
-    "only names of columns in a workbook": (build_raw_xlsx(), "no row below"),
+    "only names of columns in a workbook": (build_raw_xlsx(), "no data below"),
     # workbooks that are made to do harm
     "macros": (build_raw_xlsx(extra={"xl/vbaProject.bin": b"x"}), "macros"),
     "macros of old": (build_raw_xlsx(extra={"xl/macrosheets/sheet1.xml": b"x"}), "macros"),
@@ -191,11 +191,11 @@ REFUSED = {
         "below row",
     ),
     "cells that count on and on": (build_raw_xlsx(f"<row>{'<c><v>1</v></c>' * 300}</row>"), "beyond column 256"),
-    "two cells far from one another": (build_raw_xlsx(HEADER_ROW + f'<row r="2">{xlsx_cell("IV99999", "x")}</row>'), "almost empty"),
+    "two cells far from one another": (build_raw_xlsx(HEADER_ROW + f'<row r="2">{xlsx_cell("IV99999", "x")}</row>'), "mostly empty"),
     "a text without end": (build_raw_xlsx(sheet_xml=xlsx_sheet(HEADER_ROW) + " " * 6_000_000), "damaged"),
-    "one long text in many cells": (strings(f"<sst><si><t>{'A' * 30_000}</t></si></sst>", 20_000), "too much memory"),
-    "one long text in many cells, hidden": (strings(f"<s:sst xmlns:s='x'><s:si ><s:t>{'A' * 30_000}</s:t></s:si></s:sst>", 20_000), "too much memory"),
-    "millions of blank texts": (strings(f"<sst>{'<si/>' * 2_100_000}</sst>", 3), "too much memory"),
+    "one long text in many cells": (strings(f"<sst><si><t>{'A' * 30_000}</t></si></sst>", 20_000), "too large to read"),
+    "one long text in many cells, hidden": (strings(f"<s:sst xmlns:s='x'><s:si ><s:t>{'A' * 30_000}</s:t></s:si></s:sst>", 20_000), "too large to read"),
+    "millions of blank texts": (strings(f"<sst>{'<si/>' * 2_100_000}</sst>", 3), "too large to read"),
     "merged cells over one another": (
         build_raw_xlsx(sheet_xml=xlsx_sheet(xlsx_rows(["Title", "Year"], ["A", "1"])).replace("</w", '<mergeCells><mergeCell ref="A1:B2"/><mergeCell ref="A1:B2"/></mergeCells></w')),
         "damaged",
@@ -205,7 +205,7 @@ REFUSED = {
         build_raw_xlsx(sheet_xml=xlsx_sheet(
             xlsx_rows(["Title"], ["A" * 30_000]) + "".join(f'<row r="{n}">{xlsx_cell(f"B{n}", "x")}</row>' for n in range(3, 5_000))
         ).replace("</w", '<mergeCells><mergeCell ref="A2:A5000"/></mergeCells></w')),
-        "too much memory",
+        "too large to read",
     ),
     "words that stand for words, in the sheet": (build_raw_xlsx(sheet_xml=TYPE + '<worksheet><sheetData><row r="1"><c r="A1" t="str"><v>&b;</v></c></row></sheetData></worksheet>'), "damaged"),
     "words that stand for words, in the list of sheets": (build_raw_xlsx(extra={"xl/workbook.xml": BOOK.replace("?>", "?>" + TYPE, 1)}), "damaged"),
@@ -217,11 +217,11 @@ REFUSED = {
     "OpenDocument with a password": (build_ods("", extra={"META-INF/manifest.xml": "<manifest:encryption-data/>"}), "password"),
     "OpenDocument that starts a program": (build_ods(ods_sheet(["Title"]).replace("<table:table-row>", '<office:dde-source office:name="x"/><table:table-row>')), "links"),
     "OpenDocument with a row a million times": (open_rows(1_048_576, "A"), "below row 100000"),
-    "OpenDocument with a long row many times": (open_rows(50_000, "A" * 5_000), "too much memory"),
+    "OpenDocument with a long row many times": (open_rows(50_000, "A" * 5_000), "too large to read"),
     "OpenDocument with a cell 16,384 times": (build_ods(ods_sheet([REPEATED.format(16_384, "A")])), "beyond column 256"),
-    "OpenDocument with far too many cells": (open_rows(50_000, REPEATED.format(255, "A")), "too much memory"),
+    "OpenDocument with far too many cells": (open_rows(50_000, REPEATED.format(255, "A")), "too large to read"),
     "OpenDocument with far too many repeated cells": (
-        build_ods(ods_sheet(["Title"]) + ods_sheet(*[[REPEATED.format(250, "A")]] * 16_200)), "too much memory"
+        build_ods(ods_sheet(["Title"]) + ods_sheet(*[[REPEATED.format(250, "A")]] * 16_200)), "too large to read"
     ),
     "OpenDocument that does not end": (build_ods(ods_sheet(["Title"])[:-20]), "damaged"),
     "OpenDocument with words that stand for words": (build_raw_zip({"mimetype": "application/vnd.oasis.opendocument.spreadsheet", "content.xml": TYPE + "<x>&b;</x>"}), "damaged"),
@@ -312,17 +312,21 @@ def test_what_gets_past_the_guard_dies_alone(monkeypatch):
 @pytest.mark.parametrize(
     ("data", "how", "reason"),
     [
-        ("題名\n霧\n".encode(), ReadOptions("euc_jp"), "line 1 are not in the encoding euc_jp"),
-        (b"Title\nA\n\xff\n", ReadOptions("utf-8"), "line 3 are not in the encoding utf-8"),
-        (b"Title\nA\n", ReadOptions("nothing"), "No encoding"),
-        (b"Title\nA\n", ReadOptions("zlib"), "No encoding"),
-        (b"Title\nA\n", ReadOptions("punycode"), "No encoding"),
-        (b"Title\nA\n", ReadOptions("xlsx"), "text, not a workbook"),
-        (b"Title\nA\n", ReadOptions("", "ab"), "cannot part cells"),
-        (b"Title\nA\n", ReadOptions("", '"'), "cannot part cells"),
-        (GOOD, ReadOptions(sheet="Other"), "no sheet “Other” with any content. There is: Works"),
-        (GOOD, ReadOptions(sheet="x" * 1_000_000), "no sheet"),
-        (GOOD, ReadOptions("cp932"), "workbook, not text"),
+        (
+            "題名\n霧\n".encode(),
+            ReadOptions("euc_jp"),
+            "Line 1 contains characters that are not valid in euc_jp",
+        ),
+        (b"Title\nA\n\xff\n", ReadOptions("utf-8"), "Line 3 contains characters that are not valid in utf-8"),
+        (b"Title\nA\n", ReadOptions("nothing"), "Unknown encoding"),
+        (b"Title\nA\n", ReadOptions("zlib"), "Unknown encoding"),
+        (b"Title\nA\n", ReadOptions("punycode"), "Unknown encoding"),
+        (b"Title\nA\n", ReadOptions("xlsx"), "text file, not a workbook"),
+        (b"Title\nA\n", ReadOptions("", "ab"), "cannot be used as a separator"),
+        (b"Title\nA\n", ReadOptions("", '"'), "cannot be used as a separator"),
+        (GOOD, ReadOptions(sheet="Other"), "“Other” is missing or empty. Available sheets: Works"),
+        (GOOD, ReadOptions(sheet="x" * 1_000_000), "is missing or empty"),
+        (GOOD, ReadOptions("cp932"), "workbook, not a text file"),
     ],
 )
 def test_what_somebody_says_may_not_fit(data, how, reason):
@@ -334,18 +338,18 @@ def test_what_somebody_says_may_not_fit(data, how, reason):
 
 HEADS = "Title,Kind,Year,ISBN,URL,Share,Rights from,Rights until,Territories,Co-owners"
 REPORTED = {
-    "no title": (",tv", "title is missing"),
-    "a bell": ("A\x07B", "invisible control characters"),
-    "a NUL": ("A\0B", "invisible control characters"),
-    "a title that turns the direction of what follows": ("gpj.\u202eexe", "invisible control characters"),
-    "a title that is turned by itself": ("A\u2066B", "invisible control characters"),
-    "a title that no typeface has": ("A\U00020000B", "No typeface"),
+    "no title": (",tv", "Enter a title"),
+    "a bell": ("A\x07B", "hidden control characters"),
+    "a NUL": ("A\0B", "hidden control characters"),
+    "a title that turns the direction of what follows": ("gpj.\u202eexe", "hidden control characters"),
+    "a title that is turned by itself": ("A\u2066B", "hidden control characters"),
+    "a title that no typeface has": ("A\U00020000B", "cannot be printed"),
     "a title without end": ("A" * 501, "longer than 500"),
-    "a share above the whole": ("A,,,,,150%", "no share"),
-    "rights that end before they begin": ("A,,,,,,2020,2019", "end before they begin"),
-    "an unknown country": ("A,,,,,,,,Atlantis", "no country"),
-    "co-owners with more than the whole": ("A,,,,,,,,,B [60%] | C [60%]", "more than 100 %"),
-    "more cells than columns": ("A,,,,,,,,,,more", "more cells than there are columns"),
+    "a share above the whole": ("A,,,,,150%", "is not a valid share"),
+    "rights that end before they begin": ("A,,,,,,2020,2019", "cannot be before the start date"),
+    "an unknown country": ("A,,,,,,,,Atlantis", "recognise the country"),
+    "co-owners with more than the whole": ("A,,,,,,,,,B [60%] | C [60%]", "more than 100%"),
+    "more cells than columns": ("A,,,,,,,,,,more", "too many cells"),
 }
 
 
@@ -360,12 +364,12 @@ def test_a_bad_row_is_reported_with_the_reason_and_the_others_are_read(trait):
 
 WARNED = {
     "an unknown kind": ("A,unheard of", "don’t recognise the type"),
-    "a month too many": ("A,,2001-13", "no possible date"),
-    "a day too many": ("A,,2001-02-29", "no possible date"),
-    "a year that is none": ("A,,20x1", "is not a date"),
+    "a month too many": ("A,,2001-13", "not a valid date"),
+    "a day too many": ("A,,2001-02-29", "not a valid date"),
+    "a year that is none": ("A,,20x1", "not a valid date"),
     "a wrong check digit": ("A,,,9784088725094", "check"),
-    "an address that runs a program": ("A,,,,javascript:alert(1)", "no web address"),
-    "an address that is none": ("A,,,,catalogue", "no web address"),
+    "an address that runs a program": ("A,,,,javascript:alert(1)", "not a valid URL"),
+    "an address that is none": ("A,,,,catalogue", "not a valid URL"),
 }
 
 

@@ -201,14 +201,14 @@ def test_the_page_shows_pairs_side_by_side_and_takes_the_answer(app):
     )
     assert f"{home}/doubles" in one.get(home).text
     text = shown(one.get(f"{home}/doubles"))
-    for words in (AGAIN.title, MIST.title, "same ISBN", "same title, kind and year", "Japan", "2014-10"):
+    for words in (AGAIN.title, MIST.title, "same ISBN", "same title, type and year", "Japan", "2014-10"):
         assert words in text
     assert "ISBN 978" not in text  # they agree in it
     version = re.search(r'name="version" value="(\d+)"', one.get(f"{home}/doubles").text).group(1)
     answer = submit(one, f"{home}/doubles", first="1", second="2", version=version, do="one")
     assert answer.status_code == 303
     text = shown(one.get(f"{home}/doubles"))
-    assert "The two are one work now." in text
+    assert "Works merged." in text
     assert "same ISBN" not in text
     assert submit(one, f"{home}/doubles", first="3", second="4", version=version, do="two").status_code == 409
     now = str(int(version) + 1)
@@ -217,15 +217,13 @@ def test_the_page_shows_pairs_side_by_side_and_takes_the_answer(app):
     answer = submit(one, f"{home}/doubles", first="3", second="4", version=str(int(now) + 1), do="two")
     assert answer.status_code == 303
     text = one.get(f"{home}/doubles").text
-    assert "same title, kind and year" not in text
+    assert "same title, type and year" not in text
     back = dict(
-        re.findall(r'name="(first|second|version|do)" value="(\w+)"', text.split("They stay two works.")[1])[
-            :4
-        ]
+        re.findall(r'name="(first|second|version|do)" value="(\w+)"', text.split("Both works kept.")[1])[:4]
     )
     assert back["do"] == "ask"
     assert submit(one, f"{home}/doubles", **back).status_code == 303
-    assert "same title, kind and year" in shown(one.get(f"{home}/doubles"))
+    assert "same title, type and year" in shown(one.get(f"{home}/doubles"))
     assert submit(one, f"{home}/doubles", first="x", second="4", version=now).status_code == 404
 
 
@@ -234,8 +232,8 @@ def test_a_long_list_can_be_looked_through_from_the_page(app, monkeypatch):
     monkeypatch.setattr(duplicates, "MAX_INLINE_SCAN_ROWS", 2)
     one, home = client_with_new_seat(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
     stage.fill(stage.one, MIST, ROCKET, MIST)
-    assert "Your list is long." in shown(one.get(f"{home}/doubles"))
+    assert "This can take a minute." in shown(one.get(f"{home}/doubles"))
     answer = submit(one, f"{home}/doubles/look", on=f"{home}/doubles")
     assert answer.status_code == 303
     app.extensions["rensho-worker"]().drain(datetime.now(UTC))
-    assert "same title, kind and year" in shown(one.get(f"{home}/doubles"))
+    assert "same title, type and year" in shown(one.get(f"{home}/doubles"))

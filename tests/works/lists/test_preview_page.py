@@ -27,14 +27,14 @@ def test_every_row_is_accounted_for(member):
 def test_a_file_with_only_warnings_can_be_downloaded_with_them(member):
     member.gives(b"Title,Year\nQuiet Pier,20x9\n")
     text = member.reads("/preview")
-    assert "Check 1 warning" in text
-    assert "Download your file with the errors marked" in text
+    assert "View 1 warning" in text
+    assert "Download error report" in text
 
 
 def test_notices_come_before_the_import_button(member):
     member.gives(build_xlsx([["Title"], ["Quiet Pier"]], [["Title"], ["Night Ferry"]]), "works.xlsx")
     text = member.reads("/preview")
-    assert text.index("Check this before you continue") < text.index("Sheet2") < text.index("Import works")
+    assert text.index("Check before you continue") < text.index("Sheet2") < text.index("Import works")
 
 
 def test_an_answer_and_a_mapping_survive_each_other(member):

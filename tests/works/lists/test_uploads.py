@@ -77,10 +77,10 @@ def test_a_column_is_corrected_and_remembered_for_the_next_file(member):
     assert member.preview().upload.rows == 3  # no name is known, so the first row is taken for a work
     assert member.sends("/read", head="0").status_code == 303
     assert [row.title for row in member.preview().sample] == ["霧", "潮騒"]
-    assert "guessed" in member.reads("/preview")
+    assert "Best guess" in member.reads("/preview")
     twice = member.sends("/read", head="0", **{"column-0": "title", "column-1": "title"})
     assert twice.status_code == 422
-    assert "Two columns are imported as" in twice.text
+    assert "for one column only" in twice.text
     assert member.sends("/read", head="0", **{"column-0": "title", "column-1": "code"}).status_code == 303
     assert [(row.title, row.code) for row in member.preview().sample] == [("霧", "塩"), ("潮騒", "塔")]
     assert member.sends("/confirm", do="discard").status_code == 303
@@ -122,7 +122,7 @@ def test_a_file_updates_what_it_names_and_leaves_the_rest(member):
     member.gives("作品番号,題名,年\n2,雲の駅,2019\n1,霧,\n9,灯台,2020\n".encode())
     preview = member.preview()
     assert (preview.new, preview.changed, preview.gone) == (1, 1, 1)
-    assert "In your list, not in the file" in member.reads("/preview")
+    assert "Only in your current list" in member.reads("/preview")
     assert member.sends("/confirm", do="add").status_code == 303
     assert member.works() == [("霧", ""), ("雲の駅", "2019"), ("潮", ""), ("灯台", "2020")]
     rows = db.read(works.get_draft_works, member.stage.one, **member.here())
@@ -154,11 +154,11 @@ def test_bad_rows_wait_in_the_list_until_they_are_mended(member):
     assert member.works() == [("雲", "2013")]
     assert member.stage.list(member.stage.one).to_mend == 2
     text = member.reads("/mend")
-    assert "First published: “20x1” is not a date." in text
-    assert "The title is missing." in text
+    assert "First published: “20x1” is not a valid date." in text
+    assert "Enter a title." in text
     refused = submit(member.client, f"{member.home}/submit", consent="public", version=member.version())
     assert refused.status_code == 422
-    assert "2 rows still wait to be mended." in refused.text
+    assert "2 rows have errors." in refused.text
 
     form = member.client.get(f"{member.home}/mend/1").text
     assert "ISBN 9784088725094" in form
@@ -264,7 +264,7 @@ def test_the_same_file_comes_back_with_what_is_wrong(member):
     lines = answer.data.decode("utf-8-sig").splitlines()
     assert lines[0] == "To mend,題名,種別,年,ISBN,持分"
     assert "20x1" in lines[1]
-    assert "check character" in lines[1]
+    assert "incorrect check digit" in lines[1]
     assert lines[2] == ",雲,映画,2013,,"
     again = read_works_file(answer.data)
     assert [row.title for row in again.rows] == ["雲"]
@@ -292,7 +292,7 @@ def test_a_long_file_is_read_and_given_back_with_remarks_by_the_worker(app, memb
 def test_a_warning_keeps_the_listed_value_and_is_in_the_error_report(member):
     member.stage.fill(member.stage.one, WorkRow("霧", kind=WorkKind.tv, published="2011"))
     member.gives("題名,種別,年\n霧,テレビ,20x1\n".encode())
-    assert "is not a date" in member.client.get(f"{member.home}/remarks").text
+    assert "not a valid date" in member.client.get(f"{member.home}/remarks").text
     member.sends("/confirm", do="replace")
     assert member.works() == [("霧", "2011")]
 

@@ -248,7 +248,7 @@ def test_the_message_says_how_many_works_have_remarks(app, there):
         context = json.loads(connection.scalar(query, {"key": f"works/returned:{found.id}:%"}))
     with app.app_context():
         _subject, text = delivery.render_email("works/returned", "en", context, mailer.get_mailer())
-    assert "list:\n\n2 works have remarks; you read them in your list.\n\nCorrect" in text
+    assert "list:\n\n2 works in your list have review notes.\n\nCorrect" in text
     _subject, text = delivery.render_email(
         "works/returned", "en", {**context, "reason": "A.", "remarks": 0}, mailer.get_mailer()
     )
@@ -271,12 +271,12 @@ def test_staff_and_member_click_through_a_review(app, there):
     assert "Whose notice?" not in one.get(review).text + one.get(work).text + one.get(home).text
     assert submit(staff, f"{review}/return", on=review, submission=found.id, reason="").status_code == 303
     listed = text_of(page(one.get(f"{home}?remarks=with").text))
-    assert "1 work has a remark. 1 of them is as it was" in listed
+    assert "1 work has a review note. You still need to edit or remove 1 work" in listed
     assert "Whose notice?" in listed
     assert SALT.title not in listed
     assert "Whose notice?" in one.get(f"{home}/rows/2").text
     change(there, 2, title=ROCKET.title, kind="tv", published="2021")
-    assert "You have changed or taken out all of them." in text_of(page(one.get(home).text))
+    assert "All review notes have been addressed." in text_of(page(one.get(home).text))
     assert "© 2021 Rocket" in one.get(f"{home}/submit").text  # among what has changed
     again = there.submit(there.one)
     text = text_of(page(staff.get(review).text))
@@ -351,7 +351,7 @@ def test_long_lists_are_compared_by_the_worker(app, there):
     there.fill(there.one, replace(rows[0], published="2002"), *rows[1:])
     one, home = client_with_new_seat(app, there.one), f"/campaigns/{there.campaign_id}/works"
     for address in ("submit", "changes.csv"):
-        assert "The list is long." in text_of(page(one.get(f"{home}/{address}").text))
+        assert "This list is long" in text_of(page(one.get(f"{home}/{address}").text))
     assert (
         "sha256:" not in one.get(f"{home}/submit").text
     )  # of what would be submitted: it would take seconds
