@@ -56,7 +56,7 @@ NAME_FIELDS: Final = (
         split_headings(
             "signer name|signer|signatory name|signatory|full name|contact name|contact person|person"
             "|invitee|署名者名|署名者|氏名|担当者氏名|担当者名|ご担当者名|担当者|ご担当者|お名前|姓名"
-            "|ご担当者様|ご担当者様名|ご担当者様氏名|担当者様|ご氏名|ご芳名"
+            "|ご担当者様|ご担当者様名|ご担当者様氏名|担当者様|ご氏名|ご芳名|氏名・名称"
             "|contact|name|名前|ansprechpartner|이름|성명"
         ),
         split_headings("display name|representative|recipient|代表者名|代表者|表示名|宛名"),

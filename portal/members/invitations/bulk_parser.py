@@ -36,6 +36,15 @@ MAX_LINES: Final = 2_000
 MAX_BYTES: Final = 4 << 20
 _MAX_QUESTIONS: Final = 20
 _USE_DEFAULT: Final = "default"
+_FORMER_ROLE_LABELS: Final = {
+    "Reader": Role.viewer,
+    "編集担当": Role.contributor,
+    "Signatory": Role.signatory,
+    "署名権者": Role.signatory,
+    "Manager of seats": Role.manager,
+    "管理担当": Role.manager,
+}
+"""Labels from earlier releases, which existing lists still use."""
 
 INVITATIONS_SCHEMA: Final = TableSchema(
     "invitations",
@@ -44,7 +53,10 @@ INVITATIONS_SCHEMA: Final = TableSchema(
         TableField(
             "member_code",
             msg("Member code, corporate number or LEI"),
-            split_headings("member code|slug|code|corporate number|lei|会員コード|コード|法人番号"),
+            split_headings(
+                "member code|slug|code|corporate number|lei|会員コード|コード|法人番号"
+                "|member code, corporate number or lei|会員コード・法人番号・LEI"
+            ),
         ),
         EMAIL_FIELD,
         *NAME_FIELDS,
@@ -53,6 +65,7 @@ INVITATIONS_SCHEMA: Final = TableSchema(
             msg("Signing authority"),
             split_headings(
                 "basis of authority|authority|signing authority|basis|権限の根拠|署名権限の根拠|署名権限|権限"
+                "|authority to sign"
             ),
         ),
         TableField("roles", msg("Roles"), split_headings("roles|role|役割|権限区分|ロール")),
@@ -61,14 +74,14 @@ INVITATIONS_SCHEMA: Final = TableSchema(
             msg("Job title"),
             split_headings(
                 "job title|organization title|organization 1 - title|position|designation|title"
-                "|役職|役職名|肩書|肩書き|職名|職位"
+                "|役職|役職名|肩書|肩書き|職名|職位|office held"
             ),
             accepts=lambda text: not is_honorific(text),
         ),
         TableField(
             "honorific",
             msg("Honorific (not imported)"),
-            split_headings("salutation|name prefix|敬称"),
+            split_headings("salutation|honorific|form of address|name prefix|敬称"),
             ("title",),
             accepts=is_honorific,
         ),
@@ -238,8 +251,9 @@ def _parse_title(text: str) -> dict[str, str]:
 
 @lru_cache(maxsize=1)
 def _get_roles_by_name() -> dict[str, Role]:
-    """Return the member roles by identifier and by label in every supported language."""
+    """Return the member roles by identifier, former label and label in every supported language."""
     words = {_normalize_key(role.value): role for role in MEMBER_ROLES}
+    words |= {_normalize_key(label): role for label, role in _FORMER_ROLE_LABELS.items()}
     for role in MEMBER_ROLES:
         words |= {_normalize_key(ROLE_LABELS[role][0].render(language)): role for language in LANGUAGES}
     return words

@@ -58,12 +58,14 @@ ENGLISH_NAME_HEADINGS: Final = (
         "英文表記",
     ),
     *_qualify_names("英", "英語", "英文", "英語表記", "English"),
+    "legal name (latin script)",
 )
 """Headings that specify the language, so their cells are English names whatever their script."""
 
 JAPANESE_NAME_HEADINGS: Final = (
     *("name_ja", "japanese name", "name japanese", "name (ja)", "name (japanese)", "name in japanese"),
     *("company name (japanese)", "legal name in japanese", "日本語名", "和名", "和文社名"),
+    "legal name (japanese)",
     *_qualify_names("日", "日本語", "和文", "漢字"),
 )
 """Headings that specify the language, and so imply that a column "Name" beside them is the English name."""
@@ -127,16 +129,18 @@ _FIELDS: Final = (
     ),
     TableField(
         "lei", msg("Legal entity identifier (LEI)"),
-        ("lei", "legal entity identifier", "lei code", "LEIコード"),
+        ("lei", "legal entity identifier", "lei code", "LEIコード", "取引主体識別コード（LEI）",
+         "取引主体識別コード"),
     ),
     TableField(
         "kind", msg("Company or association"),
-        ("kind",),
+        ("kind", "company or association", "会社・団体の別"),
         ("type", "organization type", "entity type", "種別", "種類", "法人種別", "法人格"), cells.is_kind,
     ),
     TableField(
         "legal_name", msg("Legal name in another script"),
-        ("legal_name", "name in original script", "現地語名", "現地語の名称", "原語名"),
+        ("legal_name", "name in original script", "現地語名", "現地語の名称", "原語名",
+         "legal name in another script", "その他の言語の正式名称", "その他の文字による正式名称"),
     ),
 )
 # fmt: on

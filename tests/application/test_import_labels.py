@@ -1,0 +1,92 @@
+"""The importers accept the labels that the pages show, and those of earlier releases."""
+
+import pytest
+
+from portal.core.i18n.messages import LANGUAGES
+from portal.core.permissions import MEMBER_ROLES, Role
+from portal.lib.tables.headings import Exactness, HeadingMatcher
+from portal.members.dto import ROLE_LABELS as MEMBER_ROLE_LABELS
+from portal.members.invitations.bulk_parser import INVITATIONS_SCHEMA, read_roles
+from portal.members.registry.columns import MEMBERS_SCHEMA
+from portal.sending.signers import SIGNERS_SCHEMA
+from portal.works.fields import cell_parsers, work
+from portal.works.fields.columns import COLUMN_HEADERS
+from portal.works.fields.schema import WORKS_SCHEMA
+
+
+def parse_right(label):
+    (right,) = cell_parsers.parse_rights(label)
+    return right
+
+
+def parse_title_type(label):
+    (title,) = cell_parsers.parse_other_titles(f"Fog [{label}]")
+    return title.type
+
+
+def parse_member_role(label):
+    roles, unknown = read_roles(label)
+    assert not unknown
+    (role,) = roles
+    return role
+
+
+def match_heading(schema, heading):
+    """Return the field that *heading* names, or None if the match is only a guess."""
+    best = min(HeadingMatcher(schema, {}).match(heading), default=None)
+    return best.key if best and best.exactness <= Exactness.annotated else None
+
+
+@pytest.mark.parametrize("language", LANGUAGES)
+@pytest.mark.parametrize(
+    ("labels", "parse"),
+    [
+        (work.KIND_LABELS, cell_parsers.parse_work_kind),
+        (work.LISTING_LABELS, cell_parsers.parse_listing),
+        (work.ROLE_LABELS, cell_parsers.parse_holder_role),
+        (work.RIGHT_LABELS, parse_right),
+        (work.TITLE_LABELS, parse_title_type),
+        ({role: MEMBER_ROLE_LABELS[role][0] for role in MEMBER_ROLES}, parse_member_role),
+    ],
+    ids=["type", "listing", "holder role", "right", "title type", "member role"],
+)
+def test_value_labels_are_accepted(labels, parse, language):
+    assert [parse(label.render(language)) for label in labels.values()] == list(labels)
+
+
+@pytest.mark.parametrize("language", LANGUAGES)
+@pytest.mark.parametrize(
+    "schema",
+    [WORKS_SCHEMA, MEMBERS_SCHEMA, INVITATIONS_SCHEMA, SIGNERS_SCHEMA],
+    ids=["works", "members", "invitations", "signers"],
+)
+def test_column_labels_are_accepted(schema, language):
+    expected = {field.label.render(language): field.key for field in schema.fields}
+    assert len(expected) == len(schema.fields)
+    assert {label: match_heading(schema, label) for label in expected} == expected
+
+
+@pytest.mark.parametrize(
+    ("parse", "labels", "expected"),
+    [
+        (parse_member_role, ["Reader", "閲覧者"], Role.viewer),
+        (parse_member_role, ["Contributor", "編集担当"], Role.contributor),
+        (parse_member_role, ["Signatory", "署名権者"], Role.signatory),
+        (parse_member_role, ["Manager of seats", "管理担当"], Role.manager),
+        (cell_parsers.parse_listing, ["Publicly", "公開する"], "public"),
+        (cell_parsers.parse_listing, ["To the addressee only", "宛先に限る"], "addressee"),
+        (cell_parsers.parse_listing, ["Not at all", "掲載しない"], "withheld"),
+        (cell_parsers.parse_work_kind, ["Special"], "special"),
+        (cell_parsers.parse_work_kind, ["ウェブシリーズ"], "ona"),
+        (cell_parsers.parse_holder_role, ["Owner of the copyright"], "owner"),
+        (cell_parsers.parse_holder_role, ["Member of the production committee"], "committee"),
+        (cell_parsers.parse_holder_role, ["Agent of the owner"], "agent"),
+    ],
+)
+def test_released_value_labels_are_accepted(parse, labels, expected):
+    assert {parse(label) for label in labels} == {expected}
+
+
+def test_template_headings_are_accepted():
+    expected = {heading: field for field, headings in COLUMN_HEADERS.items() for heading in headings}
+    assert {heading: match_heading(WORKS_SCHEMA, heading) for heading in expected} == expected
