@@ -81,5 +81,5 @@ def test_a_member_that_takes_part_can_leave_on_the_campaigns_page(app):
     gone = submit(client, f"{home}/leave", on=home, reason="Other plans.")
     assert gone.status_code == 303
     after = client.get(home)
-    assert "has left" in after.text
+    assert "Left campaign" in after.text
     assert "Leave campaign" not in after.text

@@ -205,9 +205,9 @@ def test_an_unpublished_letter_is_not_the_members(lite):
 def test_an_abandoned_letter_rests(lite):
     db.run(drafting.mark_letter_abandoned, lite.staff, letter_id=lite.letter_id)
     db.run(drafting.mark_letter_abandoned, lite.staff, letter_id=lite.letter_id)
-    with pytest.raises(Conflict, match="given up"):
+    with pytest.raises(Conflict, match="was discarded"):
         save(lite, en="# New\n")
-    with pytest.raises(Conflict, match="given up"):
+    with pytest.raises(Conflict, match="was discarded"):
         lite.publish()
 
 

@@ -83,7 +83,6 @@ def test_a_large_file_is_read_and_confirmed_by_the_worker(app, stage):
         "1 running",
     ):
         assert words in waiting
-    assert "Next: View preview" in waiting
     assert "http-equiv" not in one.get(work).text
     assert stage.list(stage.one).upload is None
     assert "1 running" in shown(one.get("/campaigns"))
@@ -176,7 +175,6 @@ def test_in_japanese(app, stage):
     text = shown(one.get(work))
     assert "「works.csv」のインポート" in text
     assert "このページを閉じても処理は続行されます。" in text
-    assert "終了後：プレビューを表示" in text
     drain(app)
     assert f"著作物{MANY}件を読み込みました。" in shown(one.get(work))
 

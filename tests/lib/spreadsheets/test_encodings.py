@@ -90,7 +90,7 @@ def test_a_damaged_file_is_not_read_in_another_encoding(encoding):
     data = (
         as_list("風の坂道をのぼって", "さいごの夏休み", "ガラスのうさぎ").encode(encoding) + b"\x8f,2020\r\n"
     )
-    with pytest.raises(ReadError, match="line 5 cannot be read"):
+    with pytest.raises(ReadError, match="Line 5 could not be read"):
         decode_text(data)
 
 

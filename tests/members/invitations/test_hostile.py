@@ -142,7 +142,7 @@ def test_signed_in_with_another_address(house, inbox):
     invite(house)
     (token,) = read_invitation_tokens(inbox)
     other = make_person("other@mizuki.example", "別 人")
-    with pytest.raises(Conflict, match="somebody else"):
+    with pytest.raises(Conflict, match="for a different account"):
         db.run(members.accept_invitation, make_act(person_id=other.id, at=AT), token=token)
 
 

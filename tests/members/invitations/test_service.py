@@ -180,7 +180,7 @@ def test_withdrawn_or_declined_it_cannot_be_accepted(house, inbox):
     db.run(members.revoke_invitation, make_act(Role.case_manager, at=AT), invitation_id=one.id)
     db.run(members.decline_invitation, stranger(), token=second, reason="Ask 山田 instead")
     for token in (first, second):
-        with pytest.raises(Conflict, match="withdrawn"):
+        with pytest.raises(Conflict, match="revoked"):
             accept(token)
     assert read(second).reason == "Ask 山田 instead"
     with pytest.raises(Conflict):
@@ -213,7 +213,7 @@ def test_the_link_alone_never_opens_an_existing_account(house, inbox):
     with pytest.raises(Conflict, match="Sign in"):
         accept(token)
     other = make_person("ken@x.example")
-    with pytest.raises(Conflict, match="somebody else"):
+    with pytest.raises(Conflict, match="for a different account"):
         db.run(members.accept_invitation, make_act(person_id=other.id, at=AT), token=token)
     accepted = db.run(members.accept_invitation, make_act(person_id=owner.id, at=AT), token=token)
     assert (accepted.person_id, accepted.entered) == (owner.id, None)
@@ -224,7 +224,7 @@ def test_somebody_signed_in_cannot_take_a_strangers_invitation(house, inbox):
     other = make_person("ken@x.example")
     invite(house)
     (token,) = read_invitation_tokens(inbox)
-    with pytest.raises(Conflict, match="somebody else"):
+    with pytest.raises(Conflict, match="for a different account"):
         db.run(
             members.accept_invitation,
             make_act(person_id=other.id, at=AT),

@@ -197,7 +197,7 @@ def test_resend_and_withdraw(staff, stranger, tmp_path):
     stranger.get(f"/invitation/{first}", 404)
     stranger.get(f"/invitation/{second}")
     staff.post(f"/invitations/{offered.id}/revoke", page=f"/members/{member.id}")
-    assert "withdrawn" in stranger.get(f"/invitation/{second}")
+    assert "was revoked" in stranger.get(f"/invitation/{second}")
 
 
 def test_a_second_company_for_somebody_with_an_account(app, staff, tmp_path):
@@ -332,7 +332,7 @@ def test_a_wrong_address_is_mended(staff, stranger, tmp_path):
     assert "not a valid email address" in staff.post(path, 422, email="nobody", name="")
     staff.post(path, email="aya@mizuki.example", name="水城 彩")
     stranger.get(f"/invitation/{first}")
-    assert "withdrawn" in stranger.get(f"/invitation/{first}")
+    assert "was revoked" in stranger.get(f"/invitation/{first}")
     (second,) = set(read_invitation_tokens(tmp_path / "outbox")) - {first}
     assert "aya@mizuki.example" in stranger.get(f"/invitation/{second}")
 

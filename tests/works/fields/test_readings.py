@@ -156,7 +156,7 @@ def test_the_form_of_one_work_says_how_it_is_probably_read(app):
     stage = make_works_scenario()
     stage.fill(stage.one, ROCKET, TYPED)
     one, home = client_with_new_seat(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
-    assert "Probably シオサイロケット." in text_of(page(one.get(f"{home}/rows/1").text))
+    assert "Check the suggested reading: シオサイロケット." in text_of(page(one.get(f"{home}/rows/1").text))
     for path in (f"{home}/rows/2", f"{home}/rows/new"):
         assert "Check the suggested reading" not in text_of(page(one.get(path).text))
 

@@ -280,7 +280,9 @@ def test_staff_and_member_click_through_a_review(app, there):
     assert "© 2021 Rocket" in one.get(f"{home}/submit").text  # among what has changed
     again = there.submit(there.one)
     text = text_of(page(staff.get(review).text))
-    assert "1 work had a remark in the submission before. 1 of them was mended or taken out." in text
+    assert (
+        "1 work had a review note in the previous submission. Of those, 1 has been edited or removed." in text
+    )
     assert "Copyright notice" in text_of(page(staff.get(f"{review}/submissions/{again.id}/works/2").text))
     assert one.get(f"{home}/rows/2/all").status_code == 200
     assert client_with_new_seat(app, there.other).get(work).status_code == 404
