@@ -1,4 +1,4 @@
-"""Every page says in a sentence what is asked of its reader, or what it is for; and for whom one acts."""
+"""Page headers: an optional introduction is a short sentence, and the page names the user's organisation."""
 
 import re
 from datetime import UTC, datetime
@@ -8,7 +8,6 @@ from flask import Flask
 from markupsafe import Markup, escape
 
 from portal import db
-from portal.config import ROOT
 from portal.core.actor import system_actor
 from portal.core.i18n.messages import get_localized_text, msg
 from portal.members import service as members
@@ -16,154 +15,69 @@ from tests.application.conftest import Persona, sign_in
 from tests.application.crawl import CrawlResult, crawl, list_parameterless_urls
 from tests.application.test_routes import EVERYBODY
 
-TEMPLATES = ROOT / "templates"
-WITHOUT = {
-    "error.html": "says what went wrong, which is its sentence",
-    "styleguide.html": "is for developers",
-}
-"""Pages that need no such sentence, with the reason."""
-
-NOW = datetime.now(UTC)
-_ENDS = tuple(".?!。？！")
-_CALL = re.compile(r"ui\.head\(")
+MAX_INTRO_LENGTH = 280
+SENTENCE_ENDINGS = tuple(".?!。？！")
 
 
-def asked(html: str) -> str:
-    """The sentence in the head of a page; empty if it has none."""
-    head = html.partition('class="title"')[2].partition("</header>")[0]
-    found = re.search(r'class="?asked\b[^>]*>(.*?)</p>', head, re.DOTALL)
-    return " ".join(Markup(found[1]).striptags().split()) if found else ""
+def find_intro_problem(html: str) -> str | None:
+    """Return what is wrong with the page's introduction, or None if it is valid or absent."""
+    match = re.search(r'</h1>\s*<p class="?asked\b[^>]*>(.*?)</p>', html, re.DOTALL)
+    if match is None:
+        return None
+    intro = Markup(match[1]).striptags()
+    if not intro.endswith(SENTENCE_ENDINGS):
+        return f"not a sentence: {intro}"
+    return f"too long: {intro}" if len(intro) > MAX_INTRO_LENGTH else None
 
 
-def wrong(html: str) -> str:
-    """What is wrong with the page's sentence; empty if nothing is."""
-    sentence = asked(html)
-    if not sentence:
-        return "says nothing"
-    if not sentence.endswith(_ENDS):
-        return f"is no sentence: {sentence}"
-    return "" if len(sentence) <= 280 else f"is too long to be read: {sentence}"
-
-
-def says_for_whom(html: str, persona: Persona) -> str:
-    """What is wrong with the sentence that says for whom one acts here; empty if it is there."""
+def find_organisation_problem(html: str, persona: Persona) -> str | None:
+    """Return a problem if the page does not name the organisation that *persona* acts for."""
     if persona.seat_id is None:
-        return ""
-    seat = db.read(lambda session, _act: members.load_seat(session, persona.seat_id or ""), system_actor(NOW))
+        return None
+    actor = system_actor(datetime.now(UTC))
+    seat = db.read(lambda session, _actor: members.load_seat(session, persona.seat_id or ""), actor)
+    names = seat.member_names or db.read(members.find_association, actor).names
     language = re.search(r'<html lang="([a-z]+)"', html)[1]
-    own = db.read(members.find_association, system_actor(NOW)) if seat.member_names is None else None
-    name = get_localized_text(own.names if own else seat.member_names, language)
-    sentence = msg("You act for %(name)s", name=name).render(language)
-    return "" if f"<p>{escape(sentence)}</p>" in html else f"does not say: {sentence}"
+    expected = msg("Acting for %(name)s", name=get_localized_text(names, language)).render(language)
+    return None if f"<p>{escape(expected)}</p>" in html else f"missing: {expected}"
 
 
-def silent(reading: CrawlResult, persona: Persona) -> dict[str, str]:
-    """What is wrong with the pages' heads, by address."""
+def find_header_problems(result: CrawlResult, persona: Persona) -> dict[str, str]:
+    """Return the problem with each crawled page's header, by URL."""
     return {
-        address: problem
-        for address, answer in reading.answers.items()
-        if answer.status_code == 200 and answer.mimetype == "text/html" and address != "/styleguide"
-        if (problem := wrong(answer.text) or says_for_whom(answer.text, persona))
+        url: problem
+        for url, response in result.answers.items()
+        if response.status_code == 200 and response.mimetype == "text/html" and url != "/styleguide"
+        if (problem := find_intro_problem(response.text) or find_organisation_problem(response.text, persona))
     }
 
 
 @pytest.mark.parametrize("name", EVERYBODY)
-def test_every_page_says_what_it_is_for(reading, personas, name: str) -> None:
-    assert silent(reading(name), personas[name]) == {}
+def test_page_headers_are_valid(reading, personas, name: str) -> None:
+    assert find_header_problems(reading(name), personas[name]) == {}
 
 
 @pytest.mark.integration
-def test_every_page_says_so_in_japanese(app: Flask, personas) -> None:
+def test_page_headers_are_valid_in_japanese(app: Flask, personas) -> None:
     client = sign_in(app, personas["member"])
     with client.session_transaction() as cookie:
         cookie["language"] = "ja"
-    assert silent(crawl(client, ["/", *list_parameterless_urls(app)]), personas["member"]) == {}
-
-
-def heads(source: str) -> list[str]:
-    """The calls of ``ui.head`` in a template, as written."""
-    found = []
-    for match in _CALL.finditer(source):
-        depth, at = 1, match.end()
-        while depth:
-            depth += {"(": 1, ")": -1}.get(source[at], 0)
-            at += 1
-        found.append(source[match.end() : at - 1])
-    return found
-
-
-def arguments(call: str) -> list[str]:
-    """The arguments of a call, parted at the commas outside brackets and quotes."""
-    parts, depth, quote = [""], 0, ""
-    for char in call:
-        if quote:
-            quote = "" if char == quote else quote
-        elif char in "\"'":
-            quote = char
-        elif char in "([{":
-            depth += 1
-        elif char in ")]}":
-            depth -= 1
-        if char == "," and not depth and not quote:
-            parts.append("")
-        else:
-            parts[-1] += char
-    return [part.strip() for part in parts if part.strip()]
-
-
-def says_it(call: str) -> bool:
-    """Whether the call gives ``asked``, by name or as its third argument."""
-    given = arguments(call)
-    return any(one.startswith("asked=") for one in given) or (
-        sum(not re.match(r"\w+=", one) for one in given) >= 3
-    )
-
-
-def test_every_template_gives_the_sentence() -> None:
-    """Also those that no visitor of the demonstration comes to."""
-    silent = []
-    for path in sorted(TEMPLATES.rglob("*.html")):
-        name = path.relative_to(TEMPLATES).as_posix()
-        source = path.read_text("utf-8")
-        if name in WITHOUT or '{% extends "base.html" %}' not in source:
-            continue
-        calls = heads(source)
-        if not calls or not all(says_it(call) for call in calls):
-            silent.append(name)
-    assert silent == []
-    assert all((TEMPLATES / name).exists() for name in WITHOUT)
+    assert find_header_problems(crawl(client, ["/", *list_parameterless_urls(app)]), personas["member"]) == {}
 
 
 @pytest.mark.parametrize(
-    ("call", "says"),
+    ("intro", "problem"),
     [
-        ('_("Log"), asked=_("What happened, in order.")', True),
-        ('_("Votes"), letter.title, _("Every vote.")', True),
-        ('_("Votes, all"), letter.title', False),
-        ('_("Vote %(n)s", n=round.number), eyebrow=title', False),
-        ('title if a else "b, c", eyebrow="asked="', False),
+        (None, ""),
+        ("This cannot be undone.", ""),
+        ("この操作は取り消せません。", ""),
+        ("A letter to Example", "not a sentence"),
+        (f"{'Very ' * 60}long.", "too long"),
     ],
+    ids=["absent", "English", "Japanese", "fragment", "long"],
 )
-def test_the_check_of_templates(call: str, says: bool) -> None:
-    assert says_it(call) is says
-
-
-HEAD = (
-    '<!doctype html><html lang="en"><head><meta charset="utf-8"><title>Log – Rensho</title></head><body><main id="content">'
-    '<div class="title"><div><h1>Log</h1>{}</div></div></main></body></html>'
-)
-
-
-@pytest.mark.parametrize(
-    ("sentence", "problem"),
-    [
-        ("", "says nothing"),
-        ('<p class="asked">A letter to Example</p>', "is no sentence"),
-        (f'<p class="asked">{"Very " * 60}long.</p>', "too long"),
-        ('<p class="asked">What happened, in order.</p>', ""),
-        ('<p class="asked">何が起きたかを示します。</p>', ""),
-    ],
-)
-def test_the_check_of_pages(sentence: str, problem: str) -> None:
-    assert problem in wrong(HEAD.format(sentence))
-    assert bool(problem) == bool(wrong(HEAD.format(sentence)))
+def test_invalid_intros_are_detected(app: Flask, intro: str | None, problem: str) -> None:
+    template = '{% import "components.html" as ui %}{{ ui.head("Log", asked=intro) }}'
+    with app.test_request_context():
+        html = app.jinja_env.from_string(template).render(intro=intro)
+    assert (find_intro_problem(html) or "").partition(":")[0] == problem

@@ -99,18 +99,38 @@ def test_only_a_catalogue_that_promises_all_must_have_all(
         ("催促", "リマインダー"),
         ("督促", "リマインダー"),
         ("リマインド", "リマインダー"),
+        ("再通知", "リマインダー"),
+        ("会員台帳", "会員一覧"),
+        ("署名権者", "署名者"),
+        ("ヨミ", "フリガナ"),
+        ("要点書", "ブリーフ"),
+        ("作品目録", "著作物目録"),
     ],
 )
-def test_japanese_has_one_term_for_one_thing(other: str, term: str) -> None:
-    """Lawyers take two words for two things."""
-    texts = {"messages.po": translations.catalogue("ja").read_text(encoding="utf-8")}
-    texts |= {
-        one.name: one.read_text(encoding="utf-8") for one in (ROOT / "portal/help/texts").glob("*.ja.*")
-    }
-    texts |= {str(one): one.read_text(encoding="utf-8") for one in (ROOT / "portal").rglob("*labels.py")}
-    assert len(texts) > 5
-    lines = [(name, line) for name, text in texts.items() for line in text.splitlines() if other in line]
-    assert not lines, f"here it is {term}"
+def test_japanese_uses_one_term_per_concept(other: str, term: str) -> None:
+    """Legal readers assume that two different terms mean two different things."""
+    paths = [
+        translations.catalogue("ja"),
+        *(ROOT / "portal/help/texts").glob("*.ja.*"),
+        *(ROOT / "portal").rglob("*labels.py"),
+    ]
+    assert len(paths) > 5
+    assert [path for path in paths if other in path.read_text(encoding="utf-8")] == [], f"use {term}"
+
+
+@pytest.mark.parametrize(
+    ("other", "term"),
+    [
+        ("名簿", "対象会員"),
+        ("定足数", "成立要件"),
+        ("題名", "タイトル"),
+        ("著作物一覧", "著作物目録"),
+        ("宛先版", "宛先送付版"),
+        ("サインイン", "ログイン"),
+    ],
+)
+def test_the_catalogue_avoids_terms_kept_only_for_frozen_layouts(other: str, term: str) -> None:
+    assert other not in translations.catalogue("ja").read_text(encoding="utf-8"), f"use {term}"
 
 
 @pytest.mark.parametrize("staff", ["entered", "confirmed"])

@@ -54,7 +54,7 @@ def lose_the_standby(people: SimulatedUsers) -> tuple[int, float]:
     """Kill and rebuild the standby. Return the number of rejections and the seconds that reads took."""
     topology, read = people.topology, people.reader()
     topology.kill("standby")
-    refused, seconds = people.await_refusals("second copy"), read()
+    refused, seconds = people.await_refusals("because of a database problem"), read()
     wait_until("the alarm", lambda: not topology.answers())
     (topology.folder / "standby" / "copied.whole").unlink()
     topology.start_standby()

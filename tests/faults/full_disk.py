@@ -78,7 +78,7 @@ def run_full_disk(database: str, times: int) -> tuple[int, AcknowledgedWork, Wor
             for _ in range(times):
                 with fill_disk(disk):
                     people.issue_the_rest()
-                    refused += people.await_refusals("no room")
+                    refused += people.await_refusals("storage is full")
                     read()
                 people.await_everybody()
                 wait_until("the portal", topology.answers)

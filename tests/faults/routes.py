@@ -23,6 +23,8 @@ from tests.application.access.world import MEMBER_PERSONAS, STAFF_PERSONAS, Worl
 from tests.faults.failure_injection import StatementFailer
 from tests.support import db_snapshots
 
+NOTHING_CHANGED = ("nothing was changed", "no changes were made", "your changes were not saved")
+RESULT_UNKNOWN = ("check whether your action took effect", "first check whether it was processed")
 ACTORS = (*MEMBER_PERSONAS, *STAFF_PERSONAS, "no seat", "anonymous")
 SEPARATELY_COMMITTED = {
     "throttle": "attempts are counted before they are looked at",
@@ -148,14 +150,18 @@ def find_response_problems(
         yield trouble
     elif answer.status_code >= 500:
         text = answer.text.lower()
-        clear = "nothing was changed" in text or "look first whether it was done" in text
+        clear = any(phrase in text for phrase in (*NOTHING_CHANGED, *RESULT_UNKNOWN))
         if "traceback" in text or not clear:
             yield f"{answer.status_code} without a clear sentence"
     elif answer.status_code >= 400:
         yield f"answered {answer.status_code}, as if the request were wrong"
     elif now != wanted:
         yield f"said to be done, but changed were {sorted(now)} and not {sorted(wanted)}"
-    if answer is not None and now == wanted and "look first whether it was done" in answer.text.lower():
+    if (
+        answer is not None
+        and now == wanted
+        and any(phrase in answer.text.lower() for phrase in RESULT_UNKNOWN)
+    ):
         return  # Fully committed. Only the following page failed, and it allows for that.
     if now and (answer is None or answer.status_code >= 400):
         yield f"refused, but changed were {sorted(now)}"

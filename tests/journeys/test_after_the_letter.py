@@ -126,7 +126,7 @@ def three_join(all_: Coalition, letter: str) -> list[str]:
     staff.opens(letter)
     staff.clicks("Supplements")
     staff.clicks("Create supplement for these members")
-    staff.sees("3 members vote", "least 1 member approves")
+    staff.sees("3 members are eligible", "least 1 member approves")
     staff.clicks("Open vote")
     vote, joiners = staff.page.url, [all_.signatory(act) for act in all_.late]
     for one in joiners:
@@ -203,7 +203,7 @@ def test_everything_says_the_same(browser: Browser, tmp_path: Path) -> None:
         for address in (f"/verify/{first}", f"/letters/{first}/press", f"/letters/{first}"):
             stranger.opens(address)
             stranger.sees(*said)
-        stranger.sees("8 members agreed", gone, *joined)
+        stranger.sees("8 members approved", gone, *joined)
         axe = (npm_packages() / "axe-core" / "axe.min.js").read_text("utf-8")
         assert pages.axe(stranger.page, axe, first) + pages.check_overflow(stranger.page, first) == []
 

@@ -80,7 +80,7 @@ def test_it_advances_by_itself_and_leads_on(browser: Browser, portal: RunningPor
     assert seen == sorted(seen)
     assert loads == []  # the page stayed where it was
     main = person.page.locator("main")
-    expect(main).to_contain_text(f"{ROWS}")
+    expect(main).to_contain_text(f"{ROWS:,}")
     expect(person.page.locator(".work-link")).to_have_count(0)
     with person.page.expect_navigation():
         main.locator(".actions a.btn").first.click()
@@ -101,16 +101,16 @@ def test_the_page_is_closed_and_the_work_goes_on(browser: Browser, portal: Runni
         assert time.monotonic() < until
         time.sleep(0.5)
         person.opens("/account")
-    person.sees(f"{ROWS}")  # the notice, on the next page that was opened
+    person.sees(f"{ROWS:,}")  # the notice, on the next page that was opened
     person.opens("/account")
-    assert f"{ROWS}" not in person.reads()
+    assert f"{ROWS:,}" not in person.reads()
     person.opens(address)
     with person.page.expect_navigation():
         person.page.locator("main .actions a.btn").first.click()
     person.page.locator("main form button[value=replace]").click()
     person.page.wait_for_url("**/work/*")
     counts_until_the_end(person)
-    person.sees(f"{ROWS}")
+    person.sees(f"{ROWS:,}")
     with person.page.expect_navigation():
         person.page.locator("main .actions a.btn").first.click()
     person.sees("霧の灯台守 第1話")

@@ -232,11 +232,11 @@ def the_member_accepts_from_the_mail(naoko: Person) -> None:
     naoko.follows_the_link("/invitation/")
     naoko.sees("Takahashi Eizo Inc.", "Signer")
     naoko.accepts_the_invitation()
-    naoko.sees("No campaigns yet.")
+    naoko.sees("No campaigns yet. We will email you")
 
 
 def the_member_joins_from_the_mail(naoko: Person) -> None:
-    naoko.opens_the_mail("Will Takahashi Eizo Inc. take part?")
+    naoko.opens_the_mail("Invitation for Takahashi Eizo Inc. to take part")
     naoko.follows_the_link("/campaigns/")
     naoko.sees("A service returns clips that show our members' characters.")
     naoko.clicks("Take part")

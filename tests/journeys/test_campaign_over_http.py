@@ -175,7 +175,7 @@ def submit_works(signer: User, campaign: str) -> None:
     signer.follow_mail("/campaigns/").submit_form(answer="join")
     signer.open_page(f"{campaign}/works").submit_form(file=(io.BytesIO(table), "works.csv"))
     signer.submit_form(do="replace")
-    signer.open_page(f"{campaign}/works/submit").submit_form(consent="public edition")
+    signer.open_page(f"{campaign}/works/submit").submit_form(consent="public")
     assert "1 work submitted" in signer.text
 
 

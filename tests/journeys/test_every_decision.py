@@ -87,7 +87,7 @@ def test_a_company_lifts_its_reservation_objects_and_withdraws(browser: Browser,
     def does(name: str, way: str, button: str):
         both[name].opens(f"/rounds/{round_id}/sign")
         both[name].presses(way)
-        if way == "Submit objection":
+        if way == "Object to correction":
             both[name].types("Reason (optional)", "The comma changes it.")
         both[name].types("Your password", PASSWORD)
         both[name].presses(button)
@@ -102,7 +102,7 @@ def test_a_company_lifts_its_reservation_objects_and_withdraws(browser: Browser,
         assert does(name, "Lift reservation", "Lift reservation").stands.reservation.state == "lifted"
     correct_typo(round_id)
     for name, act in acts.items():
-        does(name, "Submit objection", "Submit objection")
+        does(name, "Object to correction", "Submit objection")
         assert act.member_id not in db.read(
             lambda session, now: tally.get_pending_approvals(session, round_id, now.at), act
         )

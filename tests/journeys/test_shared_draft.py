@@ -90,7 +90,7 @@ def staff_accepts_one_and_declines_the_other(sakura: Person, address: str) -> No
     sakura.clicks("Accept proposal")
     sakura.sees("Draft updated.")
     sakura.page.locator("summary").filter(has_text="Reject proposal").click()
-    sakura.fills("Why", REASON)
+    sakura.fills("Reason", REASON)
     sakura.clicks("Reject proposal")
     sakura.sees("Proposal declined.", "Accepted as proposed", "Not accepted")
 

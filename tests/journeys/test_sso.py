@@ -92,7 +92,7 @@ def test_an_account_is_linked_and_unlinked_each_with_a_proof(company: SsoWorld, 
     somebody.clicks("Sign in")
     somebody.opens("/account/company")
     somebody.clicks("Link account")
-    somebody.sees("Confirm your identity")
+    somebody.sees("Confirm your identity to continue.")
     assert count_sign_in_rows()["oidc_identity"] == 0
     somebody.proves_who_it_is()
     somebody.clicks("Link account")

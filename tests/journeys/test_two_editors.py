@@ -56,9 +56,9 @@ def test_nothing_is_lost(browser: Browser, portal: Site) -> None:
 
 
 def they_know_of_each_other(sakura: Person, kaede: Person) -> None:
-    kaede.sees("雲野 さくら has this page open too")
+    kaede.sees("雲野 さくら also has this page open")
     sakura.page.evaluate("document.querySelector('#beside').dispatchEvent(new Event('look'))")
-    expect(sakura.page.locator("#beside")).to_contain_text("月岡 楓 has this page open too")
+    expect(sakura.page.locator("#beside")).to_contain_text("月岡 楓 also has this page open")
 
 
 def writes(person: Person, label: str, words: str, *, at_the_end: bool, refused: bool = False) -> None:

@@ -10,7 +10,7 @@ def propose_wording(naoko: KeyboardUser) -> None:
     """Propose new wording for a passage and return to the revision."""
     naoko.presses("Add comment")
     naoko.types("Proposed wording", "Our members ask for an answer within ten days.")
-    naoko.types("Why", "Two weeks are too long.")
+    naoko.types("Reason", "Two weeks are too long.")
     naoko.presses("Submit proposal")
     naoko.sees("within ten days", "Two weeks are too long.")
     naoko.presses("Back to revision 1")
@@ -28,4 +28,4 @@ def propose_through_word(naoko: KeyboardUser, folder: Path) -> None:
     naoko.presses("Preview changes")
     naoko.sees("within ten days", "Is this so for every work?")
     naoko.presses("Submit selected items")
-    naoko.sees("Proposals made: 1.", "Is this so for every work?")
+    naoko.sees("Proposals added: 1.", "Is this so for every work?")
