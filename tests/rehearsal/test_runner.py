@@ -102,11 +102,11 @@ def test_it_says_phases_counts_and_seconds_without_control_characters_in_a_log(d
     assert not [c for c in run.stdout + run.stderr if unicodedata.category(c) == "Cc" and c != "\n"]
     lines = run.stdout.splitlines()
     assert "Members and invitations: 4" in lines
-    assert "Sign-offs: 4" in lines
+    assert "Approvals: 4" in lines
     assert re.search(r"phase.*count.*seconds", run.stdout)
-    assert re.search(r"Jointly owned works\W+1\W+\d+\.\d\d", run.stdout)
-    assert "public edition: FCA-R-" in run.stdout
-    assert "4 of 4 members named, 5 works: This file is a genuine rehearsal." in run.stdout
+    assert re.search(r"Joint works\W+1\W+\d+\.\d\d", run.stdout)
+    assert re.search(r"FCA-R-\S+, public edition", run.stdout)
+    assert "(4 of 4 members named, 5 works): This file is a genuine rehearsal copy." in run.stdout
 
 
 @pytest.mark.integration
