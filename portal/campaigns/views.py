@@ -55,7 +55,7 @@ def collects_works(campaign_id: str) -> bool:
 
 
 PARTICIPATION_LABELS: dict[ParticipationState, tuple[LazyMessage, str]] = {
-    ParticipationState.invited: (msg("Asked"), "wait"),
+    ParticipationState.invited: (msg("Invited"), "wait"),
     ParticipationState.joined: (msg("Taking part"), "good"),
     ParticipationState.declined: (msg("Not taking part"), "bad"),
     ParticipationState.left: (msg("Left campaign"), "plain"),
@@ -200,9 +200,10 @@ def invite(campaign_id: str) -> ResponseReturnValue:
         form.members.data = [member.id for member in candidates]
     if form.validate_on_submit():
         number = db.run(service.invite_members, act, campaign_id=campaign_id, member_ids=form.members.data)
-        return flash_and_redirect(
-            msg("Members invited to take part: %(n)s.", n=number), "campaigns.show", campaign_id=campaign_id
+        sentence = msg_plural(
+            "%(n)s member invited to take part.", "%(n)s members invited to take part.", number
         )
+        return flash_and_redirect(sentence, "campaigns.show", campaign_id=campaign_id)
     page = render_template("campaigns/invite.html", campaign=campaign, form=form, candidates=candidates)
     return page, _get_status_code(form, ())
 

@@ -107,7 +107,7 @@ def list_progress_steps(line: BoardRow, *, with_works: bool = True) -> tuple[tup
     # The sign-off page shows the text, so answering implies reading.
     read = line.read_at is not None or line.answered_at is not None
     return (
-        (msg("Asked"), "done"),
+        (msg("Invited"), "done"),
         (msg("Taking part"), takes_part),
         *([(msg("Works submitted"), "done" if line.submitted else "open")] if with_works else []),
         (msg("Draft read"), "done" if read else "open"),

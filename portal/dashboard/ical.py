@@ -75,13 +75,12 @@ def build_round_event(round_: RoundView, moved: Sequence[DeadlineExtension]) -> 
         )
         for extension in moved
     ]
-    label = gettext("Vote deadline")
     return _to_content_lines(
         uid=f"{round_.id}@rensho",
         dtstamp=moved[-1].at if moved else round_.opened_at,
         sequence=len(moved),
         dtstart=round_.deadline,
-        summary=f"{label}: {subject}",
+        summary=gettext("Vote deadline: %(subject)s", subject=subject),
         description="\n".join(history) or None,
     )
 

@@ -19,7 +19,7 @@ from portal.notifications.views import KIND_LABELS
 from portal.signoffs import service as signoffs
 
 PROGRESS_LABELS: Final[Mapping[MemberProgress, tuple[LazyMessage, str]]] = {
-    MemberProgress.invited: (msg("Asked"), "plain"),
+    MemberProgress.invited: (msg("Invited"), "plain"),
     MemberProgress.declined_part: (msg("Not taking part"), "plain"),
     MemberProgress.left: (msg("Left campaign"), "plain"),
     MemberProgress.joined: (msg("Taking part"), "wait"),

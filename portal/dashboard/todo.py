@@ -117,7 +117,7 @@ def get_next_step(board: CampaignStatus) -> TodoItem | None:
         or (round_.countersigning and round_.countersigning.state == "refused")
     ):
         return TodoItem(
-            msg("The letter has not been sent yet.")
+            msg("The letter has not been sent to members yet.")
             if round_ is None
             else msg("The letter needs a new vote."),
             "sending.review",

@@ -23,11 +23,11 @@ def build_member_table_spec(categories: Collection[str], countries: Collection[s
     return TableSpec(
         columns=(
             TableColumn("name", msg("Name")),
-            TableColumn("reading", msg("Reading (kana)")),
+            TableColumn("signatory", msg("Signer"), sorts=False),
             TableColumn("category", msg("Category")),
             TableColumn("country", msg("Country")),
             TableColumn("weight", msg("Voting weight"), numeric=True, falls=True),
-            TableColumn("signatory", msg("Signer"), sorts=False),
+            TableColumn("reading", msg("Reading (kana)")),
         ),
         sort="name",
         choices=(

@@ -24,6 +24,8 @@ from portal.jobs.queue import Backlog
 from portal.notifications import mailer
 from portal.notifications.models import MESSAGE_TRANSITIONS, Message, MessageState
 
+WITHDRAWN = "withdrawn before it was sent"
+"""Stored as the error of a withdrawn message. The email log translates it."""
 MESSAGES_PER_PAGE = 100
 """The page size of the staff's message list."""
 ADDRESS_CHANGED: Final = "identity/email_changed"
@@ -109,7 +111,7 @@ def cancel_message(session: Session, _act: Actor, *, key: str) -> bool:
     if message is None or message.state is not MessageState.queued:
         return False
     message.state = transition(MESSAGE_TRANSITIONS, message.state, MessageState.failed, msg("The email"))
-    message.secret, message.last_error = None, "withdrawn before it was sent"
+    message.secret, message.last_error = None, WITHDRAWN
     session.flush()
     return True
 

@@ -243,7 +243,7 @@ def capture_authority_claim(browser: Browser, portal: RunningPortal, manager: Pe
     manager.clicks("Claim this authority")
     staff = sign_in_demo_user(browser, portal, demo.STAFF_EMAIL)
     staff.clicks("Check the claims")
-    staff.page.get_by_role("link", name=f"Check {colleague.name}").click()
+    staff.page.get_by_role("link", name=f"Review {colleague.name}").click()
     capture_both_languages(staff, "authority", height=1600)
     staff.clicks("Members")
     staff.clicks("Kumo Toys Inc. くも玩具株式会社")

@@ -166,7 +166,7 @@ def staff_sets_up_a_campaign_and_asks_the_member(sakura: Person) -> None:
     sakura.sees("Campaign created. Next, invite members to take part.")
     sakura.chooses("Takahashi Eizo Inc.", begins=True)
     sakura.clicks("Invite selected members")
-    sakura.sees("Participants", "Asked")
+    sakura.sees("Participants", "Invited")
 
 
 def staff_composes_the_letter_and_publishes_a_revision(sakura: Person, folder: Path) -> None:

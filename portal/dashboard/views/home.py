@@ -187,7 +187,7 @@ def _build_participation_item(steps: MemberChecklist) -> dict[str, Any]:
     """Return the participation item. A member that declined may still join; one that left may not."""
     state = steps.own.state.value
     labels: dict[str, tuple[LazyMessage, LazyMessage | None]] = {
-        "invited": (msg("This does not commit your company to anything."), msg("Answer")),
+        "invited": (msg("This does not commit your company to anything."), msg("Respond to invitation")),
         "joined": (msg("Your company is taking part."), None),
         "declined": (msg("Your company has declined but can still take part."), msg("View or change")),
         "left": (msg("Your company has left this campaign."), None),

@@ -314,11 +314,11 @@ def test_reminders_can_be_switched_off_and_set(staff, tmp_path):
     staff.post(f"/members/{member.id}/invite", email="x@mizuki.example", roles=["viewer"], language="ja")
     (sent,) = db.read(members.list_invitations, system_actor(NOW), member_id=member.id)
     path = f"/invitations/{sent.id}"
-    assert "next reminder:" in staff.get(path)
+    assert "Next reminder:" in staff.get(path)
     staff.post(f"{path}/reminders", page=path, remind="no")
-    assert "reminders off" in staff.get(path)
+    assert "Reminders off" in staff.get(path)
     staff.post(f"{path}/reminders", page=path, remind="yes")
-    assert "next reminder:" in staff.get(f"/members/{member.id}")
+    assert "Next reminder:" in staff.get(f"/members/{member.id}")
     assert 'value="3, 7, 11"' in staff.get("/settings/reminders")
 
 
