@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Final
 
@@ -58,10 +59,9 @@ TONE_LABELS: Final[Mapping[Tone, LazyMessage]] = {
 CLAUSE_TABLE: Final = TableSpec(
     columns=(
         TableColumn("clause", msg("Clause")),
-        TableColumn("text", msg("Text"), sorts=False),
-        TableColumn("purpose", msg("Purpose")),
-        TableColumn("law", msg("Jurisdiction")),
         TableColumn("state", msg("Status")),
+        TableColumn("law", msg("Jurisdiction")),
+        TableColumn("purpose", msg("Purpose")),
         TableColumn("checked", msg("Last checked"), falls=True),
     ),
     sort="purpose",
@@ -92,6 +92,14 @@ def get_first_sentence(text: str) -> str:
     """Return the first sentence of a clause, without markup. Full stops in abbreviations do not count."""
     end = r"(?<=。)(?!）)|(?<=[a-z]{2}\.|[a-z]\}\.|.[0-9)]\.) (?=[A-Z])"
     return re.split(end, to_plain_text(text), maxsplit=1)[0]
+
+
+def count_clauses(entries: Sequence[ClauseEntry]) -> dict[ClausePurpose, Counter[str]]:
+    """Count the clauses by purpose and jurisdiction, in the order of the letter."""
+    counts: dict[ClausePurpose, Counter[str]] = {}
+    for clause in sorted(map(get_newest_clause, entries), key=_get_sort_key):
+        counts.setdefault(clause.purpose, Counter())[clause.jurisdiction] += 1
+    return counts
 
 
 def filter_clause_table(wanted: TableQuery, entries: Sequence[ClauseEntry]) -> TablePage[ClauseEntry]:

@@ -34,7 +34,7 @@ class ExhibitDescriptionForm(Form):
     prompt = TextAreaField(_l("Prompt"), validators=_limit("prompt"))
     note_en = TextAreaField(_l("Description in English"), validators=_limit("note"))
     note_ja = TextAreaField(_l("Description in Japanese"), validators=_limit("note"))
-    addressee_only = BooleanField(_l("Show this exhibit to the recipient only"))
+    addressee_only = BooleanField(_l("Omit this exhibit from the public edition"))
 
     @classmethod
     def for_exhibit(cls, exhibit: ExhibitView) -> Self:

@@ -108,7 +108,9 @@ class SignersForm(Form):
             signers = (*pasted, *(replace(row, place=_in_file(row.place)) for row in signers))
             problems = (*pasted_problems, *(FieldError(_in_file(p.where), p.sentence) for p in problems))
         is_confirmed = submitted.was_previewed and "checked" in request.form
-        needs_preview = not is_confirmed and (parsed.needs_preview or submitted.was_previewed)
+        needs_preview = submitted.needs_new_preview or (
+            not is_confirmed and (parsed.needs_preview or submitted.was_previewed)
+        )
         entries = SignerEntries(signers, (*submitted.problems, *problems), submitted, needs_preview, notices)
         if notices and not (is_confirmed and request.form["checked"] == entries.checked):
             return replace(entries, needs_preview=True)

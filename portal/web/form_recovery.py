@@ -41,7 +41,9 @@ _INTERNAL_FIELDS: Final = frozenset(
         "submission",
         "consents",
         "table",
+        "import-settings",
         "import-state",
+        "update-preview",
     }
 )
 _ID_OR_DIGEST: Final = re.compile(r"(?:sha256:)?[0-9a-f]{32,64}")

@@ -22,6 +22,11 @@ from portal.lib.tables.schema import TableSchema
 from portal.lib.tables.serialization import choices_from_json, choices_to_json
 
 STATE_FIELD: Final = "import-state"
+UPDATE_FIELD: Final = "update-preview"
+"""The name of the “Update preview” button."""
+SETTINGS_FIELD: Final = "import-settings"
+"""Marks a form that submits the import settings whichever of its buttons is pressed."""
+SETTINGS_CHANGED: Final = msg("The import settings have changed. Check the preview before you continue.")
 TABLE_FILE_TYPES: Final = ".csv,.tsv,.txt,.xlsx,.xls,.ods"
 """The ``accept`` attribute of a file input for tables."""
 SEPARATORS: Final = {",": msg("comma"), ";": msg("semicolon"), "\t": msg("tab")}
@@ -147,6 +152,8 @@ def read_import_choices(
             answers[key] = answer
     answers = {key: answer for key, answer in answers.items() if answer}
     chosen = replace(chosen, saved_columns=saved_columns or {}, answers=answers)
+    if SETTINGS_FIELD in form and UPDATE_FIELD not in form and not _differs(form, shown):
+        return chosen  # Untouched controls must not turn detected columns into the user's own choices.
 
     changes = {
         name: form[name]
@@ -163,6 +170,24 @@ def read_import_choices(
         columns = _parse_columns(form, schema, shown.columns)
         return replace(chosen, file=file, header_row=shown.header_row, columns=columns)
     return chosen
+
+
+def has_changed_settings(form: Mapping[str, str], schema: TableSchema) -> bool:
+    """Return True if *form* confirms an import with settings other than those that were previewed."""
+    if SETTINGS_FIELD not in form or UPDATE_FIELD in form:
+        return False
+    return _differs(form, _parse_state(form.get(STATE_FIELD, ""), schema)[1])
+
+
+def _differs(form: Mapping[str, str], shown: ImportChoices) -> bool:
+    values = {
+        "sheet": shown.file.sheet,
+        "encoding": shown.file.encoding,
+        "separator": shown.file.separator,
+        "head": str(shown.header_row),
+        **{f"column-{position}": key or "" for position, key in (shown.columns or {}).items()},
+    }
+    return any(form.get(name, value) != value for name, value in values.items())
 
 
 def read_previous_choices(

@@ -74,8 +74,13 @@ _HTTP_ERROR_MESSAGES: dict[int, LazyMessage] = {
 
 def flash_and_redirect(sentence: LazyMessage, endpoint: str, **values: Any) -> ResponseReturnValue:
     """Flash a success message and redirect (303) to *endpoint*."""
-    flash(sentence.render(current_language()), "done")
+    flash_message(sentence)
     return redirect(url_for(endpoint, **values), 303)
+
+
+def flash_message(sentence: LazyMessage) -> None:
+    """Show a message on the next page that is rendered."""
+    flash(sentence.render(current_language()), "done")
 
 
 def flash_undo_and_redirect(

@@ -103,7 +103,7 @@ def test_failed_delivery(app: Flask, out: CorrespondenceFixture) -> None:
         submit(staff, f"{delivery}/fail", on=delivery, at="2026-11-01T11:00", note="Returned.").status_code
         == 303
     )
-    assert "Delivery failed" in shown(staff.get(delivery))
+    assert "Date of failure" in shown(staff.get(delivery))
 
 
 def test_an_inquiry(app: Flask, out: CorrespondenceFixture) -> None:

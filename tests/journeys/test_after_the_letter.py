@@ -80,7 +80,7 @@ def publishes(all_: Coalition) -> tuple[str, str, Path]:
     staff.page.reload()  # The status page of the vote.
     staff.clicks("View issued letter")
     staff.waits_for("Schedule of works (CSV)")
-    staff.clicks("Publish public edition")
+    staff.clicks("Publish letter")
     pdf = staff.downloads("Letter (PDF", "Public edition", all_.folder)
     return staff.page.url, pdf.name.removesuffix(".public.pdf"), pdf
 

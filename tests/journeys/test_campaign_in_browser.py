@@ -248,7 +248,7 @@ def the_member_uploads_its_works_and_sees_what_is_wrong(naoko: Person, folder: P
     table.write_text(WORKS, encoding="utf-8-sig")
     naoko.clicks("Open works list")
     naoko.gives_the_file("File", table)
-    naoko.clicks("Read file")
+    naoko.clicks("Preview import")
     naoko.sees(
         "1 row has errors",
         "20x1",

@@ -91,7 +91,7 @@ def she_takes_part_and_gives_her_works(naoko: KeyboardUser, folder: Path) -> Non
     table = folder / "works.csv"
     table.write_text(WORKS, encoding="utf-8-sig")
     naoko.gives_the_file("File", table)
-    naoko.presses("Read file")
+    naoko.presses("Preview import")
     naoko.sees("1 row has errors")
     naoko.presses("Import works")
     naoko.sees("Your list now has 2 works.")

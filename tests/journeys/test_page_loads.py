@@ -92,7 +92,7 @@ def she_accepts_and_gives_her_works(naoko: Person, link: str, folder: Path) -> N
     table = folder / "works.csv"
     table.write_text(WORKS, encoding="utf-8-sig")
     naoko.gives_the_file("File", table)
-    naoko.clicks("Read file")
+    naoko.clicks("Preview import")
     naoko.clicks("Import works")
     naoko.clicks("Submit list")
     naoko.chooses("Public")

@@ -65,7 +65,7 @@ def she_comes_in_and_gives_her_works(naoko: Person, link: str, folder: Path) -> 
     table = folder / "works.csv"
     table.write_text(WORKS, encoding="utf-8-sig")
     naoko.gives_the_file("File", table)
-    naoko.clicks("Read file")
+    naoko.clicks("Preview import")
     naoko.clicks("Import works")
     naoko.clicks("Edit 星空の灯台")
     naoko.fills("First published", "2015")

@@ -183,3 +183,14 @@ def test_the_api_sends_once_and_adds_a_company(app, office):
     path = f"/rounds/{first.json['id']}/signers"
     assert post(send, path, signer).status_code == 409
     assert post(send, path, {**signer, "company": "Zenith"}).json["names"] == {"en": "Zenith"}
+
+
+def test_a_changed_mapping_is_previewed_before_the_signers_are_saved(site, office):
+    path = f"/drafts/{office.letter.id}/signers"
+    table = "Company,Who,Email\nYuhi,佐藤 様,sato@yuhi.example".encode()
+    page = site.post(office.staff, path, 422, file=(io.BytesIO(table), "a.csv")).text
+    settings = {"import-settings": "1", "column-0": "company", "column-1": "name", "column-2": "email"}
+    page = site.post(office.staff, path, 200, **read_preview_fields(page), **settings).text
+    assert "The import settings have changed." in page
+    site.post(office.staff, path, **read_preview_fields(page), **settings)
+    assert "Yuhi, 佐藤, sato@yuhi.example" in site.get(office.staff, path)

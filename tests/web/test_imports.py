@@ -20,9 +20,12 @@ from portal.lib.tables.serialization import (
     report_to_json,
 )
 from portal.web.imports import (
+    SETTINGS_FIELD,
     STATE_FIELD,
+    UPDATE_FIELD,
     ImportPreview,
     get_chosen_columns,
+    has_changed_settings,
     read_import_choices,
     read_previous_choices,
 )
@@ -138,3 +141,20 @@ def test_the_macros_put_notices_first_and_escape_the_files_text(app):
     assert 'name="answer-1" value="d"' in html
     assert '<select id="answer' not in html  # A selection would be lost on confirming.
     assert not any(tag in html for tag in ("<b>", "<i>", "<u>"))
+
+
+@pytest.mark.parametrize(
+    ("fields", "has_changed"),
+    [
+        ({}, False),
+        ({"column-1": "kind"}, True),
+        ({"head": "1"}, True),
+        ({"encoding": "utf-8"}, True),
+        ({"column-1": "kind", UPDATE_FIELD: "1"}, False),
+    ],
+)
+def test_confirming_detects_settings_that_were_not_previewed(fields, has_changed):
+    shown = {"encoding": "cp1252", "head": "0", "column-0": "name", "column-1": ""}
+    form = {STATE_FIELD: ImportPreview(REPORT, SCHEMA).state, SETTINGS_FIELD: "1", **shown, **fields}
+    assert has_changed_settings(form, SCHEMA) is has_changed
+    assert (read_import_choices(form, SCHEMA) == ImportChoices()) is (not fields)

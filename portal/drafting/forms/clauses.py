@@ -62,7 +62,7 @@ class ClauseForm(Form):
     citation = StringField(_l("Provision or judgment"), [Optional(), Length(max=MAX_NOTE)])
     source = StringField(_l("Legal source"), [Optional(), Length(max=MAX_NOTE)])
     source_url = StringField(_l("Source URL"), [Optional(), Length(max=MAX_NOTE)])
-    contested_by = StringField(_l("Opposing views"), [Optional(), Length(max=MAX_NOTE)])
+    contested_by = StringField(_l("Drafting note"), [Optional(), Length(max=MAX_NOTE)])
     valid_from = DateField(_l("First valid date"), [Optional(), validate_year])
     valid_until = DateField(_l("Last valid date"), [Optional(), validate_year])
     optional = RadioField(_l("Included in"), default="yes")

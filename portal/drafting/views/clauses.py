@@ -21,6 +21,7 @@ from portal.drafting.filters import (
     PURPOSE_LABELS,
     STATE_LABELS,
     TONE_LABELS,
+    count_clauses,
     filter_clause_table,
     get_first_sentence,
     get_newest_clause,
@@ -52,11 +53,14 @@ class ClauseDiff:
 
 @route(bp, "/clauses", Permission.clause_read)
 def clauses() -> ResponseReturnValue:
-    """List the clause library."""
+    """Show the library's index, or the clauses that match a search, filter or sort order."""
     table = get_table_listing(CLAUSE_TABLE)
-    page = filter_clause_table(table.wanted, db.read(library.list_clause_entries, current_actor()))
+    entries = db.read(library.list_clause_entries, current_actor())
+    page = filter_clause_table(table.wanted, entries)
+    is_index = request.args.keys().isdisjoint({"q", "under", "purpose", "state", "sort", "page"})
     return render_template(
         "drafting/clauses.html",
+        index=count_clauses(entries) if is_index else None,
         entries=page.rows,
         table=table.of(page),
         newest=get_newest_clause,

@@ -42,7 +42,7 @@ _CAMPAIGN_FIELDS: Final[Mapping[str, LazyMessage]] = {
     "title": msg("Campaign title"),
     "addressee.names": msg("Company"),
     "addressee.office": msg("Office or department"),
-    "addressee.person": msg("Person"),
+    "addressee.person": msg("Contact person"),
     "addressee.address": msg("Postal address"),
 }
 

@@ -30,9 +30,9 @@ def find_register_mismatches(session: Session, act: Actor) -> Iterator[LazyMessa
         }
         if logged != registered:
             yield msg(
-                "%(reference)s (%(edition)s edition) does not match the letter recorded in the log.",
+                "%(reference)s (%(edition)s) does not match the letter recorded in the log.",
                 reference=reference,
-                edition=edition.edition,
+                edition=msg("Public edition") if edition.edition == "public" else msg("Recipient edition"),
             )
 
 

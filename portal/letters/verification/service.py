@@ -20,7 +20,7 @@ from portal.audit import integrity, log
 from portal.core import errors
 from portal.core.actor import Actor, system_actor
 from portal.core.errors import NotFound, PortalError
-from portal.core.i18n.messages import LazyMessage, msg
+from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 from portal.identity.rate_limits import count_attempt, get_rate_limits
 from portal.jobs import queue
 from portal.letters import service
@@ -310,9 +310,27 @@ def check_seal_health(house: Installation, at: datetime) -> list[tuple[bool, Laz
     problem, left = house.sealer.problem(at), house.sealer.not_after - at
     if problem is not None:
         return [(False, problem)]
-    findings = [(True, msg("The seal certificate is valid for %(n)s more days.", n=left.days))]
+    findings = [
+        (
+            True,
+            msg_plural(
+                "The seal certificate is valid for %(n)s more day.",
+                "The seal certificate is valid for %(n)s more days.",
+                left.days,
+            ),
+        )
+    ]
     if left < EXPIRY_WARNING:
-        findings = [(False, msg("The seal certificate expires in %(n)s days.", n=left.days))]
+        findings = [
+            (
+                False,
+                msg_plural(
+                    "The seal certificate expires in %(n)s day.",
+                    "The seal certificate expires in %(n)s days.",
+                    left.days,
+                ),
+            )
+        ]
     if house.sealer.self_made:
         notice = msg(
             "The seal certificate was not issued by a certificate authority. Use it for testing only."

@@ -20,6 +20,7 @@ from portal.lib.tables.values.text import (
 
 MAX_CELL_LENGTH: Final = 2_000
 _NAME_KEYS: Final = ("name", "given_name", "middle_name", "family_name")
+_TRAILING_HONORIFIC: Final = re.compile(r"(?<=\S)\s*様$")
 _FAMILY_NAME_FIRST: Final = re.compile(r"[\u3040-\u30ff\u3400-\u9fff\uac00-\ud7af\uff66-\uff9f]")
 
 
@@ -54,6 +55,7 @@ def read_rows(table: MappedTable, too_long: Collection[int], *, has_header: bool
             problems.append(msg("This line has more cells than there are columns."))
         elif line in too_long:
             problems.append(msg("This line has too many cells. Add a header row."))
+        name = _TRAILING_HONORIFIC.sub("", name)
         rows.append(ContactRow(line, {**values, "name": name, "email": email}, tuple(problems)))
     return tuple(rows)
 

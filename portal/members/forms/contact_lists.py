@@ -22,11 +22,15 @@ from portal.lib.tables.schema import TableSchema
 from portal.members import service as members
 from portal.web.context import current_actor
 from portal.web.imports import (
+    SETTINGS_CHANGED,
+    UPDATE_FIELD,
     ImportPreview,
     get_chosen_columns,
+    has_changed_settings,
     read_import_choices,
     read_previous_choices,
 )
+from portal.web.responses import flash_message
 
 _SEPARATE: Final = "separate"
 """The value of the field ``previewed`` when the text field holds other people than the file."""
@@ -60,7 +64,7 @@ class SubmittedList(Generic[T]):
 
     ``text`` is the new content of the text field. ``problems`` explain why the latest choices were rejected.
     ``was_previewed`` is true if the user has seen this list's preview. ``is_separate`` is true if the text
-    field holds other people than the file.
+    field holds other people than the file. With ``needs_new_preview``, the request must not import the list.
     """
 
     parsed: T
@@ -70,6 +74,7 @@ class SubmittedList(Generic[T]):
     problems: tuple[FieldError, ...]
     was_previewed: bool
     is_separate: bool
+    needs_new_preview: bool = False
 
     @property
     def hidden_fields(self) -> Mapping[str, str]:
@@ -131,7 +136,10 @@ def read_submitted_list(
     if file is not None and not is_separate:
         text = parsed.text
     preview = ImportPreview(parsed.report, schema, choices)
-    return SubmittedList(parsed, preview, text, file, problems, was_previewed, is_separate)
+    if has_changed := has_changed_settings(request.form, schema):
+        flash_message(SETTINGS_CHANGED)
+    needs_new_preview = has_changed or UPDATE_FIELD in request.form
+    return SubmittedList(parsed, preview, text, file, problems, was_previewed, is_separate, needs_new_preview)
 
 
 def _digest(text: str) -> str:

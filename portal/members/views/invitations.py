@@ -147,8 +147,9 @@ def invite_many() -> ResponseReturnValue:
     if submitted is not None:
         form.lines.data, lines = submitted.text, submitted.parsed.lines
         problems, preview = (*submitted.problems, *submitted.parsed.problems), submitted.preview
+        confirmation = None if submitted.needs_new_preview else request.form.get("confirm")
         try:
-            if lines and not problems and (confirmation := request.form.get("confirm")):
+            if lines and not problems and confirmation:
                 return _send_many(form, lines, only_right=confirmation == "right")
         except PortalError as error:
             problems = collect_form_errors(form, error)

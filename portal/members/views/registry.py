@@ -29,8 +29,15 @@ from portal.web.components import tables
 from portal.web.components.table_view import TableListing, get_table_listing
 from portal.web.context import current_actor, current_language
 from portal.web.forms import Form
-from portal.web.imports import ImportPreview, get_chosen_columns, read_import_choices, read_previous_choices
-from portal.web.responses import flash_and_redirect
+from portal.web.imports import (
+    SETTINGS_CHANGED,
+    ImportPreview,
+    get_chosen_columns,
+    has_changed_settings,
+    read_import_choices,
+    read_previous_choices,
+)
+from portal.web.responses import flash_and_redirect, flash_message
 
 
 def _collect_form_errors(form: Form, error: ValidationError | Conflict) -> tuple[FieldError, ...]:
@@ -251,6 +258,9 @@ def confirm() -> ResponseReturnValue:
     form = ConfirmMemberImportForm()
     if not form.validate_on_submit():
         return redirect(url_for("members.import"), 303)
+    if has_changed_settings(request.form, members.MEMBERS_SCHEMA):
+        flash_message(SETTINGS_CHANGED)
+        return redirect(url_for("members.import"), 307)  # 307 repeats the POST with the new settings.
     imported = db.run(
         members.import_members,
         current_actor(),

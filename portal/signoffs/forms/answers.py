@@ -34,10 +34,10 @@ DECISION_LABELS: Final[Mapping[Decision, tuple[LazyMessage, str]]] = {
     Decision.withdraw: (ANSWER_LABELS["withdraw"], "plain"),
 }
 ROUND_STATE_LABELS: Final[Mapping[RoundState, tuple[LazyMessage, str]]] = {
-    RoundState.open: (msg("open"), "info"),
-    RoundState.carried: (msg("passed"), "good"),
-    RoundState.lapsed: (msg("failed (quorum not met)"), "bad"),
-    RoundState.cancelled: (msg("cancelled"), "plain"),
+    RoundState.open: (msg("In progress"), "info"),
+    RoundState.carried: (msg("Vote passed"), "good"),
+    RoundState.lapsed: (msg("Vote failed (quorum not met)"), "bad"),
+    RoundState.cancelled: (msg("Vote cancelled"), "plain"),
 }
 CLOSE_CODE_LABELS: Final[Mapping[CloseCode, LazyMessage]] = {
     CloseCode.superseded: msg("A newer revision of the letter was published."),
@@ -198,7 +198,7 @@ class LiftReservationForm(StepUpForm):
 class ReservationAnswerForm(Form):
     """Staff's answer to a reservation."""
 
-    answer = TextAreaField(_l("Answer"), validators=[InputRequired(), Length(max=2_000)])
+    answer = TextAreaField(_l("Reply"), validators=[InputRequired(), Length(max=2_000)])
 
 
 class CancelRoundForm(Form):

@@ -85,39 +85,39 @@ class OfflineAnswerForm(OfflineSourceForm):
     decision = RadioField(
         _l("Company’s answer"),
         choices=[
-            (Decision.approve.value, _l("Approves")),
-            (Decision.approve_with_reservation.value, _l("Approves with a reservation")),
-            (Decision.abstain.value, _l("Abstains")),
-            (Decision.decline.value, _l("Declines")),
+            (Decision.approve.value, _l("Approve")),
+            (Decision.approve_with_reservation.value, _l("Approve with a reservation")),
+            (Decision.abstain.value, _l("Abstain")),
+            (Decision.decline.value, _l("Decline")),
         ],
         validate_choice=False,
     )
-    text = BooleanField(_l("The company stated that it approves this text."))
-    mandate = BooleanField(_l("The company authorised the association to send the letter in its name."))
+    text = BooleanField(_l("We approve the text."))
+    mandate = BooleanField(_l("We authorise the association to send the letter."))
     naming = RadioField(
-        _l("Company name listing"),
+        _l("Your company’s name in the letter"),
         choices=[
             ("", _l("Not stated (counted but not named)")),
-            ("public", _l("Named in both editions")),
-            ("addressee", _l("Named in the recipient edition only (counted in the public edition)")),
-            ("unnamed", _l("Counted but not named")),
+            ("public", _l("Name us publicly")),
+            ("addressee", _l("Name us to the recipients only")),
+            ("unnamed", _l("Do not name us")),
         ],
         default="",
         validate_choice=False,
     )
     listing = RadioField(
-        _l("Where works may be listed"),
+        _l("Who may see your works list?"),
         choices=[
             ("", _l("Not stated (withheld)")),
-            ("public", _l("In each edition that names the company")),
-            ("addressee", _l("In the recipient edition only")),
-            ("withheld", _l("In neither edition")),
+            ("public", _l("The public, if we are named publicly")),
+            ("addressee", _l("Only the recipients")),
+            ("withheld", _l("Nobody")),
         ],
         default="",
         validate_choice=False,
     )
-    corrections = BooleanField(_l("The company agreed to editorial corrections."))
-    section = SelectField(_l("Subject of reservation"), validate_choice=False)
+    corrections = BooleanField(_l("Allow these corrections"))
+    section = SelectField(_l("Part of the letter"), validate_choice=False)
     reservation = TextAreaField(_l("Reservation, as stated by the company"), [Optional(), Length(max=2_000)])
     reason = TextAreaField(_l("Reason for declining"), [Optional(), Length(max=2_000)])
 

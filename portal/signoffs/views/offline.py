@@ -251,7 +251,7 @@ def send_back(heard_id: str) -> ResponseReturnValue:
             problems = to_form_errors(error)
         else:
             return flash_and_redirect(
-                msg("Answer sent back. It will not be counted."), "signoffs.heard", round_id=view.round_id
+                msg("The recorded answer will not be counted."), "signoffs.heard", round_id=view.round_id
             )
     return _render_offline_answer(current_actor(), heard_id, None, form, problems)
 

@@ -116,9 +116,30 @@ def _summarize_reminders(result: reminders.ReminderResult) -> LazyMessage:
     recent, spent, alone = result.recent, result.spent, result.alone
     summary = msg_plural("Reminder sent to %(n)s member.", "Reminders sent to %(n)s members.", result.sent)
     others = (
-        (recent, msg("Members skipped (reminded in the last 24 hours): %(n)s.", n=recent)),
-        (spent, msg("Members skipped (reminder limit reached): %(n)s.", n=spent)),
-        (alone, msg("Members skipped (no signer or company admin): %(n)s.", n=alone)),
+        (
+            recent,
+            msg_plural(
+                "%(n)s member was skipped because it was reminded in the last 24 hours.",
+                "%(n)s members were skipped because they were reminded in the last 24 hours.",
+                recent,
+            ),
+        ),
+        (
+            spent,
+            msg_plural(
+                "%(n)s member was skipped because it has reached the reminder limit.",
+                "%(n)s members were skipped because they have reached the reminder limit.",
+                spent,
+            ),
+        ),
+        (
+            alone,
+            msg_plural(
+                "%(n)s member was skipped because it has no signer or company admin.",
+                "%(n)s members were skipped because they have no signer or company admin.",
+                alone,
+            ),
+        ),
     )
     for _n, detail in (pair for pair in others if pair[0]):
         summary = msg("%(first)s %(second)s", first=summary, second=detail)

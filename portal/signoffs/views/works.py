@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from flask import render_template
+from flask import render_template, request
 from flask.typing import ResponseReturnValue
 
 from portal import db
@@ -20,13 +20,15 @@ from portal.signoffs.views.answers import can_delegate
 from portal.signoffs.views.base import bp
 from portal.web.access import route
 from portal.web.context import current_actor
+from portal.web.imports import has_changed_settings
 from portal.web.parameters import get_upload_name
 from portal.web.responses import flash_and_redirect
 from portal.works import service as works
+from portal.works.fields.schema import WORKS_SCHEMA
 from portal.works.formats.spreadsheet import MAX_BYTES, ReadError
 from portal.works.forms import ConfirmUploadForm, WorksFileForm
 from portal.works.views.base import redirect_to_task
-from portal.works.views.uploads import start_import
+from portal.works.views.uploads import apply_changed_settings, start_import
 
 
 @bp.app_template_global()
@@ -90,6 +92,9 @@ def upload_works(round_id: str) -> ResponseReturnValue:
 @route(bp, "/rounds/<round_id>/works/confirm", Permission.works_submit, methods=("POST",))
 def confirm_works(round_id: str) -> ResponseReturnValue:
     """Replace the works list with the previewed upload, submit it and return to the letter."""
+    if has_changed_settings(request.form, WORKS_SCHEMA):
+        view = db.read(service.get_round, current_actor(), round_id=round_id)
+        return apply_changed_settings(view.campaign_id)
     shown = ConfirmUploadForm().shown.data or ""
     result = db.run(participation.adopt_upload, current_actor(), round_id=round_id, shown=shown)
     if result.task_id is not None:

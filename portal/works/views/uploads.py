@@ -19,9 +19,15 @@ from portal.core.i18n.messages import msg, msg_plural
 from portal.core.permissions import Permission
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
-from portal.web.imports import ImportPreview, get_chosen_columns, read_import_choices
+from portal.web.imports import (
+    SETTINGS_CHANGED,
+    ImportPreview,
+    get_chosen_columns,
+    has_changed_settings,
+    read_import_choices,
+)
 from portal.web.parameters import get_upload_name
-from portal.web.responses import flash_and_redirect
+from portal.web.responses import flash_and_redirect, flash_message
 from portal.works import service, tasks
 from portal.works.dto import UploadPreview
 from portal.works.fields.columns import WorkField, normalize_header
@@ -216,6 +222,12 @@ def remarks(campaign_id: str) -> ResponseReturnValue:
 # --- Confirming ---
 
 
+def apply_changed_settings(campaign_id: str) -> ResponseReturnValue:
+    """Show a new preview instead of confirming. Status 307 repeats the POST with the new settings."""
+    flash_message(SETTINGS_CHANGED)
+    return redirect(url_for("works.read_again", campaign_id=campaign_id), 307)
+
+
 @route(bp, "/campaigns/<campaign_id>/works/confirm", Permission.works_upload, methods=("POST",))
 def confirm(campaign_id: str) -> ResponseReturnValue:
     """Replace the list with the uploaded works, add them to it, or discard the upload."""
@@ -228,6 +240,8 @@ def confirm(campaign_id: str) -> ResponseReturnValue:
         )
     if not form.validate_on_submit() or action not in {"replace", "add"}:
         return _redirect_to_preview(campaign_id)
+    if has_changed_settings(request.form, WORKS_SCHEMA):
+        return apply_changed_settings(campaign_id)
     upload_id, add = form.shown.data, action == "add"
     if (task_id := db.run(tasks.enqueue_confirm_upload, act, **scope, shown=upload_id, add=add)) is not None:
         return redirect_to_task(task_id)

@@ -58,7 +58,10 @@ def test_a_clause_is_written_released_changed_and_waits_again(app: Flask) -> Non
 
 def test_the_library_is_found_by_law_purpose_state_and_words(app: Flask) -> None:
     staff = client_with_new_seat(app, somebody(Role.auditor, "Fumi Example"))
-    everything = rows(staff.get("/clauses").text)
+    index = staff.get("/clauses").text
+    assert len(rows(index)) < 20
+    assert "/clauses?purpose=law&amp;under=uk" in index
+    everything = rows(staff.get("/clauses?sort=purpose").text)
     assert len(everything) > 50
     assert rows(staff.get("/clauses?state=unverified").text) == [
         one for one in everything if "Needs legal review" in one
@@ -101,8 +104,9 @@ def test_a_version_begins_from_the_newest(app: Flask) -> None:
 
 def test_only_counsels_review_is_shown_in_green(app: Flask) -> None:
     counsel = client_with_new_seat(app, somebody(Role.counsel, "Nori Example"))
-    listed = rows(counsel.get("/clauses").text)
-    assert all("Drafted by AI" in row and "Not reviewed by a lawyer" in row for row in listed)
+    listed = counsel.get("/clauses?sort=purpose").text
+    assert "drafted by AI and supplied without legal review" in listed
+    assert not any("Reviewed by counsel" in row for row in rows(listed))
     assert [state for state, (_, tone) in STATE_LABELS.items() if tone == "good"] == [ClauseStatus.released]
 
     shown = counsel.get("/clauses/us-output").text

@@ -117,7 +117,7 @@ def test_it_is_recorded_and_confirmed_from_the_status_page(site):
         stage.staff, path, **fields, files=(io.BytesIO(b"They withdraw."), "note.txt")
     ).location
     assert "cannot be issued until" in site.get(stage.officers[0], f"{status}/countersign")
-    assert "awaiting confirmation" in site.get(stage.staff, f"{status}/heard")
+    assert "Awaiting confirmation" in site.get(stage.staff, f"{status}/heard")
     receipt = site.post(second, f"{entered}/confirm", page=entered).location
     assert "Recorded by staff" in site.get(site.member(0), receipt)
     assert stage.member_ids[0] not in standing(stage)

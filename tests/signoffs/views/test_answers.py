@@ -94,7 +94,7 @@ def test_a_colleague_prepares_and_the_signatory_confirms(site):
     assert "Signatory 0" in asked  # who can sign
     site.post(clerk, path, **{**SIGN, "naming": "addressee"}, do="prepare")
     review = site.get(me, path)
-    assert "Clerk prepared this answer." in review
+    assert "Clerk prepared this answer on" in review
     assert "Approve and sign" in review
     assert re.search(r'<input[^>]*checked[^>]*value="addressee"', review)
     receipt = site.post(me, path, **{**SIGN, "naming": "addressee"}).location
