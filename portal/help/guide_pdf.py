@@ -47,7 +47,7 @@ GUIDE_LABELS: Final[Mapping[str, Mapping[str, str]]] = {
     "page": {"en": "{page} of {pages}", "ja": "{page} / {pages}"},
     "as_of": {"en": "As of {day}", "ja": "{day}現在"},
     "pictures": {
-        "en": "Every company, person and title in the pictures is invented.",
+        "en": "All companies, people and titles shown are fictional.",
         "ja": "図に登場する会社名、人名、作品名はすべて架空のものです。",
     },
 }

@@ -17,7 +17,7 @@ from portal.members.registry import columns as members
 from portal.members.registry import logos
 from portal.works.formats import spreadsheet as works
 
-FILES, WRITING = "security.md", "writing.md"
+FILES, WRITING = "security.md", "user-guide.md"
 
 
 def read_limits(page, row, column):

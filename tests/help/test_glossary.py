@@ -63,7 +63,7 @@ def test_the_invitations(app):
     table = next(page(answer.text).iter("table"))
     text = text_of(table)
     assert "会員" in text
-    assert "招待しません" in text
+    assert "招待不可" in text
     without_english(text, "name@company.example", "no address@")
 
 

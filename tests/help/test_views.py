@@ -1,4 +1,4 @@
-"""Help: the words agree with docs/words.md and with the pages, the texts with each other, the table with POLICY."""
+"""The help texts must match the documented glossary, the pages' labels, each other and POLICY."""
 
 import re
 
@@ -14,38 +14,21 @@ from tests.application.html_checks import page, text_of
 TEXTS = ("help", "guide-member", "guide-staff")
 
 
-def documented() -> dict[str, str]:
-    """The terms of docs/words.md as ids, each with the cell that holds its Japanese."""
-    found = {}
-    for line in (ROOT / "docs" / "words.md").read_text("utf-8").splitlines():
-        cells = [cell.strip() for cell in line.strip().strip("|").split("|")]
-        if (
-            line.startswith("|")
-            and len(cells) == 3
-            and cells[0] not in {"word", "role"}
-            and "---" not in line
-        ):
-            for term in cells[0].split(", "):
-                found[term.replace(" ", "-")] = cells[1]
-    return found
+def read_documented_terms() -> dict[str, str]:
+    """Return the English and Japanese terms that docs/reference/glossary.md defines."""
+    source = (ROOT / "docs/reference/glossary.md").read_text("utf-8").partition("## Related terms")[0]
+    rows = re.findall(r"^\| (.+?) \| (.+?) \|", source, re.MULTILINE)
+    return {english: japanese for english, japanese in rows if english != "English"}
 
 
-# --- the words --------------------------------------------------------------------------------------
+# --- Glossary ---
 
 
-@pytest.mark.parametrize("language", ["en", "ja"])
-def test_the_glossary_explains_the_words_of_the_project_and_no_others(language):
-    assert {one.id for one in glossary.load_glossary(language)} == set(documented())
-
-
-def test_the_japanese_word_is_the_one_of_the_documentation():
-    strange = {}
-    for one in glossary.load_glossary("ja"):
-        cell = documented()[one.id]
-        plain = cell.replace("（", "").replace("）", "")
-        if cell != "–" and one.word.split("（")[0] not in plain:
-            strange[one.word] = cell
-    assert strange == {}
+def test_the_glossary_matches_the_documentation():
+    english = {entry.id: entry.word for entry in glossary.load_glossary("en")}
+    japanese = {entry.id: entry.word for entry in glossary.load_glossary("ja")}
+    assert english.keys() == japanese.keys()
+    assert {english[id_]: japanese[id_] for id_ in english} == read_documented_terms()
 
 
 @pytest.mark.parametrize("language", ["en", "ja"])
@@ -60,9 +43,9 @@ def test_japanese_words_stand_in_the_order_of_their_readings():
     assert all(re.fullmatch("[ぁ-んー]+", reading) for reading in readings), readings
     # 団体 before 段階 would be wrong: だんかい, だんたい
     places = {one.id: number for number, one in enumerate(glossary.load_glossary("ja"))}
-    assert places["stage"] < places["association"] < places["seal"] or places["seal"] < places["stage"]
+    assert places["stage"] < places["association"]
     assert [group for group, _ in glossary.group_by_heading(glossary.load_glossary("ja"))] == [
-        "ア行", "カ行", "サ行", "タ行", "ハ行", "マ行", "ヤ行", "ラ行",
+        "ア行", "カ行", "サ行", "タ行", "ハ行", "ヤ行", "ラ行",
     ]  # fmt: skip
 
 
@@ -118,15 +101,6 @@ def test_both_languages_say_the_same_things_in_the_same_places(name):
         assert shape(one.blocks) == shape(other.blocks), one.id
 
 
-NOT_ON_PAGES = {
-    # words that somebody says or writes, not the portal
-    *("Director", "Power of attorney of 1 April", "you can opt out", "取締役", "4月1日付委任状"),
-    *("後から除外を申し出ればよい", "予行 / REHEARSAL", "担当"),
-    # put together from parts
-    *("2 more approvals, one of them from music", "あと2件の承認、うち1件は音楽から"),
-}
-
-
 @pytest.mark.parametrize("name", TEXTS)
 @pytest.mark.parametrize(("language", "quoted"), [("en", "“([^”]+)”"), ("ja", "「([^」]+)」")])
 def test_what_is_quoted_from_the_pages_stands_there(name, language, quoted):
@@ -139,7 +113,7 @@ def test_what_is_quoted_from_the_pages_stands_there(name, language, quoted):
         on_pages |= set(shown if isinstance(shown, tuple) else (shown,))
     source = (markdown.HELP_TEXTS_DIR / f"{name}.{language}.md").read_text("utf-8")
     found = {one.rstrip(".,") for one in re.findall(quoted, source)}
-    assert found - on_pages - NOT_ON_PAGES == set()
+    assert found - on_pages == set()
 
 
 def test_a_line_end_is_a_space_in_english_and_nothing_in_japanese():
@@ -181,7 +155,7 @@ def test_the_table_is_the_policy():
 
 def test_the_page_of_roles_says_who_decides(app):
     root = page(app.test_client().get("/help/roles", headers={"Accept-Language": "en"}).text)
-    (row,) = [one for one in root.iter("tr") if text_of(one).strip().startswith("decide for the company")]
+    (row,) = [one for one in root.iter("tr") if text_of(one).strip().startswith("Vote on behalf")]
     assert [bool(text_of(cell).strip()) for cell in row.iter("td")] == [False, False, True, False]
 
 
