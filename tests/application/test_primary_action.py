@@ -1,0 +1,44 @@
+"""A page offers at most one primary action."""
+
+import re
+
+import pytest
+from flask import Flask
+from markupsafe import Markup
+
+from tests.application.test_routes import EVERYBODY
+
+EXCEPTIONS = {
+    "drafting.passage": "each open proposal has its own decision, beside the comment form",
+    "identity.sign_in": "the demo adds a button for each of its users",
+    "styleguide.styleguide": "shows every component",
+}
+"""Endpoints that may have several primary buttons, with the reason."""
+
+_PRIMARY = re.compile(r'<(a|button)\b[^>]* class="btn"[^>]*>(.*?)</\1>', re.DOTALL)
+_COLLAPSED = re.compile(r"<details\b(?![^>]* open)[^>]*>.*?</details>", re.DOTALL)
+
+
+def list_primary_actions(html: str) -> list[str]:
+    """Return the distinct labels of the primary buttons outside collapsed sections."""
+    return sorted({Markup(label).striptags() for _tag, label in _PRIMARY.findall(_COLLAPSED.sub("", html))})
+
+
+def test_only_visible_primary_buttons_count() -> None:
+    html = (
+        '<a class="btn" href="/">Edit</a><button type="submit" class="btn">Save</button>'
+        '<a class="btn btn-secondary" href="/">Back</a><details><button class="btn">Confirm</button></details>'
+    )
+    assert list_primary_actions(html) == ["Edit", "Save"]
+
+
+@pytest.mark.parametrize("name", EVERYBODY)
+def test_pages_have_at_most_one_primary_action(app: Flask, reading, name: str) -> None:
+    routes = app.url_map.bind("localhost")
+    offenders = {
+        routes.match(url.partition("?")[0])[0]: labels
+        for url, response in reading(name).answers.items()
+        if response.status_code == 200 and response.mimetype == "text/html"
+        if len(labels := list_primary_actions(response.text)) > 1
+    }
+    assert {endpoint: labels for endpoint, labels in offenders.items() if endpoint not in EXCEPTIONS} == {}
