@@ -144,7 +144,8 @@ def test_a_published_letter(app: Flask, out: CorrespondenceFixture) -> None:
     english = stranger.get("/letters/ABC-2026-0001?in=en")
     seen = shown(english)
     assert "Stop." in seen
-    assert "36 members agreed" in seen
+    assert "Members that agreed to be named publicly:" in seen
+    assert "36 members approved this letter." in seen
     assert "株式会社髙橋映像" in seen
     article = page(english.text).find(".//article")
     assert article is not None

@@ -119,6 +119,6 @@ def test_it_is_recorded_and_confirmed_from_the_status_page(site):
     assert "cannot be issued until" in site.get(stage.officers[0], f"{status}/countersign")
     assert "Awaiting confirmation" in site.get(stage.staff, f"{status}/heard")
     receipt = site.post(second, f"{entered}/confirm", page=entered).location
-    assert "Recorded by staff" in site.get(site.member(0), receipt)
+    assert "Staff recorded this answer" in site.get(site.member(0), receipt)
     assert stage.member_ids[0] not in standing(stage)
     assert "no approval to withdraw" in site.get(stage.staff, path)
